@@ -9,13 +9,10 @@
 // internal/cluster.
 // It must not act, and must not hold anything secret: that a key is known is all it asks.
 //
-// This package plans the swarm's part. The applications' part is in internal/restore, which decides what comes back
-// from which backup, and internal/data, which writes the steps.
+// build.go has the course: the kinds of plans, and the phases of each. The steps are written by five rooms below
+// internal: backup, recovery, shape, restore and schedule. Package apply has the same rooms.
 // What a plan says is in package document; names.go gives it the names that importers use.
-// The files go by part: backup, copies, prune and schedule; recovery; shape; move. build.go calls
-// them, package simulation proves what they plan, and package stale tells whether a plan still
-// fits. Package apply has the same parts.
-// One planner takes the steps of all; recovering and shaping are parts with methods of their own on it.
+// Package simulation proves what the rooms plan, and package stale tells whether a plan still fits.
 //
 // Why it decides as it does stands in docs/background/safety.md: comments all over the module cite the
 // rules on that page by number, as in "safety rule 4".

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/plan/internal/restore"
+	"github.com/requeen/requeen/plan/internal/backup"
+	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -24,7 +26,7 @@ func (p *planner) unsignedHazard(r *state.Repository) {
 		}
 	}
 	if len(list) > 0 {
-		p.hazard(diag.BackupNotSigned, 0, "", "Repository %q has backups without a valid signature. They are ignored: %s", r.Name, words.List(list))
+		p.Hazard(diag.BackupNotSigned, 0, "", "Repository %q has backups without a valid signature. They are ignored: %s", r.Name, words.List(list))
 	}
 }
 
@@ -43,40 +45,40 @@ func (p *planner) unreadHazard(r *state.Repository) {
 	if first == nil {
 		return
 	}
-	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.BackupUnread, Remedy: cmp.Or(first.Remedy, diag.Remedy(diag.BackupUnread)),
+	p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.BackupUnread, Remedy: cmp.Or(first.Remedy, diag.Remedy(diag.BackupUnread)),
 		Text: words.Sentence(fmt.Sprintf("%s in repository %q can't be read now, so %s neither used nor deleted: %s (%s)",
 			words.Count(len(list), "backup", "backups"), r.Name, words.Plural(len(list), "it is", "they are"), words.Some(list), words.Clause(first.Text)))})
 }
 
 // hazards gathers what to know before approving, ordered by step, code and
 // node; what is about the whole plan comes first.
-func (p *planner) hazards(needs []*cluster.Need) {
-	if len(needs) > 0 || p.shapes() || !p.cluster.Usable() {
-		p.hostHazards(p.wanted(needs))
+func (p *planner) hazards() {
+	if len(p.Needs) > 0 || p.Shapes() || !p.Cluster.Usable() {
+		p.hostHazards(p.Wanted())
 		p.managerHazards()
-		p.runHazards()
+		p.backups.RunHazards()
 	}
 	p.lockHazard()
-	p.leftHazards()
-	p.strangerHazard()
-	p.zoneHazard()
+	p.recovery.LeftHazards()
+	p.shape.StrangerHazard()
+	p.shape.ZoneHazard()
 	p.cloneHazard()
-	for _, s := range p.plan.Steps {
+	for _, s := range p.Plan.Steps {
 		p.stepHazards(s)
 		p.helperHazards(s)
 		p.scheduledResticHazards(s)
 	}
-	for _, r := range p.cluster.UsedRepositories() {
+	for _, r := range p.Cluster.UsedRepositories() {
 		p.repositoryHazards(r)
 	}
-	for _, n := range needs {
-		p.backupHazards(n)
+	for _, n := range p.Needs {
+		p.backups.BackupHazards(n)
 	}
-	p.data.ProtectionHazards(needs)
-	p.openableHazards(needs)
+	p.backups.Data.ProtectionHazards()
+	p.openableHazards()
 	p.strayScheduleHazards()
 	p.withoutLock()
-	slices.SortStableFunc(p.plan.Hazards, func(a, b Hazard) int {
+	slices.SortStableFunc(p.Plan.Hazards, func(a, b Hazard) int {
 		return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Node, b.Node))
 	})
 }
@@ -85,28 +87,28 @@ func (p *planner) hazards(needs []*cluster.Need) {
 func (p *planner) stepHazards(s Step) {
 	switch s.Kind {
 	case Stop:
-		p.stopHazards(s)
+		p.backups.StopHazards(s)
 	case Verify:
-		p.storeHazards(s)
+		p.backups.StoreHazards(s)
 	case Quiesce:
-		p.data.QuiesceHazards(s)
+		p.backups.Data.QuiesceHazards(s)
 	case ArchiveData:
-		p.data.ArchiveHazards(s)
+		p.backups.Data.ArchiveHazards(s)
 	case Resume:
-		p.data.ResumeHazard(s)
+		p.backups.Data.ResumeHazard(s)
 	case PruneBackups:
-		p.pruneHazards(s)
+		p.backups.Repositories.PruneHazards(s)
 	case CopyBackup:
-		p.copyHazards(s)
+		p.backups.Repositories.PlaintextHazard(s)
 	case Join, Promote, Demote:
-		p.spareHazard(s)
-		p.snapshotHazard(s)
+		p.shape.SpareHazard(s)
+		p.shape.SnapshotHazard(s)
 	case Leave:
-		p.leaveHazard(s)
+		p.shape.LeaveHazard(s)
 	case RemoveNode:
-		p.removalHazard(s)
+		p.shape.RemovalHazard(s)
 	case UpdateSwarm:
-		p.settingsHazards(s)
+		p.shape.SettingsHazards(s)
 	}
 }
 
@@ -114,9 +116,9 @@ func (p *planner) stepHazards(s Step) {
 // Of one that no step uses, or that only gets copies, it does so where nothing else tells whether
 // its holder is at work on the cluster.
 func (p *planner) locks(r *state.Repository) bool {
-	copies := r.Lock.Cluster && p.cluster.Observed.Swarm != nil && !p.shapes()
+	copies := r.Lock.Cluster && p.Cluster.Observed.Swarm != nil && !p.Shapes()
 	uses, elsewhere := false, false
-	for _, s := range p.plan.Steps {
+	for _, s := range p.Plan.Steps {
 		if s.Repository == r.Name && (!copies || !s.OnRepository()) {
 			return true
 		}
@@ -126,16 +128,16 @@ func (p *planner) locks(r *state.Repository) bool {
 	if uses {
 		return !elsewhere
 	}
-	return (p.shapes() || p.plan.Recovery != nil) && (!r.Lock.Cluster || p.cluster.Observed.Swarm == nil)
+	return (p.Shapes() || p.Plan.Recovery != nil) && (!r.Lock.Cluster || p.Cluster.Observed.Swarm == nil)
 }
 
 func (p *planner) repositoryHazards(r *state.Repository) {
-	if l := r.Lock; l != nil && !p.cluster.SameRun(l) {
+	if l := r.Lock; l != nil && !p.Cluster.SameRun(l) {
 		then := "Until that run ends, apply refuses to start"
 		if !p.locks(r) {
 			then = "This plan does not wait for that run"
 		}
-		if p.in.NoLock {
+		if p.In.NoLock {
 			then = "With -lock=false, apply does not wait for that run, which may be at work on the same hosts"
 		}
 		p.held(l, "%s has locked repository %q since %s. %s", cmp.Or(l.Owner, "Another run"), r.Name, words.Time(l.CreatedAt), then)
@@ -156,37 +158,37 @@ func (p *planner) repositoryHazards(r *state.Repository) {
 	p.unreadHazard(r)
 	p.standingHazards(r)
 	if len(damaged) > 0 {
-		p.hazard(diag.BackupDamaged, 0, "", "Repository %q has damaged backups. They are ignored: %s", r.Name, words.List(damaged))
+		p.Hazard(diag.BackupDamaged, 0, "", "Repository %q has damaged backups. They are ignored: %s", r.Name, words.List(damaged))
 	}
-	if c := p.cluster.Declared.Repository(r.Name); c != nil && restore.NeverOpened(c) && readable {
-		p.hazard(diag.NeverOpened, 0, "", "Repository %q has no identity here, so its backups can't be test-decrypted. Check that you still have the key", r.Name)
+	if c := p.Cluster.Declared.Repository(r.Name); c != nil && latest.NeverOpened(c) && readable {
+		p.Hazard(diag.NeverOpened, 0, "", "Repository %q has no identity here, so its backups can't be test-decrypted. Check that you still have the key", r.Name)
 	}
 }
 
 // openableHazards tell what could keep the backups from ever being opened (safety
 // rule 24): nobody has shown that an identity of their recipients exists, it lies in
 // the swarm itself, or the unlock key is kept nowhere but there.
-func (p *planner) openableHazards(needs []*cluster.Need) {
-	if !p.in.Here.Known {
+func (p *planner) openableHazards() {
+	if !p.In.Here.Known {
 		return
 	}
-	for _, n := range needs {
-		if n.Newest != nil && n.Repo != nil && NeverOpenedSet(n.Newest, n.Holder.Backups, p.in.Now) && !restore.NeverOpened(p.cluster.Declared.Repository(n.Holder.Name)) {
-			p.hazard(diag.NeverOpened, 0, "", "No %q backup for the current recipients has ever been test-decrypted. Check that you still have the key", n.Block.Name)
+	for _, n := range p.Needs {
+		if n.Newest != nil && n.Repo != nil && NeverOpenedSet(n.Newest, n.Holder.Backups, p.In.Now) && !latest.NeverOpened(p.Cluster.Declared.Repository(n.Holder.Name)) {
+			p.Hazard(diag.NeverOpened, 0, "", "No %q backup for the current recipients has ever been test-decrypted. Check that you still have the key", n.Block.Name)
 		}
 	}
-	for _, r := range p.cluster.Declared.Repositories {
-		if node := p.in.Here.IdentityOn[r.Name]; node != "" {
-			p.hazard(diag.IdentityOnNode, 0, node, "The identity of repository %q is on this machine, which is node %s of the swarm", r.Name, node)
+	for _, r := range p.Cluster.Declared.Repositories {
+		if node := p.In.Here.IdentityOn[r.Name]; node != "" {
+			p.Hazard(diag.IdentityOnNode, 0, node, "The identity of repository %q is on this machine, which is node %s of the swarm", r.Name, node)
 		}
-		if keys := p.in.Here.OpensNone[r.Name]; len(keys) > 0 {
-			p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.NeverOpened,
+		if keys := p.In.Here.OpensNone[r.Name]; len(keys) > 0 {
+			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.NeverOpened,
 				Text:   fmt.Sprintf("The identity of repository %q matches none of its recipients: it can't decrypt the backups that are stored there.", r.Name),
 				Remedy: fmt.Sprintf("Put the identity's public key into recipients (%s), and plan again. If backups are stored there already, make a new one: requeen apply -backup", strings.Join(keys, ", "))})
 		}
 	}
-	if len(needs) > 0 && UnlockKeyNowhere(p.cluster.Declared, p.cluster.Observed) {
-		p.hazard(diag.UnlockKeyNowhere, 0, "", "Only the running managers know the swarm's unlock key: cluster.unlock_key is not set, and no backup block has unlock_key_escrow")
+	if len(p.Needs) > 0 && UnlockKeyNowhere(p.Cluster.Declared, p.Cluster.Observed) {
+		p.Hazard(diag.UnlockKeyNowhere, 0, "", "Only the running managers know the swarm's unlock key: cluster.unlock_key is not set, and no backup block has unlock_key_escrow")
 	}
 }
 
@@ -201,7 +203,7 @@ func NeverOpenedSet(b *state.Backup, all []state.Backup, now time.Time) bool {
 // nobody, says nothing of the time since: it would never be long ago.
 func LastOpened(b *state.Backup, all []state.Backup, now time.Time) (last state.Backup) {
 	for _, o := range all {
-		if o.Problem == nil && !o.OpenedAt.After(now.Add(cluster.MaxSkew)) && o.Cluster == b.Cluster && o.OpenedAt.After(last.OpenedAt) && sameSet(o.Recipients, b.Recipients) {
+		if o.Problem == nil && !o.OpenedAt.After(now.Add(cluster.MaxSkew)) && o.Cluster == b.Cluster && o.OpenedAt.After(last.OpenedAt) && backup.SameSet(o.Recipients, b.Recipients) {
 			last = o
 		}
 	}
@@ -220,10 +222,162 @@ func UnlockKeyNowhere(cfg *schema.Config, st *state.State) bool {
 // standingHazards tells what is to be known of a repository before it is used.
 func (p *planner) standingHazards(r *state.Repository) {
 	if first := r.FirstUse; first != nil && first.Root {
-		p.hazard(diag.FirstUseOnRoot, 0, "", "Repository %q has never been used, and %s is on the root file system of the machine that runs requeen. If a disk or a share belongs at %s, it is not mounted",
+		p.Hazard(diag.FirstUseOnRoot, 0, "", "Repository %q has never been used, and %s is on the root file system of the machine that runs requeen. If a disk or a share belongs at %s, it is not mounted",
 			r.Name, first.Directory, first.Disk)
 	}
 	if r.NoConditionalWrites {
-		p.hazard(diag.NoConditionalWrites, 0, "", "The storage of repository %q has no conditional writes, so it can't hold the lock", r.Name)
+		p.Hazard(diag.NoConditionalWrites, 0, "", "The storage of repository %q has no conditional writes, so it can't hold the lock", r.Name)
+	}
+}
+
+// lockHazard tells of a run that is at work, for which an apply would have to wait.
+func (p *planner) lockHazard() {
+	l := p.Cluster.AtWork()
+	if l == nil {
+		return
+	}
+	then := "Until that run ends, apply refuses to start"
+	if p.In.NoLock {
+		then = "With -lock=false, apply does not wait for that run, which may be at work on the same hosts"
+	}
+	p.held(l, "%s has locked the cluster since %s. %s", l.Owner, words.Time(l.CreatedAt), then)
+}
+
+// held tells of a lock, with what removes this one.
+func (p *planner) held(l *state.Lock, format string, args ...any) {
+	p.Hazard(diag.LockHeld, 0, "", format, args...)
+	p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = fmt.Sprintf("Wait for it. If its machine is gone for good: requeen force-unlock %d", l.Number)
+}
+
+// hostHazards tells what of the declared managers, and of the hosts of data that is backed up,
+// could not be looked at, unless an unmet goal on that node does.
+func (p *planner) hostHazards(needs []*cluster.Need) {
+	for _, n := range p.Cluster.Nodes {
+		h, name := n.Host, n.Declared.Name
+		if !n.IsManager() && !slices.ContainsFunc(needs, func(o *cluster.Need) bool { return o.HasDataOn(name) }) {
+			continue
+		}
+		tell := func(of cluster.CauseOf, pr *state.Problem, code, what string) {
+			if pr == nil || slices.ContainsFunc(p.Plan.Unmet, func(u Unmet) bool { return u.Because == n.Cause(of) }) {
+				return
+			}
+			if _, known := diag.Lookup(pr.Code); known {
+				code = pr.Code
+			}
+			fix := cmp.Or(pr.Remedy, diag.Remedy(code))
+			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: code, Node: name, Text: words.Sentence(what + pr.Text), Remedy: fix})
+		}
+		tell(cluster.HostProblem, h.Problem, diag.HostUnreachable, name+": ")
+		if h.Looked != state.Present || !n.IsManager() {
+			continue
+		}
+		if !h.Service.Stopped() && n.State.State != NodeStopped { // else it can't answer
+			tell(cluster.EngineProblem, h.Engine.Problem, diag.EngineUnanswered, name+"'s engine: ")
+		} else if d := n.Diagnosis(); d.Crashed && d.Repair != cluster.SetAsideFile && n.State.State != NodeDamaged {
+			tell(cluster.LastWords, &state.Problem{Text: fmt.Sprintf("it stopped by itself, with the message %q", d.Words), Remedy: "If the cause is still there, fix it first. Otherwise the engine stops again."}, diag.EngineUnanswered, name+"'s engine: ")
+		}
+		tell(cluster.DiskProblem, h.SwarmDir.Problem, diag.DiskUnread, name+"'s swarm directory: ")
+		tell(cluster.LogProblem, h.SwarmDir.RaftProblem, diag.DiskUnread, name+": ")
+	}
+}
+
+// managerHazards tells of managers that are not declared, but for those that
+// are to be removed, which the unmet goals tell. Of a swarm that does not answer
+// the recovery tells them.
+func (p *planner) managerHazards() {
+	if p.Cluster.Observed.Swarm == nil {
+		return
+	}
+	pruned := p.Cluster.Undeclared()
+	for _, v := range p.Cluster.Voters {
+		if slices.Contains(pruned, v.Entry) {
+			continue
+		}
+		if v.Node == nil && !p.Cluster.MayBeDeclared(v.Entry) {
+			p.Hazard(diag.UndeclaredManager, 0, "", "Manager %s (%s, node %s) is not in the configuration. It counts for the quorum, but requeen can't check its host",
+				cmp.Or(v.Entry.Hostname, "?"), cmp.Or(v.Entry.ManagerAddr, v.Entry.Addr), v.ID)
+		}
+	}
+}
+
+// withoutLock says of every plan that is made without the lock what that means.
+func (p *planner) withoutLock() {
+	if !p.In.NoLock || len(p.Plan.Steps) == 0 {
+		return
+	}
+	for _, h := range p.Plan.Hazards {
+		if h.Code == diag.NoSharedLock {
+			return
+		}
+	}
+	text := "Neither the cluster nor a repository is locked (-lock=false). Only the locks on the hosts keep a second run out"
+	if r := p.Plan.Recovery; r != nil && r.Backup != "" {
+		text += fmt.Sprintf(". Repository %q is only read", r.Repository)
+	}
+	p.Hazard(diag.NoSharedLock, 0, "", "%s", text)
+}
+
+// cloneHazard names the hosts that have one machine ID and are several machines.
+func (p *planner) cloneHazard() {
+	names := map[string][]string{}
+	for _, n := range p.Cluster.Nodes {
+		if n.Host.Looked == state.Present && (n.Doubt == nil || n.Doubt.Code != diag.OneMachineTwice) {
+			names[n.Host.MachineID] = append(names[n.Host.MachineID], n.Declared.Name)
+		}
+	}
+	delete(names, "")
+	for _, id := range slices.Sorted(maps.Keys(names)) {
+		if len(names[id]) > 1 {
+			p.Hazard(diag.MachineIDShared, 0, "", "%s are different machines with the same machine ID, %s", words.List(names[id]), id)
+		}
+	}
+}
+
+// helperHazards names the program where a step goes on without it.
+func (p *planner) helperHazards(s Step) {
+	if s.Drill == "" && s.Kind != ArchiveData && s.Kind != PutSchedule {
+		return // a plan may have a step for each node
+	}
+	warn := func(n *cluster.Node, consequence string) {
+		p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.HelperMissing, Step: s.ID, Node: n.Declared.Name,
+			Text: words.Sentence(fmt.Sprintf("%s: it %s", consequence, p.hosts.HelperNeed(n))), Remedy: p.hosts.HelperRemedy(n)})
+	}
+	for _, n := range p.Cluster.Nodes {
+		switch name := n.Declared.Name; {
+		case !p.hosts.IsKnownToLackHelper(n):
+		case s.Drill == name && p.hosts.IsUnrelayed(n):
+			warn(n, "The drill can't run on "+name)
+		case s.Kind == ArchiveData && isIncrementalOn(s, name):
+			warn(n, "The data of "+name+" are stored as full archives")
+		case s.Kind == PutSchedule:
+			warn(n, "Scheduled runs can't use sudo, unlock a manager or store only changes on "+name)
+		}
+	}
+}
+
+// isIncrementalOn reports whether a step stores data of the node with restic.
+func isIncrementalOn(s Step, node string) bool {
+	return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(d DataSource) bool { return d.Node == node && d.Incremental && d.LeftOut == "" })
+}
+
+// scheduledResticHazards names the nodes that get restic from this machine, but can't from a schedule's host.
+func (p *planner) scheduledResticHazards(s Step) {
+	if s.Kind != PutSchedule || !p.Cluster.Declared.Backup(s.Schedule.Backup).Incremental {
+		return
+	}
+	on := p.Cluster.Node(s.Node)
+	for _, n := range p.Cluster.Nodes {
+		if h := n.Host; h.System != "" && h.System != on.Host.System && !h.Restic.IsUsable() {
+			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.ResticMissing, Step: s.ID, Node: n.Declared.Name, Remedy: state.InstallRestic(n.Declared.Name),
+				Text: fmt.Sprintf("Scheduled runs can't back up data on %s: it has no usable restic, and that of %s is no program for %s.", n.Declared.Name, s.Node, h.System)})
+		}
+	}
+}
+
+func (p *planner) strayScheduleHazards() {
+	for _, b := range StraySchedules(p.Cluster.Declared, p.Cluster.Observed, p.In.Now) {
+		p.Hazard(diag.ScheduleStray, 0, b.ScheduledOn, "%s is not in the configuration, but a schedule there made the %q backup %s, %s ago. Its timer, its keys and an old configuration are still on that host, unless someone has removed them",
+			b.ScheduledOn, b.Backup, b.ID, words.Span(p.In.Now.Sub(b.TakenAt)))
+		p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = state.StrayScheduleRemedy(&b)
 	}
 }

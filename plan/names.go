@@ -4,6 +4,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/keeping"
 	"github.com/requeen/requeen/plan/stale"
 	"github.com/requeen/requeen/schema"
@@ -14,6 +15,18 @@ import (
 
 // FormatVersion is the version of the plan document. A reader refuses a higher one.
 const FormatVersion = document.FormatVersion
+
+// What a plan is made from. To read the fields: go doc ./plan/internal/draft Input
+type (
+	Input       = draft.Input
+	Here        = draft.Here
+	HelperLack  = draft.HelperLack
+	LoginLack   = draft.LoginLack
+	MoveRequest = draft.MoveRequest
+)
+
+// TargetBackup stands before the name of a backup among the targets of a plan.
+const TargetBackup = draft.TargetBackup
 
 // A plan and what it is made of; package document says what each field means.
 type (

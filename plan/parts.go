@@ -6,8 +6,9 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/internal/backup"
 	"github.com/requeen/requeen/plan/internal/data"
-	"github.com/requeen/requeen/plan/internal/restore"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -20,10 +21,10 @@ func Declined(st *state.State, restore string) bool {
 
 // PartSwarm names the swarm itself among the parts of a backup; its data are named as
 // their blocks are: volume.pgdata, directory.traefik.
-const PartSwarm = data.PartSwarm
+const PartSwarm = selection.PartSwarm
 
 // DataNodesAtOnce is the number of nodes whose data are read side by side.
-const DataNodesAtOnce = data.NodesAtOnce
+const DataNodesAtOnce = backup.NodesAtOnce
 
 // DeclaresDump reports whether a configuration has a database block from which a step's dump is made.
 func DeclaresDump(cfg *schema.Config, name string, dump *state.Dump) bool {
@@ -57,23 +58,23 @@ func AskedFiles(paths []string) (flags []string) {
 
 // PartMissing names, among the parts of a backup, every object, volume, directory and image that the living
 // swarm lacks.
-const PartMissing = restore.PartMissing
+const PartMissing = selection.PartMissing
 
 // ObjectKinds are the kinds of objects that come back by themselves, in the order of their
 // needs.
-var ObjectKinds = restore.ObjectKinds
+var ObjectKinds = selection.ObjectKinds
 
 // IsObject tells whether a part is about single objects of the swarm: secret.NAME, stack.NAME,
 // application.NAME or missing.
-func IsObject(part string) bool { return restore.IsObject(part) }
+func IsObject(part string) bool { return selection.IsObject(part) }
 
 // Renamed takes a part apart that gives an object another name: secret.old=new.
-func Renamed(part string) (pattern, as string) { return restore.Renamed(part) }
+func Renamed(part string) (pattern, as string) { return selection.Renamed(part) }
 
 // SecretsToCompare are the secrets of a backup that are asked for, or that a service refers to which
 // is, each with the name of the living one whose value decides what becomes of it.
 func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]string {
-	return restore.SecretsToCompare(only, exclude, parts)
+	return selection.SecretsToCompare(only, exclude, parts)
 }
 
 // NamedBy tells whether one of the patterns names a part; * stands for anything.

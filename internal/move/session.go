@@ -6,7 +6,7 @@
 //  3. forward.go catches up, stops the old side, makes the last backup, restores it and starts the new side.
 //  4. back.go returns after a failure, or for abandon. end.go makes the first backup, and says what is left to do.
 //
-// Each part is an ordinary plan (stage.go, plan/move_stages.go).
+// Each part is an ordinary plan (stage.go, plan/internal/shape/move_stages.go).
 package move
 
 import (

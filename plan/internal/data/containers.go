@@ -55,19 +55,19 @@ func mounts(list []state.DataMount, place *cluster.Source) bool {
 
 // ChooseContainers adds the wanted containers to a restore, those of the restores that it ends, and the data and images
 // that they lack. It returns sentences about those that can't come back.
-func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lacks []string, u *cluster.Unmet) {
+func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (lacks []string, u *cluster.Unmet) {
 	b := r.From.Backup
 	for _, held := range b.Containers {
-		c := Container{Held: held, Node: p.cluster.Successor(held.Node, held.NodeID)}
+		c := Container{Held: held, Node: p.Cluster.Successor(held.Node, held.NodeID)}
 		isSettled := func() bool { return r.Purpose != Recovery && c.IsThere() && (c.namesake().Running || !held.Running) }
-		isOwed := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
+		isOwed := slices.ContainsFunc(p.Cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
 			isTaken := slices.Contains(r.InPlaceOf, o.ID) || slices.Contains(r.TakesOver[o.ID], held.ID())
 			return isTaken && slices.Contains(o.Sources, held.ID())
 		})
-		isContinued := r.Purpose == Continuation && p.cluster.IsPending(held.ID())
-		isAskedFor := p.in.Names(held.ID()) || r.Purpose == Recovery && p.in.Wants(held.ID())
+		isContinued := r.Purpose == Continuation && p.Cluster.IsPending(held.ID())
+		isAskedFor := p.NamesPart(held.ID()) || r.Purpose == Recovery && p.WantsPart(held.ID())
 		switch {
-		case state.NamedBy(p.in.Exclude, held.ID()):
+		case state.NamedBy(p.In.Exclude, held.ID()):
 		case !isInReach(c.Node):
 			if isAskedFor || isOwed || isContinued {
 				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. Once that is fixed: requeen apply -restore=%s -only=%s.",
@@ -98,7 +98,7 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 }
 
 // strandedGuest refuses to replace a container in whose network another one runs that is not made again.
-func (p *Planner) strandedGuest(r *Restore) *cluster.Unmet {
+func (p *Containers) strandedGuest(r *Restore) *cluster.Unmet {
 	for _, c := range lists.Filter(r.Containers, func(c Container) bool { return c.namesake() != nil && !c.IsThere() }) {
 		for _, o := range c.Node.Host.Storage.Containers {
 			isMadeAgain := slices.ContainsFunc(r.Containers, func(g Container) bool { return g.Node == c.Node && g.Held.Name == o.Name && !g.IsThere() })
@@ -113,8 +113,8 @@ func (p *Planner) strandedGuest(r *Restore) *cluster.Unmet {
 }
 
 // CoversContainer reports whether a backup lists a container, or would if the container had still existed.
-func (p *Planner) CoversContainer(b *state.Backup, c state.BackupContainer) bool {
-	for _, block := range p.cluster.Declared.Backups {
+func (p *Containers) CoversContainer(b *state.Backup, c state.BackupContainer) bool {
+	for _, block := range p.Cluster.Declared.Backups {
 		if block.Name == b.Backup && block.Applications != nil && applications.TakesContainer(block.Applications, c.Name, c.Node) {
 			return true
 		}
@@ -123,9 +123,9 @@ func (p *Planner) CoversContainer(b *state.Backup, c state.BackupContainer) bool
 }
 
 // AwayNodes returns the names of the declared nodes that can't be reached, of those on which some containers of a backup belong.
-func (p *Planner) AwayNodes(b *state.Backup, ids []string) (names []string) {
+func (p *Containers) AwayNodes(b *state.Backup, ids []string) (names []string) {
 	for _, held := range b.Containers {
-		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && !isInReach(n) && slices.Contains(ids, held.ID()) {
+		if n := p.Cluster.Successor(held.Node, held.NodeID); n != nil && !isInReach(n) && slices.Contains(ids, held.ID()) {
 			names = lists.AppendNew(names, n.Declared.Name)
 		}
 	}
@@ -133,39 +133,39 @@ func (p *Planner) AwayNodes(b *state.Backup, ids []string) (names []string) {
 }
 
 // awaitsData reports whether a container uses data that an interrupted restore has to bring, and this one does not.
-func (p *Planner) awaitsData(r *Restore, c Container) bool {
+func (p *Containers) awaitsData(r *Restore, c Container) bool {
 	return slices.ContainsFunc(r.From.Backup.Data, func(held state.BackupData) bool {
-		if !p.cluster.IsPending(held.ID()) || brings(r.List, held.ID()) || state.NamedBy(p.in.Exclude, held.ID()) {
+		if !p.Cluster.IsPending(held.ID()) || brings(r.List, held.ID()) || state.NamedBy(p.In.Exclude, held.ID()) {
 			return false
 		}
-		place, _ := p.cluster.PlaceOf(r.From.Backup, held)
-		isBack := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool { return p.IsBack(o.ID, held.ID()) })
+		place, _ := p.Cluster.PlaceOf(r.From.Backup, held)
+		isBack := slices.ContainsFunc(p.Cluster.PendingRestores(), func(o *cluster.PendingRestore) bool { return p.places.IsBack(o.ID, held.ID()) })
 		return !isBack && c.uses(held, place)
 	})
 }
 
 // IsBack reports whether a restore has put a source in its place.
-func (p *Planner) IsBack(restore, source string) bool {
-	was := p.cluster.Remembered(restore, source)
+func (p *Places) IsBack(restore, source string) bool {
+	was := p.Cluster.Remembered(restore, source)
 	return was != nil && was.Phase == state.RestoreDone
 }
 
 // addNeeds adds the data and images that are gone, and without which the restore's containers would start.
-func (p *Planner) addNeeds(r *Restore) *cluster.Unmet {
+func (p *Containers) addNeeds(r *Restore) *cluster.Unmet {
 	b := r.From.Backup
-	gone, u := p.Restorable(r.From, func(id string) bool {
+	gone, u := p.places.Restorable(r.From, func(id string) bool {
 		held := *b.Source(id)
-		place, _ := p.cluster.PlaceOf(b, held)
+		place, _ := p.Cluster.PlaceOf(b, held)
 		// A path that its host was not asked for counts, since nothing that is there is replaced.
 		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.uses(held, place) && c.Node.Has(place, held) != state.Present })
-		isOnOtherNodes := held.Shared && p.cluster.Presence(b, held) == state.Present
-		return isNeeded && !isOnOtherNodes && !brings(r.List, id) && !state.NamedBy(p.in.Exclude, id)
+		isOnOtherNodes := held.Shared && p.Cluster.Presence(b, held) == state.Present
+		return isNeeded && !isOnOtherNodes && !brings(r.List, id) && !state.NamedBy(p.In.Exclude, id)
 	})
 	for i := range gone {
 		gone[i].Fills = true
 	}
 	r.List = append(gone, r.List...)
-	for _, load := range p.ImageLoads(b, r.To, func(id string) bool { return !state.NamedBy(p.in.Exclude, id) }, false) {
+	for _, load := range p.images.ImageLoads(b, r.To, func(id string) bool { return !state.NamedBy(p.In.Exclude, id) }, false) {
 		isLoaded := slices.ContainsFunc(r.Images, func(o ImageLoad) bool { return o.Held.ID() == load.Held.ID() && o.Tag == load.Tag })
 		if load.Fills = true; !isLoaded && slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Held.Image == load.Held.Image.Reference }) {
 			r.Images = append(r.Images, load)
@@ -175,9 +175,9 @@ func (p *Planner) addNeeds(r *Restore) *cluster.Unmet {
 }
 
 // containerNodes returns the nodes in reach on which a backup's containers with an image belong.
-func (p *Planner) containerNodes(b *state.Backup, reference string) (list []*cluster.Node) {
+func (p *Images) containerNodes(b *state.Backup, reference string) (list []*cluster.Node) {
 	for _, held := range b.Containers {
-		if n := p.cluster.Successor(held.Node, held.NodeID); held.Image == reference && isInReach(n) {
+		if n := p.Cluster.Successor(held.Node, held.NodeID); held.Image == reference && isInReach(n) {
 			list = lists.AppendNew(list, n)
 		}
 	}
@@ -187,10 +187,10 @@ func (p *Planner) containerNodes(b *state.Backup, reference string) (list []*clu
 // containersInTheWay returns the running containers outside the swarm that use a place of the restore, by node.
 func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.ContainerWork {
 	byNode := map[*cluster.Node][]document.ContainerWork{}
-	for _, n := range p.cluster.Nodes {
+	for _, n := range p.Cluster.Nodes {
 		isInTheWay := func(list []state.DataMount) bool {
 			return slices.ContainsFunc(r.List, func(d Restored) bool {
-				return !p.IsBack(r.ID, d.Held.ID()) && !d.IsDump() && (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
+				return !p.Places.IsBack(r.ID, d.Held.ID()) && !d.IsDump() && (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
 			})
 		}
 		if n.Host.Storage == nil { // its engine does not answer before the swarm is back
@@ -207,7 +207,7 @@ func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.Con
 			})
 			mustStop := isInTheWay(o.Mounts) || losesNetwork || slices.Contains(r.Stopped, state.ContainerID(o.Name, n.Declared.Name))
 			isUp := o.IsStandalone() && (o.Running || o.Restarting)
-			if isUp && mustStop || p.takesOverStopped(r, state.ContainerID(o.Name, n.Declared.Name)) {
+			if isUp && mustStop || p.Places.takesOverStopped(r, state.ContainerID(o.Name, n.Declared.Name)) {
 				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: true})
 			}
 		}
@@ -220,11 +220,11 @@ func (p *Planner) stopContainersSteps(r Restore, byNode map[*cluster.Node][]docu
 	if r.Purpose == Rollback {
 		which = "the applications' containers outside the swarm"
 	}
-	for _, n := range p.cluster.Nodes {
+	for _, n := range p.Cluster.Nodes {
 		if list := byNode[n]; len(list) > 0 {
 			id := p.Step(n, document.StopContainers, document.Interrupts, withholdTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
 				"Stops %s (%s). They start again once the data are back", which, words.List(namesOf(list)))
-			p.plan.Steps[id-1].Containers = list
+			p.Plan.Steps[id-1].Containers = list
 		}
 	}
 }
@@ -247,7 +247,7 @@ func (p *Planner) containerSteps(r Restore, containers []Container, pending []Re
 		}
 	}
 	for _, list := range words.Alike(now, func(c Container) string {
-		return c.Node.Declared.Name + " " + p.Holder(r.From, c.Held.Earlier).Repository
+		return c.Node.Declared.Name + " " + p.Places.Holder(r.From, c.Held.Earlier).Repository
 	}) {
 		p.containerStep(r, list)
 	}
@@ -264,7 +264,7 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r.From.Backup, c), LoadsImage: r.loadsImageOf(c)})
 		if !c.IsThere() {
 			made = append(made, c.Held.Name)
-			p.goneImageHazard(r.From.Backup, c, work[len(work)-1])
+			p.Images.goneImageHazard(r.From.Backup, c, work[len(work)-1])
 		}
 		if !c.IsThere() && c.namesake() != nil {
 			replaced = append(replaced, c.Held.Name)
@@ -283,13 +283,13 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 	if len(replaced) > 0 {
 		risk = document.Interrupts
 		asides := lists.Map(replaced, func(name string) string { return name + "-before-" + r.ID })
-		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "Replaced containers are kept, and Compose counts them as part of their project.",
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "Replaced containers are kept, and Compose counts them as part of their project.",
 			Remedy: "To remove them, on " + list[0].Node.Declared.Name}.AsTask(document.TaskOptional, "docker rm "+strings.Join(asides, " ")))
 		sentences = append(sentences, fmt.Sprintf("Other containers have these names now: %s. They are stopped, and kept as NAME-before-%s",
 			words.List(replaced), r.ID))
 	}
 	id := p.Step(list[0].Node, document.RestoreContainers, risk, containersTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))
-	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].Containers = p.Holder(r.From, list[0].Held.Earlier).Repository, work
+	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].Containers = p.Places.Holder(r.From, list[0].Held.Earlier).Repository, work
 }
 
 func (r Restore) loadsImageOf(c Container) bool {
@@ -304,7 +304,7 @@ func (p *Planner) renamedVolumes(b *state.Backup, c Container) (names map[string
 		if held.Anonymous == "" {
 			continue
 		}
-		if place, _ := p.cluster.PlaceOf(b, held); place.Volume != held.Anonymous && c.uses(held, place) {
+		if place, _ := p.Cluster.PlaceOf(b, held); place.Volume != held.Anonymous && c.uses(held, place) {
 			if names == nil {
 				names = map[string]string{}
 			}
@@ -322,7 +322,7 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 		}
 	}
 	stopped := p.containersInTheWay(r)
-	for _, n := range p.cluster.Nodes {
+	for _, n := range p.Cluster.Nodes {
 		var earlier []string // their health before the stop is not known
 		for _, id := range p.stoppedBefore(r) {
 			if name, node := state.SplitContainerID(id); node == n.Declared.Name {
@@ -354,7 +354,7 @@ func (p *Planner) ContainersHazard(r Restore) {
 	}
 	slices.Sort(names)
 	if names = slices.Compact(names); len(names) > 0 {
-		p.hazard(diag.ContainersNotRestored, 0, "", "%s ran outside the swarm. %s data are restored, but the backup does not hold %s",
+		p.Hazard(diag.ContainersNotRestored, 0, "", "%s ran outside the swarm. %s data are restored, but the backup does not hold %s",
 			words.Plural(len(names), "The container ", "The containers ")+words.Few(names, 8), words.Plural(len(names), "Its", "Their"), words.Plural(len(names), "the container", "the containers"))
 	}
 }

@@ -1,7 +1,4 @@
-// Package data plans the steps and hazards of the applications' data: volumes, directories, images and dumps.
-// backup.go plans how they are read. Restorable finds the places of a backup's sources, and RestoreSteps plans
-// a Restore of them (request.go) to a Target, in fixed phases (phases.go).
-//
-// It is as pure as package plan, its only importer. It does not choose the backup to restore, and does not decide
-// whether the swarm is recovered. All that it needs of the planner is Builder.
+// Package data writes the steps and hazards that bring the applications' data back: volumes, directories, images, dumps
+// and containers. The rooms restore, recovery and shape make a Restore (request.go) to a Target, and RestoreSteps plans
+// it in fixed phases (phases.go). It does not choose the backup, and does not decide whether the swarm is recovered.
 package data

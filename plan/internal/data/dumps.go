@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -25,11 +26,11 @@ func (d Restored) IsDump() bool { return d.Place.Dump != nil }
 
 // dumpNode returns the node that keeps the record of a dump's restore, and what that sets aside: the one that
 // has begun with it, else that of its service, else any that can be reached.
-func (p *Planner) dumpNode(held state.BackupData, cfg *cluster.Source) string {
-	candidates := slices.Concat([]*cluster.Node{p.cluster.Node(cfg.Node), p.cluster.Successor(held.Node, held.NodeID)}, p.cluster.Managers())
-	for _, r := range p.cluster.PendingRestores() {
-		if at := slices.IndexFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }); at >= 0 {
-			return p.cluster.Nodes[at].Declared.Name
+func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
+	candidates := slices.Concat([]*cluster.Node{p.Cluster.Node(cfg.Node), p.Cluster.Successor(held.Node, held.NodeID)}, p.Cluster.Managers())
+	for _, r := range p.Cluster.PendingRestores() {
+		if at := slices.IndexFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }); at >= 0 {
+			return p.Cluster.Nodes[at].Declared.Name
 		}
 	}
 	for _, n := range candidates {
@@ -42,9 +43,9 @@ func (p *Planner) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 
 // IsRedundant reports whether a source is the dump of a server whose own files come back too, or the host's own
 // directory, and is not named.
-func (p *Planner) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
-	if held.Dump == nil || slices.Contains(p.in.Only, held.ID()) || p.cluster.IsPending(held.ID()) {
-		return isOnlyTheHosts(b, held) && !slices.Contains(p.in.Only, held.ID())
+func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
+	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || p.Cluster.IsPending(held.ID()) {
+		return isOnlyTheHosts(b, held) && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		hasDatabase := !d.Missing && isCopied(held.Dump, d.Databases)
@@ -53,8 +54,8 @@ func (p *Planner) IsRedundant(b *state.Backup, held state.BackupData, wanted fun
 }
 
 // supersedes reports whether b has a good dump from a newer backup that has no whole copy of the server's files.
-func (p *Planner) supersedes(b *state.Backup, dump, files state.BackupData) bool {
-	return IsNewer(b, dump, files) && !dump.IsDoubtful() && slices.ContainsFunc(p.cluster.Manifests(), func(o state.Backup) bool {
+func (p *Places) supersedes(b *state.Backup, dump, files state.BackupData) bool {
+	return IsNewer(b, dump, files) && !dump.IsDoubtful() && slices.ContainsFunc(p.Cluster.Manifests(), func(o state.Backup) bool {
 		isBroken := o.Grade(files.ID()) == state.GradeTorn || o.Grade(files.ID()) == state.GradeDamaged
 		return o.ID == dump.Earlier && o.CopyOf(files) == nil || o.ID == holderOf(b, dump).ID && isBroken
 	})
@@ -86,17 +87,17 @@ func clientsOf(d *schema.Dump, services []state.Application) (names []string) {
 }
 
 // dumpRefusal says why the service of a dump can't be fed, "" where it can.
-func (p *Planner) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy string) {
-	a := p.cluster.Application(d.Service)
-	comesBack := p.in.Restore != "" && p.in.Wants(PartSwarm) || len(p.in.Objects) > 0
-	unknown := slices.DeleteFunc(slices.Clone(d.Clients), func(name string) bool { return p.cluster.Application(name) != nil })
+func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy string) {
+	a := p.Cluster.Application(d.Service)
+	comesBack := p.In.Restore != "" && p.WantsPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.IsObject)
+	unknown := slices.DeleteFunc(slices.Clone(d.Clients), func(name string) bool { return p.Cluster.Application(name) != nil })
 	switch {
-	case comesBack || !p.cluster.Usable():
+	case comesBack || !p.Cluster.Usable():
 	case a == nil:
 		return "The swarm has no service " + d.Service + " to feed the dump to", fmt.Sprintf("Deploy it, or restore it too: requeen plan -restore=%s -only=service.%s.", b.ID, d.Service)
 	case len(unknown) > 0:
 		return "The swarm has no service " + words.List(unknown) + ", which clients names", "Correct clients in the database block. To list the names: docker service ls."
-	case len(a.Tasks) > 1 || len(a.Tasks) == 0 && len(p.cluster.PendingRestores()) == 0:
+	case len(a.Tasks) > 1 || len(a.Tasks) == 0 && len(p.Cluster.PendingRestores()) == 0:
 		return fmt.Sprintf("%s has %d tasks, and a dump is fed to one", d.Service, len(a.Tasks)), "Scale it to 1 first: docker service scale " + d.Service + "=1."
 	}
 	return "", ""
@@ -104,11 +105,11 @@ func (p *Planner) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy s
 
 func (p *Planner) restoreDumpStep(r Restore, d Restored) {
 	b, dump := holderOf(r.From.Backup, d.Held), DumpOf(d.Place.Dump)
-	isLost := r.Purpose == Recovery && p.cluster.DumpedFiles(d.Held) == state.Absent
+	isLost := r.Purpose == Recovery && p.Cluster.DumpedFiles(d.Held) == state.Absent
 	isNew := !r.Replace || d.Fills || isLost
 	risk, current := document.Destructive, "The current data are dumped to a file on "+d.Place.Node+" first"
 	remedy := "To keep them, plan with -exclude=" + d.Held.ID() + "."
-	switch was := p.cluster.Remembered(r.ID, d.Held.ID()); {
+	switch was := p.Cluster.Remembered(r.ID, d.Held.ID()); {
 	case was != nil && was.Phase == state.RestoreDone:
 		isNew, risk, current = true, document.Safe, "This was done before the interruption, and is not done again"
 	case isNew:
@@ -122,21 +123,21 @@ func (p *Planner) restoreDumpStep(r Restore, d Restored) {
 	if dump.Kind == "" {
 		how = fmt.Sprintf("%q in the container of %s", strings.Join(dump.Restore, " "), dump.Service)
 	}
-	age := words.Span(p.in.Now.Sub(b.TakenAt))
+	age := words.Span(p.In.Now.Sub(b.TakenAt))
 	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: d.Place.Quiesce, Kind: d.Place.Kind, Name: d.Place.Name,
 		Dump: dump, ObjectSHA256: d.object.SHA256, Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace && !d.Fills, Gone: isNew},
 		"Feeds %s from backup %s (%s old, %s) to %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how, current)
-	p.plan.Steps[id-1].Repository = p.Holder(r.From, d.Held.Earlier).Repository
+	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
 	p.gradeHazards(id, r, d.Held)
 	if !isNew {
-		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: id, Node: d.Place.Node, Remedy: remedy,
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: id, Node: d.Place.Node, Remedy: remedy,
 			Text: fmt.Sprintf("The current data of %s are replaced by the dump of %s ago (%s). %s.", dump.Service, age, words.Time(b.TakenAt), current)})
 	}
 }
 
 // KeptDumpHazard names a dump that stays in the backup while its service comes back.
 func (p *Planner) KeptDumpHazard(b *state.Backup, held state.BackupData) {
-	p.hazard(diag.DataKept, 0, "", "%s is not restored, since %s still has the files of %s. To restore it afterwards: requeen plan -restore=%s -only=%[1]s",
+	p.Hazard(diag.DataKept, 0, "", "%s is not restored, since %s still has the files of %s. To restore it afterwards: requeen plan -restore=%s -only=%[1]s",
 		held.ID(), held.Node, held.Dump.Service, b.ID)
 }
 
@@ -145,8 +146,8 @@ func (p *Planner) LackingDumps(r Restore) (texts []string) {
 	b, isBrought := r.From.Backup, func(id string) bool { return brings(r.List, id) }
 	for _, held := range b.Data {
 		switch isUnfed := held.Dump != nil && !isBrought(held.ID()); {
-		case !isUnfed || !p.in.Wants(held.ID()) || p.IsRedundant(b, held, isBrought):
-		case p.cluster.DumpedFiles(held) == state.Present:
+		case !isUnfed || !p.WantsPart(held.ID()) || p.Places.IsRedundant(b, held, isBrought):
+		case p.Cluster.DumpedFiles(held) == state.Present:
 			p.KeptDumpHazard(b, held)
 		default:
 			texts = append(texts, fmt.Sprintf("%s is not restored, and %s may start without its data. If it does: requeen plan -restore=latest -only=%[1]s", held.ID(), held.Dump.Service))
@@ -158,12 +159,12 @@ func (p *Planner) LackingDumps(r Restore) (texts []string) {
 // DumpedVolumes returns the volumes on which the service of a dump that is not fed has to run again.
 func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
 	for _, held := range r.From.Backup.Data {
-		if held.Dump == nil || brings(r.List, held.ID()) || p.cluster.DumpedFiles(held) != state.Present {
+		if held.Dump == nil || brings(r.List, held.ID()) || p.Cluster.DumpedFiles(held) != state.Present {
 			continue
 		}
 		for _, m := range held.Dump.Mounts {
 			if m.Type == state.MountVolume && !m.Shared && !state.IsTemplate(m.Source) {
-				list = append(list, document.VolumeAt{Volume: m.Source, Node: p.cluster.Successor(held.Node, held.NodeID).Declared.Name})
+				list = append(list, document.VolumeAt{Volume: m.Source, Node: p.Cluster.Successor(held.Node, held.NodeID).Declared.Name})
 			}
 		}
 	}

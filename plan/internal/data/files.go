@@ -17,11 +17,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // filesBack is a restore of single files that is being planned.
 type filesBack struct {
-	*Planner
+	*draft.Draft
 	goal   cluster.Goal
 	backup *state.Backup // that holds the source
 	held   state.BackupData
@@ -30,21 +32,21 @@ type filesBack struct {
 
 // FilesStep plans the step that puts paths of the one wanted source back, or returns why it can't.
 func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []string) *cluster.Unmet {
-	f := filesBack{Planner: p, goal: goal, backup: c.Backup, paths: paths}
+	f := filesBack{Draft: p.Draft, goal: goal, backup: c.Backup, paths: paths}
 	wanted := lists.Filter(c.Backup.Data, func(d state.BackupData) bool {
-		return p.in.Wants(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
+		return p.WantsPart(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
 	})
 	if len(wanted) == 0 {
-		return f.refuse(diag.DataUnfit, f.findCommand(paths[0]), "Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.in.Only), words.Few(PartsOf(c.Backup), MostParts))
+		return f.refuse(diag.DataUnfit, f.findCommand(paths[0]), "Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.In.Only), words.Few(selection.PartsOf(c.Backup), selection.MostParts))
 	}
-	if exact := lists.Filter(wanted, func(d state.BackupData) bool { return slices.Contains(p.in.Only, d.ID()) }); len(exact) > 0 {
+	if exact := lists.Filter(wanted, func(d state.BackupData) bool { return slices.Contains(p.In.Only, d.ID()) }); len(exact) > 0 {
 		wanted = exact // a plain name also matches the copies on other nodes
 	}
 	if len(wanted) > 1 {
-		return f.refuse(diag.FilesUnfit, "Name one of them in -only.", "-files needs one volume or directory, and -only means %s", words.Few(lists.Map(wanted, state.BackupData.ID), MostParts))
+		return f.refuse(diag.FilesUnfit, "Name one of them in -only.", "-files needs one volume or directory, and -only means %s", words.Few(lists.Map(wanted, state.BackupData.ID), selection.MostParts))
 	}
 	f.held, f.backup = wanted[0], holderOf(c.Backup, wanted[0])
-	place, placed := p.cluster.PlaceOf(c.Backup, f.held)
+	place, placed := p.Cluster.PlaceOf(c.Backup, f.held)
 	object := lists.Pointer(c.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == f.held.Object })
 	if f.held.Missing || object == nil {
 		return f.refuse(diag.DataUnfit, f.findCommand(paths[0]), "Backup %s was made without %s", c.Backup.ID, f.held.ID())
@@ -52,7 +54,7 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	if u := cmp.Or(f.sourceRefusal(), f.placeRefusal(place, placed)); u != nil {
 		return u
 	}
-	chosen, size := lists.Pointer(p.cluster.Observed.Chosen, func(o *state.ChosenFiles) bool { return o.Backup == f.backup.ID }), ""
+	chosen, size := lists.Pointer(p.Cluster.Observed.Chosen, func(o *state.ChosenFiles) bool { return o.Backup == f.backup.ID }), ""
 	if chosen == nil { // the step finds out what the backup lacks, before it changes anything
 		chosen = &state.ChosenFiles{}
 	} else {
@@ -61,18 +63,20 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	if u := f.chosenRefusal(chosen); u != nil {
 		return u
 	}
-	n, age := p.cluster.Node(place.Node), words.Span(p.in.Now.Sub(f.backup.TakenAt))
+	n, age := p.Cluster.Node(place.Node), words.Span(p.In.Now.Sub(f.backup.TakenAt))
 	id := p.Step(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, document.DataRestore{ID: p.restoreID(c, "files"), Backup: f.backup.ID,
 		Kind: place.Kind, Name: place.Name, Volume: place.Volume, Path: place.Path, ObjectSHA256: object.SHA256, Paths: paths, Files: chosen.Files, Bytes: chosen.Bytes},
 		"Puts %s back into %s on %s, from backup %s (%s old%s). Nothing is stopped, and files that the backup lacks stay", quoted(paths), f.held.ID(), place.Node, f.backup.ID, age, size)
-	p.plan.Steps[id-1].Repository = c.Repository
-	p.hazard(diag.FilesReplaced, id, place.Node, "These files of %s go back to what they were %s ago (%s). Current ones that differ are moved aside, not deleted",
+	p.Plan.Steps[id-1].Repository = c.Repository
+	p.Hazard(diag.FilesReplaced, id, place.Node, "These files of %s go back to what they were %s ago (%s). Current ones that differ are moved aside, not deleted",
 		f.held.ID(), age, words.Time(f.backup.TakenAt))
 	f.mountHazards(n, place)
 	return nil
 }
 
-func quoted(paths []string) string { return words.Few(lists.Map(paths, strconv.Quote), MostParts) }
+func quoted(paths []string) string {
+	return words.Few(lists.Map(paths, strconv.Quote), selection.MostParts)
+}
 
 func (f filesBack) refuse(code, remedy, format string, args ...any) *cluster.Unmet {
 	return &cluster.Unmet{Code: code, About: f.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
@@ -121,7 +125,7 @@ func DatabaseAt(held state.BackupData, name string) string {
 }
 
 func (f filesBack) placeRefusal(place *cluster.Source, placed bool) *cluster.Unmet {
-	id, n := f.held.ID(), f.cluster.Node(place.Node)
+	id, n := f.held.ID(), f.Cluster.Node(place.Node)
 	export := "requeen backup files -out found -- " + f.backup.ID + " " + id + " " + strings.Join(lists.Map(f.paths, words.Argument), " ")
 	isPending := func(r *cluster.PendingRestore) bool { return slices.Contains(r.Sources, id) }
 	switch {
@@ -129,7 +133,7 @@ func (f filesBack) placeRefusal(place *cluster.Source, placed bool) *cluster.Unm
 		return f.refuse(diag.FilesUnfit, "Get the files onto this machine: "+export, "The configuration has no place for %s of %s", id, f.held.Node)
 	case !isInReach(n):
 		return f.refuse(diag.FilesUnfit, "Bring "+place.Node+" back. Or get the files onto this machine: "+export, "%s is on %s, which can't be reached", id, place.Node)
-	case slices.ContainsFunc(f.cluster.PendingRestores(), isPending):
+	case slices.ContainsFunc(f.Cluster.PendingRestores(), isPending):
 		return f.refuse(diag.FilesUnfit, "Finish that first: requeen apply", "A restore of all of %s was interrupted", id)
 	case n.Content(place) == cluster.ContentMissing:
 		return f.refuse(diag.FilesUnfit, "Restore all of it: "+f.wholeCommand(), "%s is gone from %s", id, place.Node)
@@ -173,7 +177,7 @@ func (f filesBack) mountHazards(n *cluster.Node, place *cluster.Source) {
 		if c.Service != "" {
 			where, restart = "a manager", "docker service update --force "+c.Service
 		}
-		f.plan.Hazards = append(f.plan.Hazards, document.Hazard{Code: diag.FileMountedAlone, Node: place.Node, Remedy: "Restart it after the restore, on " + where,
+		f.Plan.Hazards = append(f.Plan.Hazards, document.Hazard{Code: diag.FileMountedAlone, Node: place.Node, Remedy: "Restart it after the restore, on " + where,
 			Text: fmt.Sprintf("%s mounts %s alone. It keeps seeing the current file until it starts again.", cmp.Or(c.Service, c.Name), c.Mounts[at].Source)}.AsTask(document.TaskRequired, restart))
 	}
 }
@@ -184,12 +188,12 @@ func (p *Planner) middlewareSteps(r Restore) {
 	routes := lists.Filter(r.List, func(d Restored) bool { return d.Held.Inside != nil && d.Held.File && path.Dir(d.Place.Path)+"/" == dir })
 	for _, list := range words.Alike(routes, func(d Restored) string { return d.Held.Inside.Source + " " + d.Held.Earlier }) {
 		d := list[0]
-		from := p.Holder(r.From, d.Held.Earlier)
+		from := p.Places.Holder(r.From, d.Held.Earlier)
 		top := strings.TrimSuffix(d.Place.Path, "/"+d.Held.Inside.Path)
 		id := p.Step(d.Node, document.RestoreFiles, document.Safe, restoreDataTimeout, document.DataRestore{ID: p.restoreID(from, "middlewares"), Backup: from.Backup.ID,
 			Kind: d.Held.Kind, Name: d.Held.Inside.Source, Path: top, ObjectSHA256: d.object.SHA256,
 			Paths: []string{strings.TrimPrefix(panels.MiddlewaresFile, top+"/")}, Routes: lists.Map(list, func(d Restored) string { return d.Place.Path })},
 			"Adds the redirects and logins to %s that the restored routes need, if they are gone. Its other entries stay", name)
-		p.plan.Steps[id-1].Repository = from.Repository
+		p.Plan.Steps[id-1].Repository = from.Repository
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -22,8 +23,8 @@ import (
 // for, and sentences on those that stay down or lack data because a manager is lost. r.From may be nil.
 func (p *Planner) Forecast(r Restore) (awaited, lacks []string) {
 	world := p.recovered(r)
-	if p.plan.Recovery.Rung == document.RungForce {
-		p.plan.Recovery.Ties = ties(r, world.Results())
+	if p.Plan.Recovery.Rung == document.RungForce {
+		p.Plan.Recovery.Ties = ties(r, world.Results())
 		world = p.recovered(r)
 	}
 	results, list := world.Results(), world.Containers()
@@ -32,8 +33,8 @@ func (p *Planner) Forecast(r Restore) (awaited, lacks []string) {
 		a := &r.To.Services[i]
 		result := lists.Find(results, func(o forecast.Result) bool { return o.Name == a.Name })
 		f := p.serviceForecast(r, a, result)
-		p.plan.Services = append(p.plan.Services, f)
-		isOfLostManager := p.plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.Homes, r.isLostManager)
+		p.Plan.Services = append(p.Plan.Services, f)
+		isOfLostManager := p.Plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.Homes, r.isLostManager)
 		switch {
 		case isOfLostManager && result.Outcome.IsTrouble():
 			result.Remedy = successorWords(world, result)
@@ -56,15 +57,15 @@ func (p *Planner) Forecast(r Restore) (awaited, lacks []string) {
 	}
 	for _, text := range slices.Sorted(maps.Keys(problems)) {
 		names := problems[text]
-		p.hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"), words.Few(names, 8), text)
+		p.Hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"), words.Few(names, 8), text)
 	}
-	p.plan.Applications = forecast.Sorted(list)
+	p.Plan.Applications = forecast.Sorted(list)
 	return awaited, lacks
 }
 
 // recovered returns the swarm at the end of the recovery.
 func (p *Planner) recovered(r Restore) *forecast.World {
-	swarm := forecast.Recovery{Services: r.To.Services, Constraints: r.To.constraints, Steps: p.plan.Steps, Ties: p.plan.Recovery.Ties,
+	swarm := forecast.Recovery{Services: r.To.Services, Constraints: r.To.constraints, Steps: p.Plan.Steps, Ties: p.Plan.Recovery.Ties,
 		Formers:  lists.Map(r.To.Formers, func(f cluster.Former) state.BackupNode { return f.BackupNode }),
 		IsSpared: func(m state.DataMount) bool { return p.isSpared(r, m) }}
 	for _, n := range r.To.Nodes {
@@ -74,13 +75,13 @@ func (p *Planner) recovered(r Restore) *forecast.World {
 			swarm.Formers = append(swarm.Formers, state.BackupNode{NodeID: n.ID, Hostname: n.Hostname})
 		}
 	}
-	for _, n := range p.cluster.Nodes {
+	for _, n := range p.Cluster.Nodes {
 		if availability := n.Declared.Availability; availability != "" && availability != schema.AvailabilityActive && n.NodeID() != "" {
 			entry := state.SwarmNode{ID: n.NodeID(), Hostname: n.Host.Hostname, Role: n.Declared.Role, Availability: availability, Labels: n.Declared.Labels}
 			swarm.Nodes = append(swarm.Nodes, forecast.Node{SwarmNode: entry, Declared: n, HasUnknownLabels: n.Declared.Labels == nil})
 		}
 	}
-	return forecast.Recovered(p.cluster, swarm)
+	return forecast.Recovered(p.Cluster, swarm)
 }
 
 // wasManager reports whether the log of the manager that makes the new cluster lists a node as a manager.
@@ -113,7 +114,7 @@ func successorWords(world *forecast.World, r forecast.Result) string {
 	case world.Successor(home) == nil:
 		return fmt.Sprintf("If %s is gone for good, remove its block, write replaces = [%[1]q] into that of its successor, and then: requeen apply", home.Name)
 	case r.Backup != "":
-		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s", r.Backup, Flags("only", r.Copies))
+		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s", r.Backup, selection.Flags("only", r.Copies))
 	}
 	return ""
 }
@@ -160,9 +161,9 @@ func (p *Planner) isSpared(r Restore, m state.DataMount) bool {
 	if r.From == nil || isRestored {
 		return false
 	}
-	isThere := slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Fresh() && hasSource(n.Host.Storage, m) })
+	isThere := slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.Fresh() && hasSource(n.Host.Storage, m) })
 	isDismissed := m.Directory() == "" && p.isDismissed(r.From.Backup, m.Source)
-	return p.isMadeEmpty(r, m.Directory()) || p.plan.Recovery.Rung == document.RungRestore && (isThere || isDismissed)
+	return p.isMadeEmpty(r, m.Directory()) || p.Plan.Recovery.Rung == document.RungRestore && (isThere || isDismissed)
 }
 
 // ran reports whether a service worked at the backup's time, or only waited for something that the restore brings.
@@ -212,7 +213,7 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 		}
 		return
 	}
-	image := p.plan.ImageOf(a.Name)
+	image := p.Plan.ImageOf(a.Name)
 	if slices.ContainsFunc(takers, func(n TargetNode) bool {
 		return n.Declared != nil && hasImage(n.Declared, &state.BackupImage{Reference: cmp.Or(image.Pin, a.Image)}, nil, false)
 	}) {
@@ -222,12 +223,12 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	f.Image = document.ImageFromRegistry
 	tag, _ := state.SplitImage(a.Image)
 	wasLocal := slices.ContainsFunc(r.From.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
-	needsRegistry := len(image.Questions) > 0 && !p.runsOn(a, func(*cluster.Node) bool { return true })
+	needsRegistry := len(image.Questions) > 0 && !p.Images.runsOn(a, func(*cluster.Node) bool { return true })
 	mayBeOnNodes := !areAllNew(takers) && image.Pull == "" && !needsRegistry
 	switch {
 	case image.Gone && !wasLocal:
 		f.Problems = append(f.Problems, goneWords(image))
-	case mayBeOnNodes, p.cluster.Observed.Registries[cmp.Or(image.Pin, a.Image)].Has == state.Present:
+	case mayBeOnNodes, p.Cluster.Observed.Registries[cmp.Or(image.Pin, a.Image)].Has == state.Present:
 	case wasLocal:
 		f.Problems = append(f.Problems, "its image "+tag+" is not restored, and no registry is known to have it")
 	default:

@@ -22,12 +22,12 @@ func holderOf(b *state.Backup, held state.BackupData) *state.Backup {
 }
 
 // Holder returns the backup from which c has borrowed a part, or c for the ID "". It prefers the repository of c.
-func (p *Planner) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
+func (p *Places) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
 	if id == "" {
 		return c
 	}
-	for _, r := range append([]*state.Repository{p.cluster.Observed.Repository(c.Repository)}, p.cluster.PlacesFirst()...) {
-		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && lineage.Fault(b, p.in.Now) == "" }); b != nil {
+	for _, r := range append([]*state.Repository{p.Cluster.Observed.Repository(c.Repository)}, p.Cluster.PlacesFirst()...) {
+		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && lineage.Fault(b, p.In.Now) == "" }); b != nil {
 			return &lineage.Candidate{Backup: b, Repository: r.Name}
 		}
 	}
@@ -48,8 +48,8 @@ func (p *Planner) earlierHazard(r Restore) {
 			ids = append(ids, d.Held.ID())
 		}
 		held := group[0].Held
-		p.hazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s", r.From.Backup.ID, words.Few(ids, 8),
-			held.Earlier, words.Span(p.in.Now.Sub(held.TakenAt)), words.Plural(len(ids), "it", "them"))
+		p.Hazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s", r.From.Backup.ID, words.Few(ids, 8),
+			held.Earlier, words.Span(p.In.Now.Sub(held.TakenAt)), words.Plural(len(ids), "it", "them"))
 	}
 }
 
@@ -63,10 +63,10 @@ func (r Restore) waitedForNode(a *state.Application) bool {
 // ComesAlong tells what of a backup's data is restored with the swarm. What could not be
 // read when it was made is in no hand's power now: it keeps no swarm down, unless it is
 // asked for by name.
-func (p *Planner) ComesAlong(c *lineage.Candidate) func(id string) bool {
+func (p *Places) ComesAlong(c *lineage.Candidate) func(id string) bool {
 	return func(id string) bool {
-		staysAsItIs := p.in.Restore == "" && p.isInPlace(c.Backup, *c.Backup.Source(id))
-		return p.in.Wants(id) && !staysAsItIs && (slices.Contains(p.in.Only, id) || !madeWithout(c.Backup, id))
+		staysAsItIs := p.In.Restore == "" && p.isInPlace(c.Backup, *c.Backup.Source(id))
+		return p.WantsPart(id) && !staysAsItIs && (slices.Contains(p.In.Only, id) || !madeWithout(c.Backup, id))
 	}
 }
 
@@ -79,26 +79,26 @@ func madeWithout(b *state.Backup, id string) bool {
 // LackingData tells which declared data a backup that is restored does not hold, as the
 // first one after a recovery does not, and one of another block: services must not start
 // without their data in silence. An older backup that holds it is named.
-func (p *Planner) LackingData(c *lineage.Candidate, target *cluster.Node) {
+func (p *Places) LackingData(c *lineage.Candidate, target *cluster.Node) {
 	var list []string
-	for _, d := range p.cluster.Sources {
+	for _, d := range p.Cluster.Sources {
 		id := d.ID()
-		if d.Found || c.Backup.Holds(id) || !p.in.Wants(id) || slices.Contains(list, id) {
+		if d.Found || c.Backup.Holds(id) || !p.WantsPart(id) || slices.Contains(list, id) {
 			continue
 		}
 		list = append(list, id)
 		also := ""
 		if other := p.Holding(id, c.Backup, d.Block); other != nil {
-			also = ". Backup " + other.ID + " (" + words.Span(p.in.Now.Sub(other.TakenAt)) + " old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
+			also = ". Backup " + other.ID + " (" + words.Span(p.In.Now.Sub(other.TakenAt)) + " old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
 		}
-		p.hazard(diag.DataNotHeld, 0, target.Declared.Name, "Backup %s does not hold %s. Services that use it start with the data that is there now, or with none%s", c.Backup.ID, id, also)
+		p.Hazard(diag.DataNotHeld, 0, target.Declared.Name, "Backup %s does not hold %s. Services that use it start with the data that is there now, or with none%s", c.Backup.ID, id, also)
 	}
 }
 
 // Holding is the newest other backup of a block that holds a source, nil where there is none.
 // Where the first one is a safety copy, which is of no block, it may be of any.
-func (p *Planner) Holding(id string, than *state.Backup, block string) *state.Backup {
-	c := p.builder.NewestUsable(func(b *state.Backup) bool {
+func (p *Places) Holding(id string, than *state.Backup, block string) *state.Backup {
+	c := p.finder.NewestUsable(func(b *state.Backup) bool {
 		id := id
 		if listed := than.Source(id); listed != nil && b.CopyOf(*listed) != nil {
 			id = b.CopyOf(*listed).ID()
@@ -112,12 +112,12 @@ func (p *Planner) Holding(id string, than *state.Backup, block string) *state.Ba
 }
 
 // useAnother says which backup to take for data that one was made without.
-func (p *Planner) useAnother(id string, than *state.Backup) string {
+func (p *Places) useAnother(id string, than *state.Backup) string {
 	if other := p.Holding(id, than, than.Backup); other != nil {
 		if listed := than.Source(id); listed != nil {
 			id = other.CopyOf(*listed).ID()
 		}
-		return fmt.Sprintf("Backup %s (%s old) has it: requeen plan -restore=%s -only=%s.", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), other.ID, id)
+		return fmt.Sprintf("Backup %s (%s old) has it: requeen plan -restore=%s -only=%s.", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.ID, id)
 	}
 	return "Use another backup."
 }
@@ -125,7 +125,7 @@ func (p *Planner) useAnother(id string, than *state.Backup) string {
 // Former relates a restore to the unfinished ones that have its sources or services. Such a restore ends with this
 // one if nothing is left of it, and otherwise keeps its other applications stopped. Former refuses to start an
 // application without data that it waits for, unless those are excluded by name.
-func (p *Planner) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
+func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	isBrought := func(source string) bool { return brings(r.List, source) }
 	isStopped := func(service string) bool {
 		return slices.ContainsFunc(r.List, func(d Restored) bool { return slices.Contains(d.Place.Quiesce, service) })
@@ -133,17 +133,17 @@ func (p *Planner) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	var own []string
 	for _, d := range r.List {
 		own = append(own, p.applicationsNeeding(r.From.Backup, d.Held)...)
-		own = append(own, lists.Map(d.Place.Quiesce, p.cluster.ApplicationOf)...)
+		own = append(own, lists.Map(d.Place.Quiesce, p.Cluster.ApplicationOf)...)
 	}
-	for _, former := range p.cluster.PendingRestores() {
+	for _, former := range p.Cluster.PendingRestores() {
 		if !slices.ContainsFunc(slices.Concat(former.Waiting, former.Again), isStopped) && !slices.ContainsFunc(former.Sources, isBrought) {
 			continue
 		}
-		if former.Rollback != nil && !former.Ending && !p.in.RollsBack {
+		if former.Rollback != nil && !former.Ending && !p.RollsBack() {
 			return UnfinishedRollback(goal, former)
 		}
 		left := lists.Filter(former.Sources, func(source string) bool {
-			return isData(source) && !isBrought(source) && !state.NamedBy(p.in.Exclude, source)
+			return isData(source) && !isBrought(source) && !state.NamedBy(p.In.Exclude, source)
 		})
 		if former.Ending || len(left) == 0 {
 			r.InPlaceOf, r.Withheld = append(r.InPlaceOf, former.ID), append(r.Withheld, former.Waiting...)
@@ -159,7 +159,7 @@ func (p *Planner) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 			r.TakesOver = map[string][]string{}
 		}
 		r.TakesOver[former.ID] = lists.AppendNew([]string{}, slices.Concat(parts, lists.Filter(former.Sources, isBrought))...)
-		r.Withheld = append(r.Withheld, lists.Filter(former.Waiting, func(service string) bool { return slices.Contains(own, p.cluster.ApplicationOf(service)) })...)
+		r.Withheld = append(r.Withheld, lists.Filter(former.Waiting, func(service string) bool { return slices.Contains(own, p.Cluster.ApplicationOf(service)) })...)
 	}
 	return nil
 }
@@ -170,8 +170,8 @@ func isData(source string) bool {
 
 // partsOfApplications returns the data and containers of an unfinished restore that belong to some applications.
 // It returns all sources of a restore that can't be divided.
-func (p *Planner) partsOfApplications(former *cluster.PendingRestore, applications []string) []string {
-	hasRecord := slices.ContainsFunc(p.cluster.Observed.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == former.ID })
+func (p *Places) partsOfApplications(former *cluster.PendingRestore, applications []string) []string {
+	hasRecord := slices.ContainsFunc(p.Cluster.Observed.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == former.ID })
 	if !hasRecord || former.Rollback != nil {
 		return former.Sources
 	}
@@ -188,13 +188,13 @@ func (p *Planner) partsOfApplications(former *cluster.PendingRestore, applicatio
 	})
 	return append(parts, lists.Filter(former.Stopped, func(id string) bool {
 		name, _ := state.SplitContainerID(id)
-		return isOwn(p.cluster.ApplicationOf(name))
+		return isOwn(p.Cluster.ApplicationOf(name))
 	})...)
 }
 
 // backupListing returns a backup that lists a source or container, the preferred one if that does, or nil.
-func (p *Planner) backupListing(part, preferred string) (found *state.Backup) {
-	for _, repository := range p.cluster.Observed.Repositories {
+func (p *Places) backupListing(part, preferred string) (found *state.Backup) {
+	for _, repository := range p.Cluster.Observed.Repositories {
 		for i := range repository.Backups {
 			b := &repository.Backups[i]
 			isListed := b.Source(part) != nil || b.Container(part) != nil
@@ -207,9 +207,9 @@ func (p *Planner) backupListing(part, preferred string) (found *state.Backup) {
 }
 
 // applicationsNeeding returns the applications that use a source now, or did when the backup was made.
-func (p *Planner) applicationsNeeding(b *state.Backup, held state.BackupData) []string {
-	place, _ := p.cluster.PlaceOf(b, held)
-	services := p.cluster.Observed.Swarm.Applications
+func (p *Places) applicationsNeeding(b *state.Backup, held state.BackupData) []string {
+	place, _ := p.Cluster.PlaceOf(b, held)
+	services := p.Cluster.Observed.Swarm.Applications
 	users := slices.Concat(place.Quiesce, held.Containers)
 	if place.Dump != nil {
 		users = slices.Concat(users, clientsOf(place.Dump, services), []string{place.Dump.Service})
@@ -219,7 +219,7 @@ func (p *Planner) applicationsNeeding(b *state.Backup, held state.BackupData) []
 			users = append(users, a.Name)
 		}
 	}
-	names := append(lists.Map(users, p.cluster.ApplicationOf), held.Application)
+	names := append(lists.Map(users, p.Cluster.ApplicationOf), held.Application)
 	for _, c := range b.Containers {
 		if slices.Contains(held.Containers, c.Name) || mounts(c.Mounts, place) {
 			names = append(names, c.Application)
@@ -229,8 +229,8 @@ func (p *Planner) applicationsNeeding(b *state.Backup, held state.BackupData) []
 }
 
 // takesOverStopped reports whether a restore has to start a container that a former one has stopped.
-func (p *Planner) takesOverStopped(r Restore, container string) bool {
-	return len(r.TakesOver) > 0 && slices.ContainsFunc(p.cluster.PendingRestores(), func(former *cluster.PendingRestore) bool {
+func (p *Places) takesOverStopped(r Restore, container string) bool {
+	return len(r.TakesOver) > 0 && slices.ContainsFunc(p.Cluster.PendingRestores(), func(former *cluster.PendingRestore) bool {
 		return slices.Contains(r.TakesOver[former.ID], container) && slices.Contains(former.Stopped, container)
 	})
 }

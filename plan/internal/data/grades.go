@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-func databaseNames(list []state.Database) string {
+func DatabaseNames(list []state.Database) string {
 	var names []string
 	for _, db := range list {
 		names = lists.AppendNew(names, db.Words())
@@ -26,16 +26,16 @@ func databaseNames(list []state.Database) string {
 // lackHazards names what the databases of a restored source come back without. On a destructive step the hazard
 // would need an approval of its own, so it is of no step.
 func (p *Planner) lackHazards(r Restore, held state.BackupData) {
-	replicas := p.Holder(r.From, held.Earlier).Backup.Replicas(held)
+	replicas := p.Places.Holder(r.From, held.Earlier).Backup.Replicas(held)
 	fillsStandbys := len(replicas) > 0 && !slices.ContainsFunc(replicas, func(o state.Replica) bool {
 		return !slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.ID() == o.Source })
 	})
 	for _, db := range held.Databases {
 		if db.Lacks == database.Slots && fillsStandbys {
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "If other consumers had slots, set them up anew.",
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "If other consumers had slots, set them up anew.",
 				Text: db.Words() + " gets back only the replication slots of its standbys."}.AsTask(document.TaskOptional))
 		} else if db.Lacks != "" {
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: diag.Remedy(diag.DatabaseLacks),
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: diag.Remedy(diag.DatabaseLacks),
 				Text: words.Sentence(db.Words() + " comes back without " + db.Lacks)}.AsTask(document.TaskRequired))
 		}
 	}
@@ -43,7 +43,7 @@ func (p *Planner) lackHazards(r Restore, held state.BackupData) {
 
 // standbyWords returns a sentence on the standbys of a restore, "" where no restored server has a replica.
 func (p *Planner) standbyWords(r Restore) string {
-	if !slices.ContainsFunc(r.List, func(d Restored) bool { return len(p.Holder(r.From, d.Held.Earlier).Backup.Replicas(d.Held)) > 0 }) {
+	if !slices.ContainsFunc(r.List, func(d Restored) bool { return len(p.Places.Holder(r.From, d.Held.Earlier).Backup.Replicas(d.Held)) > 0 }) {
 		return ""
 	}
 	return " Then fills each restored PostgreSQL standby from its primary, makes its slot, and checks that all standbys follow."
@@ -58,13 +58,13 @@ func (p *Planner) otherVersionHazard(r Restore, holder *state.Backup, held state
 		if r.To != nil && state.FindApplication(r.To.Services, name) != nil {
 			return state.FindApplication(r.To.Services, name).Image
 		}
-		if a := p.cluster.Application(name); a != nil {
+		if a := p.Cluster.Application(name); a != nil {
 			return a.Image
 		}
 		return r.From.Backup.ImageOf(name)
 	})
 	if was != "" {
-		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.ServiceWontRun, Remedy: "If it does not start, restore the files with their image",
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceWontRun, Remedy: "If it does not start, restore the files with their image",
 			Text: fmt.Sprintf("The database in %s was written by %s, and gets %s. Another major version can't start on its files.", held.ID(), was, now),
 		}.AsTask(document.TaskRequired, restoreCommand(holder, "application."+held.Application)))
 	}
@@ -73,15 +73,15 @@ func (p *Planner) otherVersionHazard(r Restore, holder *state.Backup, held state
 // LostDatabasesHazard names the databases that a restore can't bring back, since their files were in no source.
 func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name string) bool) {
 	lost := slices.DeleteFunc(slices.Clone(b.Homeless), func(db state.Database) bool {
-		return !isRestored(db.Name) || state.NamedBy(p.in.Exclude, "service."+db.Name) || state.NamedBy(p.in.Exclude, state.ContainerPart+"."+db.Name)
+		return !isRestored(db.Name) || state.NamedBy(p.In.Exclude, "service."+db.Name) || state.NamedBy(p.In.Exclude, state.ContainerPart+"."+db.Name)
 	})
 	if len(lost) > 0 {
 		kind := document.TaskMissing
-		if p.plan.Recovery != nil && p.plan.Recovery.Rung != document.RungRestore { // its container may have survived
+		if p.Plan.Recovery != nil && p.Plan.Recovery.Rung != document.RungRestore { // its container may have survived
 			kind = document.TaskRequired
 		}
-		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseHomeless,
-			Text:   fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. A new container starts empty.", b.ID, databaseNames(lost)),
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseHomeless,
+			Text:   fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. A new container starts empty.", b.ID, DatabaseNames(lost)),
 			Remedy: "If an old container still exists, copy the files out of it first. Afterwards mount a named volume at the data directory.",
 			Task:   document.Task{Kind: kind, Instruction: "Mount a named volume at the data directory, and fill the database again."}})
 	}
@@ -89,7 +89,7 @@ func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name stri
 
 // gradeHazards reports the faults of a restored copy, and a newer copy that was passed over.
 func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
-	holder := p.Holder(r.From, held.Earlier)
+	holder := p.Places.Holder(r.From, held.Earlier)
 	p.olderCopyHazard(step, r, holder.Backup, held)
 	p.otherVersionHazard(r, holder.Backup, held)
 	id := storedID(held)
@@ -97,20 +97,20 @@ func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 	if grade == state.GradeGood && !isDamaged {
 		return
 	}
-	better := p.builder.NewestUsable(func(b *state.Backup) bool {
+	better := p.finder.NewestUsable(func(b *state.Backup) bool {
 		isBeforeLoss := held.LostSince == "" || b.ID <= held.LostSince
 		hasOnlyEarlierLoss := b.ID == held.LostSince && b.Grade(id) == state.GradeSuspect
 		return hasOnlyEarlierLoss || b.HoldsAny(id) && b.Grade(id).IsGood() && (isDamaged || b.Grade(id) > grade) && isBeforeLoss
 	})
 	offer, subject := "", fmt.Sprintf("The copy of %s in backup %s", id, holder.Backup.ID)
 	if better != nil {
-		offer = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s", better.Backup.ID, words.Span(p.in.Now.Sub(better.Backup.TakenAt)), held.ID())
+		offer = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s", better.Backup.ID, words.Span(p.In.Now.Sub(better.Backup.TakenAt)), held.ID())
 	}
 	if isDamaged {
-		p.hazard(diag.SourcesDamaged, step, "", "%s is damaged in repository %q. Files that no other repository has will be missing%s", subject, holder.Repository, offer)
+		p.Hazard(diag.SourcesDamaged, step, "", "%s is damaged in repository %q. Files that no other repository has will be missing%s", subject, holder.Repository, offer)
 	}
 	if grade == state.GradeBusy {
-		p.hazard(diag.DataWhileWritten, step, "", "%s may be damaged: %s%s", subject, held.Doubt(), offer)
+		p.Hazard(diag.DataWhileWritten, step, "", "%s may be damaged: %s%s", subject, held.Doubt(), offer)
 	}
 	if grade.IsGood() {
 		return
@@ -133,7 +133,7 @@ func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 			kind = document.TaskMissing
 		}
 	}
-	p.plan.Hazards = append(p.plan.Hazards, h.AsTask(kind, commands...))
+	p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(kind, commands...))
 }
 
 // storedID returns the ID under which manifests list a restored source.
@@ -155,7 +155,7 @@ func (p *Planner) lostTablesWords(c *lineage.Candidate, source string) string {
 	if held == nil || !held.HasLostRows() {
 		return ""
 	}
-	names := verdict.LostTableNames(held, p.Holder(c, held.LostSince).Backup.Source(source))
+	names := verdict.LostTableNames(held, p.Places.Holder(c, held.LostSince).Backup.Source(source))
 	if len(names) == 0 {
 		return ""
 	}
@@ -165,7 +165,7 @@ func (p *Planner) lostTablesWords(c *lineage.Candidate, source string) string {
 // olderCopyHazard asks for an approval if requeen has chosen a copy although there is a newer one.
 func (p *Planner) olderCopyHazard(step int, r Restore, holder *state.Backup, held state.BackupData) {
 	id := storedID(held)
-	newer := p.builder.NewerChoice(holder, func(b *state.Backup) bool {
+	newer := p.finder.NewerChoice(holder, func(b *state.Backup) bool {
 		d := b.Source(id)
 		hasFailedInUse := d != nil && d.Missing && !d.Skipped && r.Purpose == Recovery
 		return hasFailedInUse || b.HoldsAny(id) && !b.Grade(id).IsTrusted() || b.ID == r.From.Backup.ID && held.PassedOver != ""
@@ -176,7 +176,7 @@ func (p *Planner) olderCopyHazard(step int, r Restore, holder *state.Backup, hel
 	h := document.Hazard{Code: diag.OlderCopyUsed, Remedy: "Approve this, or leave it out with -exclude.",
 		Text: fmt.Sprintf("%s comes from the older backup %s, and lacks %s of later work. In backup %s %s.",
 			id, holder.ID, words.Span(newer.TakenAt.Sub(holder.TakenAt)), newer.ID, newer.Doubt(id))}
-	if isApprovedAsReplacement := r.Purpose != Recovery && p.plan.Steps[step-1].Risk == document.Destructive; isApprovedAsReplacement {
+	if isApprovedAsReplacement := r.Purpose != Recovery && p.Plan.Steps[step-1].Risk == document.Destructive; isApprovedAsReplacement {
 		h.Code, h.Step = diag.DataReplaced, step
 	}
 	if newer.Holds(id) {
@@ -189,5 +189,5 @@ func (p *Planner) olderCopyHazard(step int, r Restore, holder *state.Backup, hel
 		}
 		h = h.AsTask(document.TaskOptional, restoreCommand(newer, held.ID()))
 	}
-	p.plan.Hazards = append(p.plan.Hazards, h)
+	p.Plan.Hazards = append(p.Plan.Hazards, h)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // loadTimeout is how long nothing of an image may move. An engine unpacks it in silence.
@@ -30,15 +31,15 @@ type ImageLoad struct {
 
 // ImageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
 // another image under the tag.
-func (p *Planner) ImageLoads(b *state.Backup, to *Target, wanted func(id string) bool, replace bool) (list []ImageLoad) {
+func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) bool, replace bool) (list []ImageLoad) {
 	held := p.storedImages(b, wanted)
 	list = p.pinLoads(to, held)
 	for _, d := range held {
 		load, reference := ImageLoad{Held: d}, d.Image.Reference
 		all := UsersOfImage(to, reference)
-		users := lists.Filter(all, func(a *state.Application) bool { return p.plan.ImageOf(a.Name).Pin == "" })
+		users := lists.Filter(all, func(a *state.Application) bool { return p.Plan.ImageOf(a.Name).Pin == "" })
 		if len(users) < len(all) { // the tag does not move for services that are not restored
-			users = lists.Filter(users, func(a *state.Application) bool { return p.plan.ImageOf(a.Name).Service != "" })
+			users = lists.Filter(users, func(a *state.Application) bool { return p.Plan.ImageOf(a.Name).Service != "" })
 		}
 		takers, forContainers := imageTakers(to, users), p.containerNodes(b, reference)
 		if len(users) == 0 && len(all)+len(forContainers) > 0 {
@@ -74,10 +75,10 @@ func (p *Planner) ImageLoads(b *state.Backup, to *Target, wanted func(id string)
 }
 
 // storedImages returns the wanted images that can be read from a backup.
-func (p *Planner) storedImages(b *state.Backup, wanted func(id string) bool) []state.BackupData {
+func (p *Images) storedImages(b *state.Backup, wanted func(id string) bool) []state.BackupData {
 	return lists.Filter(b.Data, func(d state.BackupData) bool {
 		isStored := d.Image != nil && !d.Missing
-		return isStored && wanted(d.ID()) && !p.resticLack(b, d, nil).Exists()
+		return isStored && wanted(d.ID()) && !p.places.resticLack(b, d, nil).Exists()
 	})
 }
 
@@ -124,19 +125,19 @@ func hasImage(n *cluster.Node, image *state.BackupImage, users []*state.Applicat
 }
 
 // runsOn reports whether a service has tasks, and all of them are on hosts that still have their IDs and are fit.
-func (p *Planner) runsOn(a *state.Application, fit func(*cluster.Node) bool) bool {
+func (p *Images) runsOn(a *state.Application, fit func(*cluster.Node) bool) bool {
 	return a.Ran() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		return !slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) && fit(n) })
+		return !slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) && fit(n) })
 	})
 }
 
 // variantFor returns the image that a node gets of those with one reference: the one that it had, else one of
 // its architecture, else the first.
-func (p *Planner) variantFor(n *cluster.Node, held []state.BackupData, reference string) state.BackupData {
+func (p *Images) variantFor(n *cluster.Node, held []state.BackupData, reference string) state.BackupData {
 	variants := slices.DeleteFunc(slices.Clone(held), func(d state.BackupData) bool { return d.Image.Reference != reference })
 	for _, is := range []func(state.BackupData) bool{
 		func(d state.BackupData) bool {
-			return runsThere(d.Image, n) && p.cluster.Successor(d.Node, d.NodeID) == n
+			return runsThere(d.Image, n) && p.Cluster.Successor(d.Node, d.NodeID) == n
 		},
 		func(d state.BackupData) bool { return runsThere(d.Image, n) },
 	} {
@@ -181,14 +182,14 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	}
 	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, loadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
 		state.SourceSubject(load.Held.Name), words.DecimalSize(load.Held.Bytes), work.Backup, words.Some(names), moved)
-	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].With = p.Holder(r.From, load.Held.Earlier).Repository, slices.Clip(names[1:])
-	p.plan.Steps[id-1].Origin = &document.Origin{Application: load.Held.Application, TakenAt: holderOf(b, load.Held).FirstRead()}
+	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].With = p.Places.Holder(r.From, load.Held.Earlier).Repository, slices.Clip(names[1:])
+	p.Plan.Steps[id-1].Origin = &document.Origin{Application: load.Held.Application, TakenAt: holderOf(b, load.Held).FirstRead()}
 	if r.Purpose == Rollback && load.MovesTag() {
-		p.plan.Steps[id-1].Risk = document.Destructive
-		p.hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference, words.Span(p.in.Now.Sub(b.FirstRead())))
+		p.Plan.Steps[id-1].Risk = document.Destructive
+		p.Hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference, words.Span(p.In.Now.Sub(b.FirstRead())))
 	}
 	if len(foreign) > 0 {
-		p.hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.Held.Name), image.Platform, words.Some(foreign))
+		p.Hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.Held.Name), image.Platform, words.Some(foreign))
 	}
 }
 
@@ -202,7 +203,7 @@ func ImagePart(reference string) string {
 
 // imageChoice is the decision on the image of one service.
 type imageChoice struct {
-	*Planner
+	*Images
 	document.ServiceImage
 	nodes     []*cluster.Node
 	ran       []state.TaskImage
@@ -212,19 +213,19 @@ type imageChoice struct {
 
 // ChooseImages decides how some services get the images that they ran. It comes before ImageLoads and AdaptStep.
 // The services in required work now, and are not to be stopped for an image that can't be had.
-func (p *Planner) ChooseImages(from *lineage.Candidate, to *Target, services, required []string) {
+func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, required []string) {
 	for i := range to.Services {
 		a := &to.Services[i]
-		if !slices.Contains(services, a.Name) || a.Image == "" || p.plan.ImageOf(a.Name).Service != "" {
+		if !slices.Contains(services, a.Name) || a.Image == "" || p.Plan.ImageOf(a.Name).Service != "" {
 			continue
 		}
-		c := imageChoice{Planner: p, nodes: p.expectedNodes(a, to),
+		c := imageChoice{Images: p, nodes: p.expectedNodes(a, to),
 			ServiceImage: document.ServiceImage{Service: a.Name, Reference: a.Image, Repository: from.Repository, Backup: from.Backup.ID}}
 		if len(c.nodes) == 0 {
 			continue
 		}
 		c.Nodes = lists.Map(c.nodes, func(n *cluster.Node) string { return n.Declared.Name })
-		if !state.NamedBy(p.in.Exclude, ImagePart(a.Image)) {
+		if !state.NamedBy(p.In.Exclude, ImagePart(a.Image)) {
 			c.read(from.Backup)
 		}
 		if len(c.stored) > 0 {
@@ -234,13 +235,13 @@ func (p *Planner) ChooseImages(from *lineage.Candidate, to *Target, services, re
 		}
 		c.Required = c.Pull != "" && slices.Contains(required, a.Name)
 		if c.Pull != "" || len(c.IDs)+len(c.Questions) > 0 {
-			p.plan.Images = append(p.plan.Images, c.ServiceImage)
+			p.Plan.Images = append(p.Plan.Images, c.ServiceImage)
 		}
 	}
 }
 
 // expectedNodes returns the nodes that may run a service, and of those only the ones that do so now, if any does.
-func (p *Planner) expectedNodes(a *state.Application, to *Target) []*cluster.Node {
+func (p *Images) expectedNodes(a *state.Application, to *Target) []*cluster.Node {
 	takers := imageTakers(to, []*state.Application{a})
 	if current := lists.Filter(takers, func(n *cluster.Node) bool { return len(runningImages(n, a.Name)) > 0 }); len(current) > 0 {
 		return current
@@ -259,7 +260,7 @@ func runningImages(n *cluster.Node, service string) []string {
 // read collects what a backup records and holds of the image.
 func (c *imageChoice) read(b *state.Backup) {
 	c.ran = lists.Filter(b.TaskImages, func(t state.TaskImage) bool { return t.Service == c.Service && t.Reference == c.Reference })
-	all := c.storedImages(b, func(id string) bool { return !state.NamedBy(c.in.Exclude, id) })
+	all := c.storedImages(b, func(id string) bool { return !state.NamedBy(c.In.Exclude, id) })
 	for _, d := range all {
 		didRun := len(c.ran) == 0 || slices.ContainsFunc(c.ran, func(t state.TaskImage) bool { return t.ID == d.Image.ID })
 		if d.Image.Reference == c.Reference && didRun {
@@ -278,7 +279,7 @@ func (c *imageChoice) ask(reference string) state.RegistryAnswer {
 		return state.RegistryAnswer{Has: state.Absent}
 	}
 	c.Questions = lists.AppendNew(c.Questions, reference)
-	return c.cluster.Observed.Registries[reference]
+	return c.Cluster.Observed.Registries[reference]
 }
 
 func (c *imageChoice) isOther(id string) bool { return !slices.Contains(c.IDs, id) }
@@ -292,9 +293,9 @@ func (c *imageChoice) fromBackup() {
 	image, tag := c.stored[0].Image, c.ask(c.Reference)
 	c.Store = image.Store
 	// A living service may have a newer login than the backup, and get the answer that the plan did not get.
-	mayHaveMoved := tag.Has == state.Unknown && c.in.RollsBack && len(c.ran) > 0
+	mayHaveMoved := tag.Has == state.Unknown && c.RollsBack() && len(c.ran) > 0
 	isTagTaken := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
-	movesTag := c.plan.Move != nil || c.in.Restore != "" && c.in.Wants(c.stored[0].ID())
+	movesTag := c.Plan.Move != nil || c.In.Restore != "" && c.WantsPart(c.stored[0].ID())
 	switch {
 	case tag.Has == state.Present && c.isOther(tag.Digest), tag.Has != state.Present && c.sharesTag, mayHaveMoved && state.NamesRegistry(c.Reference):
 		c.Pin = state.LocalTag(c.Reference + "@" + image.ID)
@@ -312,7 +313,7 @@ func (c *imageChoice) fromRegistry() {
 		runsOther := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return slices.ContainsFunc(runningImages(n, c.Service), c.isOther) })
 		mayBeBuilt := ran.Digest == ran.ID // containerd's store has a digest for every image
 		isOnNodes := c.holders(c.Reference, ran.ID) == len(c.nodes)
-		acceptsTag := isOnNodes || !c.in.RollsBack // in a rollback, another image under the tag is the bad release
+		acceptsTag := isOnNodes || !c.RollsBack() // in a rollback, another image under the tag is the bad release
 		switch digest := c.Reference + "@" + ran.Digest; {
 		case isConfirmed && !runsOther:
 			wanted = digest
@@ -340,8 +341,8 @@ func (c *imageChoice) holders(reference, id string) int {
 }
 
 // pinLoads returns the loads that give pinned services their local tags. They replace nothing.
-func (p *Planner) pinLoads(to *Target, held []state.BackupData) (list []ImageLoad) {
-	pinned := lists.Filter(p.plan.Images, func(image document.ServiceImage) bool {
+func (p *Images) pinLoads(to *Target, held []state.BackupData) (list []ImageLoad) {
+	pinned := lists.Filter(p.Plan.Images, func(image document.ServiceImage) bool {
 		return state.IsLocalImage(image.Pin) && state.FindApplication(to.Services, image.Service) != nil
 	})
 	for _, group := range words.Alike(pinned, func(image document.ServiceImage) string { return image.Pin }) {
@@ -371,9 +372,9 @@ func goneWords(image document.ServiceImage) string {
 }
 
 // GoneImages refuses to stop a service for an image that nobody has, and warns of the other services without images.
-func (p *Planner) GoneImages(goal cluster.Goal) *cluster.Unmet {
+func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
 	var reasons, parts []string
-	for _, image := range p.plan.Images {
+	for _, image := range p.Plan.Images {
 		text := "Service " + image.Service + " could not start: " + goneWords(image) + "."
 		switch {
 		case image.Gone && image.Required && image.Pin != "":
@@ -381,27 +382,27 @@ func (p *Planner) GoneImages(goal cluster.Goal) *cluster.Unmet {
 		case image.Gone && image.Required:
 			reasons, parts = append(reasons, text), append(parts, "service."+image.Service)
 		case image.Gone:
-			p.hazard(diag.ServiceWontRun, 0, "", "%s", text)
+			p.Hazard(diag.ServiceWontRun, 0, "", "%s", text)
 		}
 	}
 	if len(reasons) == 0 {
 		return nil
 	}
 	remedy := diag.Remedy(diag.ImageGone)
-	if p.plan.Move == nil {
-		remedy = "Push the image to its registry again, or name another backup. To keep the current image, also on restored data, add" + Flags("exclude", parts)
+	if p.Plan.Move == nil {
+		remedy = "Push the image to its registry again, or name another backup. To keep the current image, also on restored data, add" + selection.Flags("exclude", parts)
 	}
 	return &cluster.Unmet{Code: diag.ImageGone, About: goal, Reason: strings.Join(reasons, " "), Remedy: remedy}
 }
 
 // goneImageHazard warns of a container whose image nobody has.
-func (p *Planner) goneImageHazard(b *state.Backup, c Container, work document.ContainerWork) {
+func (p *Images) goneImageHazard(b *state.Backup, c Container, work document.ContainerWork) {
 	isStored := slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		return d.Image != nil && !d.Missing && d.Image.Reference == c.Held.Image
 	})
-	if !isStored && p.cluster.Observed.Registries[work.ImageKey()].Has == state.Absent {
-		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.ServiceWontRun,
+	if !isStored && p.Cluster.Observed.Registries[work.ImageKey()].Has == state.Absent {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceWontRun,
 			Text:   fmt.Sprintf("Container %s can't be made: the image that it ran as %s is not in the backup, on %s or in a registry.", c.Held.Name, c.Held.Image, c.Node.Declared.Name),
-			Remedy: "Load that image on the node, or name another backup. To restore the rest, add" + Flags("exclude", []string{work.Source})})
+			Remedy: "Load that image on the node, or name another backup. To restore the rest, add" + selection.Flags("exclude", []string{work.Source})})
 	}
 }

@@ -27,8 +27,8 @@ type excluded struct {
 // excludedOf returns those of a restore's backup whose nodes can be reached.
 func (p *Planner) excludedOf(r Restore) (list []excluded) {
 	for _, e := range r.From.Backup.Excluded {
-		n := p.cluster.Successor(e.Node, e.NodeID)
-		if isInReach(n) && !state.NamedBy(p.in.Exclude, state.DataDirectory+"."+state.SourceName(e.Path, e.Node)) {
+		n := p.Cluster.Successor(e.Node, e.NodeID)
+		if isInReach(n) && !state.NamedBy(p.In.Exclude, state.DataDirectory+"."+state.SourceName(e.Path, e.Node)) {
 			list = append(list, excluded{e, n})
 		}
 	}
@@ -91,14 +91,14 @@ func (p *Planner) excludedSteps(r Restore, chosen func(excluded) bool) {
 			}
 		}
 		if len(files) > 0 {
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Node: n.Declared.Name,
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Node: n.Declared.Name,
 				Text:   fmt.Sprintf("Backup %s excludes the %s %s. No empty file is made in its place.", r.From.Backup.ID, words.Plural(len(files), "file", "files"), words.List(files)),
 				Remedy: fmt.Sprintf("A service that mounts a missing file does not start. Put the %s on %s yourself.", words.Plural(len(files), "file", "files"), n.Declared.Name)}.AsTask(document.TaskRequired))
 		}
 		if len(directories) > 0 {
 			id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
 				"Makes the excluded %s %s on %s: empty, with the former owner and mode", words.Plural(len(paths), "directory", "directories"), words.Few(paths, 8), n.Declared.Name)
-			p.plan.Steps[id-1].Excluded = directories
+			p.Plan.Steps[id-1].Excluded = directories
 		}
 	}
 }
@@ -124,17 +124,17 @@ func (d Restored) hasDataAtTarget() bool {
 }
 
 // sharers returns the node that restores a source on a share, and the new hosts of the other nodes that used it.
-func (p *Planner) sharers(d Restored) []*cluster.Node {
+func (p *Places) sharers(d Restored) []*cluster.Node {
 	return append([]*cluster.Node{d.Node}, slices.DeleteFunc(p.newSharers(d.Held), func(n *cluster.Node) bool { return n == d.Node })...)
 }
 
 // newSharers returns the new hosts of the nodes that used a source on a share.
-func (p *Planner) newSharers(held state.BackupData) (nodes []*cluster.Node) {
+func (p *Places) newSharers(held state.BackupData) (nodes []*cluster.Node) {
 	if held.Layout == nil {
 		return nil
 	}
 	for _, name := range held.Layout.Nodes {
-		if n := p.cluster.Successor(name, ""); isInReach(n) && n.Fresh() {
+		if n := p.Cluster.Successor(name, ""); isInReach(n) && n.Fresh() {
 			nodes = lists.AppendNew(nodes, n)
 		}
 	}
@@ -143,7 +143,7 @@ func (p *Planner) newSharers(held state.BackupData) (nodes []*cluster.Node) {
 
 // shareRefusals name the shares that hosts have not mounted. Their data would land on a local disk, where the
 // applications would work with an old copy, each node with its own.
-func (p *Planner) shareRefusals(list []Restored) (refusals []dataRefusal) {
+func (p *Places) shareRefusals(list []Restored) (refusals []dataRefusal) {
 	for _, d := range list {
 		refusals = append(refusals, shareRefusal(d.Held, p.sharers(d))...)
 	}
@@ -151,7 +151,7 @@ func (p *Planner) shareRefusals(list []Restored) (refusals []dataRefusal) {
 }
 
 // UnmountedShares names the shares of the wanted sources that some of the hosts used and have not mounted, nil for none.
-func (p *Planner) UnmountedShares(b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node) *cluster.Unmet {
+func (p *Places) UnmountedShares(b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node) *cluster.Unmet {
 	var refusals []dataRefusal
 	for _, held := range b.Data {
 		if wanted(held.ID()) {
@@ -164,7 +164,7 @@ func (p *Planner) UnmountedShares(b *state.Backup, wanted func(id string) bool, 
 	return refusedData(b, refusals)
 }
 
-func (p *Planner) sharersAmong(held state.BackupData, hosts []*cluster.Node) []*cluster.Node {
+func (p *Places) sharersAmong(held state.BackupData, hosts []*cluster.Node) []*cluster.Node {
 	return lists.Filter(p.newSharers(held), func(n *cluster.Node) bool { return slices.Contains(hosts, n) })
 }
 
@@ -219,7 +219,7 @@ func lacksShare(n *cluster.Node, dir, point string) bool {
 // engine would make an empty local volume of that name.
 func (p *Planner) sharedVolumeSteps(r Restore) {
 	for _, d := range r.List {
-		p.makeSharedVolume(r, d.Held, &d.Place, p.sharers(d)[1:])
+		p.makeSharedVolume(r, d.Held, &d.Place, p.Places.sharers(d)[1:])
 	}
 }
 
@@ -230,6 +230,6 @@ func (p *Planner) makeSharedVolume(r Restore, held state.BackupData, place *clus
 		}
 		id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: holderOf(r.From.Backup, held).ID},
 			"Makes volume %q on %s, whose data lie on a share", place.Volume, n.Declared.Name)
-		p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].SharedVolume = p.Holder(r.From, held.Earlier).Repository, held.ID()
+		p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].SharedVolume = p.Places.Holder(r.From, held.Earlier).Repository, held.ID()
 	}
 }

@@ -10,8 +10,45 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/schema"
 )
+
+// Planner writes the steps of restores.
+type Planner struct {
+	*draft.Draft
+	finder     *latest.Finder
+	Places     *Places
+	Images     *Images
+	Containers *Containers
+}
+
+// Places finds where the sources of a backup go, and whether they can.
+type Places struct {
+	*draft.Draft
+	finder *latest.Finder
+}
+
+// Images decides which images the services get, and which nodes load them.
+type Images struct {
+	*draft.Draft
+	places *Places
+}
+
+// Containers chooses the containers outside the swarm that come back.
+type Containers struct {
+	*draft.Draft
+	places *Places
+	images *Images
+}
+
+// NewPlanner returns the Planner of a draft.
+func NewPlanner(d *draft.Draft, finder *latest.Finder) *Planner {
+	places := &Places{d, finder}
+	images := &Images{d, places}
+	return &Planner{d, finder, places, images, &Containers{d, places, images}}
+}
 
 // RestoreSteps plans a restore in its phases. The run stages before the first step. A refill and a move call the
 // phases one by one, because their hosts join in between.
@@ -97,8 +134,8 @@ func (p *Planner) fillArriving(r Restore) {
 	}
 	p.excludedSteps(r, func(e excluded) bool { return slices.Contains(r.To.Arriving, e.node) && e.mayBeMissing() })
 	for _, held := range r.From.Backup.Data {
-		if place, _ := p.cluster.PlaceOf(r.From.Backup, held); !r.WithoutImages && !held.Missing && p.in.Wants(held.ID()) {
-			p.makeSharedVolume(r, held, place, p.sharersAmong(held, r.To.Arriving))
+		if place, _ := p.Cluster.PlaceOf(r.From.Backup, held); !r.WithoutImages && !held.Missing && p.WantsPart(held.ID()) {
+			p.makeSharedVolume(r, held, place, p.Places.sharersAmong(held, r.To.Arriving))
 		}
 	}
 }
@@ -119,8 +156,8 @@ func (p *Planner) Define(r Restore) {
 
 func (p *Planner) define(r Restore, list Definitions) {
 	for _, d := range list.Steps {
-		if id := p.builder.Add(d.Node, d.Step); d.Changes != "" {
-			p.hazard(diag.ServiceReplaced, id, d.Node.Declared.Name, "%s", d.Changes)
+		if id := p.Add(d.Node, d.Step); d.Changes != "" {
+			p.Hazard(diag.ServiceReplaced, id, d.Node.Declared.Name, "%s", d.Changes)
 		}
 	}
 	if len(list.Adapted) > 0 {
@@ -177,16 +214,16 @@ func (p *Planner) Await(r Restore) {
 	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
 		return
 	}
-	limit := cmp.Or(p.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
+	limit := cmp.Or(p.Cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
 	named := slices.Concat(wait.Services, lists.Map(wait.Containers, func(c document.ContainerAt) string { return c.Name }))
 	if wait.All {
 		named = nil
 	}
-	s := document.Step{Kind: document.AwaitServices, Risk: document.Safe, TimeoutSeconds: seconds(limit), Await: &wait,
+	s := document.Step{Kind: document.AwaitServices, Risk: document.Safe, TimeoutSeconds: draft.Seconds(limit), Await: &wait,
 		Reason: fmt.Sprintf("Waits up to %s for %s. The run fails if one does not run, and says why.", words.Span(limit), cmp.Or(words.Some(named), "the services"))}
 	switch {
 	case r.Purpose == Recovery:
-		s.Recovery = p.plan.Recovery.ID
+		s.Recovery = p.Plan.Recovery.ID
 		s.Reason = fmt.Sprintf("Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why.", words.Span(limit), countOf(wait))
 	case r.Objects != nil && len(r.Objects.Services) > 0 && !r.Brings():
 		s.Repository, s.Objects = r.From.Repository, &document.ObjectsBack{Backup: r.From.Backup.ID, Kind: "service", Objects: r.Objects.Services}
@@ -194,7 +231,7 @@ func (p *Planner) Await(r Restore) {
 		s.DataRestore = new(r.work())
 	}
 	s.Reason += p.standbyWords(r)
-	p.builder.Add(r.Through, s)
+	p.Add(r.Through, s)
 }
 
 // volumesOfReplicas returns the volumes of those services that have one for each task, with their nodes now. No constraint
@@ -205,7 +242,7 @@ func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []docume
 	}
 	b := r.From.Backup
 	for _, held := range b.Data {
-		d, isPlaced := p.cluster.PlaceOf(b, held)
+		d, isPlaced := p.Cluster.PlaceOf(b, held)
 		isLeftOver := held.Name != state.SourceSubject(held.Name) && b.Holds(held.Kind+"."+state.SourceSubject(held.Name))
 		isOfReplica := func(a state.Application) bool {
 			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
@@ -232,7 +269,7 @@ func (p *Planner) awaitedServices(r Restore) (names []string) {
 		names = append(names, load.Waiting...)
 	}
 	return lists.Filter(names, func(name string) bool {
-		a := p.cluster.Application(name)
+		a := p.Cluster.Application(name)
 		return a == nil || a.IsToRun() || slices.Contains(r.Withheld, name) && !slices.Contains(a.Constraints, state.StoppedConstraint)
 	})
 }

@@ -15,13 +15,14 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
 // resticLack is why restic can't restore a source on a node. A stream is read by requeen's machine, and n may be
 // nil for one.
-func (p *Planner) resticLack(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
-	here := p.cluster.Observed.Restic
+func (p *Places) resticLack(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
+	here := p.Cluster.Observed.Restic
 	switch snapshot := b.SnapshotOf(held); {
 	case snapshot.ID == "":
 		return state.ResticLack{}
@@ -51,23 +52,23 @@ type dataRefusal struct{ id, code, node, reason, remedy string }
 
 // Restorable are the volumes and directories of a backup that are wanted, or why some of them can't be
 // restored: then nothing is, since a service must not find half of its data.
-func (p *Planner) Restorable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
+func (p *Places) Restorable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
 	return p.restorable(c, wanted, true)
 }
 
 // Recoverable is Restorable for applications that are down already. Lack of room refuses nothing: the host rejects
 // that one source, and the run continues with the other applications.
-func (p *Planner) Recoverable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
+func (p *Places) Recoverable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
 	return p.restorable(c, wanted, false)
 }
 
 // WithSwarm returns the data that are restored with the swarm. A working swarm is not stopped for data that don't fit.
-func (p *Planner) WithSwarm(c *lineage.Candidate) ([]Restored, *cluster.Unmet) {
-	isWorking := p.cluster.Usable() && p.cluster.Identity.Replaces == ""
-	return p.restorable(c, p.ComesAlong(c), isWorking || p.plan.Move != nil)
+func (p *Places) WithSwarm(c *lineage.Candidate) ([]Restored, *cluster.Unmet) {
+	isWorking := p.Cluster.Usable() && p.Cluster.Identity.Replaces == ""
+	return p.restorable(c, p.ComesAlong(c), isWorking || p.Plan.Move != nil)
 }
 
-func (p *Planner) restorable(c *lineage.Candidate, wanted func(id string) bool, mustFit bool) ([]Restored, *cluster.Unmet) {
+func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, mustFit bool) ([]Restored, *cluster.Unmet) {
 	var list []Restored
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {
@@ -97,12 +98,12 @@ func (p *Planner) restorable(c *lineage.Candidate, wanted func(id string) bool, 
 	if refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list)); len(refusals) > 0 {
 		return nil, refusedData(c.Backup, refusals)
 	}
-	absent := slices.DeleteFunc(slices.Clone(p.in.Only), func(part string) bool {
-		return part == PartSwarm || slices.Contains(p.in.Objects, part) || Holds(c.Backup, func(id string) bool { return state.NamedBy([]string{part}, id) })
+	absent := slices.DeleteFunc(slices.Clone(p.In.Only), func(part string) bool {
+		return part == selection.PartSwarm || selection.IsObject(part) || selection.Holds(c.Backup, func(id string) bool { return state.NamedBy([]string{part}, id) })
 	})
 	if len(absent) > 0 {
 		return nil, &cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
-			Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, words.List(absent), words.Few(PartsOf(c.Backup), MostParts)),
+			Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, words.List(absent), words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
 			Remedy: "Name one of those, or another backup. To see what a backup holds: requeen backup show"}
 	}
 	return list, nil
@@ -130,13 +131,13 @@ func (d Restored) holds(inner *cluster.Source) bool {
 }
 
 // innerRefusals name the directories that would be moved aside with a found one, whose archive lacks them.
-func (p *Planner) innerRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
+func (p *Places) innerRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
 	for _, outer := range list {
-		if !outer.Held.Found || p.in.Restore == "" || outer.IsGone() {
+		if !outer.Held.Found || p.In.Restore == "" || outer.IsGone() {
 			continue
 		}
 		for _, held := range b.Data {
-			inner, placed := p.cluster.PlaceOf(b, held)
+			inner, placed := p.Cluster.PlaceOf(b, held)
 			if placed && outer.holds(inner) && !outer.leavesMounted(inner) && !brings(list, held.ID()) {
 				refusals = append(refusals, dataRefusal{id: outer.Held.ID(), code: diag.DataUnfit, node: outer.Place.Node,
 					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.Held.ID()), remedy: "Restore " + held.ID() + ", too."})
@@ -146,25 +147,13 @@ func (p *Planner) innerRefusals(b *state.Backup, list []Restored) (refusals []da
 	return refusals
 }
 
-// PathsInside returns the paths below a directory of a node that parts name.
-func PathsInside(parts []string, dir, node string) (paths []string) {
-	for _, part := range parts {
-		name, isPath := strings.CutPrefix(part, state.DataDirectory+".")
-		_, on, _ := strings.Cut(name, "@")
-		if name = state.SourceSubject(name); isPath && dir != "" && cmp.Or(on, node) == node && strings.HasPrefix(name, dir+"/") {
-			paths = append(paths, name)
-		}
-	}
-	return paths
-}
-
 // exclusionRefusals name the paths of -exclude that would be replaced with the directory around them.
-func (p *Planner) exclusionRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
+func (p *Places) exclusionRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
 	for _, d := range list {
-		for _, inner := range PathsInside(p.in.Exclude, d.Place.Path, d.Held.Node) {
+		for _, inner := range selection.PathsInside(p.In.Exclude, d.Place.Path, d.Held.Node) {
 			isApart := slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return o.Subject() == inner }) ||
 				slices.ContainsFunc(b.Excluded, func(e state.ExcludedPath) bool { return e.Path == inner })
-			if !isApart && !d.IsGone() && !p.in.Wants(PartSwarm) {
+			if !isApart && !d.IsGone() && !p.WantsPart(selection.PartSwarm) {
 				refusals = append(refusals, dataRefusal{id: d.Held.ID(), code: diag.DataUnfit, node: d.Place.Node,
 					reason: fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.Held.ID(), inner), remedy: "Put single files back with -files."})
 			}
@@ -188,11 +177,11 @@ func refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 	}
 	without := words.Plural(len(list), "it (its", "them (their")
 	return &cluster.Unmet{Code: list[0].code, About: cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID}, Node: node, Reason: strings.Join(reasons, " "),
-		Remedy: strings.Join(remedies, " ") + " To go on without " + without + " services then keep the current data, or start with none):" + Flags("exclude", ids)}
+		Remedy: strings.Join(remedies, " ") + " To go on without " + without + " services then keep the current data, or start with none):" + selection.Flags("exclude", ids)}
 }
 
 // restorableData is where one volume or directory goes beside the others, or why it can't.
-func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others []Restored) (Restored, *dataRefusal) {
+func (p *Places) restorableData(b *state.Backup, held state.BackupData, others []Restored) (Restored, *dataRefusal) {
 	id := held.ID()
 	refuse := func(code, node, remedy, format string, args ...any) (Restored, *dataRefusal) {
 		return Restored{}, &dataRefusal{id: id, code: code, node: node, reason: fmt.Sprintf(format, args...), remedy: remedy}
@@ -200,7 +189,7 @@ func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others 
 	if held.Missing {
 		return refuse(diag.DataUnfit, "", p.useAnother(id, b), "%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
 	}
-	cfg, placed := p.cluster.PlaceOf(b, held)
+	cfg, placed := p.Cluster.PlaceOf(b, held)
 	if cfg.Dump != nil {
 		cfg.Node = p.dumpNode(held, cfg)
 		if reason, remedy := p.dumpRefusal(b, cfg.Dump); reason != "" {
@@ -208,7 +197,7 @@ func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others 
 		}
 	}
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == held.Object })
-	n := p.cluster.Node(cfg.Node)
+	n := p.Cluster.Node(cfg.Node)
 	switch {
 	case !placed && held.Found:
 		return refuse(diag.DataUnfit, "", fmt.Sprintf("Write replaces = [%q] into the node that takes its place.", held.Node), "%s was on %s, which is not in the configuration", id, held.Node)
@@ -241,11 +230,11 @@ func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others 
 	}
 	d.Place.Quiesce = slices.Clone(cfg.Quiesce)
 	for _, name := range p.usersNow(d) {
-		if !p.in.Wants(PartSwarm) || p.in.Restore == "" { // a restored swarm has its own services
+		if !p.WantsPart(selection.PartSwarm) || p.In.Restore == "" { // a restored swarm has its own services
 			d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, name)
 		}
 	}
-	if !p.in.Wants(PartSwarm) {
+	if !p.WantsPart(selection.PartSwarm) {
 		d.Place.Quiesce = slices.DeleteFunc(d.Place.Quiesce, p.hasFinished)
 	}
 	if v := cfg.Replaces; v != nil { // its spec does not name the volume yet, and that change starts a task
@@ -306,25 +295,25 @@ func (p *Planner) roomHazards(r Restore, ordered []Restored) {
 			continue
 		}
 		names := cmp.Or(words.Some(applicationsOf(d, r.To.Services)), d.Held.Application, "its application")
-		p.hazard(diag.DataMayNotFit, 0, d.Place.Node, "%s. If it does not fit, the run leaves %s stopped, brings the other applications back, and ends as a failure", lack, names)
+		p.Hazard(diag.DataMayNotFit, 0, d.Place.Node, "%s. If it does not fit, the run leaves %s stopped, brings the other applications back, and ends as a failure", lack, names)
 	}
 }
 
 // repositoryIn returns a repository that lies in a directory which the restore replaces, "" for none.
 // The host finds those of which no URL shows that.
-func (p *Planner) repositoryIn(d Restored) string {
+func (p *Places) repositoryIn(d Restored) string {
 	var paths []string
 	if !d.IsGone() {
-		paths = sftpPaths(p.cluster.Declared, d.Node)
+		paths = sftpPaths(p.Cluster.Declared, d.Node)
 	}
 	if d.Node.Declared.Connection.Local || d.Held.Shared {
-		paths = append(paths, applications.RepositoryPaths(p.cluster.Declared)...)
+		paths = append(paths, applications.RepositoryPaths(p.Cluster.Declared)...)
 	}
 	place := d.Place.Path
 	if storage := d.Node.Host.Storage; storage != nil && storage.Volume(d.Place.Volume) != nil {
 		place = storage.Volume(d.Place.Volume).Device
 	}
-	if place == "" || p.in.Restore == "" {
+	if place == "" || p.In.Restore == "" {
 		return ""
 	}
 	for _, dir := range paths {
@@ -355,12 +344,12 @@ func (d Restored) IsGone() bool {
 
 // isInPlace reports whether a found source is still on the machine that it was read on. A recovery that
 // replaces nothing leaves it and its services alone.
-func (p *Planner) isInPlace(b *state.Backup, held state.BackupData) bool {
+func (p *Places) isInPlace(b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
-		return p.cluster.DumpedFiles(held) != state.Absent
+		return p.Cluster.DumpedFiles(held) != state.Absent
 	}
-	d, placed := p.cluster.PlaceOf(b, held)
-	n := p.cluster.Node(d.Node)
+	d, placed := p.Cluster.PlaceOf(b, held)
+	n := p.Cluster.Node(d.Node)
 	isSameMachine := n != nil && held.Machine == state.MachineMark(n.Host.MachineID)
 	if d.Replaces != nil { // the restart of a manager's engine ends the task, and the next one gets an empty volume
 		return isSameMachine && !n.IsManager() && n.AnonymousVolume(*d.Replaces) == held.Anonymous

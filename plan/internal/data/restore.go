@@ -1,18 +1,24 @@
 package data
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -25,7 +31,7 @@ const (
 
 // stoppedBefore returns the IDs of the containers that an interrupted run has stopped for a restore, or for one that it ends.
 func (p *Planner) stoppedBefore(r Restore) (ids []string) {
-	for _, o := range p.cluster.PendingRestores() {
+	for _, o := range p.Cluster.PendingRestores() {
 		if o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID) {
 			ids = append(ids, o.Stopped...)
 		}
@@ -42,7 +48,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	}
 	gone := d.IsGone()
 	r.Replace = r.Replace && !d.Fills
-	was := p.cluster.Remembered(r.ID, d.Held.ID())
+	was := p.Cluster.Remembered(r.ID, d.Held.ID())
 	back := was != nil && was.Phase == state.RestoreDone
 	displaced := p.displacedWords(r, d)
 	risk, what := document.Safe, "There are no data in that place now"
@@ -75,9 +81,9 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, Inside: d.Held.Inside, ObjectSHA256: d.object.SHA256,
 		Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace, Gone: gone},
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
-		where, d.Place.Node, b.ID, words.Span(p.in.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
-	p.plan.Steps[id-1].Repository = p.Holder(r.From, d.Held.Earlier).Repository
-	p.plan.Steps[id-1].Origin = &origin
+		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
+	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
+	p.Plan.Steps[id-1].Origin = &origin
 	p.gradeHazards(id, r, d.Held)
 	p.lackHazards(r, d.Held)
 	p.readElsewhere(r.From, d.Held)
@@ -85,30 +91,30 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		p.findsNot(id, d)
 	}
 	other := ""
-	if p.in.Restore == "latest" && r.Purpose != Recovery { // else the swarm's own restore tells of it
-		other = p.builder.OtherBranch()
+	if p.In.Restore == "latest" && r.Purpose != Recovery { // else the swarm's own restore tells of it
+		other = p.finder.OtherBranch()
 	}
 	switch {
 	case back:
 	case displaced != "":
-		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s", where, words.Span(p.in.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), displaced)
+		p.Hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s", where, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), displaced)
 	case gone:
-		p.builder.UsesOneBranch(r.From.Backup, other)
+		p.finder.UsesOneBranch(r.From.Backup, other)
 	case r.Replace:
 		unseen := ""
-		if p.in.Restore == "latest" {
-			unseen = p.builder.UnseenRepositories() + other
+		if p.In.Restore == "latest" {
+			unseen = p.finder.UnseenRepositories() + other
 		}
-		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s on %s are replaced by %s %s ago (%s). They are moved aside, not deleted%s",
-			where, d.Place.Node, those, words.Span(p.in.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), unseen)
+		p.Hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s on %s are replaced by %s %s ago (%s). They are moved aside, not deleted%s",
+			where, d.Place.Node, those, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), unseen)
 	default:
-		p.hazard(diag.DataKept, id, d.Place.Node, "If %s on %s holds any data, they are kept and not restored. To replace them: requeen plan -restore=%s -only=%s",
+		p.Hazard(diag.DataKept, id, d.Place.Node, "If %s on %s holds any data, they are kept and not restored. To replace them: requeen plan -restore=%s -only=%s",
 			where, d.Place.Node, b.ID, d.Held.ID())
 	}
 }
 
 func (p *Planner) Step(n *cluster.Node, kind document.Kind, risk document.Risk, timeout time.Duration, r document.DataRestore, format string, args ...any) int {
-	return p.builder.Add(n, document.Step{Kind: kind, Risk: risk, TimeoutSeconds: seconds(timeout), DataRestore: &r, Reason: words.Sentence(fmt.Sprintf(format, args...))})
+	return p.Add(n, document.Step{Kind: kind, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), DataRestore: &r, Reason: words.Sentence(fmt.Sprintf(format, args...))})
 }
 
 // NewRestoreID names a restore of data as a recovery is named. Each has a name of its own:
@@ -121,8 +127,8 @@ func (p *Planner) ContainersRestoreID(c *lineage.Candidate) string {
 }
 
 func (p *Planner) restoreID(c *lineage.Candidate, purpose string) string {
-	sum := sha256.Sum256([]byte(p.plan.Cluster + "\x00" + p.plan.SwarmID + "\x00" + p.plan.ConfigSHA256 + "\x00" + purpose + "\x00" + c.Backup.ID + "\x00" + p.plan.PlannedAt.Format(time.RFC3339Nano)))
-	return p.plan.PlannedAt.Format(state.IDTime) + "-" + hex.EncodeToString(sum[:3])
+	sum := sha256.Sum256([]byte(p.Plan.Cluster + "\x00" + p.Plan.SwarmID + "\x00" + p.Plan.ConfigSHA256 + "\x00" + purpose + "\x00" + c.Backup.ID + "\x00" + p.Plan.PlannedAt.Format(time.RFC3339Nano)))
+	return p.Plan.PlannedAt.Format(state.IDTime) + "-" + hex.EncodeToString(sum[:3])
 }
 
 // brings tells whether a restore brings a source.
@@ -152,9 +158,9 @@ const inStackToo = "If a stack deploys it, write the constraint into the stack's
 
 // readElsewhere tells where the newest copy is that was read on another machine.
 func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) {
-	id, swarm := held.ID(), p.cluster.Observed.Swarm
+	id, swarm := held.ID(), p.Cluster.Observed.Swarm
 	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch
-	other := p.builder.NewestUsable(func(b *state.Backup) bool {
+	other := p.finder.NewestUsable(func(b *state.Backup) bool {
 		isBeforeRecovery := !mayBeOfTrial && b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
 		wasRecovered := isBeforeRecovery && !held.IsSuspect() // a volume that the recovery left out has shrunk
 		hasGoodCopy := b.HoldsAny(id) && !b.Source(id).IsSuspect()
@@ -168,16 +174,16 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 	if swarm != nil && swarm.Move.HasCarried(id, there, here) {
 		return
 	}
-	switch n := p.cluster.Node(here); {
+	switch n := p.Cluster.Node(here); {
 	case here != there:
 	case n != nil && copied.Machine == state.MachineMark(n.Host.MachineID):
 		here = "another machine called " + here
 	default:
 		there = "another machine of that name"
 	}
-	p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.ReadElsewhere,
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReadElsewhere,
 		Text: fmt.Sprintf("Backup %s has %s as it was on %s. Backup %s (%s old) has it as it was on %s.",
-			from.Backup.ID, id, here, other.Backup.ID, words.Span(p.in.Now.Sub(other.Backup.TakenAt)), there),
+			from.Backup.ID, id, here, other.Backup.ID, words.Span(p.In.Now.Sub(other.Backup.TakenAt)), there),
 		Remedy: fmt.Sprintf("To restore that one instead: requeen plan -restore=%s -only=%s", other.Backup.ID, id)})
 }
 
@@ -186,10 +192,10 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 // replica: each of them has a volume of its own.
 func (p *Planner) findsNot(step int, d Restored) {
 	to := d.Node.Entry
-	if p.cluster.Observed.Swarm == nil || to == nil {
+	if p.Cluster.Observed.Swarm == nil || to == nil {
 		return
 	}
-	users := cluster.UsersOf(p.cluster.Observed.Swarm, d.Place.Quiesce, d.Place.Volume, state.Home(to.ID), state.Home(d.Held.NodeID))
+	users := cluster.UsersOf(p.Cluster.Observed.Swarm, d.Place.Quiesce, d.Place.Volume, state.Home(to.ID), state.Home(d.Held.NodeID))
 	if slices.ContainsFunc(users, func(s *state.ServiceScale) bool { return len(s.RunsOn) > 1 || s.Replicas > 1 }) {
 		return
 	}
@@ -198,23 +204,23 @@ func (p *Planner) findsNot(step int, d Restored) {
 		start := p.LetStart(d.Node, away, s.Name, len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "")
 		switch {
 		case elsewhere:
-			on := p.cluster.Names(s.RunsOn)
-			p.plan.Steps[step-1].Risk = document.Destructive
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: step, Node: d.Place.Node,
+			on := p.Cluster.Names(s.RunsOn)
+			p.Plan.Steps[step-1].Risk = document.Destructive
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: step, Node: d.Place.Node,
 				Text: fmt.Sprintf("%s works on %s, on a volume of its own there. What it has written since the backup stays on %[2]s. After the restore it starts on %[3]s, with the restored data.", s.Name, on, d.Place.Node),
 				Remedy: fmt.Sprintf("To take that along, stop it (docker service scale %s=0), declare %s on %s once more, and back it up (requeen apply -backup). Then declare it on %s again, and plan this anew.",
 					s.Name, d.Held.ID(), on, d.Place.Node)})
 			if len(away) > 0 || !to.TakesTasks() && !to.Down() {
-				p.plan.Hazards[len(p.plan.Hazards)-1].Remedy += " " + start
+				p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy += " " + start
 			}
 		case len(away) > 0:
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: start,
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: start,
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data: %s %s it away.", s.Name, d.Place.Node, words.List(away), words.Plural(len(away), "keeps", "keep"))})
 		case !to.TakesTasks() && !to.Down():
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + to.Hostname,
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + to.Hostname,
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name, d.Place.Node)})
-		case len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "" && state.FitsElsewhere(p.cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Node: d.Place.Node, Remedy: start,
+		case len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "" && state.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Node: d.Place.Node, Remedy: start,
 				Text: fmt.Sprintf("%s is scaled to 0, and stays so. When you start it, the swarm may choose another node than %s, and it begins there without its data.", s.Name, d.Place.Node)})
 		}
 	}
@@ -231,9 +237,128 @@ func (p *Planner) LetStart(n *cluster.Node, away []string, service string, scale
 	for _, c := range away {
 		text += " --constraint-rm " + words.Argument(c)
 	}
-	text += " --constraint-add " + p.cluster.Observed.Swarm.Tie(on)
+	text += " --constraint-add " + p.Cluster.Observed.Swarm.Tie(on)
 	if scaled {
 		text += " --replicas 1"
 	}
 	return text + " " + service + ". " + inStackToo
+}
+
+// IsNeeded reports whether a source comes back with the wanted ones if nobody names it.
+func (p *Places) IsNeeded(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
+	return !p.IsRedundant(b, held, wanted) && !p.IsNeedless(held)
+}
+
+// UsesAsData is Uses without the mounts of the host's own directories above a place, such as / for an agent.
+func UsesAsData(a *state.Application, place *cluster.Source) bool {
+	own := *a
+	own.Mounts = lists.Filter(a.Mounts, func(m state.DataMount) bool {
+		dir := m.Directory()
+		return dir == "" || !state.Within(place.Path, dir) || dir == place.Path || applications.IsData(dir, "")
+	})
+	return Uses(&own, place)
+}
+
+// IsOnlySeenBy reports whether a service reaches the data only through a directory of the host's own above them.
+func (d Restored) IsOnlySeenBy(a *state.Application) bool {
+	place := &d.Place
+	if storage := d.Node.Host.Storage; storage != nil && !Uses(a, place) {
+		if v := storage.Volume(place.Volume); v != nil && v.Device != "" {
+			place = &cluster.Source{Kind: state.DataDirectory, Path: v.Device}
+		}
+	}
+	return Uses(a, place) && !UsesAsData(a, place)
+}
+
+// MovesTag reports whether a node has another image under the tag, which the load replaces.
+func (l ImageLoad) MovesTag() bool {
+	image := l.Held.Image
+	return !l.Fills && slices.ContainsFunc(l.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
+}
+
+// UnfinishedRollback refuses to end a rollback with a restore of data: the services would start with their new specs.
+// flags are added to the command that finishes it.
+func UnfinishedRollback(goal cluster.Goal, r *cluster.PendingRestore, flags ...string) *cluster.Unmet {
+	flags = lists.Map(slices.Concat(r.Rollback.Parts, flags), words.Argument)
+	return &cluster.Unmet{Code: diag.RollbackUnfinished, About: goal, Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
+		Remedy: "To finish it: requeen apply -restore=" + r.Backup + " " + strings.Join(flags, " ")}
+}
+
+const keptAnonymous = "The current anonymous volume is kept for at least a week"
+
+// IsNeedless reports whether a service's anonymous volume had no files, and is not asked for by name. The next task
+// gets an empty one without a change of the service.
+func (p *Places) IsNeedless(held state.BackupData) bool {
+	_, isOfService := held.ServiceVolume()
+	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.EntryBytes && held.Grade().IsTrusted()
+	return isOfService && (held.Empty() || hasOnlyFolders) && !slices.Contains(p.In.Only, held.ID())
+}
+
+// ReplacedServices returns the services whose anonymous volumes come back with the swarm of a backup.
+func (p *Places) ReplacedServices(c *lineage.Candidate) (names []string) {
+	for _, held := range c.Backup.Data {
+		if v, isOfService := held.ServiceVolume(); isOfService && p.ComesAlong(c)(held.ID()) && !p.IsNeedless(held) {
+			names = append(names, v.Service)
+		}
+	}
+	return names
+}
+
+// EmptiedWords says that the restart of a surviving manager's engine takes a service's anonymous volume from it.
+// It returns "" for any other source, and for a cache. The volume on the host is newer than any backup.
+func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster.Node) string {
+	v, isOfService := held.ServiceVolume()
+	isCache := slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.Named(db.Kind).IsCache })
+	if !isOfService || !n.IsManager() || held.Empty() || isCache {
+		return ""
+	}
+	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, because the engine of %s is restarted. Its files stay there in the volume %s. "+
+		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name, cmp.Or(n.AnonymousVolume(v), held.Anonymous), b.ID, words.Argument(held.ID()))
+}
+
+// displacedWords says what becomes of the newer data that a service has at the path of a restored anonymous volume.
+// It returns "" where there can be none.
+func (p *Planner) displacedWords(r Restore, d Restored) string {
+	v := d.Place.Replaces
+	if v == nil {
+		return ""
+	}
+	a := p.Cluster.Application(v.Service)
+	isOwnHost := !d.Node.Fresh() && d.Held.Machine == state.MachineMark(d.Node.Host.MachineID)
+	switch {
+	case r.Purpose != Recovery && p.hasAnonymousNow(d):
+		return keptAnonymous
+	case r.Purpose != Recovery && a != nil && !a.MountsVolume(v.Named()), r.Purpose == Recovery && isOwnHost && d.IsGone():
+		return fmt.Sprintf("The volume or directory that %s has at %s now is not deleted, but the service no longer uses it", v.Service, v.Target)
+	}
+	return ""
+}
+
+// hasAnonymousNow reports whether a task works with the anonymous volume that a restore replaces by a named one.
+func (p *Planner) hasAnonymousNow(d Restored) bool {
+	v := d.Place.Replaces
+	return v != nil && slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.AnonymousVolume(*v) != "" })
+}
+
+// hasFinished reports whether a service of the swarm that answers has finished.
+func (p *Places) hasFinished(service string) bool {
+	a := p.Cluster.Application(service)
+	return a != nil && a.Finished
+}
+
+// finishedWords returns a sentence on the finished services that use the data, "" for none.
+func (p *Planner) finishedWords(d Restored) string {
+	if !p.Cluster.Usable() {
+		return ""
+	}
+	var names []string
+	for _, a := range p.Cluster.Observed.Swarm.Applications {
+		if a.Finished && Uses(&a, &d.Place) && d.Place.Replaces == nil {
+			names = append(names, a.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return ". " + words.Some(names) + words.Plural(len(names), " has finished, and does", " have finished, and do") + " not run again"
 }

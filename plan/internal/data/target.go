@@ -2,6 +2,7 @@ package data
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/newhost"
 	"github.com/requeen/requeen/schema"
@@ -18,11 +20,11 @@ import (
 
 // CompareSuccessors compares the empty ones among some hosts with the nodes of a backup whose places they take.
 // Owners are compared with each source, since it may come from another backup.
-func (p *Planner) CompareSuccessors(b *state.Backup, services []state.Application, hosts []*cluster.Node) (refusals []cluster.Unmet) {
-	containers := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return p.in.Wants(c.ID()) })
-	for _, f := range p.cluster.FormerNodes(b, nil) {
+func (p *Places) CompareSuccessors(b *state.Backup, services []state.Application, hosts []*cluster.Node) (refusals []cluster.Unmet) {
+	containers := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return p.WantsPart(c.ID()) })
+	for _, f := range p.Cluster.FormerNodes(b, nil) {
 		if f.Successor.Fresh() && slices.Contains(hosts, f.Successor) {
-			refusals = lists.AppendNew(refusals, p.CompareHost(newhost.Succession{Cluster: p.cluster.Declared.Cluster,
+			refusals = lists.AppendNew(refusals, p.CompareHost(newhost.Succession{Cluster: p.Cluster.Declared.Cluster,
 				Old: p.recordedNode(b, f.Name, f.NodeID), Host: &f.Successor.Host, Services: services, Containers: containers})...)
 		}
 	}
@@ -30,19 +32,19 @@ func (p *Planner) CompareSuccessors(b *state.Backup, services []state.Applicatio
 }
 
 // CompareHost returns the differences of a host that refuse a plan, and adds the others as hazards.
-func (p *Planner) CompareHost(s newhost.Succession) (refusals []cluster.Unmet) {
+func (p *Places) CompareHost(s newhost.Succession) (refusals []cluster.Unmet) {
 	for _, d := range s.Differences() {
 		if !d.MayBeWanted {
 			refusals = append(refusals, cluster.Unmet{Code: diag.HostUnfit, About: cluster.Goal{Value: "run the applications on " + s.Host.Name}, Reason: d.Reason, Remedy: d.Remedy})
-		} else if !slices.ContainsFunc(p.plan.Hazards, func(h document.Hazard) bool { return h.Text == d.Reason }) {
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.HostDiffers, Text: d.Reason, Remedy: d.Remedy})
+		} else if !slices.ContainsFunc(p.Plan.Hazards, func(h document.Hazard) bool { return h.Text == d.Reason }) {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.HostDiffers, Text: d.Reason, Remedy: d.Remedy})
 		}
 	}
 	return refusals
 }
 
 // otherOwners returns why restored files would belong to other users, or nil. A dump has no owners.
-func (p *Planner) otherOwners(c *lineage.Candidate, d Restored) *newhost.Difference {
+func (p *Places) otherOwners(c *lineage.Candidate, d Restored) *newhost.Difference {
 	if d.IsDump() {
 		return nil
 	}
@@ -51,7 +53,7 @@ func (p *Planner) otherOwners(c *lineage.Candidate, d Restored) *newhost.Differe
 
 // recordedNode returns a node with its settings at the time of a backup. If it was down then, an earlier backup has
 // them. Older releases have recorded only the managers' data roots, and one address.
-func (p *Planner) recordedNode(b *state.Backup, name, id string) state.BackupNode {
+func (p *Places) recordedNode(b *state.Backup, name, id string) state.BackupNode {
 	setupIn := func(b *state.Backup) state.Setup {
 		return lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.NodeID == id }).Setup
 	}
@@ -60,7 +62,7 @@ func (p *Planner) recordedNode(b *state.Backup, name, id string) state.BackupNod
 		return old
 	}
 	if b.DataRoots[name] == "" {
-		if c := p.builder.NewestUsable(func(o *state.Backup) bool { return o.TakenAt.Before(b.TakenAt) && setupIn(o).DataRoot != "" }); c != nil {
+		if c := p.finder.NewestUsable(func(o *state.Backup) bool { return o.TakenAt.Before(b.TakenAt) && setupIn(o).DataRoot != "" }); c != nil {
 			old.Setup = setupIn(c.Backup)
 			return old
 		}
@@ -102,16 +104,16 @@ type TargetNode struct {
 func NewID(n *cluster.Node) string { return "(new ID of " + n.Declared.Name + ")" }
 
 // LiveTarget returns the swarm that answers.
-func (p *Planner) LiveTarget(b *state.Backup) *Target {
-	swarm := p.cluster.Observed.Swarm
+func (p *Places) LiveTarget(b *state.Backup) *Target {
+	swarm := p.Cluster.Observed.Swarm
 	d := &Target{Services: swarm.Applications, Known: true}
 	for _, n := range swarm.Nodes {
 		if n.TakesTasks() {
-			d.Nodes = append(d.Nodes, TargetNode{SwarmNode: n, Declared: p.cluster.DeclaredAs(n.ID), LabelsKnown: true})
+			d.Nodes = append(d.Nodes, TargetNode{SwarmNode: n, Declared: p.Cluster.DeclaredAs(n.ID), LabelsKnown: true})
 		}
 	}
-	for _, f := range p.cluster.FormerNodes(b, b.Opening.Content()) {
-		old, now := p.cluster.EntryOf(f.NodeID), f.Successor.Entry
+	for _, f := range p.Cluster.FormerNodes(b, b.Opening.Content()) {
+		old, now := p.Cluster.EntryOf(f.NodeID), f.Successor.Entry
 		if isLost := old == nil || old.Lost() || old == now; isLost && now != nil && now.Ready() {
 			d.AddSuccessor(f, now.ID, now.Hostname)
 		}
@@ -183,16 +185,16 @@ func Uses(a *state.Application, d *cluster.Source) bool {
 // usersNow returns the services of the swarm that answers whose tasks may use a place: those with a task on
 // its node, or with none anywhere. A job, or a service that has finished, would run again if it were
 // stopped and started.
-func (p *Planner) usersNow(d Restored) (names []string) {
-	if !p.cluster.Usable() {
+func (p *Places) usersNow(d Restored) (names []string) {
+	if !p.Cluster.Usable() {
 		return nil
 	}
 	device, storage := "", cmp.Or(d.Node.Host.Storage, &state.Storage{})
 	if v := storage.Volume(d.Place.Volume); v != nil {
 		device = v.Device
 	}
-	for i := range p.cluster.Observed.Swarm.Applications {
-		a := &p.cluster.Observed.Swarm.Applications[i]
+	for i := range p.Cluster.Observed.Swarm.Applications {
+		a := &p.Cluster.Observed.Swarm.Applications[i]
 		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
 		mayBeHere := d.Held.Shared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
 		hasBoundVolume := slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool { // which its spec may only name
@@ -206,9 +208,9 @@ func (p *Planner) usersNow(d Restored) (names []string) {
 }
 
 // IsAdrift reports whether a replicated service has no task that runs: its next one may start anywhere.
-func (p *Planner) IsAdrift(a *state.Application) bool {
+func (p *Places) IsAdrift(a *state.Application) bool {
 	return a.Mode == state.ModeReplicated && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		n := p.cluster.EntryOf(t.NodeID)
+		n := p.Cluster.EntryOf(t.NodeID)
 		return t.Running && n != nil && !n.Down()
 	})
 }
@@ -216,4 +218,124 @@ func (p *Planner) IsAdrift(a *state.Application) bool {
 // WorkedWith reports whether a service had a task on the node on which its data were read.
 func WorkedWith(a *state.Application, d *cluster.Source, held state.BackupData) bool {
 	return Uses(a, d) && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || t.NodeID == held.NodeID })
+}
+
+// AdaptStep plans that services name the successors of lost nodes, the images that were loaded and the volumes that
+// hold the data of their anonymous ones, and that they lose the constraints which no node fulfils.
+// only are the services that may be changed, nil for all.
+func (p *Planner) AdaptStep(r Restore, only []string) {
+	work := document.Adaptation{Successors: r.To.successors}
+	for _, load := range r.Images {
+		if reference := load.Held.Image.Reference; state.IsPinned(reference) && !slices.Contains(work.Images, reference) {
+			work.Images = append(work.Images, reference)
+		}
+	}
+	var hazards []document.Hazard
+	for _, d := range r.List {
+		v := d.Place.Replaces
+		if v == nil || slices.Contains(work.Volumes, *v) {
+			continue
+		}
+		if a := state.FindApplication(r.To.Services, v.Service); !r.To.Known || a != nil && !a.MountsVolume(v.Named()) {
+			h := VolumeHazard(*v)
+			if d.Held.Lasting != nil && d.Held.Lasting.Files == 0 && len(d.Held.Databases) == 0 {
+				h.Remedy, h.Task = "Nothing: the volume has no files but logs and caches.", document.Task{}
+			}
+			work.Volumes, hazards = append(work.Volumes, *v), append(hazards, h)
+		}
+	}
+	for i := range r.To.Services {
+		a := &r.To.Services[i]
+		if a.Finished && r.Purpose != Recovery { // a change would run it again
+			continue
+		}
+		if dropped := p.dropConstraints(r, a); len(dropped) > 0 {
+			work.Dropped = append(work.Dropped, document.DroppedConstraints{Service: a.Name, Constraints: dropped})
+			hazards = append(hazards, document.Hazard{Code: diag.ConstraintDropped, Remedy: diag.Remedy(diag.ConstraintDropped),
+				Text: fmt.Sprintf("Service %s loses %s %s, which no host fulfils.", a.Name, words.Plural(len(dropped), "the constraint", "the constraints"), words.List(dropped)),
+				Task: document.Task{Kind: document.TaskRequired, Instruction: "Remove the constraint where the service is deployed from."}})
+		}
+		if image := p.Plan.ImageOf(a.Name); image.Pin != "" {
+			hazards = append(hazards, pinHazard(image))
+		}
+		if text := Adaptation(a, r.To, work.Images); text != "" {
+			h := document.Hazard{Code: diag.ServiceAdapted, Text: words.Sentence(text), Remedy: diag.Remedy(diag.ServiceAdapted)}
+			if changesConstraints := Adaptation(a, r.To, nil) != ""; changesConstraints {
+				h = h.AsTask(document.TaskRequired)
+			}
+			hazards = append(hazards, h)
+		}
+	}
+	reason := strings.Join(lists.Map(hazards, func(h document.Hazard) string { return h.Text }), " ")
+	switch {
+	case !r.To.Known && len(work.Successors)+len(work.Images) > 0:
+		reason = strings.TrimSpace("Points placement constraints that name a replaced host to its successor, and services whose image digest is lost to the loaded image. " + reason)
+	case len(hazards) == 0:
+		return
+	default:
+		reason = "Changes what can't run as it was. " + reason
+	}
+	id := p.Step(r.Through, document.Adapt, document.Safe, ReleaseTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: only}, "%s", reason)
+	p.Plan.Steps[id-1].Adapt = &work
+	for _, h := range hazards {
+		h.Step = id
+		p.Plan.Hazards = append(p.Plan.Hazards, h)
+	}
+}
+
+// VolumeHazard says that a service gets a named volume in place of an anonymous one.
+func VolumeHazard(v state.ServiceVolume) document.Hazard {
+	return document.Hazard{Code: diag.ServiceAdapted,
+		Text: fmt.Sprintf("Service %s gets the volume %s at %s, because its next task would start with an empty anonymous one.", v.Service, v.Named(), v.Target),
+		Remedy: fmt.Sprintf("The next deployment starts %s without these data unless its stack's file has the volume. Write into the service: volumes: [%q], and at the top level: volumes: {%s: {name: %[3]s}}",
+			v.Service, v.Named()+":"+v.Target, v.Named())}.AsTask(document.TaskRequired)
+}
+
+// dropConstraints takes the constraints from a service that ran, if a recovery leaves no node for it. It drops those
+// that keep the service from the node with its data, or else the fewest.
+func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
+	ran := r.Purpose == Recovery && r.ran(a) || r.Purpose == Continuation && p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
+	if !ran || len(r.To.Takers(a)) > 0 || slices.ContainsFunc(p.Cluster.Nodes, r.To.lacks) {
+		return nil
+	}
+	nodes := lists.Filter(r.To.Nodes, func(n TargetNode) bool { return n.Declared != nil })
+	withData := lists.Filter(nodes, func(n TargetNode) bool {
+		return slices.ContainsFunc(r.List, func(d Restored) bool { return d.Node == n.Declared && !d.Held.Shared && Uses(a, &d.Place) })
+	})
+	if len(withData) > 0 {
+		nodes = withData
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	nearest := slices.MinFunc(nodes, func(x, y TargetNode) int { return len(r.To.unfulfilled(a, x)) - len(r.To.unfulfilled(a, y)) })
+	if r.To.dropped == nil {
+		r.To.dropped = map[string][]string{}
+	}
+	r.To.dropped[a.Name] = r.To.unfulfilled(a, nearest)
+	return r.To.dropped[a.Name]
+}
+
+// lacks reports whether a declared node that is to take tasks is not among the nodes. It may still come.
+func (d *Target) lacks(n *cluster.Node) bool {
+	takesTasks := n.Declared.Availability == "" || n.Declared.Availability == schema.AvailabilityActive
+	return takesTasks && !slices.ContainsFunc(d.Nodes, func(o TargetNode) bool { return o.Declared == n })
+}
+
+// Adaptation says what changes of a service, "" where nothing does.
+func Adaptation(a *state.Application, to *Target, images []string) string {
+	var changes []string
+	own := to.keptConstraints(a)
+	for i, c := range to.constraints(a) {
+		if c != own[i] {
+			changes = append(changes, fmt.Sprintf("the constraint %s in place of %s", c, own[i]))
+		}
+	}
+	if slices.Contains(images, a.Image) {
+		changes = append(changes, fmt.Sprintf("the image %s, because an image loses its digest when it is loaded", state.LocalTag(a.Image)))
+	}
+	if len(changes) == 0 {
+		return ""
+	}
+	return "Service " + a.Name + " gets " + words.List(changes)
 }

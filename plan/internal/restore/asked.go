@@ -13,11 +13,13 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // restoresAnonymous reports whether a step restores the volume that holds a database.
 func (p *Planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
-	return slices.ContainsFunc(p.cluster.Sources, func(s *cluster.Source) bool {
+	return slices.ContainsFunc(p.Cluster.Sources, func(s *cluster.Source) bool {
 		return s.Volume == db.Volume && s.IsAnonymous && p.restoresSource(state.BackupData{Kind: s.Kind, Name: s.Name})
 	})
 }
@@ -25,69 +27,69 @@ func (p *Planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
 // restoreDataAsked plans the restore of data into a swarm that lives, of which nothing
 // else is touched.
 func (p *Planner) restoreDataAsked() {
-	if p.swarm.IsBusy() {
+	if p.IsBusy() {
 		return
 	}
-	goal := cluster.Goal{Value: "restore data of backup " + p.in.Restore}
-	if p.in.Restore == "latest" && p.RefusesClock(goal) {
+	goal := cluster.Goal{Value: "restore data of backup " + p.In.Restore}
+	if p.In.Restore == "latest" && p.finder.RefusesClock(goal) {
 		return
 	}
 	if p.refusesTwoVersions(goal) {
 		return
 	}
-	c, why := p.AskedBackup()
+	c, why := p.finder.AskedBackup()
 	if c == nil {
-		p.unmet(p.NoBackup(goal, why))
+		p.Unmet(p.finder.NoBackup(goal, why))
 		return
 	}
-	if why := p.Unreadable(c); why != "" {
-		p.unmet(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
+	if why := p.finder.Unreadable(c); why != "" {
+		p.Unmet(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
 		return
 	}
-	through := p.cluster.Through()
-	if !p.cluster.Usable() || through == nil {
-		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so the services that use the data can't be stopped.",
+	through := p.Cluster.Through()
+	if !p.Cluster.Usable() || through == nil {
+		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so the services that use the data can't be stopped.",
 			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: requeen plan -restore=" + c.Backup.ID})
 		return
 	}
-	c, u := p.withRenamed(c, p.in.Only)
+	c, u := p.Inner.withRenamed(c, p.In.Only)
 	if u != nil {
-		p.unmet(p.withHolder(*u, c.Backup))
+		p.Unmet(p.finder.WithHolder(*u, c.Backup))
 		return
 	}
-	c, unread := p.withGoneInner(c, nil)
-	list, u := p.data.Restorable(c, func(id string) bool { return p.wantsPart(id) || isInner(c.Backup, id) })
+	c, unread := p.Inner.withGoneInner(c, nil)
+	list, u := p.places.Restorable(c, func(id string) bool { return p.WantsPart(id) || isInner(c.Backup, id) })
 	if u = cmp.Or(unread, u); u != nil {
-		p.unmet(p.withHolder(*u, c.Backup))
+		p.Unmet(p.finder.WithHolder(*u, c.Backup))
 		return
 	}
 	for i, d := range list {
-		list[i].Fills = d.Held.Inside != nil && !p.wantsPart(d.Held.ID())
+		list[i].Fills = d.Held.Inside != nil && !p.WantsPart(d.Held.ID())
 	}
 	slices.SortStableFunc(list, func(x, y data.Restored) int { return fillRank(y) - fillRank(x) })
-	if !data.Holds(c.Backup, p.wantsPart) {
-		p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(data.PartsOf(c.Backup), data.MostParts)),
+	if !selection.Holds(c.Backup, p.WantsPart) {
+		p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
 			Remedy: "Name something that it holds with -only, or leave out -exclude."})
 		return
 	}
-	r := data.Restore{ID: p.data.NewRestoreID(c), From: c, List: list, To: p.data.LiveTarget(c.Backup), Replace: true, Through: through, Why: "You asked for a data restore"}
-	r.Images = p.data.ImageLoads(c.Backup, r.To, p.wantsPart, true)
+	r := data.Restore{ID: p.Data.NewRestoreID(c), From: c, List: list, To: p.places.LiveTarget(c.Backup), Replace: true, Through: through, Why: "You asked for a data restore"}
+	r.Images = p.images.ImageLoads(c.Backup, r.To, p.WantsPart, true)
 	var lacks []string
-	if u = p.data.Former(goal, &r); u == nil {
-		lacks, u = p.data.ChooseContainers(&r, func(c data.Container) bool { return p.in.request().Names(c.Held.ID()) })
+	if u = p.places.Former(goal, &r); u == nil {
+		lacks, u = p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.NamesPart(c.Held.ID()) })
 	}
 	if u == nil && len(lacks) == 0 {
-		p.compareAsked(r, nil)
+		p.comparer.compareAsked(r, nil)
 	}
 	switch {
 	case u != nil:
-		p.unmet(*u)
+		p.Unmet(*u)
 	case len(lacks) > 0:
-		p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(lacks, " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
+		p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(lacks, " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
 	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
-		p.data.RestoreSteps(r)
-		p.newerPartialHazards(c.Backup, goodCopies(r.List, false))
-	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.in.request().Names(c.ID()) }):
+		p.Data.RestoreSteps(r)
+		p.finder.NewerPartialHazards(c.Backup, goodCopies(r.List, false))
+	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.NamesPart(c.ID()) }):
 		p.AllThere = "the containers are as in backup " + c.Backup.ID
 	default:
 		p.AllThere = "every node that needs them has the images of backup " + c.Backup.ID
@@ -98,7 +100,7 @@ func (p *Planner) restoreDataAsked() {
 func (p *Planner) DataSummary() string {
 	var parts, sources []string
 	backup, at := "", 0
-	for _, s := range p.plan.Steps {
+	for _, s := range p.Plan.Steps {
 		r := s.DataRestore
 		if r == nil {
 			continue
@@ -135,23 +137,23 @@ func (p *Planner) DataSummary() string {
 
 // refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.
 func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
-	is := p.cluster.Condition
+	is := p.Cluster.Condition
 	if is.Name != cluster.Forked && is.Name != cluster.Split {
 		return false
 	}
-	p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.cluster.ByHand()})
+	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.Cluster.ByHand()})
 	return true
 }
 
 // goodCopies finds the restored sources in a backup. asApplications names their applications instead, for a plan that
 // also restores services: newer data may need a newer release.
-func goodCopies(list []data.Restored, asApplications bool) partsIn {
+func goodCopies(list []data.Restored, asApplications bool) latest.PartsIn {
 	return func(b *state.Backup) (parts []string) {
 		for _, d := range list {
 			switch held := b.CopyOf(d.Held); {
 			case held == nil || !b.HoldsWhole(held.ID()):
 			case asApplications && held.Application != "":
-				parts = lists.AppendNew(parts, ApplicationPrefix+held.Application)
+				parts = lists.AppendNew(parts, selection.ApplicationPrefix+held.Application)
 			default:
 				parts = lists.AppendNew(parts, held.ID())
 			}
@@ -163,84 +165,84 @@ func goodCopies(list []data.Restored, asApplications bool) partsIn {
 // restorePartsAsked plans the restore of parts into a swarm that lives: of the applications'
 // data first, so that no service begins without them, then of single objects.
 func (p *Planner) restorePartsAsked() {
-	if !slices.ContainsFunc(p.in.Only, IsObject) {
+	if !slices.ContainsFunc(p.In.Only, selection.IsObject) {
 		p.restoreDataAsked()
 		return
 	}
-	if p.swarm.IsBusy() {
+	if p.IsBusy() {
 		return
 	}
-	goal := cluster.Goal{Value: "bring back " + words.Some(p.in.Only) + " from backup " + p.in.Restore}
-	through := p.cluster.Through()
+	goal := cluster.Goal{Value: "bring back " + words.Some(p.In.Only) + " from backup " + p.In.Restore}
+	through := p.Cluster.Through()
 	switch {
-	case p.in.Restore == "latest" && p.RefusesClock(goal), p.refusesTwoVersions(goal):
+	case p.In.Restore == "latest" && p.finder.RefusesClock(goal), p.refusesTwoVersions(goal):
 		return
-	case !p.cluster.Usable() || through == nil:
-		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
+	case !p.Cluster.Usable() || through == nil:
+		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
 			Remedy: "Bring the swarm back first: requeen plan"})
 		return
-	case p.in.NoLock:
-		p.unmet(cluster.Unmet{Code: diag.LockNeeded, About: goal, Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.", Remedy: diag.Remedy(diag.LockNeeded)})
+	case p.In.NoLock:
+		p.Unmet(cluster.Unmet{Code: diag.LockNeeded, About: goal, Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.", Remedy: diag.Remedy(diag.LockNeeded)})
 		return
-	case slices.ContainsFunc(p.in.Only, isApplication):
+	case slices.ContainsFunc(p.In.Only, selection.IsApplication):
 		p.rollBack(goal, through)
 		return
 	}
-	withData := slices.ContainsFunc(p.in.Only, func(part string) bool { return part != data.PartSwarm && !IsObject(part) })
-	parts, u := p.partsToUse(goal)
-	if u == nil && p.in.Restore == "latest" && slices.Contains(p.in.Only, PartMissing) {
-		parts, u = p.partsWithMissing(goal, parts)
+	withData := slices.ContainsFunc(p.In.Only, func(part string) bool { return part != selection.PartSwarm && !selection.IsObject(part) })
+	parts, u := p.search.PartsToUse(goal)
+	if u == nil && p.In.Restore == "latest" && slices.Contains(p.In.Only, selection.PartMissing) {
+		parts, u = p.search.PartsWithMissing(goal, parts)
 	}
 	if u != nil {
-		p.unmet(*u)
+		p.Unmet(*u)
 		return
 	}
-	from := p.candidateOf(parts)
-	if p.meansLatest() {
-		from = p.completed(from, true)
+	from := p.search.CandidateOf(parts)
+	if p.finder.MeansLatest() {
+		from = p.finder.Completed(from, true)
 	}
-	if !withData && p.in.Restore == "latest" {
-		p.UsesOneBranch(from.Backup, p.OtherBranch())
+	if !withData && p.In.Restore == "latest" {
+		p.finder.UsesOneBranch(from.Backup, p.finder.OtherBranch())
 	}
-	b := &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
-	if u := b.addGoneInner(); u != nil {
-		p.unmet(*u)
+	b := &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
+	if u := b.dataChoice().addGoneInner(); u != nil {
+		p.Unmet(*u)
 		return
 	}
-	b.choose()
-	r, u := b.chooseData()
+	b.choice().choose()
+	r, u := b.dataChoice().chooseData()
 	for _, o := range b.updated {
 		if withData { // they would be back before the release that they belong to
-			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+ApplicationPrefix+ownerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
+			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+selection.ApplicationPrefix+selection.OwnerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}
 	hasNoWork := len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
-	asksForStack := p.in.Restore == "latest" && slices.ContainsFunc(p.in.Only, isStack) && !slices.Contains(p.in.Only, PartMissing)
+	asksForStack := p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsStack) && !slices.Contains(p.In.Only, selection.PartMissing)
 	if u == nil && !b.refused && hasNoWork && asksForStack { // a later backup may hide the loss of some of its services
-		_, u = p.partsWithMissing(goal, parts)
+		_, u = p.search.PartsWithMissing(goal, parts)
 	}
 	if u == nil && !b.refused {
-		b.warnOfStacks(r)
-		b.warnOfDangling()
-		b.compareAsked(r, b.asked)
+		b.writer().warnOfStacks(r)
+		b.writer().warnOfDangling()
+		b.comparer.compareAsked(r, b.asked)
 	}
 	switch {
 	case u != nil:
-		p.unmet(*u)
+		p.Unmet(*u)
 	case b.refused:
 	case hasNoWork:
-		for _, h := range p.earlierLosses {
-			p.unmet(cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: h.Text, Remedy: h.Remedy})
+		for _, h := range p.search.EarlierLosses {
+			p.Unmet(cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: h.Text, Remedy: h.Remedy})
 		}
-		if len(p.earlierLosses) == 0 {
+		if len(p.search.EarlierLosses) == 0 {
 			b.nothingToDo()
 		}
 	default:
-		b.steps(r)
-		p.plan.Hazards = append(p.plan.Hazards, p.earlierLosses...)
-		b.warnOfDependencies(r)
-		b.warnOfPanels(r)
-		p.newerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
+		b.writer().steps(r)
+		p.Plan.Hazards = append(p.Plan.Hazards, p.search.EarlierLosses...)
+		b.writer().warnOfDependencies(r)
+		b.writer().warnOfPanels(r)
+		p.finder.NewerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
 	}
 }
 
@@ -248,7 +250,7 @@ func (p *Planner) restorePartsAsked() {
 func (p *Planner) ObjectsSummary() string {
 	var made []string
 	backup := ""
-	for _, s := range p.plan.Steps {
+	for _, s := range p.Plan.Steps {
 		if s.Objects == nil || s.Kind == document.AwaitServices {
 			continue
 		}

@@ -12,19 +12,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // comparisonWith returns the plan's comparison with a backup, and adds it if need be.
-func (p *Planner) comparisonWith(c *lineage.Candidate) *document.Comparison {
-	if found := lists.Pointer(p.plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID }); found != nil {
+func (p *comparer) comparisonWith(c *lineage.Candidate) *document.Comparison {
+	if found := lists.Pointer(p.Plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID }); found != nil {
 		return found
 	}
-	p.plan.Comparisons = append(p.plan.Comparisons, document.Comparison{Repository: c.Repository, Backup: c.Backup.ID, Excluded: p.in.Exclude})
-	return &p.plan.Comparisons[len(p.plan.Comparisons)-1]
+	p.Plan.Comparisons = append(p.Plan.Comparisons, document.Comparison{Repository: c.Repository, Backup: c.Backup.ID, Excluded: p.In.Exclude})
+	return &p.Plan.Comparisons[len(p.Plan.Comparisons)-1]
 }
 
 // compareServices plans the comparison of services with a backup.
-func (p *Planner) compareServices(from *lineage.Candidate, names ...string) {
+func (p *comparer) compareServices(from *lineage.Candidate, names ...string) {
 	if len(names) > 0 {
 		c := p.comparisonWith(from)
 		c.Services = append(c.Services, names...)
@@ -32,10 +33,10 @@ func (p *Planner) compareServices(from *lineage.Candidate, names ...string) {
 }
 
 // compareContainers plans the comparison of those containers with their backups that ran.
-func (p *Planner) compareContainers(from *lineage.Candidate, list ...data.Container) {
+func (p *comparer) compareContainers(from *lineage.Candidate, list ...data.Container) {
 	for _, one := range list {
 		if one.Held.Running && !one.Held.Restarting && !one.Held.Missing {
-			c := p.comparisonWith(p.data.Holder(from, one.Held.Earlier))
+			c := p.comparisonWith(p.places.Holder(from, one.Held.Earlier))
 			c.Containers = append(c.Containers, document.ComparedContainer{Source: one.Held.ID(), Node: one.Node.Declared.Name})
 		}
 	}
@@ -43,36 +44,36 @@ func (p *Planner) compareContainers(from *lineage.Candidate, list ...data.Contai
 
 // compareRecovered plans the comparison after a recovery. A survivor's services are newer than any backup.
 func (p *Planner) compareRecovered(r data.Restore) {
-	p.compareContainers(r.From, r.Containers...)
+	p.comparer.compareContainers(r.From, r.Containers...)
 	// A continued run may have only the new unlock key, which does not open the backup.
-	if p.plan.Recovery.Rung != document.RungRestore || r.From.Backup.Autolocked {
+	if p.Plan.Recovery.Rung != document.RungRestore || r.From.Backup.Autolocked {
 		return
 	}
 	for _, a := range lists.Filter(r.To.Services, func(a state.Application) bool { return a.Ran() }) {
 		n := lists.Find(p.newer, func(n newer) bool { return slices.Contains(n.applications, cmp.Or(a.Stack, a.Name)) })
-		p.compareServices(cmp.Or(n.Candidate, r.From), a.Name)
+		p.comparer.compareServices(cmp.Or(n.Candidate, r.From), a.Name)
 	}
 }
 
 // compareAsked plans the comparison of the services and containers that are asked for, whether or not a step changes them.
-func (p *Planner) compareAsked(r data.Restore, objects []state.Spec) {
-	services := lists.Map(lists.Filter(objects, isService), applicationOf)
+func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
+	services := lists.Map(lists.Filter(objects, selection.IsService), applicationOf)
 	p.compareServices(r.From, lists.Map(services, func(a *state.Application) string { return a.Name })...)
 	containers := slices.Clone(r.Containers)
 	for _, held := range r.From.Backup.Containers {
 		isListed := slices.ContainsFunc(containers, func(c data.Container) bool { return c.Held.ID() == held.ID() })
-		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && !isListed && p.in.request().Names(held.ID()) {
+		if n := p.Cluster.Successor(held.Node, held.NodeID); n != nil && !isListed && p.NamesPart(held.ID()) {
 			containers = append(containers, data.Container{Held: held, Node: n})
 		}
 	}
 	p.compareContainers(r.From, containers...)
-	p.data.LostDatabasesHazard(r.From.Backup, func(name string) bool {
-		isMade := find(objects, "service."+name) != nil && p.cluster.Application(name) == nil ||
+	p.Data.LostDatabasesHazard(r.From.Backup, func(name string) bool {
+		isMade := selection.Find(objects, "service."+name) != nil && p.Cluster.Application(name) == nil ||
 			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Held.Name == name && !c.IsThere() })
-		return isMade || p.wantsApplication(p.cluster.ApplicationOf(name))
+		return isMade || p.WantsApplication(p.Cluster.ApplicationOf(name))
 	})
 	for _, held := range r.From.Backup.Data {
-		place, _ := p.cluster.PlaceOf(r.From.Backup, held)
+		place, _ := p.Cluster.PlaceOf(r.From.Backup, held)
 		var mounts []state.DataMount
 		for _, a := range lists.Filter(services, func(a *state.Application) bool { return data.WorkedWith(a, place, held) }) {
 			mounts = append(mounts, a.Mounts...)
@@ -81,23 +82,23 @@ func (p *Planner) compareAsked(r data.Restore, objects []state.Spec) {
 			mounts = append(mounts, c.Held.Mounts...)
 		}
 		for _, m := range p.keptMounts(r, held, place, mounts) {
-			c := p.comparisonWith(p.data.Holder(r.From, held.Earlier))
+			c := p.comparisonWith(p.places.Holder(r.From, held.Earlier))
 			c.Mounts = lists.AppendNew(c.Mounts, m)
 		}
 	}
 }
 
 // keptMounts returns the mounts whose files are in a source, and which a restore leaves as they are.
-func (p *Planner) keptMounts(r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount) (kept []document.KeptMount) {
-	n := p.cluster.Node(place.Node)
+func (p *comparer) keptMounts(r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount) (kept []document.KeptMount) {
+	n := p.Cluster.Node(place.Node)
 	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 	hasData := !held.Missing && mayHaveFiles && !held.MayShrink && !held.Unused
 	isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
-	if n == nil || n.Host.Storage == nil || !hasData || isRestored || held.Inside != nil || state.NamedBy(p.in.Exclude, held.ID()) {
+	if n == nil || n.Host.Storage == nil || !hasData || isRestored || held.Inside != nil || state.NamedBy(p.In.Exclude, held.ID()) {
 		return nil
 	}
 	isMounted := data.Uses(&state.Application{Mounts: mounts}, place)
-	isWanted := isMounted || slices.Contains(p.in.Only, PartMissing)
+	isWanted := isMounted || slices.Contains(p.In.Only, selection.PartMissing)
 	if v := n.Host.Storage.Volume(place.Volume); v != nil && isWanted && v.Driver == "local" && v.Type+v.Device == "" {
 		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint, Optional: !isMounted}
 		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
@@ -121,6 +122,6 @@ func (p *Planner) keptMounts(r data.Restore, held state.BackupData, place *clust
 }
 
 // excludesPath reports whether -exclude names a path of a node, or a directory above it.
-func (p *Planner) excludesPath(name, node string) bool {
-	return name != path.Dir(name) && (state.NamedBy(p.in.Exclude, state.DataDirectory+"."+state.SourceName(name, node)) || p.excludesPath(path.Dir(name), node))
+func (p *comparer) excludesPath(name, node string) bool {
+	return name != path.Dir(name) && (state.NamedBy(p.In.Exclude, state.DataDirectory+"."+state.SourceName(name, node)) || p.excludesPath(path.Dir(name), node))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -18,7 +19,7 @@ import (
 
 // heldElsewhere returns a sentence for each such source, with the newest backup that has it.
 func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
-	if p.plan.Move != nil {
+	if p.Plan.Move != nil {
 		return nil
 	}
 	own, users := r.From.Backup, p.recoveredUsers(r)
@@ -29,7 +30,7 @@ func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
 		}
 		key := [4]string{b.Backup, held.ID(), held.Node, held.Machine} // most backups repeat the sources of others
 		if _, isKnown := lacks[key]; !isKnown {
-			s := otherSource{Planner: p, own: own, holder: b, held: held}
+			s := otherSource{common: p.common, own: own, holder: b, held: held}
 			lacks[key] = s.isWanted() && slices.ContainsFunc(users, s.isLackedBy)
 		}
 		return lacks[key]
@@ -38,10 +39,10 @@ func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
 		return slices.ContainsFunc(b.Data, func(held state.BackupData) bool { return isLacking(b, held) })
 	}
 	heldThen := func(b *state.Backup) bool {
-		return (p.meansLatest() && p.timed.admits(b) || !b.TakenAt.After(own.TakenAt)) && holds(b)
+		return (p.finder.MeansLatest() && p.finder.Admits(b) || !b.TakenAt.After(own.TakenAt)) && holds(b)
 	}
 	for {
-		c := cmp.Or(p.NewestUsable(heldThen), p.NewestUsable(holds))
+		c := cmp.Or(p.finder.NewestUsable(heldThen), p.finder.NewestUsable(holds))
 		if c == nil {
 			return texts
 		}
@@ -53,7 +54,7 @@ func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
 				share = ", and its share may not have the data any more"
 			}
 			texts = append(texts, fmt.Sprintf("%s is not restored: backup %s is made without it%s. Backup %s of %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
-				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.in.Now.Sub(b.TakenAt)), words.Argument(held.ID())))
+				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)), words.Argument(held.ID())))
 		}
 	}
 }
@@ -62,7 +63,7 @@ func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
 func (p *Planner) recoveredUsers(r data.Restore) []state.Application {
 	users := slices.Clone(r.To.Services)
 	for _, c := range r.From.Backup.Containers {
-		if p.wantsPart(c.ID()) {
+		if p.WantsPart(c.ID()) {
 			users = append(users, state.Application{Name: c.Name, Stack: c.Application, Mounts: c.Mounts, Tasks: []state.PlannedTask{{NodeID: c.NodeID}}})
 		}
 	}
@@ -71,22 +72,22 @@ func (p *Planner) recoveredUsers(r data.Restore) []state.Application {
 
 // otherSource is a source of any backup, as seen by the recovery from the backup own.
 type otherSource struct {
-	*Planner
+	*common
 	own, holder *state.Backup
 	held        state.BackupData
 }
 
 func (s otherSource) isWanted() bool {
 	id := s.held.ID()
-	isForgotten := slices.ContainsFunc(s.cluster.Declared.Backups, func(b schema.Backup) bool {
+	isForgotten := slices.ContainsFunc(s.Cluster.Declared.Backups, func(b schema.Backup) bool {
 		return b.Name == s.holder.Backup && b.Keep != nil && state.NamedBy(b.Keep.Forget, id)
 	})
-	return s.wantsPart(id) && !isForgotten && !s.data.IsNeedless(s.held) && !s.data.IsRedundant(s.own, s.held, s.wantsPart)
+	return s.WantsPart(id) && !isForgotten && !s.places.IsNeedless(s.held) && !s.places.IsRedundant(s.own, s.held, s.WantsPart)
 }
 
 // placeOf is Cluster.PlaceOf, also for a source whose block is gone.
-func (p *Planner) placeOf(b *state.Backup, held state.BackupData) *cluster.Source {
-	place, _ := p.cluster.PlaceOf(b, held)
+func (p *common) placeOf(b *state.Backup, held state.BackupData) *cluster.Source {
+	place, _ := p.Cluster.PlaceOf(b, held)
 	if place.Kind == "" {
 		place = &cluster.Source{Kind: held.Kind, Path: held.Path}
 		if held.Kind == state.DataVolume {
@@ -98,7 +99,7 @@ func (p *Planner) placeOf(b *state.Backup, held state.BackupData) *cluster.Sourc
 
 // isLackedBy reports whether a service uses the source, and finds it neither on its host nor among the restored data.
 func (s otherSource) isLackedBy(a state.Application) bool {
-	if a.Excluded && s.held.Found || state.NamedBy(s.in.Exclude, ApplicationPrefix+cmp.Or(a.Stack, a.Name)) {
+	if a.Excluded && s.held.Found || state.NamedBy(s.In.Exclude, selection.ApplicationPrefix+cmp.Or(a.Stack, a.Name)) {
 		return false
 	}
 	place := s.placeOf(s.holder, s.held)
@@ -113,7 +114,7 @@ func (s otherSource) isLackedBy(a state.Application) bool {
 	}
 	switch {
 	case s.held.Dump != nil:
-		return isMissed() && s.cluster.DumpedFiles(s.held) != state.Present && !s.survives(a, place)
+		return isMissed() && s.Cluster.DumpedFiles(s.held) != state.Present && !s.survives(a, place)
 	case place.Replaces != nil && !a.MountsVolume(place.Volume):
 		return s.mayStillBeAnonymous(&a) && isMissed() && !s.survives(a, place)
 	}
@@ -171,12 +172,12 @@ func (s otherSource) survives(a state.Application, place *cluster.Source) bool {
 	if !ranOn(former) {
 		former = cmp.Or(lists.Find(s.own.Nodes, ranOn), former)
 	}
-	n := s.cluster.Successor(former.Name, former.NodeID)
+	n := s.Cluster.Successor(former.Name, former.NodeID)
 	switch {
 	case n == nil:
 		return false
 	case n.Host.Looked != state.Present: // a worker stays in a swarm that is made of a survivor
-		isForced := s.plan.Recovery != nil && s.plan.Recovery.Rung == document.RungForce
+		isForced := s.Plan.Recovery != nil && s.Plan.Recovery.Rung == document.RungForce
 		return !n.IsManager() && (isForced || n.Entry != nil && n.Entry.Ready())
 	case s.held.Found && place.Replaces == nil && n.Host.Storage != nil && n.Content(place).IsVacant():
 		return false

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // A directory such as /etc/dokploy is stored as one source. This file adds the paths that applications own in it to a
@@ -30,20 +31,20 @@ type innerChoice struct {
 }
 
 // WithInner returns a backup with the inner sources of some IDs.
-func (p *Planner) WithInner(c *lineage.Candidate, ids []string) (*lineage.Candidate, *cluster.Unmet) {
+func (p *InnerSources) WithInner(c *lineage.Candidate, ids []string) (*lineage.Candidate, *cluster.Unmet) {
 	c, _, u := p.withInner(c, innerChoice{named: ids})
 	return c, u
 }
 
 // withInner returns a backup with the chosen inner sources, and the IDs of the directories that they stand for.
-func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineage.Candidate, divided []string, u *cluster.Unmet) {
+func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineage.Candidate, divided []string, u *cluster.Unmet) {
 	b := *c.Backup
 	for _, outer := range c.Backup.Data {
 		outer = p.copyFor(c, outer, choice)
-		place, isPlaced := p.cluster.PlaceOf(c.Backup, outer)
+		place, isPlaced := p.Cluster.PlaceOf(c.Backup, outer)
 		outer.Path = cmp.Or(place.Path, p.sharedVolumeDirectory(outer, place))
 		isVolume := outer.Kind == state.DataVolume && outer.Path != ""
-		isDecided := state.NamedBy(choice.named, outer.ID()) || state.NamedBy(p.in.Exclude, outer.ID())
+		isDecided := state.NamedBy(choice.named, outer.ID()) || state.NamedBy(p.In.Exclude, outer.ID())
 		if !isPlaced || isDecided || !applications.MayBeDivided(outer) && !isVolume || choice.isWhole != nil && choice.isWhole(outer) {
 			continue
 		}
@@ -56,7 +57,7 @@ func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineag
 		if len(named) == 0 && !applications.MayOwnIn(outer, slices.Concat(choice.replaced, choice.filled)) {
 			continue
 		}
-		parts := slices.Concat(named, lists.Map(choice.replaced, func(name string) string { return ApplicationPrefix + name }))
+		parts := slices.Concat(named, lists.Map(choice.replaced, func(name string) string { return selection.ApplicationPrefix + name }))
 		answer := p.ownedPaths(state.OwnedQuery{Repository: c.Repository, Backup: b.ID, Outer: outer, Node: place.Node, Parts: parts})
 		switch {
 		case answer == nil && len(named) == 0: // a rollback then refuses to replace the shared directory
@@ -69,7 +70,7 @@ func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineag
 		if (!outer.Found || isVolume) && outer.Node != place.Node { // it is on another node now
 			outer.Node, outer.NodeID = place.Node, ""
 		}
-		chosen := p.chosenPaths(&b, outer, p.cluster.OwnedIn(place), answer.Paths, choice)
+		chosen := p.chosenPaths(&b, outer, p.Cluster.OwnedIn(place), answer.Paths, choice)
 		mountsWhole := func(name string) bool {
 			return isVolume && isUsedBy(&outer, name) && !slices.ContainsFunc(answer.Paths, func(o state.OwnedPath) bool { return slices.Contains(o.Applications, name) })
 		}
@@ -81,8 +82,8 @@ func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineag
 }
 
 // sharedVolumeDirectory returns where a node has the files of a plain volume that several applications use, or "".
-func (p *Planner) sharedVolumeDirectory(held state.BackupData, place *cluster.Source) string {
-	n := p.cluster.Node(place.Node)
+func (p *InnerSources) sharedVolumeDirectory(held state.BackupData, place *cluster.Source) string {
+	n := p.Cluster.Node(place.Node)
 	if n == nil || n.Host.Storage == nil || len(held.OtherApplications) == 0 || held.Missing || held.Mounted {
 		return ""
 	}
@@ -94,18 +95,18 @@ func (p *Planner) sharedVolumeDirectory(held state.BackupData, place *cluster.So
 
 // copyFor returns the backup's own copy of a directory that was passed over only for a loss of other applications, or
 // for a copy from before one of the chosen applications existed.
-func (p *Planner) copyFor(c *lineage.Candidate, outer state.BackupData, choice innerChoice) state.BackupData {
+func (p *InnerSources) copyFor(c *lineage.Candidate, outer state.BackupData, choice innerChoice) state.BackupData {
 	names := slices.Concat(choice.replaced, choice.filled)
 	if outer.PassedOver == "" || len(names) == 0 {
 		return outer
 	}
-	stored := p.CopyIn(p.cluster.Observed.Repository(c.Repository), c.Backup)
-	gone := lists.Filter(choice.filled, func(name string) bool { return !slices.Contains(p.cluster.ApplicationNames(), name) })
+	stored := p.finder.CopyIn(p.Cluster.Observed.Repository(c.Repository), c.Backup)
+	gone := lists.Filter(choice.filled, func(name string) bool { return !slices.Contains(p.Cluster.ApplicationNames(), name) })
 	if len(gone) > 0 { // -only=missing chooses all applications
 		names = gone
 	}
 	isChosen := func(name string) bool { return slices.Contains(names, name) }
-	own, earlier := stored.Source(outer.ID()), p.data.Holder(c, outer.Earlier).Backup.Source(outer.ID())
+	own, earlier := stored.Source(outer.ID()), p.places.Holder(c, outer.Earlier).Backup.Source(outer.ID())
 	isNewer := func(name string) bool { return isUsedBy(own, name) && !isUsedBy(earlier, name) }
 	if stored.Grade(outer.ID()) == state.GradeSuspect && own.For(isChosen).Grade().IsTrusted() || slices.ContainsFunc(names, isNewer) {
 		return *own
@@ -118,12 +119,12 @@ func isUsedBy(d *state.BackupData, application string) bool {
 }
 
 // ownedPaths returns the answer to a query. Without one it asks for it in the plan, and returns nil.
-func (p *Planner) ownedPaths(q state.OwnedQuery) *state.OwnedAnswer {
-	answer := lists.Pointer(p.cluster.Observed.Owned, func(a *state.OwnedAnswer) bool {
+func (p *InnerSources) ownedPaths(q state.OwnedQuery) *state.OwnedAnswer {
+	answer := lists.Pointer(p.Cluster.Observed.Owned, func(a *state.OwnedAnswer) bool {
 		return a.Backup == q.Backup && a.Outer.Name == q.Outer.Name && slices.Equal(a.Parts, q.Parts)
 	})
 	if answer == nil {
-		p.plan.OwnedQueries = append(p.plan.OwnedQueries, q)
+		p.Plan.OwnedQueries = append(p.Plan.OwnedQueries, q)
 	}
 	return answer
 }
@@ -136,8 +137,8 @@ func unreadDirectory(b *state.Backup, outer state.BackupData, why string) *clust
 
 // chosenPaths returns the outermost of the chosen paths. A project's folder gives way to the paths in it if one of those
 // is excluded, or if another application has moved in since the backup.
-func (p *Planner) chosenPaths(b *state.Backup, outer state.BackupData, live, held []state.OwnedPath, choice innerChoice) []state.OwnedPath {
-	excluded := lists.Filter(held, func(o state.OwnedPath) bool { return p.excludesPath(outer.Inner(o).Path, outer.Node) })
+func (p *InnerSources) chosenPaths(b *state.Backup, outer state.BackupData, live, held []state.OwnedPath, choice innerChoice) []state.OwnedPath {
+	excluded := lists.Filter(held, func(o state.OwnedPath) bool { return p.comparer.excludesPath(outer.Inner(o).Path, outer.Node) })
 	return state.Outermost(lists.Filter(held, func(o state.OwnedPath) bool {
 		isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
 		overlaps := func(e state.OwnedPath) bool {
@@ -147,29 +148,29 @@ func (p *Planner) chosenPaths(b *state.Backup, outer state.BackupData, live, hel
 			return state.Within(l.Path, o.Path) && !slices.Equal(l.Applications, o.Applications)
 		}
 		switch {
-		case slices.ContainsFunc(excluded, overlaps), o.IsFolder && len(data.PathsInside(p.in.Exclude, outer.Inner(o).Path, outer.Node)) > 0:
+		case slices.ContainsFunc(excluded, overlaps), o.IsFolder && len(selection.PathsInside(p.In.Exclude, outer.Inner(o).Path, outer.Node)) > 0:
 			return false
 		case state.NamedBy(choice.named, outer.InnerID(o.Path)):
 			return true
 		case slices.ContainsFunc(choice.replaced, isOwner):
 			return !o.IsFolder || !slices.ContainsFunc(live, isForeign)
 		}
-		return slices.ContainsFunc(choice.filled, isOwner) && outer.IsSeparable(o) && p.cluster.Presence(b, outer.Inner(o)) == state.Absent
+		return slices.ContainsFunc(choice.filled, isOwner) && outer.IsSeparable(o) && p.Cluster.Presence(b, outer.Inner(o)) == state.Absent
 	}))
 }
 
 // withGoneInner returns a backup with the inner sources that -only names, and with those that are gone of the
 // applications whose services or containers are asked for. A directory that is gone comes back whole.
-func (p *Planner) withGoneInner(c *lineage.Candidate, objects []state.Spec) (*lineage.Candidate, *cluster.Unmet) {
-	filled := lists.Map(lists.Filter(objects, func(s state.Spec) bool { return isService(s) && !excluded(p.in.Exclude, s) }), ownerOf)
+func (p *InnerSources) withGoneInner(c *lineage.Candidate, objects []state.Spec) (*lineage.Candidate, *cluster.Unmet) {
+	filled := lists.Map(lists.Filter(objects, func(s state.Spec) bool { return selection.IsService(s) && !selection.Excluded(p.In.Exclude, s) }), selection.OwnerOf)
 	for _, held := range c.Backup.Containers {
-		isAskedFor := slices.Contains(p.in.Only, PartMissing) || state.NamedBy(p.in.Only, held.ID())
-		if isAskedFor && !state.NamedBy(p.in.Exclude, held.ID()) && !state.NamedBy(p.in.Exclude, ApplicationPrefix+held.Application) {
+		isAskedFor := slices.Contains(p.In.Only, selection.PartMissing) || state.NamedBy(p.In.Only, held.ID())
+		if isAskedFor && !state.NamedBy(p.In.Exclude, held.ID()) && !state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+held.Application) {
 			filled = append(filled, held.Application)
 		}
 	}
-	isGone := func(outer state.BackupData) bool { return p.cluster.Presence(c.Backup, outer) == state.Absent }
-	with, _, u := p.withInner(c, innerChoice{named: p.in.Only, filled: filled, isWhole: isGone})
+	isGone := func(outer state.BackupData) bool { return p.Cluster.Presence(c.Backup, outer) == state.Absent }
+	with, _, u := p.withInner(c, innerChoice{named: p.In.Only, filled: filled, isWhole: isGone})
 	return with, u
 }
 
@@ -178,12 +179,12 @@ func isInner(b *state.Backup, id string) bool {
 }
 
 // addGoneInner is withGoneInner for a restore of objects.
-func (b *objectsBack) addGoneInner() (u *cluster.Unmet) {
-	objects, _ := askedObjects(b.in.Only, b.in.Exclude, b.parts)
-	if slices.Contains(b.in.Only, PartMissing) {
+func (b objectData) addGoneInner() (u *cluster.Unmet) {
+	objects, _ := selection.AskedObjects(b.In.Only, b.In.Exclude, b.parts)
+	if slices.Contains(b.In.Only, selection.PartMissing) {
 		objects = b.parts.Held
 	}
-	b.from, u = b.withGoneInner(b.from, objects)
+	b.from, u = b.Inner.withGoneInner(b.from, objects)
 	return u
 }
 
@@ -192,30 +193,30 @@ func (b *rollback) divideDirectories() (u *cluster.Unmet) {
 	users := b.heldUsers()
 	isWhole := func(outer state.BackupData) bool {
 		if outer.Kind == state.DataVolume {
-			return b.wantsApplication(outer.Application) && lists.Count(outer.OtherApplications, b.wantsApplication) == len(outer.OtherApplications)
+			return b.WantsApplication(outer.Application) && lists.Count(outer.OtherApplications, b.WantsApplication) == len(outer.OtherApplications)
 		}
 		isMounted := slices.ContainsFunc(users, func(a *state.Application) bool { return applications.MountsWhole(a.Mounts, outer.Path) })
 		return isMounted || !outer.Found && !b.hasOtherUsers(outer)
 	}
-	b.from, b.divided, u = b.withInner(b.from, innerChoice{named: b.only, replaced: b.names, isWhole: isWhole})
+	b.from, b.divided, u = b.Inner.withInner(b.from, innerChoice{named: b.only, replaced: b.names, isWhole: isWhole})
 	return u
 }
 
 // hasOtherUsers reports whether an application that is not rolled back uses a declared directory.
 func (b *rollback) hasOtherUsers(outer state.BackupData) bool {
-	place, _ := b.cluster.PlaceOf(b.from.Backup, outer)
-	isOther := func(name string) bool { return !b.wantsApplication(name) }
-	return slices.ContainsFunc(place.Applications, isOther) || slices.ContainsFunc(b.cluster.Observed.Swarm.Applications, func(a state.Application) bool {
-		return usesSource(&a, outer, place) && isOther(b.cluster.ApplicationOf(a.Name))
+	place, _ := b.Cluster.PlaceOf(b.from.Backup, outer)
+	isOther := func(name string) bool { return !b.WantsApplication(name) }
+	return slices.ContainsFunc(place.Applications, isOther) || slices.ContainsFunc(b.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+		return usesSource(&a, outer, place) && isOther(b.Cluster.ApplicationOf(a.Name))
 	})
 }
 
 // withRenamed returns a backup with a source for each OLD=NEW among parts.
-func (p *Planner) withRenamed(c *lineage.Candidate, parts []string) (*lineage.Candidate, *cluster.Unmet) {
+func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*lineage.Candidate, *cluster.Unmet) {
 	b := *c.Backup
 	for _, part := range lists.Set(parts) {
-		old, into := Renamed(part)
-		if into == "" || !p.wantsPart(part) {
+		old, into := selection.Renamed(part)
+		if into == "" || !p.WantsPart(part) {
 			continue
 		}
 		refuse := func(reason, remedy string) *cluster.Unmet {
@@ -227,14 +228,14 @@ func (p *Planner) withRenamed(c *lineage.Candidate, parts []string) (*lineage.Ca
 		}
 		held := whole.Backup.Source(old)
 		if held == nil || held.Missing {
-			others := lists.Filter(data.PartsOf(c.Backup), c.Backup.Holds)
-			return c, refuse(fmt.Sprintf("Backup %s does not hold %s; it holds %s", b.ID, old, cmp.Or(words.Few(others, data.MostParts), "no data")),
+			others := lists.Filter(selection.PartsOf(c.Backup), c.Backup.Holds)
+			return c, refuse(fmt.Sprintf("Backup %s does not hold %s; it holds %s", b.ID, old, cmp.Or(words.Few(others, selection.MostParts), "no data")),
 				"Name one of those, or another backup. To see what a backup holds: requeen backup show")
 		}
-		from, _ := p.cluster.PlaceOf(&b, *held)
+		from, _ := p.Cluster.PlaceOf(&b, *held)
 		d := held.WithoutPlace()
 		d.Name, d.Found, d.Node, d.NodeID = held.Name+"="+into, true, cmp.Or(from.Node, held.Node), ""
-		to, _ := p.cluster.PlaceOf(&b, d)
+		to, _ := p.Cluster.PlaceOf(&b, d)
 		if reason, remedy := p.unfitPlace(d, from, to); reason != "" {
 			return c, refuse(reason, remedy)
 		}
@@ -245,9 +246,9 @@ func (p *Planner) withRenamed(c *lineage.Candidate, parts []string) (*lineage.Ca
 }
 
 // unfitPlace says why a copy can't go from one place into another, or returns "".
-func (p *Planner) unfitPlace(held state.BackupData, from, to *cluster.Source) (reason, remedy string) {
+func (p *InnerSources) unfitPlace(held state.BackupData, from, to *cluster.Source) (reason, remedy string) {
 	const another = "Name another place after the equals sign."
-	n, old, into := p.cluster.Node(to.Node), cmp.Or(from.Volume, from.Path), cmp.Or(to.Volume, to.Path)
+	n, old, into := p.Cluster.Node(to.Node), cmp.Or(from.Volume, from.Path), cmp.Or(to.Volume, to.Path)
 	if n == nil {
 		return "The configuration has no node " + to.Node, "Name one of its nodes: OLD=NEW@NODE"
 	}
@@ -262,7 +263,7 @@ func (p *Planner) unfitPlace(held state.BackupData, from, to *cluster.Source) (r
 	case held.File && kind == state.PathDirectory, !held.File && kind == state.PathFile:
 		return "One of " + old + " and " + into + " is a file, and the other a directory", another
 	}
-	users := lists.Filter(p.cluster.Observed.Swarm.Applications, func(a state.Application) bool { return !a.IsJob() && !a.Finished && len(a.Tasks) > 0 })
+	users := lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool { return !a.IsJob() && !a.Finished && len(a.Tasks) > 0 })
 	for _, c := range storage.Containers {
 		if c.IsStandalone() && (c.Running || c.Restarting) {
 			users = append(users, state.Application{Name: c.Name, Mounts: c.Mounts})

@@ -15,6 +15,8 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // A recovery takes the swarm from a backup of all applications. An application that a newer partial backup holds
@@ -32,7 +34,7 @@ func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 	services := cmp.Or(base.Backup.Opening.Content(), &state.Store{}).Applications
 	p.chooseNewer(base, services, func(n newer) string {
 		c := p.composed(base, []newer{n}, services)
-		if _, u := p.data.Recoverable(c, func(id string) bool { return c.Backup.Source(id).Earlier == n.Backup.ID && p.data.ComesAlong(c)(id) }); u != nil {
+		if _, u := p.places.Recoverable(c, func(id string) bool { return c.Backup.Source(id).Earlier == n.Backup.ID && p.places.ComesAlong(c)(id) }); u != nil {
 			return u.Reason
 		}
 		_, why := p.newerSpecs(n, c)
@@ -44,33 +46,33 @@ func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 // chooseNewer finds the newest good partial backup of each application. obstacle says why an application can't come
 // from a backup, or returns "".
 func (p *Planner) chooseNewer(base *lineage.Candidate, services []state.Application, obstacle func(newer) string) {
-	if !p.meansLatest() {
+	if !p.finder.MeansLatest() {
 		return
 	}
 	var searched, chosen []string
 	failures := map[string]int{}
-	for _, c := range p.selector.WithPartial().Select().Newer { // all backups, also the unusable ones
+	for _, c := range p.finder.All() {
 		b := c.Backup
-		isNewer := b.Epoch == base.Backup.Epoch && b.TakenAt.After(base.Backup.TakenAt) && p.timed.admits(b)
+		isNewer := b.Epoch == base.Backup.Epoch && b.TakenAt.After(base.Backup.TakenAt) && p.finder.Admits(b)
 		if !b.IsPartial() || !isNewer || slices.Contains(searched, b.ID) {
 			continue
 		}
 		searched = append(searched, b.ID)
-		n := newer{Candidate: p.usableCopy(&c)}
+		n := newer{Candidate: p.finder.UsableCopy(&c)}
 		for _, name := range p.applicationsIn(n.Backup, services) {
 			if slices.Contains(chosen, name) {
 				continue
 			}
-			why := cmp.Or(p.Unreadable(n.Candidate), p.flawOf(name, n.Backup, base.Backup, services))
+			why := cmp.Or(p.finder.Unreadable(n.Candidate), p.flawOf(name, n.Backup, base.Backup, services))
 			if why == "" {
 				why = obstacle(newer{n.Candidate, []string{name}})
 			}
 			if why == "" {
 				n.applications, chosen = append(n.applications, name), append(chosen, name)
 			} else if failures[name]++; failures[name] == 1 {
-				p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-					Text:   fmt.Sprintf("%s does not come from its newest backup, %s (%s old). %s", name, n.Backup.ID, words.Span(p.in.Now.Sub(n.Backup.TakenAt)), why),
-					Remedy: fmt.Sprintf("Keep it from being pruned: requeen backup pin %s. To use it after this plan: requeen apply -restore=%[1]s -only=%s", n.Backup.ID, ApplicationPrefix+name)})
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
+					Text:   fmt.Sprintf("%s does not come from its newest backup, %s (%s old). %s", name, n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt)), why),
+					Remedy: fmt.Sprintf("Keep it from being pruned: requeen backup pin %s. To use it after this plan: requeen apply -restore=%[1]s -only=%s", n.Backup.ID, selection.ApplicationPrefix+name)})
 			}
 		}
 		if len(n.applications) > 0 {
@@ -80,9 +82,9 @@ func (p *Planner) chooseNewer(base *lineage.Candidate, services []state.Applicat
 }
 
 // ownersOf returns the applications of a backup that use one of its sources. A manifest names only those of a found source.
-func (p *Planner) ownersOf(b *state.Backup, held state.BackupData, services []state.Application) []string {
+func (p *common) ownersOf(b *state.Backup, held state.BackupData, services []state.Application) []string {
 	names := append([]string{held.Application}, held.OtherApplications...)
-	place, _ := p.cluster.PlaceOf(b, held)
+	place, _ := p.Cluster.PlaceOf(b, held)
 	for i := range services {
 		if a := &services[i]; (!held.Found || held.Image != nil) && usesSource(a, held, place) {
 			names = append(names, cmp.Or(a.Stack, a.Name))
@@ -94,12 +96,12 @@ func (p *Planner) ownersOf(b *state.Backup, held state.BackupData, services []st
 // applicationsIn returns the applications of which a backup lists a wanted source or container, sorted.
 func (p *Planner) applicationsIn(b *state.Backup, services []state.Application) (names []string) {
 	for _, held := range b.Data {
-		if p.wantsPart(held.ID()) {
+		if p.WantsPart(held.ID()) {
 			names = append(names, p.ownersOf(b, held, services)...)
 		}
 	}
 	for _, c := range b.Containers {
-		if p.wantsPart(c.ID()) {
+		if p.WantsPart(c.ID()) {
 			names = append(names, c.Application)
 		}
 	}
@@ -108,20 +110,20 @@ func (p *Planner) applicationsIn(b *state.Backup, services []state.Application) 
 
 // flawOf says why b is a worse backup of an application than base, or returns "".
 func (p *Planner) flawOf(name string, b, base *state.Backup, services []state.Application) string {
-	if fault := lineage.Fault(b, p.in.Now); fault != "" {
+	if fault := lineage.Fault(b, p.In.Now); fault != "" {
 		return "That backup is passed over: " + words.Sentence(fault)
 	}
 	isOwn := func(in *state.Backup, d state.BackupData) bool {
-		return p.wantsPart(d.ID()) && slices.Contains(p.ownersOf(in, d, services), name)
+		return p.WantsPart(d.ID()) && slices.Contains(p.ownersOf(in, d, services), name)
 	}
 	for _, d := range b.Data {
 		old := base.CopyOf(d)
-		if isWorse := old != nil && (d.Missing || !p.serves(b, d) && p.serves(base, *old)); isWorse && isOwn(b, d) {
+		if isWorse := old != nil && (d.Missing || !p.finder.Serves(b, d) && p.finder.Serves(base, *old)); isWorse && isOwn(b, d) {
 			return "That backup has no good copy of " + d.ID() + "."
 		}
 	}
 	for _, d := range base.Data { // an older dump would be fed over the newer files
-		if isOlderDump := d.Dump != nil && !d.Missing && !b.Holds(d.ID()); isOlderDump && isOwn(base, d) && !p.data.IsRedundant(b, d, p.wantsPart) {
+		if isOlderDump := d.Dump != nil && !d.Missing && !b.Holds(d.ID()); isOlderDump && isOwn(base, d) && !p.places.IsRedundant(b, d, p.WantsPart) {
 			return "That backup lacks " + d.ID() + "."
 		}
 	}
@@ -141,15 +143,15 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 		isTaken := func(name string) bool { return slices.Contains(n.applications, name) }
 		taken := state.Backup{Data: lists.Filter(n.Backup.Data, func(d state.BackupData) bool {
 			owners := p.ownersOf(n.Backup, d, services)
-			return !d.Missing && (len(owners) == 0 && p.serves(n.Backup, d) || slices.ContainsFunc(owners, isTaken))
+			return !d.Missing && (len(owners) == 0 && p.finder.Serves(n.Backup, d) || slices.ContainsFunc(owners, isTaken))
 		})}
 		b.Data = lists.Filter(b.Data, func(old state.BackupData) bool { return taken.CopyOf(old) == nil })
 		for _, d := range taken.Data {
-			b.Data = append(b.Data, borrow(&b, n.Backup, d))
+			b.Data = append(b.Data, latest.Borrow(&b, n.Backup, d))
 		}
 		for _, d := range n.Backup.Data { // a new source that could not be read is reported as lacking
 			if isUnlisted := b.Source(d.ID()) == nil && b.CopyOf(d) == nil; d.Missing && isUnlisted && isTaken(d.Application) {
-				b.Data = append(b.Data, borrow(&b, n.Backup, d))
+				b.Data = append(b.Data, latest.Borrow(&b, n.Backup, d))
 			}
 		}
 		b.Excluded = slices.Concat(b.Excluded, lists.Filter(n.Backup.Excluded, func(e state.ExcludedPath) bool {
@@ -157,7 +159,7 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 			return !isListed && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.RealPath() != "" && state.Within(e.RealPath(), d.RealPath()) })
 		}))
 		b.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool {
-			return !isTaken(c.Application) || !p.data.CoversContainer(n.Backup, c)
+			return !isTaken(c.Application) || !p.Data.Containers.CoversContainer(n.Backup, c)
 		})
 		for _, c := range n.Backup.Containers {
 			if c.Earlier = n.Backup.ID; isTaken(c.Application) {
@@ -172,14 +174,14 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 func (p *Planner) withRecordedNewer(base *lineage.Candidate, r *cluster.PendingRestore) (*lineage.Candidate, string) {
 	p.newer = nil
 	for _, names := range words.Alike(slices.Sorted(maps.Keys(r.Newer)), func(name string) string { return r.Newer[name] }) {
-		c, why := p.BackupNamed(r.Newer[names[0]])
+		c, why := p.finder.BackupNamed(r.Newer[names[0]])
 		if c == nil {
 			return nil, why
 		}
-		p.newer = append(p.newer, newer{p.usableCopy(c), names})
+		p.newer = append(p.newer, newer{p.finder.UsableCopy(c), names})
 	}
 	slices.SortStableFunc(p.newer, func(a, b newer) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
-	return p.withRecordedCopies(p.composed(base, p.newer, p.cluster.Observed.Swarm.Applications), r)
+	return p.finder.WithRecordedCopies(p.composed(base, p.newer, p.Cluster.Observed.Swarm.Applications), r)
 }
 
 // noteNewer says in the plan and in the swarm's record which application comes from which backup.
@@ -189,14 +191,14 @@ func (p *Planner) noteNewer(r *data.Restore) {
 		for _, name := range n.applications {
 			r.NoteNewer(name, n.Backup.ID)
 			if p.wasRolledBack(name, n.Backup) {
-				p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
 					Text:   fmt.Sprintf("A rollback of %s began after backup %s was made. That backup may hold the release that was rolled back.", name, n.Backup.ID),
-					Remedy: "If so, roll it back again after this plan: requeen apply -restore=ID -only=" + ApplicationPrefix + name})
+					Remedy: "If so, roll it back again after this plan: requeen apply -restore=ID -only=" + selection.ApplicationPrefix + name})
 			}
 		}
 		if r.Objects != nil || slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.Earlier == n.Backup.ID }) {
-			sentences = append(sentences, fmt.Sprintf("%s %s from backup %s (%s old).", words.Few(n.applications, mostNamed), words.Plural(len(n.applications), "comes", "come"),
-				n.Backup.ID, words.Span(p.in.Now.Sub(n.Backup.TakenAt))))
+			sentences = append(sentences, fmt.Sprintf("%s %s from backup %s (%s old).", words.Few(n.applications, selection.MostNamed), words.Plural(len(n.applications), "comes", "come"),
+				n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt))))
 		}
 	}
 	for _, d := range r.List {
@@ -206,48 +208,47 @@ func (p *Planner) noteNewer(r *data.Restore) {
 		}
 	}
 	for _, c := range r.From.Backup.Containers {
-		if id := r.Newer[c.Application]; id != "" && c.Earlier != id && p.wantsPart(c.ID()) {
+		if id := r.Newer[c.Application]; id != "" && c.Earlier != id && p.WantsPart(c.ID()) {
 			older = append(older, c.ID())
 		}
 	}
 	if len(older) > 0 {
-		p.hazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. The rest of the application comes from a newer one", words.Few(older, mostNamed))
+		p.Hazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. The rest of the application comes from a newer one", words.Few(older, selection.MostNamed))
 	}
 	if len(sentences) > 0 {
-		p.hazard(diag.NewerBackupUsed, 0, "", "%s", strings.Join(sentences, " "))
+		p.Hazard(diag.NewerBackupUsed, 0, "", "%s", strings.Join(sentences, " "))
 	}
 }
 
 // wasRolledBack reports whether a rollback of an application began after a backup. No repository records the
 // rollback's target, which may be that very backup.
 func (p *Planner) wasRolledBack(name string, since *state.Backup) bool {
-	return slices.ContainsFunc(p.cluster.Manifests(), func(b state.Backup) bool {
-		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.NamedBy(b.Only, ApplicationPrefix+name)
+	return slices.ContainsFunc(p.Cluster.Manifests(), func(b state.Backup) bool {
+		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.NamedBy(b.Only, selection.ApplicationPrefix+name)
 	})
 }
 
 // newerSpecs compares the specs of applications in their newer backup with those of the recovered swarm. It returns
 // the objects that differ, or why those can't come back. all is the composed backup.
 func (p *Planner) newerSpecs(n newer, all *lineage.Candidate) (*objectsBack, string) {
-	apart := *p // the refusals of this comparison must not stop the recovery
-	apart.plan = &document.Plan{}
-	parts, u := apart.opened(cluster.Goal{}, n.Candidate)
+	apart := p.withScratchPlan() // the refusals of this comparison must not stop the recovery
+	parts, u := apart.search.Opened(cluster.Goal{}, n.Candidate)
 	if u != nil {
-		if p.plan.Opens = cmp.Or(p.plan.Opens, apart.plan.Opens); parts != nil {
+		if p.Plan.Opens = cmp.Or(p.Plan.Opens, apart.Plan.Opens); parts != nil {
 			return nil, "That backup can't be opened: " + words.Sentence(parts.Problem.Text)
 		}
 		return nil, "That backup was not opened."
 	}
-	apart.in.Only = lists.Map(n.applications, func(name string) string { return ApplicationPrefix + name })
-	apart.in.Exclude = []string{state.DataVolume + ".*"} // the recovery judges the volumes
+	apart.In.Only = lists.Map(n.applications, func(name string) string { return selection.ApplicationPrefix + name })
+	apart.In.Exclude = []string{state.DataVolume + ".*"} // the recovery judges the volumes
 	for _, s := range parts.Held {
 		if s.Finished || applicationOf(s).IsJob() { // it would run again
-			apart.in.Exclude = append(apart.in.Exclude, s.Part())
+			apart.In.Exclude = append(apart.In.Exclude, s.Part())
 		}
 	}
-	b := &objectsBack{Planner: &apart, parts: parts, from: n.Candidate, to: &data.Target{}, withData: true}
-	if b.choose(); b.refused {
-		return nil, apart.plan.Unmet[0].Reason
+	b := &objectsBack{common: apart, parts: parts, from: n.Candidate, to: &data.Target{}, withData: true}
+	if b.choice().choose(); b.refused {
+		return nil, apart.Plan.Unmet[0].Reason
 	}
 	isStored := func(s state.Spec) bool {
 		return slices.ContainsFunc(all.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == applicationOf(s).Image })
@@ -263,7 +264,7 @@ func (p *Planner) newerSpecs(n newer, all *lineage.Candidate) (*objectsBack, str
 // defineNewer adds the specs of the newer backups to a recovery or its continuation, or says why it can't. Services
 // are updated before any source is restored, while they are withheld. New ones are made once the data are back.
 func (p *Planner) defineNewer(r *data.Restore) string {
-	hasBegun := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool { return p.data.IsBack(r.ID, d.ID()) })
+	hasBegun := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool { return p.places.IsBack(r.ID, d.ID()) })
 	for _, n := range p.newer {
 		b, why := p.newerSpecs(n, r.From)
 		if b == nil {
@@ -277,11 +278,11 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 		}
 		b.describeIn(r.To, removed)
 		b.withhold(r)
-		isNew := func(o objectMade) bool { return isService(o.Spec) && o.now.Name == "" }
+		isNew := func(o objectMade) bool { return selection.IsService(o.Spec) && o.now.Name == "" }
 		if len(removed) > 0 {
 			r.Objects.First.Steps = append(r.Objects.First.Steps, stopServices(*r, removed, "backup "+n.Backup.ID+" does not have any more"))
 		}
-		for _, d := range b.objectSteps(func(o objectMade) bool { return !isNew(o) }) {
+		for _, d := range b.writer().objectSteps(func(o objectMade) bool { return !isNew(o) }) {
 			if o := &d.Step.Objects.Objects[0]; d.Step.Kind == document.UpdateService {
 				o.Version, o.Replaces, d.Step.Risk, d.Changes = 0, state.AnySpec, document.Safe, ""
 				d.Step.Reason = "Gives " + o.Name + " its newer spec."
@@ -294,9 +295,9 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 				list = &r.Objects.Servers
 			}
 			o.home = recoveredHome(*r, applicationOf(o.Spec))
-			list.Steps, list.Adapted = append(list.Steps, b.create(o.Kind, []objectMade{o})), append(list.Adapted, o.Name)
+			list.Steps, list.Adapted = append(list.Steps, b.writer().create(o.Kind, []objectMade{o})), append(list.Adapted, o.Name)
 		}
-		p.plan.Hazards = append(p.plan.Hazards, b.plan.Hazards...)
+		p.Plan.Hazards = append(p.Plan.Hazards, b.Plan.Hazards...)
 	}
 	return ""
 }
@@ -308,22 +309,22 @@ func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
 	for _, n := range p.newer {
 		own := *n.Backup
 		own.Data, own.Stored = r.From.Backup.Data, r.From.Backup.Stored // an older backup may hold the image
-		p.data.ChooseImages(&lineage.Candidate{Backup: &own, Repository: n.Repository}, r.To, lists.Filter(names, func(name string) bool {
+		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: n.Repository}, r.To, lists.Filter(names, func(name string) bool {
 			a := state.FindApplication(r.To.Services, name)
 			return a != nil && slices.Contains(n.applications, cmp.Or(a.Stack, a.Name))
 		}), nil)
 	}
-	p.data.ChooseImages(r.From, r.To, names, nil)
+	p.images.ChooseImages(r.From, r.To, names, nil)
 	for _, d := range slices.Concat(objects.Servers.Steps, objects.Rest.Steps) {
 		o := &d.Step.Objects.Objects[0]
-		o.Image = p.plan.ImageOf(o.Name).Pin
+		o.Image = p.Plan.ImageOf(o.Name).Pin
 	}
 }
 
 // removedServices returns the applications' services that the newer backup lacks.
 func (b *objectsBack) removedServices(to *data.Target) (names []string) {
 	for _, a := range to.Services {
-		if b.wantsApplication(cmp.Or(a.Stack, a.Name)) && !a.IsJob() && find(b.parts.Held, "service."+a.Name) == nil {
+		if b.WantsApplication(cmp.Or(a.Stack, a.Name)) && !a.IsJob() && selection.Find(b.parts.Held, "service."+a.Name) == nil {
 			names = append(names, a.Name)
 		}
 	}
@@ -347,7 +348,7 @@ func (b *objectsBack) describeIn(to *data.Target, removed []string) {
 func (b *objectsBack) withhold(r *data.Restore) {
 	for i, d := range r.List {
 		for _, o := range b.updated {
-			if slices.Contains(b.ownersOf(r.From.Backup, d.Held, r.To.Services), ownerOf(o.Spec)) {
+			if slices.Contains(b.ownersOf(r.From.Backup, d.Held, r.To.Services), selection.OwnerOf(o.Spec)) {
 				r.List[i].Place.Quiesce = lists.AppendNew(r.List[i].Place.Quiesce, o.Name)
 			}
 		}

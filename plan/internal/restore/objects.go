@@ -13,11 +13,12 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // objectsBack are the single objects that a plan brings back.
 type objectsBack struct {
-	*Planner
+	*common
 	parts   *state.Parts
 	from    *lineage.Candidate
 	to      *data.Target
@@ -35,6 +36,17 @@ type objectsBack struct {
 	connections []document.Connection
 }
 
+// The work on the objects has three parts: choosing them, choosing their data, and writing the steps and hazards.
+type (
+	objectChoice struct{ *objectsBack }
+	objectData   struct{ *objectsBack }
+	objectWriter struct{ *objectsBack }
+)
+
+func (b *objectsBack) choice() objectChoice   { return objectChoice{b} }
+func (b *objectsBack) dataChoice() objectData { return objectData{b} }
+func (b *objectsBack) writer() objectWriter   { return objectWriter{b} }
+
 // objectMade is an object that is made, or a service that is updated.
 type objectMade struct {
 	state.Spec
@@ -49,14 +61,14 @@ type objectMade struct {
 }
 
 // choose decides what becomes of each object that is asked for.
-func (b *objectsBack) choose() {
-	b.asked, _ = askedObjects(b.in.Only, b.in.Exclude, b.parts)
-	if b.RefusesPartial(b.goal, b.from.Backup, b.asked) {
+func (b objectChoice) choose() {
+	b.asked, _ = selection.AskedObjects(b.In.Only, b.In.Exclude, b.parts)
+	if b.finder.RefusesPartial(b.goal, b.from.Backup, b.asked) {
 		b.refused = true
 		return
 	}
 	for _, s := range b.asked {
-		b.take(s, newName(b.in.Only, s), "")
+		b.take(s, selection.NewName(b.In.Only, s), "")
 	}
 	b.placed()
 	b.portsFit()
@@ -68,7 +80,7 @@ func (b *objectsBack) nothingToDo() {
 	if len(b.asked) == 0 {
 		b.AllThere = fmt.Sprintf("the swarm lacks nothing that backup %s holds", b.parts.Backup)
 	}
-	if b.in.Restore == "latest" {
+	if b.In.Restore == "latest" {
 		b.AllThere += ". If something was lost before that backup was made, name an older one (requeen backup list)"
 	}
 }
@@ -76,13 +88,13 @@ func (b *objectsBack) nothingToDo() {
 func (b *objectsBack) refuse(s state.Spec, remedy, format string, args ...any) {
 	b.refused = true
 	u := cluster.Unmet{Code: diag.PartUnfit, About: cluster.Goal{Value: "bring back " + s.Part() + " from backup " + b.parts.Backup}, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
-	if !slices.ContainsFunc(b.plan.Unmet, func(o cluster.Unmet) bool { return o.Reason == u.Reason }) { // several services may need it
-		b.unmet(u)
+	if !slices.ContainsFunc(b.Plan.Unmet, func(o cluster.Unmet) bool { return o.Reason == u.Reason }) { // several services may need it
+		b.Unmet(u)
 	}
 }
 
 // take plans one object; by is the service that refers to it, "" where it was asked for.
-func (b *objectsBack) take(s state.Spec, as, by string) {
+func (b objectChoice) take(s state.Spec, as, by string) {
 	taken := func(o objectMade) bool { return o.Part() == s.Part() && o.as == as }
 	if slices.ContainsFunc(b.made, taken) || slices.ContainsFunc(b.updated, taken) {
 		return
@@ -91,7 +103,7 @@ func (b *objectsBack) take(s state.Spec, as, by string) {
 	if as != "" {
 		name = as
 	}
-	there := counterpart(b.parts.Live, s, name)
+	there := selection.Counterpart(b.parts.Live, s, name)
 	if why := s.Fields["unreadable"].Value; why != "" {
 		b.refuse(s, "Leave it out: -exclude="+s.Part()+".", "The backup's entry for the service can't be read: %s", words.Clause(why))
 		return
@@ -142,15 +154,15 @@ func (b *objectsBack) take(s state.Spec, as, by string) {
 
 // named tells whether an object is asked for by itself.
 func (b *objectsBack) named(s state.Spec) bool {
-	return slices.ContainsFunc(b.in.Only, func(part string) bool {
-		pattern, _ := Renamed(part)
+	return slices.ContainsFunc(b.In.Only, func(part string) bool {
+		pattern, _ := selection.Renamed(part)
 		return state.NamedBy([]string{pattern}, s.Part())
 	})
 }
 
 // waitsForData tells whether a data restore that was cut keeps a service at rest.
 func (b *objectsBack) waitsForData(name string) bool {
-	return slices.ContainsFunc(b.cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
+	return slices.ContainsFunc(b.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
 		_, recorded := r.Services[name] // it may have been removed meanwhile
 		return recorded || slices.Contains(r.Waiting, name)
 	})
@@ -167,11 +179,11 @@ func (b *objectsBack) users(part string) (names []string) {
 }
 
 // bringAlong takes what a service refers to, and says what of it can't be as it was.
-func (b *objectsBack) bringAlong(s state.Spec) {
+func (b objectChoice) bringAlong(s state.Spec) {
 	for _, need := range s.Needs {
-		held, there := find(b.parts.Held, need), find(b.parts.Live, need)
+		held, there := selection.Find(b.parts.Held, need), selection.Find(b.parts.Live, need)
 		switch {
-		case held != nil && excluded(b.in.Exclude, *held) && counterpart(b.parts.Live, *held, held.Name) == nil:
+		case held != nil && selection.Excluded(b.In.Exclude, *held) && selection.Counterpart(b.parts.Live, *held, held.Name) == nil:
 			b.refuse(s, "Create another one of that name first, or leave the service out, too: -exclude="+s.Part(), "Service %s needs %s, which -exclude leaves out and the swarm lacks", s.Name, need)
 		case held != nil:
 			b.take(*held, "", s.Name)
@@ -180,12 +192,12 @@ func (b *objectsBack) bringAlong(s state.Spec) {
 		}
 	}
 	if strings.HasSuffix(s.Fields["mode"].Value, "-job") {
-		b.hazard(diag.WorkRepeats, 0, "", "Job %s runs again as soon as it is restored", s.Name)
+		b.Hazard(diag.WorkRepeats, 0, "", "Job %s runs again as soon as it is restored", s.Name)
 	} else if s.Finished && s.Fields["mode"].Value == state.ModeReplicated {
-		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
 			Text:   "Service " + s.Name + " had finished, and gets 0 replicas so that no task runs again.",
 			Remedy: "To run it again: docker service scale " + s.Name + "=1"})
 	} else if s.Finished {
-		b.hazard(diag.WorkRepeats, 0, "", "Service %s had finished, and runs again as soon as it is restored", s.Name)
+		b.Hazard(diag.WorkRepeats, 0, "", "Service %s had finished, and runs again as soon as it is restored", s.Name)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // applicationOf returns a service of a backup with what it needs to run.
@@ -37,7 +38,7 @@ func (b *objectsBack) services() (list []*state.Application) {
 
 // needs reports whether a service mounts a source. Of copies from several nodes it needs those that it worked with.
 func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
-	d, _ := b.cluster.PlaceOf(b.from.Backup, held)
+	d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
 	if held.Dump != nil {
 		return false
 	}
@@ -50,8 +51,8 @@ func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
 // holdersFor returns the nodes that have a source. Another node than its own counts only if the service may
 // start there.
 func (b *objectsBack) holdersFor(a *state.Application, held state.BackupData) []*cluster.Node {
-	d, _ := b.cluster.PlaceOf(b.from.Backup, held)
-	return slices.DeleteFunc(b.cluster.HoldersOf(b.from.Backup, held), func(n *cluster.Node) bool {
+	d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
+	return slices.DeleteFunc(b.Cluster.HoldersOf(b.from.Backup, held), func(n *cluster.Node) bool {
 		return n.Declared.Name != d.Node && !held.Shared && !b.mayStartOn(a, n)
 	})
 }
@@ -62,50 +63,50 @@ func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
 
 // fillsFor reports whether a source is restored for a service that comes back. A path that its host was not
 // asked for is, since nothing that is there is replaced.
-func (b *objectsBack) fillsFor(a *state.Application, held state.BackupData) bool {
+func (b objectData) fillsFor(a *state.Application, held state.BackupData) bool {
 	if v, isOfService := held.ServiceVolume(); isOfService {
-		now := b.cluster.Application(a.Name) // the spec of the backup lacks the volume that an earlier restore has given it
+		now := b.Cluster.Application(a.Name) // the spec of the backup lacks the volume that an earlier restore has given it
 		return b.mayFill(held) && v.Service == a.Name && (now == nil || now.MountsVolume(v.Named()))
 	}
 	if !b.mayFill(held) || !b.needs(a, held) || len(b.holdersFor(a, held)) > 0 {
 		return false
 	}
-	d, _ := b.cluster.PlaceOf(b.from.Backup, held)
-	n := b.cluster.Node(d.Node)
+	d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
+	n := b.Cluster.Node(d.Node)
 	return n == nil || n.Has(d, held) == state.Absent || n.Host.Storage != nil
 }
 
-func (b *objectsBack) mayFill(held state.BackupData) bool {
-	return held.Kind != state.DataImage && !held.Missing && !state.NamedBy(b.in.Exclude, held.ID())
+func (b objectData) mayFill(held state.BackupData) bool {
+	return held.Kind != state.DataImage && !held.Missing && !state.NamedBy(b.In.Exclude, held.ID())
 }
 
 // gone returns the IDs of the volumes and directories that come back because they are missing.
-func (b *objectsBack) gone() (ids []string) {
+func (b objectData) gone() (ids []string) {
 	var unchecked []string
 	services := b.services()
 	for _, held := range b.from.Backup.Data {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return b.fillsFor(a, held) })
 		switch {
-		case b.wantsPart(held.ID()) || !b.mayFill(held) || held.Dump != nil:
+		case b.WantsPart(held.ID()) || !b.mayFill(held) || held.Dump != nil:
 		case isNeeded || held.Inside != nil:
 			ids = append(ids, held.ID())
-		case !slices.Contains(b.in.Only, PartMissing):
-		case b.cluster.Presence(b.from.Backup, held) == state.Absent:
+		case !slices.Contains(b.In.Only, selection.PartMissing):
+		case b.Cluster.Presence(b.from.Backup, held) == state.Absent:
 			ids = append(ids, held.ID())
-		case b.cluster.Presence(b.from.Backup, held) == state.Unknown:
+		case b.Cluster.Presence(b.from.Backup, held) == state.Unknown:
 			unchecked = append(unchecked, held.ID())
 		}
 	}
-	isBrought := func(id string) bool { return b.wantsPart(id) || slices.Contains(ids, id) }
+	isBrought := func(id string) bool { return b.WantsPart(id) || slices.Contains(ids, id) }
 	for _, held := range b.from.Backup.Data {
-		isOpen := held.Dump != nil && !b.wantsPart(held.ID()) && !state.NamedBy(b.in.Exclude, held.ID())
+		isOpen := held.Dump != nil && !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
 		if isOpen && b.lacksDump(held, isBrought) {
 			ids = append(ids, held.ID())
 		}
 	}
 	unchecked = append(unchecked, b.uncheckedContainers()...)
 	if len(unchecked) > 0 {
-		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NodeNotChecked,
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NodeNotChecked,
 			Text:   fmt.Sprintf("%s %s not checked, and %[2]s not restored.", words.Few(unchecked, 8), words.Plural(len(unchecked), "is", "are")),
 			Remedy: "To restore one that is gone, name it: -only=" + unchecked[0]})
 	}
@@ -113,10 +114,10 @@ func (b *objectsBack) gone() (ids []string) {
 }
 
 // uncheckedContainers returns the IDs of the containers of which -only=missing can't know whether they are gone.
-func (b *objectsBack) uncheckedContainers() (ids []string) {
+func (b objectData) uncheckedContainers() (ids []string) {
 	for _, held := range b.from.Backup.Containers {
-		isOpen := slices.Contains(b.in.Only, PartMissing) && !b.wantsPart(held.ID()) && !state.NamedBy(b.in.Exclude, held.ID())
-		if isOpen && b.cluster.ContainerPresence(held) == state.Unknown {
+		isOpen := slices.Contains(b.In.Only, selection.PartMissing) && !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
+		if isOpen && b.Cluster.ContainerPresence(held) == state.Unknown {
 			ids = append(ids, held.ID())
 		}
 	}
@@ -124,16 +125,16 @@ func (b *objectsBack) uncheckedContainers() (ids []string) {
 }
 
 // chooseData returns the restore of the data that are named or missing, and of the images that nodes lack.
-func (b *objectsBack) chooseData() (r data.Restore, u *cluster.Unmet) {
-	r = data.Restore{ID: b.data.NewRestoreID(b.from), From: b.from, To: b.to, Replace: true, Through: b.through, Why: "You asked for a data restore"}
+func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
+	r = data.Restore{ID: b.Data.NewRestoreID(b.from), From: b.from, To: b.to, Replace: true, Through: b.through, Why: "You asked for a data restore"}
 	if !b.withData {
 		r.Why = "Data that services use are missing"
 	}
 	gone := b.gone()
-	if b.meansLatest() && slices.Contains(b.in.Only, PartMissing) {
-		b.deletedEarlier(b.from.Backup)
+	if b.finder.MeansLatest() && slices.Contains(b.In.Only, selection.PartMissing) {
+		b.search.DeletedEarlier(b.from.Backup)
 	}
-	if r.List, u = b.data.Restorable(b.from, func(id string) bool { return b.wantsPart(id) || slices.Contains(gone, id) }); u != nil {
+	if r.List, u = b.places.Restorable(b.from, func(id string) bool { return b.WantsPart(id) || slices.Contains(gone, id) }); u != nil {
 		return r, u
 	}
 	for i := range r.List {
@@ -141,7 +142,7 @@ func (b *objectsBack) chooseData() (r data.Restore, u *cluster.Unmet) {
 	}
 	// The swarm records of the last source whether the restore replaces what is there.
 	slices.SortStableFunc(r.List, func(x, y data.Restored) int { return fillRank(y) - fillRank(x) })
-	if u = b.data.Former(b.goal, &r); u != nil {
+	if u = b.places.Former(b.goal, &r); u != nil {
 		return r, u
 	}
 	for _, a := range b.services() {
@@ -151,12 +152,12 @@ func (b *objectsBack) chooseData() (r data.Restore, u *cluster.Unmet) {
 	if u = b.chooseImages(); u != nil {
 		return r, u
 	}
-	r.Images = append(b.data.ImageLoads(b.from.Backup, b.to, b.wantsPart, true), b.missingImages()...)
-	b.lacks, u = b.data.ChooseContainers(&r, func(c data.Container) bool {
-		isMissing := slices.Contains(b.in.Only, PartMissing) && b.cluster.ContainerPresence(c.Held) == state.Absent
-		return isMissing || b.wantsPart(c.Held.ID())
+	r.Images = append(b.images.ImageLoads(b.from.Backup, b.to, b.WantsPart, true), b.missingImages()...)
+	b.lacks, u = b.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
+		isMissing := slices.Contains(b.In.Only, selection.PartMissing) && b.Cluster.ContainerPresence(c.Held) == state.Absent
+		return isMissing || b.WantsPart(c.Held.ID())
 	})
-	b.chooseNetworks(r)
+	b.choice().chooseNetworks(r)
 	return r, u
 }
 
@@ -168,13 +169,13 @@ func fillRank(d data.Restored) int {
 }
 
 // missingImages returns the images without which a service that is asked for can't start.
-func (b *objectsBack) missingImages() (list []data.ImageLoad) {
-	unnamed := func(id string) bool { return !b.wantsPart(id) && !state.NamedBy(b.in.Exclude, id) }
+func (b objectData) missingImages() (list []data.ImageLoad) {
+	unnamed := func(id string) bool { return !b.WantsPart(id) && !state.NamedBy(b.In.Exclude, id) }
 	services := b.services()
-	for _, load := range b.data.ImageLoads(b.from.Backup, b.to, unnamed, false) {
+	for _, load := range b.images.ImageLoads(b.from.Backup, b.to, unnamed, false) {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return a.Image == load.Held.Image.Reference })
-		isGone := len(load.Waiting) > 0 || b.cluster.Presence(b.from.Backup, load.Held) == state.Absent && !b.isOfExcluded(load.Held.Image)
-		if load.Fills = true; isNeeded || isGone && slices.Contains(b.in.Only, PartMissing) {
+		isGone := len(load.Waiting) > 0 || b.Cluster.Presence(b.from.Backup, load.Held) == state.Absent && !b.isOfExcluded(load.Held.Image)
+		if load.Fills = true; isNeeded || isGone && slices.Contains(b.In.Only, selection.PartMissing) {
 			list = append(list, load)
 		}
 	}
@@ -182,9 +183,9 @@ func (b *objectsBack) missingImages() (list []data.ImageLoad) {
 }
 
 // isOfExcluded reports whether all services of the backup that have an image are left out.
-func (b *objectsBack) isOfExcluded(image *state.BackupImage) bool {
+func (b objectData) isOfExcluded(image *state.BackupImage) bool {
 	return !slices.ContainsFunc(b.parts.Held, func(s state.Spec) bool {
-		return s.Fields["image"].Value == image.Reference && !excluded(b.in.Exclude, s)
+		return s.Fields["image"].Value == image.Reference && !selection.Excluded(b.In.Exclude, s)
 	})
 }
 
@@ -198,10 +199,10 @@ func (b *objectsBack) homeOf(s state.Spec, restored []data.Restored) string {
 	}
 	var homes []*cluster.Node
 	for _, held := range b.from.Backup.Data {
-		if held.Dump != nil && held.Dump.Service == s.Name && b.cluster.DumpedFiles(held) == state.Present {
-			homes = append(homes, b.cluster.Successor(held.Node, held.NodeID))
+		if held.Dump != nil && held.Dump.Service == s.Name && b.Cluster.DumpedFiles(held) == state.Present {
+			homes = append(homes, b.Cluster.Successor(held.Node, held.NodeID))
 		}
-		if d, _ := b.cluster.PlaceOf(b.from.Backup, held); held.Shared || slices.Contains(s.Shared, d.Volume) || !b.needs(a, held) {
+		if d, _ := b.Cluster.PlaceOf(b.from.Backup, held); held.Shared || slices.Contains(s.Shared, d.Volume) || !b.needs(a, held) {
 			continue
 		}
 		if at := slices.IndexFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() }); at >= 0 {
@@ -227,15 +228,15 @@ func (b *objectsBack) isAdaptation(path string, now, held state.Spec) bool {
 
 // lacksDump reports whether a dump's service is made by the plan, and would start without its data. It refuses
 // the service where that is not known.
-func (b *objectsBack) lacksDump(held state.BackupData, isBrought func(id string) bool) bool {
+func (b objectData) lacksDump(held state.BackupData, isBrought func(id string) bool) bool {
 	isService := func(s state.Spec) bool { return s.Kind == "service" && s.Name == held.Dump.Service }
 	at := slices.IndexFunc(b.made, func(o objectMade) bool { return isService(o.Spec) })
-	switch files := b.cluster.DumpedFiles(held); {
-	case b.cluster.IsPending(held.ID()):
-		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.in.Only, PartMissing)
-	case at < 0 || b.data.IsRedundant(b.from.Backup, held, isBrought):
-	case files == state.Present && b.mayStartOn(applicationOf(b.made[at].Spec), b.cluster.Successor(held.Node, held.NodeID)):
-		b.data.KeptDumpHazard(b.from.Backup, held)
+	switch files := b.Cluster.DumpedFiles(held); {
+	case b.Cluster.IsPending(held.ID()):
+		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.In.Only, selection.PartMissing)
+	case at < 0 || b.places.IsRedundant(b.from.Backup, held, isBrought):
+	case files == state.Present && b.mayStartOn(applicationOf(b.made[at].Spec), b.Cluster.Successor(held.Node, held.NodeID)):
+		b.Data.KeptDumpHazard(b.from.Backup, held)
 	case files != state.Absent:
 		b.refuse(b.made[at].Spec, fmt.Sprintf("To feed it with the dump, add %s to -only. To start it on what is there: -exclude=%[1]s", held.ID()),
 			"It is not known whether %s finds its data where it starts", held.Dump.Service)
@@ -246,30 +247,30 @@ func (b *objectsBack) lacksDump(held state.BackupData, isBrought func(id string)
 }
 
 // chooseImages decides on the images of the services that get new tasks, and puts their pins into the updates.
-func (b *objectsBack) chooseImages() *cluster.Unmet {
+func (b objectData) chooseImages() *cluster.Unmet {
 	specs := lists.Map(slices.Concat(b.made, b.updated), func(o objectMade) state.Spec { return o.Spec })
-	specs = append(specs, lists.Filter(b.asked, func(s state.Spec) bool { return b.wantsApplication(ownerOf(s)) })...)
-	specs = lists.Filter(specs, isService)
+	specs = append(specs, lists.Filter(b.asked, func(s state.Spec) bool { return b.WantsApplication(selection.OwnerOf(s)) })...)
+	specs = lists.Filter(specs, selection.IsService)
 	var names, required []string
 	for _, s := range specs {
 		names = append(names, s.Name)
-		stopsOthers := b.wantsApplication(ownerOf(s)) && slices.Contains(b.cluster.ApplicationNames(), ownerOf(s))
-		if applicationOf(s).Ran() && (stopsOthers || find(b.parts.Live, s.Part()) != nil) {
+		stopsOthers := b.WantsApplication(selection.OwnerOf(s)) && slices.Contains(b.Cluster.ApplicationNames(), selection.OwnerOf(s))
+		if applicationOf(s).Ran() && (stopsOthers || selection.Find(b.parts.Live, s.Part()) != nil) {
 			required = append(required, s.Name)
 		}
 	}
-	b.data.ChooseImages(b.from, b.to, names, required)
+	b.images.ChooseImages(b.from, b.to, names, required)
 	for _, s := range specs {
-		if pin, now := b.plan.ImageOf(s.Name).Pin, find(b.parts.Live, s.Part()); pin != "" && now != nil {
+		if pin, now := b.Plan.ImageOf(s.Name).Pin, selection.Find(b.parts.Live, s.Part()); pin != "" && now != nil {
 			b.updateImage(s, *now, pin)
 		}
 	}
 	b.updated = lists.Filter(b.updated, func(o objectMade) bool { return len(o.changes) > 0 })
-	return b.data.GoneImages(b.goal)
+	return b.images.GoneImages(b.goal)
 }
 
 // updateImage has the update of a living service lead to a pin, which the service may have already.
-func (b *objectsBack) updateImage(held, now state.Spec, pin string) {
+func (b objectData) updateImage(held, now state.Spec, pin string) {
 	at := slices.IndexFunc(b.updated, func(o objectMade) bool { return o.Part() == held.Part() })
 	if at < 0 {
 		at, b.updated = len(b.updated), append(b.updated, objectMade{Spec: held, now: now})

@@ -14,20 +14,22 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // chooseNetworks adds the swarm's networks that restored containers need, and finds who has left the networks of the
 // restored applications.
-func (b *objectsBack) chooseNetworks(r data.Restore) {
+func (b objectChoice) chooseNetworks(r data.Restore) {
 	isDefined := func(a state.Attachment) bool { // with its networks, by another step
 		return slices.ContainsFunc(slices.Concat(b.made, b.updated), func(o objectMade) bool { return o.Part() == a.Part() }) ||
 			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Held.ID() == a.Part() && !c.IsThere() })
 	}
 	for _, own := range b.parts.HeldAttachments {
-		if isRestored := isDefined(own) || b.wantsApplication(own.Application); !isRestored || b.isExcluded(own) {
+		if isRestored := isDefined(own) || b.WantsApplication(own.Application); !isRestored || b.isExcluded(own) {
 			continue
 		}
-		if n := find(b.parts.Held, "network."+own.Network); n != nil && !own.Local && find(b.parts.Live, n.Part()) == nil {
+		if n := selection.Find(b.parts.Held, "network."+own.Network); n != nil && !own.Local && selection.Find(b.parts.Live, n.Part()) == nil {
 			b.take(*n, "", "")
 		}
 		members := lists.Filter(b.parts.HeldAttachments, own.SharesNetwork)
@@ -44,22 +46,22 @@ func (b *objectsBack) chooseNetworks(r data.Restore) {
 	}
 }
 
-func (b *objectsBack) isExcluded(a state.Attachment) bool {
-	parts := []string{a.Part(), ApplicationPrefix + a.Application, "stack." + a.Application, "network." + a.Network}
-	return slices.ContainsFunc(parts, func(part string) bool { return state.NamedBy(b.in.Exclude, part) })
+func (b objectChoice) isExcluded(a state.Attachment) bool {
+	parts := []string{a.Part(), selection.ApplicationPrefix + a.Application, "stack." + a.Application, "network." + a.Network}
+	return slices.ContainsFunc(parts, func(part string) bool { return state.NamedBy(b.In.Exclude, part) })
 }
 
 func isSameAttachment(a, b state.Attachment) bool {
 	return a.Part() == b.Part() && a.Network == b.Network
 }
 
-func (b *objectsBack) isAttached(a state.Attachment) bool {
+func (b objectChoice) isAttached(a state.Attachment) bool {
 	return slices.ContainsFunc(b.parts.LiveAttachments, func(o state.Attachment) bool { return isSameAttachment(a, o) })
 }
 
 // ownsNetwork reports whether others were on a network for the sake of one application. Whoever has left a common
 // network, such as a panel's, stays away.
-func (b *objectsBack) ownsNetwork(own state.Attachment, members []state.Attachment) bool {
+func (b objectChoice) ownsNetwork(own state.Attachment, members []state.Attachment) bool {
 	names := lists.Set(lists.Map(members, func(a state.Attachment) string { return a.Application }))
 	isAbandoned := !slices.ContainsFunc(members, func(held state.Attachment) bool {
 		now, _ := b.liveCounterpart(held)
@@ -74,12 +76,12 @@ func (b *objectsBack) ownsNetwork(own state.Attachment, members []state.Attachme
 }
 
 // liveCounterpart returns an attachment of the backup on today's node, and whether its service or container exists.
-func (b *objectsBack) liveCounterpart(a state.Attachment) (_ state.Attachment, exists bool) {
+func (b objectChoice) liveCounterpart(a state.Attachment) (_ state.Attachment, exists bool) {
 	if a.Node == "" {
-		service := b.cluster.Application(a.Name)
+		service := b.Cluster.Application(a.Name)
 		return a, service != nil && !service.IsJob() && !service.Finished // an update would run those again
 	}
-	n := b.cluster.Successor(a.Node, lists.Find(b.from.Backup.Containers, func(c state.BackupContainer) bool { return c.Node == a.Node }).NodeID)
+	n := b.Cluster.Successor(a.Node, lists.Find(b.from.Backup.Containers, func(c state.BackupContainer) bool { return c.Node == a.Node }).NodeID)
 	if n == nil {
 		return a, false
 	}
@@ -88,18 +90,18 @@ func (b *objectsBack) liveCounterpart(a state.Attachment) (_ state.Attachment, e
 }
 
 // connect adds the step for the connections to a restore, and the wait for the services that they restart.
-func (b *objectsBack) connect(r *data.Restore) {
+func (b objectWriter) connect(r *data.Restore) {
 	if len(b.connections) == 0 {
 		return
 	}
 	risk, pairs, note := document.Safe, []string{}, ""
 	for _, c := range b.connections {
 		a := c.Attachment
-		if pairs = append(pairs, a.Name+" to the network "+a.Network); a.Node == "" && b.cluster.Application(a.Name).Ran() {
+		if pairs = append(pairs, a.Name+" to the network "+a.Network); a.Node == "" && b.Cluster.Application(a.Name).Ran() {
 			risk, note, r.Wait.Services = document.Interrupts, " A service gets new tasks for that.", lists.AppendNew(r.Wait.Services, a.Name)
 		}
 	}
-	r.Objects.Rest.Steps = append(r.Objects.Rest.Steps, data.Definition{Node: b.through, Step: document.Step{Kind: document.Adapt, Risk: risk, TimeoutSeconds: seconds(createTimeout),
+	r.Objects.Rest.Steps = append(r.Objects.Rest.Steps, data.Definition{Node: b.through, Step: document.Step{Kind: document.Adapt, Risk: risk, TimeoutSeconds: draft.Seconds(createTimeout),
 		DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup}, Adapt: &document.Adaptation{Connections: b.connections},
 		Reason: "Connects " + words.List(pairs) + ", as in the backup." + note}})
 }
@@ -126,27 +128,27 @@ func inNetwork(changes []specdiff.Field) string {
 }
 
 // keepNetwork tells once of a network that stays, though it differs, and whom that touches.
-func (b *objectsBack) keepNetwork(there state.Spec, changes []specdiff.Field) {
+func (b objectChoice) keepNetwork(there state.Spec, changes []specdiff.Field) {
 	if slices.Contains(b.stay, there.Part()) {
 		return
 	}
 	b.stay = append(b.stay, there.Part())
 	users := b.users(there.Part())
 	for _, s := range b.parts.Held {
-		if slices.Contains(s.Needs, there.Part()) && !slices.Contains(users, s.Name) && find(b.asked, s.Part()) != nil {
+		if slices.Contains(s.Needs, there.Part()) && !slices.Contains(users, s.Name) && selection.Find(b.asked, s.Part()) != nil {
 			users = append(users, s.Name)
 		}
 	}
 	text := fmt.Sprintf("The current network %s stays, though it differs from the one in the backup (%s)%s.", there.Name, inNetwork(changes), inUse(users))
-	if held := find(b.parts.Held, there.Part()); held == nil || excluded(b.in.Exclude, *held) || len(differences(there, *held)) == 0 { // another subnet is an adaptation
-		b.hazard(diag.NotAsItWas, 0, "", "%s", text)
+	if held := selection.Find(b.parts.Held, there.Part()); held == nil || selection.Excluded(b.In.Exclude, *held) || len(differences(there, *held)) == 0 { // another subnet is an adaptation
+		b.Hazard(diag.NotAsItWas, 0, "", "%s", text)
 		return
 	}
 	b.reportMissing(text, "Unless you want it that way (-exclude="+there.Part()+"), remove the network and its services, and repeat the restore.")
 }
 
 // networkFits refuses a network that no manager would make, or that gets no addresses.
-func (b *objectsBack) networkFits(o *objectMade) bool {
+func (b objectChoice) networkFits(o *objectMade) bool {
 	for _, n := range b.parts.Live {
 		if n.Kind != "node" || len(n.Networks) == 0 { // whose engine was not asked
 			continue
@@ -172,14 +174,14 @@ func (b *objectsBack) networkFits(o *objectMade) bool {
 
 // addresses gives a network that is made other subnets in the place of those that are taken by now. A swarm that
 // chooses gives one IPv4 subnet and nothing else, so that it is let choose only where there was no more.
-func (b *objectsBack) addresses(o *objectMade) bool {
+func (b objectChoice) addresses(o *objectMade) bool {
 	taken := slices.DeleteFunc(slices.Clone(o.Subnets), func(subnet string) bool { return b.subnetTaken(subnet) == "" })
 	if len(taken) == 0 {
 		return true
 	}
 	other := b.subnetTaken(taken[0])
 	if o.otherSubnet = len(o.Subnets) == 1 && isIPv4(taken[0]); o.otherSubnet {
-		b.hazard(diag.NotAsItWas, 0, "", "Network %s gets another subnet, because network %s now uses its old one, %s", o.Name, other, taken[0])
+		b.Hazard(diag.NotAsItWas, 0, "", "Network %s gets another subnet, because network %s now uses its old one, %s", o.Name, other, taken[0])
 		return true
 	}
 	for _, subnet := range o.Subnets {
@@ -196,7 +198,7 @@ func (b *objectsBack) addresses(o *objectMade) bool {
 		}
 		o.subnets = append(o.subnets, subnet)
 	}
-	b.hazard(diag.NotAsItWas, 0, "", "Network %s gets the subnets %s, because network %s now uses %s", o.Name, words.List(o.subnets), other, words.List(taken))
+	b.Hazard(diag.NotAsItWas, 0, "", "Network %s gets the subnets %s, because network %s now uses %s", o.Name, words.List(o.subnets), other, words.List(taken))
 	return true
 }
 
@@ -206,7 +208,7 @@ func isIPv4(subnet string) bool {
 }
 
 // subnetTaken names a living network that has addresses of a subnet.
-func (b *objectsBack) subnetTaken(subnet string) string {
+func (b objectChoice) subnetTaken(subnet string) string {
 	for _, o := range b.parts.Live {
 		if o.Kind == "network" && state.Overlapping([]string{subnet}, o.Subnets) != "" {
 			return o.Name
@@ -217,7 +219,7 @@ func (b *objectsBack) subnetTaken(subnet string) string {
 
 // freeSubnet is the first of the swarm's own address pool that no network has, also none of the backup's, which may
 // come back later; "" where there is none.
-func (b *objectsBack) freeSubnet(but []string) string {
+func (b objectChoice) freeSubnet(but []string) string {
 	used := slices.Clone(but)
 	for _, o := range slices.Concat(b.parts.Live, b.parts.Held) {
 		used = append(used, o.Subnets...)
@@ -226,7 +228,7 @@ func (b *objectsBack) freeSubnet(but []string) string {
 		used = append(used, o.subnets...)
 	}
 	pools, bits := []string{"10.0.0.0/8"}, 24
-	if s := cmp.Or(b.cluster.Observed.Swarm, &state.Swarm{}).Settings; s != nil && len(s.DefaultAddrPool) > 0 {
+	if s := cmp.Or(b.Cluster.Observed.Swarm, &state.Swarm{}).Settings; s != nil && len(s.DefaultAddrPool) > 0 {
 		pools, bits = s.DefaultAddrPool, int(s.DefaultAddrPoolMaskLength)
 	}
 	for _, text := range pools {

@@ -18,10 +18,10 @@ import (
 // volumesOf returns the volumes of a service that blocks declare or the backup lists. Those that several nodes
 // have a copy of are left out.
 func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
-	list = lists.Filter(b.cluster.Sources, func(d *cluster.Source) bool { return !d.Found })
+	list = lists.Filter(b.Cluster.Sources, func(d *cluster.Source) bool { return !d.Found })
 	a := applicationOf(s)
 	for _, held := range b.from.Backup.Data {
-		d, placed := b.cluster.PlaceOf(b.from.Backup, held)
+		d, placed := b.Cluster.PlaceOf(b.from.Backup, held)
 		if !placed || !d.Found || held.Shared || b.from.Backup.HoldsPerNode(held) {
 			continue
 		}
@@ -35,13 +35,13 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 
 // refuseEmptyStart refuses a service for each of its volumes that is out of its reach, or is gone and only in
 // another backup: it would begin on an empty one, and nothing would restore the data then.
-func (b *objectsBack) refuseEmptyStart(s state.Spec) {
+func (b objectChoice) refuseEmptyStart(s state.Spec) {
 	for _, d := range b.volumesOf(s) {
-		other := b.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
-		if other == nil || state.NamedBy(b.in.Exclude, d.ID()) {
+		other := b.finder.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
+		if other == nil || state.NamedBy(b.In.Exclude, d.ID()) {
 			continue
 		}
-		n := b.cluster.Node(d.Node)
+		n := b.Cluster.Node(d.Node)
 		if why, remedy := b.volumeOutOfReach(s, d); why != "" {
 			b.refuse(s, remedy+". To bring back the rest: -exclude="+s.Part(),
 				"Service %s could start with an empty volume on another node: %s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
@@ -55,8 +55,8 @@ func (b *objectsBack) refuseEmptyStart(s state.Spec) {
 // volumeOutOfReach says why a service can't run on the node that has its volume, and what helps, while a backup has
 // its data and its constraints let another node start it on an empty one; "" where that is not so. Only where the
 // node is lost is a backup the way: what is on one that stands is newer.
-func (b *objectsBack) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, remedy string) {
-	n := b.cluster.Node(d.Node)
+func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, remedy string) {
+	n := b.Cluster.Node(d.Node)
 	switch {
 	case !b.startsElsewhere(s, d):
 		return "", ""
@@ -77,43 +77,43 @@ func (b *objectsBack) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, re
 // startsElsewhere tells whether a service may run on another node than the one that has its volume, and would find
 // an empty one there.
 func (b *objectsBack) startsElsewhere(s state.Spec, d *cluster.Source) bool {
-	n := b.cluster.Node(d.Node)
+	n := b.Cluster.Node(d.Node)
 	return n != nil && !state.AnySourceMatches(s.Shared, d.Volume) && s.Fields["mode"].Value != state.ModeGlobal && slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
-		return o.Kind == "node" && b.cluster.DeclaredAs(o.ID) != n && len(state.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
+		return o.Kind == "node" && b.Cluster.DeclaredAs(o.ID) != n && len(state.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
 	})
 }
 
 // letGo tells whether a service may leave the node that has its volume once it is what it was, and could not
 // before.
-func (b *objectsBack) letGo(now, was state.Spec) bool {
+func (b objectChoice) letGo(now, was state.Spec) bool {
 	return slices.ContainsFunc(b.volumesOf(was), func(d *cluster.Source) bool { return b.startsElsewhere(was, d) && !b.startsElsewhere(now, d) })
 }
 
 // untied tells of a service that comes back and that nothing ties to the node which has its volume, or that
 // is tied to another one.
-func (b *objectsBack) untied(o objectMade) {
+func (b objectWriter) untied(o objectMade) {
 	s := o.Spec
 	volumes := b.volumesOf(s)
 	for _, d := range volumes {
-		n := b.cluster.Node(d.Node)
+		n := b.Cluster.Node(d.Node)
 		if o.home != "" || n == nil || n.Entry == nil || state.AnySourceMatches(s.Shared, d.Volume) {
 			continue
 		}
 		if away := state.Unfulfilled(n.Entry, b.constraints(s)); len(away) > 0 {
 			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // else it may have one of its own
 			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
-				b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
+				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
 					Text:   fmt.Sprintf("Service %s can't start on %s, which is to have its volume %s: %s %s it away.", s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "keeps", "keep")),
-					Remedy: b.data.LetStart(n, away, s.Name, false)})
+					Remedy: b.Data.LetStart(n, away, s.Name, false)})
 			}
 			continue
 		}
 		if b.startsElsewhere(s, d) {
-			remedy := fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.cluster.Observed.Swarm.Tie(n.Entry), s.Name)
+			remedy := fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.Cluster.Observed.Swarm.Tie(n.Entry), s.Name)
 			if slices.ContainsFunc(volumes, func(o *cluster.Source) bool { return o.Node != d.Node }) {
 				remedy = "Don't tie it to one node: its volumes are on several. To see where its tasks run: docker service ps " + s.Name
 			}
-			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
+			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
 				Text:   fmt.Sprintf("Service %s may start on another node than %s, with an empty volume: only %s has its volume %s, and nothing ties the service to it.", s.Name, d.Node, d.Node, d.Volume),
 				Remedy: remedy})
 		}
@@ -139,7 +139,7 @@ func (b *objectsBack) takers(s state.Spec) (ids []string) {
 }
 
 // placed says where no node is left on which services may run.
-func (b *objectsBack) placed() {
+func (b objectChoice) placed() {
 	meets := func(constraint string) bool {
 		return slices.ContainsFunc(b.parts.Live, func(n state.Spec) bool {
 			return n.Kind == "node" && len(state.Unfulfilled(b.nodeOf(n), []string{constraint})) == 0
@@ -164,16 +164,16 @@ each:
 	}
 	for _, constraint := range one.what {
 		who := one.names[constraint]
-		b.hazard(diag.NotAsItWas, 0, "", "%s will not start: no node meets %s constraint %s any more", Services(who), words.Plural(len(who), "its", "their"), constraint)
+		b.Hazard(diag.NotAsItWas, 0, "", "%s will not start: no node meets %s constraint %s any more", Services(who), words.Plural(len(who), "its", "their"), constraint)
 	}
 	for _, constraints := range together.what {
 		who := together.names[constraints]
-		b.hazard(diag.NotAsItWas, 0, "", "%s will not start: no active node meets all of %s constraints (%s)", Services(who), words.Plural(len(who), "its", "their"), constraints)
+		b.Hazard(diag.NotAsItWas, 0, "", "%s will not start: no active node meets all of %s constraints (%s)", Services(who), words.Plural(len(who), "its", "their"), constraints)
 	}
 }
 
 // meansAnotherID tells of a constraint on the ID of a node that has joined again under another one since the backup.
-func (b *objectsBack) meansAnotherID(s state.Spec, constraint string) bool {
+func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
 	key, id, only := strings.Cut(constraint, "==")
 	if !only {
 		key, id, _ = strings.Cut(constraint, "!=")
@@ -196,7 +196,7 @@ func (b *objectsBack) meansAnotherID(s state.Spec, constraint string) bool {
 	if only {
 		text, sign = "will not start", "=="
 	}
-	b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Text: fmt.Sprintf("Service %s %s: its constraint %s means %s, which has another ID since it joined again.", s.Name, text, constraint, now[0].Name),
+	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Text: fmt.Sprintf("Service %s %s: its constraint %s means %s, which has another ID since it joined again.", s.Name, text, constraint, now[0].Name),
 		Remedy: fmt.Sprintf("Once the service is there: docker service update --constraint-rm '%s' --constraint-add 'node.id%s%s' %s", constraint, sign, now[0].ID, s.Name)})
 	return true
 }
@@ -204,7 +204,7 @@ func (b *objectsBack) meansAnotherID(s state.Spec, constraint string) bool {
 // nodeOf is a node of the living swarm by its own spec.
 func (b *objectsBack) nodeOf(s state.Spec) *state.SwarmNode {
 	n := state.SwarmNode{ID: s.ID, Hostname: s.Name, Role: s.Fields["role"].Value, Availability: s.Fields["availability"].Value, Labels: map[string]string{}}
-	entry := b.cluster.EntryOf(s.ID)
+	entry := b.Cluster.EntryOf(s.ID)
 	for key, f := range s.Fields {
 		label, ok := strings.CutPrefix(key, "labels.")
 		if !ok {
@@ -270,7 +270,7 @@ func freeing(o state.Spec, ports []string) string {
 }
 
 // portsFit says which ports services can't have, or not as they had them. Services are updated before others are made.
-func (b *objectsBack) portsFit() {
+func (b objectChoice) portsFit() {
 	planned := lists.Filter(slices.Concat(b.updated, b.made), func(o objectMade) bool { return o.Kind == "service" })
 	stay := slices.DeleteFunc(slices.Clone(b.parts.Live), func(o state.Spec) bool {
 		return o.Kind != "service" || slices.ContainsFunc(planned, func(s objectMade) bool { return s.Name == o.Name })
@@ -303,7 +303,7 @@ func (b *objectsBack) portsFit() {
 }
 
 // chosenPorts tells of ports that the swarm chooses anew for a service that is made.
-func (b *objectsBack) chosenPorts(s state.Spec, stay []state.Spec) {
+func (b objectChoice) chosenPorts(s state.Spec, stay []state.Spec) {
 	if len(s.ChosenPorts) == 0 {
 		return
 	}
@@ -313,13 +313,13 @@ func (b *objectsBack) chosenPorts(s state.Spec, stay []state.Spec) {
 			gets, why = "gets", fmt.Sprintf(": %s uses %s now", o.Name, s.ChosenPorts[i])
 		}
 	}
-	b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
+	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
 		Text:   fmt.Sprintf("Service %s %s another port than %s, which the swarm had chosen for it%s.", s.Name, gets, words.List(s.ChosenPorts), why),
 		Remedy: "Point its clients to the new one"}.AsTask(document.TaskRequired, "docker service ls --filter name="+s.Name))
 }
 
 // portsOfNodes says where fewer nodes are left than there are tasks that each take the same port of their node.
-func (b *objectsBack) portsOfNodes(planned []objectMade, stay []state.Spec) {
+func (b objectChoice) portsOfNodes(planned []objectMade, stay []state.Spec) {
 	services := slices.Clone(stay)
 	var ports []string
 	for _, s := range planned {
@@ -340,7 +340,7 @@ func (b *objectsBack) portsOfNodes(planned []objectMade, stay []state.Spec) {
 			}
 		}
 		if len(nodes) > 0 && tasks > len(nodes) { // where there is none, placed says so
-			b.hazard(diag.NotAsItWas, 0, "", "Not all tasks of %s will start: each needs port %s of its node, and %s can run them",
+			b.Hazard(diag.NotAsItWas, 0, "", "Not all tasks of %s will start: each needs port %s of its node, and %s can run them",
 				words.List(names), port, words.Count(len(nodes), "node", "nodes"))
 		}
 	}

@@ -1,8 +1,10 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +15,8 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // createTimeout is the time in which a step makes its objects: hundreds take seconds.
@@ -59,7 +63,7 @@ func differences(now, held state.Spec) []specdiff.Field {
 }
 
 // steps bring all of it back: data, images and what services refer to come before them.
-func (b *objectsBack) steps(r data.Restore) {
+func (b objectWriter) steps(r data.Restore) {
 	adapted := lists.Map(b.services(), func(a *state.Application) string { return a.Name })
 	for _, load := range r.Images {
 		adapted = append(adapted, load.Waiting...)
@@ -71,12 +75,12 @@ func (b *objectsBack) steps(r data.Restore) {
 		}
 	}
 	b.connect(&r)
-	b.data.RestoreSteps(r)
+	b.Data.RestoreSteps(r)
 	b.warnOfObjects()
 }
 
 // definitions returns the steps of the objects. The servers of a restore's dumps are made and fed before their clients.
-func (b *objectsBack) definitions(r data.Restore, adapted []string) *data.Objects {
+func (b objectWriter) definitions(r data.Restore, adapted []string) *data.Objects {
 	for i, o := range b.made {
 		b.made[i].home = b.homeOf(o.Spec, r.List)
 	}
@@ -98,8 +102,8 @@ func (b *objectsBack) definitions(r data.Restore, adapted []string) *data.Object
 }
 
 // objectSteps returns the steps of some objects, in the order of their needs.
-func (b *objectsBack) objectSteps(isDue func(objectMade) bool) (steps []data.Definition) {
-	for _, kind := range ObjectKinds {
+func (b objectWriter) objectSteps(isDue func(objectMade) bool) (steps []data.Definition) {
+	for _, kind := range selection.ObjectKinds {
 		if kind == "service" { // one that is made may need a port which an update frees
 			steps = append(steps, lists.Map(lists.Filter(b.updated, isDue), b.update)...)
 		}
@@ -111,7 +115,7 @@ func (b *objectsBack) objectSteps(isDue func(objectMade) bool) (steps []data.Def
 }
 
 // warnOfObjects says what of the objects can't be as it was.
-func (b *objectsBack) warnOfObjects() {
+func (b objectWriter) warnOfObjects() {
 	for _, o := range slices.Concat(b.made, b.updated) {
 		b.untied(o)
 	}
@@ -127,33 +131,33 @@ func (b *objectsBack) warnOfObjects() {
 	}
 	for _, settings := range lost.what {
 		who := lost.names[settings]
-		b.hazard(diag.NotAsItWas, 0, "", "%s %s back without %s %s: this swarm's engines are older than Docker 29, which has that setting",
+		b.Hazard(diag.NotAsItWas, 0, "", "%s %s back without %s %s: this swarm's engines are older than Docker 29, which has that setting",
 			Services(who), words.Plural(len(who), "comes", "come"), words.Plural(len(who), "its", "their"), settings)
 	}
 }
 
 // update returns the step for a service that is there and differs.
-func (b *objectsBack) update(o objectMade) data.Definition {
-	d := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest(), Image: b.plan.ImageOf(o.Name).Pin}},
+func (b objectWriter) update(o objectMade) data.Definition {
+	d := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest(), Image: b.Plan.ImageOf(o.Name).Pin}},
 		"Changes service %s back to what it was in backup %s. Its containers are replaced if the change needs it", o.Name, b.parts.Backup)
 	d.Changes = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
 	return d
 }
 
 // create returns the step for the objects of one kind.
-func (b *objectsBack) create(kind string, list []objectMade) data.Definition {
+func (b objectWriter) create(kind string, list []objectMade) data.Definition {
 	var objects []document.ObjectBack
 	var named, along []string
 	for _, o := range list {
 		object := document.ObjectBack{Name: o.Name, ID: o.ID, As: o.as, OtherSubnet: o.otherSubnet, Subnets: o.subnets, Home: o.home}
-		if isService(o.Spec) {
-			object.Image = b.plan.ImageOf(o.Name).Pin
+		if selection.IsService(o.Spec) {
+			object.Image = b.Plan.ImageOf(o.Name).Pin
 		}
 		text := o.Name
 		if o.as != "" {
 			text += " as " + o.as
 		}
-		if n := b.cluster.DeclaredAs(o.home); o.home != "" && n != nil {
+		if n := b.Cluster.DeclaredAs(o.home); o.home != "" && n != nil {
 			text += " (on " + n.Declared.Name + ", which has its data)"
 		}
 		named = append(named, text)
@@ -173,30 +177,30 @@ func (b *objectsBack) create(kind string, list []objectMade) data.Definition {
 	return b.step(document.CreateObjects, document.Safe, kind, objects, "%s", reason)
 }
 
-func (b *objectsBack) step(kind document.Kind, risk document.Risk, of string, objects []document.ObjectBack, format string, args ...any) data.Definition {
-	return data.Definition{Node: b.through, Step: document.Step{Kind: kind, Risk: risk, TimeoutSeconds: seconds(createTimeout), Repository: b.parts.Repository,
+func (b objectWriter) step(kind document.Kind, risk document.Risk, of string, objects []document.ObjectBack, format string, args ...any) data.Definition {
+	return data.Definition{Node: b.through, Step: document.Step{Kind: kind, Risk: risk, TimeoutSeconds: draft.Seconds(createTimeout), Repository: b.parts.Repository,
 		Objects: &document.ObjectsBack{Backup: b.parts.Backup, Kind: of, Objects: objects}, Reason: words.Sentence(fmt.Sprintf(format, args...))}}
 }
 
 // images says whose images may be others by now.
-func (b *objectsBack) images() {
+func (b objectWriter) images() {
 	var tagged []string
 	for _, o := range slices.Concat(b.made, b.updated) {
 		image := o.Fields["image"].Value
 		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing && d.Image.Reference == image })
-		isKnown := isHeld || len(b.plan.ImageOf(o.Name).IDs) > 0
+		isKnown := isHeld || len(b.Plan.ImageOf(o.Name).IDs) > 0
 		if image != "" && !state.IsPinned(image) && !isKnown {
 			tagged = append(tagged, o.Name)
 		}
 	}
 	if len(tagged) > 0 {
-		b.hazard(diag.NotAsItWas, 0, "", "The image behind the tag of %s may have changed since the backup, which has no digest of it", words.Few(tagged, 8))
+		b.Hazard(diag.NotAsItWas, 0, "", "The image behind the tag of %s may have changed since the backup, which has no digest of it", words.Few(tagged, 8))
 	}
 }
 
 // logins names the services whose images are pulled with a login from the backup: a service that has one for the same
 // repository keeps it.
-func (b *objectsBack) logins() {
+func (b objectWriter) logins() {
 	var names []string
 	for _, o := range slices.Concat(b.made, b.updated) {
 		now := o.now
@@ -211,13 +215,13 @@ func (b *objectsBack) logins() {
 	if len(names) == 1 {
 		who = names[0]
 	}
-	b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
+	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
 		Text:   fmt.Sprintf("The registry login of %s comes from the backup, and may have expired.", words.Few(names, 8)),
 		Remedy: "If an image can't be pulled, log in on a manager (docker login), then: docker service update --with-registry-auth " + who})
 }
 
 // drivers says which drivers no node has that something needs.
-func (b *objectsBack) drivers() {
+func (b objectWriter) drivers() {
 	have := map[string]bool{}
 	for _, n := range b.parts.Live {
 		for _, d := range n.Drivers {
@@ -236,7 +240,7 @@ func (b *objectsBack) drivers() {
 	}
 	for _, driver := range lacking.what {
 		who := lacking.names[driver]
-		b.hazard(diag.NotAsItWas, 0, "", "No node has %s%s %s %s", driver, words.Plural(len(who), "", "s"), words.Few(who, 8), words.Plural(len(who), "needs", "need"))
+		b.Hazard(diag.NotAsItWas, 0, "", "No node has %s%s %s %s", driver, words.Plural(len(who), "", "s"), words.Few(who, 8), words.Plural(len(who), "needs", "need"))
 	}
 	for _, driver := range values.what {
 		b.valuesFrom(driver, values.names[driver])
@@ -244,7 +248,7 @@ func (b *objectsBack) drivers() {
 }
 
 // valuesFrom says which managers lack the driver that gives secrets their values: the one of the manager that leads is asked.
-func (b *objectsBack) valuesFrom(driver string, secrets []string) {
+func (b objectWriter) valuesFrom(driver string, secrets []string) {
 	var lack []string
 	for _, n := range b.parts.Live {
 		if n.Kind == "node" && n.Fields["role"].Value == state.RoleManager && len(n.Drivers) > 0 && !slices.Contains(n.Drivers, "secretprovider "+driver) {
@@ -258,7 +262,127 @@ func (b *objectsBack) valuesFrom(driver string, secrets []string) {
 	if len(lack) == 1 {
 		leader = lack[0]
 	}
-	b.hazard(diag.NotAsItWas, 0, "", "%s %s from the driver %s, which %s %s not have. While %s leads the swarm, no task with %s starts",
+	b.Hazard(diag.NotAsItWas, 0, "", "%s %s from the driver %s, which %s %s not have. While %s leads the swarm, no task with %s starts",
 		words.Plural(len(secrets), "Secret ", "Secrets ")+words.Few(secrets, 8), words.Plural(len(secrets), "gets its value", "get their values"), driver,
 		words.List(lack), words.Plural(len(lack), "does", "do"), leader, words.Plural(len(secrets), "the secret", "one of these secrets"))
+}
+
+// alike gathers the names of those of which the same is true, so that it is said once for hundreds.
+type alike struct {
+	what  []string // in the order in which it was found
+	names map[string][]string
+}
+
+func (a *alike) add(what, name string) {
+	if a.names == nil {
+		a.names = map[string][]string{}
+	}
+	if a.names[what] == nil {
+		a.what = append(a.what, what)
+	}
+	a.names[what] = append(a.names[what], name)
+}
+
+// Services begin a sentence.
+func Services(names []string) string {
+	return words.Plural(len(names), "Service ", "Services ") + words.Few(names, 8)
+}
+
+// clusterVolumes warns of services whose cluster volume was removed since the backup. The swarm accepts
+// them, and finds no node.
+func (b objectWriter) clusterVolumes() {
+	has := func(list []state.Spec, source string) bool {
+		return slices.ContainsFunc(list, func(v state.Spec) bool {
+			return v.Kind == state.KindClusterVolume && (v.Name == source || "group:"+v.Fields["group"].Value == source)
+		})
+	}
+	var gone alike
+	for _, s := range slices.Concat(b.made, b.updated) {
+		for _, source := range s.ClusterVolumes {
+			if has(b.parts.Held, source) && !has(b.parts.Live, source) {
+				gone.add(source, s.Name)
+			}
+		}
+	}
+	for _, source := range gone.what {
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
+			Text:   fmt.Sprintf("%s will not start: the swarm no longer has the cluster volume %s.", Services(gone.names[source]), source),
+			Remedy: "No backup has its data. Create it on a manager: docker volume create --driver PLUGIN NAME"})
+	}
+}
+
+// warnOfDangling reports the services that still refer to a deleted secret or config after the plan, if the service
+// or that object was asked for.
+func (b objectWriter) warnOfDangling() {
+	isAsked := func(part string) bool { return selection.Find(b.asked, part) != nil }
+	for _, s := range b.parts.Live {
+		staysDangling := len(s.Dangling) > 0 && !slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Part() == s.Part() })
+		for _, part := range s.Dangling {
+			if !staysDangling || !isAsked(s.Part()) && !isAsked(part) || selection.Excluded(b.In.Exclude, s) {
+				continue
+			}
+			_, name, _ := strings.Cut(part, ".")
+			commands := []string{repointCommand(s, part, name)}
+			if selection.Find(b.parts.Live, part) == nil && !isAsked(part) {
+				commands = slices.Insert(commands, 0, "requeen apply -restore=latest -only="+part)
+			}
+			b.reportMissing(fmt.Sprintf("Service %s can't start a task: it refers to the deleted %s, and a new one has another ID.", s.Name, part), "Give it the new one, on a manager", commands...)
+		}
+	}
+}
+
+// reportOtherValues reports the secrets and configs that are asked for or needed, and have another value under their name now.
+func (b objectChoice) reportOtherValues() {
+	for _, held := range lists.Filter(b.parts.Held, func(s state.Spec) bool { return s.Kind == "secret" || s.Kind == "config" }) {
+		part := held.Part()
+		users := lists.Filter(b.asked, func(s state.Spec) bool { return slices.Contains(s.Needs, part) })
+		isWanted := len(users) > 0 || selection.Find(b.asked, part) != nil && !b.named(held)
+		if !isWanted || b.refused || selection.Excluded(b.In.Exclude, held) {
+			continue
+		}
+		if now := selection.Find(b.parts.Live, part); now == nil || len(differences(*now, held)) == 0 {
+			continue
+		}
+		name := cmp.Or(selection.NewName(b.In.Only, held), held.Name+"_old")
+		commands := []string{fmt.Sprintf("requeen apply -restore=%s -only=%s=%s", b.parts.Backup, part, name)}
+		b.reportMissing(fmt.Sprintf("The current %s %s has another value than in the backup, and can't be changed.", held.Kind, held.Name),
+			"Unless you want the current value (-exclude="+part+"), use the old one under another name",
+			append(commands, lists.Map(users, func(s state.Spec) string { return repointCommand(s, part, name) })...)...)
+	}
+}
+
+func (b *objectsBack) reportMissing(cause, instruction string, commands ...string) {
+	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Text: cause, Remedy: instruction}.AsTask(document.TaskMissing, commands...))
+}
+
+// repointCommand returns the command that gives a service another secret or config in the same files.
+func repointCommand(service state.Spec, part, source string) string {
+	kind, name, _ := strings.Cut(part, ".")
+	command := fmt.Sprintf("docker service update --%s-rm %s", kind, name)
+	for i, reference := range strings.Split(service.Fields[kind+"s"].Value, ", ") {
+		own, target, _ := strings.Cut(reference, " -> ")
+		if own != name {
+			continue
+		}
+		field := func(name string) string {
+			return cmp.Or(service.Fields[fmt.Sprintf("%ss[%d].file.%s", kind, i, name)].Value, "0")
+		}
+		mode, _ := strconv.Atoi(field("mode"))
+		command += " --" + kind + "-add " + words.Argument(fmt.Sprintf("source=%s,target=%s,uid=%s,gid=%s,mode=%#o", source, cmp.Or(target, name), field("uid"), field("gid"), mode))
+	}
+	return command + " " + service.Name
+}
+
+// refuseDangling refuses a rollback that could not stop a service: Swarm accepts no update that keeps a reference
+// to a deleted secret or config.
+func (b *rollback) refuseDangling() {
+	for _, name := range b.runningServices() {
+		s := selection.Find(b.parts.Live, "service."+name)
+		if s == nil || len(s.Dangling) == 0 {
+			continue
+		}
+		removals := lists.Map(s.Dangling, func(part string) string { return "--" + strings.Replace(part, ".", "-rm ", 1) })
+		b.refuse(*s, "Remove the reference, and then plan again: docker service update --detach --update-failure-action pause "+strings.Join(removals, " ")+" "+name,
+			"Service %s refers to the deleted %s, so Swarm refuses to stop the service", name, words.Some(s.Dangling))
+	}
 }

@@ -16,28 +16,30 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // noteDependencies records which restored applications depend on the restored data of others, in the backup or now.
-func (b *objectsBack) noteDependencies(r data.Restore, held map[string][]string, restored []string) {
+func (b objectWriter) noteDependencies(r data.Restore, held map[string][]string, restored []string) {
 	var owners []string
 	for _, d := range lists.Filter(r.List, func(d data.Restored) bool { return !d.Fills }) { // an empty place has no state to protect
 		if owners = slices.Concat(owners, d.Place.Applications, []string{d.Held.Application}); d.IsDump() {
-			owners = append(owners, b.cluster.ApplicationOf(d.Place.Dump.Service))
+			owners = append(owners, b.Cluster.ApplicationOf(d.Place.Dump.Service))
 		}
 	}
 	dependencies := map[string][]string{}
 	for _, name := range lists.AppendNew(slices.Clone(restored), owners...) {
 		used := lists.Set(slices.Concat(applications.Required(held, name), applications.Required(b.parts.LiveUses, name)))
 		if used = lists.Filter(used, func(other string) bool { return slices.Contains(owners, other) }); len(used) > 0 {
-			dependencies[name], b.plan.Dependencies = used, dependencies
+			dependencies[name], b.Plan.Dependencies = used, dependencies
 		}
 	}
 }
 
 // warnOfDependencies names the applications that the restored releases use and that are gone, or whose data a
 // rollback leaves as they are.
-func (b *objectsBack) warnOfDependencies(r data.Restore) {
+func (b objectWriter) warnOfDependencies(r data.Restore) {
 	live := b.liveWorkloads()
 	restored := lists.Set(lists.Map(b.restoredWorkloads(r), func(w panels.Workload) string { return w.Application }))
 	uses := map[string][]string{}
@@ -57,10 +59,10 @@ func (b *objectsBack) warnOfDependencies(r data.Restore) {
 		case isGone:
 			text += "which is gone and does not come back."
 			isUsedDirectly := slices.ContainsFunc(users, func(user string) bool { return slices.Contains(uses[user], name) })
-			if isUsedDirectly && !state.NamedBy(b.in.Exclude, ApplicationPrefix+name) {
+			if isUsedDirectly && !state.NamedBy(b.In.Exclude, selection.ApplicationPrefix+name) {
 				kind = document.TaskMissing
 			}
-		case len(kept) > 0 && slices.ContainsFunc(users, b.wantsApplication) && !b.from.Backup.IsUndo():
+		case len(kept) > 0 && slices.ContainsFunc(users, b.WantsApplication) && !b.from.Backup.IsUndo():
 			text += "whose data are not rolled back: " + words.Some(kept) + "."
 		default:
 			continue
@@ -76,21 +78,21 @@ func (b *objectsBack) warnOfDependencies(r data.Restore) {
 			text, backup = text+" This backup does not hold it.", "latest"
 		}
 		hazard := document.Hazard{Code: diag.DependencyStays, Text: text, Remedy: "To restore " + name + " too"}
-		command := "requeen apply -restore=" + backup + " " + words.Argument("-only="+ApplicationPrefix+name)
+		command := "requeen apply -restore=" + backup + " " + words.Argument("-only="+selection.ApplicationPrefix+name)
 		if backup != b.parts.Backup && !isGone {
 			hazard.Remedy, command = "To find a backup that has both", "requeen backup list"
 		}
-		b.plan.Hazards = append(b.plan.Hazards, hazard.AsTask(kind, command))
+		b.Plan.Hazards = append(b.Plan.Hazards, hazard.AsTask(kind, command))
 	}
 }
 
 func serviceWorkload(s state.Spec) panels.Workload {
-	return panels.Workload{Name: s.Name, Application: ownerOf(s), Image: s.Fields["image"].Value, Needs: s.Needs}
+	return panels.Workload{Name: s.Name, Application: selection.OwnerOf(s), Image: s.Fields["image"].Value, Needs: s.Needs}
 }
 
-func (b *objectsBack) liveWorkloads() []panels.Workload {
-	list := lists.Map(lists.Filter(b.parts.Live, isService), serviceWorkload)
-	for _, c := range b.liveContainers() {
+func (b objectWriter) liveWorkloads() []panels.Workload {
+	list := lists.Map(lists.Filter(b.parts.Live, selection.IsService), serviceWorkload)
+	for _, c := range selection.LiveContainers(b.Cluster) {
 		list = append(list, panels.Workload{Name: c.Name, Application: c.Application(), Image: c.Image, ProjectDirectory: c.ProjectDirectory})
 	}
 	return list
@@ -98,9 +100,9 @@ func (b *objectsBack) liveWorkloads() []panels.Workload {
 
 // restoredWorkloads returns the services and containers that are made, updated or rolled back. A rollback counts
 // unchanged ones too: a tag may have moved, or an interrupted run may have restored the spec.
-func (b *objectsBack) restoredWorkloads(r data.Restore) (list []panels.Workload) {
+func (b objectWriter) restoredWorkloads(r data.Restore) (list []panels.Workload) {
 	changed, live := slices.Concat(b.made, b.updated), b.liveWorkloads()
-	for _, s := range lists.Filter(b.asked, isService) {
+	for _, s := range lists.Filter(b.asked, selection.IsService) {
 		w, o := serviceWorkload(s), lists.Find(changed, func(o objectMade) bool { return o.Part() == s.Part() })
 		for _, f := range o.changes {
 			isOwnMount := f.Path == "mounts" && !slices.Contains(specdiff.Unrestored(s, o.now), f.Path)
@@ -108,14 +110,14 @@ func (b *objectsBack) restoredWorkloads(r data.Restore) (list []panels.Workload)
 				w.Changes = append(w.Changes, f.Path)
 			}
 		}
-		w.ChangesImage = o.Name != "" && o.now.Fields["image"] != s.Fields["image"] || b.plan.ImageOf(s.Name).Pin != "" ||
+		w.ChangesImage = o.Name != "" && o.now.Fields["image"] != s.Fields["image"] || b.Plan.ImageOf(s.Name).Pin != "" ||
 			slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return l.Held.Image.Reference == w.Image && !l.Fills })
-		if o.Name != "" || b.wantsApplication(w.Application) {
+		if o.Name != "" || b.WantsApplication(w.Application) {
 			list = append(list, w)
 		}
 	}
 	for _, c := range b.from.Backup.Containers {
-		if b.wantsApplication(c.Application) || slices.ContainsFunc(r.Containers, func(o data.Container) bool { return o.Held.ID() == c.ID() }) {
+		if b.WantsApplication(c.Application) || slices.ContainsFunc(r.Containers, func(o data.Container) bool { return o.Held.ID() == c.ID() }) {
 			now := lists.Find(live, func(w panels.Workload) bool { return w.Application == c.Application })
 			changes := b.parts.ContainerChanges[c.ID()]
 			list = append(list, panels.Workload{Name: c.Name, Application: c.Application, Image: c.Image, ProjectDirectory: now.ProjectDirectory,
@@ -134,7 +136,7 @@ func hasApplication(list []panels.Workload, name string) bool {
 }
 
 // warnOfPanels says what is left to do in each panel that the swarm runs.
-func (b *objectsBack) warnOfPanels(r data.Restore) {
+func (b objectWriter) warnOfPanels(r data.Restore) {
 	live, restored := b.liveWorkloads(), b.restoredWorkloads(r)
 	for _, panel := range panels.Table {
 		own := lists.Find(live, panel.Is).Application
@@ -150,10 +152,10 @@ func (b *objectsBack) warnOfPanels(r data.Restore) {
 		kept := lists.Filter(managed, exists)
 		deleted := slices.DeleteFunc(managed, exists)
 		if restoresRecord {
-			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: recordCost(panel), Remedy: "Those keep running. Note their settings first."})
+			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: recordCost(panel), Remedy: "Those keep running. Note their settings first."})
 		}
 		if len(kept) > 0 && !restoresRecord && b.from.Backup.IsUndo() {
-			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: panel.Name + "'s record stays as it is.",
+			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: panel.Name + "'s record stays as it is.",
 				Remedy: "If you changed it for the rollback, change it back."}.AsTask(document.TaskOptional))
 		} else if len(kept) > 0 && !restoresRecord {
 			instruction := panel.Revert
@@ -183,8 +185,8 @@ func (p *Planner) warnOfPanelAddress(r data.Restore) {
 	}
 }
 
-func (p *Planner) panelTask(cause, instruction string, commands ...string) {
-	p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: cause, Remedy: instruction}.AsTask(document.TaskRequired, commands...))
+func (p *common) panelTask(cause, instruction string, commands ...string) {
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: cause, Remedy: instruction}.AsTask(document.TaskRequired, commands...))
 }
 
 func ownRecord(panel panels.Panel, list []panels.Workload) string {
@@ -199,13 +201,13 @@ func recordCost(panel panels.Panel) string {
 	return "Restoring the record takes the settings of all applications in " + panel.Name + " back, and the panel forgets those created since this backup."
 }
 
-func (b *objectsBack) recordRemedy(panel panels.Panel, owner string) (instruction string, commands []string) {
+func (b objectWriter) recordRemedy(panel panels.Panel, owner string) (instruction string, commands []string) {
 	commands = b.fileCommands(panel.RecordFile)
-	if panel.RecordFile == "" && slices.Contains(b.heldApplications(), owner) {
-		commands = []string{"requeen apply -restore=" + b.parts.Backup + " -only=" + ApplicationPrefix + owner}
+	if panel.RecordFile == "" && slices.Contains(latest.HeldApplications(b.parts, b.from.Backup), owner) {
+		commands = []string{"requeen apply -restore=" + b.parts.Backup + " -only=" + selection.ApplicationPrefix + owner}
 	}
 	if len(commands) == 0 {
-		return "This backup lacks the record, " + cmp.Or(panel.RecordFile, ApplicationPrefix+owner) + ". Restore that from another one", []string{"requeen backup list"}
+		return "This backup lacks the record, " + cmp.Or(panel.RecordFile, selection.ApplicationPrefix+owner) + ". Restore that from another one", []string{"requeen backup list"}
 	}
 	cost := recordCost(panel)
 	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool { return w.Application == owner && w.IsGrouped() && !panel.Is(w) })
@@ -220,7 +222,7 @@ func holdsFile(d state.BackupData, file string) bool {
 }
 
 // fileCommands returns the command that puts a file of the host back, or none if the backup lacks its directory.
-func (b *objectsBack) fileCommands(file string) []string {
+func (b objectWriter) fileCommands(file string) []string {
 	d := lists.Pointer(b.from.Backup.Data, func(d *state.BackupData) bool { return holdsFile(*d, file) })
 	if d == nil {
 		return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // goal is that whoever a restore is about has its data.
@@ -22,13 +23,13 @@ func goal(r *cluster.PendingRestore) cluster.Goal {
 
 func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	who, goal := cmp.Or(data.Who(r), words.List(r.Sources)), goal(r)
-	if p.swarm.LeavesToRun(goal) {
+	if p.UpToRun(goal) {
 		return
 	}
 	stuck := func(code, reason, remedy string) {
-		p.unmet(cluster.Unmet{Code: code, About: goal, Reason: words.Capital(words.Sentence(reason)), Remedy: remedy})
+		p.Unmet(cluster.Unmet{Code: code, About: goal, Reason: words.Capital(words.Sentence(reason)), Remedy: remedy})
 	}
-	through := p.cluster.Through()
+	through := p.Cluster.Through()
 	switch {
 	case through == nil:
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and no manager can be reached to continue it", "Make the host of a manager reachable, then plan again.")
@@ -43,19 +44,19 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	end := func(why string) {
-		p.data.Step(through, document.Resume, document.Safe, data.ReleaseTimeout, document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
+		p.Data.Step(through, document.Resume, document.Safe, data.ReleaseTimeout, document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
 		rest := data.Restore{ID: r.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: r.Backup}}, To: &data.Target{}, Through: through, Withheld: r.Waiting}
 		if r.Rollback != nil { // its record does not say which containers it has stopped for good
 			rest.Objects = &data.Objects{StayStopped: r.Stopped}
 		}
-		p.data.Await(rest)
+		p.Data.Await(rest)
 	}
-	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.wantsPart(source) })
+	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.WantsPart(source) })
 	switch {
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
-		p.unmet(*data.UnfinishedRollback(goal, r, partFlags(nil, p.in.Exclude)...))
+		p.Unmet(*data.UnfinishedRollback(goal, r, selection.PartFlags(nil, p.In.Exclude)...))
 		return
-	case r.Ending || p.cluster.IsOver(r) && !r.NewerSpecs:
+	case r.Ending || p.Cluster.IsOver(r) && !r.NewerSpecs:
 		end("All its data are in place. Scales the services that waited for them back up")
 		return
 	case r.Declined:
@@ -65,7 +66,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		end("You left out all its data. Scales the services that wait for them back up, with the current data, and deletes what was unpacked")
 		return
 	}
-	c, why := p.backupByID(r.Backup)
+	c, why := p.finder.BackupByID(r.Backup)
 	if c != nil {
 		c, why = p.withRecordedNewer(c, r)
 	}
@@ -74,53 +75,53 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+why, "Fix that, then plan again."+without)
 		return
 	}
-	if p.awaitsRefill(r) {
+	if p.Refill.awaitsRefill(r) {
 		return
 	}
-	c, unfit := p.withRenamed(c, wanted)
-	c, unread := p.WithInner(c, wanted)
-	choose, possible := p.data.Restorable, p.restorableAlone(c, r, wanted)
+	c, unfit := p.Inner.withRenamed(c, wanted)
+	c, unread := p.Inner.WithInner(c, wanted)
+	choose, possible := p.places.Restorable, p.restorableAlone(c, r, wanted)
 	if len(r.Again) == 0 && len(possible) > 0 {
-		choose = p.data.Recoverable
+		choose = p.places.Recoverable
 	}
 	list, u := choose(c, func(id string) bool { return slices.Contains(wanted, id) })
 	if u = cmp.Or(unfit, unread, u); u != nil {
 		if len(possible) > 0 && len(r.Newer) == 0 {
-			without = " To restore the other data now: requeen apply -restore=" + r.Backup + data.Flags("only", possible) + "." + without
+			without = " To restore the other data now: requeen apply -restore=" + r.Backup + selection.Flags("only", possible) + "." + without
 		}
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
 		return
 	}
 	next := data.Restore{ID: r.ID, From: c, List: list, Replace: r.Replace, Through: through, Withheld: r.Waiting, Why: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.Continuation}
-	next.To = p.data.LiveTarget(c.Backup)
+	next.To = p.places.LiveTarget(c.Backup)
 	if r.NewerSpecs && len(r.Again) == 0 { // else somebody has deployed since
 		if why := p.defineNewer(&next); why != "" {
 			stuck(diag.LeftoverStuck, "A recovery was interrupted, and can't take specs from a newer backup. "+why, "Fix that, then plan again."+without)
 			return
 		}
 	}
-	if r.ID == p.cluster.Observed.Swarm.Epoch { // of a recovery
+	if r.ID == p.Cluster.Observed.Swarm.Epoch { // of a recovery
 		p.chooseRecoveredImages(next, r.Waiting)
 	}
 	p.noteNewer(&next)
-	next.Images = p.data.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
-	next.Wait.Lacks, u = p.data.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
+	next.Images = p.images.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
+	next.Wait.Lacks, u = p.Data.Containers.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
 	if u != nil {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
 		return
 	}
-	if r.ID == p.cluster.Observed.Swarm.Epoch {
+	if r.ID == p.Cluster.Observed.Swarm.Epoch {
 		next.Wait.Lacks = append(next.Wait.Lacks, p.heldElsewhere(next)...)
 	}
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
-	if away := p.data.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
+	if away := p.Data.Containers.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
 		stuck(diag.LeftoverStuck, "A restore of containers was interrupted, and can't continue: "+words.List(away)+" can't be reached",
 			"Fix that, then plan again. To go on without the containers: "+KeepPlaces(wanted))
 		return
 	}
 	if len(r.Again) == 0 {
-		p.data.RestoreSteps(next)
-		p.compareContainers(c, next.Containers...)
+		p.Data.RestoreSteps(next)
+		p.comparer.compareContainers(c, next.Containers...)
 		return
 	}
 	p.restoreOvertaken(r, next, wanted)
@@ -129,8 +130,8 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 // restorableAlone returns the sources that a restore still owes, and of which each could be restored on its own.
 func (p *Planner) restorableAlone(c *lineage.Candidate, r *cluster.PendingRestore, wanted []string) []string {
 	return lists.Filter(wanted, func(source string) bool {
-		_, u := p.data.Restorable(c, func(id string) bool { return id == source })
-		return u == nil && c.Backup.Holds(source) && !p.data.IsBack(r.ID, source)
+		_, u := p.places.Restorable(c, func(id string) bool { return id == source })
+		return u == nil && c.Backup.Holds(source) && !p.places.IsBack(r.ID, source)
 	})
 }
 
@@ -143,16 +144,16 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 	names, its := words.List(r.Again), words.Plural(len(r.Again), "its", "their")
 	since := fmt.Sprintf("Someone started %s again (perhaps with docker stack deploy) before %s data from backup %s were restored", names, its, r.Backup)
 	keep := KeepPlaces(wanted)
-	if !p.cluster.CameWith(r) {
-		p.unmet(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.Who(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
-			Remedy: fmt.Sprintf("Choose. To keep the current data: %[3]s. To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s", r.Backup, data.Flags("only", wanted), keep)})
+	if !p.Cluster.CameWith(r) {
+		p.Unmet(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.Who(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
+			Remedy: fmt.Sprintf("Choose. To keep the current data: %[3]s. To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s", r.Backup, selection.Flags("only", wanted), keep)})
 		return
 	}
-	next.ID, next.Replace, next.InPlaceOf, next.Why = p.data.NewRestoreID(next.From), true, []string{r.ID}, since
+	next.ID, next.Replace, next.InPlaceOf, next.Why = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since
 	next.Withheld = append(next.Withheld, r.Again...)
-	first := len(p.plan.Steps) + 1
-	p.data.RestoreSteps(next)
-	p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.WrittenSince, Step: first, Remedy: "Approve this, or keep the current data: " + keep,
+	first := len(p.Plan.Steps) + 1
+	p.Data.RestoreSteps(next)
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.WrittenSince, Step: first, Remedy: "Approve this, or keep the current data: " + keep,
 		Text: fmt.Sprintf("%s. There were no data when the restore began (%s). What %s has written to %s since then is moved aside, not deleted.",
 			since, words.Time(r.WithheldAt), names, words.List(wanted))})
 }
@@ -160,5 +161,5 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 // KeepPlaces is what to type so that services run without these data. An apply that is not
 // given that very plan would go on with the restore.
 func KeepPlaces(sources []string) string {
-	return "requeen plan" + data.Flags("exclude", sources) + " -out now.plan, then requeen apply now.plan"
+	return "requeen plan" + selection.Flags("exclude", sources) + " -out now.plan, then requeen apply now.plan"
 }

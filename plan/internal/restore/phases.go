@@ -7,108 +7,160 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// Parts plans a restore into a living swarm, unless it stops a service whose database is in an
+// Planner adds the restores of applications to a plan.
+type Planner struct {
+	*common
+	Refill *Refill
+}
+
+// The parts of the room that several kinds of restores use.
+type (
+	// InnerSources divides directories that applications share, and gives sources other names.
+	InnerSources struct{ *common }
+	// comparer compares what is restored with what runs.
+	comparer struct{ *common }
+)
+
+// common is what the types of this room share.
+type common struct {
+	*draft.Draft
+	// AllThere says that the swarm has what was asked for, "" where it lacks any of it.
+	AllThere string
+	Data     *data.Planner
+	Inner    *InnerSources
+
+	finder   *latest.Finder
+	search   *latest.Search
+	hosts    *hosts.Checks
+	places   *data.Places
+	images   *data.Images
+	comparer *comparer
+	newer    []newer // of the recovery, newest first
+}
+
+// NewPlanner returns the Planner of a draft.
+func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks) *Planner {
+	steps := data.NewPlanner(d, finder)
+	c := &common{Draft: d, Data: steps, finder: finder, search: latest.NewSearch(finder), hosts: checks, places: steps.Places, images: steps.Images}
+	p := &Planner{common: c}
+	c.Inner, c.comparer, p.Refill = &InnerSources{c}, &comparer{c}, &Refill{common: c, planner: p}
+	return p
+}
+
+// withScratchPlan returns a copy for choosing objects. It has its own input, and its findings go to an empty plan.
+func (p *Planner) withScratchPlan() *common {
+	c, d, finder := *p.common, *p.Draft, *p.finder
+	d.Plan, finder.Draft = &document.Plan{}, &d
+	c.Draft, c.finder, c.search = &d, &finder, latest.NewSearch(&finder)
+	return &c
+}
+
+// PlanParts plans a restore into a living swarm, unless it stops a service whose database is in an
 // anonymous volume that it does not restore.
-func (p *Planner) Parts() {
-	before := len(p.plan.Steps)
+func (p *Planner) PlanParts() {
+	before := len(p.Plan.Steps)
 	p.restorePartsAsked()
 	var stopped []string
-	for _, s := range p.plan.Steps[before:] {
+	for _, s := range p.Plan.Steps[before:] {
 		if s.Kind == document.Quiesce && s.DataRestore != nil {
 			stopped = append(stopped, s.DataRestore.Services...)
 		}
 	}
 	slices.Sort(stopped)
 	for _, service := range slices.Compact(stopped) {
-		if db := p.cluster.AnonymousDatabaseOf(service); db != nil && !p.restoresAnonymous(db) {
-			p.plan.Steps, p.plan.Rollback, p.plan.Comparisons = p.plan.Steps[:before], nil, nil
-			p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.in.Restore},
+		if db := p.Cluster.AnonymousDatabaseOf(service); db != nil && !p.restoresAnonymous(db) {
+			p.Plan.Steps, p.Plan.Rollback, p.Plan.Comparisons = p.Plan.Steps[:before], nil, nil
+			p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.In.Restore},
 				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
 		}
 	}
 }
 
-// Files plans the step that puts single files back.
-func (p *Planner) Files() {
-	goal := cluster.Goal{Value: "put files back from backup " + p.in.Restore}
-	if p.swarm.IsBusy() || p.in.Restore == "latest" && p.RefusesClock(goal) {
+// PlanFiles plans the step that puts single files back.
+func (p *Planner) PlanFiles() {
+	goal := cluster.Goal{Value: "put files back from backup " + p.In.Restore}
+	if p.IsBusy() || p.In.Restore == "latest" && p.finder.RefusesClock(goal) {
 		return
 	}
-	c, why := p.AskedBackup()
+	c, why := p.finder.AskedBackup()
 	switch {
 	case c == nil:
-		p.unmet(p.NoBackup(goal, why))
-	case p.Unreadable(c) != "":
-		p.unmet(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: p.Unreadable(c), Remedy: diag.Remedy(diag.BackupUnfit)})
-	case !p.cluster.Usable():
-		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm.",
+		p.Unmet(p.finder.NoBackup(goal, why))
+	case p.finder.Unreadable(c) != "":
+		p.Unmet(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: p.finder.Unreadable(c), Remedy: diag.Remedy(diag.BackupUnfit)})
+	case !p.Cluster.Usable():
+		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm.",
 			Remedy: "Bring the swarm back first: requeen plan. Or get the files onto this machine: requeen backup files"})
 	default:
-		if u := p.data.FilesStep(goal, c, p.in.Files); u != nil {
-			p.unmet(*u)
-		} else if u := p.swarm.HelperLack(goal, p.cluster.Node(p.plan.Steps[len(p.plan.Steps)-1].Node)); u != nil {
-			p.plan.Steps = p.plan.Steps[:0]
-			p.unmet(*u)
+		if u := p.Data.FilesStep(goal, c, p.In.Files); u != nil {
+			p.Unmet(*u)
+		} else if u := p.hosts.HelperLack(goal, p.Cluster.Node(p.Plan.Steps[len(p.Plan.Steps)-1].Node)); u != nil {
+			p.Plan.Steps = p.Plan.Steps[:0]
+			p.Unmet(*u)
 		}
 	}
 }
 
-// Continue plans what is left of restores of data that were cut.
-func (p *Planner) Continue() {
-	if !p.cluster.Usable() || p.swarm.IsBusy() {
+// ContinueRestores plans what is left of restores of data that were cut.
+func (p *Planner) ContinueRestores() {
+	if !p.Cluster.Usable() || p.IsBusy() {
 		return
 	}
-	for _, r := range p.cluster.PendingRestores() {
-		if p.plan.Recovery == nil {
+	for _, r := range p.Cluster.PendingRestores() {
+		if p.Plan.Recovery == nil {
 			p.goOnRestore(r)
 			continue
 		}
 		remedy := "Run requeen apply to bring the nodes back, then plan again."
-		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.wantsPart(source) }) {
-			remedy = "This plan brings the nodes back first. After that, leave the data out again, or they are restored: requeen apply" + data.Flags("exclude", p.in.Exclude)
+		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.WantsPart(source) }) {
+			remedy = "This plan brings the nodes back first. After that, leave the data out again, or they are restored: requeen apply" + selection.Flags("exclude", p.In.Exclude)
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
-			remedy += " To restore the data now, without waiting for them: requeen plan -restore=" + r.Backup + data.Flags("only", r.Sources)
+			remedy += " To restore the data now, without waiting for them: requeen plan -restore=" + r.Backup + selection.Flags("only", r.Sources)
 		}
-		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
+		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
 			Reason: "A restore of their data was interrupted. This plan brings nodes back, and restores no data at the same time."})
 	}
 }
 
 // FinishRecovery plans the end of an interrupted recovery, once its nodes are back: services name the
 // successors of lost nodes, and the run waits for them.
-func (p *Planner) FinishRecovery(needs []*cluster.Need) {
-	from, through := p.UnfinishedFrom(), p.cluster.Through()
-	if from == nil || through == nil || p.plan.Recovery != nil || p.swarm.IsBusy() {
+func (p *Planner) FinishRecovery() {
+	from, through := p.UnfinishedFrom(), p.Cluster.Through()
+	if from == nil || through == nil || p.Plan.Recovery != nil || p.IsBusy() {
 		return
 	}
-	if p.Refills() && len(p.swarm.EmptyHosts()) > 0 {
+	if p.Refill.Refills() && len(p.hosts.EmptyHosts()) > 0 {
 		return // their refill waits for the services
 	}
-	swarm := p.cluster.Observed.Swarm
-	r := data.Restore{ID: swarm.Epoch, From: from, Through: through, To: p.data.LiveTarget(from.Backup)}
-	continues := slices.ContainsFunc(p.plan.Steps, document.Step.RestoresData)
-	if !continues && len(p.cluster.PendingRestores()) > 0 {
+	swarm := p.Cluster.Observed.Swarm
+	r := data.Restore{ID: swarm.Epoch, From: from, Through: through, To: p.places.LiveTarget(from.Backup)}
+	continues := slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
+	if !continues && len(p.Cluster.PendingRestores()) > 0 {
 		return // an unmet goal says why it can't continue
 	}
-	if !slices.ContainsFunc(p.plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt }) {
-		p.data.AdaptStep(r, nil)
+	if !slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt }) {
+		p.Data.AdaptStep(r, nil)
 	}
-	if !slices.ContainsFunc(p.plan.Steps, document.Step.RestoresData) && !slices.ContainsFunc(swarm.Applications, p.lacksTask) {
+	if !slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) && !slices.ContainsFunc(swarm.Applications, p.lacksTask) {
 		return
 	}
-	if last := len(p.plan.Steps) - 1; continues && p.plan.Steps[last].Await != nil { // one wait serves both
-		r.Wait, p.plan.Steps = *p.plan.Steps[last].Await, p.plan.Steps[:last]
+	if last := len(p.Plan.Steps) - 1; continues && p.Plan.Steps[last].Await != nil { // one wait serves both
+		r.Wait, p.Plan.Steps = *p.Plan.Steps[last].Await, p.Plan.Steps[:last]
 	}
 	r.Wait.All, r.Wait.Services, r.Wait.Volumes = true, nil, p.workingVolumes(r)
-	p.data.Await(r)
-	s := &p.plan.Steps[len(p.plan.Steps)-1]
+	p.Data.Await(r)
+	s := &p.Plan.Steps[len(p.Plan.Steps)-1]
 	s.Reason = "Recovery " + r.ID + " has not ended with a backup. " + s.Reason
-	for _, n := range needs { // what is found before the data are back is not what a backup is to hold
+	for _, n := range p.Needs { // what is found before the data are back is not what a backup is to hold
 		isOpen := n.Due && !n.Met && !n.Unmet
 		if continues && isOpen && n.Block.Applications != nil {
-			n.Due, p.plan.FirstBackups = false, append(p.plan.FirstBackups, n.Block.Name)
+			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
 		}
 	}
 }

@@ -13,17 +13,18 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
 // AfterRestore ends the restore of a swarm with its applications: images, data, and the
 // wait for the services.
 func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *data.Target) {
-	list, _ := p.data.WithSwarm(c) // restorable has refused the plan otherwise
+	list, _ := p.places.WithSwarm(c) // restorable has refused the plan otherwise
 	for i := range list {
-		list[i].Fills = p.plan.Move != nil && list[i].Held.Shared // the old side may need its share again
+		list[i].Fills = p.Plan.Move != nil && list[i].Held.Shared // the old side may need its share again
 	}
-	p.applicationSteps(data.Restore{From: c, List: list, Replace: p.in.Restore != "", Through: target, To: to}, nil)
+	p.applicationSteps(data.Restore{From: c, List: list, Replace: p.In.Restore != "", Through: target, To: to}, nil)
 }
 
 // AfterForce brings the applications back after a new cluster was made of a survivor, where a block
@@ -33,18 +34,18 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 	c = p.composed(c, p.newer, to.Services)
 	var lost, lacks []string
 	for _, held := range c.Backup.Data {
-		d, _ := p.cluster.PlaceOf(c.Backup, held)
-		switch n := p.cluster.Node(d.Node); {
-		case held.Kind == state.DataImage || !p.data.ComesAlong(c)(held.ID()):
+		d, _ := p.Cluster.PlaceOf(c.Backup, held)
+		switch n := p.Cluster.Node(d.Node); {
+		case held.Kind == state.DataImage || !p.places.ComesAlong(c)(held.ID()):
 		case held.Dump != nil:
 			lost = append(lost, held.ID())
 		case n != nil && n.Host.Looked == state.Present:
-			if u := p.data.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.cluster.Nodes); u != nil { // the other data do not wait for that
+			if u := p.places.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.Cluster.Nodes); u != nil { // the other data do not wait for that
 				lacks = append(lacks, fmt.Sprintf("%s Mount the share there, then start its services again. If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
 					u.Reason, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
-			} else if text := p.data.EmptiedWords(c.Backup, held, n); text != "" {
+			} else if text := p.places.EmptiedWords(c.Backup, held, n); text != "" {
 				lacks = append(lacks, text)
 			}
 		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // else the forecast names its service
@@ -52,18 +53,18 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
-	for _, u := range p.data.CompareSuccessors(c.Backup, to.Services, p.cluster.Nodes) { // the swarm does not wait for that
+	for _, u := range p.places.CompareSuccessors(c.Backup, to.Services, p.Cluster.Nodes) { // the swarm does not wait for that
 		lacks = append(lacks, u.Reason+" "+u.Remedy)
 	}
 	r := data.Restore{From: c, Through: survivor, To: to}
-	list, u := p.data.Recoverable(c, func(id string) bool { return slices.Contains(lost, id) })
-	if why := p.Unreadable(c); why != "" || u != nil { // the swarm does not wait for that
+	list, u := p.places.Recoverable(c, func(id string) bool { return slices.Contains(lost, id) })
+	if why := p.finder.Unreadable(c); why != "" || u != nil { // the swarm does not wait for that
 		r.WithoutImages = true
 		if u != nil {
 			why = u.Reason
 		}
 		if len(lost) > 0 {
-			lacks = append(lacks, fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, data.Flags("only", lost)))
+			lacks = append(lacks, fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, selection.Flags("only", lost)))
 		}
 	} else {
 		r.List = list
@@ -74,18 +75,18 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 // AwaitUnprotected waits for the services of a swarm whose applications no backup holds: it has no backup block, as
 // init declares a broken one, or none has been made. No service is adapted to the nodes.
 func (p *Planner) AwaitUnprotected(survivor *cluster.Node, to *data.Target) {
-	blocks := p.cluster.Declared.Backups
+	blocks := p.Cluster.Declared.Backups
 	takesSwarmAlone := len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
 	to.Successions = nil
-	p.data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, To: to, AwaitsNone: takesSwarmAlone})
+	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, To: to, AwaitsNone: takesSwarmAlone})
 }
 
 // applicationSteps are the steps after the new cluster is made. lacks say which data
 // are known not to come back.
 func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 	b := r.From.Backup
-	r.ID, r.Purpose = p.plan.Recovery.ID, data.Recovery
-	if p.plan.Recovery.Rung == document.RungRestore {
+	r.ID, r.Purpose = p.Plan.Recovery.ID, data.Recovery
+	if p.Plan.Recovery.Rung == document.RungRestore {
 		if why := p.defineNewer(&r); why != "" { // each application was checked alone
 			lacks = append(lacks, "Not all services get their newer specs. "+why)
 		}
@@ -95,18 +96,18 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 	lacks = append(lacks, p.heldElsewhere(r)...)
 	p.noteNewer(&r)
 	if !r.WithoutImages {
-		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
+		r.Images = p.images.ImageLoads(b, r.To, p.WantsPart, r.Replace)
 	}
-	lost, _ := p.data.ChooseContainers(&r, func(c data.Container) bool { return p.wantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
-	r.Wait = document.ServiceWait{All: !r.To.Known, Volumes: append(p.workingVolumes(r), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, lost, p.lackingFound(r), p.data.LackingDumps(r))}
-	p.data.RestoreSteps(r)
+	lost, _ := p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.WantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
+	r.Wait = document.ServiceWait{All: !r.To.Known, Volumes: append(p.workingVolumes(r), p.Data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, lost, p.lackingFound(r), p.Data.LackingDumps(r))}
+	p.Data.RestoreSteps(r)
 	p.compareRecovered(r)
 	p.warnOfPanelAddress(r)
-	p.data.ContainersHazard(r)
+	p.Data.ContainersHazard(r)
 	p.warnOfOneShots(r)
-	p.data.LostDatabasesHazard(b, func(string) bool { return true })
+	p.Data.LostDatabasesHazard(b, func(string) bool { return true })
 	for _, text := range r.Wait.Lacks {
-		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
 	}
 }
 
@@ -123,7 +124,7 @@ func (p *Planner) warnOfOneShots(r data.Restore) {
 				return o.Held.Running && o.Node == c.Node && data.Uses(&state.Application{Mounts: o.Held.Mounts}, place)
 			})
 			if mayFill && user.Node != nil {
-				p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: c.Node.Declared.Name,
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: c.Node.Declared.Name,
 					Text:   fmt.Sprintf("%s starts with an empty volume %s, which the backup excludes. %s also mounts that, and stays stopped.", user.Held.Name, m.Source, c.Held.Name),
 					Remedy: fmt.Sprintf("If %s fills the volume, run it on %s", c.Held.Name, c.Node.Declared.Name)}.AsTask(document.TaskOptional, "docker start -a "+c.Held.Name, "docker restart "+user.Held.Name))
 			}
@@ -134,16 +135,16 @@ func (p *Planner) warnOfOneShots(r data.Restore) {
 // lackingFound says which found data the backup was made without, and that no surviving host has.
 func (p *Planner) lackingFound(r data.Restore) (texts []string) {
 	for _, held := range r.From.Backup.Data {
-		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.wantsPart(held.ID()) {
+		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.WantsPart(held.ID()) {
 			continue
 		}
-		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
+		if n := p.Cluster.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
 			continue
 		}
-		b := p.data.Holder(r.From, held.Earlier).Backup
+		b := p.places.Holder(r.From, held.Earlier).Backup
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
-		if other := p.data.Holding(held.ID(), b, b.Backup); other != nil {
-			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
+		if other := p.places.Holding(held.ID(), b, b.Backup); other != nil {
+			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
 		}
 		texts = append(texts, text)
 	}
@@ -154,8 +155,8 @@ func (p *Planner) lackingFound(r data.Restore) (texts []string) {
 func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
 	b := r.From.Backup
 	for _, held := range b.Data {
-		d, placed := p.cluster.PlaceOf(b, held)
-		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.wantsPart(held.ID()) {
+		d, placed := p.Cluster.PlaceOf(b, held)
+		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.WantsPart(held.ID()) {
 			continue
 		}
 		isRestored := p.restoresSource(held) || slices.ContainsFunc(r.List, func(o data.Restored) bool { return o.Held.ID() == held.ID() })
@@ -168,7 +169,7 @@ func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
 
 // restoresSource reports whether a step restores a volume or directory.
 func (p *Planner) restoresSource(held state.BackupData) bool {
-	return slices.ContainsFunc(p.plan.Steps, func(s document.Step) bool {
+	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.RestoreVolume && s.DataRestore.Kind == held.Kind && s.DataRestore.Name == held.Name
 	})
 }
@@ -176,15 +177,15 @@ func (p *Planner) restoresSource(held state.BackupData) bool {
 // UnfinishedFrom returns the backup with the applications of a recovery that is not known to have ended, nil
 // where there is none. A recovery ends with the first backup of its cluster, and not before its data are back.
 func (p *Planner) UnfinishedFrom() *lineage.Candidate {
-	if !p.cluster.Usable() || p.cluster.Observed.Swarm.Epoch == "" {
+	if !p.Cluster.Usable() || p.Cluster.Observed.Swarm.Epoch == "" {
 		return nil
 	}
 	if r := p.recoveryRestore(); r != nil {
-		if c, _ := p.backupByID(r.Backup); c != nil && p.ProtectsApplications(c.Backup) {
+		if c, _ := p.finder.BackupByID(r.Backup); c != nil && p.finder.ProtectsApplications(c.Backup) {
 			return c
 		}
 	}
-	if c := p.NewestUsable(p.ProtectsApplications); c != nil && c.Backup.Epoch != p.cluster.Observed.Swarm.Epoch {
+	if c := p.finder.NewestUsable(p.finder.ProtectsApplications); c != nil && c.Backup.Epoch != p.Cluster.Observed.Swarm.Epoch {
 		return c
 	}
 	return nil
@@ -192,8 +193,8 @@ func (p *Planner) UnfinishedFrom() *lineage.Candidate {
 
 // recoveryRestore returns the restore of data that the swarm's recovery has not ended, nil where there is none.
 func (p *Planner) recoveryRestore() *cluster.PendingRestore {
-	for _, r := range p.cluster.PendingRestores() {
-		if r.ID == p.cluster.Observed.Swarm.Epoch {
+	for _, r := range p.Cluster.PendingRestores() {
+		if r.ID == p.Cluster.Observed.Swarm.Epoch {
 			return r
 		}
 	}
@@ -203,7 +204,7 @@ func (p *Planner) recoveryRestore() *cluster.PendingRestore {
 // lacksTask reports whether a service is to have a task, and none runs on a node that is ready.
 func (p *Planner) lacksTask(a state.Application) bool {
 	return a.IsToRun() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		n := p.cluster.EntryOf(t.NodeID)
+		n := p.Cluster.EntryOf(t.NodeID)
 		return t.Running && n != nil && n.Ready()
 	})
 }

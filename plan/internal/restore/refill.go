@@ -14,8 +14,16 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/schema"
 )
+
+// Refill plans the refill of empty hosts. The room shape puts its steps around their joins.
+type Refill struct {
+	*common
+	planner *Planner
+	refill  refill
+}
 
 // refill brings back what was lost with the nodes whose places empty hosts take in a swarm that lives.
 type refill struct {
@@ -31,16 +39,16 @@ type refill struct {
 
 // PlanRefill finds out what the empty hosts get. Each source comes from its own newest backup,
 // because backups go on while a node is lost. A backup that is due waits until the data are back.
-func (p *Planner) PlanRefill(needs, wanted []*cluster.Need) {
+func (p *Refill) PlanRefill() {
 	hosts := p.refillHosts()
-	mayJoin := p.cluster.Usable() && p.cluster.Through() != nil
+	mayJoin := p.Cluster.Usable() && p.Cluster.Through() != nil
 	if !mayJoin || !p.Refills() {
 		return
 	}
 	hosts = append(hosts, p.heirs()...)
-	f, newest := &p.refill, p.NewestUsable(p.ProtectsApplications)
+	f, newest := &p.refill, p.finder.NewestUsable(p.finder.ProtectsApplications)
 	if newest == nil {
-		f.unmet = p.unreadRepository(needs)
+		f.unmet = p.unreadRepository()
 		return
 	}
 	to := p.targetWith(newest.Backup, hosts)
@@ -50,32 +58,32 @@ func (p *Planner) PlanRefill(needs, wanted []*cluster.Need) {
 	if f.unmet = p.chooseRefill(p.withBestCopies(newest), to); f.unmet != nil || !f.before.Brings() && !f.after.Brings() {
 		return
 	}
-	for _, n := range wanted {
+	for _, n := range p.Wanted() {
 		if isToCome := n.Due && !n.Met && !n.Unmet; isToCome && n.Block.Applications != nil {
-			n.Due, p.plan.FirstBackups = false, append(p.plan.FirstBackups, n.Block.Name)
+			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
 		}
 	}
 }
 
 // refillHosts returns the empty hosts that can join.
-func (p *Planner) refillHosts() []*cluster.Node {
-	return slices.DeleteFunc(p.swarm.EmptyHosts(), func(n *cluster.Node) bool { return !p.swarm.CanJoin(n) })
+func (p *Refill) refillHosts() []*cluster.Node {
+	return slices.DeleteFunc(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return !p.hosts.CanJoin(n) })
 }
 
 // Refills reports whether empty hosts are filled before they join. An interrupted recovery that has data
 // left to restore brings those itself.
-func (p *Planner) Refills() bool {
-	hasApplications := slices.ContainsFunc(p.cluster.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil })
-	return hasApplications && p.cluster.Usable() && p.recoveryRestore() == nil
+func (p *Refill) Refills() bool {
+	hasApplications := slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil })
+	return hasApplications && p.Cluster.Usable() && p.planner.recoveryRestore() == nil
 }
 
 // unreadRepository says that the applications' backups can't be seen, nil where they can.
-func (p *Planner) unreadRepository(needs []*cluster.Need) *cluster.Unmet {
-	at := slices.IndexFunc(needs, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
-	if at < 0 || len(p.in.Exclude) > 0 {
+func (p *Refill) unreadRepository() *cluster.Unmet {
+	at := slices.IndexFunc(p.Needs, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
+	if at < 0 || len(p.In.Exclude) > 0 {
 		return nil
 	}
-	return &cluster.Unmet{Code: diag.BackupUnfit, Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for it.", needs[at].Block.Repository),
+	return &cluster.Unmet{Code: diag.BackupUnfit, Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for it.", p.Needs[at].Block.Repository),
 		Remedy: "Make the repository reachable, then plan again. " + withoutRefill}
 }
 
@@ -83,10 +91,10 @@ const withoutRefill = "To join without the data: -exclude='volume.*,directory.*'
 
 // namesLostNode reports whether a service has no task because a constraint names a node that has been replaced,
 // as after an interrupted refill, and no step changes that yet.
-func (p *Planner) namesLostNode(to *data.Target) bool {
-	isAdapted := slices.ContainsFunc(p.plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt })
-	return !isAdapted && !p.in.HasTargets && slices.ContainsFunc(to.Services, func(a state.Application) bool {
-		return p.lacksTask(a) && data.Adaptation(&a, to, nil) != ""
+func (p *Refill) namesLostNode(to *data.Target) bool {
+	isAdapted := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt })
+	return !isAdapted && !p.Partial() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
+		return p.planner.lacksTask(a) && data.Adaptation(&a, to, nil) != ""
 	})
 }
 
@@ -96,7 +104,7 @@ func wasRestored(d data.Restored) bool {
 }
 
 // RefillRefusal says why a host does not join, nil where it does.
-func (p *Planner) RefillRefusal(n *cluster.Node) *cluster.Unmet {
+func (p *Refill) RefillRefusal(n *cluster.Node) *cluster.Unmet {
 	if p.refill.unmet == nil {
 		return nil
 	}
@@ -108,28 +116,28 @@ func (p *Planner) RefillRefusal(n *cluster.Node) *cluster.Unmet {
 
 // bestCopy returns the newest backup with a copy of a source that can start, else the newest with any, else nil. An
 // empty or suspect copy from another machine does not count: the service has run there without its data.
-func (p *Planner) bestCopy(listed state.BackupData) *lineage.Candidate {
-	trusted := p.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) })
+func (p *Refill) bestCopy(listed state.BackupData) *lineage.Candidate {
+	trusted := p.finder.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) })
 	canStart := func(b *state.Backup) bool {
 		d := b.CopyOf(listed)
-		return d != nil && p.serves(b, *d) && (trusted == nil || d.SamePlace(trusted.Backup.CopyOf(listed)))
+		return d != nil && p.finder.Serves(b, *d) && (trusted == nil || d.SamePlace(trusted.Backup.CopyOf(listed)))
 	}
-	if c := p.NewestUsable(canStart); c != nil {
+	if c := p.finder.NewestUsable(canStart); c != nil {
 		return c
 	}
-	return p.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
+	return p.finder.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
 }
 
 // targetWith returns the swarm that answers, once the hosts have joined it.
-func (p *Planner) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target {
-	d := p.data.LiveTarget(b)
+func (p *Refill) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target {
+	d := p.places.LiveTarget(b)
 	d.Arriving = hosts
 	for _, n := range lists.Filter(hosts, (*cluster.Node).Fresh) {
 		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
 		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
 	}
-	for _, f := range p.cluster.FormerNodes(b, nil) {
-		if old := p.cluster.EntryOf(f.NodeID); slices.Contains(hosts, f.Successor) && f.Successor.Fresh() && (old == nil || old.Lost()) {
+	for _, f := range p.Cluster.FormerNodes(b, nil) {
+		if old := p.Cluster.EntryOf(f.NodeID); slices.Contains(hosts, f.Successor) && f.Successor.Fresh() && (old == nil || old.Lost()) {
 			d.AddSuccessor(f, data.NewID(f.Successor), f.Successor.Host.Hostname)
 		}
 	}
@@ -137,31 +145,31 @@ func (p *Planner) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Targe
 }
 
 // withBestCopies returns a backup with the best copy of each source, also of those that only newer partial backups have.
-func (p *Planner) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
-	b := *p.completed(newest, false).Backup
+func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
+	b := *p.finder.Completed(newest, false).Backup
 	b.Data = nil
-	for _, listed := range p.withNewerSources(newest.Backup).Data {
+	for _, listed := range p.finder.WithNewerSources(newest.Backup).Data {
 		if c := p.bestCopy(listed); c != nil && b.Source(c.Backup.CopyOf(listed).ID()) == nil {
-			b.Data = append(b.Data, borrow(&b, c.Backup, *c.Backup.CopyOf(listed)))
+			b.Data = append(b.Data, latest.Borrow(&b, c.Backup, *c.Backup.CopyOf(listed)))
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: newest.Repository}
 }
 
 // chooseRefill chooses the parts of a backup that the arriving hosts lack.
-func (p *Planner) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Unmet {
+func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Unmet {
 	b, f := c.Backup, &p.refill
-	list, u := p.data.Restorable(c, func(id string) bool { return p.wantsPart(id) && p.wasLostWith(to.Arriving, b, *b.Source(id)) })
-	if u = cmp.Or(p.data.UnmountedShares(b, p.wantsPart, to.Arriving), u); u != nil {
+	list, u := p.places.Restorable(c, func(id string) bool { return p.WantsPart(id) && p.wasLostWith(to.Arriving, b, *b.Source(id)) })
+	if u = cmp.Or(p.places.UnmountedShares(b, p.WantsPart, to.Arriving), u); u != nil {
 		return u
 	}
-	if unfit := p.data.CompareSuccessors(b, to.Services, to.Arriving); len(unfit) > 0 {
+	if unfit := p.places.CompareSuccessors(b, to.Services, to.Arriving); len(unfit) > 0 {
 		return &unfit[0]
 	}
-	unreadable := func(held state.BackupData) string { return p.Unreadable(p.data.Holder(c, held.Earlier)) }
-	before := data.Restore{ID: p.data.NewRestoreID(c), From: c, To: to, Through: p.cluster.Through(), WithoutImages: p.Unreadable(c) != ""}
+	unreadable := func(held state.BackupData) string { return p.finder.Unreadable(p.places.Holder(c, held.Earlier)) }
+	before := data.Restore{ID: p.Data.NewRestoreID(c), From: c, To: to, Through: p.Cluster.Through(), WithoutImages: p.finder.Unreadable(c) != ""}
 	after := before
-	after.ID, after.Why = p.data.ContainersRestoreID(c), "More comes back after the join"
+	after.ID, after.Why = p.Data.ContainersRestoreID(c), "More comes back after the join"
 	for _, d := range list {
 		switch isItsOwn := d.Held.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d); {
 		case isItsOwn && !d.IsGone():
@@ -171,7 +179,7 @@ func (p *Planner) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.U
 			before.List = append(before.List, d)
 		}
 	}
-	for _, load := range p.data.ImageLoads(b, to, p.wantsPart, false) {
+	for _, load := range p.images.ImageLoads(b, to, p.WantsPart, false) {
 		onHosts := lists.Filter(load.Nodes, func(n *cluster.Node) bool { return p.needsImage(to, n, b, load.Held) })
 		if !state.IsPinned(load.Held.Image.Reference) {
 			load.Nodes = onHosts
@@ -180,17 +188,17 @@ func (p *Planner) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.U
 			before.Images = append(before.Images, load)
 		}
 	}
-	for _, r := range lists.Filter(p.cluster.PendingRestores(), p.awaitsRefill) {
+	for _, r := range lists.Filter(p.Cluster.PendingRestores(), p.awaitsRefill) {
 		after.InPlaceOf, after.Withheld = append(after.InPlaceOf, r.ID), append(after.Withheld, r.Waiting...)
 	}
-	lost, _ := p.data.ChooseContainers(&after, func(c data.Container) bool {
-		return slices.Contains(to.Arriving, c.Node) && p.isLost(c.Held.NodeID) && c.IsLost() && p.wantsPart(c.Held.ID())
+	lost, _ := p.Data.Containers.ChooseContainers(&after, func(c data.Container) bool {
+		return slices.Contains(to.Arriving, c.Node) && p.isLost(c.Held.NodeID) && c.IsLost() && p.WantsPart(c.Held.ID())
 	})
 	after.List = p.lostDumps(to.Arriving, c, before.List) // the containers' files come before the join
 	after.Wait.Lacks = append(f.after.Wait.Lacks, lost...)
 	for _, d := range after.List { // so that a continuation finds the dump
 		if d.Held.Earlier != "" {
-			after.NoteNewer(p.cluster.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
+			after.NoteNewer(p.Cluster.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
 		}
 	}
 	f.before, f.after = before, after
@@ -199,58 +207,58 @@ func (p *Planner) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.U
 
 // needsImage reports whether one of the hosts had an image, or a service can't run without it there. On
 // any other node the image would let a service start without its data.
-func (p *Planner) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
+func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
 	isBound := func(a *state.Application) bool {
 		takers := to.Takers(a)
 		hasOther := slices.ContainsFunc(takers, func(o data.TargetNode) bool { return !slices.Contains(to.Arriving, o.Declared) })
 		return a.Mode == state.ModeGlobal || !hasOther
 	}
-	hadIt := p.cluster.Successor(held.Node, held.NodeID) == n || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
-		return c.Image == held.Image.Reference && p.cluster.Successor(c.Node, c.NodeID) == n
+	hadIt := p.Cluster.Successor(held.Node, held.NodeID) == n || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
+		return c.Image == held.Image.Reference && p.Cluster.Successor(c.Node, c.NodeID) == n
 	})
 	return slices.Contains(to.Arriving, n) && (hadIt || slices.ContainsFunc(data.UsersOfImage(to, held.Image.Reference), isBound))
 }
 
 // wasLostWith reports whether a volume or directory belongs on one of the hosts. It warns of one that was there,
 // and whose service has started elsewhere since.
-func (p *Planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
+func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
 		return false
 	}
-	d, placed := p.cluster.PlaceOf(b, held)
+	d, placed := p.Cluster.PlaceOf(b, held)
 	if !placed || held.Shared || held.Kind == state.DataImage {
 		return false
 	}
 	if !p.isLost(held.NodeID) {
 		return false
 	}
-	n := p.cluster.Node(d.Node)
+	n := p.Cluster.Node(d.Node)
 	belongs := slices.Contains(hosts, n)
 	if isHeir := belongs && !n.Fresh(); isHeir { // it has data of its own, and services that may use that place
 		return slices.Contains(p.refill.awaited, held.ID()) && n.Content(d).IsVacant()
 	}
-	if !belongs && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID)) {
+	if !belongs && slices.Contains(hosts, p.Cluster.Successor(held.Node, held.NodeID)) {
 		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
 			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))}
-		p.plan.Hazards, p.refill.after.Wait.Lacks = append(p.plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
+		p.Plan.Hazards, p.refill.after.Wait.Lacks = append(p.Plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
 	}
 	return belongs
 }
 
 // isLost reports whether the node of an ID is down, or out of the swarm.
-func (p *Planner) isLost(nodeID string) bool {
-	entry := p.cluster.EntryOf(nodeID)
+func (p *Refill) isLost(nodeID string) bool {
+	entry := p.Cluster.EntryOf(nodeID)
 	return entry == nil || entry.Down()
 }
 
 // heirs returns the nodes of the swarm that take the place of lost ones, and lack data for which a service is down.
 // It notes those data.
-func (p *Planner) heirs() (nodes []*cluster.Node) {
-	if p.in.HasTargets || len(p.cluster.PendingRestores()) > 0 || !slices.ContainsFunc(p.cluster.Observed.Swarm.Applications, p.lacksTask) {
+func (p *Refill) heirs() (nodes []*cluster.Node) {
+	if p.Partial() || len(p.Cluster.PendingRestores()) > 0 || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.lacksTask) {
 		return nil
 	}
-	world := forecast.Observed(p.cluster)
+	world := forecast.Observed(p.Cluster)
 	for _, r := range world.Results() {
 		if len(r.After) > 0 || r.Backup == "" || r.Keeper != nil && !r.Keeper.Down() {
 			continue
@@ -263,16 +271,16 @@ func (p *Planner) heirs() (nodes []*cluster.Node) {
 }
 
 // FillSteps are the steps before the hosts join.
-func (p *Planner) FillSteps() {
+func (p *Refill) FillSteps() {
 	if f := p.refill; f.before.From != nil && len(f.before.To.Arriving) > 0 {
-		p.data.Swap(f.before)
-		p.data.ContainersHazard(f.before)
-		p.data.Stop(f.after)
+		p.Data.Swap(f.before)
+		p.Data.ContainersHazard(f.before)
+		p.Data.Stop(f.after)
 	}
 }
 
 // StartSteps are the steps after the hosts have joined: services that have no task get theirs.
-func (p *Planner) StartSteps() {
+func (p *Refill) StartSteps() {
 	before, after, to := p.refill.before, p.refill.after, p.refill.before.To
 	if before.From == nil {
 		return
@@ -280,7 +288,7 @@ func (p *Planner) StartSteps() {
 	for i := range to.Services {
 		a := &to.Services[i]
 		isTaken := slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool { return slices.Contains(to.Arriving, n.Declared) })
-		isDown := a.Replicas > 0 && !a.Finished && p.data.IsAdrift(a)
+		isDown := a.Replicas > 0 && !a.Finished && p.places.IsAdrift(a)
 		if !isTaken && len(to.Arriving) > 0 || !isDown || !serves(before, a) {
 			continue
 		}
@@ -291,10 +299,10 @@ func (p *Planner) StartSteps() {
 			}
 		}
 	}
-	p.data.AdaptStep(before, nil)
-	p.data.Define(after)
-	p.data.Start(after)
-	p.data.Await(after)
+	p.Data.AdaptStep(before, nil)
+	p.Data.Define(after)
+	p.Data.Start(after)
+	p.Data.Await(after)
 }
 
 // serves reports whether a restore brings something that a service needs.
@@ -306,32 +314,32 @@ func serves(r data.Restore, a *state.Application) bool {
 
 // lostDumps returns the dumps of which the hosts had the only files. It notes those that are not fed, because their
 // servers may have other data by now, or get newer files.
-func (p *Planner) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
+func (p *Refill) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
 	for _, held := range c.Backup.Data {
-		wasThere := held.Dump != nil && p.isLost(held.NodeID) && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID))
-		if !wasThere || !p.wantsPart(held.ID()) || p.data.IsRedundant(c.Backup, held, p.wantsPart) {
+		wasThere := held.Dump != nil && p.isLost(held.NodeID) && slices.Contains(hosts, p.Cluster.Successor(held.Node, held.NodeID))
+		if !wasThere || !p.WantsPart(held.ID()) || p.places.IsRedundant(c.Backup, held, p.WantsPart) {
 			continue
 		}
-		from, server := p.data.Holder(c, held.Earlier), p.cluster.Application(held.Dump.Service)
-		isEmpty := server != nil && p.lacksTask(*server) && (p.cluster.DumpedFiles(held) == state.Absent || p.cluster.IsPending(held.ID()))
+		from, server := p.places.Holder(c, held.Earlier), p.Cluster.Application(held.Dump.Service)
+		isEmpty := server != nil && p.planner.lacksTask(*server) && (p.Cluster.DumpedFiles(held) == state.Absent || p.Cluster.IsPending(held.ID()))
 		isEmpty = isEmpty && !slices.ContainsFunc(files, func(d data.Restored) bool { return data.Uses(server, &d.Place) && data.IsNewer(c.Backup, d.Held, held) })
-		if own, u := p.data.Restorable(c, func(id string) bool { return id == held.ID() }); isEmpty && u == nil && p.Unreadable(from) == "" {
+		if own, u := p.places.Restorable(c, func(id string) bool { return id == held.ID() }); isEmpty && u == nil && p.finder.Unreadable(from) == "" {
 			list = append(list, own...)
 			continue
 		}
 		h := document.Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
 			Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", from.Backup.ID, held.ID())}
-		p.plan.Hazards, p.refill.after.Wait.Lacks = append(p.plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
+		p.Plan.Hazards, p.refill.after.Wait.Lacks = append(p.Plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
 	}
 	return list
 }
 
 // awaitsRefill reports whether an interrupted restore brings only containers and lost dumps, and the host of one has
 // still to join. The refill of that host takes the restore's place.
-func (p *Planner) awaitsRefill(r *cluster.PendingRestore) bool {
-	c, _ := p.backupByID(r.Backup)
+func (p *Refill) awaitsRefill(r *cluster.PendingRestore) bool {
+	c, _ := p.finder.BackupByID(r.Backup)
 	if c != nil {
-		c, _ = p.withRecordedNewer(c, r)
+		c, _ = p.planner.withRecordedNewer(c, r)
 	}
 	if c == nil || !p.Refills() || len(r.Stopped) > 0 {
 		return false
@@ -339,11 +347,11 @@ func (p *Planner) awaitsRefill(r *cluster.PendingRestore) bool {
 	hosts, awaits := p.refillHosts(), false
 	for _, id := range r.Sources {
 		held, d := c.Backup.Container(id), c.Backup.Source(id)
-		isLostDump := d != nil && d.Dump != nil && !r.Replace && slices.Contains(hosts, p.cluster.Successor(d.Node, d.NodeID))
+		isLostDump := d != nil && d.Dump != nil && !r.Replace && slices.Contains(hosts, p.Cluster.Successor(d.Node, d.NodeID))
 		if held == nil && !isLostDump {
 			return false
 		}
-		awaits = awaits || isLostDump || slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID))
+		awaits = awaits || isLostDump || slices.Contains(hosts, p.Cluster.Successor(held.Node, held.NodeID))
 	}
 	return awaits
 }

@@ -13,6 +13,9 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -30,29 +33,29 @@ type rollback struct {
 
 // rollBack plans -only=application.NAME.
 func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
-	parts, u := p.partsToUse(goal)
+	parts, u := p.search.PartsToUse(goal)
 	if u != nil {
-		p.unmet(*u)
+		p.Unmet(*u)
 		return
 	}
-	from := p.candidateOf(parts)
-	b := &rollback{only: p.in.Only, exclude: p.in.Exclude,
-		objectsBack: &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: true}}
-	if u := b.unknownApplications(); u != nil {
-		p.unmet(*u)
+	from := p.search.CandidateOf(parts)
+	b := &rollback{only: p.In.Only, exclude: p.In.Exclude,
+		objectsBack: &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup), goal: goal, through: through, withData: true}}
+	if u := p.search.UnknownApplications(goal, parts, from.Backup); u != nil {
+		p.Unmet(*u)
 		return
 	}
 	b.names = b.limitToHeld()
-	b.added = b.addedServices(p.wantsApplication)
+	b.added = b.addedServices(p.WantsApplication)
 	if u := b.divideDirectories(); u != nil {
-		p.unmet(*u)
+		p.Unmet(*u)
 		return
 	}
 	b.expandApplications()
-	b.choose()
-	r, u := b.chooseData()
+	b.choice().choose()
+	r, u := b.dataChoice().chooseData()
 	if u != nil {
-		p.unmet(*u)
+		p.Unmet(*u)
 		return
 	}
 	r.Why = "Rolls " + words.Some(b.names) + " back"
@@ -64,14 +67,14 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	if b.refused {
 		return
 	}
-	b.compareAsked(r, b.asked)
+	b.comparer.compareAsked(r, b.asked)
 	if len(b.made)+len(b.updated)+len(b.added)+len(b.addedContainers())+len(b.connections)+len(r.InPlaceOf) == 0 && !r.Brings() {
 		b.changeNothing(r)
 		return
 	}
 	b.warnOfKept(r)
-	b.warnOfDependencies(r)
-	b.warnOfPanels(r)
+	b.writer().warnOfDependencies(r)
+	b.writer().warnOfPanels(r)
 	b.describe(r)
 	b.planSteps(r)
 }
@@ -79,12 +82,12 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 // reloadImages adds the images whose tags are right already, while tasks still run others.
 func (b *rollback) reloadImages(r *data.Restore) {
 	for _, held := range b.from.Backup.Data {
-		if held.Image == nil || !b.wantsPart(held.ID()) {
+		if held.Image == nil || !b.WantsPart(held.ID()) {
 			continue
 		}
 		isLoaded := slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return l.Held.Image.Reference == held.Image.Reference })
-		isPinned := slices.ContainsFunc(b.plan.Images, func(o document.ServiceImage) bool { return o.Reference == held.Image.Reference && o.Pin != "" })
-		if nodes := b.nodesOnOtherImage(held.Image.Reference, b.wantsApplication); len(nodes) > 0 && !isLoaded && !isPinned {
+		isPinned := slices.ContainsFunc(b.Plan.Images, func(o document.ServiceImage) bool { return o.Reference == held.Image.Reference && o.Pin != "" })
+		if nodes := b.nodesOnOtherImage(held.Image.Reference, b.WantsApplication); len(nodes) > 0 && !isLoaded && !isPinned {
 			r.Images = append(r.Images, data.ImageLoad{Held: held, Nodes: nodes})
 		}
 	}
@@ -92,8 +95,8 @@ func (b *rollback) reloadImages(r *data.Restore) {
 
 // takeOver ends an interrupted rollback of the applications with this one. Any other restore of them has to end first.
 func (b *rollback) takeOver(r *data.Restore) {
-	isOwn := func(user string) bool { return b.wantsApplication(b.cluster.ApplicationOf(user)) }
-	for _, pending := range b.cluster.PendingRestores() {
+	isOwn := func(user string) bool { return b.WantsApplication(b.Cluster.ApplicationOf(user)) }
+	for _, pending := range b.Cluster.PendingRestores() {
 		users := slices.Concat(pending.Waiting, pending.Again)
 		for _, id := range pending.Stopped {
 			name, _ := state.SplitContainerID(id)
@@ -102,7 +105,7 @@ func (b *rollback) takeOver(r *data.Restore) {
 		isTaken, hasOwn := slices.Contains(r.InPlaceOf, pending.ID) || r.TakesOver[pending.ID] != nil, slices.ContainsFunc(users, isOwn)
 		switch isOnlyOwn := lists.Count(users, isOwn) == len(users); {
 		case !isTaken && !hasOwn:
-		case pending.Rollback != nil && (isOnlyOwn || slices.Equal(pending.Rollback.Parts, partFlags(b.only, b.exclude))):
+		case pending.Rollback != nil && (isOnlyOwn || slices.Equal(pending.Rollback.Parts, selection.PartFlags(b.only, b.exclude))):
 			r.InPlaceOf, r.Withheld, b.continued = lists.AppendNew(r.InPlaceOf, pending.ID), lists.AppendNew(r.Withheld, pending.Waiting...), pending.Rollback
 		case pending.Rollback != nil || !isTaken:
 			b.refuseRollback(diag.RollbackUnfinished, "Finish that first: requeen apply", "An interrupted restore from backup %s keeps %s stopped", pending.Backup, words.Some(users))
@@ -112,32 +115,32 @@ func (b *rollback) takeOver(r *data.Restore) {
 
 func (b *rollback) refuseRollback(code, remedy, format string, args ...any) {
 	b.refused = true
-	b.unmet(cluster.Unmet{Code: code, About: b.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy})
+	b.Unmet(cluster.Unmet{Code: code, About: b.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy})
 }
 
 // describe says in the plan what is rolled back, and which backup is made first.
 func (b *rollback) describe(r data.Restore) {
-	d := &document.Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.names, Parts: partFlags(b.only, b.exclude)}
-	b.plan.Rollback = d
-	live := lists.Map(lists.Filter(b.parts.Live, isService), ownerOf)
-	for _, c := range b.liveContainers() {
+	d := &document.Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.names, Parts: selection.PartFlags(b.only, b.exclude)}
+	b.Plan.Rollback = d
+	live := lists.Map(lists.Filter(b.parts.Live, selection.IsService), selection.OwnerOf)
+	for _, c := range selection.LiveContainers(b.Cluster) {
 		live = append(live, c.Application())
 	}
 	var undone []string
 	for _, name := range b.names {
 		if slices.Contains(live, name) {
-			undone = append(undone, ApplicationPrefix+name)
+			undone = append(undone, selection.ApplicationPrefix+name)
 		}
 	}
 	if len(undone) > 0 {
-		d.UndoParts = partFlags(slices.Concat(undone, slices.DeleteFunc(slices.Clone(b.only), isApplication)), b.exclude)
+		d.UndoParts = selection.PartFlags(slices.Concat(undone, slices.DeleteFunc(slices.Clone(b.only), selection.IsApplication)), b.exclude)
 	}
-	block := cmp.Or(b.cluster.Declared.Backup(b.from.Backup.Backup), lists.Pointer(b.cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
+	block := cmp.Or(b.Cluster.Declared.Backup(b.from.Backup.Backup), lists.Pointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
 	why := ""
 	switch {
 	case b.continued != nil: // its backup was made before anything was replaced
 		d.ID = b.continued.ID
-	case b.in.SkipBackup:
+	case b.In.SkipBackup:
 		why = "you gave -skip-backup"
 	case len(undone) == 0:
 		why = "no service or container of " + words.Some(b.names) + " is left"
@@ -145,17 +148,17 @@ func (b *rollback) describe(r data.Restore) {
 		why = "no backup block takes the applications"
 	default:
 		d.BackupBlock = block.Name
-		if namesData := slices.ContainsFunc(b.only, func(part string) bool { return !isApplication(part) }); block.Applications != nil && !namesData {
+		if namesData := slices.ContainsFunc(b.only, func(part string) bool { return !selection.IsApplication(part) }); block.Applications != nil && !namesData {
 			d.BackupOnly = undone
 		}
 	}
 	if replacesData := slices.ContainsFunc(r.List, func(d data.Restored) bool { return !d.Fills }); replacesData && d.BackupBlock != "" {
-		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
 			Text:   "A backup for the undo comes first. Later writes are only in the data that are moved aside.",
 			Remedy: "To avoid them, keep the clients away."})
 	}
 	if why != "" {
-		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",
 			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status -all"})
 	}
 }
@@ -170,19 +173,19 @@ func (b *rollback) planSteps(r data.Restore) {
 		return slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Name == name })
 	})
 	r.Withheld, r.Purpose = append(r.Withheld, updated...), data.Rollback
-	r.Objects = b.definitions(r, b.heldServices(func(state.Spec) bool { return true }))
+	r.Objects = b.writer().definitions(r, b.heldServices(func(state.Spec) bool { return true }))
 	r.Objects.Rest.Steps = append(b.stopAdded(r), r.Objects.Rest.Steps...)
-	r.Objects.StayStopped = lists.Map(b.addedContainers(), liveContainer.id)
+	r.Objects.StayStopped = lists.Map(b.addedContainers(), selection.LiveContainer.Id)
 	r.Wait.Services = b.heldServices(func(s state.Spec) bool { return applicationOf(s).Ran() })
-	b.connect(&r)
-	b.data.RestoreSteps(r)
-	b.warnOfObjects()
+	b.writer().connect(&r)
+	b.Data.RestoreSteps(r)
+	b.writer().warnOfObjects()
 }
 
 // heldServices returns the names of the backup's services that are asked for, and of which something is true.
 func (b *rollback) heldServices(is func(state.Spec) bool) (names []string) {
 	for _, s := range b.asked {
-		if isService(s) && is(s) {
+		if selection.IsService(s) && is(s) {
 			names = append(names, s.Name)
 		}
 	}
@@ -192,9 +195,9 @@ func (b *rollback) heldServices(is func(state.Spec) bool) (names []string) {
 // runningServices returns the services that wait while images and data are replaced. One that had finished in the
 // backup too would run again for it.
 func (b *rollback) runningServices() (names []string) {
-	for _, a := range b.cluster.Observed.Swarm.Applications {
-		held := find(b.asked, "service."+a.Name)
-		isOwn := held != nil || b.wantsApplication(cmp.Or(a.Stack, a.Name))
+	for _, a := range b.Cluster.Observed.Swarm.Applications {
+		held := selection.Find(b.asked, "service."+a.Name)
+		isOwn := held != nil || b.WantsApplication(cmp.Or(a.Stack, a.Name))
 		staysFinished := a.Finished && (held == nil || !applicationOf(*held).Ran())
 		if isOwn && !a.IsJob() && !staysFinished {
 			names = append(names, a.Name)
@@ -204,48 +207,48 @@ func (b *rollback) runningServices() (names []string) {
 }
 
 // isUp reports whether a container runs, or an interrupted restore is to start it again.
-func (b *rollback) isUp(c liveContainer) bool {
-	return c.Running || c.Restarting || slices.ContainsFunc(b.cluster.PendingRestores(), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.id()) })
+func (b *rollback) isUp(c selection.LiveContainer) bool {
+	return c.Running || c.Restarting || slices.ContainsFunc(b.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.Id()) })
 }
 
 // runningContainers returns the IDs of the applications' containers that are up.
 func (b *rollback) runningContainers() (ids []string) {
-	for _, c := range b.liveContainers() {
-		if b.wantsApplication(c.Application()) && b.isUp(c) {
-			ids = append(ids, c.id())
+	for _, c := range selection.LiveContainers(b.Cluster) {
+		if b.WantsApplication(c.Application()) && b.isUp(c) {
+			ids = append(ids, c.Id())
 		}
 	}
 	return ids
 }
 
 // addedContainers returns the applications' containers that are up, and did not run when the backup was made.
-func (b *rollback) addedContainers() []liveContainer {
-	return lists.Filter(b.liveContainers(), func(c liveContainer) bool {
+func (b *rollback) addedContainers() []selection.LiveContainer {
+	return lists.Filter(selection.LiveContainers(b.Cluster), func(c selection.LiveContainer) bool {
 		ran := slices.ContainsFunc(b.from.Backup.Containers, func(held state.BackupContainer) bool {
-			return held.Running && held.Name == c.Name && b.cluster.Successor(held.Node, held.NodeID) == c.node
+			return held.Running && held.Name == c.Name && b.Cluster.Successor(held.Node, held.NodeID) == c.Node
 		})
-		isKept := c.Excluded || state.NamedBy(b.in.Exclude, c.id()) || !b.takesContainer(c)
-		return b.wantsApplication(c.Application()) && b.isUp(c) && !ran && !isKept
+		isKept := c.Excluded || state.NamedBy(b.In.Exclude, c.Id()) || !b.takesContainer(c)
+		return b.WantsApplication(c.Application()) && b.isUp(c) && !ran && !isKept
 	})
 }
 
 // takesContainer reports whether the backup would hold a container, had that been there.
-func (b *rollback) takesContainer(c liveContainer) bool {
-	block := b.cluster.Declared.Backup(b.from.Backup.Backup)
+func (b *rollback) takesContainer(c selection.LiveContainer) bool {
+	block := b.Cluster.Declared.Backup(b.from.Backup.Backup)
 	if isStoppedByRestore := !c.Running && !c.Restarting; block == nil || isStoppedByRestore {
 		return true
 	}
-	return slices.ContainsFunc(b.cluster.ContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.id() })
+	return slices.ContainsFunc(b.Cluster.ContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.Id() })
 }
 
 // stopAdded returns the steps that keep added services and containers stopped. Until then a rollback that is given up
 // starts them again.
 func (b *rollback) stopAdded(r data.Restore) (steps []data.Definition) {
-	for _, list := range words.Alike(b.addedContainers(), func(c liveContainer) string { return c.node.Declared.Name }) {
-		names := lists.Map(list, func(c liveContainer) string { return c.Name })
-		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "A reboot starts " + words.List(names) + " again if the restart policy is always.",
-			Remedy: "To prevent that, on " + list[0].node.Declared.Name}.AsTask(document.TaskOptional, "docker update --restart=unless-stopped "+strings.Join(names, " ")))
-		steps = append(steps, data.Definition{Node: list[0].node, Step: document.Step{Kind: document.StopContainers, Risk: document.Interrupts, TimeoutSeconds: seconds(createTimeout),
+	for _, list := range words.Alike(b.addedContainers(), func(c selection.LiveContainer) string { return c.Node.Declared.Name }) {
+		names := lists.Map(list, func(c selection.LiveContainer) string { return c.Name })
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "A reboot starts " + words.List(names) + " again if the restart policy is always.",
+			Remedy: "To prevent that, on " + list[0].Node.Declared.Name}.AsTask(document.TaskOptional, "docker update --restart=unless-stopped "+strings.Join(names, " ")))
+		steps = append(steps, data.Definition{Node: list[0].Node, Step: document.Step{Kind: document.StopContainers, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(createTimeout),
 			DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup}, Containers: lists.Map(names, func(name string) document.ContainerWork { return document.ContainerWork{Name: name} }),
 			Reason: "Leaves " + words.List(names) + " stopped, which did not run when the backup was made. Nothing is removed."}})
 	}
@@ -257,16 +260,120 @@ func (b *rollback) stopAdded(r data.Restore) (steps []data.Definition) {
 
 // stopServices returns the step after which services have no tasks for good. why follows "which".
 func stopServices(r data.Restore, names []string, why string) data.Definition {
-	return data.Definition{Node: r.Through, Step: document.Step{Kind: document.Adapt, Risk: document.Interrupts, TimeoutSeconds: seconds(data.ReleaseTimeout),
+	return data.Definition{Node: r.Through, Step: document.Step{Kind: document.Adapt, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(data.ReleaseTimeout),
 		DataRestore: &document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: names}, Adapt: &document.Adaptation{Stopped: names},
 		Reason: "Stops " + words.List(names) + ", which " + why + ". Nothing is removed."}}
 }
 
 // RollbackSummary names the applications that are rolled back.
 func (p *Planner) RollbackSummary() string {
-	r := p.plan.Rollback
+	r := p.Plan.Rollback
 	if r.BackupBlock == "" {
 		return fmt.Sprintf("roll %s back to backup %s", words.Some(r.Applications), r.Backup)
 	}
 	return fmt.Sprintf("back up %s, then roll %s back to backup %s", words.Some(r.Applications), words.Plural(len(r.Applications), "it", "them"), r.Backup)
+}
+
+// limitToHeld keeps a pattern from the applications that the backup does not hold, and returns those that it names.
+func (b *objectsBack) limitToHeld() []string {
+	held := latest.HeldApplications(b.parts, b.from.Backup)
+	for _, name := range slices.Concat(b.Cluster.ApplicationNames(), lists.Map(b.parts.Held, selection.OwnerOf)) {
+		if b.WantsApplication(name) && !slices.Contains(held, name) {
+			b.In.Exclude = append(slices.Clone(b.In.Exclude), selection.ApplicationPrefix+name)
+		}
+	}
+	return lists.Filter(held, b.WantsApplication)
+}
+
+// heldUsers returns the services and containers of the backup that are rolled back. A container has its image and mounts.
+func (b *objectsBack) heldUsers() (users []*state.Application) {
+	for _, s := range b.parts.Held {
+		if selection.IsService(s) && b.WantsApplication(selection.OwnerOf(s)) && !selection.Excluded(b.In.Exclude, s) {
+			users = append(users, applicationOf(s))
+		}
+	}
+	for _, c := range b.from.Backup.Containers {
+		if b.WantsApplication(c.Application) && !state.NamedBy(b.In.Exclude, c.ID()) {
+			users = append(users, &state.Application{Name: c.Name, Image: c.Image, Mounts: c.Mounts})
+		}
+	}
+	return users
+}
+
+// isOfApplications reports whether a source of the backup belongs to the applications that are rolled back. A manifest
+// says that only of a found source.
+func (b *objectsBack) isOfApplications(held state.BackupData, users []*state.Application) bool {
+	if held.Found && held.Image == nil {
+		return b.WantsApplication(held.Application) || slices.ContainsFunc(held.OtherApplications, b.WantsApplication)
+	}
+	place, _ := b.Cluster.PlaceOf(b.from.Backup, held)
+	return slices.ContainsFunc(users, func(a *state.Application) bool { return usesSource(a, held, place) })
+}
+
+// usesSource reports whether a service runs an image, serves a dump, or mounts a place.
+func usesSource(a *state.Application, held state.BackupData, place *cluster.Source) bool {
+	switch {
+	case held.Image != nil:
+		return held.Image.Reference == a.Image
+	case held.Dump != nil:
+		return held.Dump.Service == a.Name
+	}
+	return place.Kind != "" && data.UsesAsData(a, place)
+}
+
+// expandApplications adds the applications' sources and containers to -only. Their objects are named already.
+func (b *rollback) expandApplications() {
+	backup, users := b.from.Backup, b.heldUsers()
+	var own, ids []string
+	for _, held := range backup.Data {
+		if b.isOfApplications(held, users) && !state.NamedBy(b.In.Exclude, held.ID()) && !slices.Contains(b.divided, held.ID()) {
+			own = append(own, held.ID())
+		}
+	}
+	isOwn := func(id string) bool { return slices.Contains(own, id) }
+	for _, held := range backup.Data {
+		if isOwn(held.ID()) && b.places.IsNeeded(backup, held, isOwn) {
+			ids = append(ids, held.ID())
+		}
+	}
+	exclude := slices.Clone(b.In.Exclude)
+	for _, held := range backup.Data { // a name without a node also names another application's copy on another node
+		if state.NamedBy(ids, held.ID()) && !isOwn(held.ID()) && !b.WantsPart(held.ID()) {
+			exclude = append(exclude, held.ID())
+		}
+	}
+	for _, c := range backup.Containers {
+		if b.WantsApplication(c.Application) {
+			ids = append(ids, c.ID())
+		}
+	}
+	b.In.Only, b.In.Exclude = slices.Concat(b.In.Only, ids), exclude
+}
+
+// addedServices returns the services of some applications that the backup lacks, and that are meant to have tasks.
+func (b *objectsBack) addedServices(isOf func(application string) bool) (names []string) {
+	for _, s := range b.parts.Live {
+		if !selection.IsService(s) || !isOf(selection.OwnerOf(s)) || selection.Find(b.parts.Held, s.Part()) != nil || selection.Excluded(b.In.Exclude, s) {
+			continue
+		}
+		a := b.Cluster.Application(s.Name)
+		isStopped := s.Fields["replicas"].Value == "0" || slices.Contains(s.Constraints, state.StoppedConstraint)
+		if a != nil && !a.IsJob() && !a.Finished && !isStopped {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// nodesOnOtherImage returns the nodes on which a service of some applications has the tag of a backup's image, and runs
+// another image.
+func (b *objectsBack) nodesOnOtherImage(reference string, isOf func(application string) bool) []*cluster.Node {
+	runsOther := func(c state.LocalContainer) bool {
+		a := b.Cluster.Application(c.Service)
+		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
+		return a != nil && a.Image == reference && c.Running && !isHeld && isOf(cmp.Or(a.Stack, a.Name))
+	}
+	return lists.Filter(b.Cluster.Nodes, func(n *cluster.Node) bool {
+		return !state.IsPinned(reference) && n.Host.Storage != nil && slices.ContainsFunc(n.Host.Storage.Containers, runsOther)
+	})
 }

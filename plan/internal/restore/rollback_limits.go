@@ -12,6 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // This file says what a rollback must not touch, and what it or the restore of a stack leaves as it is.
@@ -19,7 +21,7 @@ import (
 // refuseShared refuses to replace data or to move a tag that other applications use, unless -only names that part.
 func (b *rollback) refuseShared(r data.Restore) {
 	refuse := func(id string, users []string) {
-		others := lists.Set(slices.DeleteFunc(users, b.wantsApplication))
+		others := lists.Set(slices.DeleteFunc(users, b.WantsApplication))
 		if len(others) > 0 && !state.NamedBy(b.only, id) {
 			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add -exclude=%[1]s. To take it back for all who use it, add -only=%[1]s", words.Argument(id)),
 				"%s also %s %s, and would be changed by the rollback", words.Some(others), words.Plural(len(others), "uses", "use"), id)
@@ -42,7 +44,7 @@ func (b *rollback) usersOfSource(d data.Restored) (names []string) {
 	if d.Held.Inside != nil {
 		names = append([]string{d.Held.Application}, d.Held.OtherApplications...)
 	} else if d.Held.Kind == state.DataDirectory {
-		live := b.cluster.ApplicationNames()
+		live := b.Cluster.ApplicationNames()
 		names = slices.DeleteFunc(append([]string{d.Held.Application}, d.Held.OtherApplications...), func(name string) bool { return name == "" || slices.Contains(live, name) })
 	}
 	services := d.Place.Quiesce
@@ -50,12 +52,12 @@ func (b *rollback) usersOfSource(d data.Restored) (names []string) {
 		services = d.Place.Dump.Clients
 	}
 	for _, name := range services {
-		if a := b.cluster.Application(name); a != nil && !d.IsOnlySeenBy(a) {
-			names = append(names, b.cluster.ApplicationOf(name))
+		if a := b.Cluster.Application(name); a != nil && !d.IsOnlySeenBy(a) {
+			names = append(names, b.Cluster.ApplicationOf(name))
 		}
 	}
-	for _, c := range b.liveContainers() {
-		if (c.node == d.Node || d.Held.Shared) && data.UsesAsData(&state.Application{Mounts: c.Mounts}, &d.Place) {
+	for _, c := range selection.LiveContainers(b.Cluster) {
+		if (c.Node == d.Node || d.Held.Shared) && data.UsesAsData(&state.Application{Mounts: c.Mounts}, &d.Place) {
 			names = append(names, c.Application())
 		}
 	}
@@ -65,13 +67,13 @@ func (b *rollback) usersOfSource(d data.Restored) (names []string) {
 // usersOfTag returns the applications whose next task or container would get the image that is loaded.
 func (b *rollback) usersOfTag(load data.ImageLoad) (names []string) {
 	tag := state.LocalTag(load.Held.Image.Reference)
-	for _, a := range b.cluster.Observed.Swarm.Applications {
+	for _, a := range b.Cluster.Observed.Swarm.Applications {
 		if state.LocalTag(a.Image) == tag {
 			names = append(names, cmp.Or(a.Stack, a.Name))
 		}
 	}
-	for _, c := range b.liveContainers() {
-		if slices.Contains(load.Nodes, c.node) && state.LocalTag(c.Image) == tag {
+	for _, c := range selection.LiveContainers(b.Cluster) {
+		if slices.Contains(load.Nodes, c.Node) && state.LocalTag(c.Image) == tag {
 			names = append(names, c.Application())
 		}
 	}
@@ -85,32 +87,32 @@ func (b *rollback) refuseLacking() {
 	}
 	var ids []string
 	users := b.heldUsers()
-	for _, d := range b.cluster.Sources {
-		isMounted := slices.ContainsFunc(d.Applications, b.wantsApplication) && slices.ContainsFunc(users, func(a *state.Application) bool { return data.UsesAsData(a, d) })
+	for _, d := range b.Cluster.Sources {
+		isMounted := slices.ContainsFunc(d.Applications, b.WantsApplication) && slices.ContainsFunc(users, func(a *state.Application) bool { return data.UsesAsData(a, d) })
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
 			return held.Kind == d.Kind && slices.Contains([]string{state.SourceSubject(d.Name), d.Volume, d.Path}, state.SourceSubject(held.Name))
 		})
-		if isMounted && !isListed && !state.NamedBy(b.in.Exclude, d.ID()) {
+		if isMounted && !isListed && !state.NamedBy(b.In.Exclude, d.ID()) {
 			ids = lists.AppendNew(ids, d.ID())
 		}
 	}
 	if len(ids) > 0 {
-		b.refuseRollback(diag.DataUnfit, "Name another backup (requeen backup list). Or keep the current data: add"+data.Flags("exclude", ids),
+		b.refuseRollback(diag.DataUnfit, "Name another backup (requeen backup list). Or keep the current data: add"+selection.Flags("exclude", ids),
 			"Backup %s does not hold %s, so the old release would run on the current data", b.parts.Backup, words.Few(ids, 8))
 	}
 }
 
 // keptData returns the IDs of the volumes and directories of some applications that a restore does not bring.
 func (b *objectsBack) keptData(r data.Restore, isOf func(application string) bool) (ids []string) {
-	for _, s := range b.cluster.Inventory().Sources {
+	for _, s := range b.Cluster.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
 			isDivided := d.Held.Inside != nil && s.Kind == state.DataVolume && d.Held.Inside.OuterID() == s.ID()
 			return d.Place.Node == s.Node && (isInside || isDivided || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		held := b.from.Backup.Source(s.ID())
-		startsEmpty := held != nil && b.data.IsNeedless(*held) && r.Brings() && !b.in.SkipBackup // else no backup gets its later files
-		if s.Kind != state.DataImage && !isBrought && !startsEmpty && slices.ContainsFunc(b.cluster.ApplicationsOf(s), isOf) {
+		startsEmpty := held != nil && b.places.IsNeedless(*held) && r.Brings() && !b.In.SkipBackup // else no backup gets its later files
+		if s.Kind != state.DataImage && !isBrought && !startsEmpty && slices.ContainsFunc(b.Cluster.ApplicationsOf(s), isOf) {
 			ids = append(ids, s.ID())
 		}
 	}
@@ -119,17 +121,17 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 
 // warnOfKept names the data and images that do not go back with the applications.
 func (b *rollback) warnOfKept(r data.Restore) {
-	kept := b.keptData(r, b.wantsApplication)
+	kept := b.keptData(r, b.WantsApplication)
 	excluded, unknown := b.keptImages()
 	for _, image := range excluded {
 		kept = append(kept, "the image "+image)
 	}
 	if len(kept) > 0 {
-		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "Not rolled back, since it is excluded or not in the backup: " + words.Few(kept, 8) + ".",
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "Not rolled back, since it is excluded or not in the backup: " + words.Few(kept, 8) + ".",
 			Remedy: "Check that the rest of the application can work with that."})
 	}
 	if len(unknown) > 0 {
-		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Remedy: oldImageRemedy,
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Remedy: oldImageRemedy,
 			Text: b.unknownImagesWords(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."}.AsTask(document.TaskRequired))
 	}
 }
@@ -143,12 +145,12 @@ func (b *rollback) unknownImagesWords(images []string) string {
 // keptImages returns the tags whose images do not go back: those that -exclude names, and those that the backup does
 // not record. A container gets the image that it ran, or is not made.
 func (b *rollback) keptImages() (excluded, unknown []string) {
-	open := lists.Filter(b.asked, func(s state.Spec) bool { return isService(s) && len(b.plan.ImageOf(s.Name).IDs) == 0 })
+	open := lists.Filter(b.asked, func(s state.Spec) bool { return selection.IsService(s) && len(b.Plan.ImageOf(s.Name).IDs) == 0 })
 	images := lists.Map(open, func(s state.Spec) string { return s.Fields["image"].Value })
 	for _, image := range slices.DeleteFunc(lists.Set(images), state.IsPinned) {
 		held := lists.Filter(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == image })
 		switch {
-		case slices.ContainsFunc(held, func(d state.BackupData) bool { return b.wantsPart(d.ID()) }):
+		case slices.ContainsFunc(held, func(d state.BackupData) bool { return b.WantsPart(d.ID()) }):
 		case len(held) > 0 || state.NamedBy(b.exclude, data.ImagePart(image)):
 			excluded = append(excluded, image)
 		default:
@@ -161,20 +163,20 @@ func (b *rollback) keptImages() (excluded, unknown []string) {
 // changeNothing ends a rollback that has no step. That is no success while an image may be another one.
 func (b *rollback) changeNothing(r data.Restore) {
 	if _, unknown := b.keptImages(); len(unknown) > 0 {
-		b.refuseRollback(diag.DataUnfit, oldImageRemedy+". To keep the current image, add"+data.Flags("exclude", lists.Map(unknown, data.ImagePart)),
+		b.refuseRollback(diag.DataUnfit, oldImageRemedy+". To keep the current image, add"+selection.Flags("exclude", lists.Map(unknown, data.ImagePart)),
 			"%s Nothing else is to be changed", b.unknownImagesWords(unknown))
 		return
 	}
 	b.warnOfKept(r)
-	b.warnOfDependencies(r)
+	b.writer().warnOfDependencies(r)
 	b.AllThere = "all that you ask for is as in backup " + b.parts.Backup
 }
 
 // warnOfStacks says what -only=stack.NAME leaves as it is.
-func (b *objectsBack) warnOfStacks(r data.Restore) {
-	for _, name := range b.heldApplications() {
+func (b objectWriter) warnOfStacks(r data.Restore) {
+	for _, name := range latest.HeldApplications(b.parts, b.from.Backup) {
 		isStack := slices.ContainsFunc(b.asked, func(s state.Spec) bool { return s.Stack() == name })
-		if !isStack || !state.NamedBy(b.in.Only, "stack."+name) {
+		if !isStack || !state.NamedBy(b.In.Only, "stack."+name) {
 			continue
 		}
 		isOf := func(application string) bool { return application == name }
@@ -191,8 +193,8 @@ func (b *objectsBack) warnOfStacks(r data.Restore) {
 			kept = append(kept, words.Some(added)+", added since the backup")
 		}
 		if len(kept) > 0 {
-			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: fmt.Sprintf("stack.%s restores specs and what is missing. It leaves as they are: %s.", name, strings.Join(kept, "; ")),
-				Remedy: fmt.Sprintf("To take all of it back: requeen apply -restore=%s -only=%s%s", b.parts.Backup, ApplicationPrefix, name)})
+			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: fmt.Sprintf("stack.%s restores specs and what is missing. It leaves as they are: %s.", name, strings.Join(kept, "; ")),
+				Remedy: fmt.Sprintf("To take all of it back: requeen apply -restore=%s -only=%s%s", b.parts.Backup, selection.ApplicationPrefix, name)})
 		}
 	}
 }

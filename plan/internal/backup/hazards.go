@@ -1,0 +1,354 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/schema"
+)
+
+// RunHazards tells what earlier runs left.
+func (p *Planner) RunHazards() {
+	for _, n := range p.Cluster.Nodes {
+		for _, r := range p.Cluster.CutRuns(n) {
+			p.Hazard(diag.UnfinishedRun, 0, n.Declared.Name, "Run %s for backup %q was interrupted on %s in phase %s", r.ID, r.Backup, n.Declared.Name, r.Phase)
+		}
+	}
+}
+
+// stopHazard tells of what a stop for a backup costs. A running manager can be copied as well.
+func (p *Planner) stopHazard(code string, s document.Step, format string, args ...any) {
+	p.Hazard(code, s.ID, s.Node, format, args...)
+	p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = `To back up without stopping a manager, write in the backup's swarm block: consistency = "live"`
+}
+
+func (p *Planner) StopHazards(s document.Step) {
+	n := p.Cluster.Node(s.Node)
+	v := p.Cluster.VoterOf(n)
+	if v == nil || v.Entry == nil {
+		v = &cluster.Voter{Node: n, Entry: &state.SwarmNode{}} // it joins before it is stopped
+	}
+	switch {
+	case s.Margin.Managers == 1:
+		p.stopHazard(diag.SingleManager, s, "%s is the only manager. While it is down, nothing can be deployed and failed containers are not replaced", s.Node)
+	case s.Margin.Spare == 0:
+		p.stopHazard(diag.NoSpareManager, s, "While %s is down, %d of %d managers are up, which is just enough. If one more fails, nothing can be deployed until it is back",
+			s.Node, s.Margin.Up, s.Margin.Managers)
+	}
+	if count := v.Entry.RunningTasks; count > 0 {
+		p.stopHazard(diag.TasksOnManager, s, "%s on %s and %s when its engine stops", words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
+	}
+	if p.Cluster.Observed.Swarm == nil { // which would tell the tasks
+		p.hosts.OthersEnd(s.ID, n)
+	} else {
+		p.hosts.OutsidersEnd(s.ID, n, v.Entry.RunningTasks)
+	}
+	if p.Cluster.Autolocked(n) {
+		p.Hazard(diag.RebootWhileLocked, s.ID, s.Node, "The swarm is auto-locked. If %s reboots before this plan has unlocked it, it stays locked until someone unlocks it", s.Node)
+	}
+}
+
+// StoreHazards tells what is to be known of a backup once it is stored.
+func (p *Planner) StoreHazards(s document.Step) {
+	if p.Cluster.Autolocked(p.Cluster.Node(s.Node)) && !p.escrows(s) {
+		p.Hazard(diag.UnlockKeyElsewhere, s.ID, s.Node, "The swarm is auto-locked. Backup %q can be restored only with %s, which is not in the backup", s.Backup, p.keyWhen())
+	}
+	p.Repositories.PlaintextHazard(s)
+}
+
+// BackupHazards tells which of a block's backups that are newer than the one
+// that counts are suspect or dated in the future.
+func (p *Planner) BackupHazards(n *cluster.Need) {
+	if n.Repo == nil {
+		return
+	}
+	for _, r := range n.Places {
+		p.doubtedIn(n, r)
+	}
+}
+
+func (p *Planner) doubtedIn(n *cluster.Need, r *state.Repository) {
+	m := p.Cluster.Measure(n.Block.Name, p.In.Now)
+	for i := range r.Backups {
+		b := &r.Backups[i]
+		if _, concerns := m.Fault(b); !concerns || b.Problem != nil || n.Newest != nil && !b.TakenAt.After(n.Newest.TakenAt) {
+			continue
+		}
+		if len(b.Suspect) > 0 {
+			p.Hazard(diag.SuspectBackup, 0, "", "Backup %s in repository %q is suspect: %s", b.ID, r.Name, strings.Join(trimmed(b.Suspect), "; "))
+		}
+		if ahead := b.TakenAt.Sub(p.In.Now); ahead > cluster.MaxSkew {
+			p.Hazard(diag.BackupFromFuture, 0, "", "Backup %s in repository %q is dated %s, which is %s in the future", b.ID, r.Name, words.Time(b.TakenAt), words.Span(ahead))
+		}
+	}
+}
+
+// keyWhen names the key that seals a backup of this plan.
+func (p *Planner) keyWhen() string {
+	for _, s := range p.Plan.Steps {
+		if s.Kind == document.RotateUnlockKey {
+			return "the unlock key that this plan makes"
+		}
+	}
+	return "the current unlock key"
+}
+
+// escrows tells whether the backup that a step makes holds the unlock key of its
+// time, too.
+func (p *Planner) escrows(s document.Step) bool {
+	b, r := p.Cluster.Declared.Backup(s.Backup), p.Cluster.Declared.Repository(s.Repository)
+	return b != nil && b.KeyEscrow && r != nil && !r.Plaintext
+}
+
+// protectionHazards name what the applications use and no block takes, and the nodes of which that
+// is not known.
+func (p *Data) ProtectionHazards() {
+	wasAsked := slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
+	if !wasAsked || p.In.Restore != "" || p.In.Prune {
+		return
+	}
+	var names []string
+	for _, s := range p.Cluster.Protections(p.Needs) {
+		if s.IsUnprotected() && s.Unreadable == "" {
+			p.Plan.Unprotected = append(p.Plan.Unprotected, document.UnprotectedSource{Source: s.ID(), Node: s.Node, Bytes: s.Bytes, Services: s.Services, Containers: s.Containers})
+			names = append(names, s.Words())
+		}
+	}
+	if len(names) > 0 {
+		p.Hazard(diag.DataUnprotected, 0, "", "No backup holds %s", words.Few(names, 8))
+	}
+	if ids := p.Cluster.Inventory().Uncovered(); len(ids) > 0 {
+		text, remedy := applications.UncoveredWords(ids)
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataUnprotected, Text: text, Remedy: remedy})
+	}
+	p.homelessHazard()
+	p.projectHazards()
+	if isFirst := len(applications.NewestBackups(p.Cluster.Declared.Cluster.Name, p.Cluster.Observed.Repositories)) == 0; isFirst {
+		for _, w := range p.Cluster.StartFirstWarnings() {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: w.Code, Text: w.Text, Remedy: w.Remedy})
+		}
+	}
+	if nodes := p.Cluster.Inventory().Unchecked; len(nodes) > 0 {
+		p.Plan.NotChecked = slices.Clone(nodes)
+		p.Hazard(diag.NodeNotChecked, 0, "", "The volumes, files and images of %s were not checked", words.Few(nodes, 8))
+	}
+}
+
+// foundWords counts found sources by their kinds.
+func foundWords(list []document.DataSource) string {
+	counts := map[string]int{}
+	for _, s := range list {
+		if s.File {
+			counts["file"]++
+		} else {
+			counts[s.Kind]++
+		}
+	}
+	var parts []string
+	for _, kind := range []string{state.DataVolume, state.DataDirectory, "file", state.DataImage} {
+		if n := counts[kind]; n > 0 {
+			parts = append(parts, words.Count(n, kind, strings.Replace(kind, "directory", "directorie", 1)+"s"))
+		}
+	}
+	return words.List(parts)
+}
+
+func databasesOf(sources []document.DataSource) (list []state.Database) {
+	for _, s := range sources {
+		if s.LeftOut == "" {
+			list = append(list, s.Databases...)
+		}
+	}
+	return list
+}
+
+// databaseWords returns a sentence for each method by which the databases of sources are copied.
+func databaseWords(sources []document.DataSource) (text string) {
+	for _, group := range words.Alike(databasesOf(sources), func(db state.Database) string { return db.Method }) {
+		text += ". Copies " + data.DatabaseNames(group) + " " + group[0].MethodWords()
+	}
+	return text
+}
+
+// copyPause is for how long a database is paused at most where its source has no limit of its own.
+const copyPause = 30 * time.Second
+
+// pauseHazard names the database servers whose clients have to wait.
+func (p *Data) pauseHazard(s document.Step) {
+	paused := slices.DeleteFunc(databasesOf(s.Data.Sources), func(db state.Database) bool { return db.Method != state.ByPause || db.Kind == state.SQLite })
+	if len(paused) == 0 {
+		return
+	}
+	limit := copyPause
+	for _, d := range s.Data.Sources {
+		if d.PauseSeconds > 0 { // one pause_max holds for all sources of a step
+			limit = time.Duration(d.PauseSeconds) * time.Second
+		}
+	}
+	p.Hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host", data.DatabaseNames(paused), words.Span(limit))
+}
+
+// unsupportedHazards names the stores whose files are read while they run, though their manuals forbid that.
+func (p *Data) unsupportedHazards(s document.Step) {
+	for _, d := range s.Data.Sources {
+		isKeptAtRest := slices.ContainsFunc(p.Cluster.Sources, func(o *cluster.Source) bool {
+			return o.ID() == d.ID() && (len(o.Quiesce) > 0 || o.Before != nil)
+		})
+		if d.LeftOut != "" || d.File {
+			continue
+		}
+		for _, c := range p.Cluster.WritersOf(d.Node, d.Volume, d.Path) {
+			store, found := database.UnsupportedOf(state.ImageRepository(c.Image))
+			if found && !isKeptAtRest {
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.StoreUnsupported, Step: s.ID, Node: d.Node, Remedy: store.Remedy,
+					Text: fmt.Sprintf("%s of %s may not come back from %s: %s.", store.Title, cmp.Or(c.Service, c.Name), d.ID(), store.Reason)})
+				break
+			}
+		}
+	}
+}
+
+// homelessHazard names the databases that no backup can take.
+func (p *Data) homelessHazard() {
+	if list := p.Cluster.Homeless(); len(list) > 0 {
+		p.Hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount", data.DatabaseNames(list))
+	}
+}
+
+// dumpWords returns a sentence for each dump among sources.
+func dumpWords(sources []document.DataSource) (text string) {
+	for _, s := range sources {
+		switch {
+		case s.Dump == nil || s.LeftOut != "":
+		case s.Dump.Kind != "":
+			text += ". " + s.ID() + " is " + s.Dump.Words()
+		default:
+			text += fmt.Sprintf(". %s is the output of %q in the container of %s", s.ID(), strings.Join(s.Dump.Command, " "), s.Dump.Service)
+		}
+	}
+	return text
+}
+
+// incrementalWords says how restic stores the sources of a step.
+func (p *Data) incrementalWords(n *cluster.Need, sources []document.DataSource) string {
+	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in %q, with restic", sourceNames(sources), n.Block.Repository)
+	if n.Block.Direct {
+		text += ". The hosts write to the storage themselves"
+	}
+	if bytes := p.bytesOfFormat3(n, sources); bytes > 0 {
+		text += fmt.Sprintf(". The last backup has a restic repository for each source, and this one begins one for each node: it uploads all data once more (%s)", words.Size(bytes))
+	}
+	return text
+}
+
+// bytesOfFormat3 returns the size of the sources that the block's newest backup has in restic repositories of their own.
+func (p *Data) bytesOfFormat3(n *cluster.Need, sources []document.DataSource) (bytes int64) {
+	r := p.Cluster.Observed.Repository(n.Block.Repository)
+	if r == nil {
+		return 0
+	}
+	at := slices.IndexFunc(r.Backups, func(b state.Backup) bool { return b.Backup == n.Block.Name && b.Kind == state.KindRegular })
+	if at < 0 {
+		return 0
+	}
+	for _, s := range sources {
+		if d := r.Backups[at].Source(s.ID()); d != nil && d.Folder == "" && r.Backups[at].SnapshotOf(*d).ID != "" {
+			bytes += d.Bytes
+		}
+	}
+	return bytes
+}
+
+// hasHealthCheck reports whether a container outside the swarm has a health check.
+func (p *Data) hasHealthCheck(node, name string) bool {
+	n := p.Cluster.Node(node)
+	if n == nil || n.Host.Storage == nil {
+		return false
+	}
+	return slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool { return c.Name == name && c.HealthCheck })
+}
+
+// filesPauseHazard names what may be paused so that its files are of one moment.
+func (p *Data) filesPauseHazard(s document.Step) {
+	var users, routed []string
+	limit := 0
+	for _, d := range s.Data.Sources {
+		if d.LeftOut != "" {
+			continue
+		}
+		checked := lists.Filter(d.Containers, func(name string) bool { return p.hasHealthCheck(d.Node, name) })
+		if slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Method == state.ByPause }) {
+			routed = lists.AppendNew(routed, checked...)
+		}
+		if d.PauseSeconds > 0 {
+			others := lists.Filter(d.Containers, func(name string) bool { return !slices.Contains(checked, name) })
+			users, limit = slices.Concat(users, d.Services, others), d.PauseSeconds
+		}
+	}
+	if len(routed) > 0 {
+		p.Hazard(diag.DatabasePaused, s.ID, "", "%s may be paused for a database, and is then unhealthy until its next health check. A proxy such as Traefik drops its route for that time", words.Few(routed, 8))
+	}
+	slices.Sort(users)
+	if users = slices.Compact(users); len(users) > 0 {
+		p.Hazard(diag.ContainersPaused, s.ID, "", "%s may be paused for up to %s, if %s files change while they are read", words.Few(users, 8),
+			words.Span(time.Duration(limit)*time.Second), words.Plural(len(users), "its", "their"))
+	}
+}
+
+// leftOutHazards names the incremental sources that a step leaves out, once for each cause: a missing restic is
+// that of many.
+func (p *Data) leftOutHazards(s document.Step) {
+	left := lists.Filter(s.Data.Sources, func(d document.DataSource) bool { return d.Incremental && d.LeftOut != "" })
+	for _, group := range words.Alike(left, func(d document.DataSource) string { return d.LeftOut }) {
+		node := group[0].Node
+		if slices.ContainsFunc(group, func(d document.DataSource) bool { return d.Node != node }) {
+			node = ""
+		}
+		p.Hazard(diag.DataLeftOut, s.ID, node, "%s %s not in the backup: %s", words.Few(lists.Map(group, document.DataSource.ID), 8),
+			words.Plural(len(group), "is", "are"), words.Clause(group[0].LeftOut))
+	}
+}
+
+// projectHazards name the files of Compose projects whose paths are not known, unless a backup has the project's directory.
+func (p *Data) projectHazards() {
+	for _, n := range p.Cluster.Nodes {
+		if n.Host.Storage == nil {
+			continue
+		}
+		var gaps []string
+		for _, c := range n.Host.Storage.Containers {
+			if len(c.ProjectGaps) > 0 && p.isStored(n, c) && !p.storesDirectory(n, c.ProjectDirectory) {
+				gaps = lists.AppendNew(gaps, c.ProjectGaps...)
+			}
+		}
+		if len(gaps) > 0 {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataUnprotected, Node: n.Declared.Name,
+				Text:   "Compose on " + n.Declared.Name + " may need files that no backup holds: " + strings.Join(gaps, "; ") + ".",
+				Remedy: "The containers come back without them. Write such a path without a variable or ~, or give the project's directory a directory block."})
+		}
+	}
+}
+
+func (p *Data) isStored(n *cluster.Node, c state.LocalContainer) bool {
+	return c.IsStandalone() && !c.Excluded && slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool {
+		return b.Applications != nil && state.Includes(b.Included(), c.Application()) && applications.TakesContainer(b.Applications, c.Name, n.Declared.Name)
+	})
+}
+
+func (p *Data) storesDirectory(n *cluster.Node, dir string) bool {
+	return slices.ContainsFunc(p.Cluster.Sources, func(s *cluster.Source) bool {
+		return s.Kind == state.DataDirectory && s.Node == n.Declared.Name && state.Within(dir, s.Path)
+	})
+}

@@ -1,0 +1,228 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/protection"
+	"github.com/requeen/requeen/internal/retention"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/keeping"
+	"github.com/requeen/requeen/schema"
+)
+
+// recentBackup is the age up to which a backup alone shows that its block was in use.
+const recentBackup = 48 * time.Hour
+
+// ProtectionChanges lists how the configuration changes the protection, in a plan that applies all of it. Less comes first.
+func (p *Protection) ProtectionChanges() {
+	in := p.In
+	isLimited := p.Partial() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
+	if isLimited || p.Cluster.Identity.Problem != nil {
+		return
+	}
+	var changes []document.ProtectionChange
+	for _, name := range p.removedBlocks() {
+		changes = append(changes, document.ProtectionChange{Backup: name, Setting: "backup block", Old: []string{"declared"}, Less: true, Effect: "Its backups end."})
+		changes = append(changes, p.leavingSources(&schema.Backup{Name: name}, false)...)
+	}
+	for i := range in.Config.Backups {
+		b := &in.Config.Backups[i]
+		changes = append(changes, p.blockChanges(b, lists.Find(p.Needs, func(n *cluster.Need) bool { return n.Block.Name == b.Name }))...)
+	}
+	p.Plan.Protection = slices.Concat(lists.Filter(changes, func(c document.ProtectionChange) bool { return c.Less }), lists.Filter(changes, func(c document.ProtectionChange) bool { return !c.Less }))
+}
+
+// installedSchedules returns the cluster's schedules by block, with their nodes. Of several, the declared one wins.
+func (p *Protection) installedSchedules() (schedules map[string]state.HostSchedule, nodes map[string]string) {
+	schedules, nodes = map[string]state.HostSchedule{}, map[string]string{}
+	for _, n := range p.Cluster.Nodes {
+		for _, s := range n.Host.Schedules {
+			b := p.In.Config.Backup(s.Backup)
+			isDeclaredHere := b != nil && b.Schedule != nil && b.Schedule.On == n.Declared.Name
+			if s.Cluster == p.Plan.Cluster && (nodes[s.Backup] == "" || isDeclaredHere) {
+				schedules[s.Backup], nodes[s.Backup] = s, n.Declared.Name
+			}
+		}
+	}
+	return schedules, nodes
+}
+
+// removedBlocks returns the backup blocks that are in force and not in the configuration.
+func (p *Protection) removedBlocks() []string {
+	schedules, _ := p.installedSchedules()
+	names := slices.Collect(maps.Keys(schedules))
+	if applied := p.In.State.AppliedProtection(); applied != nil {
+		names = append(names, lists.Map(applied.Blocks, func(b state.Protection) string { return b.Backup })...)
+	} else if p.comparesManifests() {
+		for name, b := range p.newestBackups("") {
+			if b.SwarmID == p.Plan.SwarmID && p.In.Now.Sub(b.TakenAt) < recentBackup {
+				names = append(names, name)
+			}
+		}
+	}
+	return lists.Filter(lists.Set(names), func(name string) bool { return p.In.Config.Backup(name) == nil })
+}
+
+// comparesManifests reports whether backups may stand in for a record. A recovery's configuration is often a makeshift.
+func (p *Protection) comparesManifests() bool { return p.Plan.Recovery == nil && p.Cluster.Usable() }
+
+// newestBackups returns the newest backup of each block in a repository, or in all of them for "".
+func (p *Protection) newestBackups(repository string) map[string]*state.Backup {
+	isSearched := func(r state.Repository) bool { return repository == "" || r.Name == repository }
+	return applications.NewestBackups(p.Plan.Cluster, lists.Filter(p.In.State.OwnRepositories(), isSearched))
+}
+
+// protectionInForce returns a block's protection by its installed schedule, else by the last apply, else by its
+// manifests. For a new block it returns who can read the other blocks' backups.
+func (p *Protection) protectionInForce(b *schema.Backup) (old state.Protection, isOfManifests bool) {
+	schedules, nodes := p.installedSchedules()
+	var recorded []state.Protection
+	for _, s := range schedules {
+		if s.Protection != nil {
+			recorded = append(recorded, *s.Protection)
+		}
+	}
+	applied := p.In.State.AppliedProtection()
+	if applied != nil {
+		recorded = append(recorded, applied.Blocks...)
+	}
+	known := lists.Pointer(recorded, func(o *state.Protection) bool { return o.Backup == b.Name })
+	if known == nil && applied == nil && p.comparesManifests() {
+		known = protection.OfManifests(p.In.Config, b, func(repository string) *state.Backup { return p.newestBackups(repository)[b.Name] })
+		isOfManifests = known != nil
+	}
+	old = *cmp.Or(known, protection.OfOtherBlocks(b, recorded), &old)
+	if schedules[b.Name].Protection != nil {
+		return old, false
+	}
+	// Of a schedule whose configuration can't be read, only the host is known.
+	if node := nodes[b.Name]; node != "" && b.Schedule == nil {
+		old.Settings = append([]state.ProtectionSetting{{Name: protection.Schedule, Values: []string{"installed on " + node}}}, old.Settings...)
+	} else if node != "" {
+		old.Settings = append([]state.ProtectionSetting{{Name: protection.ScheduleHost, Values: []string{node}}}, old.Settings...)
+	}
+	return old, isOfManifests
+}
+
+// blockChanges returns the changes of a declared block. n may be nil.
+func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.ProtectionChange {
+	old, isOfManifests := p.protectionInForce(b)
+	changes := protection.Compare(&old, p.In.Config, b)
+	findsLess := func(c document.ProtectionChange) bool {
+		return c.Less && slices.Contains([]string{protection.Applications, protection.Exclude, protection.Images, protection.Containers}, c.Setting)
+	}
+	if isOfManifests || slices.ContainsFunc(changes, findsLess) {
+		changes = append(p.leavingSources(b, isOfManifests), changes...)
+	}
+	changes = append(p.sourcesOfUndeclared(b), changes...)
+	if c := lists.Pointer(changes, func(c *document.ProtectionChange) bool { return c.Setting == protection.Keep }); c != nil {
+		p.countDeletions(c, n)
+	}
+	if !isOfManifests {
+		return changes
+	}
+	keep := document.ProtectionChange{Backup: b.Name, Setting: protection.Keep, OldUnknown: true, New: protection.Of(p.In.Config, b).Setting(protection.Keep).Values}
+	keep.Less = p.countDeletions(&keep, n) > usualDeletions
+	return append(changes, keep, document.ProtectionChange{Backup: b.Name, Setting: "other settings", OldUnknown: true, New: []string{"as configured"},
+		Effect: "No apply has recorded them yet, and a backup shows only its sources and recipients."})
+}
+
+// usualDeletions is how many backups unchanged rules leave to be deleted: one was still in use at the last deletion.
+const usualDeletions = 1
+
+// countDeletions adds to a change of keep how many backups go, once no saved plan holds one back. It returns the
+// most that one repository loses beyond those that the plan adds.
+func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Need) (most int) {
+	if n == nil || n.Block.Keep == nil {
+		return 0
+	}
+	later := p.In.Now.Add(document.Expiry + cluster.MaxSkew)
+	var counts []string
+	for _, r := range n.Places {
+		made := p.repositories.added(n, r)
+		verdicts, err := keeping.Judge(p.Cluster.Measure(n.Block.Name, later), keepRules(n, r.Backups, later), r.Backups, made...)
+		if err != nil {
+			return 0 // the loader refuses such rules
+		}
+		deleted := lists.Count(verdicts, func(v retention.Verdict) bool { return !v.Keep })
+		c.Deletes, most = c.Deletes+deleted, max(most, deleted-len(made))
+		counts = append(counts, fmt.Sprintf("%d of %s in %q", deleted, words.Count(len(verdicts)-len(made), "backup", "backups"), r.Name))
+	}
+	c.Effect = "It is not known how many backups will be deleted."
+	if len(counts) > 0 {
+		c.Effect = words.List(counts) + " will be deleted."
+	}
+	return most
+}
+
+// leavingSources returns the change that names what a block's newest backup holds and the block no longer takes, if any.
+func (p *Protection) leavingSources(b *schema.Backup, isOfManifests bool) []document.ProtectionChange {
+	newest := p.newestBackups("")[b.Name]
+	if newest == nil {
+		return nil
+	}
+	isDropped := map[string]bool{}
+	for _, s := range p.Cluster.Protections([]*cluster.Need{{Block: *b, Sources: p.Cluster.SourcesOf(b.Name)}}) {
+		hasOtherCause := s.Labelled || s.Unconnected || isOfManifests && p.Cluster.Inventory().IsLeftOut(s.Source, nil)
+		isDropped[s.ID()] = s.Block == "" && !hasOtherCause
+	}
+	var ids []string
+	for _, d := range newest.Data {
+		isDeclared := slices.ContainsFunc(b.Data, func(o schema.Data) bool { return o.ID() == d.ID() })
+		isTaken := slices.ContainsFunc(p.Cluster.SourcesOf(b.Name), func(s *cluster.Source) bool { return s.ID() == d.ID() })
+		if !isDeclared && !isTaken && (!d.Found || b.Applications == nil || isDropped[d.ID()]) {
+			ids = append(ids, d.ID())
+		}
+	}
+	for _, o := range newest.Containers {
+		if b.Applications == nil || !applications.TakesContainer(b.Applications, o.Name, o.Node) || !state.Includes(b.Included(), o.Application) {
+			ids = append(ids, o.ID())
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []document.ProtectionChange{{Backup: b.Name, Setting: "sources", Old: lists.Set(ids), New: []string{"left out"}, Less: true}}
+}
+
+// sourcesOfUndeclared returns the change that names what a block's newest backup holds of living nodes without a node block.
+func (p *Protection) sourcesOfUndeclared(b *schema.Backup) []document.ProtectionChange {
+	var ids, nodes []string
+	isUndeclared := func(nodeID string) bool {
+		entry := p.Cluster.EntryOf(nodeID)
+		return entry != nil && !entry.Down() && p.Cluster.DeclaredAs(nodeID) == nil && len(p.Cluster.Unmatched()) == 0
+	}
+	if newest := p.newestBackups("")[b.Name]; newest != nil {
+		for _, d := range newest.Data {
+			if d.Image == nil && !d.Shared && !d.Missing && isUndeclared(d.NodeID) {
+				ids, nodes = append(ids, d.ID()), lists.AppendNew(nodes, d.Node)
+			}
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []document.ProtectionChange{{Backup: b.Name, Setting: "sources", Old: lists.Set(ids), New: []string{"left out"}, Less: true,
+		Effect: "No node block declares " + words.List(nodes) + " any more."}}
+}
+
+// ProtectionSummary returns the clause on less protection that ends the summary, or "".
+func (p *Protection) ProtectionSummary() string {
+	if !p.Plan.LessensProtection() {
+		return ""
+	}
+	return "; less protection: " + words.List(SettingNames(lists.Filter(p.Plan.Protection, func(c document.ProtectionChange) bool { return c.Less })))
+}
+
+func SettingNames(changes []document.ProtectionChange) []string {
+	return lists.AppendNew(nil, lists.Map(changes, func(c document.ProtectionChange) string { return c.Setting })...)
+}

@@ -1,0 +1,187 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/schema"
+)
+
+// replaceEntry plans what becomes of the entry that a host had under another ID:
+// its labels and availability go to the new one, then it is removed. The host is
+// back under the new ID, so nothing is lost with it.
+func (p *ladder) replaceEntry(n *cluster.Node, old string) {
+	p.takeEntry(n, old)
+	p.Add(n, document.Step{Kind: document.RemoveNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Entry: old,
+		Reason: fmt.Sprintf("Removes the old entry %s of %s, which is back under a new node ID.", old, n.Declared.Name)})
+}
+
+// takeEntry gives a node's new entry what its old one had.
+func (p *ladder) takeEntry(n *cluster.Node, old string) {
+	p.Add(n, document.Step{Kind: document.UpdateNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Entry: old,
+		Join:   &document.JoinAs{Role: n.Declared.Role, Labels: n.Declared.Labels, Availability: n.Declared.Availability},
+		Reason: fmt.Sprintf("%s has a new node ID. Gives it the declared labels and availability, or else those of its old entry %s.", n.Declared.Name, old)})
+}
+
+// oldEntry is the node ID that a survivor's log has at a host's address, "" where
+// none fits. A prepared log names one member, and lists the managers that there were.
+func oldEntry(n *cluster.Node, survivors []*cluster.Node) string {
+	for _, s := range survivors {
+		for _, m := range s.Host.SwarmDir.Raft.Members {
+			if cluster.SameHost(m.Addr, n.Declared.Address) {
+				return m.NodeID
+			}
+		}
+		if s.Host.SwarmDir.Store == nil {
+			continue
+		}
+		for _, id := range s.Host.SwarmDir.Raft.ManagerNodes {
+			if cluster.SameHost(s.Host.SwarmDir.Store.Nodes[id].Addr, n.Declared.Address) {
+				return id
+			}
+		}
+	}
+	return ""
+}
+
+// completeNodes plans the nodes that applications need after a new cluster is made of a store, which may be nil.
+// It returns the resulting swarm.
+func (p *takeover) completeNodes(b *state.Backup, store *state.Store) *data.Target {
+	p.BringsApplications = true
+	p.joinNewWorkers()
+	p.replaceLostNodes(b, store)
+	return p.recoveredTarget(b, store)
+}
+
+// joinNewWorkers plans that the declared workers join that are in no swarm.
+func (p *takeover) joinNewWorkers() {
+	for _, n := range p.Cluster.Workers() {
+		if isNewWorker(n) && !p.hosts.Joins(n.Declared.Name) {
+			p.joinNewWorker(n)
+		}
+	}
+}
+
+// isNewWorker reports whether a declared worker is in no swarm, and can join one.
+func isNewWorker(n *cluster.Node) bool {
+	isFree := n.Fresh() && n.Fenceable() && n.FencedBy() == ""
+	return isFree && canJoin(n)
+}
+
+func (p *ladder) joinNewWorker(n *cluster.Node) {
+	p.step(n, document.Fence, document.Safe, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
+	p.Add(n, document.Step{Kind: document.Join, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout), Join: &document.JoinAs{Role: schema.RoleWorker},
+		Reason: fmt.Sprintf("%s joins at %s as a new worker.", n.Declared.Name, cmp.Or(p.Plan.Recovery.Address, "a manager"))})
+}
+
+// canJoin reports whether a host's clock and engine let it join. The next plan says why one can't.
+func canJoin(n *cluster.Node) bool {
+	return n.Host.ClockSkew.Abs() <= cluster.MaxSkew && !n.Host.HasLiveRestore()
+}
+
+// replaceLostNodes gives each new node what its predecessor's entry had, and removes that entry: the swarm
+// would wait for it, and its tasks would seem to run.
+func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
+	has := func(kind document.Kind, is func(document.Step) bool) bool {
+		return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == kind && is(s) })
+	}
+	isNew := func(n *cluster.Node) bool {
+		return p.recoveredID(n, b) == data.NewID(n) && !has(document.UpdateNode, func(s document.Step) bool { return s.Node == n.Declared.Name })
+	}
+	for _, f := range p.Cluster.FormerNodes(b, store) {
+		n := f.Successor
+		isKept := slices.ContainsFunc(p.Cluster.Nodes, func(o *cluster.Node) bool { return p.recoveredID(o, b) == f.NodeID })
+		switch {
+		case isKept || p.recoveredID(n, b) == "" || !isListed(store, f.NodeID) || has(document.RemoveNode, func(s document.Step) bool { return s.Entry == f.NodeID }):
+		case isNew(n):
+			p.replaceEntry(n, f.NodeID)
+		default:
+			p.Add(n, document.Step{Kind: document.RemoveNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Entry: f.NodeID,
+				Reason: fmt.Sprintf("Removes the entry %s of the lost node %s, whose place %s takes.", f.NodeID, f.Name, n.Declared.Name)})
+		}
+	}
+	for _, n := range p.Cluster.Nodes {
+		hasInheritedID := p.Plan.Move != nil && p.recoveredID(n, b) == b.NodeID
+		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && (isNew(n) || hasInheritedID) {
+			p.Add(n, document.Step{Kind: document.UpdateNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
+				Join:   &document.JoinAs{Role: n.Declared.Role, Labels: n.Declared.Labels, Availability: n.Declared.Availability},
+				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name)})
+		}
+	}
+}
+
+// isListed reports whether a store has a node, or is not known.
+func isListed(store *state.Store, nodeID string) bool {
+	if store == nil {
+		return true
+	}
+	_, listed := store.Nodes[nodeID]
+	return listed
+}
+
+// recoveredTarget returns the swarm that the steps so far make of a store, which may be nil.
+func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Target {
+	d := &data.Target{Known: store != nil, Formers: p.Cluster.FormerNodes(b, store)}
+	for _, n := range p.Cluster.Nodes {
+		id := p.recoveredID(n, b)
+		if id == "" || n.Declared.Availability != "" && n.Declared.Availability != schema.AvailabilityActive {
+			continue
+		}
+		labels, areKnown := p.recoveredLabels(n, b, store)
+		entry := state.SwarmNode{ID: id, Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: labels}
+		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: areKnown})
+	}
+	if store != nil {
+		d.Services = store.Applications
+		d.AddUnseen(store)
+	}
+	for _, f := range d.Formers {
+		if id := p.recoveredID(f.Successor, b); id != "" {
+			d.AddSuccessor(f, id, f.Successor.Host.Hostname)
+		}
+	}
+	return d
+}
+
+// recoveredLabels returns the labels of a node in the new cluster: the declared ones, or those of the entry that it
+// keeps or takes over.
+func (p *takeover) recoveredLabels(n *cluster.Node, b *state.Backup, store *state.Store) (labels map[string]string, areKnown bool) {
+	if n.Declared.Labels != nil || store == nil {
+		return n.Declared.Labels, n.Declared.Labels != nil
+	}
+	id := p.recoveredID(n, b)
+	for _, s := range p.Plan.Steps {
+		if s.Kind == document.UpdateNode && s.Node == n.Declared.Name && s.Entry != "" {
+			id = s.Entry
+		}
+	}
+	_, isListed := store.Nodes[id]
+	return store.NodeLabels[id], isListed && store.NodeLabels != nil
+}
+
+// recoveredID returns the ID of a node in the new cluster, "" where it is not known to take part.
+func (p *takeover) recoveredID(n *cluster.Node, b *state.Backup) string {
+	r := p.Plan.Recovery
+	isTarget := n.Declared.Name == r.Node
+	switch {
+	case isTarget && r.FreshIdentity, p.joinsAsNew(n):
+		return data.NewID(n)
+	case isTarget && r.Rung == document.RungRestore:
+		return b.NodeID
+	}
+	return n.NodeID()
+}
+
+// joinsAsNew reports whether a step lets a node join without its certificates.
+func (p *takeover) joinsAsNew(n *cluster.Node) bool {
+	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.Join && s.Node == n.Declared.Name && !s.Join.Keep
+	})
+}

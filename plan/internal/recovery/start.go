@@ -1,0 +1,369 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/schema"
+)
+
+// letGoBefore tells whether an engine has to be restarted that the recovery has let go already which holds the others:
+// it can't stop that one again, and the plan is its own.
+func (p *starting) letGoBefore(n *cluster.Node) bool {
+	return n.State.State == cluster.NodeOrphaned && n.Phase(p.mostHeld()) == state.RecoveryLifted
+}
+
+func restartFirst(n *cluster.Node) *cluster.Unmet {
+	return &cluster.Unmet{Code: diag.NodeDiffers, Node: n.Declared.Name,
+		Reason: fmt.Sprintf("%[1]s's engine runs, but has lost its swarm. The state of %[1]s is complete, and the other managers can start only together with it.", n.Declared.Name),
+		Remedy: fmt.Sprintf("Restart its engine, then plan again. On %s: systemctl restart %s", n.Declared.Name, n.Unit())}
+}
+
+// mayHaveJoined tells of managers that a former recovery holds with a complete state, where the quorum lacks so many:
+// somebody may have joined them by hand, and then they only have to start. Or somebody has put their old state back,
+// with which they must not.
+func (p *starting) mayHaveJoined(lack int) {
+	var list []*cluster.Node
+	for _, n := range p.Cluster.Managers() {
+		if len(n.Host.Service.Holds) > 0 && n.FencedBy() != "" && p.letsGo(n) == "" && starts(p.Cluster, n) && !p.Cluster.LeftBehind()(n) {
+			list = append(list, n)
+		}
+	}
+	if len(list) < lack {
+		return
+	}
+	for _, n := range list {
+		id, name := n.FencedBy(), n.Declared.Name
+		if joinedWhileHeld(n) {
+			p.stays(n, fmt.Sprintf("Someone joined %s to the swarm by hand, and the interrupted recovery %s still keeps its engine from starting. It can start once it is certain that there is no newer cluster.", name, id),
+				words.Capital(p.ruleOutNewer(n))+". Then plan again.")
+			continue
+		}
+		p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, but the swarm state there is complete. If someone joined %s to the new cluster by hand, it only has to start.", id, name, name),
+			fmt.Sprintf("On %s: find %s/docker-state.json -newer %s. If that prints the file, and nobody copied it there, someone joined %s after that recovery. If not, the state is from before it, and may start only if the new cluster is gone for good. To let it start, type this on %[1]s, and then plan again: rm %[5]s",
+				name, words.Argument(n.Host.SwarmDir.Path), n.Host.Service.Holds[0], name, strings.Join(n.Host.Service.Holds, " ")))
+	}
+}
+
+// rungStart brings back what is there: stopped engines are started, engines that
+// forgot their swarm are restarted, locked managers are unlocked. It is true when
+// nothing higher is to be thought of: it is planned, or it would serve and is not
+// allowed, or only the unlock key is missing.
+func (p *starting) rungStart() bool {
+	var start, locked, up, coming, ill, old []*cluster.Node
+	leftBehind := p.Cluster.LeftBehind()
+	for _, n := range p.Cluster.Managers() {
+		switch {
+		case n.Doubt != nil:
+		case leftBehind(n):
+			if p.startable(n) || n.State.State == cluster.NodeLocked {
+				old = append(old, n)
+			}
+		case !p.Cluster.Votes(n):
+		case p.startable(n) && (needsHand(n) || p.letGoBefore(n)), n.State.State == cluster.NodeLocked && needsHand(n):
+			ill = append(ill, n)
+		case p.startable(n):
+			start = append(start, n)
+			if n.Host.SwarmDir.Locked {
+				locked = append(locked, n)
+			}
+		case n.State.State == cluster.NodeLocked && !p.Cluster.Expired(n, 0):
+			locked = append(locked, n)
+		case n.State.State == cluster.NodeActive && cluster.Missing(n) == "":
+			up = append(up, n)
+		case comesUp(n):
+			coming = append(coming, n)
+		}
+	}
+	need := p.Cluster.Needed()
+	later := p.Cluster.WouldLead(need, slices.Concat(up, coming), slices.Concat(start, locked))
+	waits := func(n *cluster.Node) bool { return slices.Contains(later, n) }
+	start, locked = slices.DeleteFunc(start, waits), slices.DeleteFunc(locked, waits)
+	have := len(up) + len(start)
+	for _, n := range locked {
+		if !p.startable(n) {
+			have++
+		}
+	}
+	if have < need && len(old) >= need && !slices.ContainsFunc(p.Cluster.Managers(), func(n *cluster.Node) bool { return p.Cluster.Survives(n) && !leftBehind(n) }) {
+		p.leftQuorum(old)
+		return true
+	}
+	if have < need && have+len(coming)+len(ill) >= need && len(ill) > 0 {
+		for _, n := range ill {
+			u := crashes(n)
+			switch {
+			case p.letGoBefore(n):
+				u = restartFirst(n)
+			case have > 0 && n.Diagnosis().Origin != cluster.OfObjects:
+				u.Remedy += fmt.Sprintf(". To go on without %s, and without the writes that only it has, type there: %s", n.Declared.Name, n.Aside())
+			case n.Diagnosis().Origin != cluster.OfHost:
+				u.Remedy += ". The cause seems to be in the swarm's state. To go back to a backup: requeen plan -restore=latest"
+			}
+			u.Code, u.About = diag.NotHealthy, p.GoalLeader()
+			p.Unmet(*u)
+		}
+		return true
+	}
+	if have < need && have+len(coming) >= need {
+		p.undecided(fmt.Sprintf("%s still starting. Once that is done, %d of %d managers can be up, which is enough", cluster.Names(coming)+" "+words.Plural(len(coming), "is", "are"), need, p.Cluster.Members()),
+			fmt.Sprintf("Wait for that, then plan again. If an engine does not start, stop it there first: systemctl stop %s", coming[0].Unit()))
+		return true
+	}
+	if have < need {
+		p.mayHaveJoined(need - have)
+	}
+	if len(start)+len(locked) == 0 || have < need {
+		return false // also where a quorum runs and elects no leader, for whom others wait
+	}
+	if list := slices.Concat(start, locked, up); ofSeveralEpochs(list) || p.HoldsOneOfTwo() {
+		_, one := p.ofNewestEpoch(list)
+		return !one // two swarms would come up
+	}
+	if out, by := p.Cluster.LeftOut(); out != nil {
+		p.Unmet(p.chooseState(out, by))
+		return true
+	}
+	switch {
+	case len(start) > 0 && !p.Cluster.Allowed(schema.AllowStart):
+		p.forbidden(schema.AllowStart, fmt.Sprintf("Starting the engines of %s would bring the swarm back", cluster.Names(start)))
+		return true
+	case len(locked) > 0 && !p.Cluster.Allowed(schema.AllowUnlock):
+		p.forbidden(schema.AllowUnlock, fmt.Sprintf("Unlocking %s would bring the swarm back", cluster.Names(locked)))
+		return true
+	case len(locked) > 0 && !p.Cluster.KeyKnown():
+		p.Unmet(*p.hosts.NoKey(p.GoalLeader(), locked[0]))
+		return true
+	}
+	p.startsLater(later)
+	r := p.begin(document.RungStart, "")
+	for _, n := range start {
+		r.ID = cmp.Or(p.letsGo(n), r.ID) // only it can let the host go
+	}
+	if len(start) > 0 {
+		lost := ", and nothing is lost"
+		if r.LosesFile = slices.ContainsFunc(start, func(n *cluster.Node) bool { return n.Diagnosis().Loss != "" }); r.LosesFile {
+			lost = ""
+		}
+		p.together(document.Start, start, fmt.Sprintf("Starts the engines of %s, which still have their state. Then %d of %d managers are up (%d are needed)%s",
+			cluster.Names(start), have, p.Cluster.Members(), need, lost))
+		p.setAsideFiles(len(p.Plan.Steps), start...)
+	}
+	if len(locked) > 0 {
+		p.together(document.Unlock, locked, fmt.Sprintf("Unlocks %s at the same time, because an unlock without a quorum would hang the engine. Then %d of %d managers are up",
+			cluster.Names(locked), have, p.Cluster.Members()))
+	}
+	p.stillHeld(start)
+	return true
+}
+
+// chooseState leaves it to a person which of two states lives on: the one that out has, or the one that the
+// others have gone on with.
+func (p *ladder) chooseState(out, by *cluster.Node) cluster.Unmet {
+	name, other := out.Declared.Name, by.Declared.Name
+	var rest []string
+	for _, n := range p.Cluster.Managers() {
+		if n != out && p.Cluster.Survives(n) {
+			rest = append(rest, "on "+n.Declared.Name+": "+n.Aside())
+		}
+	}
+	return cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: name,
+		Reason: fmt.Sprintf("The disks of some managers went back in time, and the swarm went on there without %s. %s has committed entries up to %d. %s has newer ones, but only up to %d. If the swarm continues from there, what only %s has is lost.",
+			name, name, out.Host.SwarmDir.Raft.Commit, other, by.Host.SwarmDir.Raft.Index, name),
+		Remedy: fmt.Sprintf("Choose whose state to keep, move the other aside, then plan again. To keep that of %s, type on %s: %s. To keep that of %s, type %s", other, name, out.Aside(), name, strings.Join(rest, "; "))}
+}
+
+// startsLater says so of managers that wait until there is a leader.
+func (p *starting) startsLater(list []*cluster.Node) {
+	for _, n := range list {
+		p.Unmet(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
+			Reason: fmt.Sprintf("%s's disk went back in time: its log ends at entry %d, and the swarm has written more since. It is started last, so that it can't help to elect a leader without the newer entries.", n.Declared.Name, n.Host.SwarmDir.Raft.Index),
+			Remedy: "Leave its engine alone until the swarm has a leader. Then plan again, and it is brought back."})
+	}
+}
+
+// leftQuorum leaves it to a person whether a quorum starts that was left, as backups alone
+// tell: the recovery may have been a trial elsewhere, and its backups may hold what came since.
+func (p *starting) leftQuorum(old []*cluster.Node) {
+	l := p.Cluster.Lineage()
+	if slices.ContainsFunc(l.Newest(), func(epoch string) bool { return l[epoch].Shown }) && p.chooseVersion() {
+		return
+	}
+	var newer []string
+	for _, epoch := range l.Newest() {
+		newer = append(newer, fmt.Sprintf("%s is from %s", l[epoch].Where, cluster.EpochName(epoch)))
+	}
+	holds := "state that may be older"
+	if epoch, known := old[0].Epoch(); known {
+		holds = "the state of " + cluster.EpochName(epoch)
+	}
+	remedy := p.readFirst() + "To get the newer state: requeen plan -restore=latest. If that recovery was only a trial elsewhere, move its backups out of the repository and start the engines by hand, on " + cluster.Names(old) + ": systemctl start " + old[0].Host.Service.Typed() + "."
+	if slices.ContainsFunc(old, func(n *cluster.Node) bool { return n.Host.SwarmDir.Locked || n.State.State == cluster.NodeLocked }) {
+		remedy += " Then unlock all of them at once, without waiting for one to finish: docker swarm unlock"
+	}
+	var away []*cluster.Node
+	for _, n := range p.Cluster.Managers() {
+		if n.Host.Looked != state.Present {
+			away = append(away, n)
+		}
+	}
+	if len(away) > 0 {
+		remedy = "Bring " + cluster.Names(away) + " back first, if you can: the newer state may be there. " + remedy
+	}
+	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(),
+		Reason: words.Sentence(fmt.Sprintf("%s down with %s, and enough to start the swarm. But a recovery has begun a newer state since: %s", cluster.Names(old)+" "+words.Plural(len(old), "is", "are"), holds, words.List(newer))),
+		Remedy: remedy})
+}
+
+// readFirst says how the logs can be read that were not, "" where all were: they tell who took
+// part in the recovery.
+func (p *starting) readFirst() string {
+	var unread []*cluster.Node
+	mend := ""
+	for _, n := range p.Cluster.Managers() {
+		d := n.Host.SwarmDir
+		if _, known := n.Epoch(); known || !d.HasRaft {
+			continue
+		}
+		unread = append(unread, n)
+		if why := cluster.ProblemText(d.RaftProblem); why != "" {
+			mend = fmt.Sprintf("fix the problem on %s (%s)", n.Declared.Name, words.Clause(why))
+		} else if mend == "" && d.Locked && !p.Cluster.KeyKnown() {
+			mend = "set cluster.unlock_key"
+		}
+	}
+	if mend == "" {
+		return ""
+	}
+	return fmt.Sprintf("The logs of %s show who took part in that recovery. To read them, %s, then plan again. ", cluster.Names(unread), mend)
+}
+
+// stillHeld says which managers can't be started as they are, since a cut recovery holds them
+// or their state is useless: they join once the swarm answers.
+func (p *starting) stillHeld(started []*cluster.Node) {
+	for _, n := range p.Cluster.Managers() {
+		id := n.FencedBy()
+		switch {
+		case slices.Contains(started, n):
+		case id == "" && useless(n) != "":
+			p.Unmet(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
+				Reason: fmt.Sprintf("%s can't be started with the others: %s. It joins again once they are up.", n.Declared.Name, words.Clause(useless(n))),
+				Remedy: "requeen apply brings the swarm back first; then plan again."})
+		case id != "":
+			lacks := ""
+			if cluster.Missing(n) != "" {
+				lacks = ", and its swarm directory is incomplete"
+			}
+			p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
+				Reason: fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting%s. It can't be started with the others.", id, n.Declared.Name, lacks),
+				Remedy: "requeen apply brings the swarm back first; then plan again."})
+		}
+	}
+}
+
+// comesUp tells whether an engine is starting on the state that it has, which can take minutes after a
+// power cut. One that ends at each start counts as stopped.
+func comesUp(n *cluster.Node) bool {
+	h := n.Host
+	return h.Service.ActiveState == "activating" && h.Engine.Answered != state.Present && h.SwarmDir.Complete() && n.State.State == cluster.NodeUnknown
+}
+
+// startable tells whether an engine can be started, or started again, on a
+// directory that is whole, with a certificate that is good. It remembers its swarm
+// only by docker-state.json.
+func (p *ladder) startable(n *cluster.Node) bool {
+	if len(n.Host.Service.Holds) > 0 && (p.letsGo(n) == "" || p.letsGo(n) != p.mostHeld()) {
+		return false
+	}
+	return starts(p.Cluster, n)
+}
+
+// starts tells the same of a manager that nothing holds.
+func starts(c *cluster.Cluster, n *cluster.Node) bool {
+	if cluster.Missing(n) != "" || c.Expired(n, 0) || n.Host.SwarmDir.Role != schema.RoleManager || !n.Host.SwarmDir.Remembers() {
+		return false
+	}
+	return n.State.State == cluster.NodeStopped || n.State.State == cluster.NodeOrphaned || n.State.State == cluster.NodeLocked && hasDamagedFile(n)
+}
+
+// together is one step on several nodes side by side.
+func (p *starting) together(kind document.Kind, list []*cluster.Node, reason string) {
+	timeout := hosts.StartTimeout
+	if kind == document.Unlock {
+		timeout = hosts.UnlockTimeout
+	}
+	s := document.Step{Kind: kind, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(timeout), Reason: words.Sentence(reason)}
+	for _, n := range list[1:] {
+		s.With = append(s.With, n.Declared.Name)
+	}
+	p.Add(list[0], s)
+	for _, n := range list {
+		if kind == document.Unlock || !n.Host.SwarmDir.Locked {
+			p.Cluster.BringBack(n)
+		}
+	}
+}
+
+// gone says of the declared managers that rung 1 can't bring back why, alike ones together.
+func (p *ladder) gone() string {
+	if stall := p.Cluster.Observed.Stall; stall != nil {
+		return fmt.Sprintf("the log of %s does not get to %s", stall.Leader, words.List(stall.Behind))
+	}
+	var all []fault
+	add := func(n *cluster.Node, one, many string) {
+		i := slices.IndexFunc(all, func(f fault) bool { return f.one == one })
+		if i < 0 {
+			i, all = len(all), append(all, fault{one: one, many: many})
+		}
+		all[i].names = append(all[i].names, n.Declared.Name)
+	}
+	back := p.Cluster.RolledBack()
+	for _, n := range p.Cluster.Managers() {
+		is, are := "is "+string(n.State.State), "are "+string(n.State.State)
+		switch {
+		case slices.Contains(back, n) && p.startable(n):
+			text := fmt.Sprintf("went back in time, to entry %d", n.Host.SwarmDir.Raft.Index)
+			add(n, text, text)
+		case p.startable(n) || n.State.State == cluster.NodeLocked && !p.Cluster.Expired(n, 0):
+		case n.State.State == cluster.NodeActive:
+			add(n, "alone is not enough", "alone are not enough")
+		case n.State.State == cluster.NodeDamaged && cluster.Missing(n) != "":
+			lacks := " " + cluster.Missing(n) + " in the swarm directory"
+			add(n, "lacks"+lacks, "lack"+lacks)
+		case n.State.State == cluster.NodeDamaged && p.Cluster.Survives(n):
+			damaged := fmt.Sprintf(" a raft log that is damaged after entry %d", n.Host.SwarmDir.Raft.Index)
+			add(n, "has"+damaged, "have"+damaged)
+		case n.State.State == cluster.NodeUnknown:
+			add(n, n.Says(1), n.Says(2))
+		case p.Cluster.Expired(n, 0):
+			expired := " with a node certificate that " + p.Cluster.CertificateFault(n)
+			add(n, is+expired, are+expired)
+		default:
+			add(n, is, are)
+		}
+	}
+	parts := make([]string, len(all))
+	for i, f := range all {
+		parts[i] = words.List(f.names) + " " + words.Plural(len(f.names), f.one, f.many)
+	}
+	return strings.Join(parts, "; ")
+}
+
+// fault is what keeps managers from coming back, in the words for one and for many.
+type fault struct {
+	names     []string
+	one, many string
+}
+
+func (p *ladder) undecided(reason, fix string) {
+	p.Unmet(cluster.Unmet{Code: diag.Undecided, About: p.GoalLeader(), Reason: words.Sentence(reason), Remedy: fix})
+}

@@ -1,0 +1,376 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/schema"
+)
+
+// saveUnsigned says of what a held host holds that it is stored nowhere: unsigned
+// it would be no backup, and a recovery does not wait for a key that may be lost. The
+// set-aside on the host is the copy.
+func (p *takeover) saveUnsigned(n *cluster.Node, why string) {
+	p.Hazard(diag.NoSignKey, 0, n.Declared.Name, "No safety copy of %s's state is stored in repository %q, because it can't be signed: %s. The only copy stays on %s, moved aside", n.Declared.Name, p.Plan.Recovery.Repository, words.Clause(why), n.Declared.Name)
+}
+
+// awaitTimeout is for how long workers are waited for: 13 s were measured at most.
+const awaitTimeout = 30 * time.Second
+
+// awaitWorkers plans the wait for workers that come back by themselves, since a
+// manager has the address that they know. Nothing is done to them: their tasks run
+// on.
+func (p *takeover) awaitWorkers(log *state.RaftReport) {
+	if !p.anyAddressStays(log.Members) {
+		return
+	}
+	joins := map[string]bool{}
+	for _, s := range p.Plan.Steps {
+		joins[s.Node] = joins[s.Node] || s.Kind == document.Join
+	}
+	var list []*cluster.Node
+	for _, n := range p.Cluster.Workers() {
+		if n.Fenceable() && n.Host.Service.Runs() && n.Host.SwarmDir.NodeID != "" && !joins[n.Declared.Name] {
+			list = append(list, n)
+		}
+	}
+	if len(list) == 0 {
+		return
+	}
+	s := p.step(list[0], document.Await, document.Safe, awaitTimeout, "%s by %s; %s containers keep running. Waits up to %s, then lists any node still missing",
+		cluster.Names(list)+" "+words.Plural(len(list), "reconnects", "reconnect"), words.Plural(len(list), "itself", "themselves"), words.Plural(len(list), "its", "their"), words.Span(awaitTimeout))
+	for _, n := range list[1:] {
+		s.With = append(s.With, n.Declared.Name)
+	}
+}
+
+// rotateTokens makes the join tokens anew where a restore has brought old ones
+// back, which may have been revoked since (safety rule 14), or where it is asked
+// for.
+func (p *takeover) rotateTokens(target *cluster.Node) {
+	want := p.Plan.Recovery.Rung == document.RungRestore
+	if asked := p.Cluster.Rules().RotateJoinTokens; asked != nil {
+		want = *asked
+	}
+	if !want {
+		return
+	}
+	p.step(target, document.RotateJoinTokens, document.Safe, hosts.NodeTimeout, "Replaces both join tokens, because others may know those from the backup's time. To print the new ones: docker swarm join-token")
+}
+
+// saveStep stores what a held host holds, where a repository can be used. Where
+// none can, the set-aside on the host is the only copy, and the run has no lock
+// that others see.
+func (p *takeover) saveStep(n *cluster.Node) {
+	r := p.Plan.Recovery
+	if p.In.AsOf != "" {
+		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name, "The repositories are only read (-as-of), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside", n.Declared.Name)
+		return
+	}
+	if p.In.NoLock {
+		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name, "No repository is locked (-lock=false), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside, and only the locks on the hosts keep a second run out", n.Declared.Name)
+		return
+	}
+	if r.Repository == "" {
+		if len(p.Cluster.Declared.Repositories) > 0 {
+			p.Hazard(diag.NoSharedLock, 0, n.Declared.Name, "No repository can be used now, so no safety copy is stored. The only copy of %s's old state stays on it, moved aside, and only the locks on the hosts keep a second run out", n.Declared.Name)
+		}
+		return
+	}
+	if why := p.CannotSign(r.Repository); why != "" {
+		p.saveUnsigned(n, why)
+		return
+	}
+	s := p.step(n, document.Save, document.Safe, saveTimeout, "Stores a safety copy of %s's state in %q before anything is changed", n.Declared.Name, r.Repository)
+	s.Repository = r.Repository
+}
+
+// declaredAddresses are those with which the new cluster is made.
+func (p *takeover) declaredAddresses(r *document.Recovery, n *cluster.Node) {
+	r.Address = net.JoinHostPort(n.Declared.Address, "2377")
+	r.ListenAddr = cmp.Or(p.Cluster.Declared.Cluster.ListenAddr, cmp.Or(n.Host.SwarmDir.ListenAddr, cluster.DefaultListen))
+	r.DataPathAddr = cmp.Or(p.Cluster.Declared.Cluster.DataPathAddr, n.Host.SwarmDir.DataPathAddr)
+	if _, port, err := net.SplitHostPort(r.ListenAddr); err == nil {
+		r.Address = net.JoinHostPort(n.Declared.Address, port)
+	}
+}
+
+// heldBefore tells whether a former recovery holds a manager, which was cut once it had made
+// its cluster. Only that one can let it go: it stays held, and comes back once this
+// recovery is over.
+func (p *takeover) heldBefore(n *cluster.Node) bool {
+	id := n.FencedBy()
+	if id == "" || id == p.Plan.Recovery.ID {
+		return false
+	}
+	p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, so it can't join with this plan.", id, n.Declared.Name),
+		"Run requeen apply to bring the swarm back, then plan again.")
+	return true
+}
+
+const retainTimeout = 60 * time.Second
+
+// retain plans, before anything is stopped, that the anonymous volumes stay which
+// the new cluster's first word would remove: nil where what it removes could not
+// be found out.
+func (p *takeover) retain(store *state.Store, replaced []string) {
+	if store == nil {
+		return
+	}
+	volumes := map[string]int{}
+	for _, e := range p.containers.endings(store, replaced) {
+		volumes[e.Node] += len(e.AnonymousVolumes)
+	}
+	for _, n := range p.Cluster.Nodes {
+		if count := volumes[n.Declared.Name]; count > 0 {
+			p.step(n, document.Retain, document.Safe, retainTimeout, "Protects %s, which the new cluster would delete together with their containers. Running containers are not touched",
+				words.Count(count, "anonymous volume", "anonymous volumes"))
+		}
+	}
+}
+
+// takeOver is what force and restore share: fence, swap, start, init, and the
+// managers that come back.
+func (p *takeover) takeOver(target *cluster.Node, survivors []*cluster.Node) {
+	fenced := p.fence(target)
+	swap := p.step(target, document.Restore, document.Destructive, restoreTimeout, "Puts the new swarm state in place on %s. The old state is moved aside, not deleted", target.Declared.Name)
+	p.recoveryHazards(swap.ID, target, survivors)
+	if target.Fresh() {
+		p.step(target, document.Start, document.Safe, hosts.StartTimeout, "Allows %s's engine to start again, and starts it if it was stopped", target.Declared.Name)
+	} else {
+		p.step(target, document.Start, document.Safe, hosts.StartTimeout, "Starts %s's engine, which is in no swarm yet", target.Declared.Name)
+	}
+	p.step(target, document.Init, document.Safe, initTimeout, "%s", p.initWords(target))
+	p.comeBack(target, fenced, survivors)
+}
+
+// initWords say how the new cluster is made, with who might be alive after all.
+func (p *takeover) initWords(target *cluster.Node) string {
+	text := fmt.Sprintf("Makes the new cluster at %s, led by %s", p.Plan.Recovery.Address, target.Declared.Name)
+	var names []string
+	for _, u := range p.Plan.Recovery.Unfenced {
+		names = append(names, cmp.Or(u.Node, u.Address))
+	}
+	if len(names) == 0 {
+		return text
+	}
+	return text + fmt.Sprintf(". First checks again that %s, which could not be stopped, %s really down. If one answers, the recovery stops", words.List(names), words.Plural(len(names), "is", "are"))
+}
+
+// fence plans the fencing of every other manager that can be reached.
+func (p *takeover) fence(target *cluster.Node) []*cluster.Node {
+	var fenced []*cluster.Node
+	list := p.Cluster.Managers()
+	sort.SliceStable(list, func(i, j int) bool { return !p.Cluster.Leads(list[i]) && p.Cluster.Leads(list[j]) })
+	for _, n := range list {
+		if n == target || !n.Fenceable() || p.heldBefore(n) {
+			continue
+		}
+		if p.Plan.Recovery.Asked && p.Cluster.Leads(n) {
+			p.step(n, document.Hold, document.Interrupts, holdTimeout, "Stops the leader, %s, last of all, so that its state is complete", n.Declared.Name)
+			p.saveStep(n)
+		}
+		if n.Fresh() {
+			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
+		} else {
+			p.step(n, document.Fence, document.Interrupts, holdTimeout, "Stops %s and moves its old state aside, so that it can't clash with the new cluster", n.Declared.Name)
+		}
+		fenced = append(fenced, n)
+	}
+	return fenced
+}
+
+// comeBack plans the managers that join again, and names those that can't.
+func (p *takeover) comeBack(target *cluster.Node, fenced, survivors []*cluster.Node) {
+	for _, n := range fenced {
+		if p.Cluster.Condition.Name == cluster.Stalled {
+			p.staysOut(n, target)
+			continue
+		}
+		keep := p.keeps(n, survivors)
+		p.joinBack(n, keep, survivors[0].Host.SwarmDir.Raft.RootCASHA256)
+		if old := oldEntry(n, survivors); old != "" && !keep {
+			p.replaceEntry(n, old)
+		}
+	}
+	if old := oldEntry(target, survivors); old != "" && p.Plan.Recovery.FreshIdentity {
+		p.replaceEntry(target, old)
+	}
+	p.rotateTokens(target)
+	p.rotateKey(target, survivors)
+	p.rejoinWorkers(survivors[0].Host.SwarmDir.Raft)
+	p.awaitWorkers(survivors[0].Host.SwarmDir.Raft)
+	for _, u := range p.Plan.Recovery.Unfenced {
+		if n := p.Cluster.Node(u.Node); n != nil && n.IsManager() {
+			p.managerGone(n)
+		}
+	}
+}
+
+// staysOut plans that a manager of a stalled swarm does not join the new cluster, which could stall in the same way.
+func (p *takeover) staysOut(n, target *cluster.Node) {
+	p.step(n, document.Start, document.Safe, hosts.StartTimeout, "Starts %s's engine, in no swarm", n.Declared.Name)
+	p.Unmet(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name,
+		Reason: fmt.Sprintf("%s stays out of the swarm, so that the new cluster does not stall, too.", n.Declared.Name),
+		Remedy: fmt.Sprintf("Fix the link between %s and %s. The next plan joins it.", target.Declared.Name, n.Declared.Name)})
+}
+
+// certified tells whether a host has certificates that are good still and of a root CA.
+func (p *ladder) certified(n *cluster.Node, root string) bool {
+	d := n.Host.SwarmDir
+	return d.Presence == state.Present && d.NodeID != "" && d.HasKey && d.HasRootCA && !p.Cluster.Expired(n, cluster.MaxSkew) && !otherRoot(n, root)
+}
+
+// keeps tells whether a host joins with its certificates: it has them, they are
+// good and of the same root CA, and the log names its node ID as a manager's (safety
+// rules 2, 12 and 13).
+func (p *takeover) keeps(n *cluster.Node, survivors []*cluster.Node) bool {
+	d := n.Host.SwarmDir
+	if d.Role != schema.RoleManager || !p.certified(n, survivors[0].Host.SwarmDir.Raft.RootCASHA256) {
+		return false
+	}
+	for _, s := range survivors {
+		if slices.Contains(s.Host.SwarmDir.Raft.ManagerNodes, d.NodeID) {
+			return true
+		}
+		for _, m := range s.Host.SwarmDir.Raft.Members {
+			if m.NodeID == d.NodeID {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// joinBack plans that a fenced host joins a cluster whose root CA has a digest.
+func (p *ladder) joinBack(n *cluster.Node, keep bool, root string) {
+	reason := "%s joins as a new manager, because it has no valid certificate of this cluster"
+	switch d := n.Host.SwarmDir; {
+	case keep:
+		reason = "%s joins with its old certificate, and so keeps its node ID, labels and availability"
+	case otherRoot(n, root):
+		reason = "%s joins as a new manager, because its old certificate is from another root CA, which the cluster does not trust"
+	case d.Presence == state.Present && !d.Bare() && (d.NodeID == "" || !d.HasKey || !d.HasRootCA):
+		reason = "%s joins as a new manager, because its old certificate is incomplete"
+	}
+	p.Add(n, document.Step{Kind: document.Join, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
+		Reason: words.Sentence(fmt.Sprintf(reason, n.Declared.Name)), Join: &document.JoinAs{Role: schema.RoleManager, Keep: keep}})
+}
+
+// managerGone says what the swarm can still stand without a declared manager.
+func (p *takeover) managerGone(n *cluster.Node) {
+	m := p.Sim.Margin()
+	stands := "can't lose any"
+	if m.Spare > 0 {
+		stands = fmt.Sprintf("can lose %d", m.Spare)
+	}
+	p.Unmet(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name, Because: n.BrieflyBecause(),
+		Reason: words.Sentence(fmt.Sprintf("%s. After this plan the swarm has %s, and %s", n.Briefly(),
+			words.Count(m.Managers, "manager", "managers"), stands)),
+		Remedy: fmt.Sprintf("Bring %s back, or declare another node as manager in its place. The next plan joins it.", n.Declared.Name)})
+}
+
+// rejoinWorkers plans the workers that would never find the new cluster: a worker
+// knows the addresses of the managers that there were, and asks no other. Where
+// one of them is a manager again the workers come back by themselves.
+//
+// One whose root CA is another than the cluster's trusts no manager of it, whatever
+// its address (safety rule 13).
+func (p *takeover) rejoinWorkers(log *state.RaftReport) {
+	stays := p.anyAddressStays(log.Members)
+	for _, n := range p.Cluster.Workers() {
+		d := n.Host.SwarmDir
+		if !n.Fenceable() || d.Presence != state.Present || d.NodeID == "" || !d.HasKey || !d.HasRootCA {
+			continue
+		}
+		switch {
+		case otherRoot(n, log.RootCASHA256):
+			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s's certificate is from another root CA, which the cluster does not trust. Stops its engine, which ends its containers, and moves its state aside without deleting it", n.Declared.Name)
+			p.joinWorker(n, false)
+			p.replaceEntry(n, d.NodeID)
+		case !stays:
+			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s can't find the new cluster by itself, because all manager addresses have changed. Stops its engine, which ends its containers, so that it can join again", n.Declared.Name)
+			p.joinWorker(n, true)
+		}
+	}
+}
+
+func (p *ladder) joinWorker(n *cluster.Node, keep bool) {
+	at := ""
+	if a := p.Plan.Recovery.Address; a != "" {
+		at = " at " + a
+	}
+	reason := n.Declared.Name + " joins" + at + " with its old certificate, and so keeps its node ID and labels."
+	if !keep {
+		reason = n.Declared.Name + " joins" + at + " as a new worker, because its old certificate is not valid in this cluster."
+	}
+	p.Add(n, document.Step{Kind: document.Join, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
+		Reason: reason, Join: &document.JoinAs{Role: schema.RoleWorker, Keep: keep}})
+}
+
+// anyAddressStays tells whether a manager of the new cluster has the address of a
+// manager of the old one.
+func (p *takeover) anyAddressStays(members []state.Member) bool {
+	at := []string{p.Plan.Recovery.Address}
+	for _, s := range p.Plan.Steps {
+		if s.Kind == document.Join {
+			at = append(at, net.JoinHostPort(p.Cluster.Node(s.Node).Declared.Address, "0"))
+		}
+	}
+	for _, m := range members {
+		for _, a := range at {
+			if cluster.SameHost(m.Addr, state.HostOf(a)) {
+				return true
+			}
+		}
+	}
+	return len(members) == 0
+}
+
+// rotateKey makes the unlock key anew where a restore has brought an old one back,
+// which others may know since (safety rule 14), or where a forced cluster asks for
+// it. Nobody but the engine can choose a key, so it is made only where there is a
+// place for it: a new key that nobody kept locks every manager out for good.
+func (p *takeover) rotateKey(target *cluster.Node, survivors []*cluster.Node) {
+	r := p.Plan.Recovery
+	want := r.Rung == document.RungRestore
+	if asked := p.Cluster.Rules().RotateUnlockKey; asked != nil {
+		want = *asked
+	}
+	if !want || !r.Autolock && !autolockedBefore(survivors) {
+		return
+	}
+	old, why := "the old key", "as recovery { rotate_unlock_key } says"
+	if r.Rung == document.RungRestore {
+		old, why = "the key from the backup's time", "because others may know the one from the backup's time"
+	}
+	to, lacking := p.hosts.KeyTo()
+	if to == nil {
+		p.Hazard(diag.UnlockKeyKept, 0, target.Declared.Name, "The unlock key is not replaced, because %s. Anyone who has %s can still unlock the managers", lacking, old)
+		return
+	}
+	s := p.step(target, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout, "Replaces the unlock key, %s. The new key is not printed; it %s. After that, cluster.unlock_key must give the new key", why, hosts.KeyGoes(to))
+	s.KeyTo = to
+}
+
+// autolockedBefore tells whether what a recovery is made of was of an auto-locked
+// swarm: a prepared directory, which a cut run has put in place, is not sealed.
+func autolockedBefore(survivors []*cluster.Node) bool {
+	for _, s := range survivors {
+		if log := s.Host.SwarmDir.Raft; log != nil && log.Autolock {
+			return true
+		}
+	}
+	return false
+}

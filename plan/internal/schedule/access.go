@@ -1,0 +1,143 @@
+package schedule
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/backup"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/schema"
+)
+
+// isObserved reports whether a node's host has answered, and is known to be the declared machine.
+func isObserved(n *cluster.Node) bool {
+	return n.Doubt == nil && n.Host.Looked == state.Present && n.Host.MachineID != ""
+}
+
+// addAccess adds a step on the logins of a backup's schedule. The backup may be declared no longer.
+func (p *Planner) addAccess(n *cluster.Node, kind document.Kind, backup string, a document.Access, reason string) {
+	if !p.wantsSchedule(backup) || p.scheduleWaits(accessGoal(kind, backup, n), backup, n) {
+		return
+	}
+	s := document.Step{Kind: kind, Schedule: &document.Schedule{Backup: backup, Access: &a}, Risk: document.Safe, TimeoutSeconds: draft.Seconds(scheduleTimeout), Reason: reason}
+	if b := p.Cluster.Declared.Backup(backup); b != nil {
+		s.Repository = b.Repository
+	} else if len(p.Cluster.Declared.Repositories) > 0 {
+		s.Repository = p.Cluster.Declared.Repositories[0].Name
+	}
+	p.Add(n, s)
+}
+
+func accessGoal(kind document.Kind, backup string, n *cluster.Node) cluster.Goal {
+	return cluster.Goal{Value: fmt.Sprintf("%s the key of the schedule of backup %q on %s", kind, backup, n.Declared.Name)}
+}
+
+// needsLogin is cluster.NeedsLogin with each dump on the node that runs its service now. b may be nil.
+func (p *Planner) needsLogin(b *schema.Backup, n *cluster.Node) bool {
+	if b == nil {
+		return false
+	}
+	placed := backup.BlockView(p.Cluster, *b)
+	return cluster.NeedsLogin(&placed, n.Declared)
+}
+
+// authorize gives a schedule its key, and a login on each node that its runs need.
+func (p *Planner) authorize(b schema.Backup, on *cluster.Node) {
+	if !b.Schedule.Authorize {
+		return
+	}
+	if key := on.Host.Access.Key(p.Cluster.Declared.Cluster.Name, b.Name); key == nil || key.Public == "" {
+		p.addAccess(on, document.Authorize, b.Name, document.Access{On: on.Declared.Name},
+			fmt.Sprintf("Makes an ssh key for the schedule of backup %q. It stays on %s, for root only.", b.Name, on.Declared.Name))
+	}
+	for _, n := range p.Cluster.Nodes {
+		if n.Doubt == nil && p.needsLogin(&b, n) {
+			p.authorizeOn(n, b.Name, on)
+		}
+	}
+}
+
+// serverAccess says which SFTP servers the step that installs a schedule changes, "" for none.
+func (p *Planner) serverAccess(b schema.Backup) string {
+	labels := lists.Filter(b.Places(), func(label string) bool {
+		r := p.Cluster.Declared.Repository(label)
+		return b.Schedule.Authorize && r != nil && strings.HasPrefix(strings.ToLower(r.URL), "sftp:")
+	})
+	if len(labels) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of %s.", words.List(words.Quoted(labels)))
+}
+
+func (p *Planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) {
+	name, host, login := n.Declared.Name, on.Declared.Name, n.Host.Access
+	unmet := func(reason, remedy string) {
+		p.Unmet(cluster.Unmet{Code: diag.ScheduleUnplaced, About: accessGoal(document.Authorize, backup, n), Node: name, Reason: reason, Remedy: remedy})
+	}
+	route := on.Host.Access.Key(p.Cluster.Declared.Cluster.Name, backup).Route(name)
+	switch {
+	case n.Declared.Connection.Local:
+		unmet(fmt.Sprintf("%s has a local connection, so requeen knows no ssh login there that runs on %s could use.", name, host),
+			fmt.Sprintf("Write on = %q in the schedule. Or give %s a connection with ssh.", name, name))
+		return
+	case !isObserved(n):
+		if route == nil {
+			unmet(fmt.Sprintf("%s can't be checked, and scheduled runs have no login there yet.", name), "Bring the host back, then: requeen apply")
+		}
+		return
+	case len(n.Host.HostKeys) == 0:
+		unmet(fmt.Sprintf("%s has no /etc/ssh/ssh_host_*_key.pub, so scheduled runs could not recognize it.", name), "Put the public host keys of its sshd there, then: requeen apply")
+		return
+	}
+	why := cluster.LoginLack(p.Cluster.Declared.Cluster.Name, backup, &on.Host, &n.Host)
+	isUserDeclared := n.Declared.Connection.SSH.User != "" // else each operator may have another one
+	hasOtherLogin := route != nil && (isUserDeclared && route.User != login.User || route.Port != login.Port)
+	if why == "" && hasOtherLogin {
+		why = "your own login there has another user or port"
+	}
+	if why == "" {
+		return
+	}
+	p.addAccess(n, document.Authorize, backup, document.Access{On: host, From: on.Declared.Address, Address: n.Declared.Address, Port: login.Port, User: login.User},
+		fmt.Sprintf("Lets root on %s log in to %s as %s, for the schedule of backup %q: %s. Adds one line to ~%s/.ssh/authorized_keys, valid only from %s.",
+			host, name, login.User, backup, why, login.User, on.Declared.Address))
+}
+
+// revoke removes from a node the lines of schedules that don't need it, and the key of a schedule
+// that stays there without authorize. A schedule that goes takes its key along.
+func (p *Planner) revoke(n *cluster.Node) {
+	cfg, name := p.Cluster.Declared, n.Declared.Name
+	if !isObserved(n) {
+		return
+	}
+	for _, g := range n.Host.Access.Grants {
+		if b := cfg.Backup(g.Backup); g.Cluster == cfg.Cluster.Name && !p.needsLogin(b, n) {
+			p.addAccess(n, document.Revoke, g.Backup, document.Access{On: p.routedFrom(b, name), User: g.User},
+				fmt.Sprintf("No schedule of backup %q needs a key on %s any more. Removes its line from ~%s/.ssh/authorized_keys.", g.Backup, name, g.User))
+		}
+	}
+	for _, b := range cluster.SortedBackups(cfg) {
+		staysWithout := b.Schedule != nil && b.Schedule.On == name && !b.Schedule.Authorize
+		if staysWithout && n.Host.Access.Key(cfg.Cluster.Name, b.Name) != nil {
+			p.addAccess(n, document.Revoke, b.Name, document.Access{On: name}, fmt.Sprintf("The schedule of backup %q no longer has authorize. Removes its ssh key from %s.", b.Name, name))
+		}
+	}
+}
+
+// routedFrom returns the schedule's host if that keeps its key and has a route to the node, else "".
+func (p *Planner) routedFrom(b *schema.Backup, node string) string {
+	if b == nil || b.Schedule == nil || !b.Schedule.Authorize {
+		return ""
+	}
+	on := p.Cluster.Node(b.Schedule.On)
+	if b.Schedule.On == node || !isObserved(on) || on.Host.Access.Key(p.Cluster.Declared.Cluster.Name, b.Name).Route(node) == nil {
+		return ""
+	}
+	return b.Schedule.On
+}

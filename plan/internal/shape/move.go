@@ -1,0 +1,397 @@
+package shape
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/forecast"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/backup"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/newhost"
+	"github.com/requeen/requeen/plan/internal/recovery"
+	"github.com/requeen/requeen/plan/internal/restore"
+	"github.com/requeen/requeen/plan/internal/selection"
+)
+
+// Mover plans the cut-over of a move, and each of its stages.
+type Mover struct {
+	*draft.Draft
+	finder   *latest.Finder
+	restores *restore.Planner
+	data     *data.Planner
+	recovery *recovery.Planner
+	backups  *backup.Planner
+	shape    *Planner
+	ahead    *cluster.Move // whose backup is copied ahead after this plan, or nil
+}
+
+// NewMover returns the Mover that works on the draft of p.
+func NewMover(p *Planner, finder *latest.Finder, r *recovery.Planner, backups *backup.Planner) *Mover {
+	return &Mover{Draft: p.Draft, finder: finder, restores: p.restores, data: p.restores.Data, recovery: r, backups: backups, shape: p}
+}
+
+// moveTimeout stands in the steps of a cut-over. The steps of its stages have their own.
+const moveTimeout = 12 * time.Hour
+
+// FindAhead returns the move for which the plan makes a backup, or nil.
+func (p *Mover) FindAhead() *cluster.Move {
+	if p.In.Move.Ahead && !p.Partial() && p.In.Restore == "" && !p.In.NoLock {
+		p.ahead = p.Cluster.DeclaredMove()
+	}
+	return p.ahead
+}
+
+// AnnounceMove says that the plan's backup is copied ahead afterwards.
+func (p *Mover) AnnounceMove() {
+	m := p.ahead
+	if m == nil {
+		return
+	}
+	if m.Block == "" {
+		p.refuseMove(m, noMoveBlock, addMoveBlock)
+	}
+	if !p.markAhead(m.Block) {
+		return
+	}
+	to := words.Some(m.Targets())
+	text := fmt.Sprintf("Then the same apply copies the data and images of %s ahead to %s, and starts nothing there.", subjectOf(&m.Move), to)
+	if !p.Cluster.Declared.Backup(m.Block).Incremental {
+		text = fmt.Sprintf("Then the same apply loads the images of %s on %s. Data are copied ahead only from a backup with incremental = true.", subjectOf(&m.Move), to)
+	}
+	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets(), Ahead: text + " To move: requeen apply -cut-over"}
+}
+
+// markAhead reports whether the plan makes a backup of a block, and has that store what a copy ahead needs.
+func (p *Mover) markAhead(block string) (isMade bool) {
+	for _, s := range p.Plan.Steps {
+		if s.Backup == block && s.Kind == document.ArchiveData {
+			s.Data.Ahead = true
+		}
+		isMade = isMade || s.Backup == block && s.Kind == document.Verify
+	}
+	return isMade
+}
+
+// subjectOf names what moves.
+func subjectOf(m *state.Move) string {
+	return cmp.Or(words.Some(m.Applications), words.Some(m.Origins()))
+}
+
+func (p *Mover) refuseMove(m *cluster.Move, reason, remedy string) {
+	p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: cluster.Goal{Value: "move " + subjectOf(&m.Move) + " to " + words.Some(m.Targets())}, Reason: words.Sentence(reason), Remedy: remedy})
+}
+
+// CutOver plans a cut-over, or the rest of an interrupted one.
+func (p *Mover) CutOver() {
+	goal := cluster.Goal{Value: "cut over to the new side"}
+	if swarm := p.Cluster.Observed.Swarm; swarm != nil && swarm.Move.IsOpen() {
+		p.continueCutOver(swarm.Move)
+		return
+	}
+	m := p.Cluster.DeclaredMove()
+	switch inTheWay := p.Cluster.MoveInTheWay(); {
+	case inTheWay != nil:
+		p.Unmet(*inTheWay)
+	case !p.Cluster.Usable() && p.Cluster.Declared.DeclaresMove():
+		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "A move needs the old swarm. " + p.Cluster.Condition.Reason,
+			Remedy: "Bring it back first. If the old hosts are lost, remove their blocks and recover: requeen apply"})
+	case m == nil:
+		p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: goal, Reason: "Nothing is to move: no node replaces one that still runs, and every application is on the node that takes it." + p.unknownTaken(),
+			Remedy: `Write replaces = ["OLD"] into the block of the new node, or takes = ["APPLICATION"]. If the move is done, remove the block of the old node.`})
+	default:
+		if p.checkMove(m); len(p.Plan.Unmet) == 0 {
+			p.cutOverSteps(&m.Move, state.MoveStopping)
+			p.moveHazards(m)
+			p.warnOfAdaptations(m)
+		}
+	}
+}
+
+// unknownTaken returns a sentence about the names in takes that no application has, or "".
+func (p *Mover) unknownTaken() string {
+	known := p.Cluster.ApplicationNames()
+	for _, n := range p.Cluster.Declared.Nodes {
+		if unknown := lists.Filter(n.Takes, func(name string) bool { return !slices.Contains(known, name) && p.Cluster.Application(name) == nil }); len(unknown) > 0 {
+			return fmt.Sprintf(" There is no application %s, only %s.", words.List(unknown), words.Few(known, selection.MostApplications))
+		}
+	}
+	return ""
+}
+
+func (p *Mover) continueCutOver(m *state.Move) {
+	from := m.Phase
+	if from == state.MoveStopping || from == state.MoveReturning {
+		from = state.MoveStopping
+		p.moveStep(document.GoBack, m.Origins(), document.Interrupts, "A cut-over was interrupted. Starts the applications on %s again, so that it can begin anew", words.Some(m.Origins()))
+	}
+	switch next := words.Some(m.Targets()); {
+	case from == state.MoveStopping && m.HasStarted:
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.MoveLoses, Text: "What was written on " + next + " since the cut-over does not come back, and is moved aside there.",
+			Remedy: "Copy what you need from the volumes there, then approve this code."})
+	case from == state.MoveStarting && m.LacksData:
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.MoveLoses, Text: "The last run has reported data that " + next + " did not get. This plan does not bring them.",
+			Remedy: "If you can do without them, approve this code. To return to the old side: requeen abandon"})
+	}
+	p.cutOverSteps(m, from)
+	p.Plan.Move.Continues = m.ID
+}
+
+func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
+	old, next := words.Some(m.Origins()), words.Some(m.Targets())
+	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets()}
+	p.Plan.Expires, p.Plan.Applications = p.Plan.PlannedAt.Add(document.Expiry), forecast.Move(p.Cluster, m, p.In.Move.Arriving)
+	joins, starts, retires := "", fmt.Sprintf("Restores what has changed on %s, and starts the applications there", next), "Makes a backup"
+	switch {
+	case m.Whole:
+		starts = fmt.Sprintf("Recovers the swarm on %s, and transfers only what has changed since the copy", next)
+		retires = fmt.Sprintf("Removes the schedule from %s. Makes the first backup of %s, and installs the schedule there", old, next)
+	case m.ReplacesNodes():
+		joins = fmt.Sprintf("Lets %s join the swarm without tasks. ", next)
+		retires = fmt.Sprintf("Takes %s out of the swarm. Makes a backup, and moves the schedule if it was there", old)
+	}
+	if from == state.MoveStopping {
+		p.moveStep(document.CatchUp, m.Targets(), document.Safe, "Makes a backup, copies what has changed to %s, and checks that it can be restored there. The applications run on", next)
+		p.moveStep(document.StopOld, m.Origins(), document.Interrupts, "%sStops %s, so that none starts again by itself. Then backs up their last writes", joins, stoppedWords(m))
+	}
+	if from != state.MoveRetiring {
+		failure := "If one does not run, the old side starts again"
+		if from != state.MoveStopping {
+			failure = "If one does not run, the cut-over stays open"
+		}
+		p.moveStep(document.StartNew, m.Targets(), document.Interrupts, "%s. Data that are in their way there are moved aside. Waits for all that ran before. %s", starts, failure)
+	}
+	p.moveStep(document.RetireOld, m.Origins(), document.Safe, "%s. The data on %s stay as they are", retires, old)
+}
+
+func stoppedWords(m *state.Move) string {
+	names := lists.Map(m.Stopped(), func(s state.MovedService) string { return s.Name })
+	text := words.Count(len(names), "service", "services")
+	if len(m.Containers) > 0 {
+		text += " and " + words.Count(len(m.Containers), "container", "containers")
+	}
+	if names = append(names, lists.Map(m.Containers, func(c state.MovedContainer) string { return c.Name })...); len(names) > 0 {
+		text += " (" + words.Few(names, 8) + ")"
+	}
+	return text
+}
+
+// moveStep adds a step of a cut-over. Its nodes may be incoming ones, which the simulation does not know.
+func (p *Mover) moveStep(kind document.Kind, nodes []string, risk document.Risk, format string, args ...any) {
+	p.Plan.Steps = append(p.Plan.Steps, document.Step{ID: len(p.Plan.Steps) + 1, Kind: kind, Node: nodes[0], With: slices.Clip(nodes[1:]), Risk: risk, Margin: p.Was,
+		TimeoutSeconds: draft.Seconds(moveTimeout), Reason: words.Sentence(fmt.Sprintf(format, args...))})
+}
+
+// CutOverSummary is the plan of a cut-over in one line.
+func (p *Mover) CutOverSummary() string {
+	if m := p.Plan.Move; m != nil {
+		return fmt.Sprintf("cut over from %s to %s; the applications are down meanwhile", words.Some(m.From), words.Some(m.To))
+	}
+	return "no cut-over (" + strings.Join(draft.CodesOf(p.Plan.Unmet), ", ") + ")"
+}
+
+const (
+	noMoveBlock  = "A move goes through a backup of all applications, and no block makes one."
+	addMoveBlock = "Add these lines to a backup block: incremental = true, applications {}"
+)
+
+// checkMove refuses a move that would lose writes, or that the new side can't take.
+func (p *Mover) checkMove(m *cluster.Move) {
+	if m.Block == "" {
+		p.refuseMove(m, noMoveBlock, addMoveBlock)
+		return
+	}
+	if resting := p.Cluster.AtRest(); len(resting)+len(p.Cluster.PendingRestores()) > 0 {
+		p.refuseMove(m, "A backup or a restore is at work, or was interrupted.", "Wait for it, or finish it: requeen apply")
+	}
+	p.checkOrigins(m)
+	if p.checkTargets(m); len(p.Plan.Unmet) == 0 {
+		p.compareTargets(m)
+	}
+	for _, s := range m.Stopped() {
+		if db := p.Cluster.AnonymousDatabaseOf(s.Name); db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
+			p.refuseMove(m, "The service "+db.Reason(), db.Remedy()+".")
+		}
+	}
+	for _, db := range p.Cluster.Inventory().Homeless {
+		if slices.Contains(m.Users, p.Cluster.ApplicationOf(db.Name)) {
+			p.refuseMove(m, fmt.Sprintf("The database of %s lies in no volume, and would be lost with its container", db.Name), "Dump the database, mount a named volume for its files, and load the dump.")
+		}
+	}
+	for _, id := range m.StoredSources() {
+		if p.Cluster.HasLogInContainer(m.Block, id) {
+			p.refuseMove(m, "The SQLite file "+id+" is mounted alone, so its latest writes are in a container that does not move",
+				"Stop the container with docker stop. If it still has the -wal file, copy that beside the database with docker cp -a. Then mount their directory instead.")
+		}
+	}
+	for _, r := range forecast.Observed(p.Cluster).Results() {
+		if r.Outcome == document.WithoutData && m.Stops(r.Name) && slices.Contains(m.Targets(), r.Homes[0].Name) {
+			p.refuseMove(m, r.Name+" "+r.Text+" The move would replace those data.", r.Remedy)
+		}
+	}
+	if len(m.Applications) > 0 {
+		p.checkTaken(m)
+	}
+}
+
+func (p *Mover) checkOrigins(m *cluster.Move) {
+	for _, name := range m.Origins() {
+		n := p.Cluster.Node(name)
+		if n.Doubt != nil || n.Entry == nil || n.Host.Storage == nil {
+			p.refuseMove(m, name+" can't be checked, or is not in the swarm", fmt.Sprintf("Bring it back. If it is lost, remove its block. To see what is wrong with %s: requeen status", name))
+			continue
+		}
+		for _, o := range n.Host.Storage.Containers {
+			isStopped := m.Stops(o.Service) || slices.ContainsFunc(m.Containers, func(c state.MovedContainer) bool { return c.Name == o.Name && c.Node == name })
+			if o.Running && !isStopped && p.Cluster.WritesToMoved(m, name, o) {
+				p.refuseMove(m, fmt.Sprintf("%s on %s writes to data that move, and the move would not stop it", cmp.Or(o.Service, o.Name), name),
+					"Wait until it ends, or stop it. If it belongs to another application, move that one too.")
+			}
+		}
+	}
+	if !m.Whole {
+		return
+	}
+	for _, e := range p.Cluster.Strangers() {
+		if !e.Down() {
+			p.refuseMove(m, fmt.Sprintf("The node %s is not in the configuration, so its data would stay behind", e.Hostname), "Declare it, and name it in replaces of a new node.")
+		}
+	}
+}
+
+func (p *Mover) checkTargets(m *cluster.Move) {
+	for _, name := range m.Targets() {
+		if n := p.Cluster.Node(name); n != nil {
+			if n.Doubt != nil || n.Entry == nil || !n.Entry.TakesTasks() || n.Host.Storage == nil {
+				p.refuseMove(m, name+" is not in the swarm, takes no tasks, or can't be checked", "Let it join first: requeen apply")
+			}
+			continue
+		}
+		switch h := lists.Pointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == name }); {
+		case h == nil:
+			p.refuseMove(m, name+" was not observed", "Plan where the hosts can be reached: requeen plan -cut-over")
+		case h.Problem != nil:
+			p.refuseMove(m, name+": "+h.Problem.Text, cmp.Or(h.Problem.Remedy, "Make the host reachable."))
+		case !h.Fresh():
+			p.refuseMove(m, name+" is in a swarm, or its Docker does not answer", fmt.Sprintf("A new host needs Docker and nothing else. If the swarm on %s is not needed, type there: docker swarm leave --force", name))
+		}
+	}
+}
+
+// compareTargets compares each new host with the one whose applications it gets.
+func (p *Mover) compareTargets(m *cluster.Move) {
+	containers := p.Cluster.ContainersOf(*p.Cluster.Declared.Backup(m.Block))
+	for _, moved := range m.Nodes {
+		h := lists.Pointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == moved.To })
+		if n := p.Cluster.Node(moved.To); n != nil {
+			h = &n.Host
+		}
+		s := newhost.Succession{Cluster: p.Cluster.Declared.Cluster, Host: h,
+			Old:      state.BackupNode{Name: moved.Name, NodeID: moved.ID, Setup: p.Cluster.Node(moved.Name).Host.Setup()},
+			Services: lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool { return m.ReplacesNodes() || m.Whole || m.Stops(a.Name) }),
+			Containers: lists.Filter(containers, func(c state.BackupContainer) bool {
+				return slices.ContainsFunc(m.Containers, func(o state.MovedContainer) bool { return o.Name == c.Name && o.Node == c.Node })
+			})}
+		for _, d := range p.Cluster.MovableSources(m) {
+			if d.Node != moved.Name || !slices.Contains(m.Sources, d.ID()) {
+				continue
+			}
+			s.HasData = true
+			if h.Storage != nil && h.Storage.Volume(d.Volume) != nil && !d.Shared {
+				p.Hazard(diag.VolumeInTheWay, 0, "", "%s has a volume %s already. Its files are moved aside", h.Name, d.Volume)
+			}
+		}
+		for _, u := range p.data.Places.CompareHost(s) {
+			p.Unmet(u)
+		}
+	}
+}
+
+// checkTaken refuses applications that would not find their place on the node that takes them.
+func (p *Mover) checkTaken(m *cluster.Move) {
+	target := p.Cluster.Node(m.Targets()[0])
+	if target.Entry == nil {
+		return
+	}
+	name := target.Declared.Name
+	for _, s := range m.Services {
+		placed := m.Placed(s.Constraints, map[string]state.SwarmNode{name: *target.Entry})
+		if unfulfilled := state.Unfulfilled(target.Entry, placed); len(unfulfilled) > 0 {
+			p.refuseMove(m, fmt.Sprintf("%s does not fulfil %s of the service %s", name, words.List(unfulfilled), s.Name), "Give the node that label or role, or remove the constraint.")
+		}
+	}
+	for _, c := range m.Containers {
+		if target.Host.Storage.Container(c.Name) != nil {
+			p.refuseMove(m, fmt.Sprintf("%s has a container %s already", name, c.Name), "Remove or rename it.")
+		}
+	}
+	for _, d := range p.Cluster.MovableSources(m) {
+		others := lists.Filter(d.Applications, func(application string) bool {
+			users := lists.Filter(d.Services, func(name string) bool { return p.Cluster.ApplicationOf(name) == application })
+			areAllTaken := len(users) > 0 && !slices.ContainsFunc(users, func(name string) bool { return !slices.Contains(m.Applications, name) })
+			return !slices.Contains(m.Applications, application) && !areAllTaken
+		})
+		switch {
+		case !slices.Contains(m.Sources, d.ID()):
+		case len(others) > 0:
+			p.refuseMove(m, fmt.Sprintf("%s also belongs to %s", d.ID(), words.List(others)), "Name them in takes too.")
+		case !d.Found:
+			p.refuseMove(m, fmt.Sprintf("The block of %s names the node %s, where later backups would read old data", d.ID(), d.Node), "Remove that block for the move, and declare it again with the new node.")
+		case len(p.Cluster.WritersOf(name, d.Volume, d.Path)) > 0:
+			p.refuseMove(m, fmt.Sprintf("%s has other data in the place of %s, which are in use", name, d.ID()), "Stop the containers that use them, or choose another node.")
+		}
+	}
+}
+
+// moveHazards names what the new side does not get. Each needs an approval.
+func (p *Mover) moveHazards(m *cluster.Move) {
+	p.Plan.Move.Losses = slices.Concat(m.Behind, m.Vanishing)
+	if len(m.Behind) > 0 {
+		p.Hazard(diag.NotMoved, 0, "", "Backup %q does not hold %s. That stays on %s", m.Block, words.Few(m.Behind, 20), words.Some(m.Origins()))
+	}
+	if len(m.Vanishing) > 0 {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotMoved,
+			Text:   fmt.Sprintf("A service with several tasks gets new anonymous volumes, as in a deployment. These start empty, on either side: %s.", words.Few(m.Vanishing, 20)),
+			Remedy: "If the files matter, mount a named volume at that path first. Otherwise approve this code."})
+	}
+}
+
+// warnOfAdaptations names the services that get a named volume, and those that name a node whose ID does not move.
+// Only the manager from which a new swarm is made keeps its ID.
+func (p *Mover) warnOfAdaptations(m *cluster.Move) {
+	for _, s := range m.Services {
+		for _, target := range slices.Sorted(maps.Keys(s.Anonymous)) {
+			p.Plan.Hazards = append(p.Plan.Hazards, data.VolumeHazard(state.ServiceVolume{Service: s.Name, Target: target}))
+		}
+	}
+	for _, n := range m.Nodes {
+		verb := "does not get"
+		if m.Whole && p.Cluster.Node(n.Name).IsManager() {
+			if verb = "may not get"; len(p.Cluster.Managers()) == 1 {
+				continue
+			}
+		}
+		var pinned []string
+		for _, s := range m.Services {
+			if slices.ContainsFunc(s.Constraints, func(c string) bool { return strings.Contains(c, n.ID) }) {
+				pinned = append(pinned, s.Name)
+			}
+		}
+		if len(pinned) > 0 {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
+				Text:   fmt.Sprintf("%s %s the node ID of %s. requeen changes the constraints that name it, in %s.", n.To, verb, n.Name, words.Few(pinned, 8)),
+				Remedy: "A panel or a stack file keeps the old ID, so its next deployment would go wrong. Enter the new ID there. The cut-over prints it at its end."})
+		}
+	}
+}

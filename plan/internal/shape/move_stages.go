@@ -1,0 +1,397 @@
+package shape
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/backup"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/plan/internal/selection"
+	"github.com/requeen/requeen/schema"
+)
+
+// staging plans a stage of a move with the steps of backups, recoveries and restores.
+type staging struct {
+	*Mover
+	move *state.Move
+}
+
+func (p *Mover) MoveStage() {
+	s := staging{p, p.In.Move.Record}
+	stage := p.In.Move.Stage
+	p.Plan.Move = &document.Move{From: s.move.Origins(), To: s.move.Targets(), Stage: stage}
+	if stage == document.StageRestore && s.move.Whole {
+		s.recoverSwarm()
+		return
+	}
+	if !p.Cluster.Usable() || p.Cluster.Through() == nil {
+		s.refuse(diag.NotHealthy, p.Cluster.Condition.Reason, "To see what is wrong: requeen status")
+		return
+	}
+	switch stage {
+	case document.StageBackup, document.StageLast:
+		s.backUp(stage == document.StageLast)
+	case document.StageAhead:
+		s.copyAhead()
+	case document.StageJoin:
+		s.join()
+	case document.StageRestore:
+		s.restore()
+	case document.StageStart:
+		s.start()
+	case document.StageReturn:
+		s.data.Await(data.Restore{ID: s.move.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}}, Through: p.Cluster.Through(), Wait: s.wait(nil)})
+	case document.StageRetire:
+		s.expel(s.move.Origins())
+	case document.StageExpel:
+		s.expel(s.move.Targets())
+	}
+}
+
+func (s staging) refuse(code, reason, remedy string) {
+	s.Unmet(cluster.Unmet{Code: code, About: cluster.Goal{Value: "move " + subjectOf(s.move) + " to " + words.Some(s.move.Targets())}, Reason: words.Sentence(reason), Remedy: remedy})
+}
+
+// backUp makes a backup that stops no manager. The last one copies the swarm before the applications are stopped, so
+// that a recovery sees them run.
+func (s staging) backUp(isLast bool) {
+	n := lists.Find(s.Cluster.Needs(s.In.Now, func(string) bool { return true }), func(n *cluster.Need) bool { return n.Block.Name == s.move.Block })
+	m := s.Cluster.DeclaredMove()
+	switch {
+	case n == nil || m == nil || isLast && !isSameMove(&m.Move, s.move):
+		s.refuse(diag.MoveUnfit, "The configuration or the applications have changed", "Plan again: requeen plan -cut-over")
+		return
+	case n.Repo == nil:
+		s.Unmet(s.Cluster.UnusableRepository(n))
+		return
+	}
+	n.Block.Consistency, n.Block.Drill, n.Reason = schema.ConsistencyLive, nil, backup.NeededByMove
+	if isLast {
+		s.limitToLast(n, m)
+	}
+	if s.backups.MayStore(n); n.Unmet {
+		return
+	}
+	s.backups.Backup(n)
+	if !isLast {
+		s.markAhead(n.Block.Name)
+	} else if at := slices.IndexFunc(s.Plan.Steps, document.Step.BeginsBackup); at > 0 {
+		s.Plan.Steps = slices.Concat(s.Plan.Steps[at:at+1], s.Plan.Steps[:at], s.Plan.Steps[at+1:])
+		for i := range s.Plan.Steps {
+			s.Plan.Steps[i].ID = i + 1
+		}
+	}
+}
+
+// isSameMove reports whether two records stop the same things, and move the same data.
+func isSameMove(a, b *state.Move) bool {
+	isSameService := func(x, y state.MovedService) bool {
+		return x.Name == y.Name && x.Scale == y.Scale && maps.Equal(x.Anonymous, y.Anonymous)
+	}
+	isSameContainer := func(x, y state.MovedContainer) bool { return x.Name == y.Name && x.Node == y.Node }
+	return slices.Equal(a.Sources, b.Sources) && slices.EqualFunc(a.Stopped(), b.Stopped(), isSameService) && slices.EqualFunc(a.Containers, b.Containers, isSameContainer)
+}
+
+// limitToLast leaves out what needs a running service, and runs no command: the applications are stopped.
+func (s staging) limitToLast(n *cluster.Need, m *cluster.Move) {
+	if !m.Whole && len(m.Users) > 0 {
+		n.MakeQuick(lists.Map(m.Users, func(name string) string { return selection.ApplicationPrefix + name }))
+	}
+	var sources []*cluster.Source
+	for _, d := range s.Cluster.SourcesOf(m.Block) {
+		own := *d
+		isMoved := slices.Contains(s.move.StoredSources(), d.ID())
+		hasCommands := d.Before != nil || d.After != nil || len(d.Quiesce) > 0
+		switch {
+		case isMoved && hasCommands:
+			own.Before, own.After, own.Quiesce, own.Consistency = nil, nil, nil, state.DataLive
+		case isMoved:
+		case hasCommands || !m.CanRead(d) || !slices.Contains(n.Sources, d) || slices.Contains(m.Behind, d.ID()):
+			continue
+		}
+		own.IsOptional = !isMoved
+		sources = append(sources, &own)
+	}
+	n.Sources = sources
+}
+
+// source returns the backup that the new side gets: the last one, or before the cut-over the newest.
+func (s staging) source() *lineage.Candidate {
+	c, why := s.finder.NewestUsable(func(b *state.Backup) bool { return b.Backup == s.move.Block && !b.IsPartial() }), "there is no backup to copy"
+	if s.move.Backup != "" {
+		c, why = s.finder.BackupNamed(s.move.Backup)
+	}
+	if c != nil {
+		why = s.finder.Unreadable(c)
+	}
+	if why != "" {
+		s.refuse(diag.BackupUnfit, words.Capital(why), diag.Remedy(diag.BackupUnfit))
+		return nil
+	}
+	return c
+}
+
+// redirected returns a restore of the moved data and images onto the new nodes. Its From is nil where there can be none.
+func (s staging) redirected() data.Restore {
+	c := s.source()
+	if c == nil {
+		return data.Restore{}
+	}
+	for _, n := range s.targets() {
+		if n == nil || n.Doubt != nil || n.Host.Storage == nil {
+			s.refuseTarget(n)
+			return data.Restore{}
+		}
+	}
+	s.Cluster.Redirect(s.move.Successors())
+	c, unread := s.restores.Inner.WithInner(c, s.move.Inner)
+	if lacking := slices.DeleteFunc(slices.Clone(s.move.Inner), c.Backup.Holds); unread == nil && len(lacking) > 0 && s.move.Backup != "" {
+		s.refuse(diag.MoveUnfit, words.Some(lacking)+" can't be restored apart from "+words.Some(s.move.Divided), "Move all applications that use that directory.")
+		return data.Restore{}
+	}
+	list, u := s.data.Places.Restorable(c, func(id string) bool {
+		held := c.Backup.Source(id)
+		return slices.Contains(s.move.Sources, id) && !held.Shared && (!held.Missing || s.move.Backup != "")
+	})
+	if u = cmp.Or(unread, u); u != nil {
+		s.Unmet(*u)
+		return data.Restore{}
+	}
+	r := data.Restore{ID: s.data.NewRestoreID(c), From: c, List: list, To: s.destination(), Replace: true, Through: s.Cluster.Through()}
+	s.chooseImages(c, r.To)
+	if u := s.data.Images.GoneImages(cluster.Goal{}); u != nil {
+		s.refuse(u.Code, u.Reason, u.Remedy)
+		return data.Restore{}
+	}
+	r.Images = s.data.Images.ImageLoads(c.Backup, r.To, func(id string) bool {
+		reference := c.Backup.Source(id).Image.Reference
+		return len(data.UsersOfImage(r.To, reference)) > 0 || slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Image == reference && s.moves(o) })
+	}, true)
+	return r
+}
+
+// chooseImages decides on the images of the services that the move stops. The copy ahead has to bring them all.
+func (s staging) chooseImages(c *lineage.Candidate, to *data.Target) {
+	var names, required []string
+	for _, o := range s.move.Stopped() {
+		if names = append(names, o.Name); o.Ran && s.In.Move.Stage == document.StageAhead {
+			required = append(required, o.Name)
+		}
+	}
+	s.data.Images.ChooseImages(c, to, names, required)
+}
+
+func (s staging) refuseTarget(n *cluster.Node) {
+	switch {
+	case n == nil:
+		s.refuse(diag.MoveUnfit, "The configuration does not declare the new nodes any more", "Declare them again, or give the move up: requeen abandon")
+	case n.Doubt != nil:
+		s.Unmet(*n.Doubt)
+	case n.Host.Problem != nil:
+		s.refuse(cmp.Or(n.Host.Problem.Code, diag.HostUnreachable), n.Declared.Name+": "+n.Host.Problem.Text, n.Host.Problem.Remedy)
+	default:
+		s.refuse(diag.EngineUnanswered, "Docker does not answer on "+n.Declared.Name, "Install and start it there. If that host is in another swarm, let it leave.")
+	}
+}
+
+func (s staging) targets() []*cluster.Node { return lists.Map(s.move.Targets(), s.Cluster.Node) }
+
+func (s staging) moves(held state.BackupContainer) bool {
+	return slices.ContainsFunc(s.move.Containers, func(c state.MovedContainer) bool { return c.Name == held.Name && c.Node == held.Node })
+}
+
+// predecessors returns the entries of the nodes that a new one replaces.
+func (s staging) predecessors(n *cluster.Node) (entries []*state.SwarmNode) {
+	for _, old := range s.move.Nodes {
+		if e := s.Cluster.EntryOf(old.ID); e != nil && old.To == n.Declared.Name {
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
+
+// destination returns the swarm as it is after the move, with the services that leave the old nodes.
+func (s staging) destination() *data.Target {
+	d, entries := &data.Target{Known: true, Arriving: s.targets()}, map[string]state.SwarmNode{}
+	for _, n := range s.Cluster.Nodes {
+		isTarget := slices.Contains(s.move.Targets(), n.Declared.Name)
+		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: inherited(n, s.predecessors(n)).Labels}
+		if n.Entry != nil {
+			entry = *n.Entry
+		}
+		if stays := s.move.Successors()[n.Declared.Name] == "" && entry.TakesTasks(); isTarget || stays {
+			d.Nodes, entries[n.Declared.Name] = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: true}), entry
+		}
+	}
+	for _, a := range s.Cluster.Observed.Swarm.Applications {
+		isLeaving := func(t state.PlannedTask) bool {
+			return slices.ContainsFunc(s.move.Nodes, func(n state.MovedNode) bool { return n.ID == t.NodeID })
+		}
+		isListed := slices.ContainsFunc(s.move.Services, func(o state.MovedService) bool { return o.Name == a.Name })
+		if s.move.Whole || isListed || s.move.ReplacesNodes() && slices.ContainsFunc(a.Tasks, isLeaving) {
+			a.Constraints, a.Tasks = s.move.Placed(state.OwnConstraints(a.Constraints), entries), nil
+			d.Services = append(d.Services, a)
+		}
+	}
+	return d
+}
+
+func (s staging) copyAhead() {
+	r := s.redirected()
+	if r.From == nil {
+		return
+	}
+	for _, load := range r.Images {
+		load.Fills = len(s.move.Applications) > 0 // other applications of that node may use the tag
+		s.data.LoadImageStep(r, load)
+	}
+	for _, n := range s.targets() {
+		work := document.AheadWork{Pulls: s.pulls(n, r.From.Backup)}
+		for _, d := range r.List {
+			if d.Node == n && d.Held.Inside == nil {
+				work.Copies = append(work.Copies, document.DataRestore{Kind: d.Held.Kind, Name: d.Held.Name, Volume: d.Place.Volume, Path: d.Place.Path})
+			}
+		}
+		id := s.data.Step(n, document.CopyAhead, document.Safe, moveTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "Brings the copies on %s to the state of backup %s", n.Declared.Name, r.From.Backup.ID)
+		s.Plan.Steps[id-1].Repository, s.Plan.Steps[id-1].Ahead = r.From.Repository, &work
+	}
+}
+
+// pulls returns the digests of the images that run on a node's predecessors, and that only registries have.
+func (s staging) pulls(n *cluster.Node, b *state.Backup) (digests []string) {
+	for _, old := range s.move.Nodes {
+		from := s.Cluster.Node(old.Name)
+		if old.To != n.Declared.Name || from == nil || from.Host.Storage == nil {
+			continue
+		}
+		for _, c := range from.Host.Storage.Containers {
+			isMoved := len(s.move.Applications) == 0 || slices.Contains(s.move.Applications, c.Application()) || slices.Contains(s.move.Applications, c.Service)
+			isHeld := slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
+			image := from.Host.Storage.Resolve(c.ImageID)
+			if c.Running && isMoved && !isHeld && image != nil && len(image.Digests) > 0 && n.Host.Storage.Resolve(image.Digests[0]) == nil {
+				digests = lists.AppendNew(digests, image.Digests[0])
+			}
+		}
+	}
+	return digests
+}
+
+func (s staging) join() {
+	shape := &shaping{Planner: s.shape, left: map[string]bool{}}
+	for _, n := range s.targets() {
+		if n == nil || !n.Fresh() {
+			s.refuseTarget(n)
+		} else if u := hosts.Unjoinable(s.Cluster, n); u != nil {
+			s.refuse(u.Code, u.Reason, u.Remedy)
+		} else {
+			n.Declared.Availability = schema.AvailabilityPause
+			shape.join(n, "It takes no task before it has its data", s.predecessors(n))
+		}
+	}
+}
+
+// restore puts the data into their places on nodes of the living swarm.
+func (s staging) restore() {
+	r := s.redirected()
+	if r.From == nil {
+		return
+	}
+	s.data.Swap(r)
+	if stopped := lists.Map(s.move.Stopped(), func(o state.MovedService) string { return o.Name }); len(stopped) > 0 {
+		s.data.AdaptStep(r, stopped)
+	}
+}
+
+// recoverSwarm restores the backup that is asked for. Without one it continues that recovery.
+func (s staging) recoverSwarm() {
+	if s.In.Restore != "" {
+		s.recovery.RestoreAsked()
+	} else {
+		s.recovery.ClimbLadder()
+		s.recovery.RejoinNodes()
+		s.restores.ContinueRestores()
+	}
+	s.recovery.PlanChecks()
+}
+
+// start makes the containers on the new nodes of a living swarm, and waits for all.
+func (s staging) start() {
+	c := s.source()
+	if c == nil {
+		return
+	}
+	s.chooseImages(c, s.data.Places.LiveTarget(c.Backup))
+	r := data.Restore{ID: s.data.ContainersRestoreID(c), From: c, Through: s.Cluster.Through()}
+	if !s.move.Whole {
+		s.Cluster.Redirect(s.move.Successors())
+		for _, held := range lists.Filter(c.Backup.Containers, s.moves) {
+			if n := s.Cluster.Successor(held.Node, held.NodeID); n != nil {
+				r.Containers = append(r.Containers, data.Container{Held: held, Node: n})
+			}
+		}
+		s.data.Define(r)
+	}
+	r.Containers, r.Wait = nil, s.wait(s.move.Successors()) // the record knows which ran steadily
+	s.data.Await(r)
+}
+
+// wait returns what has to run on the nodes that successors name, or for nil on the old ones.
+func (s staging) wait(successors map[string]string) (wait document.ServiceWait) {
+	for _, o := range s.move.Services {
+		if o.Ran {
+			wait.Services = append(wait.Services, o.Name)
+		}
+		for _, volume := range o.Volumes {
+			wait.Volumes = append(wait.Volumes, document.VolumeAt{Volume: volume, Node: cmp.Or(successors[o.Home], o.Home)})
+		}
+	}
+	for _, c := range s.move.Containers {
+		if c.IsSteady && (c.IsHeld || successors == nil) {
+			wait.Containers = append(wait.Containers, document.ContainerAt{Name: c.Name, Node: cmp.Or(successors[c.Node], c.Node), Unhealthy: c.Unhealthy})
+		}
+	}
+	return wait
+}
+
+// expel takes nodes out of the swarm, the leader last.
+func (s staging) expel(names []string) {
+	shape := &shaping{Planner: s.shape, left: map[string]bool{}}
+	var list []*cluster.Node
+	for _, name := range names {
+		n := s.Cluster.Node(name)
+		if n == nil {
+			continue
+		}
+		if old := lists.Find(s.move.Nodes, func(o state.MovedNode) bool { return o.Name == name }); n.Entry == nil && n.Fresh() {
+			n.Entry = s.Cluster.EntryOf(old.ID) // it has left already
+		}
+		if n.Entry != nil && n.Entry.Leader {
+			list = append(list, n)
+		} else if n.Entry != nil {
+			list = slices.Insert(list, 0, n)
+		}
+	}
+	for _, n := range list {
+		if cluster.IsVoter(n.Entry) {
+			if u := shape.undemotable(n.Entry, n, false); u != nil {
+				s.refuse(u.Code, u.Reason, u.Remedy)
+				return
+			}
+			shape.at(n.Entry, n, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "%s", shape.demoted(n.Entry))
+		}
+		if n.Host.Engine.Active() {
+			shape.at(n.Entry, n, document.Step{Kind: document.Leave, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(leaveTimeout)}, "%s leaves the swarm", n.Declared.Name)
+		}
+		shape.at(n.Entry, n, document.Step{Kind: document.RemoveNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)}, "Removes the entry of %s", n.Declared.Name)
+	}
+}
