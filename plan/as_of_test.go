@@ -4,31 +4,32 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
 // TestAsOfWritesNothing plans every case again with -as-of, which must also restore no less.
 func TestAsOfWritesNothing(t *testing.T) {
-	for _, g := range goldens() {
-		if g.backup || g.prune || g.later != nil { // these never get the flag
+	for _, g := range plantest.Goldens() {
+		if g.Backup || g.Prune || g.Later != nil { // these never get the flag
 			continue
 		}
-		in := g.input(t)
+		in := g.Input(t)
 		present, err := plan.Build(in)
 		if err != nil {
 			t.Fatal(err)
 		}
-		in = g.input(t)
+		in = g.Input(t)
 		in.AsOf = "/snapshot"
 		past, err := plan.Build(in)
 		switch {
 		case err != nil:
-			t.Errorf("%s: %v", g.name, err)
+			t.Errorf("%s: %v", g.Name, err)
 		case slices.ContainsFunc(past.Steps, plan.Step.Writes):
-			t.Errorf("%s writes: %s", g.name, stepsOf(past))
+			t.Errorf("%s writes: %s", g.Name, plantest.StepsOf(past))
 		case present.Recovery.MakesCluster() != past.Recovery.MakesCluster(),
 			slices.ContainsFunc(present.Steps, plan.Step.RestoresData) != slices.ContainsFunc(past.Steps, plan.Step.RestoresData):
-			t.Errorf("%s has the steps %s, and without -as-of %s", g.name, stepsOf(past), stepsOf(present))
+			t.Errorf("%s has the steps %s, and without -as-of %s", g.Name, plantest.StepsOf(past), plantest.StepsOf(present))
 		}
 	}
 }

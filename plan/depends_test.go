@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -60,21 +61,21 @@ func TestNeeds(t *testing.T) {
 // Every plan's needs point back, and no step but the first of its kind stands alone
 // where managers are touched: what touches the quorum is one chain.
 func TestNeedsPointBack(t *testing.T) {
-	for _, g := range goldens() {
-		p, err := plan.Build(g.input(t))
+	for _, g := range plantest.Goldens() {
+		p, err := plan.Build(g.Input(t))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i, needs := range p.Needs() {
 			for _, n := range needs {
 				if n.Step >= p.Steps[i].ID || n.Step < 1 {
-					t.Errorf("%s: step %d waits for step %d", g.name, p.Steps[i].ID, n.Step)
+					t.Errorf("%s: step %d waits for step %d", g.Name, p.Steps[i].ID, n.Step)
 				}
 			}
 			if s := p.Steps[i]; i > 0 && s.Kind == plan.Stop && len(needs) == 0 {
 				for _, before := range p.Steps[:i] {
 					if before.Kind == plan.Stop || before.Kind == plan.Start {
-						t.Errorf("%s: step %d stops %s and waits for nothing", g.name, s.ID, s.Node)
+						t.Errorf("%s: step %d stops %s and waits for nothing", g.Name, s.ID, s.Node)
 					}
 				}
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -22,7 +23,7 @@ import (
 func shaped(t *testing.T) (*schema.Config, *state.State) {
 	t.Helper()
 	yes, limit, expiry, snapshot, slow, heartbeat, election, dispatcher := true, int64(5), 2160*time.Hour, uint64(10000), uint64(500), 1, 10, 5*time.Second
-	st := observed(3)
+	st := plantest.Observed(3)
 	st.Swarm.Autolock, st.Swarm.UnlockKeyKnown = true, true
 	st.Swarm.Settings = &state.SwarmSettings{TaskHistoryLimit: limit, CertExpiry: expiry, SnapshotInterval: snapshot, LogEntriesForSlowFollowers: slow,
 		HeartbeatTick: heartbeat, ElectionTick: election, DispatcherHeartbeat: dispatcher, DataPathPort: 4789, DefaultAddrPool: []string{"10.0.0.0/8"}, DefaultAddrPoolMaskLength: 24}
@@ -33,7 +34,7 @@ func shaped(t *testing.T) (*schema.Config, *state.State) {
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
 		h.SwarmDir.ListenAddr, h.SwarmDir.AdvertiseAddr = "0.0.0.0:2377", h.Address+":2377"
-		m := member(st, h.Name)
+		m := plantest.Member(st, h.Name)
 		m.Labels = map[string]string{"zone": h.Name}
 		cfg.Nodes = append(cfg.Nodes, schema.Node{Name: h.Name, Address: h.Address, Role: m.Role, Availability: "active",
 			Labels: maps.Clone(m.Labels), Connection: schema.Connection{SSH: schema.Target{User: "root", Host: h.Address}}})
@@ -52,7 +53,7 @@ func TestDifferences(t *testing.T) {
 		remedy string
 		steps  string // that reach it, empty where the plan names it as unmet
 	}{
-		"availability": {func(_ *schema.Config, st *state.State) { member(st, "m2").Availability = "drain" }, "m2", diag.NodeDiffers,
+		"availability": {func(_ *schema.Config, st *state.State) { plantest.Member(st, "m2").Availability = "drain" }, "m2", diag.NodeDiffers,
 			"m2 has the availability drain, but active is declared", "docker node update --availability active m2", "update-node m2"},
 		"demoted": {func(cfg *schema.Config, _ *state.State) { nodeOf(cfg, "m3").Role = "worker" }, "m3", diag.NodeDiffers,
 			"m3 is a manager, but is declared as a worker", "docker node demote m3", "demote m3"},
@@ -60,16 +61,16 @@ func TestDifferences(t *testing.T) {
 			"declared as a manager", "docker node promote w1", "promote w1"},
 		"labels": {func(cfg *schema.Config, st *state.State) {
 			nodeOf(cfg, "w1").Labels = map[string]string{"zone": "it's", "disk": "ssd"}
-			member(st, "w1").Labels["old"] = "x"
+			plantest.Member(st, "w1").Labels["old"] = "x"
 		}, "w1", diag.NodeDiffers, `the label "disk" is missing, the label "zone" is "w1" instead of "it's" and the label "old" is not in the configuration`,
 			`docker node update --label-add disk=ssd --label-add 'zone=it'\''s' --label-rm old w1`, "update-node w1"},
 		"no labels": {func(cfg *schema.Config, _ *state.State) { nodeOf(cfg, "w1").Labels = map[string]string{} }, "w1", diag.NodeDiffers,
 			`the label "zone" is not in the configuration`, "--label-rm zone w1", "update-node w1"},
 		"two of one hostname": {func(_ *schema.Config, st *state.State) {
-			member(st, "w1").Availability = "pause"
+			plantest.Member(st, "w1").Availability = "pause"
 			st.Swarm.Nodes[1].Hostname = "w1"
-		}, "w1", diag.NodeDiffers, "pause", "--availability active " + idOf("w1"), "update-node w1"},
-		"address": {func(_ *schema.Config, st *state.State) { member(st, "m2").ManagerAddr = "10.9.9.9:2377" }, "m2", diag.NodeDiffers,
+		}, "w1", diag.NodeDiffers, "pause", "--availability active " + plantest.IdOf("w1"), "update-node w1"},
+		"address": {func(_ *schema.Config, st *state.State) { plantest.Member(st, "m2").ManagerAddr = "10.9.9.9:2377" }, "m2", diag.NodeDiffers,
 			"m2 has the address 10.9.9.9 in the swarm, but is declared with 10.0.0.12", "--advertise-addr", "update-node m2, demote m2, leave m2, join m2, update-node m2, remove-node m2"},
 		"a worker's address": {func(_ *schema.Config, st *state.State) { st.Host("w1").Engine.NodeAddr = "10.9.9.9" }, "w1", diag.NodeDiffers, "10.9.9.9", "", ""},
 		"listen address": {func(_ *schema.Config, st *state.State) { st.Host("m2").SwarmDir.ListenAddr = "10.0.0.12:2377" }, "m2", diag.NodeDiffers,
@@ -94,8 +95,8 @@ func TestDifferences(t *testing.T) {
 			"docker swarm update --task-history-limit 5 --cert-expiry 2160h; the docker command can't set election_tick", "update-swarm m1"},
 		"made": {func(_ *schema.Config, st *state.State) { st.Swarm.Settings.DataPathPort = 7777 }, "", diag.SwarmDiffers, "data_path_port is 7777", "Correct the cluster block", ""},
 		"undeclared": {func(_ *schema.Config, st *state.State) {
-			st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: idOf("w9"), Hostname: "w9", Role: "worker", Availability: "active", Status: "down", Addr: "10.0.0.99"})
-		}, "", diag.NodeUndeclared, "The worker w9 (node " + idOf("w9") + ", down)", "docker node rm w9", "remove-node w9"},
+			st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: plantest.IdOf("w9"), Hostname: "w9", Role: "worker", Availability: "active", Status: "down", Addr: "10.0.0.99"})
+		}, "", diag.NodeUndeclared, "The worker w9 (node " + plantest.IdOf("w9") + ", down)", "docker node rm w9", "remove-node w9"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, st := shaped(t)
@@ -112,11 +113,11 @@ func TestDifferences(t *testing.T) {
 			if u.Code != c.code || u.Node != c.node || !strings.Contains(text, strings.ToLower(c.reason)) || !strings.Contains(u.Remedy, c.remedy) || u.Goal == "" {
 				t.Errorf("%+v", u)
 			}
-			p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: observedAt})
+			p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if have := stepsOf(p); have != c.steps || slices.Contains(p.Unmet, u) != (c.steps == "") {
+			if have := plantest.StepsOf(p); have != c.steps || slices.Contains(p.Unmet, u) != (c.steps == "") {
 				t.Errorf("steps %q, unmet %+v", have, p.Unmet)
 			}
 		})
@@ -129,9 +130,9 @@ var shapeChanges = map[string]struct {
 	change func(*schema.Config, *state.State)
 	steps  []string
 }{
-	"m1's availability": {func(_ *schema.Config, st *state.State) { member(st, "m1").Availability = "drain" }, []string{"update-node m1"}},
+	"m1's availability": {func(_ *schema.Config, st *state.State) { plantest.Member(st, "m1").Availability = "drain" }, []string{"update-node m1"}},
 	"m2's availability": {func(cfg *schema.Config, _ *state.State) { cfg.Node("m2").Availability = "pause" }, []string{"update-node m2"}},
-	"m2's labels":       {func(_ *schema.Config, st *state.State) { member(st, "m2").Labels["more"] = "" }, []string{"update-node m2"}},
+	"m2's labels":       {func(_ *schema.Config, st *state.State) { plantest.Member(st, "m2").Labels["more"] = "" }, []string{"update-node m2"}},
 	"m3's labels":       {func(cfg *schema.Config, _ *state.State) { cfg.Node("m3").Labels = map[string]string{} }, []string{"update-node m3"}},
 	"w1's address":      {func(_ *schema.Config, st *state.State) { st.Host("w1").Engine.NodeAddr = "10.9.9.9" }, nil},
 	"m3's listen_addr":  {func(_ *schema.Config, st *state.State) { st.Host("m3").SwarmDir.ListenAddr = "0.0.0.0:99" }, nil},
@@ -142,7 +143,7 @@ var shapeChanges = map[string]struct {
 	}, []string{"update-swarm m1"}},
 	"a setting":  {func(_ *schema.Config, st *state.State) { st.Swarm.Settings.HeartbeatTick++ }, []string{"update-swarm m1"}},
 	"a port":     {func(cfg *schema.Config, _ *state.State) { cfg.Cluster.DataPathPort = 7789 }, nil},
-	"undeclared": {func(_ *schema.Config, st *state.State) { extra(st, "w9", "worker", "down") }, []string{"remove-node w9"}},
+	"undeclared": {func(_ *schema.Config, st *state.State) { plantest.Extra(st, "w9", "worker", "down") }, []string{"remove-node w9"}},
 }
 
 // Any set of changes gives as many differences, in the same order each time; those
@@ -155,7 +156,7 @@ func TestEveryChangeIsOneDifference(t *testing.T) {
 		cfg, st := shaped(t)
 		cfg.Repositories = []schema.Repository{{Name: "local", URL: "file:///srv/backups", Recipients: []string{"age1"}}}
 		cfg.Backups = []schema.Backup{{Name: "state", Repository: "local", MaxAge: 24 * time.Hour, From: schema.FromFollower, Consistency: schema.ConsistencyStopped}}
-		before := stepsOf(built(r, cfg, st))
+		before := plantest.StepsOf(plantest.Built(r, cfg, st))
 		count, out := 0, 0
 		want := map[string]bool{}
 		for _, name := range names {
@@ -177,11 +178,11 @@ func TestEveryChangeIsOneDifference(t *testing.T) {
 		if len(list) != count || !slices.Equal(list, plan.Differences(cfg, st)) {
 			r.Fatalf("%d changes, differences %+v", count, list)
 		}
-		p := built(r, cfg, st)
+		p := plantest.Built(r, cfg, st)
 		if len(p.Unmet) != out || out > 0 && !strings.Contains(p.Summary, fmt.Sprintf("; %d difference", out)) {
 			r.Fatalf("unmet %+v, summary %q", p.Unmet, p.Summary)
 		}
-		after, first := stepsOf(p), strings.HasPrefix(stepsOf(p), before)
+		after, first := plantest.StepsOf(p), strings.HasPrefix(plantest.StepsOf(p), before)
 		if !first || before == "" {
 			r.Fatalf("steps %q, without the changes %q", after, before)
 		}
@@ -195,15 +196,6 @@ func TestEveryChangeIsOneDifference(t *testing.T) {
 			r.Fatalf("no step %v in %q", want, after)
 		}
 	})
-}
-
-func built(t fataler, cfg *schema.Config, st *state.State) *plan.Plan {
-	t.Helper()
-	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: observedAt})
-	if err != nil {
-		t.Fatalf("%v", err)
-	}
-	return p
 }
 
 // What is left of a swarm on a node's disk is moved before it joins, and what
@@ -223,7 +215,7 @@ func TestWhoIsInNoSwarm(t *testing.T) {
 			h.SwarmDir.HasKey, h.SetAsides = true, []state.SetAside{{Path: "/var/lib/docker/swarm.left"}}
 		}, "mv -T /var/lib/docker/swarm /var/lib/docker/swarm.left2 &&"},
 		"an old node's state": {func(h *state.Host) {
-			h.SwarmDir.NodeID, h.SwarmDir.ClusterID = "gone", swarmID
+			h.SwarmDir.NodeID, h.SwarmDir.ClusterID = "gone", plantest.SwarmID
 			h.Engine.LocalNodeState, h.Engine.NodeID = "active", "gone"
 		}, "mv -T"},
 		"its disk was not read":  {func(h *state.Host) { h.SwarmDir = state.SwarmDir{} }, ""},
@@ -231,7 +223,7 @@ func TestWhoIsInNoSwarm(t *testing.T) {
 		"its host was not asked": {func(h *state.Host) { h.Looked = state.Unknown }, ""},
 	} {
 		cfg, st := shaped(t)
-		outOfSwarm(st, "w1")
+		plantest.OutOfSwarm(st, "w1")
 		if c.change != nil {
 			c.change(st.Host("w1"))
 		}
@@ -255,11 +247,14 @@ func TestNoDifference(t *testing.T) {
 				cfg.Nodes[i].Availability, cfg.Nodes[i].Labels = "", nil
 			}
 			st.Swarm.Nodes[0].Availability = "drain"
-			st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: idOf("w9"), Hostname: "w9", Role: "worker"})
+			st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: plantest.IdOf("w9"), Hostname: "w9", Role: "worker"})
 		},
 		"settings unknown": func(_ *schema.Config, st *state.State) { st.Swarm.Settings = nil },
 		"no swarm answers": func(_ *schema.Config, st *state.State) { st.Swarm = nil },
-		"a host is away":   func(_ *schema.Config, st *state.State) { lose(st, "w1"); member(st, "w1").Addr = "172.17.0.1" },
+		"a host is away": func(_ *schema.Config, st *state.State) {
+			plantest.Lose(st, "w1")
+			plantest.Member(st, "w1").Addr = "172.17.0.1"
+		},
 		"another swarm": func(cfg *schema.Config, st *state.State) {
 			cfg.Cluster.ID = "0000000000000000000000000"
 			st.Swarm.Nodes[0].Availability = "drain"

@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -26,7 +27,7 @@ var lastingCauses = map[string]lastingCause{
 	"unknown":  {words: "failed to start daemon: something new", isOfHost: true},
 	"tasks":    {words: badFreelist, stack: []string{"go.etcd.io/bbolt.Open", "github.com/moby/swarmkit/v2/node.(*Node).run"}},
 	"networks": {words: badFreelist, stack: []string{"go.etcd.io/bbolt.Open", "github.com/docker/docker/libnetwork.New"}, isOfHost: true},
-	"log":      {words: rolledBack},
+	"log":      {words: plantest.RolledBack},
 	"objects":  {words: "panic: nil pointer dereference", stack: []string{"github.com/moby/swarmkit/v2/manager/orchestrator.nodeMatches"}},
 }
 
@@ -51,15 +52,15 @@ func firstOn(p *plan.Plan, node string) *plan.Step {
 // TestOnlyALossNeedsApproval, and a file that somebody has moved since is not set aside.
 func TestOnlyALossNeedsApproval(t *testing.T) {
 	for name, want := range map[string]string{"tasks": tasksFile, "networks": networkFile} {
-		cfg, st := powerCut(1)
+		cfg, st := plantest.PowerCut(1)
 		lastingCauses[name].strikes(st.Host("m1"))
-		p := build(t, cfg, st)
+		p := plantest.Build(t, cfg, st)
 		asks := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.EngineFileLost })
 		if s := firstOn(p, "m1"); s == nil || s.SetAside["m1"] != want || asks != (name == "networks") {
 			t.Errorf("%s: %+v, approval: %v", name, s, asks)
 		}
 		st.Host("m1").Service.Databases = nil
-		if s := firstOn(build(t, cfg, st), "m1"); s == nil || s.Kind != plan.Start || len(s.SetAside) > 0 {
+		if s := firstOn(plantest.Build(t, cfg, st), "m1"); s == nil || s.Kind != plan.Start || len(s.SetAside) > 0 {
 			t.Errorf("%s, moved by hand: %+v", name, s)
 		}
 	}
@@ -67,30 +68,30 @@ func TestOnlyALossNeedsApproval(t *testing.T) {
 
 // TestAnUnknownCauseIsNoDeadEnd: the plan says what to type, and starts the engine once a file has changed.
 func TestAnUnknownCauseIsNoDeadEnd(t *testing.T) {
-	cfg, st := powerCut(1)
+	cfg, st := plantest.PowerCut(1)
 	lastingCauses["unknown"].strikes(st.Host("m1"))
-	if p := build(t, cfg, st); len(p.Steps) > 0 || !says(p, diag.NotHealthy, "something new") {
-		t.Errorf("%s; %s", stepsOf(p), unmetText(p))
+	if p := plantest.Build(t, cfg, st); len(p.Steps) > 0 || !plantest.Says(p, diag.NotHealthy, "something new") {
+		t.Errorf("%s; %s", plantest.StepsOf(p), plantest.UnmetText(p))
 	}
 	st.Host("m1").Service.ChangedSince = true
-	if s := firstOn(build(t, cfg, st), "m1"); s == nil || s.Kind != plan.Start {
+	if s := firstOn(plantest.Build(t, cfg, st), "m1"); s == nil || s.Kind != plan.Start {
 		t.Errorf("after a change: %+v", s)
 	}
 }
 
 // TestACertificateThatIsNotValidYetIsRenewed, unless it is the host's clock that is behind.
 func TestACertificateThatIsNotValidYetIsRenewed(t *testing.T) {
-	d := emergency{managers: []string{"stopped"}, ahead: -1, terms: terms{allow: allowances()[15]}}.world()
+	d := plantest.Emergency{Managers: []string{"stopped"}, Ahead: -1, Terms: plantest.Terms{Allow: plantest.Allowances()[15]}}.World()
 	for days, want := range map[int]plan.Rung{30: plan.RungForce, -1: ""} {
-		st := d.observe()
+		st := d.Observe()
 		h := st.Host("m1")
-		h.Service.ActiveState, h.SwarmDir.CertificateStart = "active", d.now.AddDate(0, 0, days)
+		h.Service.ActiveState, h.SwarmDir.CertificateStart = "active", d.Now.AddDate(0, 0, days)
 		h.Engine = state.Engine{Answered: state.Present, LocalNodeState: "error", SwarmError: "certificate (1 - m1) not valid before Monday"}
 		if days < 0 {
-			h.ClockSkew = d.now.AddDate(0, 0, -30).Sub(d.now)
+			h.ClockSkew = d.Now.AddDate(0, 0, -30).Sub(d.Now)
 		}
-		if p := build(t, d.cfg, st); rungOf(p) != want {
-			t.Errorf("valid in %d days: %s; %s", days, p.Summary, unmetText(p))
+		if p := plantest.Build(t, d.Cfg, st); plantest.RungOf(p) != want {
+			t.Errorf("valid in %d days: %s; %s", days, p.Summary, plantest.UnmetText(p))
 		}
 	}
 }

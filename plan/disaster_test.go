@@ -2,80 +2,13 @@ package plan_test
 
 import (
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
-	"testing"
 
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 )
-
-// failures keeps the first states of each kind of failure, so that one mistake
-// does not hide the others.
-type failures struct {
-	count map[string]int
-	shown map[string][]string
-}
-
-func (f *failures) add(kind string, where fmt.Stringer, text string) {
-	if f.count == nil {
-		f.count, f.shown = map[string]int{}, map[string][]string{}
-	}
-	f.count[kind]++
-	if len(f.shown[kind]) < 2 {
-		f.shown[kind] = append(f.shown[kind], where.String()+": "+text)
-	}
-}
-
-// take adds what another one has gathered.
-func (f *failures) take(o *failures) {
-	if f.count == nil {
-		f.count, f.shown = map[string]int{}, map[string][]string{}
-	}
-	for kind, n := range o.count {
-		f.count[kind] += n
-		if len(f.shown[kind]) < 2 {
-			f.shown[kind] = append(f.shown[kind], o.shown[kind]...)
-		}
-	}
-}
-
-func (f *failures) report(t *testing.T) {
-	t.Helper()
-	for kind, n := range f.count {
-		t.Errorf("%d times: %s\n\t%s", n, kind, strings.Join(f.shown[kind], "\n\t"))
-	}
-}
-
-// building turns a failed Build into a failure of its state.
-type building struct{ err string }
-
-func (b *building) Helper() {}
-
-func (b *building) Fatalf(format string, args ...any) {
-	b.err, _, _ = strings.Cut(fmt.Sprintf(format, args...), "\n")
-	panic(b)
-}
-
-// caught runs f and gives what a plan that could not be built said.
-func caught(f func(t fataler)) (failed string) {
-	defer func() {
-		if v := recover(); v != nil {
-			b, ok := v.(*building)
-			if !ok {
-				panic(v)
-			}
-			failed = b.err
-		}
-	}()
-	f(&building{})
-	return ""
-}
-
-// torture tries all terms on larger clusters with workers. Without it the seed chooses some.
-var torture = os.Getenv("RQ_TORTURE") != ""
 
 // group is what is gone through together: emergencies of one size, with workers in
 // the same states, the same locks and the same backup.
@@ -83,7 +16,7 @@ type group struct {
 	managers int
 	workers  []string
 	lot      int // of workers
-	terms
+	plantest.Terms
 }
 
 // groups are all of clusters of up to five managers and two workers. Workers differ
@@ -98,7 +31,7 @@ func groups() []group {
 						continue
 					}
 					for lock := range 3 {
-						list = append(list, group{managers, ws, lot, terms{autolock: lock > 0, key: lock > 1, backup: backup}})
+						list = append(list, group{managers, ws, lot, plantest.Terms{Autolock: lock > 0, Key: lock > 1, Backup: backup}})
 					}
 				}
 			}
@@ -112,30 +45,32 @@ func groups() []group {
 func (g group) allowed() [][]string {
 	list := usual()
 	if len(g.workers) == 0 && g.managers < 4 {
-		list = allowances()
+		list = plantest.Allowances()
 	}
 	slices.Reverse(list)
 	return list
 }
 
 // sampled tells whether only some of the terms are tried.
-func (g group) sampled() bool { return g.managers+len(g.workers) > 4 && len(g.workers) > 0 && !torture }
+func (g group) sampled() bool {
+	return g.managers+len(g.workers) > 4 && len(g.workers) > 0 && !plantest.Torture
+}
 
 // emergencies are those of the group with an allowance. Of a sampled one each lot of
 // managers is tried on one of the usual terms of locks and allowances, whoever of
 // them is dead or ahead; and of five managers with a fourth of the lots of workers. Of five managers
 // without workers every second lot is tried.
-func (g group) emergencies(allow []string) []emergency {
-	g.allow = allow
-	var list []emergency
-	for i, managers := range canonical(g.managers, g.backup) {
-		if g.managers == 5 && len(g.workers) == 0 && !torture && (i+seed.Value())%2 == 1 {
+func (g group) emergencies(allow []string) []plantest.Emergency {
+	g.Allow = allow
+	var list []plantest.Emergency
+	for i, managers := range canonical(g.managers, g.Backup) {
+		if g.managers == 5 && len(g.workers) == 0 && !plantest.Torture && (i+seed.Value())%2 == 1 {
 			continue
 		}
 		from := len(list)
 		for _, dead := range []bool{false, true} {
-			on := g.terms
-			on.dead = dead
+			on := g.Terms
+			on.Dead = dead
 			list = append(list, emergencies(managers, g.workers, on)...)
 		}
 		if n := len(list) - from; g.sampled() && n > 0 {
@@ -158,13 +93,13 @@ func (g group) drawn(i int, locked bool) bool {
 		lock = 1 + i%2
 	}
 	allow := usual()[i/3%4]
-	return g.autolock == (lock > 0) && g.key == (lock > 1) && slices.Equal(g.allow, allow) && (g.managers < 5 || (i/12+g.lot)%4 == 0)
+	return g.Autolock == (lock > 0) && g.Key == (lock > 1) && slices.Equal(g.Allow, allow) && (g.managers < 5 || (i/12+g.lot)%4 == 0)
 }
 
 // tally is what was gone through.
 type tally struct {
 	sync.Mutex
-	failures
+	plantest.Failures
 	states, same, worlds, cuts int
 	by                         [6]int
 }
@@ -175,23 +110,23 @@ type tally struct {
 func (g group) through(all *tally) {
 	climbs := map[string]bool{}
 	for i, allow := range g.allowed() {
-		w := &walk{f: &failures{}, seen: map[string]*outcome{}}
+		w := &plantest.Walk{F: &plantest.Failures{}, Seen: map[string]*plantest.Outcome{}}
 		states, same := 0, 0
 		for _, e := range g.emergencies(allow) {
-			of := fmt.Sprint(e.managers, e.leads, e.ahead, e.dead)
-			if i > 0 && g.managers > 3 && !g.sampled() && !torture && !climbs[of] {
+			of := fmt.Sprint(e.Managers, e.Leads, e.Ahead, e.Dead)
+			if i > 0 && g.managers > 3 && !g.sampled() && !plantest.Torture && !climbs[of] {
 				same++
 				continue
 			}
 			states++
-			if o := w.check(e); i == 0 {
-				climbs[of] = o.climbs
+			if o := w.Check(e); i == 0 {
+				climbs[of] = o.Climbs
 			}
 		}
 		all.Lock()
-		all.states, all.same, all.worlds, all.cuts = all.states+states, all.same+same, all.worlds+len(w.seen), all.cuts+w.cuts
+		all.states, all.same, all.worlds, all.cuts = all.states+states, all.same+same, all.worlds+len(w.Seen), all.cuts+w.Cuts
 		all.by[g.managers] += states
-		all.take(w.f)
+		all.Take(w.F)
 		all.Unlock()
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -82,7 +83,7 @@ func drawVolume(t *rapid.T, name string) state.Volume {
 func drawCopies(t *rapid.T, in *plan.Input) {
 	nas := schema.Repository{Name: "nas", URL: "file:///mnt/nas", Recipients: []string{"age1"}, Identity: rapid.SampledFrom([]string{"", "/id"}).Draw(t, "nas identity")}
 	if !oneOf(t, 6, "no ID is declared") { // without it a backup of another swarm is a doubt, and nothing is planned
-		in.Config.Cluster.ID = swarmID
+		in.Config.Cluster.ID = plantest.SwarmID
 	}
 	if oneOf(t, 3, "other recipients") {
 		nas.Recipients = []string{"age2"}
@@ -195,7 +196,7 @@ func drawSchedules(t *rapid.T, in *plan.Input) {
 		if !oneOf(t, 4, "there") {
 			continue
 		}
-		s := placed(rapid.SampledFrom([]string{"state", "weekly", "old"}).Draw(t, "schedule of"))
+		s := plantest.Placed(rapid.SampledFrom([]string{"state", "weekly", "old"}).Draw(t, "schedule of"))
 		switch rapid.IntRange(0, 3).Draw(t, "state of it") {
 		case 0:
 			s.Cluster = "other"

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -20,18 +21,18 @@ import (
 // that are not. Cut after any step, both the same request and a plan without it
 // bring a swarm back.
 func TestARestoreThatIsAskedFor(t *testing.T) {
-	var f failures
+	var f plantest.Failures
 	planned, cuts := 0, 0
-	all := terms{backup: "fresh", allow: allowances()[15]}
+	all := plantest.Terms{Backup: "fresh", Allow: plantest.Allowances()[15]}
 	for managers := 1; managers <= 3; managers++ {
 		for _, workers := range [][]string{{}, {"up"}} {
-			w := &walk{f: &f, seen: map[string]*outcome{}}
+			w := &plantest.Walk{F: &f, Seen: map[string]*plantest.Outcome{}}
 			for _, ms := range tuples(managerStates, managers) {
 				for _, dead := range []bool{false, true} {
 					on := all
-					on.dead = dead
+					on.Dead = dead
 					for _, e := range emergencies(ms, workers, on) {
-						if n := w.asked(e); n > 0 {
+						if n := w.Asked(e); n > 0 {
 							planned, cuts = planned+1, cuts+n
 						}
 					}
@@ -41,28 +42,28 @@ func TestARestoreThatIsAskedFor(t *testing.T) {
 	}
 	t.Logf("%d plans, %d cuts", planned, cuts)
 	seed.Require(t, "a restore")(planned > 0)
-	f.report(t)
+	f.Report(t)
 }
 
 // TestEveryEmergencyWithoutTheLock: -lock=false changes nothing of how a swarm comes
 // back, but that nothing is written to a repository.
 func TestEveryEmergencyWithoutTheLock(t *testing.T) {
 	seed.Report(t)
-	var f failures
+	var f plantest.Failures
 	for managers := 1; managers <= 3; managers++ {
 		for _, backup := range []string{"", "stale", "fresh"} {
 			for lock := range 3 {
 				for _, allow := range usual() {
-					w := &walk{f: &f, seen: map[string]*outcome{}, noLock: true}
-					g := group{managers: managers, workers: []string{"up"}, terms: terms{autolock: lock > 0, key: lock > 1, backup: backup}}
+					w := &plantest.Walk{F: &f, Seen: map[string]*plantest.Outcome{}, NoLock: true}
+					g := group{managers: managers, workers: []string{"up"}, Terms: plantest.Terms{Autolock: lock > 0, Key: lock > 1, Backup: backup}}
 					for _, e := range g.emergencies(allow) {
-						w.check(e)
+						w.Check(e)
 					}
 				}
 			}
 		}
 	}
-	f.report(t)
+	f.Report(t)
 }
 
 // TestManagersAreAlike: of every lot of up to three managers comes what comes of the
@@ -73,29 +74,29 @@ func TestManagersAreAlike(t *testing.T) {
 	for managers := 2; managers <= 3; managers++ {
 		for _, backup := range []string{"", "fresh"} {
 			for lock := range 3 {
-				w := &walk{f: &failures{}, seen: map[string]*outcome{}}
-				on := terms{autolock: lock > 0, key: lock > 1, backup: backup, allow: []string{schema.AllowStart, schema.AllowUnlock, schema.AllowForceNewCluster, schema.AllowRestore}, dead: true}
+				w := &plantest.Walk{F: &plantest.Failures{}, Seen: map[string]*plantest.Outcome{}}
+				on := plantest.Terms{Autolock: lock > 0, Key: lock > 1, Backup: backup, Allow: []string{schema.AllowStart, schema.AllowUnlock, schema.AllowForceNewCluster, schema.AllowRestore}, Dead: true}
 				for _, ms := range tuples(managerStates, managers) {
-					e := emergency{managers: ms, ahead: -1, terms: on}
-					if slices.Contains(ms, "locked") && !on.autolock {
+					e := plantest.Emergency{Managers: ms, Ahead: -1, Terms: on}
+					if slices.Contains(ms, "locked") && !on.Autolock {
 						continue
 					}
 					other := e
-					other.managers = slices.Clone(ms)
+					other.Managers = slices.Clone(ms)
 					from := 0
 					if backup != "" {
 						from = 1
 					}
-					slices.SortFunc(other.managers[from:], func(a, b string) int { return slices.Index(managerStates, a) - slices.Index(managerStates, b) })
-					if slices.Equal(other.managers, ms) {
+					slices.SortFunc(other.Managers[from:], func(a, b string) int { return slices.Index(managerStates, a) - slices.Index(managerStates, b) })
+					if slices.Equal(other.Managers, ms) {
 						continue
 					}
 					different++
-					if have, want := e.told(w.check(e)), other.told(w.check(other)); have != want {
+					if have, want := e.Told(w.Check(e)), other.Told(w.Check(other)); have != want {
 						t.Errorf("%s: %s\n%s: %s", e, have, other, want)
 					}
 				}
-				w.f.report(t)
+				w.F.Report(t)
 			}
 		}
 	}
@@ -105,16 +106,16 @@ func TestManagersAreAlike(t *testing.T) {
 // TestEveryEmergencyWithAFailingEngine: after a step has failed for a lasting cause, the next plan differs
 // or has no step for it. No state is replaced under an engine whose failure lies outside it.
 func TestEveryEmergencyWithAFailingEngine(t *testing.T) {
-	var f failures
+	var f plantest.Failures
 	tried := 0
 	for _, g := range groups() {
-		if g.managers > 3 || len(g.workers) > 0 && !slices.Equal(g.workers, []string{"stopped"}) || g.backup == "stale" || g.autolock != g.key {
+		if g.managers > 3 || len(g.workers) > 0 && !slices.Equal(g.workers, []string{"stopped"}) || g.Backup == "stale" || g.Autolock != g.Key {
 			continue
 		}
-		for _, e := range g.emergencies(allowances()[15]) {
-			d := e.world()
-			first := d.plan(t)
-			for _, h := range d.st.Hosts {
+		for _, e := range g.emergencies(plantest.Allowances()[15]) {
+			d := e.World()
+			first := d.Plan(t)
+			for _, h := range d.St.Hosts {
 				if s := firstOn(first, h.Name); s == nil {
 					continue
 				}
@@ -123,21 +124,21 @@ func TestEveryEmergencyWithAFailingEngine(t *testing.T) {
 						continue
 					}
 					tried++
-					st := d.observe()
+					st := d.Observe()
 					cause.strikes(st.Host(h.Name))
-					next, err := plan.Build(plan.Input{Config: d.cfg, State: st, Now: d.now})
+					next, err := plan.Build(plan.Input{Config: d.Cfg, State: st, Now: d.Now})
 					if err != nil {
-						f.add(name+": no plan: "+kindOf(err.Error()), e, h.Name)
+						f.Add(name+": no plan: "+plantest.KindOf(err.Error()), e, h.Name)
 						continue
 					}
 					switch s := firstOn(next, h.Name); {
 					case s == nil && len(next.Steps)+len(next.Unmet) == 0:
-						f.add(name+": nothing is planned or said", e, h.Name)
+						f.Add(name+": nothing is planned or said", e, h.Name)
 					case s == nil:
 					case s.Kind.StartsEngine() && s.SetAside[h.Name] == "":
-						f.add(name+": the step is repeated", e, h.Name+": "+next.Summary)
+						f.Add(name+": the step is repeated", e, h.Name+": "+next.Summary)
 					case cause.isOfHost && (s.Kind == plan.Restore || s.Kind == plan.Fence && next.Recovery.Rung == plan.RungGrow):
-						f.add(name+": state is replaced in vain", e, h.Name+": "+next.Summary)
+						f.Add(name+": state is replaced in vain", e, h.Name+": "+next.Summary)
 					}
 				}
 			}
@@ -145,7 +146,7 @@ func TestEveryEmergencyWithAFailingEngine(t *testing.T) {
 	}
 	t.Logf("%d failures of an engine", tried)
 	seed.Require(t, "a step on a failing engine")(tried > 0)
-	f.report(t)
+	f.Report(t)
 }
 
 // groupShares is how many seeds in a row draw all groups. It has no divisor in common with the three locks and backups.
@@ -155,7 +156,7 @@ const groupShares = 4
 func drawnGroups() (list []group) {
 	for i, g := range groups() {
 		isUsual := g.managers == 1 || g.managers <= 3 && len(g.workers) == 0
-		if torture || isUsual || (i+seed.Value())%groupShares == 0 {
+		if plantest.Torture || isUsual || (i+seed.Value())%groupShares == 0 {
 			list = append(list, g)
 		}
 	}
@@ -176,7 +177,7 @@ func TestEveryEmergency(t *testing.T) {
 	each(sample, func(g group) { g.through(&all) })
 	t.Logf("%d states (of 1 to 5 managers: %v), and %d that differ from one of them only in what is allowed and never asked for; plans lead to %d worlds that differ, with %d cuts; %s",
 		all.states, all.by[1:], all.same, all.worlds, all.cuts, time.Since(began).Round(time.Second))
-	all.report(t)
+	all.Report(t)
 }
 
 // TestEveryShape plans and runs every edit of every swarm of one to five managers and
@@ -192,7 +193,7 @@ func TestEveryShape(t *testing.T) {
 	for managers := 1; managers <= 5; managers++ {
 		for workers := 0; workers <= 2; workers++ {
 			list := edits(managers, workers)
-			if managers+workers > 4 && !torture && !*everyCut { // every second one
+			if managers+workers > 4 && !plantest.Torture && !*everyCut { // every second one
 				n := 0
 				for i := seed.Value() % 2; i < len(list); i += 2 {
 					list[n], n = list[i], n+1
@@ -204,7 +205,7 @@ func TestEveryShape(t *testing.T) {
 	}
 	isSampled := seed.Sample(t, 7)
 	all = slices.DeleteFunc(all, func(e edit) bool { return len(e.managers) > 1 && !isSampled() })
-	var f failures
+	var f plantest.Failures
 	var lock sync.Mutex
 	var wait sync.WaitGroup
 	cuts, parts := 0, runtime.GOMAXPROCS(0)
@@ -212,7 +213,7 @@ func TestEveryShape(t *testing.T) {
 		wait.Add(1)
 		go func() {
 			defer wait.Done()
-			own, count := failures{}, 0
+			own, count := plantest.Failures{}, 0
 			for i := part; i < len(all); i += parts {
 				e := all[i]
 				if len(e.managers)+len(e.workers) <= 4 || *everyCut {
@@ -224,10 +225,10 @@ func TestEveryShape(t *testing.T) {
 			lock.Lock()
 			defer lock.Unlock()
 			cuts += count
-			f.merge(own)
+			f.Merge(own)
 		}()
 	}
 	wait.Wait()
 	t.Logf("%d states, %d cuts", len(all), cuts)
-	f.report(t)
+	f.Report(t)
 }

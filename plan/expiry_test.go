@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -13,19 +14,19 @@ import (
 func TestAPlanThatReplacesDataExpires(t *testing.T) {
 	expires := map[string]bool{"data-restore": true, "data-restore-gone": true, "data-restore-cut": true,
 		"data-restore-cut-declined": false, "data": false, "data-at-rest": false, "force": true, "all-stopped": false}
-	for _, g := range goldens() {
-		want, asked := expires[g.name]
+	for _, g := range plantest.Goldens() {
+		want, asked := expires[g.Name]
 		if !asked {
 			continue
 		}
-		delete(expires, g.name)
-		in := g.input(t)
+		delete(expires, g.Name)
+		in := g.Input(t)
 		p, err := plan.Build(in)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if until := p.BegunUntil(); until.IsZero() == want || want && !until.Equal(in.Now.Add(time.Hour)) {
-			t.Errorf("%s may be begun until %v", g.name, until)
+			t.Errorf("%s may be begun until %v", g.Name, until)
 		}
 		stale := func(after time.Duration, done plan.Done) (gone bool) {
 			in.State.ObservedAt = in.Now.Add(after)
@@ -35,14 +36,14 @@ func TestAPlanThatReplacesDataExpires(t *testing.T) {
 			return gone
 		}
 		if stale(time.Hour, plan.Done{}) || stale(2*time.Hour, plan.Done{}) != want {
-			t.Errorf("%s is stale at the wrong time", g.name)
+			t.Errorf("%s is stale at the wrong time", g.Name)
 		}
 		first := slices.IndexFunc(p.Steps, plan.Step.Replaces) // steps before it settle nothing
 		if want && (first < 0 || !stale(2*time.Hour, plan.Done{Steps: first, Node: "m1"})) {
-			t.Errorf("%s has replaced nothing, and is gone on with", g.name)
+			t.Errorf("%s has replaced nothing, and is gone on with", g.Name)
 		}
 		if stale(2*time.Hour, plan.Done{Steps: first + 1}) && want || stale(2*time.Hour, plan.Done{Steps: first, Replaced: true}) {
-			t.Errorf("%s was begun and is not finished", g.name)
+			t.Errorf("%s was begun and is not finished", g.Name)
 		}
 	}
 	for name := range expires {

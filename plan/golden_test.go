@@ -6,69 +6,26 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
-	"github.com/requeen/requeen/schema"
 )
 
 var update = flag.Bool("update", false, "write the golden cases anew")
 
-// golden is a case under testdata: its configuration and observation stand
-// there as files, which the functions here made, beside the plan.
-type golden struct {
-	name    string
-	about   string
-	config  string
-	state   *state.State
-	backup  bool                 // plan -backup
-	noLock  bool                 // plan -lock=false
-	prune   bool                 // backup prune
-	helpers []string             // Input.HelperSystems
-	restore string               // plan -restore
-	onto    string               // plan -onto
-	only    []string             // plan -only
-	exclude []string             // plan -exclude
-	later   []plan.LaterSchedule // Input.Schedules
-	codes   []string             // that the plan must show, as hazards or unmet goals
-	steps   string               // the kinds and nodes in order
-}
-
-func (g golden) input(t testing.TB) plan.Input {
-	t.Helper()
-	dir := filepath.Join("testdata", g.name)
-	cfg, ds := schema.Load(dir, schema.Options{})
-	if cfg == nil {
-		t.Fatalf("%s: %v", dir, ds)
-	}
-	data, err := os.ReadFile(filepath.Join(dir, "state.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	st := new(state.State)
-	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(st); err != nil {
-		t.Fatal(err)
-	}
-	return plan.Input{Config: cfg, State: st, Now: st.ObservedAt, ToolVersion: "0.1.0", Backup: g.backup, HelperSystems: g.helpers, Restore: g.restore, Onto: g.onto, NoLock: g.noLock, Prune: g.prune,
-		Only: g.only, Exclude: g.exclude, Schedules: g.later}
-}
-
 func TestGolden(t *testing.T) {
 	seen := map[string]bool{}
-	for _, g := range goldens() {
-		if seen[g.name] {
-			t.Fatalf("two cases are called %s", g.name)
+	for _, g := range plantest.Goldens() {
+		if seen[g.Name] {
+			t.Fatalf("two cases are called %s", g.Name)
 		}
-		seen[g.name] = true
-		t.Run(g.name, func(t *testing.T) { runGolden(t, g) })
+		seen[g.Name] = true
+		t.Run(g.Name, func(t *testing.T) { runGolden(t, g) })
 	}
 	entries, err := os.ReadDir("testdata")
 	if err != nil {
@@ -81,11 +38,11 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-func runGolden(t *testing.T, g golden) {
-	dir := filepath.Join("testdata", g.name)
-	agree(t, filepath.Join(dir, "config.rq.hcl"), []byte("# "+g.about+"\n\n"+g.config))
-	agree(t, filepath.Join(dir, "state.json"), indent(t, g.state))
-	in := g.input(t)
+func runGolden(t *testing.T, g plantest.Golden) {
+	dir := filepath.Join("testdata", g.Name)
+	agree(t, filepath.Join(dir, "config.rq.hcl"), []byte("# "+g.About+"\n\n"+g.Config))
+	agree(t, filepath.Join(dir, "state.json"), indent(t, g.State))
+	in := g.Input(t)
 	p, err := plan.Build(in)
 	if err != nil {
 		t.Fatal(err)
@@ -95,19 +52,19 @@ func runGolden(t *testing.T, g golden) {
 		t.Fatal(err)
 	}
 	agree(t, filepath.Join(dir, "plan.json"), document)
-	if have := stepsOf(p); have != g.steps {
-		t.Errorf("steps are %q, want %q", have, g.steps)
+	if have := plantest.StepsOf(p); have != g.Steps {
+		t.Errorf("steps are %q, want %q", have, g.Steps)
 	}
-	if have := codesOf(p); !cmp.Equal(have, g.codes) {
-		t.Errorf("codes are %q, want %q", have, g.codes)
+	if have := plantest.CodesOf(p); !cmp.Equal(have, g.Codes) {
+		t.Errorf("codes are %q, want %q", have, g.Codes)
 	}
 	for _, s := range p.Steps {
-		if g.noLock && s.Writes() {
+		if g.NoLock && s.Writes() {
 			t.Errorf("step %d, %s %s, needs the lock of repository %s", s.ID, s.Kind, s.Node, s.Repository)
 		}
 	}
 	classes(t, p)
-	second, err := plan.Build(g.input(t))
+	second, err := plan.Build(g.Input(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,28 +119,4 @@ func indent(t *testing.T, v any) []byte {
 		t.Fatal(err)
 	}
 	return append(data, '\n')
-}
-
-// stepsOf is a plan's steps as "stop m2, archive m2, …".
-func stepsOf(p *plan.Plan) string {
-	text := ""
-	for i, s := range p.Steps {
-		if i > 0 {
-			text += ", "
-		}
-		text += string(s.Kind) + " " + strings.Join(append([]string{s.Where()}, s.With...), "+")
-	}
-	return text
-}
-
-// codesOf are the codes that a plan shows: unmet goals, then hazards.
-func codesOf(p *plan.Plan) []string {
-	var codes []string
-	for _, u := range p.Unmet {
-		codes = append(codes, u.Code)
-	}
-	for _, h := range p.Hazards {
-		codes = append(codes, h.Code)
-	}
-	return codes
 }

@@ -4,84 +4,28 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 )
-
-// resticHere gives requeen's machine a restic that every host can get a copy of.
-func resticHere(st *state.State) { st.Restic = state.Restic{Version: "0.14.0", System: "linux/amd64"} }
-
-// armWorker is resticHere, but w1 has another architecture and an old restic.
-func armWorker(st *state.State) {
-	resticHere(st)
-	st.Host("w1").System, st.Host("w1").Restic = "linux/arm64", state.Restic{Version: "0.12.1", System: "linux/arm64"}
-}
-
-func incrementalCases() []golden {
-	due := func(name, about, blocks string, edit func(*state.State)) golden {
-		return holding(name, about, "incremental = true\n"+blocks, func(st *state.State) {
-			keep(st, aged(30*time.Hour))
-			edit(st)
-		})
-	}
-	found := func(then func(*state.State)) func(*state.State) {
-		return func(st *state.State) {
-			then(st)
-			usesUploads(st)
-		}
-	}
-	restore := func(name, about string, edit func(*state.State)) golden {
-		return heldCase(name, about, []string{"volume.pgdata"}, func(st *state.State, b *state.Backup) {
-			b.Stored[2].Size, b.Stored[2].Snapshot = 400, state.Snapshot{Repository: "volume-pgdata.0.0", ID: strings.Repeat("5e", 32), Added: 5_000_000}
-			edit(st)
-		})
-	}
-	const pauses = "applications {\n  pause_max = \"5s\"\n}\n"
-	return []golden{
-		due("incremental", "restic stores a declared volume, which is quiesced, and a found one, whose service may be paused.", pauses+pgdata, found(resticHere)).
-			want("quiesce w1, archive-data w1, resume w1, archive-data w1, "+backupM2, "RQ160", "RQ165", "RQ103"),
-		due("incremental-no-restic", "The host of a declared volume can have no restic: nothing is stopped.", pgdata, armWorker).want("", "RQ262"),
-		due("incremental-left-out", "The same of a found volume: the backup is made without it.", pauses, found(armWorker)).
-			want("archive-data m2, "+backupM2, "RQ262", "RQ163", "RQ103"),
-		of("incremental-schedule", "The host of the schedule can have no restic.", func(st *state.State) {
-			keep(st, aged(5*time.Hour))
-			armWorker(st)
-		}).with(config(3, localRepository, dataBackup("incremental = true\nschedule {\n  at = \"03:10\"\n  on = \"w1\"\n}"))).want("", "RQ262"),
-		restore("incremental-restore", "A host without restic gets a copy, so a snapshot is restored there.", resticHere).
-			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ135"),
-		restore("incremental-restore-host", "The host can have no restic: no service is stopped.", armWorker).want("", "RQ262"),
-		restore("incremental-restore-here", "The machine that restores has no restic.", func(*state.State) {}).want("", "RQ262"),
-	}
-}
-
-// usesUploads adds a service with a volume on w1 that no block declares.
-func usesUploads(st *state.State) {
-	for i := range st.Hosts {
-		st.Hosts[i].Storage = &state.Storage{}
-	}
-	st.Host("w1").Storage.Volumes = []state.LocalVolume{{Name: "uploads", Driver: "local", Mountpoint: "/var/lib/docker/volumes/uploads/_data"}}
-	st.Swarm.Applications = []state.Application{{Name: "web", Mode: state.ModeReplicated, Replicas: 1,
-		Mounts: []state.DataMount{{Type: state.MountVolume, Source: "uploads"}}, Tasks: []state.PlannedTask{{Slot: 1, NodeID: idOf("w1")}}}}
-}
 
 // A new host that can have no restic does not join, or its service would start without its data.
 func TestAReplacedHostNeedsRestic(t *testing.T) {
 	for _, c := range []struct {
 		edit    func(*state.State)
 		restore bool
-	}{{resticHere, true}, {armWorker, false}} {
-		p := protected(t, replacedWorker(func(st *state.State) {
+	}{{plantest.ResticHere, true}, {plantest.ArmWorker, false}} {
+		p := plantest.Protected(t, plantest.ReplacedWorker(func(st *state.State) {
 			c.edit(st)
 			stored := st.Repositories[0].Backups[0].Stored
 			stored[len(stored)-1].Snapshot.ID = "5e"
 		}), "")
-		steps := stepsOf(p)
+		steps := plantest.StepsOf(p)
 		if strings.Contains(steps, "restore-volume w1") != c.restore || strings.Contains(steps, "join w1") != c.restore {
 			t.Errorf("steps are %q", steps)
 		}
-		if slices.Contains(codesOf(p), diag.ResticMissing) == c.restore {
+		if slices.Contains(plantest.CodesOf(p), diag.ResticMissing) == c.restore {
 			t.Errorf("unmet are %+v", p.Unmet)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -27,8 +28,8 @@ func withoutArm(t *testing.T, in plan.Input) *plan.Plan {
 // TestNoPlanFailsHalfwayForAHelper takes each golden case to arm64 hosts that are reached with sudo.
 func TestNoPlanFailsHalfwayForAHelper(t *testing.T) {
 	refused := 0
-	for _, g := range goldens() {
-		in := g.input(t)
+	for _, g := range plantest.Goldens() {
+		in := g.Input(t)
 		for i := range in.State.Hosts {
 			in.State.Hosts[i].System = "linux/arm64"
 		}
@@ -40,7 +41,7 @@ func TestNoPlanFailsHalfwayForAHelper(t *testing.T) {
 		}
 		p := withoutArm(t, in)
 		if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Init || s.Kind == plan.Join }) {
-			t.Errorf("%s needs an engine that can't be reached", g.name)
+			t.Errorf("%s needs an engine that can't be reached", g.Name)
 		}
 		if len(p.Steps) == 0 && len(p.Unmet) > 0 && p.Unmet[0].Code == diag.HelperMissing && strings.Contains(p.Unmet[0].Remedy, armRemedy) {
 			refused++
@@ -52,12 +53,12 @@ func TestNoPlanFailsHalfwayForAHelper(t *testing.T) {
 }
 
 func TestAScheduleCarriesTheProgramsOfOtherNodes(t *testing.T) {
-	in := caseInput(t, "schedule-new")
-	first, worker := scheduleStep(t, in), in.State.Host("w1")
+	in := plantest.CaseInput(t, "schedule-new")
+	first, worker := plantest.ScheduleStep(t, in), in.State.Host("w1")
 	in.State.Host("m1").Schedules = []state.HostSchedule{{Cluster: "prod", Backup: "state", Declared: first.Schedule.Declared, Version: "0.1.0", Timer: "active"}}
 	have, arm := &in.State.Host("m1").Schedules[0], []string{"linux/arm64"}
 	worker.System = "linux/arm64"
-	if s := scheduleStep(t, in); len(first.Schedule.Helpers) > 0 || s == nil || !slices.Equal(s.Schedule.Helpers, arm) {
+	if s := plantest.ScheduleStep(t, in); len(first.Schedule.Helpers) > 0 || s == nil || !slices.Equal(s.Schedule.Helpers, arm) {
 		t.Fatalf("a node of a new architecture: %+v", s)
 	}
 	if p := withoutArm(t, in); len(p.Steps)+len(p.Unmet) > 0 {
@@ -65,18 +66,18 @@ func TestAScheduleCarriesTheProgramsOfOtherNodes(t *testing.T) {
 	}
 	have.Helpers = arm
 	for _, system := range []string{"linux/arm64", ""} {
-		if worker.System = system; scheduleStep(t, in) != nil {
+		if worker.System = system; plantest.ScheduleStep(t, in) != nil {
 			t.Errorf("renewed again for a worker of the system %q", system)
 		}
 	}
 	have.Version = "0.0.9"
-	if s := scheduleStep(t, in); !slices.Equal(s.Schedule.Helpers, arm) {
+	if s := plantest.ScheduleStep(t, in); !slices.Equal(s.Schedule.Helpers, arm) {
 		t.Error("the program is dropped while its node is away")
 	}
 }
 
 func TestAScheduleNamesWhatItsRunsLack(t *testing.T) {
-	in := caseInput(t, "schedule-new")
+	in := plantest.CaseInput(t, "schedule-new")
 	restic := state.Restic{Version: "0.18.0", System: "linux/amd64"}
 	in.Config.Backups[0].Incremental, in.State.Restic = true, restic
 	in.State.Host("w1").System, in.State.Host("w1").Restic = "linux/arm64", state.Restic{}

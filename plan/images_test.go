@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -49,7 +50,7 @@ func TestTheImageThatRan(t *testing.T) {
 		{name: "a service is made with its pin", isStored: true, tag: moved, edit: removed, pin: local},
 		{name: "a service is made without its image", tag: moved, digest: absent, edit: removed, pin: digest, says: "could not start"},
 	} {
-		p := badRelease(t, "application.shop", c.exclude, func(in *plan.Input) {
+		p := plantest.BadRelease(t, "application.shop", c.exclude, func(in *plan.Input) {
 			b := &in.State.Repositories[0].Backups[0]
 			b.TaskImages = []state.TaskImage{{Service: "shop_web", Reference: "shop:1", ID: "sha256:old", Digest: "sha256:then"}}
 			in.State.Registries = map[string]state.RegistryAnswer{"shop:1": c.tag, digest: c.digest}
@@ -66,18 +67,18 @@ func TestTheImageThatRan(t *testing.T) {
 				pin += s.Objects.Objects[0].Image
 			}
 		}
-		if isRefused := len(p.Steps) == 0; pin != c.pin || isRefused != (c.says == "RQ297") || !strings.Contains(allWords(p), c.says) {
-			t.Errorf("%s: the service gets %q, want %q and %q in:\n%s", c.name, pin, c.pin, c.says, allWords(p))
+		if isRefused := len(p.Steps) == 0; pin != c.pin || isRefused != (c.says == "RQ297") || !strings.Contains(plantest.AllWords(p), c.says) {
+			t.Errorf("%s: the service gets %q, want %q and %q in:\n%s", c.name, pin, c.pin, c.says, plantest.AllWords(p))
 		}
 		image := p.ImageOf("shop_web")
-		fmt.Fprintf(&plans, "%s\n  steps: [%s]\n  codes: %v\n  asks %v, pulls %q, accepts %v\n", c.name, brought(p), codesOf(p), image.Questions, image.Pull, image.IDs)
+		fmt.Fprintf(&plans, "%s\n  steps: [%s]\n  codes: %v\n  asks %v, pulls %q, accepts %v\n", c.name, plantest.Brought(p), plantest.CodesOf(p), image.Questions, image.Pull, image.IDs)
 	}
 	agree(t, filepath.Join("testdata", "images.txt"), []byte(plans.String()))
 }
 
 func TestARollbackOnContainerdRequiresTheOldImage(t *testing.T) {
 	for tagged, want := range map[string]string{"sha256:new": "shop:1@sha256:old", "sha256:old": ""} {
-		p := badRelease(t, "application.shop", "", func(in *plan.Input) {
+		p := plantest.BadRelease(t, "application.shop", "", func(in *plan.Input) {
 			b := &in.State.Repositories[0].Backups[0]
 			b.Data, b.TaskImages = b.Data[:2], []state.TaskImage{{Service: "shop_web", Reference: "shop:1", ID: "sha256:old", Digest: "sha256:old"}}
 			in.State.Host("w1").Storage.Images[0].ID = tagged
@@ -90,30 +91,30 @@ func TestARollbackOnContainerdRequiresTheOldImage(t *testing.T) {
 
 func TestThePlanNamesAContainerWhoseImageIsGone(t *testing.T) {
 	for _, has := range []state.Presence{state.Absent, state.Unknown} {
-		p := badRelease(t, "application.shop", "", func(in *plan.Input) {
+		p := plantest.BadRelease(t, "application.shop", "", func(in *plan.Input) {
 			b := &in.State.Repositories[0].Backups[0]
-			b.Containers = []state.BackupContainer{heldContainer("shop", "w1", nil)}
+			b.Containers = []state.BackupContainer{plantest.HeldContainer("shop", "w1", nil)}
 			in.State.Registries = map[string]state.RegistryAnswer{plan.ContainerWork{Backup: b.ID, Source: "container.shop@w1"}.ImageKey(): {Has: has}}
 		})
-		if warns(p, diag.ServiceWontRun, "Container shop can't be made") != (has == state.Absent) {
-			t.Errorf("the image is %v:\n%s", has, allWords(p))
+		if plantest.Warns(p, diag.ServiceWontRun, "Container shop can't be made") != (has == state.Absent) {
+			t.Errorf("the image is %v:\n%s", has, plantest.AllWords(p))
 		}
 	}
 }
 
 func TestAServiceWillRunOnlyIfItsRegistryConfirmsTheImage(t *testing.T) {
 	for _, has := range []state.Presence{state.Present, state.Absent, state.Unknown} {
-		web := runningOn("web", "m2")
+		web := plantest.RunningOn("web", "m2")
 		web.Image = "web:1@sha256:then"
-		in := given(t, of("registry", "", func(st *state.State) {
-			b := withFound(st, time.Hour, "volume.db m2")
+		in := plantest.Given(t, plantest.Of("registry", "", func(st *state.State) {
+			b := plantest.WithFound(st, time.Hour, "volume.db m2")
 			b.Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{web}}}
-			lost(st)
+			plantest.Lost(st)
 			for _, name := range []string{"m1", "m2", "m3"} {
-				wiped(st, name)
+				plantest.Wiped(st, name)
 			}
-			keep(st, b)
-		}).with(ruled(3, allRungs, "")))
+			plantest.Keep(st, b)
+		}).With(plantest.Ruled(3, plantest.AllRungs, "")))
 		in.State.Registries = map[string]state.RegistryAnswer{web.Image: {Has: has}}
 		p, err := plan.Build(in)
 		if err != nil {

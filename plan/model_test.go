@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -30,7 +31,7 @@ func newModel(cfg *schema.Config, st *state.State) *model {
 	for _, r := range st.Repositories {
 		for _, block := range cfg.Backups {
 			list := slices.DeleteFunc(slices.Clone(r.Backups), func(b state.Backup) bool { return b.Backup != block.Name })
-			m.late = m.late || len(list) > 0 && !slices.ContainsFunc(list, func(b state.Backup) bool { return b.Problem == nil && b.SwarmID == swarmID })
+			m.late = m.late || len(list) > 0 && !slices.ContainsFunc(list, func(b state.Backup) bool { return b.Problem == nil && b.SwarmID == plantest.SwarmID })
 		}
 	}
 	return m
@@ -45,12 +46,6 @@ func copied(st *state.State) (c state.State) {
 		panic(err)
 	}
 	return c
-}
-
-// fataler is a test, rapid's or testing's.
-type fataler interface {
-	Helper()
-	Fatalf(format string, args ...any)
 }
 
 // observe is what a look at the model gives.
@@ -90,22 +85,15 @@ func hostOf(st *state.State, id string) *state.Host {
 	return nil
 }
 
-func (m *model) plan(t fataler, backup bool) *plan.Plan {
+func (m *model) plan(t plantest.Fataler, backup bool) *plan.Plan {
 	t.Helper()
 	st := m.observe()
 	p, err := plan.Build(plan.Input{Config: m.cfg, State: st, Now: m.now, ToolVersion: "test", Backup: backup})
 	if err != nil {
-		t.Fatalf("%v\n%s", err, must(json.MarshalIndent(st, "", " ")))
+		t.Fatalf("%v\n%s", err, plantest.Must(json.MarshalIndent(st, "", " ")))
 	}
 	m.plans = append(m.plans, p.Summary)
 	return p
-}
-
-func must(data []byte, err error) []byte {
-	if err != nil {
-		panic(err)
-	}
-	return data
 }
 
 // run does the first steps of a plan, all of them if n is negative. A cut run

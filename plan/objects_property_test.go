@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 )
@@ -30,7 +31,7 @@ func drawObjects(t *rapid.T, who string) (list []state.Spec) {
 		if oneOf(t, 4, who+" lacks "+name) {
 			continue
 		}
-		n := heldObject("network", who+name, name, "driver=overlay")
+		n := plantest.HeldObject("network", who+name, name, "driver=overlay")
 		n.Subnets = append(pick("IPv4", subnets, "10.0.0.0/24", "10.0.1.0/24", "10.0.2.0/24", "10.9.0.0/24"), pick("IPv6", subnets, "fd00:1::/64", "fd00:2::/64")...)
 		if len(n.Subnets) == 0 || !strings.HasPrefix(n.Subnets[0], "10.") {
 			continue // each has one of IPv4
@@ -39,7 +40,7 @@ func drawObjects(t *rapid.T, who string) (list []state.Spec) {
 	}
 	for _, name := range []string{"key", "token"} {
 		if !oneOf(t, 4, who+" lacks "+name) {
-			k := heldObject("secret", who+name, name)
+			k := plantest.HeldObject("secret", who+name, name)
 			k.Fields["data"] = state.SpecField{SHA256: rapid.SampledFrom([]string{"old", "new"}).Draw(t, "value")}
 			list, parts = append(list, k), append(parts, k.Part())
 		}
@@ -48,7 +49,7 @@ func drawObjects(t *rapid.T, who string) (list []state.Spec) {
 		if oneOf(t, 4, who+" lacks "+name) {
 			continue
 		}
-		s := heldObject("service", who+name, name, "mode=replicated", "replicas=1", "image=a@sha256:aa")
+		s := plantest.HeldObject("service", who+name, name, "mode=replicated", "replicas=1", "image=a@sha256:aa")
 		for _, part := range parts {
 			if rapid.Bool().Draw(t, name+" needs "+part) {
 				s.Needs = append(s.Needs, part)
@@ -167,7 +168,7 @@ func (m *swarmModel) service(s state.Spec) (state.Spec, error) {
 // is in its way and has no steps, or a swarm takes each of them, and the next plan has none.
 func TestPlansOfObjectsCanBeCarriedOut(t *testing.T) {
 	only := map[string][]string{"missing": {"missing"}, "stack": {"stack.shop"}, "services": {"service.*"}, "two": {"service.web", "network.back"}}
-	base := given(t, heldCase("objects", "", []string{"missing"}, nil))
+	base := plantest.Given(t, plantest.HeldCase("objects", "", []string{"missing"}, nil))
 	r := base.State.Repositories[0]
 	carriedOut := 0
 	seed.Check(t, func(t *rapid.T) {
@@ -176,7 +177,7 @@ func TestPlansOfObjectsCanBeCarriedOut(t *testing.T) {
 		in.Only = only[rapid.SampledFrom([]string{"missing", "stack", "services", "two"}).Draw(t, "only")]
 		build := func() *plan.Plan {
 			st := *base.State
-			st.Parts = []state.Parts{{Repository: r.Name, Backup: r.Backups[0].ID, Held: held, Live: alsoNode(slices.Clone(m.live))}}
+			st.Parts = []state.Parts{{Repository: r.Name, Backup: r.Backups[0].ID, Held: held, Live: plantest.AlsoNode(slices.Clone(m.live))}}
 			in.State = &st
 			p, err := plan.Build(in)
 			if err != nil {
@@ -187,17 +188,17 @@ func TestPlansOfObjectsCanBeCarriedOut(t *testing.T) {
 		p := build()
 		if len(p.Unmet) > 0 {
 			if len(p.Steps) > 0 {
-				t.Fatalf("it has steps, and says what is in their way:\n%s", inLines(p))
+				t.Fatalf("it has steps, and says what is in their way:\n%s", plantest.InLines(p))
 			}
 			return
 		}
 		for i := range p.Steps {
 			if err := m.does(&p.Steps[i], held); err != nil {
-				t.Fatalf("step %d: %v\n%s", i+1, err, inLines(p))
+				t.Fatalf("step %d: %v\n%s", i+1, err, plantest.InLines(p))
 			}
 		}
 		if again := build(); len(again.Steps)+len(again.Unmet) > 0 {
-			t.Fatalf("it was carried out:\n%s\nand the next one is not empty:\n%s", inLines(p), inLines(again))
+			t.Fatalf("it was carried out:\n%s\nand the next one is not empty:\n%s", plantest.InLines(p), plantest.InLines(again))
 		}
 		if len(p.Steps) > 0 {
 			carriedOut++

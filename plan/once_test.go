@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -36,8 +37,8 @@ func timesTold(p *plan.Plan, h state.Host, problem *state.Problem) (count int, e
 
 // TestAFaultIsToldOnce: why a host can't be looked at stands in one place, beside what to do.
 func TestAFaultIsToldOnce(t *testing.T) {
-	for _, g := range goldens() {
-		in := g.input(t)
+	for _, g := range plantest.Goldens() {
+		in := g.Input(t)
 		p, err := plan.Build(in)
 		if err != nil {
 			t.Fatal(err)
@@ -45,7 +46,7 @@ func TestAFaultIsToldOnce(t *testing.T) {
 		for _, h := range in.State.Hosts {
 			for _, problem := range []*state.Problem{h.Problem, h.Engine.Problem, h.SwarmDir.Problem, h.SwarmDir.RaftProblem} {
 				if count, elsewhere := timesTold(p, h, problem); count > 1 || len(elsewhere) > 0 {
-					t.Errorf("%s: %q of %s is told %d times, and in %v", g.name, problem.Text, h.Name, count, elsewhere)
+					t.Errorf("%s: %q of %s is told %d times, and in %v", g.Name, problem.Text, h.Name, count, elsewhere)
 				}
 			}
 		}
@@ -54,12 +55,12 @@ func TestAFaultIsToldOnce(t *testing.T) {
 
 // TestManyVolumesOfALostHost: what is in the way of six volumes is one fault.
 func TestManyVolumesOfALostHost(t *testing.T) {
-	for _, g := range goldens() {
-		if g.name != "data-away" {
+	for _, g := range plantest.Goldens() {
+		if g.Name != "data-away" {
 			continue
 		}
 		for _, due := range []bool{false, true} {
-			in := g.input(t)
+			in := g.Input(t)
 			in.Backup = due
 			block := &in.Config.Backups[0]
 			for i := range 5 {

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -32,7 +33,7 @@ func tameParts(t *rapid.T, cfg *schema.Config, st *state.State) {
 	}
 	for _, name := range []string{"m1", "w1"} {
 		if oneOf(t, 3, "there") {
-			st.Host(name).Schedules = []state.HostSchedule{placed(rapid.SampledFrom([]string{"state", "weekly", "old"}).Draw(t, "schedule of"))}
+			st.Host(name).Schedules = []state.HostSchedule{plantest.Placed(rapid.SampledFrom([]string{"state", "weekly", "old"}).Draw(t, "schedule of"))}
 		}
 	}
 }
@@ -71,7 +72,7 @@ func tameSources(t *rapid.T, b *schema.Backup, st *state.State) {
 // damaged or of another swarm: what is old is of no matter then. One that is young and
 // whole is in one of the two at least.
 func tameCopies(t *rapid.T, cfg *schema.Config, st *state.State) {
-	cfg.Cluster.ID = swarmID // else a backup of another swarm is a doubt, and nothing is planned
+	cfg.Cluster.ID = plantest.SwarmID // else a backup of another swarm is a doubt, and nothing is planned
 	cfg.Repositories = append(cfg.Repositories, schema.Repository{Name: "nas", URL: "file:///mnt/nas", Recipients: []string{"age1"}, Identity: "/id"})
 	nas := state.Repository{Name: "nas", URL: "file:///mnt/nas", Looked: state.Present, Backups: []state.Backup{}}
 	for _, b := range st.Repositories[0].Backups {
@@ -93,7 +94,7 @@ func tameCopies(t *rapid.T, cfg *schema.Config, st *state.State) {
 		b.Copies = rapid.SampledFrom([][]string{{"local", "nas"}, {"nas", "local"}}).Draw(t, "places")
 		b.Repository = b.Copies[0]
 		if len(b.Data) == 0 && oneOf(t, 3, "young") {
-			young := aged(5 * time.Hour)
+			young := plantest.Aged(5 * time.Hour)
 			young.Backup, young.ID = b.Name, young.ID+b.Name
 			young.Recipients = []string{"age1"}
 			into := rapid.SampledFrom([][]*state.Repository{{&nas}, {&st.Repositories[0]}, {&nas, &st.Repositories[0]}}).Draw(t, "young in")

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -23,7 +24,7 @@ func TestEveryRestoreOfDataKeepsTheRules(t *testing.T) {
 		if oneOf(t, 4, "wild") {
 			in = drawWild(t)
 		}
-		in.Config.Recovery = &schema.Recovery{Allow: rapid.SampledFrom(allowances()).Draw(t, "allow")}
+		in.Config.Recovery = &schema.Recovery{Allow: rapid.SampledFrom(plantest.Allowances()).Draw(t, "allow")}
 		lost := oneOf(t, 4, "everything is lost")
 		if lost {
 			emptied(in.State)
@@ -56,12 +57,12 @@ func TestEveryRestoreOfDataKeepsTheRules(t *testing.T) {
 
 // drawCalm is a swarm that is well, with whatever parts beside it.
 func drawCalm(t *rapid.T) plan.Input {
-	cfg, st := literal(3, "state", "weekly"), observed(3)
+	cfg, st := plantest.Literal(3, "state", "weekly"), plantest.Observed(3)
 	for range rapid.IntRange(1, 4).Draw(t, "backups") {
 		st.Repositories[0].Backups = append(st.Repositories[0].Backups, drawBackup(t))
 	}
 	cfg.Backups[0].Keep = drawKeep(t)
-	in := plan.Input{Config: cfg, State: st, Now: observedAt, ToolVersion: "test"}
+	in := plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, ToolVersion: "test"}
 	drawParts(t, &in)
 	return in
 }
@@ -96,7 +97,7 @@ func drawRestore(t *rapid.T, in *plan.Input) {
 
 // emptied is a swarm of which no disk holds anything.
 func emptied(st *state.State) {
-	silent(st, "nobody answers")
+	plantest.Silent(st, "nobody answers")
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
 		h.Engine.LocalNodeState, h.Engine.NodeID, h.Engine.ClusterID, h.Engine.ControlAvailable = "inactive", "", "", false

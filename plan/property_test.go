@@ -12,38 +12,25 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
 	"github.com/requeen/requeen/schema"
 )
 
-// literal is the configuration of observed(managers) as Go data.
-func literal(managers int, blocks ...string) *schema.Config {
-	cfg := &schema.Config{SHA256: "00", Cluster: schema.Cluster{Name: "prod"}}
-	for i := 1; i <= managers; i++ {
-		cfg.Nodes = append(cfg.Nodes, schema.Node{Name: fmt.Sprintf("m%d", i), Address: fmt.Sprintf("10.0.0.1%d", i), Role: schema.RoleManager})
-	}
-	cfg.Nodes = append(cfg.Nodes, schema.Node{Name: "w1", Address: "10.0.0.21", Role: schema.RoleWorker})
-	cfg.Repositories = []schema.Repository{{Name: "local", URL: "file:///srv/backups", Recipients: []string{"age1"}}}
-	for _, name := range blocks {
-		cfg.Backups = append(cfg.Backups, schema.Backup{Name: name, Repository: "local", MaxAge: 24 * time.Hour, From: schema.FromFollower, Consistency: schema.ConsistencyStopped})
-	}
-	return cfg
-}
-
 // drawWild makes any observation, coherent or not.
 func drawWild(t *rapid.T) plan.Input {
 	n := rapid.IntRange(1, 5).Draw(t, "managers")
 	declared := rapid.IntRange(1, n).Draw(t, "declared")
-	cfg, st := literal(declared, "state", "weekly"), observed(n)
+	cfg, st := plantest.Literal(declared, "state", "weekly"), plantest.Observed(n)
 	for i := range cfg.Backups {
 		cfg.Backups[i].From = rapid.SampledFrom([]string{"follower", "follower", "m1", "m2", "nobody"}).Draw(t, "from")
 	}
 	cfg.Backups[0].Keep = drawKeep(t)
 	cfg.Nodes[0].Connection.Become = rapid.SampledFrom([]string{"", "sudo"}).Draw(t, "become")
 	if rapid.Bool().Draw(t, "autolock") {
-		autolock(st)
+		plantest.Autolock(st)
 		st.Swarm.UnlockKeyKnown = rapid.Bool().Draw(t, "key known")
 	}
 	if rapid.Bool().Draw(t, "key configured") {
@@ -59,9 +46,9 @@ func drawWild(t *rapid.T) plan.Input {
 		st.Repositories[0].Backups = append(st.Repositories[0].Backups, b)
 	}
 	if rapid.IntRange(0, 7).Draw(t, "no swarm") == 0 {
-		silent(st, "nobody answers")
+		plantest.Silent(st, "nobody answers")
 	}
-	in := plan.Input{Config: cfg, State: st, Now: observedAt, ToolVersion: "test", Backup: rapid.Bool().Draw(t, "asked")}
+	in := plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, ToolVersion: "test", Backup: rapid.Bool().Draw(t, "asked")}
 	if rapid.Bool().Draw(t, "one helper") {
 		in.HelperSystems = []string{"linux/amd64"}
 	}
@@ -79,14 +66,14 @@ func drawKeep(t *rapid.T) *schema.Keep {
 
 // harm changes a manager in some ways, most often in none.
 func harm(t *rapid.T, st *state.State, name string) {
-	h, m := st.Host(name), member(st, name)
+	h, m := st.Host(name), plantest.Member(st, name)
 	m.RunningTasks = rapid.IntRange(0, 3).Draw(t, "tasks")
 	m.Availability = rapid.SampledFrom([]string{"active", "drain"}).Draw(t, "availability")
 	harms := []func(){
-		func() { lose(st, name) },
-		func() { down(st, name) },
-		func() { locked(st, name) },
-		func() { drop(st, name) },
+		func() { plantest.Lose(st, name) },
+		func() { plantest.Down(st, name) },
+		func() { plantest.Locked(st, name) },
+		func() { plantest.Drop(st, name) },
 		func() { m.Leader = !m.Leader },
 		func() { m.Reachability = "" },
 		func() { m.Role = "worker" },
@@ -95,9 +82,9 @@ func harm(t *rapid.T, st *state.State, name string) {
 		func() { h.SwarmDir = state.SwarmDir{} },
 		func() { h.SwarmDir = state.SwarmDir{Presence: state.Absent} },
 		func() { h.SwarmDir.NodeID = "another" },
-		func() { h.Engine.NodeID = idOf("m1") },
+		func() { h.Engine.NodeID = plantest.IdOf("m1") },
 		func() { h.MachineID = "machine-m1" },
-		func() { abroad(st, name) },
+		func() { plantest.Abroad(st, name) },
 		func() { h.ClockSkew = time.Hour },
 		func() { h.System = "linux/arm64" },
 		func() { h.Engine.LocalNodeState = "inactive" },
@@ -116,9 +103,9 @@ func harm(t *rapid.T, st *state.State, name string) {
 }
 
 func drawRun(t *rapid.T, name string) state.HostRun {
-	r := cutRun(time.Duration(rapid.IntRange(0, 30).Draw(t, "run's age")) * time.Hour)
+	r := plantest.CutRun(time.Duration(rapid.IntRange(0, 30).Draw(t, "run's age")) * time.Hour)
 	r.ID += name + fmt.Sprint(rapid.IntRange(0, 99999).Draw(t, "run"))
-	r.NodeID = idOf(name)
+	r.NodeID = plantest.IdOf(name)
 	r.Phase = rapid.SampledFrom([]state.Phase{state.PhasePrepared, state.PhaseStopped, state.PhaseCopied, state.PhaseStarted, state.PhaseUnlocked, state.PhaseFailed}).Draw(t, "phase")
 	r.CopyIntact = rapid.Bool().Draw(t, "intact")
 	r.UnitActive = rapid.IntRange(0, 5).Draw(t, "unit") == 0
@@ -131,7 +118,7 @@ func drawRun(t *rapid.T, name string) state.HostRun {
 }
 
 func drawBackup(t *rapid.T) state.Backup {
-	b := aged(time.Duration(rapid.IntRange(-3, 48).Draw(t, "age")) * time.Hour)
+	b := plantest.Aged(time.Duration(rapid.IntRange(-3, 48).Draw(t, "age")) * time.Hour)
 	b.Backup = rapid.SampledFrom([]string{"state", "weekly"}).Draw(t, "block")
 	switch rapid.IntRange(0, 8).Draw(t, "fault") {
 	case 0:
@@ -152,7 +139,7 @@ func TestEveryPlanKeepsTheRules(t *testing.T) {
 	seed.Check(t, func(t *rapid.T) {
 		in := drawWild(t)
 		in.NoLock = rapid.Bool().Draw(t, "no lock")
-		before := must(json.Marshal(in.State))
+		before := plantest.Must(json.Marshal(in.State))
 		p, err := plan.Build(in)
 		if err != nil {
 			t.Fatal(err)
@@ -163,7 +150,7 @@ func TestEveryPlanKeepsTheRules(t *testing.T) {
 				t.Fatalf("without the lock: %s %s", s.Kind, s.Node)
 			}
 		}
-		if !bytes.Equal(before, must(json.Marshal(in.State))) {
+		if !bytes.Equal(before, plantest.Must(json.Marshal(in.State))) {
 			t.Fatal("Build changed the observation")
 		}
 		document, digest, err := planfile.Encode(p)
@@ -255,20 +242,20 @@ func mayStop(t *rapid.T, in plan.Input, s plan.Step) {
 func drawTame(t *rapid.T) *model {
 	n := rapid.SampledFrom([]int{1, 3, 3, 5}).Draw(t, "managers")
 	blocks := rapid.SampledFrom([][]string{{"state"}, {"state", "weekly"}}).Draw(t, "blocks")
-	cfg, st := literal(n, blocks...), observed(n)
+	cfg, st := plantest.Literal(n, blocks...), plantest.Observed(n)
 	for i := 1; i <= n; i++ {
-		member(st, fmt.Sprintf("m%d", i)).RunningTasks = rapid.IntRange(0, 3).Draw(t, "tasks")
+		plantest.Member(st, fmt.Sprintf("m%d", i)).RunningTasks = rapid.IntRange(0, 3).Draw(t, "tasks")
 	}
 	if rapid.Bool().Draw(t, "autolock") {
-		autolock(st)
+		plantest.Autolock(st)
 		cfg.Cluster.UnlockKey = schema.NewSecret("SWMKEY")
 	}
 	if rapid.Bool().Draw(t, "old backup") {
-		keep(st, dailies(30*time.Hour, rapid.IntRange(1, 5).Draw(t, "old backups"))...)
+		plantest.Keep(st, plantest.Dailies(30*time.Hour, rapid.IntRange(1, 5).Draw(t, "old backups"))...)
 	}
 	cfg.Backups[0].Keep = drawKeep(t)
 	if n == 5 && rapid.Bool().Draw(t, "one lost") {
-		lose(st, "m5")
+		plantest.Lose(st, "m5")
 	}
 	tameParts(t, cfg, st)
 	return newModel(cfg, st)

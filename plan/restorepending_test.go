@@ -10,33 +10,20 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 )
-
-// cutRestore is a restore of a volume that two services use, which was cut once the first
-// of them had its scale back: only the label of the second tells of it, as the first
-// version of requeen left it.
-func cutRestore(t *testing.T) (plan.Input, *state.PendingRestore) {
-	at := slices.IndexFunc(goldens(), func(g golden) bool { return g.name == "data-restore-cut" })
-	in := goldens()[at].input(t)
-	in.Config.Backups[0].Data[0].Quiesce = []string{"db_postgres", "web"}
-	in.State.Swarm.Services = []state.ServiceScale{{ID: "s1", Name: "db_postgres", Mode: "replicated", Replicas: 1}}
-	b := in.State.Repositories[0].Backups[0]
-	r := &state.PendingRestore{ID: "20250309T020000Z-aaaaaa", Backup: b.ID, Repository: "local", Replace: true, Sources: []string{"volume.pgdata"}}
-	in.State.Swarm.Services = append(in.State.Swarm.Services, state.ServiceScale{ID: "s2", Name: "web", Mode: "replicated", Scale: "2", Waits: r.Value()})
-	return in, r
-}
 
 // TestEachRestoreHasItsOwnName: a restore that is asked for is none of those before. Its
 // host would take one of the same name for done, and restore nothing. What is left of the
 // former one ends with it.
 func TestEachRestoreHasItsOwnName(t *testing.T) {
-	in, former := cutRestore(t)
+	in, former := plantest.CutRestore(t)
 	in.Restore, in.Only = former.Backup, former.Sources
 	p, err := plan.Build(in)
-	if err != nil || stepsOf(p) != "quiesce m1, restore-volume w1, resume m1, await-services m1" {
-		t.Fatalf("%v: %s %+v", err, stepsOf(p), p.Unmet)
+	if err != nil || plantest.StepsOf(p) != "quiesce m1, restore-volume w1, resume m1, await-services m1" {
+		t.Fatalf("%v: %s %+v", err, plantest.StepsOf(p), p.Unmet)
 	}
 	for _, s := range p.Steps {
 		if s.DataRestore.ID == former.ID {
@@ -46,9 +33,9 @@ func TestEachRestoreHasItsOwnName(t *testing.T) {
 			t.Errorf("step %d leaves the former restore as it is: %+v", s.ID, s.DataRestore)
 		}
 	}
-	in, former = cutRestore(t)
+	in, former = plantest.CutRestore(t)
 	if p, err = plan.Build(in); err != nil || len(p.Steps) != 4 || p.Steps[1].DataRestore.ID != former.ID {
-		t.Errorf("what was cut is not gone on with under its own name: %v, %s", err, stepsOf(p))
+		t.Errorf("what was cut is not gone on with under its own name: %v, %s", err, plantest.StepsOf(p))
 	}
 }
 
@@ -56,7 +43,7 @@ func TestEachRestoreHasItsOwnName(t *testing.T) {
 // keeps its labels. Only the end of the restore removes them, so that no other step is
 // planned for that again and again.
 func TestScaledUpByHandIsNotResumed(t *testing.T) {
-	in, r := cutRestore(t)
+	in, r := plantest.CutRestore(t)
 	in.State.Swarm.Restores = []state.RestoreRecord{{ID: r.ID, Backup: r.Backup, Repository: r.Repository, Replace: true, Sources: r.Sources,
 		Services: map[string]string{"web": "2"}, WithheldAt: in.Now.Add(-time.Hour)}}
 	in.State.Swarm.Services[1].Replicas = 3
@@ -65,15 +52,15 @@ func TestScaledUpByHandIsNotResumed(t *testing.T) {
 		t.Fatalf("%v: %+v", err, p.Unmet)
 	}
 	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Resume }) {
-		t.Errorf("planned: %s", stepsOf(p))
+		t.Errorf("planned: %s", plantest.StepsOf(p))
 	}
 }
 
 // TestPendingDataAreNamedWhileNodesComeBack: a plan that lets managers join restores no data
 // beside that, and says who waits for them.
 func TestPendingDataAreNamedWhileNodesComeBack(t *testing.T) {
-	at := slices.IndexFunc(goldens(), func(g golden) bool { return g.name == "grow-fenced" })
-	in := goldens()[at].input(t)
+	at := slices.IndexFunc(plantest.Goldens(), func(g plantest.Golden) bool { return g.Name == "grow-fenced" })
+	in := plantest.Goldens()[at].Input(t)
 	r := state.PendingRestore{ID: "20250309T020000Z-aaaaaa", Backup: "20250309T010000Z-aaaaaa", Repository: "local", Sources: []string{"volume.pgdata"}}
 	in.State.Swarm.Services = []state.ServiceScale{{ID: "s1", Name: "web", Mode: "replicated", Scale: "2", Waits: r.Value()}}
 	p, err := plan.Build(in)
@@ -160,7 +147,7 @@ func TestACutRestoreIsNeverForgotten(t *testing.T) {
 
 // TestWaitingTellsWhoIsDown, and what to type, to somebody who has no journal of the run.
 func TestWaitingTellsWhoIsDown(t *testing.T) {
-	in, _ := cutRestore(t)
+	in, _ := plantest.CutRestore(t)
 	in.State.Swarm.Services[0].Scale, in.State.Swarm.Services[0].Replicas = "1", 0
 	told := strings.Join(plan.Waiting(in.Config, in.State), "\n")
 	for _, want := range []string{"web has no tasks until an interrupted data restore is finished.", "requeen plan -exclude=volume.pgdata -out now.plan, then requeen apply now.plan.",
@@ -177,8 +164,8 @@ func TestWaitingTellsWhoIsDown(t *testing.T) {
 
 // TestWhatIsLeftOutIsNotAdvised: managers come back first, and volume.pgdata is not wanted.
 func TestWhatIsLeftOutIsNotAdvised(t *testing.T) {
-	at := slices.IndexFunc(goldens(), func(g golden) bool { return g.name == "grow-fenced" })
-	in := goldens()[at].input(t)
+	at := slices.IndexFunc(plantest.Goldens(), func(g plantest.Golden) bool { return g.Name == "grow-fenced" })
+	in := plantest.Goldens()[at].Input(t)
 	r := state.PendingRestore{ID: "20250309T020000Z-aaaaaa", Backup: "20250309T010000Z-aaaaaa", Repository: "local", Sources: []string{"volume.pgdata"}}
 	in.State.Swarm.Services = []state.ServiceScale{{ID: "s1", Name: "web", Mode: "replicated", Scale: "2", Waits: r.Value()}}
 	in.Exclude = []string{"volume.pgdata"}

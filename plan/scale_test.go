@@ -2,14 +2,12 @@ package plan_test
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -18,13 +16,13 @@ import (
 // from what is declared: of every tenth node the labels, of every hundredth the
 // availability; one in fifty is not declared.
 func wide(nodes int) plan.Input {
-	cfg, st := literal(5, "state"), observed(5)
+	cfg, st := plantest.Literal(5, "state"), plantest.Observed(5)
 	cfg.Nodes, st.Hosts, st.Swarm.Nodes = cfg.Nodes[:5], st.Hosts[:5], st.Swarm.Nodes[:5]
 	cfg.Cluster.PruneNodes = true
 	cfg.Nodes, st.Hosts, st.Swarm.Nodes = slices.Grow(cfg.Nodes, nodes), slices.Grow(st.Hosts, nodes), slices.Grow(st.Swarm.Nodes, nodes)
 	for i := range nodes - 5 {
 		name, address := fmt.Sprintf("w%05d", i), fmt.Sprintf("10.1.%d.%d", i/250, i%250+1)
-		entry := state.SwarmNode{ID: idOf(name), Hostname: name, Role: "worker", Availability: "active", Status: "ready", Addr: address,
+		entry := state.SwarmNode{ID: plantest.IdOf(name), Hostname: name, Role: "worker", Availability: "active", Status: "ready", Addr: address,
 			EngineVersion: "28.5.2", Labels: map[string]string{"zone": "a"}, RunningTasks: 2}
 		if i%10 == 0 {
 			entry.Labels["zone"] = "b"
@@ -37,10 +35,10 @@ func wide(nodes int) plan.Input {
 			continue
 		}
 		cfg.Nodes = append(cfg.Nodes, schema.Node{Name: name, Address: address, Role: schema.RoleWorker, Availability: "active", Labels: map[string]string{"zone": "a"}})
-		st.Hosts = append(st.Hosts, host(name, address, "worker"))
+		st.Hosts = append(st.Hosts, plantest.Host(name, address, "worker"))
 	}
 	st.Swarm.Objects = state.Objects{Nodes: nodes, Services: nodes / 2}
-	return plan.Input{Config: cfg, State: st, Now: observedAt, ToolVersion: "test"}
+	return plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, ToolVersion: "test"}
 }
 
 // apart is that swarm without an address of its workers that is read: they are told
@@ -61,7 +59,7 @@ func apart(nodes int) plan.Input {
 // services as nodes, and two tasks on each node.
 func fallen(nodes int) plan.Input {
 	in := wide(nodes)
-	in.Config.Recovery = &schema.Recovery{Allow: allowances()[15]}
+	in.Config.Recovery = &schema.Recovery{Allow: plantest.Allowances()[15]}
 	st := in.State
 	store := &state.Store{Nodes: map[string]state.StoreNode{}}
 	for i := range nodes / 2 {
@@ -88,7 +86,7 @@ func fallen(nodes int) plan.Input {
 		d := &st.Hosts[i].SwarmDir
 		d.HasStateFile = i == 0
 		st.Hosts[i].Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "inactive"}
-		d.Raft, d.Store = log(st.Hosts[i].Name, 7, 960), store
+		d.Raft, d.Store = plantest.Log(st.Hosts[i].Name, 7, 960), store
 	}
 	for i := range st.Hosts {
 		if i%7 == 6 {
@@ -96,8 +94,8 @@ func fallen(nodes int) plan.Input {
 			*h = state.Host{Name: h.Name, Address: h.Address, Looked: state.Absent, Problem: &state.Problem{Code: "RQ301", Text: "no route to host"}}
 		}
 	}
-	silent(st, "nobody answers")
-	st.FirstLookedAt = observedAt.Add(-10 * time.Minute)
+	plantest.Silent(st, "nobody answers")
+	st.FirstLookedAt = plantest.ObservedAt.Add(-10 * time.Minute)
 	return in
 }
 
@@ -136,47 +134,15 @@ func BenchmarkBuild(b *testing.B) {
 	}
 }
 
-// cost is what a plan takes of one processor, whatever else the machine does: the least of so many, or the
-// first that is quick enough; and what one allocates in all.
-func cost(t *testing.T, in plan.Input, plans int, enough time.Duration) (time.Duration, uint64) {
-	t.Helper()
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	runtime.GC()
-	least, bytes := time.Hour, uint64(0)
-	for done := 0; done < plans && least > enough; done++ {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		from := spent(t)
-		if _, err := plan.Build(in); err != nil {
-			t.Fatal(err)
-		}
-		least = min(least, spent(t)-from)
-		runtime.ReadMemStats(&after)
-		bytes = after.TotalAlloc - before.TotalAlloc
-	}
-	return least, bytes
-}
-
-// spent is the processor time of this thread.
-func spent(t *testing.T) time.Duration {
-	t.Helper()
-	var now unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(now.Nano())
-}
-
 // TestTenThousandNodes: a swarm of ten thousand nodes and five thousand services is
 // planned in a second and in 300 MB, all counted that is ever allocated; and it takes
 // four times what sixteen swarms take of a sixteenth of its size, at most. Sixteen times
 // as much would be quadratic.
 func TestTenThousandNodes(t *testing.T) {
 	for name, input := range scales {
-		small, _ := cost(t, input(10000/16), 16, 0)
+		small, _ := plantest.Cost(t, input(10000/16), 16, 0)
 		enough := min(4*max(16*small, 10*time.Millisecond), time.Second)
-		large, bytes := cost(t, input(10000), 6, enough)
+		large, bytes := plantest.Cost(t, input(10000), 6, enough)
 		t.Logf("%s: 16 times 625 nodes take %s, 10,000 take %s and %d MB", name, (16 * small).Round(time.Millisecond), large.Round(time.Millisecond), bytes>>20)
 		if large > enough {
 			t.Errorf("%s: 10,000 nodes take %s, and %s are enough for sixteen times the nodes", name, large, enough)

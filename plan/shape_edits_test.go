@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -54,9 +55,9 @@ func (e edit) world() *community {
 			declare(name, address, fate)
 		}
 		c.add(name, has, role)
-		n := c.nodes[idOf(name)]
+		n := c.nodes[plantest.IdOf(name)]
 		n.Labels, n.Availability = map[string]string{"rack": name}, []string{"active", "drain"}[number%2]
-		n.ChangedAt = observedAt.Add(-30 * 24 * observedSpan)
+		n.ChangedAt = plantest.ObservedAt.Add(-30 * 24 * observedSpan)
 	}
 	for i, fate := range e.managers {
 		place("m", i+1, fate, schema.RoleManager)

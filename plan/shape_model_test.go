@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -38,7 +39,7 @@ type machine struct {
 }
 
 func newCommunity(cfg *schema.Config) *community {
-	return &community{cfg: cfg, machines: map[string]*machine{}, nodes: map[string]*state.SwarmNode{}, now: observedAt, forced: map[string]int{},
+	return &community{cfg: cfg, machines: map[string]*machine{}, nodes: map[string]*state.SwarmNode{}, now: plantest.ObservedAt, forced: map[string]int{},
 		settings: state.SwarmSettings{TaskHistoryLimit: 5, CertExpiry: 2160 * time.Hour, SnapshotInterval: 10000, LogEntriesForSlowFollowers: 500,
 			HeartbeatTick: 1, ElectionTick: 10, DispatcherHeartbeat: 5 * time.Second}}
 }
@@ -65,7 +66,7 @@ func (c *community) complain(format string, args ...any) {
 
 // add puts a machine into the swarm; the first manager leads.
 func (c *community) add(name, address, role string) {
-	id := idOf(name)
+	id := plantest.IdOf(name)
 	c.machines[name] = &machine{id: id, address: address}
 	c.enter(id, name, address, role)
 }
@@ -111,7 +112,7 @@ func (c *community) observe() *state.State {
 	for _, n := range c.cfg.Nodes {
 		st.Hosts = append(st.Hosts, c.host(n))
 	}
-	s := &state.Swarm{ID: swarmID, CreatedAt: observedAt.Add(-1000 * time.Hour), SeenFrom: "m1", Autolock: c.autolock, UnlockKeyKnown: c.autolock, VersionIndex: 960}
+	s := &state.Swarm{ID: plantest.SwarmID, CreatedAt: plantest.ObservedAt.Add(-1000 * time.Hour), SeenFrom: "m1", Autolock: c.autolock, UnlockKeyKnown: c.autolock, VersionIndex: 960}
 	settings := c.settings
 	s.Settings = &settings
 	for _, id := range slices.Sorted(maps.Keys(c.nodes)) {
@@ -142,14 +143,14 @@ func (c *community) host(n schema.Node) state.Host {
 	if m == nil || m.off {
 		return state.Host{Name: n.Name, Address: n.Address, Target: "root@" + n.Address, Looked: state.Absent, Problem: &state.Problem{Code: "RQ301", Text: "no route to host"}}
 	}
-	h := host(n.Name, n.Address, "worker")
+	h := plantest.Host(n.Name, n.Address, "worker")
 	if m.id == "" {
 		h.Engine.LocalNodeState, h.Engine.NodeID, h.Engine.NodeAddr = "inactive", "", ""
 		h.SwarmDir = state.SwarmDir{Presence: state.Present, Path: "/var/lib/docker/swarm", FreeBytes: 20_000_000_000, FreeInode: 1_000_000}
 		return h
 	}
 	if c.votes(m.id) {
-		h = host(n.Name, n.Address, "manager")
+		h = plantest.Host(n.Name, n.Address, "manager")
 	}
 	h.Engine.NodeID, h.Engine.NodeAddr, h.SwarmDir.NodeID = m.id, m.address, m.id
 	if m.stopped {
@@ -159,7 +160,7 @@ func (c *community) host(n schema.Node) state.Host {
 }
 
 // plan builds from a look.
-func (c *community) plan(t fataler) *plan.Plan {
+func (c *community) plan(t plantest.Fataler) *plan.Plan {
 	t.Helper()
 	p, err := plan.Build(plan.Input{Config: c.cfg, State: c.observe(), Now: c.now, ToolVersion: "test"})
 	if err != nil {
@@ -303,7 +304,7 @@ func set[T any](to *T, from *T) {
 }
 
 // settle plans and runs until nothing is left to do, and gives the last plan.
-func (c *community) settle(t fataler) *plan.Plan {
+func (c *community) settle(t plantest.Fataler) *plan.Plan {
 	t.Helper()
 	for range 4 {
 		p := c.plan(t)

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
@@ -41,7 +42,7 @@ func drawShape(t *rapid.T, in *plan.Input) {
 	}
 	for i := range in.State.Swarm.Nodes {
 		m := &in.State.Swarm.Nodes[i]
-		m.ChangedAt = observedAt.Add(-rapid.SampledFrom([]time.Duration{time.Minute, 2 * time.Hour}).Draw(t, "changed"))
+		m.ChangedAt = plantest.ObservedAt.Add(-rapid.SampledFrom([]time.Duration{time.Minute, 2 * time.Hour}).Draw(t, "changed"))
 		switch rapid.IntRange(0, 11).Draw(t, "entry") {
 		case 0:
 			m.ManagerAddr, m.Addr = "172.16.0.1:2377", "172.16.0.1"
@@ -56,7 +57,7 @@ func drawShape(t *rapid.T, in *plan.Input) {
 	for _, name := range []string{"n1", "n2"}[:rapid.IntRange(0, 2).Draw(t, "new hosts")] {
 		address := "10.0.9." + name[1:]
 		in.Config.Nodes = append(in.Config.Nodes, schema.Node{Name: name, Address: address, Role: rapid.SampledFrom([]string{"manager", "worker"}).Draw(t, "new role")})
-		h := host(name, address, "worker")
+		h := plantest.Host(name, address, "worker")
 		h.Engine = state.Engine{Answered: state.Present, LocalNodeState: rapid.SampledFrom([]string{"inactive", "inactive", "pending"}).Draw(t, "new state")}
 		h.SwarmDir = state.SwarmDir{Presence: rapid.SampledFrom([]state.Presence{state.Absent, state.Absent, state.Unknown}).Draw(t, "new disk")}
 		in.State.Hosts = append(in.State.Hosts, h)
@@ -139,7 +140,7 @@ func shapeRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 			}
 		}
 		if count < len(up)/2+1 {
-			t.Fatalf("after step %d (%s %s) %d of %d are up: %s", s.ID, s.Kind, s.Where(), count, len(up), stepsOf(p))
+			t.Fatalf("after step %d (%s %s) %d of %d are up: %s", s.ID, s.Kind, s.Where(), count, len(up), plantest.StepsOf(p))
 		}
 		if i > 0 && p.Steps[i-1].Kind == plan.Stop {
 			t.Fatalf("step %d changes the shape while a manager is down", s.ID)

@@ -5,17 +5,18 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
 // Workers that are only waited for are counted once they are many, and come back all
 // the same: the picture does not grow with the swarm.
 func TestPictureCountsManyWorkers(t *testing.T) {
-	for _, g := range goldens() {
-		if g.name != "force" {
+	for _, g := range plantest.Goldens() {
+		if g.Name != "force" {
 			continue
 		}
-		in := g.input(t)
+		in := g.Input(t)
 		worker, host := *in.Config.Node("w1"), *in.State.Host("w1")
 		for i := 2; i <= 200; i++ {
 			w, h := worker, host

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -41,17 +42,17 @@ var shapeStaleCases = map[string]struct {
 	}, done: plan.Done{Steps: 1}},
 	"w1 is promoted, as the plan says":                  {golden: "reshape-swap", after: func(st *state.State) { stepUp(st, "w1") }, done: plan.Done{Steps: 1}},
 	"w1 is promoted by hand":                            {golden: "reshape-swap", after: func(st *state.State) { stepUp(st, "w1") }, want: []plan.ChangeKind{plan.VotersChanged}, says: "w1"},
-	"w1 is gone from the list":                          {golden: "reshape-swap", after: func(st *state.State) { unlisted(st, "w1") }, want: []plan.ChangeKind{plan.EntryGone}, says: "w1"},
+	"w1 is gone from the list":                          {golden: "reshape-swap", after: func(st *state.State) { plantest.Unlisted(st, "w1") }, want: []plan.ChangeKind{plan.EntryGone}, says: "w1"},
 	"a host can't be reached where an entry is changed": {golden: "shape-availability", after: func(st *state.State) { st.Host("m2").Looked = state.Absent }},
 	"a host is another machine where an entry is changed": {golden: "shape-availability", after: func(st *state.State) { st.Host("m2").MachineID = "x" },
 		want: []plan.ChangeKind{plan.HostChanged}, says: "m2"},
 	"a host that is to join can't be reached": {golden: "reshape-grow", after: func(st *state.State) { st.Host("m2").Looked = state.Absent },
 		want: []plan.ChangeKind{plan.HostGone}, says: "m2"},
-	"a dead worker's host is back": {golden: "reshape-dead-worker", after: func(st *state.State) { *st.Host("w1") = host("w1", "10.0.0.21", "worker") },
+	"a dead worker's host is back": {golden: "reshape-dead-worker", after: func(st *state.State) { *st.Host("w1") = plantest.Host("w1", "10.0.0.21", "worker") },
 		want: []plan.ChangeKind{plan.HostBack}, says: "w1 can be reached again"},
-	"a dead worker is seen again": {golden: "reshape-dead-worker", after: func(st *state.State) { member(st, "w1").Status = "ready" },
+	"a dead worker is seen again": {golden: "reshape-dead-worker", after: func(st *state.State) { plantest.Member(st, "w1").Status = "ready" },
 		want: []plan.ChangeKind{plan.EntryBack}, says: "w1"},
-	"an undeclared node that was down is up": {golden: "shape-prune", after: func(st *state.State) { member(st, "w9").Status = "ready" },
+	"an undeclared node that was down is up": {golden: "shape-prune", after: func(st *state.State) { plantest.Member(st, "w9").Status = "ready" },
 		want: []plan.ChangeKind{plan.EntryBack}, says: "w9"},
 	"auto-lock is on, as the plan says": {golden: "reshape-autolock-on", after: func(st *state.State) { st.Swarm.Autolock = true }, done: plan.Done{Steps: 1}},
 	"auto-lock is on, and its outcome was not written": {golden: "reshape-autolock-on", after: func(st *state.State) { st.Swarm.Autolock = true },
@@ -66,7 +67,7 @@ var shapeStaleCases = map[string]struct {
 		goOut(st, "m4")
 	}, done: plan.Done{Steps: 1, Node: "m4"}, want: []plan.ChangeKind{}},
 	"the newest object was the entry that the plan removed": {golden: "reshape-dead-worker", after: func(st *state.State) {
-		unlisted(st, "w1")
+		plantest.Unlisted(st, "w1")
 		st.Swarm.VersionIndex = 900
 	}, done: plan.Done{Steps: 1}},
 }
@@ -74,38 +75,38 @@ var shapeStaleCases = map[string]struct {
 // comeIn makes a host a manager of the swarm under a new ID.
 func comeIn(st *state.State, name, address string) {
 	h := st.Host(name)
-	*h = host(name, address, "manager")
-	id := "new" + idOf(name)
+	*h = plantest.Host(name, address, "manager")
+	id := "new" + plantest.IdOf(name)
 	h.Engine.NodeID, h.SwarmDir.NodeID = id, id
 	st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: id, Hostname: name, Role: "manager", Availability: "active", Status: "ready",
 		Addr: address, ManagerAddr: address + ":2377", Reachability: "reachable"})
 }
 
 func stepDown(st *state.State, name string) {
-	m := member(st, name)
+	m := plantest.Member(st, name)
 	m.Role, m.ManagerAddr, m.Reachability, m.Leader = "worker", "", "", false
 }
 
 func stepUp(st *state.State, name string) {
-	m := member(st, name)
+	m := plantest.Member(st, name)
 	m.Role, m.ManagerAddr, m.Reachability = "manager", m.Addr+":2377", "reachable"
 }
 
 func goOut(st *state.State, name string) {
-	member(st, name).Status = "down"
+	plantest.Member(st, name).Status = "down"
 	h := st.Host(name)
 	h.Engine = state.Engine{Answered: state.Present, LocalNodeState: "inactive"}
 	h.SwarmDir = state.SwarmDir{Presence: state.Absent}
 }
 
 func TestShapeStale(t *testing.T) {
-	byName := map[string]golden{}
-	for _, g := range goldens() {
-		byName[g.name] = g
+	byName := map[string]plantest.Golden{}
+	for _, g := range plantest.Goldens() {
+		byName[g.Name] = g
 	}
 	for name, c := range shapeStaleCases {
 		t.Run(name, func(t *testing.T) {
-			in := byName[c.golden].input(t)
+			in := byName[c.golden].Input(t)
 			p, err := plan.Build(in)
 			if err != nil {
 				t.Fatal(err)
@@ -119,7 +120,7 @@ func TestShapeStale(t *testing.T) {
 				kinds = append(kinds, change.Kind)
 			}
 			if !slices.Equal(kinds, c.want) {
-				t.Fatalf("%v, want %v: %+v\n%s", kinds, c.want, changes, stepsOf(p))
+				t.Fatalf("%v, want %v: %+v\n%s", kinds, c.want, changes, plantest.StepsOf(p))
 			}
 			if len(changes) > 0 && !strings.Contains(changes[0].Text, c.says) {
 				t.Errorf("%q does not say %q", changes[0].Text, c.says)

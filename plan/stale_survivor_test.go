@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
 // The chosen survivor may write on until it is held; what it had may not be gone, nor
 // may another's log have grown.
 func TestStaleSurvivor(t *testing.T) {
-	in := caseInput(t, "force-wiped")
+	in := plantest.CaseInput(t, "force-wiped")
 	p, err := plan.Build(in)
 	if err != nil {
 		t.Fatal(err)
@@ -44,35 +45,35 @@ func TestStaleSurvivor(t *testing.T) {
 // The machines of m2 and m3 were put back to older snapshots. They run and don't find one another, and the
 // plan starts m1, which has the newest log.
 func TestTheFurthestManagerIsStartedBesideOldOnes(t *testing.T) {
-	cfg, st := powerCut(3)
+	cfg, st := plantest.PowerCut(3)
 	for _, name := range []string{"m2", "m3"} {
 		h := st.Host(name)
 		h.SwarmDir.Raft.Index, h.SwarmDir.Raft.Commit = 500, 500
 		h.Service.ActiveState = "active"
-		h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "active", NodeID: idOf(name), ClusterID: swarmID, SwarmError: noLeader}
+		h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "active", NodeID: plantest.IdOf(name), ClusterID: plantest.SwarmID, SwarmError: plantest.NoLeader}
 	}
-	p := build(t, cfg, st)
-	if changes := plan.Stale(p, st, plan.Done{}); strings.Join(started(p), " ") != "m1" || plan.IsStale(changes) {
+	p := plantest.Build(t, cfg, st)
+	if changes := plan.Stale(p, st, plan.Done{}); strings.Join(plantest.Started(p), " ") != "m1" || plan.IsStale(changes) {
 		t.Errorf("%s: %+v", p.Summary, changes)
 	}
 }
 
 // A worker that is only waited for keeps no swarm down when it goes away.
 func TestAnAwaitedWorkerMakesNoRecoveryStale(t *testing.T) {
-	in := caseInput(t, "force-wiped")
+	in := plantest.CaseInput(t, "force-wiped")
 	p, err := plan.Build(in)
 	if err != nil {
 		t.Fatal(err)
 	}
-	lose(in.State, "w1")
-	if changes := plan.Stale(p, in.State, plan.Done{}); !strings.Contains(stepsOf(p), "await w1") || plan.IsStale(changes) {
-		t.Errorf("%s: %+v", stepsOf(p), changes)
+	plantest.Lose(in.State, "w1")
+	if changes := plan.Stale(p, in.State, plan.Done{}); !strings.Contains(plantest.StepsOf(p), "await w1") || plan.IsStale(changes) {
+		t.Errorf("%s: %+v", plantest.StepsOf(p), changes)
 	}
 }
 
 // A disk that was empty for the plan, and that is mounted since, is not replaced.
 func TestStaleByAStateThatIsFound(t *testing.T) {
-	in := caseInput(t, "nolock-restore")
+	in := plantest.CaseInput(t, "nolock-restore")
 	p, err := plan.Build(in)
 	if err != nil {
 		t.Fatal(err)

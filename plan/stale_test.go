@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -14,18 +15,18 @@ import (
 // from.
 func planned(t *testing.T, n int, backup bool, edit func(*state.State)) (*plan.Plan, *state.State) {
 	t.Helper()
-	st := observed(n)
+	st := plantest.Observed(n)
 	if edit != nil {
 		edit(st)
 	}
-	p, err := plan.Build(plan.Input{Config: literal(n, "state"), State: st, Now: observedAt, ToolVersion: "test", Backup: backup})
+	p, err := plan.Build(plan.Input{Config: plantest.Literal(n, "state"), State: st, Now: plantest.ObservedAt, ToolVersion: "test", Backup: backup})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return p, st
 }
 
-func keepsOld(st *state.State) { keep(st, aged(30*time.Hour)) }
+func keepsOld(st *state.State) { plantest.Keep(st, plantest.Aged(30*time.Hour)) }
 
 // staleCases change one thing after the plan was made.
 var staleCases = map[string]struct {
@@ -36,30 +37,36 @@ var staleCases = map[string]struct {
 	want     []plan.ChangeKind
 	says     string
 }{
-	"nothing":                      {managers: 3, after: func(*state.State) {}},
-	"a task moved":                 {managers: 3, after: func(st *state.State) { member(st, "m2").RunningTasks = 9 }},
-	"time passed":                  {managers: 3, after: func(st *state.State) { st.ObservedAt = st.ObservedAt.Add(time.Hour); st.Swarm.VersionIndex = 5000 }},
-	"a worker left":                {managers: 3, after: func(st *state.State) { st.Swarm.Nodes = st.Swarm.Nodes[:3] }},
-	"another follower leads":       {managers: 3, after: func(st *state.State) { member(st, "m1").Leader, member(st, "m3").Leader = false, true }},
-	"a manager came back":          {managers: 5, before: func(st *state.State) { drop(st, "m5") }, after: func(st *state.State) { member(st, "m5").Reachability = "reachable" }},
+	"nothing":       {managers: 3, after: func(*state.State) {}},
+	"a task moved":  {managers: 3, after: func(st *state.State) { plantest.Member(st, "m2").RunningTasks = 9 }},
+	"time passed":   {managers: 3, after: func(st *state.State) { st.ObservedAt = st.ObservedAt.Add(time.Hour); st.Swarm.VersionIndex = 5000 }},
+	"a worker left": {managers: 3, after: func(st *state.State) { st.Swarm.Nodes = st.Swarm.Nodes[:3] }},
+	"another follower leads": {managers: 3, after: func(st *state.State) {
+		plantest.Member(st, "m1").Leader, plantest.Member(st, "m3").Leader = false, true
+	}},
+	"a manager came back":          {managers: 5, before: func(st *state.State) { plantest.Drop(st, "m5") }, after: func(st *state.State) { plantest.Member(st, "m5").Reachability = "reachable" }},
 	"ssh to another manager fails": {managers: 3, after: func(st *state.State) { st.Host("m3").Looked = state.Absent }},
-	"the one to stop leads": {managers: 3, after: func(st *state.State) { member(st, "m1").Leader, member(st, "m2").Leader = false, true },
+	"the one to stop leads": {managers: 3, after: func(st *state.State) {
+		plantest.Member(st, "m1").Leader, plantest.Member(st, "m2").Leader = false, true
+	},
 		want: []plan.ChangeKind{plan.LeaderMoved}, says: "m2 leads now"},
-	"it leads, but was stopped already": {managers: 3, after: func(st *state.State) { member(st, "m1").Leader, member(st, "m2").Leader = false, true },
+	"it leads, but was stopped already": {managers: 3, after: func(st *state.State) {
+		plantest.Member(st, "m1").Leader, plantest.Member(st, "m2").Leader = false, true
+	},
 		done: plan.Done{Steps: 3}},
-	"a manager was lost": {managers: 3, after: func(st *state.State) { drop(st, "m3") },
+	"a manager was lost": {managers: 3, after: func(st *state.State) { plantest.Drop(st, "m3") },
 		want: []plan.ChangeKind{plan.ManagerLost}, says: "Manager m3 can't be reached any more"},
-	"the node in hand is down": {managers: 3, after: func(st *state.State) { down(st, "m2") }, done: plan.Done{Steps: 1, Node: "m2"}},
-	"the only manager is in hand": {managers: 1, after: func(st *state.State) { down(st, "m1"); silent(st, "no answer") },
+	"the node in hand is down": {managers: 3, after: func(st *state.State) { plantest.Down(st, "m2") }, done: plan.Done{Steps: 1, Node: "m2"}},
+	"the only manager is in hand": {managers: 1, after: func(st *state.State) { plantest.Down(st, "m1"); plantest.Silent(st, "no answer") },
 		done: plan.Done{Steps: 1, Node: "m1"}},
-	"the only manager is gone": {managers: 1, after: func(st *state.State) { down(st, "m1"); silent(st, "no answer") },
+	"the only manager is gone": {managers: 1, after: func(st *state.State) { plantest.Down(st, "m1"); plantest.Silent(st, "no answer") },
 		want: []plan.ChangeKind{plan.SwarmGone}, says: "No manager answers"},
-	"nobody answers while m2 is in hand": {managers: 3, after: func(st *state.State) { silent(st, "no answer") },
+	"nobody answers while m2 is in hand": {managers: 3, after: func(st *state.State) { plantest.Silent(st, "no answer") },
 		done: plan.Done{Steps: 1, Node: "m2"}, want: []plan.ChangeKind{plan.SwarmGone}},
-	"a manager joined": {managers: 3, after: func(st *state.State) { st.Swarm.Nodes = observed(4).Swarm.Nodes },
+	"a manager joined": {managers: 3, after: func(st *state.State) { st.Swarm.Nodes = plantest.Observed(4).Swarm.Nodes },
 		want: []plan.ChangeKind{plan.VotersChanged}, says: "m4"},
 	"a manager was demoted": {managers: 3, after: func(st *state.State) {
-		m := member(st, "m3")
+		m := plantest.Member(st, "m3")
 		m.Role, m.Reachability, m.ManagerAddr = "worker", "", ""
 	}, want: []plan.ChangeKind{plan.VotersChanged}, says: "m3 is no longer a manager"},
 	"another swarm": {managers: 3, after: func(st *state.State) { st.Swarm.ID = "an0ther" }, want: []plan.ChangeKind{plan.SwarmChanged}, says: "an0ther"},
@@ -85,23 +92,23 @@ var staleCases = map[string]struct {
 	"the host is gone": {managers: 3, after: func(st *state.State) { st.Host("m2").Looked = state.Absent },
 		want: []plan.ChangeKind{plan.HostGone}, says: "m2"},
 	"a run began elsewhere": {managers: 3, after: func(st *state.State) {
-		r := cutRun(time.Minute)
+		r := plantest.CutRun(time.Minute)
 		r.UnitActive = true
 		st.Host("m3").Runs = []state.HostRun{r}
 	}, want: []plan.ChangeKind{plan.RunBegun}, says: "m3"},
-	"a cut run was removed": {managers: 3, before: func(st *state.State) { st.Host("m2").Runs = []state.HostRun{cutRun(time.Minute)} },
+	"a cut run was removed": {managers: 3, before: func(st *state.State) { st.Host("m2").Runs = []state.HostRun{plantest.CutRun(time.Minute)} },
 		after: func(st *state.State) { st.Host("m2").Runs = nil }, want: []plan.ChangeKind{plan.RunGone}},
 	"the repository is gone": {managers: 3, after: func(st *state.State) { st.Repositories[0].Looked = state.Absent },
 		want: []plan.ChangeKind{plan.RepositoryGone}},
-	"somebody made the backup": {managers: 3, before: keepsOld, after: func(st *state.State) { keep(st, aged(time.Minute), aged(30*time.Hour)) },
+	"somebody made the backup": {managers: 3, before: keepsOld, after: func(st *state.State) { plantest.Keep(st, plantest.Aged(time.Minute), plantest.Aged(30*time.Hour)) },
 		want: []plan.ChangeKind{plan.AlreadyDone}},
 	"somebody made one that is suspect": {managers: 3, before: keepsOld, after: func(st *state.State) {
-		b := aged(time.Minute)
+		b := plantest.Aged(time.Minute)
 		b.Suspect = []string{"few objects"}
-		keep(st, b, aged(30*time.Hour))
+		plantest.Keep(st, b, plantest.Aged(30*time.Hour))
 	}},
-	"somebody stored an old one":         {managers: 3, before: keepsOld, after: func(st *state.State) { keep(st, aged(25*time.Hour), aged(30*time.Hour)) }},
-	"the backup is this plan's, in hand": {managers: 3, before: keepsOld, after: func(st *state.State) { keep(st, aged(time.Minute)) }, done: plan.Done{Steps: 3}},
+	"somebody stored an old one":         {managers: 3, before: keepsOld, after: func(st *state.State) { plantest.Keep(st, plantest.Aged(25*time.Hour), plantest.Aged(30*time.Hour)) }},
+	"the backup is this plan's, in hand": {managers: 3, before: keepsOld, after: func(st *state.State) { plantest.Keep(st, plantest.Aged(time.Minute)) }, done: plan.Done{Steps: 3}},
 }
 
 func TestStale(t *testing.T) {
@@ -134,11 +141,11 @@ func TestStale(t *testing.T) {
 // TestAskedBackupIsDoneByLaterOnesOnly: who asked for a backup now is not given
 // one that was taken before.
 func TestAskedBackupIsDoneByLaterOnesOnly(t *testing.T) {
-	p, st := planned(t, 3, true, func(st *state.State) { keep(st, aged(3*time.Hour)) })
+	p, st := planned(t, 3, true, func(st *state.State) { plantest.Keep(st, plantest.Aged(3*time.Hour)) })
 	before, after := copied(st), copied(st)
-	keep(&before, aged(time.Minute), aged(3*time.Hour))
-	after.ObservedAt = observedAt.Add(time.Hour)
-	keep(&after, aged(-30*time.Minute), aged(3*time.Hour))
+	plantest.Keep(&before, plantest.Aged(time.Minute), plantest.Aged(3*time.Hour))
+	after.ObservedAt = plantest.ObservedAt.Add(time.Hour)
+	plantest.Keep(&after, plantest.Aged(-30*time.Minute), plantest.Aged(3*time.Hour))
 	if plan.Satisfied(p, &before, "state") {
 		t.Error("satisfied by a backup from before the plan")
 	}
@@ -154,16 +161,16 @@ func TestAskedBackupIsDoneByLaterOnesOnly(t *testing.T) {
 // down runs whoever made the backup.
 func TestAlreadyDoneNeverSkipsARescue(t *testing.T) {
 	p, st := planned(t, 3, false, func(st *state.State) {
-		r := cutRun(time.Minute)
+		r := plantest.CutRun(time.Minute)
 		r.Phase, r.StartedAt = state.PhaseCopied, time.Time{}
 		st.Host("m2").Runs = []state.HostRun{r}
-		down(st, "m2")
+		plantest.Down(st, "m2")
 	})
-	if have := stepsOf(p); have != "start m2, verify m2" {
+	if have := plantest.StepsOf(p); have != "start m2, verify m2" {
 		t.Fatal(have)
 	}
 	now := copied(st)
-	keep(&now, aged(30*time.Second))
+	plantest.Keep(&now, plantest.Aged(30*time.Second))
 	changes := plan.Stale(p, &now, plan.Done{})
 	if len(changes) != 1 || changes[0].Kind != plan.AlreadyDone || !slices.Equal(changes[0].Steps, []int{2}) {
 		t.Errorf("%+v", changes)

@@ -1,0 +1,106 @@
+package plantest
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+func Built(t Fataler, cfg *schema.Config, st *state.State) *plan.Plan {
+	t.Helper()
+	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: ObservedAt})
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
+	return p
+}
+
+// Literal is the configuration of observed(managers) as Go data.
+func Literal(managers int, blocks ...string) *schema.Config {
+	cfg := &schema.Config{SHA256: "00", Cluster: schema.Cluster{Name: "prod"}}
+	for i := 1; i <= managers; i++ {
+		cfg.Nodes = append(cfg.Nodes, schema.Node{Name: fmt.Sprintf("m%d", i), Address: fmt.Sprintf("10.0.0.1%d", i), Role: schema.RoleManager})
+	}
+	cfg.Nodes = append(cfg.Nodes, schema.Node{Name: "w1", Address: "10.0.0.21", Role: schema.RoleWorker})
+	cfg.Repositories = []schema.Repository{{Name: "local", URL: "file:///srv/backups", Recipients: []string{"age1"}}}
+	for _, name := range blocks {
+		cfg.Backups = append(cfg.Backups, schema.Backup{Name: name, Repository: "local", MaxAge: 24 * time.Hour, From: schema.FromFollower, Consistency: schema.ConsistencyStopped})
+	}
+	return cfg
+}
+
+// CutRestore is a restore of a volume that two services use, which was cut once the first
+// of them had its scale back: only the label of the second tells of it, as the first
+// version of requeen left it.
+func CutRestore(t *testing.T) (plan.Input, *state.PendingRestore) {
+	at := slices.IndexFunc(Goldens(), func(g Golden) bool { return g.Name == "data-restore-cut" })
+	in := Goldens()[at].Input(t)
+	in.Config.Backups[0].Data[0].Quiesce = []string{"db_postgres", "web"}
+	in.State.Swarm.Services = []state.ServiceScale{{ID: "s1", Name: "db_postgres", Mode: "replicated", Replicas: 1}}
+	b := in.State.Repositories[0].Backups[0]
+	r := &state.PendingRestore{ID: "20250309T020000Z-aaaaaa", Backup: b.ID, Repository: "local", Replace: true, Sources: []string{"volume.pgdata"}}
+	in.State.Swarm.Services = append(in.State.Swarm.Services, state.ServiceScale{ID: "s2", Name: "web", Mode: "replicated", Scale: "2", Waits: r.Value()})
+	return in, r
+}
+
+// Cost is what a plan takes of one processor, whatever else the machine does: the least of so many, or the
+// first that is quick enough; and what one allocates in all.
+func Cost(t *testing.T, in plan.Input, plans int, enough time.Duration) (time.Duration, uint64) {
+	t.Helper()
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	runtime.GC()
+	least, bytes := time.Hour, uint64(0)
+	for done := 0; done < plans && least > enough; done++ {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		from := spent(t)
+		if _, err := plan.Build(in); err != nil {
+			t.Fatal(err)
+		}
+		least = min(least, spent(t)-from)
+		runtime.ReadMemStats(&after)
+		bytes = after.TotalAlloc - before.TotalAlloc
+	}
+	return least, bytes
+}
+
+// spent is the processor time of this thread.
+func spent(t *testing.T) time.Duration {
+	t.Helper()
+	var now unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(now.Nano())
+}
+
+func (f *Failures) Merge(o Failures) {
+	for kind, n := range o.count {
+		if f.count == nil {
+			f.count, f.Shown = map[string]int{}, map[string][]string{}
+		}
+		f.count[kind] += n
+		f.Shown[kind] = append(f.Shown[kind], o.Shown[kind]...)[:min(2, len(f.Shown[kind])+len(o.Shown[kind]))]
+	}
+}
+
+// CaseInput is the input of a golden case.
+func CaseInput(t *testing.T, name string) plan.Input {
+	t.Helper()
+	for _, g := range Goldens() {
+		if g.Name == name {
+			return g.Input(t)
+		}
+	}
+	t.Fatalf("there is no case %s", name)
+	return plan.Input{}
+}

@@ -1,0 +1,110 @@
+package backup_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/internal/verdict"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+const oneDay = 24 * time.Hour
+
+// nightly simulates a schedule. A backup's ID is the number of its night, whatever the clock says.
+type nightly struct {
+	keep     schema.Keep
+	backups  []state.Backup
+	isWarned bool
+}
+
+func nightID(night int) string { return fmt.Sprintf("%04d", night) }
+
+func (s *nightly) has(id string) bool {
+	return slices.ContainsFunc(s.backups, func(b state.Backup) bool { return b.ID == id })
+}
+
+// run plans a night's backup with a clock that is ahead, and carries the plan out. An application is removed
+// after night 62, files are rewritten in night 66, and night 68 has a quick backup.
+func (s *nightly) run(t *testing.T, night int, ahead time.Duration) {
+	t.Helper()
+	cfg, st, b := plantest.Literal(3, "state"), plantest.Observed(3), plantest.Aged(time.Duration(900-night)*oneDay-ahead)
+	cfg.Backups[0].Keep, cfg.Backups[0].MaxAge = &s.keep, 26*time.Hour
+	st.ObservedAt, st.Repositories[0].Backups = b.TakenAt, s.backups
+	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: b.TakenAt, ToolVersion: "test", Backup: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.ID, b.Gaps, b.Misdated = nightID(night), state.Gaps("state", 26*time.Hour, s.backups, b.TakenAt), state.Misdated(s.backups, b.TakenAt)
+	b.Changes = verdict.DataChanges(nil, "state", s.backups, b.TakenAt, b.Gaps...)
+	switch {
+	case night <= 62:
+		b.Data = []state.BackupData{{Kind: state.DataVolume, Name: "wiki", Node: "m1", Found: true, Files: 9, Bytes: 900}}
+	case night == 66:
+		b.Changes = append(b.Changes, state.DataChange{Kind: state.FilesRewritten, Source: "volume.shop", Before: nightID(65), At: b.TakenAt})
+	case night == 68:
+		quick := b
+		quick.ID, quick.Kind = b.ID+"q", state.KindQuick
+		s.backups = append([]state.Backup{quick}, s.backups...)
+	}
+	s.backups = append([]state.Backup{b}, s.backups...)
+	for _, step := range p.Steps {
+		if step.Kind == plan.PruneBackups {
+			s.backups = slices.DeleteFunc(s.backups, func(b state.Backup) bool {
+				return slices.ContainsFunc(step.Prune.Remove, func(j plan.Judged) bool { return j.ID == b.ID })
+			})
+		}
+	}
+	s.isWarned = s.isWarned || slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ClockMayBeAhead })
+}
+
+func TestAClockThatJumpsAheadDeletesNothingEarly(t *testing.T) {
+	for _, keep := range []schema.Keep{{Last: 3, Daily: 7, Weekly: 4, Monthly: 2}, {Within: 10 * oneDay}, {Last: 2}} {
+		start := nightly{keep: keep}
+		for night := range 70 {
+			start.run(t, night, 0)
+		}
+		if !start.has(nightID(62)) || !start.has(nightID(65)) || start.has(nightID(1)) || start.isWarned {
+			t.Fatalf("%+v: the right clock keeps %d backups, warned %v", keep, len(start.backups), start.isWarned)
+		}
+		for i, jump := range []time.Duration{13 * time.Hour, oneDay, 3*oneDay + time.Hour, 9 * oneDay, 40 * oneDay, 200 * oneDay, 365 * oneDay} {
+			first := 70 + i // each on another day of the week
+			for _, nights := range []int{1, 5, 29} {
+				right, wrong := start, start
+				for night := first; night < first+nights+15; night++ {
+					ahead := jump
+					if night >= first+nights {
+						ahead = 0
+					}
+					right.run(t, night, 0)
+					wrong.run(t, night, ahead)
+					for _, b := range right.backups {
+						if isMisdated := b.ID >= nightID(first) && b.ID < nightID(first+nights); !isMisdated && !wrong.has(b.ID) {
+							t.Fatalf("%+v, %s ahead for %d nights from %d: night %d deletes %s", keep, jump, nights, first, night, b.ID)
+						}
+					}
+				}
+				if jump >= 40*oneDay && !wrong.isWarned {
+					t.Errorf("%+v, %s ahead: no plan says why backups stay", keep, jump)
+				}
+			}
+			start.run(t, first, 0)
+		}
+	}
+}
+
+func TestRetentionResumesAfterRealGaps(t *testing.T) {
+	off, rare := nightly{keep: schema.Keep{Within: 60 * oneDay}}, nightly{keep: schema.Keep{Daily: 3}}
+	for night := 100; night < 142; night++ {
+		off.run(t, night+min(1, night/110)*200, 0)
+		rare.run(t, night*5, 0)
+	}
+	if off.has(nightID(109)) || !off.isWarned || len(rare.backups) > 6 {
+		t.Errorf("%d backups stay a month after an outage, and %d of a backup every five days", len(off.backups), len(rare.backups))
+	}
+}

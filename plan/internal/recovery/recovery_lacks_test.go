@@ -1,0 +1,88 @@
+package recovery_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+func TestARecoveryNamesAllLacks(t *testing.T) {
+	const notified = plantest.NightlyOnW1 + "  notify { urls = [env(\"ALERT_URL\")] }\n  swarm {"
+	build := func(isAutolocked bool, here plan.Here) *plan.Plan {
+		st := plantest.Observed(3)
+		b := plantest.WithFound(st, 5*time.Hour)
+		b.Raft, b.Autolocked = *plantest.Log("m2", 7, 940), isAutolocked
+		plantest.Lost(st)
+		for _, m := range []string{"m1", "m2", "m3"} {
+			plantest.Wiped(st, m)
+		}
+		st.Repositories[0].Backups = []state.Backup{b}
+		cfg := plantest.LoadText(t, strings.Replace(plantest.Ruled(3, plantest.AllRungs, ""), "  swarm {", notified, 1))
+		cfg.Cluster.UnlockKey = schema.UnknownSecret()
+		here.Known, here.Unset = true, []string{"ALERT_URL"}
+		return plantest.PlanOf(t, plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, Here: here})
+	}
+	names := func(p *plan.Plan, code, text string) {
+		t.Helper()
+		if u := plantest.UnmetWith(p, code); u == nil || !strings.Contains(u.Reason, text) {
+			t.Errorf("no %s with %q: %+v", code, text, p.Unmet)
+		}
+	}
+
+	p := build(true, plan.Here{CannotDecrypt: map[string]string{"local": "identity file /key can't be read"}})
+	if len(p.Steps) > 0 {
+		t.Errorf("a refused recovery has steps: %s", p.Summary)
+	}
+	names(p, diag.BackupUnfit, "/key")
+	names(p, diag.NoUnlockKey, "unlock_key")
+	names(p, diag.ScheduleUnplaced, "ALERT_URL")
+
+	if p = build(false, plan.Here{}); p.Recovery == nil {
+		t.Errorf("a schedule's variable holds the recovery up: %s", p.Summary)
+	}
+	names(p, diag.ScheduleUnplaced, "ALERT_URL")
+}
+
+func TestARecoveryLeavesTheHostsLogAlone(t *testing.T) {
+	restored := func(only ...string) (ids []string) {
+		g := plantest.AllWiped("", "", "directory./var/log m1", "directory./var/log/blog m1")
+		if len(only) > 0 {
+			g.Restore, g.Only = "latest", only
+		}
+		p := plantest.Protected(t, g, "")
+		for _, s := range p.Steps {
+			if s.Await != nil && len(s.Await.Lacks) > 0 {
+				t.Errorf("the recovery would fail: %q", s.Await.Lacks)
+			}
+			if s.Kind == plan.RestoreVolume {
+				ids = append(ids, s.DataRestore.Path)
+			}
+		}
+		return ids
+	}
+	if got := restored(); !slices.Equal(got, []string{"/var/log/blog"}) {
+		t.Errorf("a recovery restores %q", got)
+	}
+	if got := restored(plan.PartSwarm, "directory./var/log", "directory./var/log/blog"); len(got) != 2 {
+		t.Errorf("by name it restores %q", got)
+	}
+}
+
+// An older backup has /var/log/blog only within /var/log.
+func TestARecoveryDropsNoDataBelowTheHostsLog(t *testing.T) {
+	in := plantest.Given(t, plantest.AllWiped("", "", "directory./var/log m1"))
+	blog := state.Application{Name: "blog", Mode: state.ModeReplicated, Replicas: 1, Mounts: []state.DataMount{{Type: state.MountBind, Source: "/var/log/blog"}}}
+	for i := range in.State.Repositories[0].Backups {
+		in.State.Repositories[0].Backups[i].Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{blog}}}
+	}
+	if p := plantest.PlanOf(t, in); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume }) {
+		t.Errorf("/var/log is left out: %s", p.Summary)
+	}
+}
