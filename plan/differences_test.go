@@ -69,7 +69,7 @@ func TestDifferences(t *testing.T) {
 		"two of one hostname": {func(_ *schema.Config, st *state.State) {
 			plantest.Member(st, "w1").Availability = "pause"
 			st.Swarm.Nodes[1].Hostname = "w1"
-		}, "w1", diag.NodeDiffers, "pause", "--availability active " + plantest.IdOf("w1"), "update-node w1"},
+		}, "w1", diag.NodeDiffers, "pause", "--availability active " + plantest.IDOf("w1"), "update-node w1"},
 		"address": {func(_ *schema.Config, st *state.State) { plantest.Member(st, "m2").ManagerAddr = "10.9.9.9:2377" }, "m2", diag.NodeDiffers,
 			"m2 has the address 10.9.9.9 in the swarm, but is declared with 10.0.0.12", "--advertise-addr", "update-node m2, demote m2, leave m2, join m2, update-node m2, remove-node m2"},
 		"a worker's address": {func(_ *schema.Config, st *state.State) { st.Host("w1").Engine.NodeAddr = "10.9.9.9" }, "w1", diag.NodeDiffers, "10.9.9.9", "", ""},
@@ -95,8 +95,8 @@ func TestDifferences(t *testing.T) {
 			"docker swarm update --task-history-limit 5 --cert-expiry 2160h; the docker command can't set election_tick", "update-swarm m1"},
 		"made": {func(_ *schema.Config, st *state.State) { st.Swarm.Settings.DataPathPort = 7777 }, "", diag.SwarmDiffers, "data_path_port is 7777", "Correct the cluster block", ""},
 		"undeclared": {func(_ *schema.Config, st *state.State) {
-			st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: plantest.IdOf("w9"), Hostname: "w9", Role: "worker", Availability: "active", Status: "down", Addr: "10.0.0.99"})
-		}, "", diag.NodeUndeclared, "The worker w9 (node " + plantest.IdOf("w9") + ", down)", "docker node rm w9", "remove-node w9"},
+			st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: plantest.IDOf("w9"), Hostname: "w9", Role: "worker", Availability: "active", Status: "down", Addr: "10.0.0.99"})
+		}, "", diag.NodeUndeclared, "The worker w9 (node " + plantest.IDOf("w9") + ", down)", "docker node rm w9", "remove-node w9"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, st := shaped(t)
@@ -247,7 +247,7 @@ func TestNoDifference(t *testing.T) {
 				cfg.Nodes[i].Availability, cfg.Nodes[i].Labels = "", nil
 			}
 			st.Swarm.Nodes[0].Availability = "drain"
-			st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: plantest.IdOf("w9"), Hostname: "w9", Role: "worker"})
+			st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: plantest.IDOf("w9"), Hostname: "w9", Role: "worker"})
 		},
 		"settings unknown": func(_ *schema.Config, st *state.State) { st.Swarm.Settings = nil },
 		"no swarm answers": func(_ *schema.Config, st *state.State) { st.Swarm = nil },

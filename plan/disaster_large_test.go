@@ -71,7 +71,7 @@ func sameEnd(t *rapid.T, e plantest.Emergency) *plantest.Disaster {
 	whole := straight(t, e, 0)
 	for range 2 {
 		d := straight(t, e, rapid.IntRange(1, 4).Draw(t, "cuts"))
-		if have, want := d.End(), whole.End(); have != want && !(e.Autolock && !e.Key && (have == "no swarm" || want == "no swarm")) {
+		if have, want := d.End(), whole.End(); have != want && (!e.Autolock || e.Key || have != "no swarm" && want != "no swarm") {
 			t.Fatalf("%s: cut: %s, not cut: %s", e, have, want)
 		}
 	}

@@ -82,7 +82,7 @@ func harm(t *rapid.T, st *state.State, name string) {
 		func() { h.SwarmDir = state.SwarmDir{} },
 		func() { h.SwarmDir = state.SwarmDir{Presence: state.Absent} },
 		func() { h.SwarmDir.NodeID = "another" },
-		func() { h.Engine.NodeID = plantest.IdOf("m1") },
+		func() { h.Engine.NodeID = plantest.IDOf("m1") },
 		func() { h.MachineID = "machine-m1" },
 		func() { plantest.Abroad(st, name) },
 		func() { h.ClockSkew = time.Hour },
@@ -105,7 +105,7 @@ func harm(t *rapid.T, st *state.State, name string) {
 func drawRun(t *rapid.T, name string) state.HostRun {
 	r := plantest.CutRun(time.Duration(rapid.IntRange(0, 30).Draw(t, "run's age")) * time.Hour)
 	r.ID += name + fmt.Sprint(rapid.IntRange(0, 99999).Draw(t, "run"))
-	r.NodeID = plantest.IdOf(name)
+	r.NodeID = plantest.IDOf(name)
 	r.Phase = rapid.SampledFrom([]state.Phase{state.PhasePrepared, state.PhaseStopped, state.PhaseCopied, state.PhaseStarted, state.PhaseUnlocked, state.PhaseFailed}).Draw(t, "phase")
 	r.CopyIntact = rapid.Bool().Draw(t, "intact")
 	r.UnitActive = rapid.IntRange(0, 5).Draw(t, "unit") == 0

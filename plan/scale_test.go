@@ -22,7 +22,7 @@ func wide(nodes int) plan.Input {
 	cfg.Nodes, st.Hosts, st.Swarm.Nodes = slices.Grow(cfg.Nodes, nodes), slices.Grow(st.Hosts, nodes), slices.Grow(st.Swarm.Nodes, nodes)
 	for i := range nodes - 5 {
 		name, address := fmt.Sprintf("w%05d", i), fmt.Sprintf("10.1.%d.%d", i/250, i%250+1)
-		entry := state.SwarmNode{ID: plantest.IdOf(name), Hostname: name, Role: "worker", Availability: "active", Status: "ready", Addr: address,
+		entry := state.SwarmNode{ID: plantest.IDOf(name), Hostname: name, Role: "worker", Availability: "active", Status: "ready", Addr: address,
 			EngineVersion: "28.5.2", Labels: map[string]string{"zone": "a"}, RunningTasks: 2}
 		if i%10 == 0 {
 			entry.Labels["zone"] = "b"

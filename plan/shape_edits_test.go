@@ -55,7 +55,7 @@ func (e edit) world() *community {
 			declare(name, address, fate)
 		}
 		c.add(name, has, role)
-		n := c.nodes[plantest.IdOf(name)]
+		n := c.nodes[plantest.IDOf(name)]
 		n.Labels, n.Availability = map[string]string{"rack": name}, []string{"active", "drain"}[number%2]
 		n.ChangedAt = plantest.ObservedAt.Add(-30 * 24 * observedSpan)
 	}

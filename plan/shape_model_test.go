@@ -66,7 +66,7 @@ func (c *community) complain(format string, args ...any) {
 
 // add puts a machine into the swarm; the first manager leads.
 func (c *community) add(name, address, role string) {
-	id := plantest.IdOf(name)
+	id := plantest.IDOf(name)
 	c.machines[name] = &machine{id: id, address: address}
 	c.enter(id, name, address, role)
 }

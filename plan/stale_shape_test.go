@@ -76,7 +76,7 @@ var shapeStaleCases = map[string]struct {
 func comeIn(st *state.State, name, address string) {
 	h := st.Host(name)
 	*h = plantest.Host(name, address, "manager")
-	id := "new" + plantest.IdOf(name)
+	id := "new" + plantest.IDOf(name)
 	h.Engine.NodeID, h.SwarmDir.NodeID = id, id
 	st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: id, Hostname: name, Role: "manager", Availability: "active", Status: "ready",
 		Addr: address, ManagerAddr: address + ":2377", Reachability: "reachable"})

@@ -50,7 +50,7 @@ func TestTheFurthestManagerIsStartedBesideOldOnes(t *testing.T) {
 		h := st.Host(name)
 		h.SwarmDir.Raft.Index, h.SwarmDir.Raft.Commit = 500, 500
 		h.Service.ActiveState = "active"
-		h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "active", NodeID: plantest.IdOf(name), ClusterID: plantest.SwarmID, SwarmError: plantest.NoLeader}
+		h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "active", NodeID: plantest.IDOf(name), ClusterID: plantest.SwarmID, SwarmError: plantest.NoLeader}
 	}
 	p := plantest.Build(t, cfg, st)
 	if changes := plan.Stale(p, st, plan.Done{}); strings.Join(plantest.Started(p), " ") != "m1" || plan.IsStale(changes) {

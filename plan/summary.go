@@ -35,9 +35,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if text := p.recovery.Summary(); text != "" { // the backups are those of the swarm that is back
 		parts = slices.Insert(parts, 0, text)
 	}
-	if text := p.restores.DataSummary(); text != "" {
-		parts = append(parts, text)
-	}
+	parts = append(parts, p.restores.DataSummary())
 	if len(p.Plan.FirstBackups) > 0 && p.Plan.Recovery != nil {
 		parts = append(parts, "then the first backup")
 	}
@@ -50,21 +48,8 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if text := p.restores.ObjectsSummary(); text != "" && p.Plan.Recovery == nil {
 		parts = append(parts, text)
 	}
-	if text := p.backups.LeftSteps(needs); text != "" {
-		parts = append(parts, text)
-	}
-	if text := p.shape.Summary(); text != "" {
-		parts = append(parts, text)
-	}
-	if text := p.backups.Repositories.CopySummary(needs); text != "" {
-		parts = append(parts, text)
-	}
-	if text := p.backups.Repositories.PruneSummary(); text != "" {
-		parts = append(parts, text)
-	}
-	if text := p.schedules.Summary(); text != "" {
-		parts = append(parts, text)
-	}
+	parts = append(parts, p.backups.LeftSteps(needs), p.shape.Summary(), p.backups.Repositories.CopySummary(needs), p.backups.Repositories.PruneSummary(), p.schedules.Summary())
+	parts = slices.DeleteFunc(parts, func(text string) bool { return text == "" })
 	if len(parts) > 0 && p.Plan.Recovery == nil {
 		parts = append(parts, p.kept())
 	}

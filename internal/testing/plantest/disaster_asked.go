@@ -78,7 +78,7 @@ func (e Emergency) Told(o *Outcome) string {
 	end := o.End
 	for i, what := range e.Managers {
 		name := fmt.Sprintf("m%d", i+1)
-		end = strings.ReplaceAll(end, name+" as "+IdOf(name), what+" with its own ID")
+		end = strings.ReplaceAll(end, name+" as "+IDOf(name), what+" with its own ID")
 		end = strings.ReplaceAll(end, name+" ", what+" ")
 	}
 	words, rest, _ := strings.Cut(end, ";")

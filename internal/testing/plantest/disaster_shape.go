@@ -83,7 +83,7 @@ func (d *Disaster) comeBack(s plan.Step, l *Lineage, i int) {
 		}
 	}
 	switch {
-	case s.Kind == plan.Unlock && !(k.Up && k.sealed):
+	case s.Kind == plan.Unlock && (!k.Up || !k.sealed):
 		d.complain("step %d unlocks %s, which does not wait for a key", s.ID, s.Node)
 	case s.Kind == plan.Start && k.Up && !k.Forgot:
 		d.complain("step %d starts %s, whose engine runs", s.ID, s.Node)

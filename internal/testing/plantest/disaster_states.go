@@ -67,7 +67,7 @@ func Well(managers, workers int) *Disaster {
 	for i := 1; i <= workers; i++ {
 		name, address := fmt.Sprintf("w%d", i), fmt.Sprintf("10.0.0.2%d", i)
 		st.Hosts = append(st.Hosts, Host(name, address, "worker"))
-		st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: IdOf(name), Hostname: name, Role: "worker", Availability: "active", Addr: address, EngineVersion: "28.5.2"})
+		st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: IDOf(name), Hostname: name, Role: "worker", Availability: "active", Addr: address, EngineVersion: "28.5.2"})
 	}
 	first := Lineage{Term: 7, Nodes: st.Swarm.Nodes}
 	d := &Disaster{St: *st, Disks: make([]disk, len(st.Hosts)), Now: ObservedAt}
@@ -76,7 +76,7 @@ func Well(managers, workers int) *Disaster {
 		d.Disks[i].Up = true
 		if i < managers {
 			d.Disks[i].Log.Index = LogEnds
-			first.Members = append(first.Members, IdOf(d.St.Hosts[i].Name))
+			first.Members = append(first.Members, IDOf(d.St.Hosts[i].Name))
 		}
 	}
 	d.Swarms = []Lineage{first}
@@ -87,7 +87,7 @@ func Well(managers, workers int) *Disaster {
 func (e Emergency) World() *Disaster {
 	d := Well(len(e.Managers), len(e.Workers))
 	d.Cfg = e.Config()
-	d.Swarms[0].Leads = IdOf(fmt.Sprintf("m%d", e.Leads+1))
+	d.Swarms[0].Leads = IDOf(fmt.Sprintf("m%d", e.Leads+1))
 	for i, what := range e.Managers {
 		h, k := &d.St.Hosts[i], &d.Disks[i]
 		h.SwarmDir.Locked = e.Autolock
@@ -131,8 +131,8 @@ func (d *Disaster) keep(e Emergency) {
 		}
 	}
 	b := Aged(age)
-	b.Node, b.NodeID, b.Address, b.Autolocked, b.OpenedAt = "m1", IdOf("m1"), "10.0.0.11", e.Autolock, ObservedAt
-	b.Raft = state.RaftReport{Term: 7, Index: 900, Commit: 900, RaftID: "f" + IdOf("m1"), NodeID: IdOf("m1"), Role: "manager", VotedTerm: 7, ClusterID: SwarmID}
+	b.Node, b.NodeID, b.Address, b.Autolocked, b.OpenedAt = "m1", IDOf("m1"), "10.0.0.11", e.Autolock, ObservedAt
+	b.Raft = state.RaftReport{Term: 7, Index: 900, Commit: 900, RaftID: "f" + IDOf("m1"), NodeID: IDOf("m1"), Role: "manager", VotedTerm: 7, ClusterID: SwarmID}
 	for _, id := range d.Swarms[0].Members {
 		b.Raft.Members = append(b.Raft.Members, state.Member{RaftID: "f" + id, NodeID: id, Addr: d.Swarms[0].node(id).Addr + ":2377"})
 		b.Raft.EverSeen = append(b.Raft.EverSeen, "f"+id)

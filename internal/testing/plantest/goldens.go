@@ -247,7 +247,7 @@ func quorumCases() []Golden {
 		undeclared.want(BackupM2, "RQ111", "RQ103"),
 		managers(1, "after-a-recovery", "A forced cluster still lists old managers, which are no voters any more.", func(st *state.State) {
 			for _, name := range []string{"m8", "m9"} {
-				st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: IdOf(name), Hostname: name, Role: "manager", Availability: "active", Status: "down", Addr: "10.0.0.99"})
+				st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: IDOf(name), Hostname: name, Role: "manager", Availability: "active", Status: "down", Addr: "10.0.0.99"})
 			}
 		}).want("stop m1, archive m1, start m1, verify m1", "RQ113", "RQ101"),
 	}

@@ -21,7 +21,7 @@ func begunOver(name, about, restore string) Golden {
 	m.ID = m1.Engine.NodeID
 	st.Swarm.Nodes = []state.SwarmNode{m}
 	b := Aged(time.Hour)
-	b.Node, b.NodeID, b.Address = "m1", IdOf("m1"), "10.0.0.11"
+	b.Node, b.NodeID, b.Address = "m1", IDOf("m1"), "10.0.0.11"
 	b.Raft, b.OpenedAt = *Log("m1", 7, 940), ObservedAt.Add(-time.Hour)
 	b.Raft.Members = b.Raft.Members[:1]
 	b.Raft.Objects = state.Objects{Nodes: 2, Services: 3, Secrets: 4}

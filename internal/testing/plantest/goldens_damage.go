@@ -59,7 +59,7 @@ func damageCases() []Golden {
 	reaches := func(index uint64) func(*state.State) {
 		return func(st *state.State) {
 			b := Aged(time.Hour)
-			b.Node, b.NodeID, b.Address = "m1", IdOf("m1"), "10.0.0.11"
+			b.Node, b.NodeID, b.Address = "m1", IDOf("m1"), "10.0.0.11"
 			b.Raft, b.OpenedAt = *Log("m1", 7, index), ObservedAt.Add(-time.Hour)
 			b.Raft.Members = b.Raft.Members[:1]
 			Keep(st, b)

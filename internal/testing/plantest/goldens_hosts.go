@@ -79,7 +79,7 @@ func identityCases() []Golden {
 		m3.MachineID, m3.BootID, m3.HostKey = m2.MachineID, m2.BootID, m2.HostKey
 	})
 	clone := Of("cloned-directory", "m3 is another machine with a copy of m2's swarm directory.", func(st *state.State) {
-		st.Host("m3").Engine.NodeID, st.Host("m3").SwarmDir.NodeID = IdOf("m2"), IdOf("m2")
+		st.Host("m3").Engine.NodeID, st.Host("m3").SwarmDir.NodeID = IDOf("m2"), IDOf("m2")
 	})
 	return []Golden{
 		twice.want("", "RQ208", "RQ208", "RQ208"),

@@ -60,5 +60,5 @@ func UsesUploads(st *state.State) {
 	}
 	st.Host("w1").Storage.Volumes = []state.LocalVolume{{Name: "uploads", Driver: "local", Mountpoint: "/var/lib/docker/volumes/uploads/_data"}}
 	st.Swarm.Applications = []state.Application{{Name: "web", Mode: state.ModeReplicated, Replicas: 1,
-		Mounts: []state.DataMount{{Type: state.MountVolume, Source: "uploads"}}, Tasks: []state.PlannedTask{{Slot: 1, NodeID: IdOf("w1")}}}}
+		Mounts: []state.DataMount{{Type: state.MountVolume, Source: "uploads"}}, Tasks: []state.PlannedTask{{Slot: 1, NodeID: IDOf("w1")}}}}
 }

@@ -95,7 +95,7 @@ func moreLeftovers() []Golden {
 		}(), nil).want("clean-up m2, stop m2, archive m2, start m2, verify m2", "RQ401", "RQ103"),
 		left("leftover-two-copies", "Two cut runs left whole copies: the newer is verified before the older goes.", CutRun(3*time.Hour), func(st *state.State) {
 			r := CutRun(time.Hour)
-			r.NodeID = IdOf("m3")
+			r.NodeID = IDOf("m3")
 			st.Host("m3").Runs = []state.HostRun{r}
 		}).want("verify m3, clean-up m2", "RQ401", "RQ401"),
 		lastCopy(),
@@ -112,7 +112,7 @@ func lastCopy() Golden {
 	h.Engine = state.Engine{Answered: state.Present, LocalNodeState: "inactive"}
 	h.SwarmDir = state.SwarmDir{Presence: state.Absent}
 	run := CutRun(30 * time.Hour)
-	run.NodeID = IdOf("m1")
+	run.NodeID = IDOf("m1")
 	h.Runs = []state.HostRun{run}
 	return Golden{Name: "leftover-last-copy", About: "The swarm's state is lost but for the copy of a cut run: it stays.", Config: Config(1), State: st}.
 		want("", "RQ217", "RQ223", "RQ209", "RQ401")
@@ -134,7 +134,7 @@ func singleCut() Golden {
 	Down(st, "m1")
 	Silent(st, "no manager answers")
 	run := CutRun(10 * time.Minute)
-	run.NodeID, run.Phase, run.StartedAt = IdOf("m1"), state.PhaseCopied, time.Time{}
+	run.NodeID, run.Phase, run.StartedAt = IDOf("m1"), state.PhaseCopied, time.Time{}
 	st.Host("m1").Runs = []state.HostRun{run}
 	return Golden{Name: "leftover-single-manager", About: "A cut run left the only manager stopped, with a whole copy.", Config: Config(1), State: st}.
 		want("start m1, verify m1", "RQ401")

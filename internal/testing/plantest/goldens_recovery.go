@@ -37,12 +37,12 @@ func Lost(st *state.State) {
 
 // Log is what a survey reads of a manager of three.
 func Log(name string, term, index uint64) *state.RaftReport {
-	r := &state.RaftReport{Term: term, Index: index, Commit: index, RaftID: "f" + name, NodeID: IdOf(name), Role: "manager", ClusterID: SwarmID, VotedTerm: term,
+	r := &state.RaftReport{Term: term, Index: index, Commit: index, RaftID: "f" + name, NodeID: IDOf(name), Role: "manager", ClusterID: SwarmID, VotedTerm: term,
 		ClusterCreated: ObservedAt.Add(-1000 * time.Hour), CertExpiry: ObservedAt.Add(1000 * time.Hour)}
 	for _, m := range []string{"m1", "m2", "m3"} {
-		r.Members = append(r.Members, state.Member{RaftID: "f" + m, NodeID: IdOf(m), Addr: "10.0.0.1" + m[1:] + ":2377"})
+		r.Members = append(r.Members, state.Member{RaftID: "f" + m, NodeID: IDOf(m), Addr: "10.0.0.1" + m[1:] + ":2377"})
 		r.EverSeen = append(r.EverSeen, "f"+m)
-		r.ManagerNodes = append(r.ManagerNodes, IdOf(m))
+		r.ManagerNodes = append(r.ManagerNodes, IDOf(m))
 	}
 	return r
 }

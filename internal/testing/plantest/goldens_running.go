@@ -50,12 +50,12 @@ func runningCases() []Golden {
 // Store is what a backup says is to run: web on w1 and m3, a job, and an update.
 func Store() *state.Store {
 	task := func(id, service, node string) state.Task {
-		return state.Task{ID: id, ServiceID: service, NodeID: IdOf(node), State: "running", DesiredState: "running"}
+		return state.Task{ID: id, ServiceID: service, NodeID: IDOf(node), State: "running", DesiredState: "running"}
 	}
 	job := task("tjob", "sjob", "w1")
 	job.Job, job.DesiredState = true, "complete"
 	return &state.Store{
-		Nodes: map[string]state.StoreNode{IdOf("w1"): {Hostname: "w1", Addr: "10.0.0.21"}, IdOf("m3"): {Hostname: "m3", Addr: "10.0.0.13"}},
+		Nodes: map[string]state.StoreNode{IDOf("w1"): {Hostname: "w1", Addr: "10.0.0.21"}, IDOf("m3"): {Hostname: "m3", Addr: "10.0.0.13"}},
 		Services: []state.StoreService{{ID: "sjob", Name: "nightly", Job: true, Moves: true},
 			{ID: "sweb", Name: "web", Moves: true, Updating: true, Writable: []state.Mount{{Type: "bind", Source: "/srv/share", Target: "/data"}}}},
 		Tasks: []state.Task{job, task("t1", "sweb", "w1"), task("t2", "sweb", "m3")},
@@ -66,7 +66,7 @@ func Store() *state.Store {
 // after the backup, one of which was replaced since.
 func fill(st *state.State) {
 	made := func(id, task, name, node string, volumes ...string) state.Container {
-		return state.Container{ID: id, Name: name, State: "running", TaskID: task, ServiceName: strings.Split(name, ".")[0], NodeID: IdOf(node), AnonymousVolumes: volumes}
+		return state.Container{ID: id, Name: name, State: "running", TaskID: task, ServiceName: strings.Split(name, ".")[0], NodeID: IDOf(node), AnonymousVolumes: volumes}
 	}
 	w1 := st.Host("w1")
 	w1.Containers = []state.Container{made("c1", "t1", "web.1", "w1"), made("c3", "t3", "db.1", "w1", "v3"), made("c4", "t4", "db.2", "w1"),

@@ -29,7 +29,7 @@ func OutOfSwarm(st *state.State, name string) {
 // Unlisted removes a node's entry from the swarm's list.
 func Unlisted(st *state.State, name string) {
 	for i, m := range st.Swarm.Nodes {
-		if m.ID == IdOf(name) {
+		if m.ID == IDOf(name) {
 			st.Swarm.Nodes = append(st.Swarm.Nodes[:i], st.Swarm.Nodes[i+1:]...)
 			return
 		}
@@ -48,7 +48,7 @@ func told(st *state.State) {
 }
 
 func Extra(st *state.State, name, role, status string) {
-	m := state.SwarmNode{ID: IdOf(name), Hostname: name, Role: role, Availability: "active", Status: status, Addr: "10.0.0.9" + name[1:]}
+	m := state.SwarmNode{ID: IDOf(name), Hostname: name, Role: role, Availability: "active", Status: status, Addr: "10.0.0.9" + name[1:]}
 	if role == "manager" {
 		m.ManagerAddr, m.Reachability = m.Addr+":2377", "reachable"
 	}

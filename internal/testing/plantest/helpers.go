@@ -104,3 +104,23 @@ func CaseInput(t *testing.T, name string) plan.Input {
 	t.Fatalf("there is no case %s", name)
 	return plan.Input{}
 }
+
+// Fataler is a test, rapid's or testing's.
+type Fataler interface {
+	Helper()
+	Fatalf(format string, args ...any)
+}
+
+func Must(data []byte, err error) []byte {
+	if err != nil {
+		panic(err)
+	}
+	return data
+}
+
+// WithOlderBackup adds the backup of the day before, whose volume was read on m3.
+func (g Golden) WithOlderBackup() Golden {
+	r := &g.State.Repositories[0]
+	r.Backups = append(r.Backups, HeldData(29*time.Hour))
+	return g
+}

@@ -26,7 +26,7 @@ const CutID = "20250310T025000Z-c0ffee" // of cut
 // BackedUp is a backup of m1 that can be restored, of an epoch.
 func BackedUp(age time.Duration, epoch string) state.Backup {
 	b := Aged(age)
-	b.Node, b.NodeID, b.Address, b.Epoch, b.OpenedAt = "m1", IdOf("m1"), "10.0.0.11", epoch, ObservedAt
+	b.Node, b.NodeID, b.Address, b.Epoch, b.OpenedAt = "m1", IDOf("m1"), "10.0.0.11", epoch, ObservedAt
 	b.Raft = *Log("m1", 7, 900)
 	b.Raft.Epoch = epoch
 	return b
@@ -58,7 +58,7 @@ func PowerCut(managers int) (*schema.Config, *state.State) {
 	for i := 1; i <= managers; i++ {
 		name := fmt.Sprintf("m%d", i)
 		Down(st, name)
-		members = append(members, state.Member{RaftID: "f" + name, NodeID: IdOf(name), Addr: fmt.Sprintf("10.0.0.1%d:2377", i)})
+		members = append(members, state.Member{RaftID: "f" + name, NodeID: IDOf(name), Addr: fmt.Sprintf("10.0.0.1%d:2377", i)})
 	}
 	for i := range managers {
 		st.Hosts[i].SwarmDir.Raft.Members = members

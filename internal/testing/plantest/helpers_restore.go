@@ -15,7 +15,7 @@ import (
 
 // HeldContainer returns a running container of a backup, which is an application of its own.
 func HeldContainer(name, node string, mounts []state.DataMount) state.BackupContainer {
-	return state.BackupContainer{Name: name, Node: node, NodeID: IdOf(node), Machine: "lost", Origin: "first " + name, Application: name, Image: "app:1", Mounts: mounts, Running: true}
+	return state.BackupContainer{Name: name, Node: node, NodeID: IDOf(node), Machine: "lost", Origin: "first " + name, Application: name, Image: "app:1", Mounts: mounts, Running: true}
 }
 
 // ToldBy are the hazards of some codes, with what to do about them.
@@ -131,11 +131,11 @@ func WithFound(st *state.State, age time.Duration, sources ...string) state.Back
 	for _, source := range sources {
 		id, node, _ := strings.Cut(source, " ")
 		kind, name, _ := strings.Cut(id, ".")
-		d := state.BackupData{Kind: kind, Name: name, Node: node, NodeID: IdOf(node), Found: true, Files: 5, Machine: "lost", Object: state.DataArchive(kind, name)}
+		d := state.BackupData{Kind: kind, Name: name, Node: node, NodeID: IDOf(node), Found: true, Files: 5, Machine: "lost", Object: state.DataArchive(kind, name)}
 		b.Data, b.Stored = append(b.Data, d), append(b.Stored, state.StoredObject{Name: d.Object})
 	}
 	for _, n := range st.Hosts {
-		b.Nodes = append(b.Nodes, state.BackupNode{Name: n.Name, NodeID: IdOf(n.Name), Hostname: n.Name})
+		b.Nodes = append(b.Nodes, state.BackupNode{Name: n.Name, NodeID: IDOf(n.Name), Hostname: n.Name})
 	}
 	return b
 }
@@ -163,7 +163,7 @@ func ReplacedWorker(edit func(*state.State)) Golden {
 		for i := range st.Hosts {
 			st.Hosts[i].Storage = &state.Storage{}
 		}
-		st.Swarm.Applications = []state.Application{DbService("node.id==" + IdOf("w1"))}
+		st.Swarm.Applications = []state.Application{DbService("node.id==" + IDOf("w1"))}
 		Keep(st, WithFound(st, time.Hour, "volume.pg w1"))
 		if edit != nil {
 			edit(st)
@@ -238,7 +238,7 @@ func AllWords(p *plan.Plan) string {
 func RunningOn(name string, nodes ...string) state.Application {
 	a := state.Application{Name: name, Mode: state.ModeReplicated, Replicas: uint64(len(nodes))}
 	for i, node := range nodes {
-		a.Tasks = append(a.Tasks, state.PlannedTask{ID: fmt.Sprint("t", i+1), Slot: i + 1, NodeID: IdOf(node), Running: true})
+		a.Tasks = append(a.Tasks, state.PlannedTask{ID: fmt.Sprint("t", i+1), Slot: i + 1, NodeID: IDOf(node), Running: true})
 	}
 	return a
 }

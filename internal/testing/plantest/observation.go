@@ -53,25 +53,25 @@ func Observed(managers int) *state.State {
 	for i := 1; i <= managers; i++ {
 		name, address := fmt.Sprintf("m%d", i), fmt.Sprintf("10.0.0.1%d", i)
 		st.Hosts = append(st.Hosts, Host(name, address, "manager"))
-		swarm.Nodes = append(swarm.Nodes, state.SwarmNode{ID: IdOf(name), Hostname: name, Role: "manager", Availability: "active",
+		swarm.Nodes = append(swarm.Nodes, state.SwarmNode{ID: IDOf(name), Hostname: name, Role: "manager", Availability: "active",
 			Status: "ready", Addr: address, ManagerAddr: address + ":2377", Reachability: "reachable", Leader: i == 1, EngineVersion: "28.5.2"})
 	}
 	st.Hosts = append(st.Hosts, Host("w1", "10.0.0.21", "worker"))
-	swarm.Nodes = append(swarm.Nodes, state.SwarmNode{ID: IdOf("w1"), Hostname: "w1", Role: "worker", Availability: "active",
+	swarm.Nodes = append(swarm.Nodes, state.SwarmNode{ID: IDOf("w1"), Hostname: "w1", Role: "worker", Availability: "active",
 		Status: "ready", Addr: "10.0.0.21", EngineVersion: "28.5.2", RunningTasks: 7})
 	st.Swarm = swarm
 	return st
 }
 
-func IdOf(name string) string { return "node" + name + "00000000000000000000" }
+func IDOf(name string) string { return "node" + name + "00000000000000000000" }
 
 func Host(name, address, role string) state.Host {
 	h := state.Host{Name: name, Address: address, Target: "root@" + address, Looked: state.Present,
 		MachineID: "machine-" + name, HostKey: "SHA256:key-of-" + name, Hostname: name, BootID: "boot-" + name, System: "linux/amd64",
 		Service: state.Service{Unit: "docker.service", Socket: "docker.socket", ActiveState: "active"},
 		Engine: state.Engine{Answered: state.Present, Version: "28.5.2", DataRoot: "/var/lib/docker", LocalNodeState: "active",
-			NodeID: IdOf(name), NodeAddr: address},
-		SwarmDir: state.SwarmDir{Presence: state.Present, Path: "/var/lib/docker/swarm", ClusterID: SwarmID, Role: role, NodeID: IdOf(name),
+			NodeID: IDOf(name), NodeAddr: address},
+		SwarmDir: state.SwarmDir{Presence: state.Present, Path: "/var/lib/docker/swarm", ClusterID: SwarmID, Role: role, NodeID: IDOf(name),
 			CertificateExpiry: ObservedAt.Add(1000 * time.Hour), CertificateSHA256: "certificate-of-" + name,
 			HasKey: true, HasRootCA: true, HasStateFile: true, Bytes: 420_000, FreeBytes: 20_000_000_000, FreeInode: 1_000_000}}
 	if role == "manager" {
@@ -84,7 +84,7 @@ func Host(name, address, role string) state.Host {
 func Aged(age time.Duration) state.Backup {
 	at := ObservedAt.Add(-age)
 	return state.Backup{ID: at.Format("20060102T150405Z") + "-0a1b2c", FormatVersion: 1, ToolVersion: "0.1.0", Kind: state.KindRegular,
-		Cluster: "prod", Backup: "state", SwarmID: SwarmID, Node: "m2", NodeID: IdOf("m2"), Address: "10.0.0.12", EngineVersion: "28.5.2",
+		Cluster: "prod", Backup: "state", SwarmID: SwarmID, Node: "m2", NodeID: IDOf("m2"), Address: "10.0.0.12", EngineVersion: "28.5.2",
 		Consistency: "stopped", TakenAt: at, UploadedAt: at.Add(9 * time.Second), Verified: "raft", VerifiedAt: at.Add(8 * time.Second)}
 }
 
@@ -93,7 +93,7 @@ func Aged(age time.Duration) state.Backup {
 func CutRun(age time.Duration) state.HostRun {
 	at := ObservedAt.Add(-age)
 	return state.HostRun{ID: at.Format("20060102T150405Z") + "-c0ffee", Cluster: "prod", Backup: "state", Repository: "local",
-		SwarmID: SwarmID, NodeID: IdOf("m2"), Phase: state.PhaseStarted, StoppedAt: at, StartedAt: at.Add(3 * time.Second),
+		SwarmID: SwarmID, NodeID: IDOf("m2"), Phase: state.PhaseStarted, StoppedAt: at, StartedAt: at.Add(3 * time.Second),
 		CopyBytes: 420_000, CopyIntact: true}
 }
 

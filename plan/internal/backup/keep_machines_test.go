@@ -52,7 +52,7 @@ func TestARenamedNodeIsTheSameNode(t *testing.T) {
 	var list []state.Backup
 	for i := range 9 {
 		b := plantest.ReadOn(plantest.MadeWith(2*time.Hour+time.Duration(i)*24*time.Hour), "db1", "0a1b2c3d4e5f")
-		if b.Data[0].NodeID = plantest.IdOf("w1"); i > 6 {
+		if b.Data[0].NodeID = plantest.IDOf("w1"); i > 6 {
 			b.Data[0].Node = "w1"
 		}
 		list = append(list, b)

@@ -17,7 +17,7 @@ func TestALiveCopyThatWasLeft(t *testing.T) {
 	left := func(managers int, on string) (*schema.Config, *state.State) {
 		cfg, st, run := plantest.Literal(managers, "state"), plantest.Observed(managers), plantest.CutRun(10*time.Minute)
 		cfg.Backups[0].Consistency = schema.ConsistencyLive
-		run.Live, run.Phase, run.NodeID, run.CopyBegan = true, state.PhaseCopied, plantest.IdOf(on), run.StoppedAt
+		run.Live, run.Phase, run.NodeID, run.CopyBegan = true, state.PhaseCopied, plantest.IDOf(on), run.StoppedAt
 		run.StoppedAt, run.StartedAt = time.Time{}, time.Time{}
 		st.Host(on).Runs = []state.HostRun{run}
 		return cfg, st

@@ -163,14 +163,14 @@ func (p *Planner) PlanAfterRecovery() {
 			continue
 		}
 		if n.Block.Applications != nil && !p.recovery.BringsApplications && p.finder.NewestUsable(p.finder.ProtectsApplications) != nil {
-			continue // the next plan brings them back, and notHealthy says to make it
+			continue // the next plan brings them back, and ReportWaiting says to make it
 		}
 		if n.Block.Applications != nil {
 			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
 			continue
 		}
 		if from == nil || !spare || n.Block.From != "" && n.Block.From != schema.FromFollower && n.Block.From != from.Declared.Name {
-			continue // which notHealthy says
+			continue // which ReportWaiting says
 		}
 		n.Met = true
 		p.backupSteps(n, choice{&cluster.Voter{ID: from.Host.SwarmDir.NodeID, Node: from},

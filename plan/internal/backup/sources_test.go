@@ -209,7 +209,7 @@ func TestDataThatTheServiceHasLeft(t *testing.T) {
 		in.State = plantest.Observed(3)
 		plantest.Keep(in.State, plantest.MadeWith(time.Hour))
 		in.Config.Backups[0].Data[0].Quiesce = []string{"db"}
-		in.State.Swarm.Services = []state.ServiceScale{{ID: "s1", Name: "db", Mode: "replicated", Replicas: 1, Volumes: []string{"pgdata"}, RunsOn: []string{plantest.IdOf(on)}}}
+		in.State.Swarm.Services = []state.ServiceScale{{ID: "s1", Name: "db", Mode: "replicated", Replicas: 1, Volumes: []string{"pgdata"}, RunsOn: []string{plantest.IDOf(on)}}}
 		p := plantest.Built(t, in.Config, in.State)
 		if plantest.Says(p, diag.DataNotFresh, "Service db runs on m2, with its own volume pgdata there, and not on w1") != left || len(p.Steps) > 0 {
 			t.Errorf("it runs on %s: steps %s, unmet %+v", on, plantest.StepsOf(p), p.Unmet)

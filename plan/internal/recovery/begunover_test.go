@@ -27,7 +27,7 @@ func movedTo(st *state.State, name string) {
 // oldBackup is of the swarm before.
 func oldBackup(st *state.State) {
 	b := plantest.Aged(time.Hour)
-	b.Node, b.NodeID, b.Address = "m1", plantest.IdOf("m1"), "10.0.0.11"
+	b.Node, b.NodeID, b.Address = "m1", plantest.IDOf("m1"), "10.0.0.11"
 	b.Raft, b.OpenedAt = *plantest.Log("m1", 7, 940), plantest.ObservedAt.Add(-time.Hour)
 	b.Raft.RootCASHA256 = "root-of-old"
 	plantest.Keep(st, b)

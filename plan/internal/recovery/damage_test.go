@@ -43,7 +43,7 @@ func TestADamagedBackupReachesNoFurther(t *testing.T) {
 		var list []state.Backup
 		for age, index := range map[time.Duration]uint64{time.Hour: 950, 5 * time.Hour: 900} {
 			b := plantest.Aged(age)
-			b.Node, b.NodeID, b.Address = "m1", plantest.IdOf("m1"), "10.0.0.11"
+			b.Node, b.NodeID, b.Address = "m1", plantest.IDOf("m1"), "10.0.0.11"
 			b.Raft, b.OpenedAt = *plantest.Log("m1", 7, index), plantest.ObservedAt.Add(-time.Hour)
 			if index == 950 {
 				b.Opening = &state.Opening{Damaged: true, Problem: &state.Problem{Text: "an object does not have its checksum"}}

@@ -109,8 +109,8 @@ func TestWhatAForcedLogMustKnow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	own := "f" + plantest.IdOf("m2")
-	want := map[string]bool{"beef": true, "f" + plantest.IdOf("m1"): true, "f" + plantest.IdOf("m3"): true}
+	own := "f" + plantest.IDOf("m2")
+	want := map[string]bool{"beef": true, "f" + plantest.IDOf("m1"): true, "f" + plantest.IDOf("m3"): true}
 	for _, id := range p.Recovery.RaftIDs {
 		if id == own || !want[id] {
 			t.Errorf("the raft ID %s may never be a member again", id)
@@ -134,7 +134,7 @@ func TestAPowerCutChoosesNoVersion(t *testing.T) {
 		}
 		if left {
 			r := plantest.CutRun(2 * time.Hour)
-			r.NodeID, r.StartedAt = plantest.IdOf("m1"), time.Time{}
+			r.NodeID, r.StartedAt = plantest.IDOf("m1"), time.Time{}
 			st.Host("m1").Runs, st.Host("m1").Service.ExitedAt = []state.HostRun{r}, r.StoppedAt
 		}
 		starts := func(s plan.Step) bool { return s.Kind == plan.Start }

@@ -80,7 +80,7 @@ func TestManagersOutOfSightAreProbed(t *testing.T) {
 	st.Host("m1").Engine.SwarmError = plantest.NoLeader
 	plantest.Forgot(st, "m2")
 	plantest.Forgot(st, "m3")
-	st.Host("w1").SwarmDir.Managers = []state.Peer{{NodeID: "nodem4", Addr: "10.0.0.14:2377"}, {NodeID: plantest.IdOf("m2"), Addr: "192.0.2.2:2377"}, {Addr: "10.0.0.13:2377"}}
+	st.Host("w1").SwarmDir.Managers = []state.Peer{{NodeID: "nodem4", Addr: "10.0.0.14:2377"}, {NodeID: plantest.IDOf("m2"), Addr: "192.0.2.2:2377"}, {Addr: "10.0.0.13:2377"}}
 	off := plantest.Host("w2", "10.0.0.22", "worker")
 	off.Service.ActiveState, off.SwarmDir.Managers = "inactive", []state.Peer{{NodeID: "nodem5", Addr: "10.0.0.15:2377"}}
 	st.Hosts = append(st.Hosts, off)
@@ -169,7 +169,7 @@ func TestNodesThatWereRemovedAreTold(t *testing.T) {
 	old := plantest.Aged(48 * time.Hour)
 	old.PlainStored, old.Raft, old.Stored = true, *plantest.Log("m2", 7, 940), []state.StoredObject{{Name: "swarm.tar.zst", Size: 400_000}}
 	old.Opening = &state.Opening{Store: &state.Store{Nodes: map[string]state.StoreNode{
-		plantest.IdOf("m1"): {Hostname: "m1"}, "stolen": {Hostname: "laptop"}, "before": {Hostname: "w1"}}}}
+		plantest.IDOf("m1"): {Hostname: "m1"}, "stolen": {Hostname: "laptop"}, "before": {Hostname: "w1"}}}}
 	plantest.Keep(st, old)
 	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, ToolVersion: "test", Restore: old.ID})
 	if err != nil || p.Recovery == nil {

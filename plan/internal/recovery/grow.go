@@ -20,7 +20,7 @@ import (
 func (p *growing) withoutCrashed(list []*cluster.Node) []*cluster.Node {
 	return slices.DeleteFunc(list, func(n *cluster.Node) bool {
 		u := cantStart(n, diag.NodeDiffers, goalBack(n), cluster.OfDirectory, cluster.OfObjects)
-		if u != nil && !p.Cluster.StaysAway(n) { // of which startAway says it
+		if u != nil && !p.Cluster.StaysAway(n) { // of which StartAwayNodes says it
 			p.Unmet(*u)
 		}
 		return u != nil

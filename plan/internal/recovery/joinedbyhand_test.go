@@ -31,7 +31,7 @@ func cutOnceMade(e plantest.Emergency) *plantest.Disaster {
 	const id = "20250309T010000Z-c0ffee"
 	d := plantest.Well(len(e.Managers), 0)
 	d.Cfg = e.Config()
-	made := plantest.Lineage{Epoch: id, Term: 1007, Nodes: slices.Clone(d.Swarms[0].Nodes), Leads: plantest.IdOf("m1")}
+	made := plantest.Lineage{Epoch: id, Term: 1007, Nodes: slices.Clone(d.Swarms[0].Nodes), Leads: plantest.IDOf("m1")}
 	for i, what := range e.Managers {
 		h, k := &d.St.Hosts[i], &d.Disks[i]
 		r := state.HostRecovery{ID: id, Cluster: "prod", Phase: state.RecoveryFenced, Held: i > 0 && what != "let back"}

@@ -21,7 +21,7 @@ func TestWhoIsNoMemberIsNotMissed(t *testing.T) {
 		h := st.Host(name)
 		h.SwarmDir.Raft.Members = h.SwarmDir.Raft.Members[:3]
 		h.Service.ActiveState = "active"
-		h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "active", NodeID: plantest.IdOf(name), ClusterID: plantest.SwarmID, SwarmError: plantest.NoLeader}
+		h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "active", NodeID: plantest.IDOf(name), ClusterID: plantest.SwarmID, SwarmError: plantest.NoLeader}
 	}
 	plantest.Lose(st, "m1")
 	plantest.Wiped(st, "m4")
@@ -231,7 +231,7 @@ func TestWhatARecoveryHoldsNoBackupStarts(t *testing.T) {
 	plantest.Cut(st, "m2", state.RecoveryFenced)
 	plantest.Cut(st, "m3", state.RecoveryFenced)
 	r := plantest.CutRun(2 * time.Hour)
-	r.NodeID, r.StartedAt = plantest.IdOf("m1"), time.Time{}
+	r.NodeID, r.StartedAt = plantest.IDOf("m1"), time.Time{}
 	h := st.Host("m1")
 	h.Runs, h.Service.ExitedAt = []state.HostRun{r}, r.StoppedAt
 	p := plantest.Build(t, cfg, st)

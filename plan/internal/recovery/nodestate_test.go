@@ -132,11 +132,11 @@ func TestMatching(t *testing.T) {
 	}
 	st := plantest.Observed(3)
 	plantest.Lose(st, "m2")
-	if n := states(st)["m2"]; n.NodeID != plantest.IdOf("m2") || n.MatchedBy != "address" {
+	if n := states(st)["m2"]; n.NodeID != plantest.IDOf("m2") || n.MatchedBy != "address" {
 		t.Errorf("by address: %+v", n)
 	}
 	plantest.Member(st, "m2").ManagerAddr = "10.9.9.9:2377"
-	if n := states(st)["m2"]; n.NodeID != plantest.IdOf("m2") || n.MatchedBy != "hostname" {
+	if n := states(st)["m2"]; n.NodeID != plantest.IDOf("m2") || n.MatchedBy != "hostname" {
 		t.Errorf("by hostname: %+v", n)
 	}
 	other := *plantest.Member(st, "m2")
@@ -147,13 +147,13 @@ func TestMatching(t *testing.T) {
 	}
 	st = plantest.Observed(3) // a host that was read is matched by its node ID, whatever the addresses say
 	plantest.Member(st, "m2").ManagerAddr, plantest.Member(st, "m3").ManagerAddr = "10.0.0.13:2377", "10.0.0.12:2377"
-	if n := states(st)["m2"]; n.NodeID != plantest.IdOf("m2") || n.MatchedBy != "node ID" {
+	if n := states(st)["m2"]; n.NodeID != plantest.IDOf("m2") || n.MatchedBy != "node ID" {
 		t.Errorf("by node ID: %+v", n)
 	}
 	st = plantest.Observed(3) // what one host is by its node ID no other is by its address
 	plantest.Lose(st, "m2")
 	plantest.Member(st, "m1").ManagerAddr, plantest.Member(st, "m2").ManagerAddr = "10.0.0.12:2377", "10.9.9.9:2377"
-	if n := states(st)["m2"]; n.NodeID != plantest.IdOf("m2") || n.MatchedBy != "hostname" {
+	if n := states(st)["m2"]; n.NodeID != plantest.IDOf("m2") || n.MatchedBy != "hostname" {
 		t.Errorf("an entry that is taken: %+v", n)
 	}
 }

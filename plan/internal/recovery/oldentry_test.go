@@ -23,7 +23,7 @@ func TestAnEntryOfTwoHosts(t *testing.T) {
 	}
 	demoted := 0
 	for _, s := range plantest.Build(t, cfg, st).Steps {
-		if s.Kind == "demote" && s.Entry == plantest.IdOf("m3") {
+		if s.Kind == "demote" && s.Entry == plantest.IDOf("m3") {
 			demoted++
 		}
 	}

@@ -106,7 +106,7 @@ func TestALeaderThatNeverComesIsNotWaitedFor(t *testing.T) {
 	for _, name := range []string{"m1", "m2"} {
 		h := st.Host(name)
 		h.Service.ActiveState = "active"
-		h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "active", NodeID: plantest.IdOf(name), ClusterID: plantest.SwarmID, SwarmError: plantest.NoLeader}
+		h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "active", NodeID: plantest.IDOf(name), ClusterID: plantest.SwarmID, SwarmError: plantest.NoLeader}
 	}
 	st.FirstLookedAt = st.ObservedAt.Add(-10 * time.Second)
 	if p := plantest.Build(t, cfg, st); len(p.Steps) > 0 || p.UndecidedUntil.IsZero() {

@@ -18,7 +18,7 @@ func TestAnothersEntryIsNotReplaced(t *testing.T) {
 		fresh := plantest.Aged(time.Minute)
 		fresh.Epoch = st.Swarm.Epoch
 		plantest.Keep(st, fresh)
-		st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: plantest.IdOf("w2"), Hostname: "localhost", Role: schema.RoleWorker, Availability: "active", Status: "down", Addr: "10.0.0.22"})
+		st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: plantest.IDOf("w2"), Hostname: "localhost", Role: schema.RoleWorker, Availability: "active", Status: "down", Addr: "10.0.0.22"})
 		plantest.Member(st, "w1").Hostname, st.Host("w1").Hostname = "localhost", "localhost"
 		if declared {
 			cfg.Nodes = append(cfg.Nodes, schema.Node{Name: "w2", Address: "10.0.0.22", Role: schema.RoleWorker})

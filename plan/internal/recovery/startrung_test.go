@@ -78,7 +78,7 @@ func TestUnreadLogsMayBeOfBeforeARecovery(t *testing.T) {
 	managers := []string{"m1", "m2", "m3"}
 	members := func(b *state.Backup, names ...string) {
 		for _, name := range names {
-			b.Raft.Members = append(b.Raft.Members, state.Member{RaftID: "e" + name, NodeID: plantest.IdOf(name)})
+			b.Raft.Members = append(b.Raft.Members, state.Member{RaftID: "e" + name, NodeID: plantest.IDOf(name)})
 		}
 	}
 	written := func(st *state.State, at time.Time) {
@@ -123,7 +123,7 @@ func TestUnreadLogsMayBeOfBeforeARecovery(t *testing.T) {
 			d.RaftProblem = &state.Problem{Code: diag.DiskUnread, Text: "its raft log could not be read: no private directory in memory can be made"}
 		}
 		b := plantest.Aged(time.Hour)
-		b.Node, b.NodeID, b.Epoch, b.Raft.Epoch = "m4", plantest.IdOf("m4"), epoch, epoch
+		b.Node, b.NodeID, b.Epoch, b.Raft.Epoch = "m4", plantest.IDOf("m4"), epoch, epoch
 		members(&b, "m4")
 		plantest.Keep(st, b)
 		c.edit(st, &st.Repositories[0].Backups[0])
@@ -235,7 +235,7 @@ func TestWhatABackupStoppedMayBeLeft(t *testing.T) {
 			st.Swarm.Nodes[1].Leader = true
 		}
 		r := plantest.CutRun(2 * time.Hour)
-		r.NodeID, r.StartedAt = plantest.IdOf("m1"), time.Time{}
+		r.NodeID, r.StartedAt = plantest.IDOf("m1"), time.Time{}
 		h := st.Host("m1")
 		h.Runs, h.Service.ExitedAt = []state.HostRun{r}, r.StoppedAt
 		p := plantest.Build(t, cfg, st)

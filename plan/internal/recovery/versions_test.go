@@ -303,9 +303,9 @@ func TestTwoTrialsAreNotTheChoice(t *testing.T) {
 // TestTheSideToStopIsNamed: two swarms run, and one of them was recovered twice.
 func TestTheSideToStopIsNamed(t *testing.T) {
 	cfg, st := plantest.Literal(3, "state"), plantest.Observed(3)
-	st.Host("m1").Account = &state.Account{Leader: plantest.IdOf("m1"), Epoch: plantest.EpochC, ParentEpoch: plantest.EpochB}
+	st.Host("m1").Account = &state.Account{Leader: plantest.IDOf("m1"), Epoch: plantest.EpochC, ParentEpoch: plantest.EpochB}
 	for _, m := range []string{"m2", "m3"} {
-		st.Host(m).Account = &state.Account{Leader: plantest.IdOf("m2")}
+		st.Host(m).Account = &state.Account{Leader: plantest.IDOf("m2")}
 	}
 	plantest.Member(st, "m1").Leader, plantest.Member(st, "m2").Leader = true, true
 	if got := cluster.ByHand(cfg, st); !strings.Contains(got, "Leave the newer one running: m1") {

@@ -17,7 +17,7 @@ import (
 func postgresOn(nodes ...string) state.ServiceScale {
 	s := state.ServiceScale{ID: "s1", Name: "db_postgres", Mode: "replicated", Replicas: 1, Volumes: []string{"db_pgdata"}, OwnVolumes: []string{"db_pgdata"}}
 	for _, name := range nodes {
-		s.RunsOn = append(s.RunsOn, plantest.IdOf(name))
+		s.RunsOn = append(s.RunsOn, plantest.IDOf(name))
 	}
 	return s
 }

@@ -15,7 +15,7 @@ const ordersBlock = "  database \"orders\" {\n    service = \"shop_db\"\n    kin
 
 // holdOrders adds the dump of a service that kept its data in the volume shop_1 on w1.
 func holdOrders(st *state.State, b *state.Backup) {
-	d := state.BackupData{Kind: "database", Name: "orders", Node: "w1", NodeID: plantest.IdOf("w1"), Machine: state.MachineMark(st.Host("w1").MachineID), Files: 2, Object: "database-orders.tar",
+	d := state.BackupData{Kind: "database", Name: "orders", Node: "w1", NodeID: plantest.IDOf("w1"), Machine: state.MachineMark(st.Host("w1").MachineID), Files: 2, Object: "database-orders.tar",
 		Dump: &state.Dump{Service: "shop_db", Kind: state.PostgreSQL, Mounts: []state.DataMount{{Type: state.MountVolume, Source: "shop_1"}}}}
 	b.Data, b.Stored = append(b.Data, d), append(b.Stored, state.StoredObject{Name: d.Object})
 }
@@ -123,7 +123,7 @@ func TestARefillFeedsOnlyAServerThatIsDown(t *testing.T) {
 			db, app := plantest.DbService(), plantest.RunningOn("shop_app", "m1")
 			db.Name, db.Stack, app.Stack = "shop_db", "shop", "shop"
 			if c.runsOn != "" {
-				db.Tasks[0].NodeID, db.Tasks[0].Running = plantest.IdOf(c.runsOn), true
+				db.Tasks[0].NodeID, db.Tasks[0].Running = plantest.IDOf(c.runsOn), true
 			}
 			if st.Swarm.Applications = []state.Application{app, db}; c.isInterrupted {
 				st.Swarm.Restores = []state.RestoreRecord{{ID: plantest.EpochA, Backup: b.ID, Repository: "local", Sources: []string{"database.orders"}}}

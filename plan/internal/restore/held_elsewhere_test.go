@@ -112,13 +112,13 @@ func TestAForcedOrContinuedRecoveryFailsWithoutDataThatAnyBackupHolds(t *testing
 			plantest.Wiped(w.st, "m2")
 			plantest.Wiped(w.st, "m3")
 			w.st.Host("m1").SwarmDir.Store = &state.Store{Applications: []state.Application{w.db}}
-			w.full.Data[0].Node, w.full.Data[0].NodeID = "m2", plantest.IdOf("m2")
+			w.full.Data[0].Node, w.full.Data[0].NodeID = "m2", plantest.IDOf("m2")
 		},
 		"continued": func(w *heldApart) {
 			swarm := w.st.Swarm
 			swarm.Epoch = "20250309T020000Z-aaaaaa"
 			swarm.Restores = []state.RestoreRecord{{ID: swarm.Epoch, Backup: w.night.ID, Repository: "local", Sources: []string{"volume.blog"}}}
-			w.full.Data[0].Node, w.full.Data[0].NodeID = "m2", plantest.IdOf("m2")
+			w.full.Data[0].Node, w.full.Data[0].NodeID = "m2", plantest.IDOf("m2")
 			w.st.Hosts = plantest.Of("", "", func(*state.State) {}).State.Hosts
 		},
 	} {

@@ -20,7 +20,7 @@ import (
 )
 
 // A recovery takes the swarm from a backup of all applications. An application that a newer partial backup holds
-// comes from that one: its sources, images and containers (this file), and its specs (newer_specs.go).
+// comes from that one: its sources, images and containers, and its specs.
 
 // newer is a partial backup, and the applications that come from it.
 type newer struct {

@@ -38,7 +38,7 @@ func TestAReplacedHostIsFilledBeforeItJoins(t *testing.T) {
 		"the service has moved": {edit: func(st *state.State) {
 			afterTheLoss(st, "volume.pg@w1 w1", "volume.pg m2")
 			db := plantest.DbService()
-			db.Tasks[0] = state.PlannedTask{Slot: 1, NodeID: plantest.IdOf("m2"), Running: true}
+			db.Tasks[0] = state.PlannedTask{Slot: 1, NodeID: plantest.IDOf("m2"), Running: true}
 			st.Swarm.Applications = []state.Application{db}
 			st.Host("m2").Storage = &state.Storage{Volumes: []state.LocalVolume{{Name: "pg"}}, Containers: []state.LocalContainer{{Service: "db", Running: true, Mounts: db.Mounts}}}
 		}, steps: "join w1, remove-node w1, await-services m1", hazard: "volume.pg was on w1, whose host is lost"},
@@ -58,7 +58,7 @@ func TestAReplacedHostIsFilledBeforeItJoins(t *testing.T) {
 func TestANewClusterNamesTheDataOfADeadManager(t *testing.T) {
 	g := plantest.Edited(plantest.Alone("force", "", plantest.Lose).With(plantest.Ruled(3, plantest.AllRungs+"  assume_dead = [\"m2\", \"m3\"]\n", "")), func(st *state.State) {
 		disk := &st.Host("m1").SwarmDir
-		disk.Store, disk.Raft.ManagerNodes = &state.Store{Applications: []state.Application{plantest.DbService()}}, []string{plantest.IdOf("m1"), plantest.IdOf("m2"), plantest.IdOf("m3")}
+		disk.Store, disk.Raft.ManagerNodes = &state.Store{Applications: []state.Application{plantest.DbService()}}, []string{plantest.IDOf("m1"), plantest.IDOf("m2"), plantest.IDOf("m3")}
 		plantest.Keep(st, plantest.WithFound(st, time.Hour, "volume.pg m2", "volume.unused m2"))
 	})
 	p := plantest.Protected(t, g, "")
@@ -66,7 +66,7 @@ func TestANewClusterNamesTheDataOfADeadManager(t *testing.T) {
 	if last.Await == nil || len(last.Await.Lacks) != 1 || !strings.Contains(last.Await.Lacks[0], `replaces = ["m2"]`) || len(last.Await.Services) > 0 {
 		t.Errorf("the run does not fail at once, for the database's volume alone: %s, %+v", plantest.StepsOf(p), last.Await)
 	}
-	if want := []document.Tie{{Service: "db", Home: state.Home(plantest.IdOf("m2"))}}; !slices.Equal(p.Recovery.Ties, want) {
+	if want := []document.Tie{{Service: "db", Home: state.Home(plantest.IDOf("m2"))}}; !slices.Equal(p.Recovery.Ties, want) {
 		t.Errorf("the new cluster may start the database without its data: %+v", p.Recovery.Ties)
 	}
 }
@@ -75,8 +75,8 @@ func TestANewClusterWithoutABackupWaitsForItsServices(t *testing.T) {
 	for node, lacks := range map[string]int{"m1": 0, "m2": 1} {
 		g := plantest.Edited(plantest.Alone("force", "", plantest.Lose).With(plantest.Ruled(3, plantest.AllRungs+"  assume_dead = [\"m2\", \"m3\"]\n", "")), func(st *state.State) {
 			db, disk := plantest.DbService(), &st.Host("m1").SwarmDir
-			db.Tasks[0].NodeID, db.Tasks[0].Running = plantest.IdOf(node), true
-			disk.Store, disk.Raft.ManagerNodes = &state.Store{Applications: []state.Application{db}}, []string{plantest.IdOf("m1"), plantest.IdOf("m2"), plantest.IdOf("m3")}
+			db.Tasks[0].NodeID, db.Tasks[0].Running = plantest.IDOf(node), true
+			disk.Store, disk.Raft.ManagerNodes = &state.Store{Applications: []state.Application{db}}, []string{plantest.IDOf("m1"), plantest.IDOf("m2"), plantest.IDOf("m3")}
 		})
 		p := plantest.Protected(t, g, "")
 		if wait := p.Steps[len(p.Steps)-1].Await; wait == nil || len(wait.Services) != 1-lacks || len(wait.Lacks) != lacks || len(p.Recovery.Ties) != 1 {

@@ -16,7 +16,7 @@ import (
 func intoAnother(t *testing.T, part string, isInterrupted bool) *plan.Plan {
 	t.Helper()
 	user := func(name string, volumes ...string) state.Application {
-		return state.Application{Name: name, Mode: state.ModeReplicated, Replicas: 1, Tasks: []state.PlannedTask{{NodeID: plantest.IdOf("w1"), Running: true}},
+		return state.Application{Name: name, Mode: state.ModeReplicated, Replicas: 1, Tasks: []state.PlannedTask{{NodeID: plantest.IDOf("w1"), Running: true}},
 			Mounts: lists.Map(volumes, func(v string) state.DataMount { return state.DataMount{Type: state.MountVolume, Source: v} })}
 	}
 	in := plantest.Given(t, plantest.HeldCase("renamed", "", []string{part}, func(st *state.State, _ *state.Backup) {

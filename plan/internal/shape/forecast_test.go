@@ -121,7 +121,7 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 			}, outcomes: "db refused", unmet: diag.DataStayBehind, says: `replaces = ["w1"]`},
 		"the node is active again": {
 			edit: func(w *team) {
-				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IdOf("w1")))
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IDOf("w1")))
 				w.backUp()
 				w.evict("w1")
 				plantest.Member(w.st, "w1").Availability = "drain"
@@ -129,7 +129,7 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 			}, steps: "update-node w1, await-services m1", outcomes: "redis starts w1"},
 		"a drain that is declared leaves nothing to do": {
 			edit: func(w *team) {
-				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IdOf("w1")))
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IDOf("w1")))
 				w.backUp()
 				w.evict("w1")
 				plantest.Member(w.st, "w1").Availability = "drain"
@@ -137,14 +137,14 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 			}},
 		"a drain by hand is an unmet goal": {
 			edit: func(w *team) {
-				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IdOf("w1")))
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IDOf("w1")))
 				w.backUp()
 				w.evict("w1")
 				plantest.Member(w.st, "w1").Availability = "drain"
 			}, unmet: diag.ServiceWaits, says: "--availability active w1"},
 		"a run was interrupted between the tie and the drain": {
 			edit: func(w *team) {
-				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IdOf("w1")))
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IDOf("w1")))
 				w.backUp()
 				drains(w, "w1")
 			},
@@ -208,7 +208,7 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 			}, steps: "restore-volume w3, tie m1, join w3, remove-node w3, await-services m1, await-services m1", outcomes: "redis restored w3"},
 		"a service stays tied to a node that was removed": {
 			edit: func(w *team) {
-				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IdOf("w1")))
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IDOf("w1")))
 				w.backUp()
 				w.kill("w1")
 				w.remove("w1")
@@ -289,7 +289,7 @@ func TestADrainTiesAServiceThatADownNodeCouldRunLater(t *testing.T) {
 	w.backUp()
 	w.kill("w2")
 	drains(w, "w1")
-	if p := w.plan(); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Tie != nil && s.Tie.Home == state.Home(plantest.IdOf("w1")) }) {
+	if p := w.plan(); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Tie != nil && s.Tie.Home == state.Home(plantest.IDOf("w1")) }) {
 		t.Errorf("redis starts empty once w2 is back: %s", plantest.StepsOf(p))
 	}
 }
@@ -297,8 +297,8 @@ func TestADrainTiesAServiceThatADownNodeCouldRunLater(t *testing.T) {
 func TestABackupLeavesAWaitingServiceAlone(t *testing.T) {
 	w := newTeam(t)
 	w.config = strings.Replace(w.config, "  applications {}\n", "  applications { exclude = [\"volume.cache\"] }\n  volume \"keys\" {\n node = \"w1\"\n quiesce = [\"redis\"]\n}\n", 1)
-	ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IdOf("w1")))
-	ties(w.deploy("cache", "cache", nil, "w1"), state.Home(plantest.IdOf("w1")))
+	ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IDOf("w1")))
+	ties(w.deploy("cache", "cache", nil, "w1"), state.Home(plantest.IDOf("w1")))
 	w.st.Host("w1").Volumes = []state.Volume{{Name: "keys", Looked: state.Present, Driver: "local"}}
 	plantest.Member(w.st, "w1").Availability = "drain"
 	w.evict("w1")

@@ -31,7 +31,7 @@ func (s *succession) config(text string) string {
 func (s *succession) backUp(st *state.State, node string, edit func(*succession)) state.Backup {
 	b := plantest.WithFound(st, time.Hour, "volume.pg "+node)
 	service := plantest.DbService()
-	service.Tasks[0].FormerNodeID = plantest.IdOf(node)
+	service.Tasks[0].FormerNodeID = plantest.IDOf(node)
 	s.old, s.next, s.service = &state.Host{MachineID: "lost", Address: "10.0.0.99", SwarmDir: state.SwarmDir{HasRaft: true}}, st.Host(node), &service
 	s.edit(edit)
 	lists.Pointer(b.Nodes, func(n *state.BackupNode) bool { return n.Name == node }).Setup = s.old.Setup()

@@ -36,7 +36,7 @@ func newTeam(t *testing.T) *team {
 	w := &team{t: t, st: plantest.Observed(3)}
 	w.config = strings.Replace(plantest.Ruled(3, plantest.AllRungs, "  prune_nodes = true\n"), "  swarm {", "  applications {}\n  swarm {", 1)
 	w.st.Hosts = append(w.st.Hosts, plantest.Host("w2", "10.0.0.22", "worker"))
-	w.st.Swarm.Nodes = append(w.st.Swarm.Nodes, state.SwarmNode{ID: plantest.IdOf("w2"), Hostname: "w2", Role: "worker", Availability: "active", Status: "ready", Addr: "10.0.0.22"})
+	w.st.Swarm.Nodes = append(w.st.Swarm.Nodes, state.SwarmNode{ID: plantest.IDOf("w2"), Hostname: "w2", Role: "worker", Availability: "active", Status: "ready", Addr: "10.0.0.22"})
 	w.declare("w2", "10.0.0.22", "worker")
 	for i := range w.st.Hosts {
 		w.st.Hosts[i].Storage = &state.Storage{}
@@ -60,7 +60,7 @@ func (w *team) deploy(name, mounted string, constraints []string, nodes ...strin
 		s.Spec.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{m}
 	}
 	for i, node := range nodes {
-		w.tasks = append(w.tasks, swarm.Task{ID: fmt.Sprint(name, i), Meta: swarm.Meta{CreatedAt: plantest.ObservedAt.Add(-time.Hour)}, ServiceID: s.ID, Slot: i + 1, NodeID: plantest.IdOf(node),
+		w.tasks = append(w.tasks, swarm.Task{ID: fmt.Sprint(name, i), Meta: swarm.Meta{CreatedAt: plantest.ObservedAt.Add(-time.Hour)}, ServiceID: s.ID, Slot: i + 1, NodeID: plantest.IDOf(node),
 			DesiredState: swarm.TaskStateRunning, Status: swarm.TaskStatus{State: swarm.TaskStateRunning, ContainerStatus: &swarm.ContainerStatus{ContainerID: "c"}}})
 		w.store(node, name, m)
 	}
@@ -113,7 +113,7 @@ func (w *team) backUp() {
 // evict ends the tasks of a node. The next ones have none.
 func (w *team) evict(node string) {
 	for i, t := range slices.Clone(w.tasks) {
-		if t.NodeID == plantest.IdOf(node) {
+		if t.NodeID == plantest.IDOf(node) {
 			w.tasks[i].DesiredState = swarm.TaskStateShutdown
 			w.tasks = append(w.tasks, swarm.Task{ID: t.ID + "-next", ServiceID: t.ServiceID, Slot: t.Slot, DesiredState: swarm.TaskStateRunning})
 		}
