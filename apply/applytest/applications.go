@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -180,4 +181,68 @@ func (p *Process) AdaptService(_ context.Context, change ports.Adaptation) (chan
 		return nil
 	})
 	return changes, err
+}
+
+// StageImage fails for a damaged image, and gives no tag.
+func (p *Process) StageImage(_ context.Context, l ports.ImageLoad, _ func(ports.StoreProgress)) (ports.ImageLoaded, error) {
+	return ports.ImageLoaded{}, p.w.call("StageImage", l.Node, func() error {
+		if p.w.Damaged == l.Name {
+			return errDamaged
+		}
+		return nil
+	})
+}
+
+// PullImage succeeds only on a host that has the image: the world has no registry.
+func (p *Process) PullImage(_ context.Context, image ports.RegistryImage) error {
+	return p.w.call("PullImage", image.Node, func() error {
+		if !slices.Contains(p.w.Images[image.Node], image.Reference) {
+			return errors.New("manifest unknown")
+		}
+		return nil
+	})
+}
+
+// Storage lists the containers and images of a host.
+func (p *Process) Storage(_ context.Context, node string) (state.Storage, error) {
+	if h := p.w.State().Host(node); h != nil && h.Storage != nil {
+		return *h.Storage, nil
+	}
+	return state.Storage{}, nil
+}
+
+var _ ports.Objects = (*Process)(nil)
+
+// Objects are the single objects of the swarm, as secret.NAME, each with how often it was made.
+type Objects struct {
+	Made map[string]int
+	// Taken has another content than the backup's.
+	Taken []string
+}
+
+// BringBack is ports.Objects'. It makes one after the other, and can be cut between any two.
+func (p *Process) BringBack(_ context.Context, o ports.ObjectsBack, told func(done int)) error {
+	if p.w.Objects.Made == nil {
+		p.w.Objects.Made = map[string]int{}
+	}
+	for i, object := range o.Objects {
+		name := o.Kind + "." + object.Name
+		err := p.w.call("BringBack", o.Node, func() error {
+			if slices.Contains(p.w.Objects.Taken, name) {
+				return &ports.NameTakenError{Text: "another " + name + " was made"}
+			}
+			if a := p.w.Apps[object.Name]; a != nil && o.Kind == "service" {
+				a.Spec = o.Backup
+			}
+			if p.w.Objects.Made[name] == 0 {
+				p.w.Objects.Made[name]++
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		told(i + 1)
+	}
+	return nil
 }

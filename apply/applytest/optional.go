@@ -131,3 +131,85 @@ func (p *Process) ReleaseImages(_ context.Context, node string, services []strin
 	p.w.holders[node] = slices.DeleteFunc(p.w.holders[node], func(name string) bool { return slices.Contains(services, name) })
 	return nil
 }
+
+// LiveMounts is ports.MountInspector's. The world's tasks have no processes, and so no mount to examine.
+func (p *Process) LiveMounts(context.Context, string, string, func(state.LiveMount) bool) ([]state.LiveMount, error) {
+	return nil, nil
+}
+
+// RefillStandby is ports.StandbyKeeper's. No server of the world is a standby, so the call is only a point of its hook.
+func (p *Process) RefillStandby(_ context.Context, d ports.DataRestore, _ string) error {
+	return p.atHost("RefillStandby", d.Shape, noEffectOnHost)
+}
+
+// CheckStandby is ports.StandbyKeeper's.
+func (p *Process) CheckStandby(context.Context, string, string) error { return nil }
+
+// Connect is ports.Connector's. The world has no networks, so the call is only a point of its hook.
+func (p *Process) Connect(_ context.Context, s ports.Shape, _ state.Attachment) error {
+	return p.atHost("Connect", s, noEffectOnHost)
+}
+
+// DetachedTasks is ports.TaskInspector's. No task of the world loses a network.
+func (p *Process) DetachedTasks(context.Context, string) (map[string][]string, error) {
+	return nil, nil
+}
+
+// StopTasks is ports.TaskInspector's.
+func (p *Process) StopTasks(_ context.Context, s ports.Shape, _ []string) error {
+	return p.atHost("StopTasks", s, noEffectOnHost)
+}
+
+var _ ports.Stopper = (*Process)(nil)
+
+// Stop takes the last of several services for the database of all other workloads.
+func (p *Process) Stop(ctx context.Context, s ports.Stop) error {
+	if n := len(s.Services); n > 1 {
+		if err := s.Halt(ctx, ports.Workloads{Services: s.Services[:n-1], Containers: s.Containers}); err != nil {
+			return err
+		}
+	}
+	return s.Halt(ctx, s.Workloads)
+}
+
+// SyncDisks is ports.DiskSyncer's.
+func (p *Process) SyncDisks(_ context.Context, hosts []state.Host) error {
+	return p.w.call("SyncDisks", hosts[0].Name, noEffect)
+}
+
+// UnpackTogether lays data beside the empty places. It runs beside the steps, so it is no point of the world's hook.
+func (p *Process) UnpackTogether(_ context.Context, list []ports.DataRestore, _ func(ports.StoreProgress)) ([]ports.Unpacked, error) {
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	out := make([]ports.Unpacked, len(list))
+	for i, d := range list {
+		place, _ := p.w.place(d)
+		if place.Holds == "" && p.w.Damaged != d.Name && place.begin(d).Phase == state.RestoreBegun {
+			place.restore(d).Phase = state.RestoreUnpacked
+			p.w.restores++
+			out[i].Place = "/data/" + d.Name
+		}
+	}
+	return out, nil
+}
+
+// FillTogether moves the unpacked data into the places that are empty and unused.
+func (p *Process) FillTogether(_ context.Context, list []ports.DataRestore, _ []ports.Unpacked) ([]bool, error) {
+	isFilled := make([]bool, len(list))
+	for i, d := range list {
+		if err := d.Replacing(); err != nil {
+			return isFilled, err
+		}
+		err := p.atHost("FillTogether", d.Shape, func(*host) error {
+			place, key := p.w.place(d)
+			if isFilled[i] = place.Holds == "" && p.w.usedBy(d, key) == nil; isFilled[i] {
+				place.Holds, place.restore(d).Phase = d.Backup, state.RestoreDone
+			}
+			return nil
+		})
+		if err != nil {
+			return isFilled, err
+		}
+	}
+	return isFilled, nil
+}

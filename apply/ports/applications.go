@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Applications gives services what they need to run after a restore, beside their data. Every method
@@ -58,3 +59,79 @@ type Adaptation struct {
 	// Restart replaces its tasks.
 	Restart bool
 }
+
+// ImageStager is an Applications that can bring images to nodes while their applications run. No method moves a tag.
+type ImageStager interface {
+	// StageImage does the transfer of LoadImage, which then only has to give the tag.
+	StageImage(ctx context.Context, l ImageLoad, progress func(StoreProgress)) (ImageLoaded, error)
+	// PullImage pulls an image unless the node has it.
+	PullImage(ctx context.Context, image RegistryImage) error
+	// Storage lists the containers and images of a node.
+	Storage(ctx context.Context, node string) (state.Storage, error)
+}
+
+// RegistryImage is an image that a node asks its registry for.
+type RegistryImage struct {
+	Node, Reference string
+	// The login is the one that Service has in Backup.
+	Service, Repository, Backup string
+}
+
+// Prefetcher is an Applications that can do transfers ahead of their steps. After an error the steps do them.
+type Prefetcher interface {
+	// SendHelper puts requeen's program on a node's host.
+	SendHelper(ctx context.Context, node string) error
+	// LoadImages is LoadImage for images of one node and one repository, of which none replaces another. It returns the
+	// results of the first loads, as far as it has come. progress gets the index of a load.
+	LoadImages(ctx context.Context, loads []ImageLoad, progress func(int, StoreProgress)) ([]ImageLoaded, error)
+}
+
+// Connector is an optional part of Applications.
+type Connector interface {
+	// Connect puts a service or a container on a network, unless it is there. For a container the Shape names its node.
+	Connect(ctx context.Context, s Shape, a state.Attachment) error
+}
+
+// TaskInspector is an optional part of Applications.
+type TaskInspector interface {
+	// DetachedTasks returns the names of a node's running containers that have lost all their networks, by their services.
+	DetachedTasks(ctx context.Context, node string) (map[string][]string, error)
+	// StopTasks stops such containers on the Shape's node.
+	StopTasks(ctx context.Context, s Shape, names []string) error
+}
+
+// MountInspector is an optional part of Applications.
+type MountInspector interface {
+	// LiveMounts returns some mounts of a node's running containers, as those see them.
+	LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error)
+}
+
+// MountMaker is a DataRestorer that can make what applications mount, without data. What is there stays as it is.
+type MountMaker interface {
+	// MakeDirectory makes an empty directory with its owner and mode, and the links that led to it.
+	MakeDirectory(ctx context.Context, d DataRestore, e state.ExcludedPath) error
+	// MakeVolume makes the volume of d's source with its driver, options and labels.
+	MakeVolume(ctx context.Context, d DataRestore) error
+}
+
+// Objects brings single objects of a backup back into a swarm that lives.
+type Objects interface {
+	// BringBack makes what the swarm lacks, and updates the service that an update-service step
+	// names. What is there with the same content is left alone, so that it may be called again after
+	// a cut anywhere. told is called with how many are there. The error of a name that something
+	// else has by now is a *NameTakenError; where no manager answers it is ErrNoManager.
+	BringBack(ctx context.Context, o ObjectsBack, told func(done int)) error
+}
+
+// ObjectsBack is what a port is told of a step that brings objects back. The values stay in the
+// backup, which the port opens.
+type ObjectsBack struct {
+	Shape
+	Repository string
+	document.ObjectsBack
+}
+
+// NameTakenError says that a name is taken by something else since the plan was made.
+type NameTakenError struct{ Text string }
+
+func (e *NameTakenError) Error() string { return e.Text }

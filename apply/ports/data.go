@@ -103,3 +103,74 @@ type NotAtRestError struct{ Service string }
 func (e *NotAtRestError) Error() string {
 	return "somebody else has given the service " + e.Service + " tasks again (a deployment, or an autoscaler)"
 }
+
+// ResticKeeper may be implemented by a run's Data port. The run then finds out before its first effect whether
+// restic runs wherever services will wait for it.
+type ResticKeeper interface {
+	// ReadyRestic checks the restic of this machine, and that of a node unless node is "". It changes nothing
+	// but that the program is put on the host.
+	ReadyRestic(ctx context.Context, node string) error
+}
+
+// ShareReader is a Data that finds damage in earlier incremental backups before the next one builds on them.
+type ShareReader interface {
+	// ReadShare reads the day's share of a node's stored data. Damage is no error: it is recorded, and the node's
+	// next backup uploads everything anew.
+	ReadShare(ctx context.Context, repository, node string, progress func(StoreProgress)) error
+}
+
+// Stopper is a Data that stops applications without losing a write that they have acknowledged.
+type Stopper interface {
+	// Stop halts the clients, waits for their end, has the servers save that keep their data in memory, and halts
+	// the databases. The databases' tasks may still be ending when it returns.
+	Stop(ctx context.Context, s Stop) error
+}
+
+// Workloads are services, and containers outside the swarm.
+type Workloads struct {
+	Services   []string
+	Containers map[string][]string // their names, by node
+}
+
+// Stop is a request to a Stopper. Its functions are called in the caller's goroutine.
+type Stop struct {
+	Workloads
+	Nodes []string // on which the workloads may run
+	// Halt scales some of the services to 0, and stops some of the containers. The last call has all workloads.
+	Halt func(context.Context, Workloads) error
+	// Unsaved is called for each service or container that may lose writes; name is "" where a whole node could not
+	// be checked. If Unsaved returns an error, the stop ends with it, and the servers that still run accept writes again.
+	Unsaved func(name string, cause error) error
+}
+
+// ImageHolders keeps the images of services in use while those have no task, so that docker image prune -a
+// does not take them. A holder is a container that does nothing, and ends by itself after some days. Every
+// method may be called again, and for several nodes at once.
+type ImageHolders interface {
+	// HoldImages starts a holder for each of the services that has a container on the node, from that
+	// container's image.
+	HoldImages(ctx context.Context, node string, services []string) error
+	// HeldImages returns the services that have a holder on the node.
+	HeldImages(ctx context.Context, node string) ([]string, error)
+	// ReleaseImages removes the holders of the services from the node.
+	ReleaseImages(ctx context.Context, node string, services []string) error
+}
+
+// VolumeKeepers keeps the anonymous volumes of services that are about to be scaled to 0, which the engine would
+// delete with their containers. A keeper is a container that mounts them and never starts. An ImageHolders may
+// implement it.
+type VolumeKeepers interface {
+	// KeepVolumes creates keepers on a node, and returns the volumes that had none. After an error it returns
+	// those that it has found. It may be called again, and for several nodes at once.
+	KeepVolumes(ctx context.Context, node string, services []string) ([]AnonymousVolume, error)
+}
+
+// AnonymousVolume is a volume without a name of a service's container.
+type AnonymousVolume struct {
+	Service string
+	Name    string // that the engine gave it
+	Target  string // in the container
+	Keeper  string // the container's name, "" where it could not be created
+	// Expires reports that a later call deletes the volume, after a week at the earliest.
+	Expires bool
+}

@@ -2,6 +2,7 @@ package ports
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/requeen/requeen/internal/state"
@@ -152,3 +153,57 @@ type DataUsedError struct {
 func (e *DataUsedError) Error() string {
 	return e.Source + " on " + e.Node + " is in use by " + strings.Join(e.Containers, ", ")
 }
+
+// Stager is a DataRestorer that can fetch data while their application still runs.
+type Stager interface {
+	// StageData lays the data of a restore-volume step beside their place, so that RestoreData has only to swap them
+	// in. It changes nothing in the place. Data that it can't lay there now are checked as by ReadyData.
+	StageData(ctx context.Context, d DataRestore, progress func(StoreProgress)) error
+}
+
+// FilesRestorer is a DataRestorer that can put single files back while their volume or directory is in use.
+type FilesRestorer interface {
+	// RestoreFiles puts paths of d's source back, and sets aside the files that differ from them. bytes is the room
+	// that they need. It can be repeated, and also reports with an error what it has done.
+	RestoreFiles(ctx context.Context, d DataRestore, paths []string, bytes int64, progress func(StoreProgress)) (FilesRestored, error)
+}
+
+// FilesRestored is what came of putting single files back.
+type FilesRestored struct {
+	Added, Replaced, Unchanged int      // files, without directories
+	Asides                     []string // the directories on the host that hold the replaced ones
+}
+
+// AheadCopier is a Recoverer that copies the data of a move to their new node while the old one still uses them.
+// A later restore on that node takes the copies, and transfers only what has changed since.
+type AheadCopier interface {
+	// CopyAhead brings the copies that one node keeps for a move to the state of the requests' backup, and removes those
+	// of other sources. It touches no place, and makes no volume. All requests are of one node and one repository.
+	CopyAhead(ctx context.Context, list []DataRestore, progress func(StoreProgress)) (CopiedAhead, error)
+	// PullAhead pulls an image by its digest.
+	PullAhead(ctx context.Context, node, digest string) error
+	// DropAhead removes all of the cluster's copies from a node.
+	DropAhead(ctx context.Context, d DataRestore) error
+}
+
+// CopiedAhead is the outcome of CopyAhead.
+type CopiedAhead struct {
+	// Sources is how many have a copy now.
+	Sources int
+	// Files and Bytes were transferred by this call.
+	Files, Bytes int64
+	// LeftOut has the IDs of the sources that can't be copied ahead. Their restores transfer them whole.
+	LeftOut []string
+}
+
+// StandbyKeeper is a DataRestorer that can make a PostgreSQL standby follow its primary. name is that of a service, or
+// of a container outside the swarm. A server that is no standby stays as it is, and is no error.
+type StandbyKeeper interface {
+	// RefillStandby replaces the data of the standby that runs on d's source by those of its primary, and makes its slot.
+	RefillStandby(ctx context.Context, d DataRestore, name string) error
+	// CheckStandby returns why a standby on a node does not follow its primary.
+	CheckStandby(ctx context.Context, node, name string) error
+}
+
+// ErrNoServer reports that a container runs, and has not started its database.
+var ErrNoServer = errors.New("its server has not started")

@@ -2,6 +2,7 @@ package ports
 
 import (
 	"context"
+	"errors"
 
 	"github.com/requeen/requeen/internal/state"
 )
@@ -65,4 +66,12 @@ type Hosts interface {
 	// RemoveRun removes a run's directory, copy, unit and timer. It may be
 	// called again.
 	RemoveRun(ctx context.Context, node, runID string, token uint64) error
+}
+
+// ErrDisk reports that a host has answered, and that its disk has failed.
+var ErrDisk = errors.New("the result may not survive a power cut")
+
+// DiskSyncer is a Hosts that can make what was written on hosts survive a power cut.
+type DiskSyncer interface {
+	SyncDisks(ctx context.Context, hosts []state.Host) error
 }

@@ -1,9 +1,11 @@
 package restoring
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -26,5 +28,31 @@ func TestAnApplicationWaitsOnlyForItsOwnData(t *testing.T) {
 	services, sources := s.Startable()
 	if !slices.Equal(services, []string{"blog"}) || !slices.Equal(sources, []string{"volume.posts"}) {
 		t.Errorf("starts %v with %v, want blog with volume.posts", services, sources)
+	}
+}
+
+func TestWaves(t *testing.T) {
+	for name, c := range map[string]struct {
+		megabytes []int64
+		want      string
+	}{
+		"one small source has its own step": {[]int64{1}, "[]"},
+		"one larger source goes ahead":      {[]int64{40}, "[[40]]"},
+		"small ones go together":            {[]int64{1, 2, 3}, "[[1 2 3]]"},
+		"nobody waits for a large one":      {[]int64{1, 2, 10_000, 3}, "[[1 2] [10000] [3]]"},
+		"a wave is bounded":                 {[]int64{250, 250, 250, 250, 250}, "[[250 250 250 250] [250]]"},
+	} {
+		var steps []plan.Step
+		for _, size := range c.megabytes {
+			for _, node := range []string{"m1", "w1"} {
+				steps = append(steps, plan.Step{Node: node, DataRestore: &plan.DataRestore{Bytes: size << 20}})
+			}
+		}
+		sizes := lists.Map(Waves(steps)["w1"], func(wave []plan.Step) []int64 {
+			return lists.Map(wave, func(s plan.Step) int64 { return s.DataRestore.Bytes >> 20 })
+		})
+		if got := fmt.Sprint(sizes); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
 	}
 }
