@@ -76,6 +76,9 @@ type (
 	UpdatingError      = ports.UpdatingError
 	NoServiceError     = ports.NoServiceError
 
+	// Drills.
+	Drill = ports.Drill
+
 	// Single objects.
 	Objects        = ports.Objects
 	ObjectsBack    = ports.ObjectsBack

@@ -135,3 +135,11 @@ type ObjectsBack struct {
 type NameTakenError struct{ Text string }
 
 func (e *NameTakenError) Error() string { return e.Text }
+
+// Drill is the sandbox of a drill, whose databases are compared with the backup before their clients start.
+type Drill interface {
+	HoldClients(ctx context.Context) error
+	// CheckRows waits for the databases and compares them. The drill judges the result.
+	CheckRows(ctx context.Context)
+	StartClients(ctx context.Context) error
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -238,7 +239,8 @@ func (d *drillRun) restore(ctx context.Context) *objection {
 	defer func() { _ = journal.Close() }()
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	if err := s.RunIsolated(ctx, p, journal.Dir(), d.databasesFirst(ctx, p, abort)); ctx.Err() != nil {
+	p, rows := d.planRowCheck(p, abort)
+	if err := s.RunIsolated(ctx, p, journal.Dir(), d.sink(p), rows); ctx.Err() != nil {
 		return notJudged("the sandbox does not answer: %s", operation.Describe(context.Cause(ctx)))
 	} else if err != nil {
 		return d.unrestored(ctx, err)
@@ -252,7 +254,7 @@ func (d *drillRun) sink(p *plan.Plan) apply.Sink {
 	return operation.SinkFunc(func(e apply.Event) {
 		switch kind := plan.Kind(e.Kind); {
 		case e.Type == apply.RunStarted:
-		case e.Type == apply.StepStarted && kind == plan.AwaitServices && d.budget != nil:
+		case e.Type == apply.StepStarted && (kind == plan.AwaitServices || kind == document.CheckRows) && d.budget != nil:
 			d.budget.Stop()
 		case e.Type == apply.StepDone && (kind == plan.LoadImage || kind == plan.RestoreVolume):
 			source := p.Steps[e.Step-1].DataRestore

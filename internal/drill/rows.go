@@ -2,7 +2,6 @@ package drill
 
 import (
 	"context"
-	"slices"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/lists"
@@ -12,35 +11,47 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// databasesFirst changes a restore so that rows are compared before any client can change them. The run needs the
-// returned sink. A server that can't be counted alone is counted later, as SQLite files are.
-func (d *drillRun) databasesFirst(ctx context.Context, p *plan.Plan, abort context.CancelCauseFunc) apply.Sink {
-	clients, show := d.subject.Clients(), d.sink(p)
-	sandbox := apply.Shape{Cluster: p.Cluster, Node: d.proof.Node, Host: state.Host{MachineID: d.sandbox.Host().Target().Sandbox.ID}}
-	var waiting []string
-	for _, step := range p.Steps {
-		for i, c := range step.Containers {
-			if c.Start && slices.Contains(clients, c.Name) {
-				step.Containers[i].Start, waiting = false, lists.AppendNew(waiting, c.Name)
-			}
-		}
+// rowCheck is the sandbox for the steps that compare rows before any client can change them.
+type rowCheck struct {
+	*drillRun
+	shape               apply.Shape
+	clients, containers []string
+	abort               context.CancelCauseFunc // ends the restore when the sandbox fails
+}
+
+// planRowCheck returns a restore with those steps, if the application has clients of a database.
+func (d *drillRun) planRowCheck(p *plan.Plan, abort context.CancelCauseFunc) (*plan.Plan, apply.Drill) {
+	c := &rowCheck{drillRun: d, clients: d.subject.Clients(), abort: abort}
+	if len(c.clients) == 0 {
+		return p, nil
 	}
-	return operation.SinkFunc(func(e apply.Event) {
-		var err error
-		switch show.Event(e); {
-		case e.Type != apply.StepStarted || len(clients) == 0:
-		case e.Step == 1:
-			err = d.world.HoldServices(ctx, sandbox, clients)
-		case plan.Kind(e.Kind) == plan.AwaitServices:
-			d.await(ctx, d.patience()/2, func() *objection { return d.checkRows(ctx, state.SQLite) }) // check reports it again
-			if err = d.world.HoldServices(ctx, sandbox, nil); err == nil && len(waiting) > 0 {
-				_, err = d.world.StartContainers(ctx, sandbox, waiting) // the restore reports each that does not run
-			}
-		}
-		if err != nil {
-			abort(err)
-		}
-	})
+	c.shape = apply.Shape{Cluster: p.Cluster, Node: d.proof.Node, Host: state.Host{MachineID: d.sandbox.Host().Target().Sandbox.ID}}
+	p, c.containers = p.WithRowCheck(c.clients)
+	return p, c
+}
+
+func (c *rowCheck) HoldClients(ctx context.Context) error {
+	return c.abortOn(c.world.HoldServices(ctx, c.shape, c.clients))
+}
+
+// CheckRows leaves a server that can't be counted alone for later, as it does SQLite files.
+func (c *rowCheck) CheckRows(ctx context.Context) {
+	c.await(ctx, c.patience()/2, func() *objection { return c.checkRows(ctx, state.SQLite) }) // check reports it again
+}
+
+func (c *rowCheck) StartClients(ctx context.Context) error {
+	err := c.world.HoldServices(ctx, c.shape, nil)
+	if err == nil && len(c.containers) > 0 {
+		_, err = c.world.StartContainers(ctx, c.shape, c.containers) // the restore reports each that does not run
+	}
+	return c.abortOn(err)
+}
+
+func (c *rowCheck) abortOn(err error) error {
+	if err != nil {
+		c.abort(err)
+	}
+	return err
 }
 
 type databaseKey struct{ application, source, kind, name string }

@@ -87,13 +87,14 @@ func (s *Session) Isolated(cfg *schema.Config, pool *host.Pool, b *state.Backup,
 }
 
 // RunIsolated runs a plan of an isolated session, without locks and hooks.
-func (s *Session) RunIsolated(ctx context.Context, p *plan.Plan, journal string, sink apply.Sink) error {
+func (s *Session) RunIsolated(ctx context.Context, p *plan.Plan, journal string, sink apply.Sink, drill apply.Drill) error {
 	raw, digest, err := planfile.Encode(p)
 	if err != nil {
 		return err
 	}
 	request, ports := s.request(ApplyOptions{Digest: digest}, p, digest, raw, true, nil), s.ports(p)
 	request.JournalRoot, request.NoLock, ports.Locker, ports.Sink = journal, true, nil, sink
+	request.Drill = drill
 	_, err = apply.Start(ctx, ports, request)
 	return err
 }

@@ -241,6 +241,8 @@ func (k Kind) Purposes() []Purpose { return slices.Clone(kinds[k].purposes) }
 func (s Step) Purpose() Purpose {
 	possible := kinds[s.Kind].purposes
 	switch {
+	case s.Kind == HoldClients || s.Kind == CheckRows:
+		return ForDrill
 	case s.RestoresData():
 		return ForData
 	case s.OfRecovery():

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Room is the state that this package keeps during a run.
@@ -76,6 +77,21 @@ func (r *Room) AddKinds(table step.Table) {
 		plan.UpdateService: {Payload: objectsPayload, Guard: guardObjects, Act: bringBack, Wait: broughtBack},
 		plan.AwaitServices: {Payload: objectsPayload, Wait: awaitAll},
 	})
+	if drill := r.Request.Drill; drill != nil {
+		step.Add(table, document.ForDrill, r.newTask, map[plan.Kind]kind{
+			document.HoldClients: {Act: func(ctx context.Context, _ *task) error { return drill.HoldClients(ctx) }},
+			document.CheckRows:   {Act: checkRows},
+		})
+	}
+}
+
+// checkRows compares the databases of a drill, and starts their clients for the wait that follows.
+func checkRows(ctx context.Context, t *task) error {
+	if isWaitLeftOut := t.Journal.Done(t.Step.ID + 1); isWaitLeftOut {
+		return nil
+	}
+	t.Request.Drill.CheckRows(ctx)
+	return t.Request.Drill.StartClients(ctx)
 }
 
 // DataRestore and Guard are for the steps of a move, which is a restore on other nodes.

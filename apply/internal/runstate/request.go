@@ -61,6 +61,8 @@ type Request struct {
 
 	// StopForMove stops the applications in the last backup of a move.
 	StopForMove func(context.Context) error
+	// Drill is nil unless the plan has the steps of a drill.
+	Drill ports.Drill
 
 	fault journal.Fault // tests only: called around each journal write
 }
