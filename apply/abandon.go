@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -20,15 +21,7 @@ import (
 // is removed; only a whole copy that is not in the repository stays there, for
 // a new plan to adopt. It is an error when the manager can't be brought back.
 func Abandon(ctx context.Context, ports Ports, req Request) error {
-	r, err := open(ports, req)
-	if err != nil {
-		return err
-	}
-	defer r.Journal.Close()
-	if !r.Journal.Unfinished {
-		return nil
-	}
-	return r.abandon(ctx)
+	return abandonOpen(ctx, ports, req, false)
 }
 
 func (r *runner) abandon(ctx context.Context) error {
@@ -134,6 +127,11 @@ func (e *NotGivenUpError) Unwrap() error { return e.Diagnostic() }
 // nothing: engines that it holds and services that it scaled to 0 run again, what it laid
 // on hosts is removed, and its journal is closed. Else the error is a *NotGivenUpError.
 func GiveUp(ctx context.Context, ports Ports, req Request) error {
+	return abandonOpen(ctx, ports, req, true)
+}
+
+// abandonOpen abandons a run unless it is over. With givesUp it also undoes it.
+func abandonOpen(ctx context.Context, ports Ports, req Request, givesUp bool) error {
 	r, err := open(ports, req)
 	if err != nil {
 		return err
@@ -142,10 +140,10 @@ func GiveUp(ctx context.Context, ports Ports, req Request) error {
 	if !r.Journal.Unfinished {
 		return nil
 	}
-	if s, begun := r.Progress.Replacing(); begun {
+	if s, begun := r.Progress.Replacing(); begun && givesUp {
 		return &NotGivenUpError{Reason: fmt.Sprintf("Step %d, %s %s, was begun, and it replaces what was there", s.ID, s.Kind, s.Where())}
 	}
-	r.GivesUp = true
+	r.GivesUp = givesUp
 	return r.abandon(ctx)
 }
 
@@ -258,11 +256,8 @@ func (l LeftOnHosts) failed(h state.Host, err error) error {
 }
 
 // held are the names of the hosts whose engines the recovery holds.
-func (l LeftOnHosts) held() (names []string) {
-	for _, h := range l.Hosts {
-		if slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.ID == l.Recovery && r.Held }) {
-			names = append(names, h.Name)
-		}
-	}
-	return names
+func (l LeftOnHosts) held() []string {
+	holds := func(r state.HostRecovery) bool { return r.ID == l.Recovery && r.Held }
+	hosts := lists.Filter(l.Hosts, func(h state.Host) bool { return slices.ContainsFunc(h.Recoveries, holds) })
+	return lists.Map(hosts, func(h state.Host) string { return h.Name })
 }

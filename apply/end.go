@@ -54,9 +54,7 @@ func (r *runner) failedSources() error {
 			texts = append(texts, fmt.Sprintf("Backup %s lacks %s: an engine did not answer, or a restore is not at its end.", b.ID, words.Few(lists.Map(missing, state.BackupContainer.ID), 8)))
 		}
 		for _, d := range b.Data {
-			for _, mount := range d.MissedWrites {
-				texts = append(texts, missedWritesText(b.ID, d, mount))
-			}
+			texts = append(texts, lists.Map(d.MissedWrites, func(mount string) string { return missedWritesText(b.ID, d, mount) })...)
 			for _, db := range d.Databases {
 				if db.IsFlawed() {
 					has, remedy := db.Flaw(d.ID())
@@ -160,12 +158,11 @@ func (r *runner) notBack() error {
 	if len(names) == 0 {
 		return nil
 	}
-	row, _ := diag.Lookup(diag.ManagerGone)
 	who, why := strings.Join(names, ", "), make([]string, len(names))
 	for i, name := range names {
 		why[i] = words.Sentence(cmp.Or(r.Progress.WhyBehind(name), name+" is in no swarm, though this recovery was carried out"))
 	}
-	return &RunError{Step: len(r.Plan.Steps) + 1, Err: errors.New(strings.Join(why, " ")), Diag: diag.Diagnostic{Severity: diag.Error, Code: row.ID, Node: names[0],
+	return &RunError{Step: len(r.Plan.Steps) + 1, Err: errors.New(strings.Join(why, " ")), Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.ManagerGone, Node: names[0],
 		Summary: "The swarm answers, without " + who,
 		Detail:  strings.Join(why, " ") + " Every step that does not need it is done.",
 		Remedy:  fmt.Sprintf("Once that is fixed, requeen apply lets %s back. Where a host is gone for good, declare another node in its place.", who)}}

@@ -59,8 +59,7 @@ func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, er
 			err = rule(ctx, s, err)
 		}
 	}
-	var stale *StaleError
-	if errors.As(err, &stale) && !s.OfRecovery() {
+	if stale, is := errors.AsType[*StaleError](err); is && !s.OfRecovery() {
 		for _, name := range f.Progress.Behind() { // which may be why
 			stale.Changes = append(stale.Changes, runerr.Change(plan.HostGone, name, "%s", f.Progress.WhyBehind(name)))
 		}

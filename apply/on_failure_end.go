@@ -79,15 +79,10 @@ func (f *failurePolicy) afterLocking(ctx context.Context, name string, err error
 // copiedElsewhere tells whether what goes into a repository goes into another one too, which
 // can be used.
 func (f *failurePolicy) copiedElsewhere(name string) bool {
-	for _, s := range f.Plan.Steps {
-		if s.Copy == nil || s.Copy.From != name {
-			continue
-		}
-		if other := f.Seen.Repository(s.Repository); other != nil && other.Looked == state.Present {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool {
+		other := f.Seen.Repository(s.Repository)
+		return s.Copy != nil && s.Copy.From == name && other != nil && other.Looked == state.Present
+	})
 }
 
 // inTheWay ends a run that was cut and fails again, where all that is left of it a new plan finds by

@@ -104,28 +104,25 @@ func (r *runner) refuse() error {
 
 // carriesOut refuses a plan that there are no ports for.
 func carriesOut(p Ports, pl *plan.Plan) error {
-	if pl.Recovery != nil && p.Recoverer == nil {
+	switch {
+	case pl.Recovery != nil && p.Recoverer == nil:
 		return errors.New("nothing here can carry a recovery out")
-	}
-	if runstate.RestoresData(pl) && p.Recoverer == nil {
+	case runstate.RestoresData(pl) && p.Recoverer == nil:
 		return errors.New("nothing here can restore data")
 	}
 	for _, s := range pl.Steps {
-		if s.Shapes() && p.Shaper == nil {
-			return errors.New("nothing here can change a cluster's shape")
-		}
-		if s.BringsObjects() && p.Objects == nil {
-			return errors.New("nothing here can bring objects back")
-		}
 		needsApplications := s.Kind == plan.LoadImage || s.Kind == plan.Adapt || s.Tie != nil
-		if needsApplications && p.Applications == nil {
-			return errors.New("nothing here can load images or adapt services")
-		}
 		hasContainers := len(s.Containers) > 0 || s.Await != nil && len(s.Await.Containers) > 0
-		if hasContainers && p.Containers == nil {
+		switch {
+		case s.Shapes() && p.Shaper == nil:
+			return errors.New("nothing here can change a cluster's shape")
+		case s.BringsObjects() && p.Objects == nil:
+			return errors.New("nothing here can bring objects back")
+		case needsApplications && p.Applications == nil:
+			return errors.New("nothing here can load images or adapt services")
+		case hasContainers && p.Containers == nil:
 			return restore.ErrNoContainers
-		}
-		if s.Schedules() && p.Scheduler == nil {
+		case s.Schedules() && p.Scheduler == nil:
 			return errors.New("nothing here can put a schedule on a host")
 		}
 	}
@@ -158,13 +155,7 @@ func (r *runner) begin(context.Context) error {
 
 // observeFirst is the observation that a try begins with. It waits for an election that an earlier try has caused.
 func (r *runner) observeFirst(ctx context.Context) error {
-	if err := r.Observe(ctx); err != nil {
-		return err
-	}
-	if err := r.outOfSight(); err != nil {
-		return err
-	}
-	return r.awaitLeader(ctx)
+	return inOrder(ctx, r.Observe, r.outOfSight, r.awaitLeader)
 }
 
 // awaitLeader waits, where a run is gone on with that changes the cluster's shape or backs

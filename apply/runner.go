@@ -89,7 +89,7 @@ func (r *runner) lock(ctx context.Context) error {
 	return r.awayMeanwhile()
 }
 
-// ready lets the rooms do what can fail before anything is stopped: find keys, send helpers, stage images and data.
+// ready lets the rooms do what can fail before anything is stopped: find keys, stage images and data.
 func (r *runner) ready(ctx context.Context) error {
 	err := inOrder(ctx, r.backups.SettleInterrupted, r.restores.LeaveOut, r.readyRestic, r.recoveries.Ready, r.shapes.ReadyKeyDelivery,
 		r.restores.StageImages, r.restores.ReadyContainers, r.restores.StageData, r.shapes.ReadyUnlocks, r.schedules.Ready)
@@ -99,9 +99,9 @@ func (r *runner) ready(ctx context.Context) error {
 	return r.backups.Ready(ctx, r.onFailure.continueWithOthers)
 }
 
-// runSteps runs the plan's steps in their order. One that fails ends the run, unless onFailure finds that the rest
-// does not depend on it. So a restore step that fails takes only its application out of the run. That application
-// starts again if its data are as they were, and else stays stopped. The others are restored, and finish then fails.
+// runSteps runs the plan's steps in their order. One that fails ends the run, unless onFailure finds that others do
+// not depend on it. So if the restore of one of several applications fails, the others are restored, and finish fails.
+// Either way an application starts again if its data are as they were, and else stays stopped for the next run.
 func (r *runner) runSteps(ctx context.Context) error {
 	r.restores.SendHelpers(ctx)
 	for _, s := range r.Plan.Steps {

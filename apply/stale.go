@@ -106,8 +106,7 @@ func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, err
 		return nil, err
 	}
 	err = r.compare()
-	var stale *StaleError
-	if errors.As(err, &stale) {
+	if stale, is := errors.AsType[*StaleError](err); is {
 		return stale.Changes, nil
 	}
 	return r.Changes, err
@@ -176,7 +175,7 @@ func (r *runner) copyCut() error {
 // outOfSight ends the try of a run that was cut where no host at all can be reached from here.
 // That is this machine's network, most likely: nothing could be finished, and no plan could be
 // made, so that the journal stays as it is.
-func (r *runner) outOfSight() error {
+func (r *runner) outOfSight(context.Context) error {
 	looked := func(h state.Host) bool { return h.Looked == state.Present }
 	if !r.Result.Resumed || len(r.Seen.Hosts) == 0 || slices.ContainsFunc(r.Seen.Hosts, looked) || r.Progress.OnlyOnRepositories() {
 		return nil

@@ -35,11 +35,7 @@ func (r *Room) dataTask(s plan.Step) *dataTask { return r.newDataTask(r.NewTask(
 // guardData refuses where the swarm or a host is another than the plan's.
 func guardData(ctx context.Context, t *dataTask) error {
 	return t.Guarded(ctx, func() []plan.Change {
-		var list []plan.Change
-		for _, name := range t.Step.With {
-			list = append(list, t.OtherMachineOf(name)...)
-		}
-		return list
+		return slices.Concat(lists.Map(t.Step.With, t.OtherMachineOf)...)
 	})
 }
 
@@ -94,8 +90,7 @@ func sourcesOf(s plan.Step) string {
 }
 
 func (t *dataTask) dataFailed(summary string, err error) error {
-	row, _ := diag.Lookup(diag.DataNotRead)
-	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.DataNotRead), summary, words.Sentence(words.Capital(runerr.WhatHappened(err))), row.Remedy, err)
+	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.DataNotRead), summary, words.Sentence(words.Capital(runerr.WhatHappened(err))), diag.Remedy(diag.DataNotRead), err)
 }
 
 // leaveOut journals that the backup goes on without a source.

@@ -50,8 +50,7 @@ func (t *dataTask) restServices(ctx context.Context) error {
 		if !errors.As(err, &of) {
 			return err
 		}
-		var awake *ports.NotAtRestError
-		if errors.As(err, &awake) && !again[awake.Service] {
+		if awake, is := errors.AsType[*ports.NotAtRestError](err); is && !again[awake.Service] {
 			again[awake.Service] = true
 			t.Note(t.Step, "%v; its tasks are taken away once more", awake)
 			continue

@@ -159,8 +159,7 @@ func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 		t.removed++
 		t.Result.Removed = append(t.Result.Removed, id)
 	}
-	var stays *ports.RetainedError
-	if errors.As(err, &stays) {
+	if stays, is := errors.AsType[*ports.RetainedError](err); is {
 		t.retained++
 		t.Note(t.Step, "%v; a plan after that removes it", stays)
 		return nil
@@ -169,11 +168,9 @@ func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 		return err
 	}
 	done := fmt.Sprintf("This try has removed %d of %d; the others stay as they are.", t.removed, len(t.Step.Prune.Remove))
-	var gone *ports.NotKeptError
-	if errors.As(err, &gone) {
-		row, _ := diag.Lookup(diag.RepositoryEmptied)
+	if gone, is := errors.AsType[*ports.NotKeptError](err); is {
 		return runerr.OfStep(t.Step, diag.RepositoryEmptied, "Repository "+t.Step.Repository+" does not hold the backup "+gone.ID+" any more, which was to stay",
-			words.Sentence(words.Capital(gone.Reason))+" It was there when the step began, so something else removes or changes what is kept there. "+done, row.Remedy, err)
+			words.Sentence(words.Capital(gone.Reason))+" It was there when the step began, so something else removes or changes what is kept there. "+done, diag.Remedy(diag.RepositoryEmptied), err)
 	}
 	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.RepositoryUnusable), "The backup "+id+" could not be removed from "+t.Step.Repository,
 		runerr.SentencesOf(err)+" "+done, "Fix what the message names, then continue: requeen apply", err)

@@ -43,8 +43,7 @@ func storeCopy(ctx context.Context, t *task) error {
 		t.Result.LeftOut[backup.ID] = list
 	}
 	if len(backup.Suspect) > 0 {
-		row, _ := diag.Lookup(diag.SuspectBackup)
-		t.Note(t.Step, "the backup %s is suspect and satisfies no max_age: %s. %s", backup.ID, strings.Join(backup.Suspect, "; "), row.Remedy)
+		t.Note(t.Step, "the backup %s is suspect and satisfies no max_age: %s. %s", backup.ID, strings.Join(backup.Suspect, "; "), diag.Remedy(diag.SuspectBackup))
 	}
 	for _, d := range backup.Data {
 		if d.IsSuspect() {
@@ -216,8 +215,7 @@ func (t *task) storeFailed(ctx context.Context, err error) error {
 	if lost := t.Locks.MayAct(); lost != nil {
 		return lost
 	}
-	var bad *ports.UnreadableError
-	if errors.As(err, &bad) {
+	if bad, is := errors.AsType[*ports.UnreadableError](err); is {
 		e := runerr.OfStep(t.Step, diag.BackupUnreadable, "The copy of "+t.Step.Node+"'s swarm directory does not verify",
 			fmt.Sprintf("%v. requeen can't restore this copy, so nothing was stored, and the copy was removed from the host.", bad.Err),
 			"To make a new copy: requeen apply. If that one can't be read either, run requeen abandon; the next plan then copies another manager, unless there is none or swarm { from } names "+t.Step.Node+".", err)

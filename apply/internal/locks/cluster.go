@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -64,15 +65,10 @@ func (r *Set) heldByOthers() []string {
 // brought back, of which no look has told yet. There are none where no manager answers
 // for the swarm, or only for one that the run is about to replace.
 func (r *Set) lockThrough() []ports.Manager {
-	if r.Seen.Swarm == nil && !r.brought() || r.ReplacesSwarm() {
+	if r.Seen.Swarm == nil && len(r.stepsThatBrought()) == 0 || r.ReplacesSwarm() {
 		return nil
 	}
-	var list []ports.Manager
-	for _, s := range r.Plan.Steps {
-		if bringsSwarm(s) && r.Journal.Done(s.ID) {
-			list = append(list, ports.Manager{Name: s.Node})
-		}
-	}
+	list := lists.Map(r.stepsThatBrought(), func(s plan.Step) ports.Manager { return ports.Manager{Name: s.Node} })
 	for _, m := range runstate.Through(r.Seen) {
 		if !slices.ContainsFunc(list, func(have ports.Manager) bool { return have.Name == m.Name }) {
 			list = append(list, m)
@@ -118,9 +114,9 @@ func (r *Set) recovers(kinds ...plan.Kind) bool {
 	return begun && !made && !r.GivesUp
 }
 
-// brought tells whether a step has let the swarm answer again.
-func (r *Set) brought() bool {
-	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return bringsSwarm(s) && r.Journal.Done(s.ID) })
+// stepsThatBrought returns the steps that have let the swarm answer again.
+func (r *Set) stepsThatBrought() []plan.Step {
+	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return bringsSwarm(s) && r.Journal.Done(s.ID) })
 }
 
 func bringsSwarm(s plan.Step) bool {

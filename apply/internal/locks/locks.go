@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -256,13 +257,9 @@ func (r *Set) askLock(ctx context.Context, name string, ask func(context.Context
 }
 
 // repositories returns the names of those in the table.
-func (r *Set) repositories() (names []string) {
-	for _, need := range r.lockTable() {
-		if need.repository != "" {
-			names = append(names, need.repository)
-		}
-	}
-	return names
+func (r *Set) repositories() []string {
+	names := lists.Map(r.lockTable(), func(need lockNeed) string { return need.repository })
+	return lists.Filter(names, func(name string) bool { return name != "" })
 }
 
 // readsFrom tells whether the plan restores anything out of a repository.
@@ -279,8 +276,7 @@ func (r *Set) lockError(name string, err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err
 	}
-	var held *ports.HeldError
-	if errors.As(err, &held) {
+	if held, is := errors.AsType[*ports.HeldError](err); is {
 		remedy := "Wait"
 		if r.Plan.Recovery != nil && name != "" {
 			remedy = "If it is only copying a backup, you can interrupt it; a later plan continues with that. Otherwise wait"
@@ -293,8 +289,7 @@ func (r *Set) lockError(name string, err error) error {
 	}
 	remedy, code := runerr.FixAndApply, diag.RepositoryUnusable
 	if name == "" {
-		row, _ := diag.Lookup(diag.NoClusterLock)
-		remedy, code = row.Remedy, row.ID
+		remedy, code = diag.Remedy(diag.NoClusterLock), diag.NoClusterLock
 	}
 	_, replaces := r.Progress.Replacing()
 	canGiveUp := r.Result.Resumed && !r.GivesUp && !replaces

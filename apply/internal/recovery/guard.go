@@ -39,12 +39,8 @@ func guardForce(ctx context.Context, t *task) error {
 		return runerr.OfStep(t.Step, diag.HostUnreachable, "requeen could not check if an old manager is still running",
 			words.Capital(err.Error())+". No new cluster was created.", "Fix what the message names, then run requeen apply again.", err)
 	}
-	var deaf []string
-	for _, h := range heard[1:] {
-		if h.Err != nil {
-			deaf = append(deaf, fmt.Sprintf("%s (%v)", h.Node, h.Err))
-		}
-	}
+	unable := lists.Filter(heard[1:], func(h ports.Hearing) bool { return h.Err != nil })
+	deaf := lists.Map(unable, func(h ports.Hearing) string { return fmt.Sprintf("%s (%v)", h.Node, h.Err) })
 	if len(deaf) > 0 {
 		t.Note(t.Step, "no lost manager answers the nodes that could look; these could not: %s", words.Few(deaf, 3))
 	}

@@ -74,8 +74,7 @@ func waitJoined(ctx context.Context, t *task) (string, error) {
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 		defer cancel()
 		joined, text, err := t.room.Recoverer.Joined(call, op)
-		var left *ports.NotJoinedError
-		if errors.As(err, &left) {
+		if left, is := errors.AsType[*ports.NotJoinedError](err); is {
 			return false, left.Error(), t.joinsAnew(ctx, op, left)
 		}
 		return t.NoteSeen(joined, text, err)
@@ -124,8 +123,7 @@ func letStart(ctx context.Context, t *task) error {
 		return t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.room.Recoverer.Lift(ctx, t.operation(t.Step.Node)) })
 	}
 	err := t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.room.Recoverer.StartEngines(ctx, t.operations()) })
-	var run *runerr.RunError
-	if errors.As(err, &run) {
+	if run, is := errors.AsType[*runerr.RunError](err); is {
 		run.Diag.Remedy += t.withoutEngines(ctx)
 	}
 	return err

@@ -86,9 +86,7 @@ func (t *task) operation(node string) ports.Operation {
 	op.Serves = r.Backup != "" && t.Seen.Swarm != nil
 	op.ReplacesLocked = op.Serves && t.Seen.Swarm.Autolock
 	op.Withheld = t.room.Restores.Withheld()
-	for _, u := range r.Unfenced {
-		op.Unfenced = append(op.Unfenced, u.Address)
-	}
+	op.Unfenced = lists.Map(r.Unfenced, func(u plan.Unfenced) string { return u.Address })
 	if node == t.Step.Node {
 		op.NodeID = t.Step.NodeID
 	}
@@ -115,11 +113,7 @@ func (r *Room) machineOf(node string) string {
 
 // operations are those of a step on several nodes.
 func (t *task) operations() []ports.Operation {
-	list := []ports.Operation{t.operation(t.Step.Node)}
-	for _, name := range t.Step.With {
-		list = append(list, t.operation(name))
-	}
-	return list
+	return lists.Map(append([]string{t.Step.Node}, t.Step.With...), t.operation)
 }
 
 // Ready lets the ports find what the recovery needs before the first
@@ -180,17 +174,10 @@ const stillThere = "The old state is still on the host. If Docker is stopped the
 // HeldAny tells whether the recovery has begun to stop an engine, or an earlier run holds one: it
 // may be down then.
 func (r *Room) HeldAny() bool {
-	for _, s := range r.Plan.Steps {
-		if s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.letBack(s.Node) {
-			return true
-		}
-	}
-	for _, h := range r.Seen.Hosts {
-		if !r.letBack(h.Name) && slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held }) {
-			return true
-		}
-	}
-	return false
+	isHeldByStep := func(s plan.Step) bool { return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.letBack(s.Node) }
+	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) || slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
+		return !r.letBack(h.Name) && slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
+	})
 }
 
 // letBack tells whether the recovery has started a node's engine again.
@@ -224,8 +211,7 @@ func saveSurvivor(ctx context.Context, t *task) error {
 		}
 		return err
 	})
-	var run *runerr.RunError
-	if errors.As(err, &run) && !t.Plan.Recovery.Asked {
+	if run, is := errors.AsType[*runerr.RunError](err); is && !t.Plan.Recovery.Asked {
 		run.Diag.Remedy += " Where that takes too long: requeen apply -lock=false plans without the repository, and what " + t.Step.Node + " holds stays there alone, set aside."
 	}
 	return err
@@ -250,8 +236,7 @@ func prepareDirectory(ctx context.Context, t *task) error {
 		t.Run.Emit(ports.Event{Type: ports.Note, Step: t.Step.ID, Kind: string(t.Step.Kind), Node: t.Step.Node, Text: seen, Routine: t.Routine})
 	}
 	err = t.Acted(ctx, "Preparing the swarm directory", err)
-	var run *runerr.RunError
-	if errors.As(err, &run) && !reached.Load() && !t.room.HeldAny() {
+	if run, is := errors.AsType[*runerr.RunError](err); is && !reached.Load() && !t.room.HeldAny() {
 		runerr.TraitsOf(run).Untouched = true
 	}
 	return err

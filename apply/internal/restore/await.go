@@ -226,20 +226,13 @@ func (t *awaitTask) keptOut() (texts []string) {
 
 // nameOf returns the name in the configuration of a node of the swarm, "" where it has none.
 func (t *awaitTask) nameOf(nodeID string) string {
-	if at := slices.IndexFunc(t.Seen.Hosts, func(h state.Host) bool { return h.IsNode(nodeID) }); at >= 0 {
-		return t.Seen.Hosts[at].Name
-	}
-	return ""
+	return lists.Find(t.Seen.Hosts, func(h state.Host) bool { return h.IsNode(nodeID) }).Name
 }
 
 // ServiceTally returns how many services run, as the wait for them has found; "" where there was none.
 func (r *Room) ServiceTally() string {
-	for _, s := range r.Plan.Steps {
-		if done := r.Journal.Outcomes[s.ID]; s.Kind == plan.AwaitServices && !done.Skipped {
-			return done.Text
-		}
-	}
-	return ""
+	wait := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices && !r.Journal.Outcomes[s.ID].Skipped })
+	return r.Journal.Outcomes[wait.ID].Text
 }
 
 // FoundDataLacking reports whether the wait for the services has complained of more than services that don't run.

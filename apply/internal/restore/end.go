@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -68,12 +69,7 @@ func (r *Room) RestartUnchangedApplications(ctx context.Context, effects bool) s
 			}
 			reasons = []string{err.Error()}
 		}
-		sources := r.owedContainers(steps)
-		for _, restored := range steps {
-			if restored.Kind == plan.RestoreVolume {
-				sources = append(sources, Source(restored))
-			}
-		}
+		sources := append(r.owedContainers(steps), lists.Map(volumeSteps(steps), Source)...)
 		texts = append(texts, fmt.Sprintf("Without tasks until the data are back: %s, for %s. requeen apply goes on with that. To let them run on what is there now: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
 			who, strings.Join(reasons, "; "), strings.Join(sources, ",")))
 	}
@@ -95,6 +91,16 @@ func (r *Room) isRestored(s plan.Step) bool {
 	return was != nil && was.Phase == state.RestoreDone
 }
 
+func volumeSteps(steps []plan.Step) []plan.Step {
+	return lists.Filter(steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
+}
+
+func (r *Room) observePlace(ctx context.Context, s plan.Step) (ports.DataPlace, error) {
+	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+	defer cancel()
+	return r.Recoverer.LookData(ctx, r.task(s).dataRestore())
+}
+
 // unlikeBefore says of which data of a restore it is not sure that they are as they were,
 // and there: nil where it is of all of them.
 func (r *Room) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []string) {
@@ -107,13 +113,8 @@ func (r *Room) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []s
 	if owed := r.owedContainers(steps); len(owed) > 0 {
 		reasons = append(reasons, "the restore has still to bring "+words.Few(owed, 8))
 	}
-	for _, s := range steps {
-		if s.Kind != plan.RestoreVolume {
-			continue
-		}
-		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
-		place, err := r.Recoverer.LookData(call, r.task(s).dataRestore())
-		cancel()
+	for _, s := range volumeSteps(steps) {
+		place, err := r.observePlace(ctx, s)
 		what := Source(s) + " on " + s.Node
 		switch {
 		case r.isHalfFed(s):
@@ -144,13 +145,8 @@ func (r *Room) lacksData(ctx context.Context, steps []plan.Step) string {
 	if owed := r.owedContainers(steps); len(owed) > 0 {
 		return "the restore has still to bring " + words.Few(owed, 8)
 	}
-	for _, s := range steps {
-		if s.Kind != plan.RestoreVolume {
-			continue
-		}
-		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
-		place, err := r.Recoverer.LookData(call, r.task(s).dataRestore())
-		cancel()
+	for _, s := range volumeSteps(steps) {
+		place, err := r.observePlace(ctx, s)
 		switch {
 		case err != nil && s.DataRestore.Gone:
 			return "nothing was in " + Source(s) + " on " + s.Node + ", and what is there now can't be seen"
@@ -174,10 +170,7 @@ func (r *Room) halfBefore(steps []plan.Step) string {
 		return "" // they ran before, too
 	}
 	var back, late []string
-	for _, s := range steps {
-		if s.Kind != plan.RestoreVolume {
-			continue
-		}
+	for _, s := range volumeSteps(steps) {
 		came := slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
 			return slices.ContainsFunc(formerRestores(first.DataRestore), func(former string) bool {
 				was := h.Restore(former, Source(s))
@@ -279,8 +272,8 @@ func (r *Room) giveUpRestore(ctx context.Context, steps []plan.Step) error {
 // forgetUnpacked removes what the steps have unpacked. It fails where one has put its data in place.
 func (r *Room) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
 	first := r.task(steps[0])
-	for _, s := range steps {
-		if s.Kind != plan.RestoreVolume || !r.Journal.Intended(s.ID) {
+	for _, s := range volumeSteps(steps) {
+		if !r.Journal.Intended(s.ID) {
 			continue
 		}
 		call, cancel := first.Within(ctx)

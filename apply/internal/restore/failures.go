@@ -117,10 +117,7 @@ func (f Failures) Flags(p *plan.Plan) (flags []string) {
 
 // Lines says of each application why it is not back, and what to type.
 func (f Failures) Lines(p *plan.Plan) (lines []string) {
-	var names []string
-	for _, g := range f {
-		names = append(names, subjects(g)...)
-	}
+	names := slices.Concat(lists.Map(f, subjects)...)
 	for _, name := range lists.Set(names) {
 		own := lists.Filter(f, func(g journal.GivenUp) bool { return slices.Contains(subjects(g), name) })
 		g, fate := own[0], "is not restored"

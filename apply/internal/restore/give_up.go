@@ -95,12 +95,8 @@ func (r *Room) GiveUpApplication(ctx context.Context, s plan.Step, failure error
 
 // dependents relates the parts of the plan. Where a host can't be asked for its links, paths compare as text.
 func (r *Room) dependents(ctx context.Context) Dependents {
-	var places []ports.DataRestore
-	for _, s := range r.Plan.Steps {
-		if s.Kind == plan.RestoreVolume && s.DataRestore.Path != "" && !r.Unreached(s.Node) {
-			places = append(places, r.task(s).dataRestore())
-		}
-	}
+	directories := lists.Filter(volumeSteps(r.Plan.Steps), func(s plan.Step) bool { return s.DataRestore.Path != "" && !r.Unreached(s.Node) })
+	places := lists.Map(directories, func(s plan.Step) ports.DataRestore { return r.task(s).dataRestore() })
 	var aliases map[string][]string
 	dirs := restoring.Standing{Services: r.Seen.Swarm.Applications}.Directories()
 	if starter, can := r.Recoverer.(ports.EarlyStarter); can && len(dirs) > 0 {

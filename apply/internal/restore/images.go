@@ -59,8 +59,7 @@ func loadImage(ctx context.Context, t *task) error {
 		err = t.loadOnNodes(ctx, t.room.Applications.LoadImage)
 	}
 	err = t.Acted(ctx, "Loading "+Source(t.Step), err)
-	var run *runerr.RunError
-	if errors.As(err, &run) {
+	if run, is := errors.AsType[*runerr.RunError](err); is {
 		run.Diag.Remedy += ". To go on without the image: requeen apply -exclude=" + Source(t.Step)
 	}
 	return err

@@ -116,12 +116,7 @@ func (r *Room) outOfAnother(damaged plan.Step, err error) error {
 		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + " To roll back to another backup: requeen apply -restore=ID " + strings.Join(lists.Map(own.Flags(r.Plan), words.Argument), " ")
 		return err
 	}
-	var left []string
-	for _, s := range r.Plan.Steps {
-		if s.Kind == plan.RestoreVolume && own.Has(Source(s)) {
-			left = append(left, Source(s))
-		}
-	}
+	left := lists.Filter(lists.Map(volumeSteps(r.Plan.Steps), Source), own.Has)
 	run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + fmt.Sprintf(" Out of an older backup, which requeen backup list names: requeen plan -restore=ID -only=%s -out older.plan, then requeen apply older.plan. Without %s: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
 		strings.Join(left, ","), Source(damaged), Source(damaged))
 	return err

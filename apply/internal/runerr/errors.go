@@ -46,7 +46,12 @@ type traits struct {
 func (e *RunError) Error() string { return e.Diag.Error() }
 
 // Unwrap gives the diagnostic and the cause.
-func (e *RunError) Unwrap() []error { return unwrapBoth(e.Diag, e.Err) }
+func (e *RunError) Unwrap() []error {
+	if e.Err == nil {
+		return []error{e.Diag}
+	}
+	return []error{e.Diag, e.Err}
+}
 
 // StaleError says that the world is no longer what the plan was made for.
 type StaleError struct {
@@ -160,17 +165,9 @@ func (e *InterruptedError) Error() string {
 // Unwrap gives ErrInterrupted.
 func (e *InterruptedError) Unwrap() error { return ErrInterrupted }
 
-func unwrapBoth(d diag.Diagnostic, err error) []error {
-	if err == nil {
-		return []error{d}
-	}
-	return []error{d, err}
-}
-
 // JournalFailed makes a journal that can't be read or written the failure of a run.
 func JournalFailed(err error) error {
-	var failed *journal.Error
-	if errors.As(err, &failed) {
+	if failed, is := errors.AsType[*journal.Error](err); is {
 		return &RunError{Err: failed.Err, Diag: failed.Diagnostic(), traits: traits{OfJournal: true}}
 	}
 	return err
@@ -259,8 +256,7 @@ func SentencesOf(err error) string {
 
 // Change is one that only a run sees.
 func Change(kind plan.ChangeKind, node, format string, args ...any) plan.Change {
-	row, _ := diag.Lookup(diag.PlanStale)
-	return plan.Change{Kind: kind, Node: node, Text: words.Capital(fmt.Sprintf(format, args...)) + ".", Remedy: row.Remedy}
+	return plan.Change{Kind: kind, Node: node, Text: words.Capital(fmt.Sprintf(format, args...)) + ".", Remedy: diag.Remedy(diag.PlanStale)}
 }
 
 func ProblemText(p *state.Problem, otherwise string) string {

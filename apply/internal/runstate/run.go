@@ -90,13 +90,9 @@ func (r *Run) Unreached(name string) bool {
 }
 
 // EngineNodes returns the nodes whose engines answered when they were last observed.
-func (r *Run) EngineNodes() (nodes []string) {
-	for _, h := range r.Seen.Hosts {
-		if h.Engine.Answered == state.Present {
-			nodes = append(nodes, h.Name)
-		}
-	}
-	return nodes
+func (r *Run) EngineNodes() []string {
+	answering := lists.Filter(r.Seen.Hosts, func(h state.Host) bool { return h.Engine.Answered == state.Present })
+	return lists.Map(answering, func(h state.Host) string { return h.Name })
 }
 
 // Opens tells whether an epoch is the one that this plan's own recovery opens.

@@ -27,8 +27,7 @@ func probeComeBack(ctx context.Context, t *task) (bool, string, error) {
 // swarm that it is in none, and is in it a moment later.
 func comeBack(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, error) {
 	ready, seen, err := p.NodeReady(ctx, s)
-	var none *ports.NotJoinedError
-	if errors.As(err, &none) {
+	if none, is := errors.AsType[*ports.NotJoinedError](err); is {
 		return false, none.Error(), nil
 	}
 	return ready, seen, err
@@ -85,15 +84,14 @@ func (t *task) comingBack() ports.Run {
 }
 
 // waitComeBack waits until the node takes part, and unlocks it once it waits for the key.
-func waitComeBack(ctx context.Context, t *task) (seen string, err error) {
-	what := t.Step.Node + " takes part in the swarm"
-	err = t.Poll(ctx, what, func(ctx context.Context) (done bool, err error) {
-		if done, seen, err = probeComeBack(ctx, t); done || t.Step.Kind != plan.Unlock || t.unlocked {
-			return done, err
+func waitComeBack(ctx context.Context, t *task) (string, error) {
+	return t.PollSeen(ctx, t.Step.Node+" takes part in the swarm", func(ctx context.Context) (bool, string, error) {
+		done, seen, err := probeComeBack(ctx, t)
+		if !done && t.Step.Kind == plan.Unlock && !t.unlocked {
+			err = t.unlockAgain(ctx)
 		}
-		return false, t.unlockAgain(ctx)
+		return done, seen, err
 	})
-	return seen, err
 }
 
 // unlockAgain gives the key, once, to an engine that waits for it while the others are a

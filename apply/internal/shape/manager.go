@@ -129,8 +129,7 @@ func (t *task) orPutBack(ctx context.Context, err error) error {
 	}
 	e.Diag.Detail += " " + left
 	e.Diag.Remedy, runerr.TraitsOf(e).PlansAnew = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply", t.Name(), h.Service.Typed()), true
-	var closed *ports.PortClosedError
-	if errors.As(t.checkPort(ctx), &closed) {
+	if closed, is := errors.AsType[*ports.PortClosedError](t.checkPort(ctx)); is {
 		e.Diag.Code, e.Diag.Detail, e.Diag.Remedy = diag.PortClosed, closed.Error()+". "+left, openPort(closed)
 	}
 	return err

@@ -92,16 +92,15 @@ func nodeHas(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, 
 	return true, s.Routine.Mark("it is as declared"), nil
 }
 
-func waitNode(ctx context.Context, t *task) (seen string, err error) {
-	err = t.Poll(ctx, t.Name()+" is as declared", func(ctx context.Context) (done bool, err error) {
-		done, seen, err = t.ask(ctx, nodeHas)
+func waitNode(ctx context.Context, t *task) (string, error) {
+	return t.PollSeen(ctx, t.Name()+" is as declared", func(ctx context.Context) (bool, string, error) {
+		done, seen, err := t.ask(ctx, nodeHas)
 		if over := !t.Clock.Now().Add(t.Request.PollEvery).Before(t.Deadline); over && err == nil && seen != "" && !done {
 			t.Note(t.Step, "%s is drained, and not empty yet: %s", t.Name(), seen)
-			return true, nil
+			return true, seen, nil
 		}
-		return done, err
+		return done, seen, err
 	})
-	return seen, err
 }
 
 // rebalanceKind updates a service with force, once for the step: the swarm keeps by

@@ -159,8 +159,7 @@ func (t *task) tell(ctx context.Context, doing string, tell func(ports.Shaper, c
 // gaveUp makes an error final that no waiting mends: an engine that has been seen
 // for a while to join no swarm, and an update that the swarm has stopped.
 func (t *task) gaveUp(err error) error {
-	var stopped *ports.UpdateStoppedError
-	if errors.As(err, &stopped) {
+	if stopped, is := errors.AsType[*ports.UpdateStoppedError](err); is {
 		return step.Final(runerr.OfStep(t.Step, "", "The swarm does not finish the update of the service "+stopped.Service, words.Sentence(words.Capital(stopped.Error())),
 			"Look at its tasks (docker service ps "+stopped.Service+"), fix what they say, then docker service update --force "+stopped.Service+" and run requeen apply again.", err))
 	}
