@@ -1,10 +1,14 @@
 package applytest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -323,4 +327,123 @@ func (w *World) KillUnits() {
 			r.UnitActive = false
 		}
 	}
+}
+
+// Replace puts a new, empty machine with another hostname behind a node's address. The swarm goes on
+// listing a worker that was there.
+func (w *World) Replace(name, hostname string) {
+	h := w.host(name)
+	if h.worker && h.nodeID != "" {
+		w.left = append(w.left, state.SwarmNode{ID: h.nodeID, Hostname: cmp.Or(h.hostname, name), Role: state.RoleWorker,
+			Availability: h.availability, Status: "down", Addr: "10.9.9.9", ChangedAt: w.Clock.Now()})
+	}
+	w.Wipe(name)
+	h.hostname, h.machine, h.up, h.token = hostname, h.machine+"+", true, 0
+	delete(w.Images, name)
+	maps.DeleteFunc(w.Containers, func(id string, _ *Container) bool { return strings.HasSuffix(id, "@"+name) })
+	for key, p := range w.Places {
+		if strings.HasPrefix(key, name+" ") {
+			*p = Place{}
+		}
+	}
+}
+
+// joinWorker lets a worker join the swarm that a recovery has made.
+func (w *World) joinWorker(h *host, op ports.Operation) error {
+	epoch, _, live := w.live()
+	if !live {
+		return errors.New("no manager gives its tokens")
+	}
+	if err := h.lift(w, op); err != nil || h.stateFile && h.epoch == epoch {
+		return err
+	}
+	if !op.Keep {
+		h.nodeID = "anew-" + h.name
+	}
+	h.certificates, h.stateFile, h.epoch, h.seenAt = true, true, epoch, w.Clock.Now().Add(joinTakes)
+	return nil
+}
+
+// keepStore records the nodes and services of a new backup, in a world with images.
+func (w *World) keepStore(r *repo, b *state.Backup, nodes []state.BackupNode) {
+	swarm := w.swarm()
+	if w.Images == nil || swarm == nil {
+		return
+	}
+	store := &state.Store{Nodes: map[string]state.StoreNode{}, Applications: swarm.Applications}
+	for _, n := range swarm.Nodes {
+		store.Nodes[n.ID] = state.StoreNode{Hostname: n.Hostname, Addr: n.Addr}
+	}
+	stores := map[string]*state.Store{b.ID: store}
+	maps.Copy(stores, r.stores)
+	b.Nodes, r.stores = slices.Clone(nodes), stores
+}
+
+// openBackups shows what the backups hold while no swarm answers, as the planning of a restore does.
+func (w *World) openBackups(st *state.State) {
+	for _, r := range st.Repositories {
+		for i := range r.Backups {
+			if store := w.repos[r.Name].stores[r.Backups[i].ID]; store != nil && st.Swarm == nil {
+				r.Backups[i].Opening = &state.Opening{Store: store}
+			}
+		}
+	}
+}
+
+var _ ports.Scheduler = (*Process)(nil)
+
+// schedule is one on a host.
+type schedule struct{ backup, declared, version string }
+
+// Scheduling is what goes wrong with schedules.
+type Scheduling struct {
+	NotAtHand bool // a value that a schedule needs is not there
+}
+
+// ReadySchedule is ports.Scheduler's.
+func (p *Process) ReadySchedule(_ context.Context, s ports.ScheduleAt) error {
+	return p.w.call("ReadySchedule", s.Node, func() error {
+		if p.w.Scheduling.NotAtHand {
+			return errors.New("AWS_SECRET_ACCESS_KEY is not set")
+		}
+		return nil
+	})
+}
+
+// PutSchedule is ports.Scheduler's.
+func (p *Process) PutSchedule(_ context.Context, s ports.ScheduleAt) error {
+	return p.w.call("PutSchedule", s.Node, func() error {
+		h := p.w.host(s.Node)
+		if err := h.admit(s.Token); err != nil {
+			return err
+		}
+		p.w.unschedule(h, s.Backup)
+		h.schedules = append(h.schedules, schedule{s.Backup, s.Declared, s.Version})
+		return nil
+	})
+}
+
+// TakeSchedule is ports.Scheduler's.
+func (p *Process) TakeSchedule(_ context.Context, s ports.ScheduleAt) error {
+	return p.w.call("TakeSchedule", s.Node, func() error {
+		h := p.w.host(s.Node)
+		if err := h.admit(s.Token); err != nil {
+			return err
+		}
+		p.w.unschedule(h, s.Backup)
+		return nil
+	})
+}
+
+func (w *World) unschedule(h *host, backup string) {
+	h.schedules = slices.DeleteFunc(h.schedules, func(s schedule) bool { return s.backup == backup })
+}
+
+// seenSchedules are a host's schedules as a look tells them.
+func seenSchedules(h *host) []state.HostSchedule {
+	var list []state.HostSchedule
+	for _, s := range h.schedules {
+		list = append(list, state.HostSchedule{Cluster: ClusterName, Backup: s.backup, Declared: s.declared, Version: s.version, Timer: "active"})
+	}
+	return list
 }
