@@ -76,9 +76,6 @@ type (
 	UpdatingError      = ports.UpdatingError
 	NoServiceError     = ports.NoServiceError
 
-	// Drills.
-	Drill = ports.Drill
-
 	// Single objects.
 	Objects        = ports.Objects
 	ObjectsBack    = ports.ObjectsBack

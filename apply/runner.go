@@ -91,12 +91,9 @@ func (r *runner) lock(ctx context.Context) error {
 
 // ready lets the rooms do what can fail before anything is stopped: find keys, stage images and data.
 func (r *runner) ready(ctx context.Context) error {
-	err := inOrder(ctx, r.backups.SettleInterrupted, r.restores.LeaveOut, r.readyRestic, r.recoveries.Ready, r.shapes.ReadyKeyDelivery,
-		r.restores.StageImages, r.restores.ReadyContainers, r.restores.StageData, r.shapes.ReadyUnlocks, r.schedules.Ready)
-	if err != nil {
-		return err
-	}
-	return r.backups.Ready(ctx, r.onFailure.continueWithOthers)
+	readyBackups := func(ctx context.Context) error { return r.backups.Ready(ctx, r.onFailure.continueWithOthers) }
+	return inOrder(ctx, r.backups.SettleInterrupted, r.restores.LeaveOut, r.readyRestic, r.recoveries.Ready, r.shapes.ReadyKeyDelivery,
+		r.restores.StageImages, r.restores.ReadyContainers, r.restores.StageData, r.shapes.ReadyUnlocks, r.schedules.Ready, readyBackups)
 }
 
 // runSteps runs the plan's steps in their order. One that fails ends the run, unless onFailure finds that others do

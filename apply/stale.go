@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -143,10 +144,8 @@ func (r *runner) foundAnew(step int, changes []plan.Change) bool {
 // is left on hosts and in the swarm.
 func (r *runner) leftToRecovery() error {
 	r.onFailure.skipsCleanup = true
-	changes := []plan.Change{runerr.Change(plan.SwarmGone, "", "No manager answers for the swarm any more, and to bring it back comes first")}
-	for _, text := range r.Progress.CommandsLeft() {
-		changes = append(changes, runerr.Change(plan.SwarmGone, "", "%s", text))
-	}
+	texts := append([]string{"No manager answers for the swarm any more, and to bring it back comes first"}, r.Progress.CommandsLeft()...)
+	changes := lists.Map(texts, func(text string) plan.Change { return runerr.Change(plan.SwarmGone, "", "%s", text) })
 	return &StaleError{Closed: true, Begun: true, Changes: changes}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/state"
@@ -20,7 +21,7 @@ type rowCheck struct {
 }
 
 // planRowCheck returns a restore with those steps, if the application has clients of a database.
-func (d *drillRun) planRowCheck(p *plan.Plan, abort context.CancelCauseFunc) (*plan.Plan, apply.Drill) {
+func (d *drillRun) planRowCheck(p *plan.Plan, abort context.CancelCauseFunc) (*plan.Plan, ports.Drill) {
 	c := &rowCheck{drillRun: d, clients: d.subject.Clients(), abort: abort}
 	if len(c.clients) == 0 {
 		return p, nil

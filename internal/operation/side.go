@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/state"
@@ -87,7 +88,7 @@ func (s *Session) Isolated(cfg *schema.Config, pool *host.Pool, b *state.Backup,
 }
 
 // RunIsolated runs a plan of an isolated session, without locks and hooks.
-func (s *Session) RunIsolated(ctx context.Context, p *plan.Plan, journal string, sink apply.Sink, drill apply.Drill) error {
+func (s *Session) RunIsolated(ctx context.Context, p *plan.Plan, journal string, sink apply.Sink, drill ports.Drill) error {
 	raw, digest, err := planfile.Encode(p)
 	if err != nil {
 		return err

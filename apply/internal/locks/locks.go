@@ -324,7 +324,7 @@ type Set struct {
 
 	stepRepository    string                      // that the current step is on, "" for a step on a node
 	onlyClusterCounts bool                        // the run is at its end, and only brings things back
-	sleptBefore       time.Duration               // how long the machine had slept at the last check, see awake
+	sleptBefore       time.Duration               // how long the machine had slept at the last check, see Awake
 	CheckHolds        func(context.Context) error // whether a recovery still holds the managers that it has stopped
 }
 

@@ -217,7 +217,7 @@ func saveSurvivor(ctx context.Context, t *task) error {
 	return err
 }
 
-// prepareDirectory may take as long as what is read for it needs, see unlessStill.
+// prepareDirectory may take as long as what is read for it needs, see step.UnlessStill.
 func prepareDirectory(ctx context.Context, t *task) error {
 	var reached atomic.Bool
 	seen, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (string, error) {

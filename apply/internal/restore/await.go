@@ -291,8 +291,7 @@ func (r *Room) ServicesNotBack() error {
 	for _, name := range r.Progress.Behind() {
 		texts = append(texts, r.Progress.WhyBehind(name)+": a later plan lets it back.")
 	}
-	row, _ := diag.Lookup(diag.ServicesDown)
-	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "All steps are done", Detail: strings.Join(texts, "\n"), Remedy: row.Remedy}
+	d := diag.Diagnostic{Severity: diag.Error, Code: diag.ServicesDown, Summary: "All steps are done", Detail: strings.Join(texts, "\n"), Remedy: diag.Remedy(diag.ServicesDown)}
 	if r.Plan.Recovery != nil {
 		d.Summary = "The swarm is back"
 	}

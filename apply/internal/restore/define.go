@@ -189,14 +189,14 @@ func bringBack(ctx context.Context, t *task) error {
 	total := len(back.Objects)
 	return t.TellSwarm(ctx, "Bringing "+words.Count(total, back.Kind, back.Kind+"s")+" back", func(ctx context.Context) error {
 		back.Shape = t.Shape()
-		var taken *ports.NameTakenError
 		refused := t.room.Objects.BringBack(ctx, back, func(done int) {
 			if total > 1 {
 				t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("%d of %d %ss are there", done, total, back.Kind)})
 			}
 		})
-		if errors.As(refused, &taken) {
-			return nameTaken(t.Step, taken)
+		if taken, is := errors.AsType[*ports.NameTakenError](refused); is {
+			changes := []plan.Change{runerr.Change(plan.SwarmChanged, "", "%s", taken.Text)}
+			return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: changes}
 		}
 		return refused
 	})
@@ -222,9 +222,4 @@ func objectsPayload(s plan.Step) error {
 		return fmt.Errorf("step %d (%s %s) does not say what it brings back", s.ID, s.Kind, s.Node)
 	}
 	return ApplicationsPayload(s)
-}
-
-// nameTaken is the failure of a step whose names are taken.
-func nameTaken(s plan.Step, err *ports.NameTakenError) error {
-	return &runerr.StaleError{Step: s.ID, Node: s.Node, Closed: true, Begun: true, Changes: []plan.Change{runerr.Change(plan.SwarmChanged, "", "%s", err.Text)}}
 }

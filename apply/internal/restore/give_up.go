@@ -149,7 +149,6 @@ func (r *Room) omitGivenUp() error {
 
 // ApplicationsNotBack is the error of a run that has continued without some applications.
 func (r *Room) ApplicationsNotBack() error {
-	row, _ := diag.Lookup(diag.ApplicationsNotBack)
 	var remedies []string
 	for _, g := range r.Failures() {
 		if g.Remedy != "" && !strings.HasPrefix(g.Remedy, "Fix what the message names") {
@@ -157,8 +156,8 @@ func (r *Room) ApplicationsNotBack() error {
 		}
 	}
 	lines := r.Failures().Lines(r.Plan)
-	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: words.Count(len(lines), "application is", "applications are") + " not back",
-		Detail: strings.Join(slices.Concat(lines, complaintTexts(r.restoreComplaints()), lists.Map(r.Progress.Behind(), r.Progress.WhyBehind)), "\n"), Remedy: cmp.Or(strings.Join(remedies, " "), row.Remedy)}
+	d := diag.Diagnostic{Severity: diag.Error, Code: diag.ApplicationsNotBack, Summary: words.Count(len(lines), "application is", "applications are") + " not back",
+		Detail: strings.Join(slices.Concat(lines, complaintTexts(r.restoreComplaints()), lists.Map(r.Progress.Behind(), r.Progress.WhyBehind)), "\n"), Remedy: cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.ApplicationsNotBack))}
 	if tally := r.ServiceTally(); tally != "" {
 		d.Summary += ". Of the others, " + tally
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -172,10 +173,8 @@ func runAgain(st *state.State, id string) []string {
 	if st.Swarm == nil {
 		return nil
 	}
-	for _, r := range st.Swarm.Restores {
-		if r.ID == id {
-			return st.Swarm.RunAgain(r)
-		}
+	if r := lists.Pointer(st.Swarm.Restores, func(r *state.RestoreRecord) bool { return r.ID == id }); r != nil {
+		return st.Swarm.RunAgain(*r)
 	}
 	return nil
 }
