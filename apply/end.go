@@ -204,5 +204,5 @@ func (r *runner) syncDisks(ctx context.Context) error {
 func missedWritesText(backup string, d state.BackupData, mount string) string {
 	name, target, _ := strings.Cut(mount, ":")
 	return fmt.Sprintf("Backup %s lacks what container %s on %s has written to %s: that path of %s was replaced since its start. "+
-		"Save those files there (cp -a /proc/$(docker inspect -f '{{.State.Pid}}' %[2]s)/root%[6]s saved), then restart it.", backup, name, d.Node, target, d.ID(), words.Argument(target))
+		"Save those files there (cp -a /proc/$(docker inspect -f '{{.State.Pid}}' %[2]s)/root%[6]s saved), then stop and start all that use the path.", backup, name, d.Node, target, d.ID(), words.Argument(target))
 }

@@ -34,3 +34,13 @@ func TestABackupExpectsOnlyTheFilesThatItHolds(t *testing.T) {
 		}
 	}
 }
+
+func TestWritesToAReplacedPathAreMissedUnlessTheyAreLogs(t *testing.T) {
+	sources := []plan.DataSource{{Kind: state.DataDirectory, Name: "srv", Path: "/srv"}}
+	for path, want := range map[string]int{"/srv": 1, "/srv/uploads": 1, "/srv/access.log": 0, "/opt": 0} {
+		mount := state.LiveMount{Container: "web", Path: path, IsOutdated: true, IsWritable: true, Seen: &state.MountedPlace{HasFiles: true}}
+		if have := missedWrites(state.BackupData{Kind: state.DataDirectory, Name: "srv"}, sources, []state.LiveMount{mount}); len(have) != want {
+			t.Errorf("of %s these writes are missed: %v", path, have)
+		}
+	}
+}

@@ -335,8 +335,11 @@ func mountedPlaces(d state.BackupData, sources []plan.DataSource, mounts []state
 
 // missedWrites returns the mounts whose writes are not in a source, because its path was replaced under them.
 func missedWrites(d state.BackupData, sources []plan.DataSource, mounts []state.LiveMount) (names []string) {
+	source := lists.Find(sources, func(s plan.DataSource) bool { return s.ID() == d.ID() })
 	for _, m := range mounts {
-		if writesToFormer := m.IsOutdated && m.IsWritable && m.Seen.HasFiles; writesToFormer && !d.MayShrink && innermostSource(sources, m) == d.ID() {
+		isLog := d.MayShrink || state.BackupData{Path: m.Path}.HasLogOrCacheName()
+		mayBeLeftOut := len(source.Exclude)+len(source.MayShrinkFiles) > 0 && m.PlaceIn(source.Volume, source.Path) != "."
+		if writesToFormer := m.IsOutdated && m.IsWritable && m.Seen.HasFiles; writesToFormer && !isLog && !mayBeLeftOut && innermostSource(sources, m) == d.ID() {
 			names = append(names, m.Container+":"+m.Target)
 		}
 	}

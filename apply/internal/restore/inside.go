@@ -59,7 +59,7 @@ func (r *Room) hasRestored(s plan.Step) bool {
 type placeAtBackup struct {
 	state.MountedPlace
 	backup, source string
-	restoredAt     time.Time
+	restoredAt     time.Time // by the host's clock
 }
 
 // placesAtBackup returns the backups' notes of a mount that some steps have restored. Older backups have none.
@@ -68,7 +68,7 @@ func (t *awaitTask) placesAtBackup(m state.LiveMount, steps []plan.Step) (places
 		r := s.DataRestore
 		for _, p := range t.room.heldSource(r.Backup, Source(s)).Places {
 			if p.Path == m.PlaceIn(r.Volume, r.Path) {
-				places = append(places, placeAtBackup{p, r.Backup, Source(s), t.Journal.Outcomes[s.ID].At})
+				places = append(places, placeAtBackup{p, r.Backup, Source(s), t.Journal.Outcomes[s.ID].At.Add(t.Host(s.Node).ClockSkew)})
 			}
 		}
 	}

@@ -53,6 +53,7 @@ type Watch struct {
 	crashedAt    time.Time            // of the service, by its node's clock
 	longestTry   time.Duration        // of those that have crashed after steadyTime, up to crashTime
 	wasRestarted bool
+	wasSteady    bool // a container has counted as running
 	lacksTasks   bool // fewer tasks run than it needs
 }
 
@@ -149,6 +150,10 @@ func (w *Watch) NeedsRestart(now time.Time) bool {
 
 // ObserveContainer adds an observation of a container.
 func (w *Watch) ObserveContainer(s state.ContainerState, mayBeUnhealthy bool, now time.Time) {
+	if s.Cycles && w.wasSteady { // it ends well and starts again, which is its way to run
+		w.Runs, w.HasEnded, w.running = true, false, nil
+		return
+	}
 	since, isKnown := w.running[s.Started]
 	if !isKnown {
 		since = now
@@ -167,6 +172,7 @@ func (w *Watch) ObserveContainer(s state.ContainerState, mayBeUnhealthy bool, no
 	isSteady := s.Started != "" && now.Sub(since) >= steadyTime+w.longestTry
 	isAsHealthyAsBefore := !s.Unhealthy || mayBeUnhealthy
 	w.Runs = s.Completed || isSteady && isAsHealthyAsBefore
+	w.wasSteady = w.wasSteady || w.Runs
 	w.HasEnded = s.Started == "" && !s.Restarts
 	if w.Reason = s.Problem; s.Problem == "" {
 		w.Reason = "it is not there"

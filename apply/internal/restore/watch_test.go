@@ -144,7 +144,7 @@ func TestAProgramHasToOutlastItsLateCrash(t *testing.T) {
 		"a service crashes once":      {service(true), 1, 2*life + 4},
 		"a service ends with success": {service(false), 99, life + 4},
 		"a container keeps crashing":  {container, 99, 0},
-		"a container cycles":          {cycling, 99, life + 4},
+		"a container cycles":          {cycling, 99, life},
 		"a container crashes once":    {container, 1, 2*life + 4},
 	} {
 		w, runsAt, now := &Watch{Name: "db"}, 0, began

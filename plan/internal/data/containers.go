@@ -91,10 +91,7 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 	if r.Purpose == Recovery || len(r.Containers) == 0 { // a recovery brings all that is gone
 		return lacks, nil
 	}
-	if u := p.strandedGuest(r); u != nil {
-		return lacks, u
-	}
-	return lacks, p.addNeeds(r)
+	return lacks, cmp.Or(p.addNeeds(r), p.strandedGuest(r))
 }
 
 // strandedGuest refuses to replace a container in whose network another one runs that is not made again.
@@ -102,10 +99,11 @@ func (p *Containers) strandedGuest(r *Restore) *cluster.Unmet {
 	for _, c := range lists.Filter(r.Containers, func(c Container) bool { return c.namesake() != nil && !c.IsThere() }) {
 		for _, o := range c.Node.Host.Storage.Containers {
 			isMadeAgain := slices.ContainsFunc(r.Containers, func(g Container) bool { return g.Node == c.Node && g.Held.Name == o.Name && !g.IsThere() })
-			if o.GuestOf == c.namesake().ID && o.Running && !isMadeAgain {
+			isGuest := o.GuestOf != "" && (o.GuestOf == c.namesake().ID || o.GuestOf == c.Held.Name)
+			if isUp := o.Running || o.Restarting; isGuest && isUp && !isMadeAgain {
 				return &cluster.Unmet{Code: diag.SharedPart, About: cluster.Goal{Value: "bring container " + c.Held.Name + " back"},
 					Reason: fmt.Sprintf("Container %s runs in the network of %s. It could not start once %[2]s is replaced.", o.Name, c.Held.Name),
-					Remedy: fmt.Sprintf("If the backup lacks it, stop it, and make it again afterwards. To restore it too, add: -only=application.%s", o.Application())}
+					Remedy: fmt.Sprintf("Stop it, and make it again afterwards. Or, if it was made anew with %s, add: -only=application.%s", c.Held.Name, o.Application())}
 			}
 		}
 	}
