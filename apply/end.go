@@ -180,7 +180,7 @@ func (r *runner) syncDisks(ctx context.Context) error {
 	}
 	var nodes []string
 	for _, s := range r.Plan.Steps {
-		changesEngine := s.OfRecovery() || s.RestoresData() || s.BringsObjects() || s.Kind == plan.Join
+		changesEngine := s.OfRecovery() || s.RestoresData() || s.BringsObjects() || s.Kind == plan.Join || s.Kind == plan.Init
 		if changesEngine && r.Journal.Intended(s.ID) && !r.Progress.LeftBehind(s) {
 			nodes = append(append(nodes, s.Node), s.With...)
 		}

@@ -162,7 +162,8 @@ func (r *runner) observeFirst(ctx context.Context) error {
 // it up, until a manager answers: the leader may have been demoted right before the cut, and
 // another be elected only now.
 func (r *runner) awaitLeader(ctx context.Context) error {
-	if !r.Result.Resumed || !r.Progress.Shapes() && !r.SwarmLost() || r.Seen.Swarm != nil {
+	areAllEmpty := !slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool { return !h.Fresh() })
+	if !r.Result.Resumed || !r.Progress.Shapes() && !r.SwarmLost() || r.Seen.Swarm != nil || areAllEmpty {
 		return nil
 	}
 	r.Emit(Event{Type: Note, Text: "no manager answers for the swarm now; another may be about to lead it, so an election is waited for"})

@@ -62,6 +62,7 @@ const (
 	pruneOnly                      // backup prune
 	laterSchedules                 // the schedules that an earlier plan has announced
 	cutOver                        // -cut-over
+	creation                       // -create, unless the swarm that it has made answers
 	moveStage                      // one stage of a cut-over, or of a copy ahead
 )
 
@@ -75,6 +76,8 @@ func kindOf(d *draft.Draft) planKind {
 		return laterSchedules
 	case in.Prune:
 		return pruneOnly
+	case in.Create && (in.State.Swarm == nil || in.State.Swarm.CreatedAs != in.Config.Cluster.Name):
+		return creation
 	case d.Partial():
 		return partial
 	case in.Restore == "":
@@ -102,6 +105,9 @@ func (p *planner) phasesOf(kind planKind) []phase {
 		return []phase{p.refuseUnfitInput, p.refuseDuringMove, p.schedules.PlanAnnounced}
 	case pruneOnly:
 		return []phase{p.refuseUnfitInput, p.refuseDuringMove, p.backups.PruneOnly}
+	case creation:
+		return []phase{p.refuseUnfitInput, p.reportDoubtfulNodes, p.shape.ReportUnfitForCreation, p.endIfUnmet, p.findNeeds, p.backups.JudgeNeeds, p.endIfUnmet,
+			p.shape.PlanCreation, p.schedules.AnnounceWithFirstBackups}
 	case filesRestore:
 		return append(p.opening(), p.restoreFiles)
 	case partsRestore:

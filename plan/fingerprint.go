@@ -19,7 +19,7 @@ func fingerprint(c *cluster.Cluster, p *Plan, needs []*cluster.Need) Fingerprint
 	}
 	f.Hosts = hostPrints(c, p)
 	f.Entries = entryPrints(c, p)
-	if slices.ContainsFunc(p.Steps, Step.ChangesPlacement) {
+	if slices.ContainsFunc(p.Steps, Step.ChangesPlacement) && !p.Creates() {
 		f.Placed = f.PlacedIn(c.Observed.Swarm)
 	}
 	if p.Recovery != nil {

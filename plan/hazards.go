@@ -62,6 +62,7 @@ func (p *planner) hazards() {
 	p.recovery.LeftHazards()
 	p.shape.StrangerHazard()
 	p.shape.ZoneHazard()
+	p.shape.VersionHazard()
 	p.cloneHazard()
 	for _, s := range p.Plan.Steps {
 		p.stepHazards(s)

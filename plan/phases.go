@@ -40,6 +40,8 @@ func (p *planner) reportDoubtfulNodes() {
 	}
 }
 
+func (p *planner) endIfUnmet() { p.hasEnded = len(p.Plan.Unmet) > 0 }
+
 func (p *planner) findNeeds() { p.backups.FindNeeds(p.moves.FindAhead()) }
 
 func (p *planner) refusePartOfRecovery() { p.hasEnded = p.recoveryTargeted() }

@@ -35,11 +35,11 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if text := p.recovery.Summary(); text != "" { // the backups are those of the swarm that is back
 		parts = slices.Insert(parts, 0, text)
 	}
-	parts = append(parts, p.restores.DataSummary())
-	if len(p.Plan.FirstBackups) > 0 && p.Plan.Recovery != nil {
+	parts = append(parts, p.restores.DataSummary(), p.shape.CreationSummary())
+	if len(p.Plan.FirstBackups) > 0 && (p.Plan.Recovery != nil || p.Plan.Creates()) {
 		parts = append(parts, "then the first backup")
 	}
-	if len(p.Plan.LaterSchedules) > 0 && p.Plan.Recovery.MakesCluster() && !p.In.NoLock {
+	if len(p.Plan.LaterSchedules) > 0 && (p.Plan.Recovery.MakesCluster() || p.Plan.Creates()) && !p.In.NoLock {
 		parts = append(parts, "then the "+words.Plural(len(p.Plan.LaterSchedules), "schedule", "schedules"))
 	}
 	if m := p.Plan.Move; m != nil && m.Ahead != "" {
@@ -50,7 +50,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	}
 	parts = append(parts, p.backups.LeftSteps(needs), p.shape.Summary(), p.backups.Repositories.CopySummary(needs), p.backups.Repositories.PruneSummary(), p.schedules.Summary())
 	parts = slices.DeleteFunc(parts, func(text string) bool { return text == "" })
-	if len(parts) > 0 && p.Plan.Recovery == nil {
+	if len(parts) > 0 && p.Plan.Recovery == nil && !p.Plan.Creates() {
 		parts = append(parts, p.kept())
 	}
 	others := p.Plan.Unmet[:len(p.Plan.Unmet)-len(p.shape.Differs)]

@@ -82,7 +82,7 @@ func (w *World) swarm() *state.Swarm {
 		return nil
 	}
 	sw := &state.Swarm{ID: SwarmID, CreatedAt: now.Add(-1000 * time.Hour), SeenFrom: from, Autolock: w.Autolock, UnlockKeyKnown: w.Autolock,
-		KeyUndelivered: w.undelivered(), Lock: w.lockSeen(epoch), Restores: w.seenRestores(),
+		KeyUndelivered: w.undelivered(), CreatedAs: w.createdAs, Lock: w.lockSeen(epoch), Restores: w.seenRestores(),
 		Epoch: epoch, VersionIndex: w.Index, Objects: state.Objects{Nodes: len(w.hosts), Services: 1, Secrets: 2}}
 	sw.Services = w.seenServices()
 	led := false

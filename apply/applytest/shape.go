@@ -27,6 +27,7 @@ const (
 type shaped struct {
 	left          []state.SwarmNode // entries whose host has gone
 	joins         int
+	createdAs     string
 	electingUntil time.Time
 	services      map[string]*service
 	settings      state.SwarmSettings

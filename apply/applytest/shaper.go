@@ -72,6 +72,23 @@ func (p *Process) ReadyShape(_ context.Context, s ports.Shape) error {
 	return p.w.call("ReadyShape", "", func() error { return nil })
 }
 
+// CreateSwarm makes a swarm of one host.
+func (p *Process) CreateSwarm(_ context.Context, s ports.Shape) error {
+	w := p.w
+	return p.atHost("CreateSwarm", s, func(h *host) error {
+		if h.nodeID != "" {
+			return nil
+		}
+		if slices.ContainsFunc(w.hosts, func(o *host) bool { return o.certificates }) {
+			w.violate("%s makes a second swarm", h.name)
+		}
+		h.nodeID, h.leader, h.seenAt, h.part = "first", true, w.Clock.Now().Add(electTakes), part{availability: "active"}
+		h.disk = disk{certificates: true, raft: true, stateFile: true}
+		w.epochs[""], w.createdAs = []string{h.nodeID}, s.Cluster
+		return nil
+	})
+}
+
 // JoinNode joins a host.
 func (p *Process) JoinNode(_ context.Context, s ports.Shape) error {
 	w := p.w

@@ -129,6 +129,13 @@ type Shaper interface {
 	Converged(ctx context.Context, s Shape) (converged bool, seen string, err error)
 }
 
+// SwarmCreator is a Shaper that can make a new swarm.
+type SwarmCreator interface {
+	// CreateSwarm makes the node the only manager of a new swarm, which is marked as the cluster's. It refuses a host
+	// whose engine is in no swarm and that holds anything of one. After ErrNoManager it is to be called again.
+	CreateSwarm(ctx context.Context, s Shape) error
+}
+
 // NotJoinedError is a join that an engine has given up.
 type NotJoinedError struct {
 	Node string

@@ -15,6 +15,7 @@ import (
 // requestFlags is for the commands that plan; when says in front of each flag when it holds.
 func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
 	cmd.Flags().BoolVar(&w.Backup, "backup", false, when+"make all backups now, even if they are not due")
+	cmd.Flags().BoolVar(&w.Create, "create", false, when+"make the declared swarm from empty hosts, if the cluster has no backups")
 	cmd.Flags().StringVar(&w.Restore, "restore", "", when+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; recovery.allow must permit restore")
 	cmd.Flags().BoolVar(&w.CutOver, "cut-over", false, when+"stop the applications, and start them on the nodes that replace or take them")
 	cmd.Flags().StringVar(&w.Onto, "onto", "", "with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")

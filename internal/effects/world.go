@@ -57,6 +57,7 @@ type Options struct {
 	// leaves them to what it had, or to the engine.
 	ListenAddr   string
 	DataPathAddr string
+	NewSwarm     NewSwarm
 	Files        []File
 	// WithheldKey stands in Files for the unlock key where a schedule put them: backups keep the
 	// files as they were written.

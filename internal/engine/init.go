@@ -29,6 +29,7 @@ type InitRequest struct {
 	// object's spec). An engine takes a number that differs for the order to
 	// rotate the CA, and nothing said is 0.
 	ForceRotate uint64
+	Labels      map[string]string // of the swarm
 }
 
 // Init makes a swarm and gives the engine's node ID in it.
@@ -57,5 +58,6 @@ func (c *Client) Init(ctx context.Context, r InitRequest) (nodeID string, err er
 	// the second; a swarm with one of the two ends without an auto-lock.
 	request.Spec.EncryptionConfig.AutoLockManagers = r.AutoLock
 	request.Spec.CAConfig.ForceRotate = r.ForceRotate
+	request.Spec.Labels = r.Labels
 	return callWith(ctx, c, "init swarm", c.api.SwarmInit, request)
 }

@@ -53,6 +53,7 @@ func swarmOf(cluster swarm.Swarm) state.Swarm {
 	}
 	return state.Swarm{
 		KeyUndelivered: undelivered,
+		CreatedAs:      cluster.Spec.Labels[state.CreatedLabel],
 		Lock:           lock,
 		Restores:       state.RestoreRecords(cluster.Spec.Labels),
 		Move:           state.ParseMove(cluster.Spec.Labels[state.MoveLabel], cluster.Spec.Labels[state.EpochLabel]),

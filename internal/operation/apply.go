@@ -31,6 +31,10 @@ type ApplyOptions struct {
 func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) (err error) {
 	defer func() { err = s.conclude(err) }()
 	defer s.SendMessages()
+	if opts.Create {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-create can't be used with a plan file",
+			Detail: "A plan that was made with -create creates the swarm without the flag.", Remedy: "remove -create"}
+	}
 	if opts.IsSet() || s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-backup, -restore, -target and -auto-approve can't be used with a plan file",
 			Detail: "apply runs a plan file exactly as it was reviewed, without asking.", Remedy: "remove those flags, or the file"}
@@ -217,7 +221,11 @@ func (s *Session) FirstBackups(ctx context.Context, opts ApplyOptions, recovery 
 		return err
 	}
 	if len(p.Steps) > 0 {
-		s.Printf("\nThe applications are back. Their backup follows.\n")
+		text := "The applications are back. Their backup follows."
+		if recovery.Creates() {
+			text = "The swarm is created. Its first backup follows."
+		}
+		s.Printf("\n%s\n", text)
 		opts.Digest, opts.Approve = "", nil // they were for the recovery
 		if err := s.runPlan(ctx, opts, p, digest, raw, false); err != nil {
 			return err

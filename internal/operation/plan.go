@@ -30,7 +30,7 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	}
 	if opts.RefreshOnly && (opts.IsSet() || opts.Out != "" || s.NoLock) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-refresh-only does not make a plan",
-			Detail: "So it can't be combined with -out, -backup, -restore, -onto, -only, -exclude, -target or -lock=false.",
+			Detail: "So it can't be combined with -out, -backup, -create, -restore, -onto, -only, -exclude, -target or -lock=false.",
 			Remedy: "remove those flags, or remove -refresh-only"}
 	}
 	if err := s.Open(); err != nil { // not yet interruptible: a pipe is read that may never end
@@ -183,8 +183,8 @@ const planSizeTime = 100 * time.Millisecond
 
 // Decide is the plan of what is there, or of what a file says was there.
 func (s *Session) Decide(ctx context.Context, w Request, quiet bool) (*plan.Plan, error) {
-	if isNoRestore := w.Backup || w.CutOver || len(w.Targets) > 0; s.AsOf != "" && (isNoRestore || s.recorded != nil) {
-		return nil, asOfError("-as-of can't be used with -backup, -cut-over, -target or -state", "leave out -as-of")
+	if isNoRestore := w.Backup || w.Create || w.CutOver || len(w.Targets) > 0; s.AsOf != "" && (isNoRestore || s.recorded != nil) {
+		return nil, asOfError("-as-of can't be used with -backup, -create, -cut-over, -target or -state", "leave out -as-of")
 	}
 	if s.recorded != nil {
 		return s.planOfFile(w)
@@ -279,7 +279,7 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 	helpers, lacks := helpersFor(st)
 	w.Move.Ahead, w.Move.CutOver = true, w.CutOver
 	return plan.Build(plan.Input{
-		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Quick: w.Quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
+		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Create: w.Create, Made: w.made, Quick: w.Quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
 		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.Schedules, Here: s.hereAnd(st, now),
 		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.Move, AsOf: s.AsOf,
 	})

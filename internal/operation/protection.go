@@ -63,7 +63,7 @@ func (s *Session) recordProtection(ctx context.Context, p *plan.Plan) {
 func (s *Session) mayHideChange(p *plan.Plan, last *state.AppliedProtection) bool {
 	if last == nil {
 		backsUp := slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Kind == plan.Verify })
-		return len(p.Targets) > 0 || p.Recovery == nil && (!backsUp || slices.ContainsFunc(p.Steps, plan.Step.RestoresData))
+		return len(p.Targets) > 0 || p.Recovery == nil && !p.Creates() && (!backsUp || slices.ContainsFunc(p.Steps, plan.Step.RestoresData))
 	}
 	isRemoved := func(old state.Protection) bool { return s.cfg.Backup(old.Backup) == nil }
 	return slices.ContainsFunc(last.Blocks, isRemoved) || slices.ContainsFunc(s.cfg.Backups, func(b schema.Backup) bool {

@@ -20,6 +20,7 @@ import (
 // Request is what the operator asks a plan for beside what is declared.
 type Request struct {
 	Backup  bool
+	Create  bool   // the declared swarm is made of empty hosts
 	Restore string // a backup's ID, or "latest"
 	Onto    string // the node to restore onto, "" leaves it to the configuration
 	// Targets are what the plan is to be about, nil for all of it: names of nodes,
@@ -45,7 +46,7 @@ type Request struct {
 
 // IsSet reports whether anything is asked for.
 func (w Request) IsSet() bool {
-	return w.CutOver || w.Backup || w.SkipBackup || w.Restore != "" || w.Onto != "" || len(w.Only)+len(w.Exclude)+len(w.Files) > 0 || len(w.Targets) > 0
+	return w.CutOver || w.Create || w.Backup || w.SkipBackup || w.Restore != "" || w.Onto != "" || len(w.Only)+len(w.Exclude)+len(w.Files) > 0 || len(w.Targets) > 0
 }
 
 // Check refuses parts of a request that do not go together, or not with a run without locks.
@@ -59,6 +60,9 @@ func (w Request) Check(noLock bool) error {
 	others := w
 	others.CutOver = false
 	switch {
+	case w.Create && (w.CutOver || w.Restore != "" || len(w.Targets) > 0 || noLock):
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-create can't be used with -restore, -cut-over, -target or -lock=false",
+			Detail: "It makes the whole swarm from empty hosts, with its first backup.", Remedy: "remove those flags, or remove -create"}
 	case w.CutOver && (others.IsSet() || noLock):
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-cut-over can't be used with -backup, -restore, -only, -exclude, -target or -lock=false",
 			Detail: "A cut-over moves all that is declared to move, through a backup of its own.", Remedy: "remove those flags"}

@@ -253,6 +253,7 @@ func (s *Session) Effects() effects.Options {
 	o := effects.Options{
 		Pool: s.pool, Nodes: map[string]effects.Node{}, Repositories: map[string]repository.Options{},
 		Manifests: &s.manifests, Salvage: s.newSalvage(s.cfg), Now: s.Now, ListenAddr: s.cfg.Cluster.ListenAddr, DataPathAddr: s.cfg.Cluster.DataPathAddr,
+		NewSwarm: effects.NewSwarm{DataPathPort: s.cfg.Cluster.DataPathPort, DefaultAddrPool: s.cfg.Cluster.DefaultAddrPool, SubnetSize: s.cfg.Cluster.DefaultAddrPoolMaskLength},
 		ConfiguredKey: func() (string, bool) {
 			key := s.cfg.Cluster.UnlockKey
 			if !key.Known() {

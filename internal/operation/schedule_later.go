@@ -24,7 +24,9 @@ func isBack(p *plan.Plan, err error) bool {
 	if !errors.As(err, &failure) || failure.Step == 0 {
 		return err == nil
 	}
-	return !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.ID >= failure.Step && (s.OfRecovery() || s.RestoresData()) })
+	return !slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+		return s.ID >= failure.Step && (s.OfRecovery() || s.RestoresData() || p.Creates())
+	})
 }
 
 // schedulesDue returns the schedules that a plan has announced. Those whose data are not all back are marked,
@@ -131,6 +133,9 @@ func unscheduled(recovery *plan.Plan, missing []string, cause, earlier error) di
 	servicesFail := errors.As(earlier, &failure) && slices.Contains([]string{diag.ServicesDown, diag.ApplicationsNotBack}, failure.Diag.Code)
 	if !servicesFail && slices.ContainsFunc(recovery.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices }) {
 		back = "The applications are back"
+	}
+	if recovery.Creates() {
+		back = "The swarm is created"
 	}
 	if len(missing) > 0 {
 		lack = "no scheduled backup runs for " + words.List(words.Quoted(missing))

@@ -31,6 +31,17 @@ type Repository struct {
 	Lost []Absence `json:"-"`
 }
 
+// WhyNotEmpty says why the repository has, or may have, backups of the cluster. It returns "" if it has none.
+func (r *Repository) WhyNotEmpty() string {
+	switch {
+	case r.Looked != Present:
+		return fmt.Sprintf("Repository %q can't be read, so it may have backups of this cluster.", r.Name)
+	case len(r.Backups) > 0:
+		return fmt.Sprintf("Repository %q has backups of this cluster, such as %s.", r.Name, r.Backups[0].ID)
+	}
+	return ""
+}
+
 // Usage is what the storage of a repository holds for one cluster.
 type Usage struct {
 	Bytes       int64

@@ -22,6 +22,9 @@ const ParentEpochLabel = "io.requeen.parent-epoch"
 // key has reached its place since: "ID rotated", then "ID delivered".
 const UnlockKeyLabel = "io.requeen.unlock-key"
 
+// CreatedLabel is the label of a swarm that apply -create has made. Its value is the cluster's name.
+const CreatedLabel = "io.requeen.created"
+
 // MovesLabel is the label on an entry of the list of nodes that names the declared
 // node which is to leave and to join again under a new ID: what the old entry has is
 // the new one's then, and the old one is removed.
@@ -52,6 +55,8 @@ type Swarm struct {
 	// KeyUndelivered is the recovery that made the unlock key anew and was cut
 	// before the key had reached its place, "" where none was.
 	KeyUndelivered string `json:"key_undelivered,omitempty"`
+	// CreatedAs is the name of the cluster for which apply -create has made the swarm, "" for any other swarm.
+	CreatedAs string `json:"created_as,omitempty"`
 	// Lock is the cluster's lock, nil where no run holds it. One whose holder has died
 	// stays until the next run takes it over: the time in it tells.
 	Lock *Lock `json:"lock,omitempty"`
@@ -97,6 +102,12 @@ type SwarmSettings struct {
 	DataPathPort              uint32   `json:"data_path_port,omitempty"`
 	DefaultAddrPool           []string `json:"default_addr_pool,omitempty"` // networks in CIDR form
 	DefaultAddrPoolMaskLength uint32   `json:"default_addr_pool_mask_length,omitempty"`
+}
+
+// DefaultSwarmSettings returns those of a new swarm, which are the same on 20.10 and 28.x.
+func DefaultSwarmSettings() *SwarmSettings {
+	return &SwarmSettings{TaskHistoryLimit: 5, CertExpiry: 90 * 24 * time.Hour, SnapshotInterval: 10000, LogEntriesForSlowFollowers: 500,
+		HeartbeatTick: 1, ElectionTick: 10, DispatcherHeartbeat: 5 * time.Second, DataPathPort: 4789}
 }
 
 // SwarmChange is what the swarm's spec is to have; nil stays as it is.

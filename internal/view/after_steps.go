@@ -28,6 +28,9 @@ func firstBackups(p *plan.Plan) string {
 	if len(p.FirstBackups) == 0 {
 		return ""
 	}
+	if p.Creates() {
+		return plain("Once all hosts have joined, the same apply backs up " + words.List(words.Quoted(p.FirstBackups)) + ".")
+	}
 	if p.Recovery == nil {
 		return plain("Once the data are back, the same apply backs up " + words.List(words.Quoted(p.FirstBackups)) + ".")
 	}

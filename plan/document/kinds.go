@@ -27,7 +27,7 @@ const (
 	Prepare    Kind = "prepare"     // a swarm directory of one manager is made and laid beside its place
 	Fence      Kind = "fence"       // an old manager is held, and its raft state set aside
 	Restore    Kind = "restore"     // the prepared directory takes its place, the old one is set aside
-	Init       Kind = "init"        // a new cluster is forced out of the directory
+	Init       Kind = "init"        // a new cluster is forced out of the directory, or made on an empty host
 	Join       Kind = "join"        // a host joins the swarm, with its certificates where it has them
 	RemoveNode Kind = "remove-node" // an entry whose host is gone, or has another ID, is removed
 	UpdateNode Kind = "update-node" // labels and availability are put back
@@ -37,7 +37,7 @@ const (
 	RotateUnlockKey  Kind = "rotate-unlock-key"  // the unlock key is made anew and goes where it is declared to
 	Check            Kind = "check"              // a command of the configuration says whether the swarm serves again
 
-	// Of the cluster's shape. Join, RemoveNode and UpdateNode are among them too,
+	// Of the cluster's shape. Init, Join, RemoveNode and UpdateNode are among them too,
 	// with neither Step.Recovery nor Step.Backup set.
 	Promote     Kind = "promote"      // a worker becomes a manager, and the leader sees it reachable
 	Demote      Kind = "demote"       // a manager becomes a worker, and is no voter any more
@@ -164,7 +164,7 @@ var kinds = map[Kind]kindRow{
 	Prepare:    {word: "prepare", purposes: forRecovery, quorum: true, unseen: true},
 	Fence:      {word: "fence", purposes: forRecovery, holds: true, quorum: true, replaces: true},
 	Restore:    {word: "restore", purposes: forRecovery, quorum: true, unseen: true, replaces: true},
-	Init:       {word: "init", purposes: forRecovery, quorum: true, replaces: true},
+	Init:       {word: "init", purposes: forAnyNode, quorum: true, replaces: true},
 	Join:       {word: "join", purposes: forAnyNode, quorum: true, throughSwarm: true, replaces: true}, // a worker is no part of the quorum
 	RemoveNode: {word: "remove", purposes: forAnyNode, throughSwarm: true},
 	UpdateNode: {word: "update", purposes: forAnyNode, throughSwarm: true, unseen: true},
@@ -338,6 +338,11 @@ func (p *Plan) KeepsSwarm(intended []int) bool {
 	return p.Recovery != nil && p.Recovery.Asked && p.Replaced(intended) && !slices.ContainsFunc(p.Steps, func(s Step) bool {
 		return s.OfRecovery() && (s.Kind == Restore || s.Kind == Init) && slices.Contains(intended, s.ID)
 	})
+}
+
+// Creates reports whether the plan makes a new swarm of empty hosts. It has no SwarmID then.
+func (p *Plan) Creates() bool {
+	return len(p.Steps) > 0 && p.Steps[0].Kind == Init && !p.Steps[0].OfRecovery()
 }
 
 // Opened tells whether a recovery or restore of data is the plan's own, and not one that

@@ -17,6 +17,12 @@ func (s *Simulation) shape(step document.Step) error {
 	wrong := func(format string, args ...any) error {
 		return fmt.Errorf("step %d: %s", step.ID, fmt.Sprintf(format, args...))
 	}
+	if step.Kind == document.Init {
+		s.order = nil // the declared managers
+		s.enter("?"+step.Node, step.Node)
+		s.leader["?"+step.Node] = true
+		return nil
+	}
 	if s.Margin().Spare < 0 {
 		return wrong("a %s needs a swarm that answers, and none has a quorum", step.Kind)
 	}

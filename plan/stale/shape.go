@@ -95,7 +95,7 @@ func (c *comparison) identities(f document.HostPrint) []hostIdentity {
 		var next hostIdentity
 		switch s.Kind {
 		case document.Leave:
-		case document.Join:
+		case document.Join, document.Init:
 			next = hostIdentity{clusterID: c.plan.SwarmID, new: true}
 		default:
 			continue
@@ -115,7 +115,7 @@ func (c *comparison) identities(f document.HostPrint) []hostIdentity {
 // changes an entry of the swarm's list does not.
 func (c *comparison) needsHost(name string) bool {
 	for _, s := range c.steps[name] {
-		if !c.ran(s) && (!s.Shapes() || s.Kind == document.Join || s.Kind == document.Leave || s.BringsBack()) {
+		if !c.ran(s) && (!s.Shapes() || s.Kind == document.Init || s.Kind == document.Join || s.Kind == document.Leave || s.BringsBack()) {
 			return true
 		}
 	}
@@ -145,6 +145,21 @@ func (c *comparison) entries() {
 			c.add(EntryGone, f.Name, "The swarm does not list %s (node %s) any more", name, f.NodeID)
 		case f.Down && !m.Lost():
 			c.add(EntryBack, f.Name, "%s (node %s) was down and is %s now, but the plan removes it as gone", name, f.NodeID, m.Status)
+		}
+	}
+}
+
+// creation compares what a plan that makes a new swarm rests on: at first that no backup is there, then that swarm.
+func (c *comparison) creation() {
+	switch {
+	case !c.plan.Creates() || c.st.Swarm != nil:
+	case c.ran(c.plan.Steps[0]):
+		c.add(SwarmGone, "", "No manager answers for the new swarm any more")
+	default:
+		for _, r := range c.st.Repositories {
+			if why := r.WhyNotEmpty(); why != "" {
+				c.add(RepositoryGone, "", "%s", why)
+			}
 		}
 	}
 }

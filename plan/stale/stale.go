@@ -84,6 +84,7 @@ func Changes(p *document.Plan, st *state.State, done Done) []Change {
 		return c.changes
 	}
 	c.expired()
+	c.creation()
 	c.swarm()
 	c.voters()
 	c.entries()

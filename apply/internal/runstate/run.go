@@ -62,7 +62,20 @@ func (r *Run) ObserveBy(ctx context.Context, observe func(context.Context) (*sta
 	if st.Swarm != nil {
 		r.Answered = st.Swarm
 	}
+	r.learnSwarmID()
 	return nil
+}
+
+// learnSwarmID gives the run's copy of a plan the ID of the swarm that its first step has made.
+func (r *Run) learnSwarmID() {
+	if !r.Plan.Creates() || r.Plan.SwarmID != "" {
+		return
+	}
+	if first := r.Plan.Steps[0]; r.Journal.Intended(first.ID) || r.ranBefore {
+		known, h := *r.Plan, r.Host(first.Node)
+		known.SwarmID = h.SwarmID()
+		r.Plan = &known
+	}
 }
 
 // Host returns a node's host as it was observed last, or an empty one.

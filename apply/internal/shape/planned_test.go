@@ -128,7 +128,7 @@ var wishes = []wish{
 
 func planShape(t *testing.T, w *applytest.World, x wish) *plan.Plan {
 	t.Helper()
-	p, err := plan.Build(plan.Input{Config: runtest.Declared(w, x.declare), State: w.State(), Now: w.Clock.Now()})
+	p, err := plan.Build(plan.Input{Config: runtest.Declared(w, x.declare), State: w.State(), Now: w.Clock.Now(), Create: x.name == "create"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,6 +51,7 @@ func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 // cut anywhere is gone on with by what is there.
 func (r *Room) AddKinds(table step.Table) {
 	step.Add(table, plan.ForShape, r.newTask, map[plan.Kind]kind{
+		plan.Init:          shapeKind(saysFirst, createSwarmKind),
 		plan.Join:          shapeKind(saysRole, addingManager(joinNodeKind)),
 		plan.Promote:       shapeKind(saysEntry, addingManager(promoteKind)),
 		plan.Demote:        shapeKind(saysEntry, demoteKind),
@@ -202,6 +203,7 @@ type payload struct {
 
 var (
 	saysEntry   = payload{"which entry it is for", func(s plan.Step) bool { return s.Entry != "" || s.NodeID != "" }}
+	saysFirst   = payload{"on which host the plan begins", func(s plan.Step) bool { return s.Node != "" && s.ID == 1 }}
 	saysLeaving = payload{"which host leaves", func(s plan.Step) bool { return s.Node != "" && saysEntry.said(s) }}
 	saysComing  = payload{"which node comes back", func(s plan.Step) bool { return s.Node != "" && s.NodeID != "" }}
 	saysChange  = payload{"what is to change of which node", func(s plan.Step) bool { return s.Change != nil && (s.Entry != "" || s.Node != "") }}

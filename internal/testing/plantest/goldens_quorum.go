@@ -42,7 +42,7 @@ func stalledFor(d time.Duration, behind ...string) func(*state.State) {
 func newManagerCases() []Golden {
 	return []Golden{
 		reshaped(1, "snapshot-large", "The quorum depends on a manager that may not get the snapshot in time.", snapshotOf(60_000_000, "20.10.24")).
-			declare("m2", "10.0.0.12", "manager", "").declare("m3", "10.0.0.13", "manager", "").want("join m2, join m3", "RQ103", "RQ147"),
+			declare("m2", "10.0.0.12", "manager", "").declare("m3", "10.0.0.13", "manager", "").want("join m2, join m3", "RQ148", "RQ103", "RQ147"),
 		reshaped(1, "snapshot-newer-engine", "A newer engine has more time for the same snapshot.", snapshotOf(60_000_000, "28.5.2")).
 			as("w1", "manager").want("promote w1", "RQ103"),
 		reshaped(3, "snapshot-spare", "The quorum does not depend on a fourth manager.", snapshotOf(900_000_000, "20.10.24")).

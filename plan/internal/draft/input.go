@@ -17,6 +17,8 @@ type Input struct {
 	Zone        *time.Location
 	ToolVersion string
 	Backup      bool // every backup is asked for, whatever the age of the newest
+	// Create makes the declared swarm of empty hosts (-create). It changes no plan for the swarm that it has made.
+	Create bool
 	// Made are the backup blocks whose backup was asked for and is there already, since an interrupted
 	// run with the same request was finished.
 	Made []string

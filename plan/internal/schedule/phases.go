@@ -33,7 +33,7 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, res
 	return &Planner{d, finder, checks, restores, r}
 }
 
-// AnnounceWithFirstBackups lists the backups and schedules that follow a restore from the repositories' past.
+// AnnounceWithFirstBackups lists the backups and schedules that follow a new swarm, or a restore from the repositories' past.
 func (p *Planner) AnnounceWithFirstBackups() {
 	if !p.defersSchedules() {
 		return
@@ -47,16 +47,24 @@ func (p *Planner) AnnounceWithFirstBackups() {
 	p.PlanSchedules()
 }
 
+// occasion is what the first backups and the schedules follow.
+func (p *Planner) occasion() string {
+	if p.Plan.Creates() {
+		return "creation"
+	}
+	return "recovery"
+}
+
 // loginLacks names the logins that the backups after a recovery need. The recovery needs none: what a host can't
 // read itself comes through requeen.
 func (p *Planner) loginLacks() {
 	for _, l := range p.In.Here.LoginLacks {
-		u := cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the recovery", l.Backup)}, Node: l.Node, Remedy: l.Remedy}
+		u := cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", l.Backup, p.occasion())}, Node: l.Node, Remedy: l.Remedy}
 		consequence := "its schedule can't store backups"
 		if l.IsDirect {
-			u.Code, u.About.Value, consequence = diag.RepositoryUnusable, fmt.Sprintf("make backup %q after the recovery", l.Backup), "the data of "+l.Node+" can't be backed up"
+			u.Code, u.About.Value, consequence = diag.RepositoryUnusable, fmt.Sprintf("make backup %q after the %s", l.Backup, p.occasion()), "the data of "+l.Node+" can't be backed up"
 		}
-		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s A recovery works all the same, but then %s.", l.Node, l.Repository, words.Sentence(l.Reason), consequence)
+		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s A %s works all the same, but then %s.", l.Node, l.Repository, words.Sentence(l.Reason), p.occasion(), consequence)
 		p.Unmet(u)
 	}
 }
@@ -78,8 +86,8 @@ func (p *Planner) ReportLacks() {
 			return slices.Contains(b.Schedule.Environment, name) || lacksURL && slices.Contains(p.Cluster.Declared.Outside.Environment, name)
 		})
 		if len(unset) > 0 {
-			p.Unmet(cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the recovery", b.Name)}, Node: b.Schedule.On,
-				Reason: fmt.Sprintf("%s %s not set here. A recovery works all the same, but then fails to install the schedule.", words.List(unset), words.Plural(len(unset), "is", "are")),
+			p.Unmet(cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", b.Name, p.occasion())}, Node: b.Schedule.On,
+				Reason: fmt.Sprintf("%s %s not set here. A %s works all the same, but then fails to install the schedule.", words.List(unset), words.Plural(len(unset), "is", "are"), p.occasion()),
 				Remedy: fmt.Sprintf("Set %s in the environment, then plan again.", words.List(unset))})
 		}
 	}
@@ -93,7 +101,7 @@ func (p *Planner) PlanSchedules() {
 	case p.Partial() || p.In.Prune:
 	case p.defersSchedules():
 		p.announceSchedules()
-		if p.Plan.Recovery.MakesCluster() {
+		if p.Plan.Recovery.MakesCluster() || p.Plan.Creates() {
 			p.ReportLacks()
 		}
 	case !p.In.NoLock && p.In.Restore == "":
@@ -115,7 +123,7 @@ func (p *Planner) Summary() string {
 // defersSchedules reports whether the plan brings the swarm or data back. Its schedules follow in a plan of their
 // own: a timer that started earlier would back up what is half restored, or get in the way of the first backup.
 func (p *Planner) defersSchedules() bool {
-	return p.Plan.Recovery != nil || len(p.Plan.FirstBackups) > 0 || slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
+	return p.Plan.Recovery != nil || p.Plan.Creates() || len(p.Plan.FirstBackups) > 0 || slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
 }
 
 // announceSchedules lists the schedules that follow the steps, so that they are reviewed with them.

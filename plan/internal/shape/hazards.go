@@ -43,11 +43,37 @@ func (p *Planner) SpareHazard(s document.Step) {
 	}
 	switch {
 	case m == before || m.Spare > 0:
+	case p.Plan.Creates() && m.Managers < len(p.Cluster.Managers()): // nothing runs yet
 	case m.Managers == 1:
 		p.Hazard(diag.SingleManager, s.ID, s.Node, "After this step the swarm has only one manager. If its host dies, only the backups are left")
 	case before.Spare == 0 && m.Managers < before.Managers: // one that was down goes: it was so before
 	default:
 		p.Hazard(diag.NoSpareManager, s.ID, s.Node, "After this step %d of %d managers are up, which is just enough. If one more fails, nothing can be deployed until it is back", m.Up, m.Managers)
+	}
+}
+
+// VersionHazard names the nodes that join with another release of the engine than a manager has.
+func (p *Planner) VersionHazard() {
+	var managers, others []string
+	for _, v := range p.Cluster.Voters {
+		if v.Entry != nil && v.Up && v.Entry.EngineVersion != "" {
+			managers = lists.AppendNew(managers, state.EngineRelease(v.Entry.EngineVersion))
+		}
+	}
+	for _, s := range p.Plan.Steps {
+		if s.Kind != document.Init && s.Kind != document.Join {
+			continue
+		}
+		switch release := state.EngineRelease(p.Cluster.Node(s.Node).Host.Engine.Version); {
+		case release == "":
+		case s.Kind == document.Init:
+			managers = []string{release}
+		case slices.ContainsFunc(managers, func(other string) bool { return other != release }):
+			others = append(others, s.Node+" with Docker "+release)
+		}
+	}
+	if len(others) > 0 {
+		p.Hazard(diag.EngineDiffers, 0, "", "The swarm is managed with Docker %s, and is joined by %s", words.List(managers), words.Some(others))
 	}
 }
 

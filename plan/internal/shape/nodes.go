@@ -44,9 +44,14 @@ func (s *shaping) join(n *cluster.Node, why string, old []*state.SwarmNode) {
 	s.on(n, document.Step{Kind: document.Join, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
 		Join: &joins},
 		"%s. It joins at %s %s", why, n.Declared.Address, end)
+	s.updateNewEntry(n, change)
+}
+
+// updateNewEntry plans the labels and the availability of a host that has just come into the swarm.
+func (s *shaping) updateNewEntry(n *cluster.Node, change document.NodeChange) {
 	until := s.markNew(n, &change)
 	if what := changeWords(change); what != "" {
-		s.on(n, document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &change}, "Gives %s %s%s", name, what, until)
+		s.on(n, document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &change}, "Gives %s %s%s", n.Declared.Name, what, until)
 	}
 }
 

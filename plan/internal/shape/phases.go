@@ -68,12 +68,16 @@ type shaping struct {
 	news    []newcomer // nodes over which services are to be spread
 }
 
+func (p *Planner) newShaping() *shaping {
+	return &shaping{Planner: p, reached: map[cluster.Goal]bool{}, refused: map[cluster.Goal]cluster.Unmet{}, left: map[string]bool{}}
+}
+
 // PlanShape plans the steps that bring the swarm to its declared shape, and names what
 // none of them reaches. Backups that are due come before: what was is then kept
 // somewhere, should a change turn out to be a mistake; and a backup's manager is
 // chosen among those that were looked at, which no host that joins has been.
 func (p *Planner) PlanShape() {
-	s := &shaping{Planner: p, reached: map[cluster.Goal]bool{}, refused: map[cluster.Goal]cluster.Unmet{}, left: map[string]bool{}}
+	s := p.newShaping()
 	wait := p.shapeWaits()
 	p.isShaped = true
 	if refusals := p.restraints.refusals; len(refusals) > 0 {
@@ -109,7 +113,7 @@ func (p *Planner) PlanShape() {
 func (s *shaping) steps() {
 	s.findDrops()
 	s.findMoves()
-	s.updateSwarm()
+	s.updateSwarm(s.Cluster, s.Cluster.Through())
 	s.demoteDead()
 	s.restores.Refill.FillSteps()
 	s.tieServices()
@@ -216,7 +220,7 @@ func (p *Planner) Summary() string {
 		seen[name] = true
 	}
 	flush()
-	if len(parts) == 0 {
+	if len(parts) == 0 || p.Plan.Creates() {
 		return ""
 	}
 	return "changes to the cluster: " + strings.Join(parts, ", ")

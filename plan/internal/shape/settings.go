@@ -26,7 +26,7 @@ type newcomer struct {
 // markNew marks a node that joins and takes tasks, so that a plan that is made after a cut
 // knows that services are still to be spread over it.
 func (s *shaping) markNew(n *cluster.Node, change *document.NodeChange) (until string) {
-	if len(s.Cluster.Declared.Cluster.Rebalance) == 0 || change.Availability != "" {
+	if len(s.Cluster.Declared.Cluster.Rebalance) == 0 || change.Availability != "" || s.Plan.Creates() {
 		return ""
 	}
 	s.news = append(s.news, newcomer{n, true, cluster.Unmarked(change.Labels)})
@@ -100,9 +100,9 @@ func (s *shaping) rebalance() {
 
 // updateSwarm plans the swarm's settings and auto-lock in one step, first of all: a
 // manager that joins later is sealed from its first start.
-func (s *shaping) updateSwarm() {
-	c, parts, goals := swarmChange(s.Cluster)
-	if u := tooFewTicks(s.Cluster); u != nil {
+func (s *shaping) updateSwarm(now *cluster.Cluster, via *cluster.Node) {
+	c, parts, goals := swarmChange(now)
+	if u := tooFewTicks(now); u != nil {
 		s.refuse(cluster.GoalSettings, "", *u)
 		c, parts, goals = document.SwarmChange{Autolock: c.Autolock}, nil, nil
 		if on := c.Autolock; on != nil {
@@ -112,7 +112,6 @@ func (s *shaping) updateSwarm() {
 	if len(parts) == 0 || !s.WantsNode("") {
 		return
 	}
-	via := s.Cluster.Through()
 	if via == nil {
 		for _, goal := range goals {
 			s.refuse(goal, "", cluster.Unmet{Code: diag.SwarmDiffers,

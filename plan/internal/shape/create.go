@@ -1,0 +1,105 @@
+package shape
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/hosts"
+)
+
+// ReportUnfitForCreation says all that is in the way of a new swarm. Above all, the cluster must never have had one.
+func (p *Planner) ReportUnfitForCreation() {
+	report := func(node string, u *cluster.Unmet) {
+		if u != nil {
+			u.About, u.Node = cluster.Goal{Value: "create the swarm"}, node
+			p.Unmet(*u)
+		}
+	}
+	if swarm := p.Cluster.Observed.Swarm; swarm != nil {
+		report("", notNew("The hosts are in a swarm that -create has not made for this cluster"+cluster.BegunWords(p.Cluster.Observed)+".",
+			"Correct the addresses. Or, to continue with that swarm, leave out -create."))
+		return
+	}
+	for _, r := range p.Cluster.Observed.Repositories {
+		if why := r.WhyNotEmpty(); r.Looked != state.Present {
+			report("", notNew(why+" "+words.Sentence(cluster.ProblemText(r.Problem)), "Make it readable, then plan again."))
+		} else if why != "" {
+			report("", notNew(why, "To start from nothing, give the cluster block another name. To recover the swarm, leave out -create."))
+		}
+	}
+	for _, n := range slices.Concat(p.Cluster.Managers(), p.Cluster.Workers()) {
+		report(n.Declared.Name, cmp.Or(whyNotEmpty(n), hosts.Unjoinable(p.Cluster, n)))
+	}
+	declared := p.Cluster.Declared.Cluster
+	if declared.ID != "" {
+		report("", notNew("cluster.id names the swarm "+declared.ID+", and a new swarm gets another ID.", "Remove id from the cluster block, then plan again."))
+	}
+	if to, lacking := p.hosts.KeyTo(); declared.Autolock != nil && *declared.Autolock && to == nil {
+		report("", notNew("Auto-lock is declared, but the new unlock key would be saved nowhere, because "+lacking+".",
+			"Add recovery { unlock_key_to } with a command, or with a file if a repository has recipients. Then plan again."))
+	}
+	report("", tooFewTicks(p.asCreated()))
+}
+
+func notNew(reason, remedy string) *cluster.Unmet {
+	return &cluster.Unmet{Code: diag.NotCreated, Reason: reason, Remedy: remedy}
+}
+
+// whyNotEmpty says why a host has, or may have, something of a swarm. It returns nil for an empty one.
+func whyNotEmpty(n *cluster.Node) *cluster.Unmet {
+	name, h := n.Declared.Name, n.Host
+	const otherwise = "Leave out -create to continue with that swarm."
+	for _, aside := range h.SetAsides {
+		if aside.HasRaft {
+			return notNew(fmt.Sprintf("%s has the state of a swarm in %s.", name, aside.Path), "If it is not needed, delete it. Then plan again.")
+		}
+	}
+	switch d := h.SwarmDir; {
+	case n.FencedBy() != "":
+		return notNew(fmt.Sprintf("Recovery %s is not finished on %s.", n.FencedBy(), name), otherwise)
+	case n.Fresh():
+		return nil
+	case h.Engine.InSwarm() || d.Presence == state.Present && !d.Bare():
+		return notNew(name+" has the state of a swarm.", fmt.Sprintf("%s If it is not needed, type on %s: docker swarm leave --force", otherwise, name))
+	}
+	return notNew(words.Sentence(n.Briefly())+" So it is not known to be empty.", "Every declared host must answer, with Docker running. Fix that, then plan again.")
+}
+
+// asCreated returns the cluster with the settings that its swarm has right after the init.
+func (p *Planner) asCreated() *cluster.Cluster {
+	return &cluster.Cluster{Declared: p.Cluster.Declared, Observed: &state.State{Swarm: &state.Swarm{Settings: state.DefaultSwarmSettings()}}}
+}
+
+// PlanCreation plans a new swarm on the first manager. The other steps are those that shape any swarm, so an
+// ordinary plan can continue after each of them.
+func (p *Planner) PlanCreation() {
+	s, first, declared := p.newShaping(), p.Cluster.Managers()[0], p.Cluster.Declared.Cluster
+	pool := "Docker's default address pool"
+	if len(declared.DefaultAddrPool) > 0 {
+		pool = "the address pool " + words.List(declared.DefaultAddrPool)
+	}
+	s.on(first, document.Step{Kind: document.Init, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout)},
+		"All hosts are empty, and no repository has a backup of this cluster. Creates a new swarm on %s, at %s, with %s", first.Declared.Name, first.Declared.Address, pool)
+	s.updateSwarm(p.asCreated(), first)
+	s.updateNewEntry(first, inherited(first, nil))
+	for _, n := range p.hosts.EmptyHosts() {
+		if n != first {
+			s.join(n, n.Declared.Name+" is not in the swarm yet", nil)
+		}
+	}
+}
+
+// CreationSummary counts the nodes of a new swarm. It returns "" for a plan that makes none.
+func (p *Planner) CreationSummary() string {
+	if !p.Plan.Creates() {
+		return ""
+	}
+	return fmt.Sprintf("a new swarm of %s and %s", words.Count(len(p.Cluster.Managers()), "manager", "managers"), words.Count(len(p.Cluster.Workers()), "worker", "workers"))
+}
