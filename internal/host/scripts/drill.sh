@@ -3,6 +3,7 @@
 # SERVICE BYTES UNIT-SCRIPT.
 bytes=$2 script=$3
 need systemctl systemd-run mount tar dd timeout readlink
+spare_units
 
 # What the engine writes is in memory: its log takes no room before it is written to.
 needed=$((3 * bytes + 300000000))

@@ -4,6 +4,7 @@
 script=$1 backup=$2 source=$3 bytes=$4 files=$5 seconds=$6
 shift 6
 need systemctl systemd-run tar dd tail df readlink timeout unshare setpriv
+spare_units
 case $(tar --version 2>/dev/null) in *'GNU tar'*) ;; *) refuse 105 "GNU tar is not installed: another does not keep extended attributes" ;; esac
 # Whoever else writes to that disk lives on, and so does a command that needs room of its own.
 need_room /var/tmp $((bytes + bytes / 4 + 500000000)) "$files"

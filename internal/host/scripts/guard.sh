@@ -120,6 +120,7 @@ lock_host() {
 		[ "${l##*/}" = "$n" ] || rm -f "$l"
 	done
 	guard_format
+	spare_units
 }
 
 need_room() { # DIR BYTES FILES

@@ -3,6 +3,7 @@
 place=$2 bytes=$3 script=$4
 shift 4
 need systemctl systemd-run unshare nsenter mount umount pivot_root mkfs.ext4 truncate timeout
+spare_units
 ! running requeen-sandbox.service || refuse 117 "another drill runs on the host"
 [ -e /dev/loop-control ] || refuse 117 "the host has no loop devices, as is usual in LXC, and a drill needs one for its disk"
 

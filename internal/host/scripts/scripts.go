@@ -12,7 +12,7 @@ var files embed.FS
 
 var (
 	// What scripts begin with.
-	Guard   = Join("first_line", "unit_directory", "sync", "guard")
+	Guard   = Join("first_line", "unit_directory", "sync", "needrestart", "guard")
 	Sync    = Join("sync")
 	List    = Join("first_line", "list")
 	Surgery = Guard + Join("mounts") + surgery
