@@ -233,7 +233,7 @@ func (l *loader) readText(path string) (string, error) {
 	if data = savedtext.Lines(data); invalidUTF8(data) >= 0 {
 		return "", errors.New(path + notText)
 	}
-	l.found(full)
+	l.found(full, data)
 	return string(data), nil
 }
 

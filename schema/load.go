@@ -53,8 +53,9 @@ type loader struct {
 	recoveryAt   recoveryPlaces
 	clusterAt    clusterPlaces
 
-	environmentAsked, filesFound, filesUnneeded []string // see Outside
-	unneeded                                    int      // what is being read is needed to restore alone
+	environmentAsked, filesUnneeded []string // see Outside
+	filesFound                      []File
+	unneeded                        int // what is being read is needed to restore alone
 
 	secrets  []string
 	shown    map[string]bool // texts that nonsensitive() let through

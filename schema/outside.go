@@ -8,8 +8,8 @@ import (
 )
 
 // Outside is what a configuration was read from beside its own files: whoever reads it
-// on another machine needs the same there. Only names are told; the values may be
-// secret.
+// on another machine needs the same there. Of what may be secret it has only
+// the names.
 type Outside struct {
 	// Environment are the names of the variables that env() asked for, set or not,
 	// sorted. Those that only an identity or the unlock key is read from are not among
@@ -21,6 +21,8 @@ type Outside struct {
 	// Unneeded are likewise those that only an identity or the unlock key is read from.
 	// They have to be there, and may be empty.
 	Unneeded []string
+	// Public are those of Files that are no secret, with their texts.
+	Public []File `json:"-"`
 	// VarFiles are the variable files that were named by -var-file.
 	VarFiles []string
 }
@@ -33,17 +35,28 @@ func (l *loader) asked(name string) {
 }
 
 // found notes a file whose text the configuration is made from.
-func (l *loader) found(path string) {
+func (l *loader) found(path string, text []byte) {
 	if l.unneeded > 0 {
 		l.filesUnneeded = append(l.filesUnneeded, path)
 		return
 	}
-	l.filesFound = append(l.filesFound, path)
+	l.filesFound = append(l.filesFound, File{Name: path, Bytes: text})
 }
 
 // outsideOf is what was noted.
 func (l *loader) outsideOf() Outside {
-	o := Outside{Environment: lists.Set(l.environmentAsked), Files: l.inside(l.filesFound), Unneeded: l.inside(l.filesUnneeded)}
+	o := Outside{Environment: lists.Set(l.environmentAsked), Unneeded: l.inside(l.filesUnneeded)}
+	texts := map[string][]byte{}
+	for _, f := range l.filesFound {
+		for _, name := range l.inside([]string{f.Name}) {
+			texts[name] = f.Bytes
+		}
+	}
+	for _, name := range keysOf(texts) {
+		if o.Files = append(o.Files, name); l.isPublic(string(texts[name])) {
+			o.Public = append(o.Public, File{Name: name, Bytes: texts[name]})
+		}
+	}
 	o.Unneeded = slices.DeleteFunc(o.Unneeded, func(name string) bool { return slices.Contains(o.Files, name) })
 	for _, in := range l.inputs {
 		if in.File != "" {

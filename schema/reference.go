@@ -172,6 +172,7 @@ Values from ` + "`env()`, `file()`, `fileexists()`, `sensitive()`" + ` or a vari
 that you make from them. Only attributes with "May be sensitive" above accept them. All others refuse them, because
 they would be shown. If you write a private key or a token into one of those, you get a warning.
 ` + "`nonsensitive(value)`" + ` says that a value is no secret. It then becomes a part of the configuration's digest.
+Backups keep a file whose whole text or decoded JSON passes through it, unless the file holds a key or a sensitive output of Terraform.
 `
 
 const referenceLimits = `

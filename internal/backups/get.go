@@ -14,7 +14,6 @@ import (
 	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
@@ -64,9 +63,9 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 			return err
 		}
 	}
-	files, err := storedConfig(ctx, repo, b)
+	stored, err := storedConfig(ctx, repo, b)
 	if errors.Is(err, repoerr.ErrDigest) {
-		b, files, err = s.olderConfig(ctx, repo, b, err)
+		b, stored, err = s.olderConfig(ctx, repo, b, err)
 	}
 	if opts.URL != "" && opts.Identity == "" && errors.Is(err, repoerr.ErrNoIdentity) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " is encrypted, and there is no key",
@@ -75,6 +74,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 	if err != nil {
 		return err
 	}
+	files, missing := schema.SplitStored(stored)
 	changes, err := relocate(files, opts)
 	if err != nil {
 		return err
@@ -85,10 +85,11 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 	}
 	if s.JSON {
 		return terminal.WriteLines(s.Out, struct {
-			ID    string   `json:"id"`
-			Out   string   `json:"out"`
-			Files []string `json:"files"`
-		}{b.ID, opts.Out, names})
+			ID      string   `json:"id"`
+			Out     string   `json:"out"`
+			Files   []string `json:"files"`
+			Missing []string `json:"missing,omitempty"`
+		}{b.ID, opts.Out, names, missing})
 	}
 	fmt.Fprintf(s.Out, "Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.ShownText(b.Cluster), opts.Out)
 	for _, name := range names {
@@ -96,6 +97,12 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 	}
 	for _, change := range changes {
 		_, _ = fmt.Fprintln(s.Out, terminal.ShownText(change))
+	}
+	if len(missing) > 0 {
+		s.Printf("The configuration also reads these files, which the backup lacks. Put them there first:\n")
+	}
+	for _, name := range missing {
+		s.Printf("  %s\n", terminal.ShownText(name))
 	}
 	s.showNextAfterGet(opts)
 	return nil
@@ -132,7 +139,7 @@ func withOtherOut(arguments []string, out string) []string {
 }
 
 // olderConfig returns the newest readable configuration before that of a damaged backup, or else the failure.
-func (s *Commands) olderConfig(ctx context.Context, repo *repository.Repository, damaged state.Backup, failure error) (state.Backup, []archive.File, error) {
+func (s *Commands) olderConfig(ctx context.Context, repo *repository.Repository, damaged state.Backup, failure error) (state.Backup, []schema.File, error) {
 	list, err := repo.List(ctx)
 	for _, b := range lineage.PastOf(damaged, list) {
 		isEarlier := b.SwarmID == damaged.SwarmID && b.TakenAt.Before(damaged.TakenAt)
@@ -149,19 +156,14 @@ func (s *Commands) olderConfig(ctx context.Context, repo *repository.Repository,
 }
 
 // relocate writes the options into the files, and returns a sentence for each change.
-func relocate(files []archive.File, opts GetOptions) ([]string, error) {
+func relocate(files []schema.File, opts GetOptions) ([]string, error) {
 	to := schema.Relocation{URL: opts.URL, Hosts: opts.Hosts}
 	if info, err := os.Stat(opts.Identity); err == nil && info.Mode().IsRegular() { // a pipe can't be read again
 		if to.Identity, err = filepath.Abs(opts.Identity); err != nil {
 			return nil, err
 		}
 	}
-	sources := lists.Map(files, func(f archive.File) schema.File { return schema.File{Name: f.Name, Bytes: f.Data} })
-	changes, err := to.Rewrite(sources)
-	for i := range files {
-		files[i].Data = sources[i].Bytes
-	}
-	return changes, err
+	return to.Rewrite(files)
 }
 
 // unverified warns of a backup whose signature nobody compares, and refuses the newest
@@ -246,7 +248,7 @@ func holdsConfig(b state.Backup) bool {
 }
 
 // storedConfig reads the archive to its end, where its digest is compared.
-func storedConfig(ctx context.Context, repo *repository.Repository, b state.Backup) ([]archive.File, error) {
+func storedConfig(ctx context.Context, repo *repository.Repository, b state.Backup) ([]schema.File, error) {
 	stream, err := repo.OpenObject(ctx, b.ID, "config.tar")
 	if err != nil {
 		return nil, err
@@ -258,7 +260,7 @@ func storedConfig(ctx context.Context, repo *repository.Repository, b state.Back
 	return files, nil
 }
 
-func writeConfig(files []archive.File, out string) (names []string, err error) {
+func writeConfig(files []schema.File, out string) (names []string, err error) {
 	if err := os.MkdirAll(out, 0o700); err != nil {
 		return nil, err
 	}
@@ -277,7 +279,7 @@ func writeConfig(files []archive.File, out string) (names []string, err error) {
 }
 
 // writeConfigFile writes a file that is not there yet.
-func writeConfigFile(root *os.Root, f archive.File) error {
+func writeConfigFile(root *os.Root, f schema.File) error {
 	name := filepath.FromSlash(f.Name)
 	if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return err
@@ -286,23 +288,24 @@ func writeConfigFile(root *os.Root, f archive.File) error {
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(f.Data)
+	_, err = file.Write(f.Bytes)
 	return errors.Join(err, file.Sync(), file.Close(), atomicfile.SyncName(file.Name()))
 }
 
 // readConfig gives the files under their own names. Names that lead out of the
 // directory are refused.
-func readConfig(r io.Reader) ([]archive.File, error) {
+func readConfig(r io.Reader) ([]schema.File, error) {
 	files, err := archive.ReadTar(r)
 	if err != nil {
 		return nil, err
 	}
-	for i, f := range files {
+	var config []schema.File
+	for _, f := range files {
 		name, below := strings.CutPrefix(f.Name, "config/")
 		if !below || !filepath.IsLocal(filepath.FromSlash(name)) {
 			return nil, fmt.Errorf("%q is not a configuration file", f.Name)
 		}
-		files[i].Name = name
+		config = append(config, schema.File{Name: name, Bytes: f.Data})
 	}
-	return files, nil
+	return config, nil
 }

@@ -38,7 +38,8 @@ With fewer hosts than before, name the node that takes a lost one's place and ge
 data: -host w1=m1.
 
 Values from the environment or from -var are in no backup. Files of -var-file from other
-directories are in outside/.
+directories are in outside/. A file that file() reads is in the backup if nonsensitive()
+covers all of it and it holds no key. requeen names the other ones.
 
 To restore the swarm itself: requeen plan -restore=latest`,
 		Example: `  requeen backup get -config -out prod -url file:///mnt/nas/swarm-backups -identity requeen-identity.txt

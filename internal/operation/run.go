@@ -284,7 +284,7 @@ func (s *Session) Effects() effects.Options {
 	}
 	o.Isolated = s.drilled != nil
 	o.WithheldKey = schema.WithheldUnlockKey
-	for _, file := range s.cfg.Files {
+	for _, file := range s.cfg.StoredFiles() {
 		o.Files = append(o.Files, effects.File{Name: file.Name, Bytes: file.Bytes})
 	}
 	return o
