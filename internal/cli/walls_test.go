@@ -99,6 +99,7 @@ var walls = map[string]struct {
 	"internal/adopt":            {[]string{"schema", "internal/state", "internal/diag", "internal/words"}, "observation to configuration: pure, and knows no plan"},
 	"internal/testing/pages":    {nil, "reads the Markdown of this repository, for tests"},
 	"internal/testing/runtest":  {[]string{"apply", "apply/applytest", "apply/journal", "internal/state", "plan", "plan/document", "schema"}, "what the tests of apply and of its rooms share"},
+	"internal/testing/sshdtest": {nil, "runs OpenSSH's server for tests"},
 	"internal/testing/seed":     {nil, "the seed of what tests draw"},
 	"internal/testing/released": {nil, "tests alone: what a release exported stays"},
 	"internal/lab/bench":        {[]string{"internal/lab", "internal/lab/objectstore", "internal/repository/layout", "internal/state"}, "measures the built program from outside; of ours it uses only the format of manifests"},

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -83,6 +84,9 @@ func (c *Cluster) ByHand() string {
 	}
 	if bare := lists.Filter(c.Nodes, func(n *Node) bool { return LacksDocker(&n.Host) }); c.Condition.Name == Unknown && slices.ContainsFunc(bare, (*Node).IsManager) {
 		return fmt.Sprintf("Install Docker on %s, and don't run docker swarm init. Then plan again.", Names(bare))
+	}
+	if hidden := lists.Filter(c.Managers(), (*Node).jumpHostFails); c.Condition.Name == Unknown && len(hidden) > 0 {
+		return fmt.Sprintf("%s may be running. Fix the jump host, then plan again. If it is gone for good: requeen explain %s", Names(hidden), diag.JumpHostFails)
 	}
 	if alive := c.namedAlive(); c.Condition.Name == Unknown && len(alive) > 0 {
 		return fmt.Sprintf("recovery { assume_dead } names %s, but an ssh server answers there, so a manager may still be running. Switch the machine off, or make the login work. Then plan again.", words.List(alive))

@@ -306,10 +306,15 @@ func (c *Cluster) namedAlive() (names []string) {
 // outOfReach tells whether nothing answers at a host. One that is slow, or refuses the login,
 // is alive.
 func outOfReach(n *Node) bool {
-	if n.Host.Looked != state.Absent || n.Host.Answers {
+	if n.Host.Looked != state.Absent || n.Host.Answers || n.jumpHostFails() {
 		return false
 	}
 	return n.Host.Problem == nil || n.Host.Problem.Code != diag.HostKeyChanged && n.Host.Problem.Code != diag.HostKeyUnknown
+}
+
+// jumpHostFails reports whether the way to a host fails, which says nothing of the host.
+func (n *Node) jumpHostFails() bool {
+	return n.Host.Problem != nil && n.Host.Problem.Code == diag.JumpHostFails
 }
 
 // OnlyOutOfReach tells whether the condition is unknown for no other reason than
@@ -390,6 +395,8 @@ func (n *Node) Says(count int) string {
 		return fmt.Sprintf("%s %s (%s)", words.Plural(count, "is", "are"), n.State.State, words.Clause(reason))
 	case h.Problem.Code == diag.HostKeyChanged || h.Problem.Code == diag.HostKeyUnknown:
 		return words.Plural(count, "has an unknown ssh host key", "have unknown ssh host keys")
+	case n.jumpHostFails():
+		return words.Plural(count, "is", "are") + " behind a jump host that fails"
 	case h.Problem.Code == diag.HostIncomplete:
 		return words.Plural(count, "answers, but runs no commands", "answer, but run no commands")
 	case h.Answers:

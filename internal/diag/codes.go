@@ -201,6 +201,7 @@ const (
 	EngineUnanswered      = "RQ305"
 	DiskUnread            = "RQ306"
 	HostIncomplete        = "RQ307"
+	JumpHostFails         = "RQ308"
 	UnfinishedRun         = "RQ401"
 	LockHeld              = "RQ402"
 	PlanStale             = "RQ403"
@@ -380,12 +381,13 @@ var codes = []Code{
 	{DataUnusable, Refusal, "Data can't be read for the backup", "A volume, directory or database does not exist, has a driver that requeen can't read, or waits for an interrupted restore. Or its host can't be reached or is not ready. So no backup is made: it would look complete, but would not be.", "Fix what the message names. Or set on_error = \"continue\" for this data, and the backup is made without it and says so."},
 	{ResticMissing, Refusal, "restic is missing", "Incremental backups, and restores from them, need restic 0.14 or later on the machine where requeen runs and on the hosts with the data. A host without it gets a copy of that machine's program, if that runs there.", "Install restic on the machine that the message names. On the machine where requeen runs, RQ_RESTIC can name the program instead."},
 	{HostUnreachable, Hazard, "A host can't be reached", "There is no ssh connection, the login was refused, or the connection was lost. So requeen does not know the state of this host. It may still be running.", "Check the address, the network and the ssh configuration."},
-	{HostKeyUnknown, Hazard, "A host key is unknown", "ssh has no key for this host, and requeen never accepts an unknown key.", "Check the host's key in another way. Then connect once with ssh, or add the key with ssh-keyscan."},
-	{HostKeyChanged, Hazard, "A host key has changed", "The host was reinstalled, or it is another machine.", "Find out why the key changed. Then remove the old key: ssh-keygen -R HOST"},
+	{HostKeyUnknown, Hazard, "A host key is unknown", "ssh has no key for this host, and requeen never accepts an unknown key.", "Check the host's key in another way. Then connect once with the ssh command that the message prints."},
+	{HostKeyChanged, Hazard, "A host key has changed", "The host was reinstalled, or it is another machine.", "Find out why the key changed. Then replace it with the command that the message prints."},
 	{NotRoot, Hazard, "No root access on a host", "requeen needs root to read the swarm directory and to stop Docker.", "Connect as root, or set become = \"sudo\" with a NOPASSWD rule."},
 	{EngineUnanswered, Hazard, "Docker does not answer", "The host can be reached, but Docker is not running, has crashed, did not answer in time, or listens where requeen can't ask it.", "On that host: systemctl status docker"},
 	{DiskUnread, Hazard, "A swarm directory can't be read", "requeen can't tell if this host has the swarm's state, or can't read its node certificate or raft log.", "Check Docker's data directory and the mounts on that host. If a disk is gone for good, remove its line from /etc/fstab there, then: systemctl daemon-reload"},
 	{HostIncomplete, Hazard, "A host lacks needed programs", "requeen needs sh, coreutils, tar and systemd 236 or newer on every host, and a login shell that runs commands.", "Install what is missing."},
+	{JumpHostFails, Hazard, "A jump host fails", "The jump host or ProxyCommand that leads to this host is down, refuses the login, has an unknown key, or does not forward. The host itself may be running, so requeen does not take it for dead, even if assume_dead names it.", "Fix the jump host, or name another in the ssh configuration. If the host is gone for good too, set connection { none = true } in its node block, and name it in recovery { assume_dead }."},
 	{UnfinishedRun, Notice, "An earlier run did not finish", "It left a journal here or files on a host. If the message says that it is still active, wait for it.", "To finish it or clean it up: requeen apply"},
 	{StorageAway, Refusal, "The storage is away", "The repository's storage stopped answering during a run. requeen waits five minutes for it, and 50 seconds while no manager answers. Then the run starts nothing more.", "Check the storage and the network. Then continue: requeen apply"},
 	{LockHeld, Refusal, "Another run holds the lock", "Only one run at a time may change a cluster. A run that has lost its lock stops.", "Wait until that run has finished. If its machine is gone for good, use the number in the message: requeen force-unlock NUMBER"},

@@ -48,6 +48,8 @@ func (m *fakeMachine) Connect(ctx context.Context) error {
 
 func (m *fakeMachine) Answers() bool { return m.answers }
 
+func (m *fakeMachine) IsBehindJump(context.Context) bool { return false }
+
 func (m *fakeMachine) Patience() time.Duration { return m.patience }
 
 func (m *fakeMachine) HostKey() string { return "SHA256:" + m.name }

@@ -30,6 +30,8 @@ type machine interface {
 	HostKey() string
 	// Answers tells whether its sshd has answered the last Connect, be it not done yet.
 	Answers() bool
+	// IsBehindJump reports whether a jump host leads to it.
+	IsBehindJump(ctx context.Context) bool
 	// Patience is how long it is waited for once it has answered.
 	Patience() time.Duration
 	Probe(ctx context.Context, what probe) (facts, error)

@@ -64,6 +64,7 @@ var kinds = []struct {
 	{ssh.ErrNothingRan, codeIncomplete, false},
 	{ssh.ErrAuth, codeUnreachable, false},
 	{ssh.ErrSlow, codeUnreachable, false},
+	{ssh.ErrJump, diag.JumpHostFails, false},
 	{ssh.ErrUnreachable, codeUnreachable, false},
 	{errUnfinished, codeDisk, true},
 	{context.DeadlineExceeded, codeUnreachable, false},

@@ -84,16 +84,16 @@ func (l *look) reach(ctx context.Context, n schema.Node, m machine, r *row) {
 }
 
 // connect gives a host up that says nothing; one that has answered is alive, and is waited
-// for until its own patience ends the login.
+// for until its own patience ends the login. Behind a jump host, Connect finds out which of the two is silent.
 func (l *look) connect(parent context.Context, node string, m machine) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	defer time.AfterFunc(l.o.HostTimeout, func() {
-		if !m.Answers() {
+		if m.Answers() {
+			l.slow(node, m)
+		} else if !m.IsBehindJump(ctx) {
 			cancel(tooLate(l.o.HostTimeout))
-			return
 		}
-		l.slow(node, m)
 	}).Stop()
 	_, err := within(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, m.Connect(ctx) })
 	return err

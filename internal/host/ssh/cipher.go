@@ -3,12 +3,9 @@ package ssh
 import (
 	"context"
 	"os"
-	"os/exec"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/cpu"
 )
@@ -16,22 +13,11 @@ import (
 // fastCipher takes a fraction of the time of ssh's first choice, on a processor with instructions for AES.
 const fastCipher = "aes256-gcm@openssh.com"
 
-var (
-	hasAES      = cpu.X86.HasAES || cpu.ARM64.HasAES || runtime.GOOS == "darwin"
-	ciphersLine = regexp.MustCompile(`(?m)^ciphers (\S+)$`)
-)
+var hasAES = cpu.X86.HasAES || cpu.ARM64.HasAES || runtime.GOOS == "darwin"
 
-// ciphers returns the ciphers that ssh would offer with these arguments, or nil. It connects to nobody.
+// ciphers returns the ciphers that ssh would offer with these arguments.
 func (p *Pool) ciphers(ctx context.Context, args ...string) []string {
-	ctx, cancel := context.WithTimeout(ctx, p.o.ConnectTimeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, p.o.Program, append([]string{"-G"}, args...)...)
-	cmd.WaitDelay = time.Second
-	out, _ := cmd.Output() // the connection reports a faulty configuration
-	if found := ciphersLine.FindSubmatch(out); found != nil {
-		return strings.Split(string(found[1]), ",")
-	}
-	return nil
+	return strings.Split(p.settings(ctx, args...)["ciphers"], ",")
 }
 
 func (p *Pool) readDefaultCiphers() []string {

@@ -14,6 +14,8 @@ import (
 var (
 	// ErrUnreachable: no connection, or the connection was lost.
 	ErrUnreachable = errors.New("host unreachable")
+	// ErrJump: the way to the host fails, so nothing is known of the host itself.
+	ErrJump = fmt.Errorf("%w: the jump host fails", ErrUnreachable)
 	// ErrHostKeyUnknown: ssh has no key on record for the host.
 	ErrHostKeyUnknown = errors.New("host key unknown")
 	// ErrHostKeyChanged: the host shows another key than the one on record. The
@@ -34,6 +36,7 @@ type Error struct {
 	Kind       error
 	Diagnostic diag.Diagnostic
 	HostKey    string // of the key that the host showed, where one was seen
+	Accept     string // the command that records that key
 
 	turnedAway bool // an sshd closed the connection before it said anything
 }

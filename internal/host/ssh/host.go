@@ -16,6 +16,7 @@ type Host struct {
 
 	pool   *Pool
 	target Target
+	via    string // of a jump host: those before it, as -J takes them
 	index  int
 	slots  chan struct{} // sessions at once
 	dials  chan struct{} // of them, those that relay a socket (become only)

@@ -58,7 +58,7 @@ func newReadyLog(answers *atomic.Bool) *readyLog {
 // Write has one caller, the copying of the process's standard error.
 func (l *readyLog) Write(p []byte) (int, error) {
 	n, err := l.tail.Write(p)
-	if said := l.String(); !l.answers.Load() && (strings.Contains(said, "debug1: Connection established.") || strings.Contains(said, "debug1: Remote protocol version ")) {
+	if said := l.String(); !l.answers.Load() && (strings.Contains(said, "debug1: Connection established.") || strings.Contains(said, loggedVersion)) {
 		l.answers.Store(true)
 	}
 	if !l.seen && strings.Contains("\n"+l.String(), "\n"+readyWord) {
@@ -116,6 +116,13 @@ func (h *Host) connectionArgs(patience time.Duration, more ...string) []string {
 		args = append(args, "-p", strconv.Itoa(h.target.Port))
 	}
 	return append(args, "-e", "none", "--", h.target.destination())
+}
+
+// detach leaves an ssh that connects no terminal and no dialog to ask in. BatchMode does not reach the ssh
+// of a jump host, which would wait for an answer.
+func detach(cmd *exec.Cmd) {
+	cmd.SysProcAttr = masterAttr()
+	cmd.Env = append([]string{"SSH_ASKPASS_REQUIRE=never"}, os.Environ()...) // the user's own value wins
 }
 
 // sessionArgs are the arguments of a further session over the master. No
@@ -186,7 +193,7 @@ func (h *Host) begin(ctx context.Context, patience time.Duration) (_ *master, er
 		args = append(h.cipherArgs(ctx), args...)
 	}
 	m.cmd = exec.Command(h.pool.o.Program, args...)
-	m.cmd.SysProcAttr = masterAttr()
+	detach(m.cmd)
 	m.cmd.Stderr = m.log
 	m.cmd.WaitDelay = time.Second // a ProxyCommand may outlive ssh and hold stderr
 	stdin, err := m.cmd.StdinPipe()
@@ -254,7 +261,7 @@ func (h *Host) waitReady(ctx context.Context, m *master, stdout *os.File) error 
 			if log := m.log.String(); ranShell.MatchString(log) {
 				return h.nothingRan("The login shell", cmp.Or(said, sshMessages(log)), shellRemedy)
 			}
-			return h.classify(m.log.String())
+			return h.classify(ctx, m.log.String())
 		case <-timer.C:
 			if more := h.Patience() - limit; h.Answers() && !slow && more > 0 {
 				limit, slow = h.Patience(), true
@@ -262,6 +269,9 @@ func (h *Host) waitReady(ctx context.Context, m *master, stdout *os.File) error 
 				continue
 			}
 			m.kill()
+			if e := h.jumpFailure(ctx, m.log.String()); e != nil {
+				return e
+			}
 			return h.noSession(limit, words.LastLine(sshMessages(m.log.String())))
 		case <-ctx.Done():
 			return context.Cause(ctx)

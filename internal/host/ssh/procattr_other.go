@@ -7,5 +7,5 @@ import "syscall"
 // masterAttr keeps a terminal's interrupt from ssh, which has to outlive the
 // first one.
 func masterAttr() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Setpgid: true}
+	return &syscall.SysProcAttr{Setsid: true}
 }

@@ -109,6 +109,9 @@ func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, erro
 		s.cmd.Stderr = &lineFilter{takes: c.Lines, rest: s.stderr}
 	}
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if s.hasOwnConnection() {
+		detach(s.cmd)
+	}
 	s.cmd.Cancel = func() error { return syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL) }
 	s.cmd.WaitDelay = HeldFor // the master holds standard error until the host's command ends
 	var stdin io.WriteCloser
@@ -154,6 +157,8 @@ func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, erro
 	}
 	return s, nil
 }
+
+func (s *Session) hasOwnConnection() bool { return !s.h.target.Local && s.m == nil }
 
 // Ended returns a channel that is closed when the command has ended.
 func (s *Session) Ended() <-chan struct{} { return s.ended }
@@ -283,8 +288,8 @@ func (s *Session) Wait() error {
 			return e
 		}
 	}
-	if hasOwnConnection := !s.h.target.Local && s.m == nil; hasOwnConnection && status == 255 && !s.begins() {
-		return s.h.classify(text)
+	if s.hasOwnConnection() && status == 255 && !s.begins() {
+		return s.h.classify(s.ctx, text)
 	}
 	if !s.h.target.Local && (status == 255 || status < 0) && (s.m == nil || s.h.lost(s.m)) {
 		return s.h.Fail(ErrUnreachable, diag.HostUnreachable,

@@ -86,9 +86,10 @@ func TestConnectFailures(t *testing.T) {
 		{"no shell", "debug1: Exit status 1\nThis account is currently not available.", ErrNothingRan, diag.HostIncomplete, []string{"login shell", "not available", "chsh"}},
 		{"lost in the shell", "debug1: Exit status -1\nConnection reset by peer", ErrUnreachable, diag.HostUnreachable, []string{"reset"}},
 		{"unknown key", "No ED25519 host key is known for m1.example.com and you have requested strict checking.\r\nHost key verification failed.\r\n",
-			ErrHostKeyUnknown, diag.HostKeyUnknown, []string{"SHA256:thekey", "ssh-keyscan -p 2222 m1.example.com", "console"}},
-		{"changed key", "@    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     @\r\nOffending ED25519 key in /root/.ssh/known_hosts:3\r\nHost key verification failed.\r\n",
+			ErrHostKeyUnknown, diag.HostKeyUnknown, []string{"SHA256:thekey", "ssh -p 2222 -o StrictHostKeyChecking=ask root@m1.example.com true", "console"}},
+		{"changed key", "@    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     @\r\nOffending ED25519 key in /root/.ssh/known_hosts:3\r\nHost key for [m1.example.com]:2222 has changed and you have requested strict checking.\r\nHost key verification failed.\r\n",
 			ErrHostKeyChanged, diag.HostKeyChanged, []string{"alive", "SHA256:thekey", "ssh-keygen -f /root/.ssh/known_hosts -R '[m1.example.com]:2222'"}},
+		{"key file", "Load key \"/k\": error in libcrypto\r\nroot@m1.example.com: Permission denied (publickey).", ErrAuth, diag.HostUnreachable, []string{`Load key "/k"`}},
 		{"auth", "root@m1.example.com: Permission denied (publickey,password).", ErrAuth, diag.HostUnreachable, []string{"refused the login", "ssh -p 2222 root@m1.example.com"}},
 	}
 	for _, tt := range tests {

@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
@@ -15,8 +16,10 @@ import (
 )
 
 var (
-	hostKeyLine = regexp.MustCompile(`(?m)^debug1: Server host (?:key|certificate): \S+ ([^\s,]+)`)
-	offending   = regexp.MustCompile(`(?m)^Offending \S+ key in (\S+):\d+`)
+	hostKeyLine  = regexp.MustCompile(`(?m)^debug1: Server host (?:key|certificate): \S+ ([^\s,]+)`)
+	offending    = regexp.MustCompile(`(?m)^Offending \S+ key in (.+):\d+`)
+	changedName  = regexp.MustCompile(`(?i)host key for (\S+) has changed`)
+	keyNotLoaded = regexp.MustCompile(`(?m)^Load key .*`)
 )
 
 // shownHostKey finds the key in ssh's debug output. Of several the last one
@@ -58,20 +61,23 @@ func sshMessages(log string) string {
 
 // classify turns what ssh wrote when it gave no connection into an Error. The
 // texts are OpenSSH's own and are not translated.
-func (h *Host) classify(log string) *Error {
+func (h *Host) classify(ctx context.Context, log string) *Error {
+	if e := h.jumpFailure(ctx, log); e != nil {
+		return e
+	}
 	messages, key := sshMessages(log), shownHostKey(log)
 	var e *Error
 	has := func(s string) bool { return strings.Contains(messages, s) }
 	switch {
 	case has("IDENTIFICATION HAS CHANGED"), has("POSSIBLE DNS SPOOFING"), has("REVOKED HOST KEY"):
-		e = h.keyChanged(messages, key)
+		e = h.keyChanged(ctx, messages, key)
 	case has("host key is known for"), has("Host key verification failed"):
-		e = h.keyUnknown(messages, key)
+		e = h.keyUnknown(ctx, messages, key)
 	case has("Permission denied"), has("Too many authentication failures"), has("No more authentication methods"),
 		has("All configured authentication methods failed"):
 		e = h.Fail(ErrAuth, diag.HostUnreachable,
-			fmt.Sprintf("%s answered and refused the login: %s", h.target, words.LastLine(messages)),
-			"Load the key into the agent (ssh-add), or set User and IdentityFile for this host in the ssh configuration; try: ssh "+h.tryArgs())
+			fmt.Sprintf("%s answered and refused the login: %s", h.target, strings.Join(append(keyNotLoaded.FindAllString(messages, -1), words.LastLine(messages)), "; ")),
+			"requeen answers no prompt. Load the key into the agent (ssh-add), or set User and IdentityFile for this host in the ssh configuration; try: "+h.loginCommand())
 		e.Diagnostic.Summary = "A host refused the login"
 	case closedUnsaid(messages):
 		e = h.Fail(ErrUnreachable, diag.HostUnreachable, fmt.Sprintf("%s: an sshd there, or on the way, closes connections before it says anything: %s", h.target, words.LastLine(messages)),
@@ -82,6 +88,9 @@ func (h *Host) classify(log string) *Error {
 		e.turnedAway = true
 	case h.Answers() && (has("timed out") || has("Timeout, server ")): // asked whether it is there, it does not say so: before the login, and behind it
 		e = h.slowLogin(messages)
+	case h.Answers() && strings.Contains(log, "debug1: Executing proxy command") && !strings.Contains(log, loggedVersion): // the jump host works again
+		e = h.slowLogin(messages)
+		e.turnedAway = true
 	default:
 		detail := words.LastLine(messages)
 		if detail == "" {
@@ -115,32 +124,35 @@ func wasTurnedAway(err error) bool {
 	return errors.As(err, &e) && e.turnedAway
 }
 
-func (h *Host) keyChanged(messages, key string) *Error {
-	where := ""
-	if m := offending.FindStringSubmatch(messages); m != nil {
-		where = " -f " + m[1]
-	}
+// showKeys prints the fingerprints of a host's keys. ssh-keygen -l takes only one file.
+const showKeys = "cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -"
+
+func (h *Host) keyChanged(ctx context.Context, messages, key string) *Error {
 	detail := fmt.Sprintf("%s is alive and shows another key than the one on record, so it was reinstalled or it is another machine", h.target)
 	if key != "" {
 		detail += "; it shows " + key
 	}
-	return h.Fail(ErrHostKeyChanged, diag.HostKeyChanged, detail, fmt.Sprintf(
-		"Find out why, and compare %s with ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on the host's console; only then: ssh-keygen%s -R '%s', and connect once with ssh %s",
-		cmp.Or(key, "the key"), where, h.knownName(), h.tryArgs()))
+	file, name := offending.FindStringSubmatch(messages), changedName.FindStringSubmatch(messages)
+	if file == nil || name == nil { // as when the key is revoked
+		return h.Fail(ErrHostKeyChanged, diag.HostKeyChanged, detail, "Find out why ssh refuses this key: "+h.loginCommand())
+	}
+	// The name is ssh's own: it files keys under HostKeyAlias, or HostName and Port.
+	accept := fmt.Sprintf("ssh-keygen -f %s -R %s && %s", words.Argument(file[1]), words.Argument(name[1]), h.acceptCommand(ctx))
+	return h.keyError(ErrHostKeyChanged, diag.HostKeyChanged, detail, "Find out why. ", accept)
 }
 
-func (h *Host) keyUnknown(messages, key string) *Error {
+func (h *Host) keyUnknown(ctx context.Context, messages, key string) *Error {
 	detail := fmt.Sprintf("ssh has no key on record for %s, and requeen never accepts one unseen: %s", h.target, words.LastLine(messages))
 	if key != "" {
 		detail += "; the host shows " + key
 	}
-	scan := "ssh-keyscan "
-	if h.target.Port != 0 {
-		scan += fmt.Sprintf("-p %d ", h.target.Port)
-	}
-	return h.Fail(ErrHostKeyUnknown, diag.HostKeyUnknown, detail, fmt.Sprintf(
-		"Compare %s with ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on the host's console; if it is the same: %s%s >>~/.ssh/known_hosts",
-		cmp.Or(key, "the key"), scan, h.target.Host))
+	return h.keyError(ErrHostKeyUnknown, diag.HostKeyUnknown, detail, "", h.acceptCommand(ctx))
+}
+
+func (h *Host) keyError(kind error, code, detail, first, accept string) *Error {
+	e := h.Fail(kind, code, detail, fmt.Sprintf("%sOn the console of %s, list its keys:\n$ %s\nOnly if the key is among them, type here:\n$ %s\n", first, h.target.Host, showKeys, accept))
+	e.Accept = accept
+	return e
 }
 
 // notRoot is the Error of a login that is not root and can't become it.
@@ -166,24 +178,4 @@ func (h *Host) notRoot(user, said string) *Error {
 // noSudo is the Error of a host where sudo is to give root, and is not installed.
 func (h *Host) noSudo() *Error {
 	return h.Fail(ErrSudo, diag.NotRoot, "sudo is not installed on "+h.target.Name, "Install sudo on the host. Or connect as root, and remove become from the connection block.")
-}
-
-// tryArgs are the arguments with which the operator repeats the connection.
-func (h *Host) tryArgs() string {
-	s := ""
-	if c := h.pool.o.SSHConfig; c != "" {
-		s = "-F " + c + " "
-	}
-	if h.target.Port != 0 {
-		s += fmt.Sprintf("-p %d ", h.target.Port)
-	}
-	return s + h.target.destination()
-}
-
-// knownName is the host's name as known_hosts has it.
-func (h *Host) knownName() string {
-	if p := h.target.Port; p != 0 && p != 22 {
-		return fmt.Sprintf("[%s]:%d", h.target.Host, p)
-	}
-	return h.target.Host
 }

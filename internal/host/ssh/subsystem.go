@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -30,10 +31,11 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 	if err := t.validate(); err != nil {
 		return nil, err
 	}
+	o.Program = cmp.Or(o.Program, "ssh")
 	s := &Subsystem{host: newHost(&Pool{o: o}, t, 0), log: newReadyLog(new(atomic.Bool)), done: make(chan struct{})}
 	args := s.host.connectionArgs(o.ConnectTimeout, "ControlMaster=no", "ControlPath=none", "LogLevel=DEBUG1")
-	s.cmd = exec.Command(cmp.Or(o.Program, "ssh"), append(append([]string{"-s"}, args...), name)...)
-	s.cmd.SysProcAttr = masterAttr()
+	s.cmd = exec.Command(o.Program, append(append([]string{"-s"}, args...), name)...)
+	detach(s.cmd)
 	s.cmd.WaitDelay = time.Second // a ProxyCommand may outlive ssh and hold stderr
 	out, outW, err := os.Pipe()
 	if err != nil {
@@ -70,5 +72,5 @@ func (s *Subsystem) Close() {
 // Failure returns the kind of failure that ssh has reported, and its last message. Call it after Close.
 func (s *Subsystem) Failure() (failure *Error, message string) {
 	log := s.log.String()
-	return s.host.classify(log), words.LastLine(sshMessages(log))
+	return s.host.classify(context.Background(), log), words.LastLine(sshMessages(log))
 }

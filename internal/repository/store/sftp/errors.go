@@ -65,12 +65,14 @@ func (a address) notConnected(c *connection, cause error) error {
 	failure, message := c.process.Failure()
 	key, try := cmp.Or(failure.HostKey, "its key"), "try: "+a.command()
 	switch {
+	case errors.Is(failure, ssh.ErrJump):
+		return repoerr.Plain(failure.Diagnostic.Detail, failure.Diagnostic.Remedy, errUnreachable)
 	case errors.Is(failure, ssh.ErrHostKeyUnknown):
 		return repoerr.Plain("ssh has no key on record for "+a.target.Host+", and requeen never accepts one unseen",
-			"compare "+key+" with the fingerprint that the server's owner publishes, then connect once: "+a.command(), nil)
+			"compare "+key+" with the fingerprint that the server's owner publishes, then connect once: "+failure.Accept, nil)
 	case errors.Is(failure, ssh.ErrHostKeyChanged):
 		return repoerr.Plain(failure.Diagnostic.Detail,
-			"find out why, and compare "+key+" with the fingerprint that the server's owner publishes. This shows how to remove the old key: "+a.command(), nil)
+			"find out why, and compare "+key+" with the fingerprint that the server's owner publishes. Only then: "+cmp.Or(failure.Accept, a.command()), nil)
 	case errors.Is(failure, ssh.ErrAuth):
 		return repoerr.Plain("the server refused the login: "+strings.TrimSuffix(message, "."),
 			"requeen types no password. Put your public key on the server, and load the key with ssh-add or name it as IdentityFile in the ssh configuration; "+try, nil)
