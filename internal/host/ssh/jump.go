@@ -104,8 +104,11 @@ func (h *Host) forwardTo(ctx context.Context, address string) (log string, isSil
 	if err := cmd.Start(); err != nil {
 		return err.Error(), false
 	}
-	done := make(chan error, 1)
-	go func() { done <- cmd.Wait() }()
+	done := make(chan struct{})
+	go func() {
+		_ = cmd.Wait() // the log has the reason
+		close(done)
+	}()
 	for since := time.Now(); !isSilent && !strings.Contains(log, loggedChannel); {
 		select {
 		case <-done:
