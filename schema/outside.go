@@ -25,6 +25,8 @@ type Outside struct {
 	Public []File `json:"-"`
 	// VarFiles are the variable files that were named by -var-file.
 	VarFiles []string
+	// SensitiveVars are the sensitive variables that were given by -var.
+	SensitiveVars []string
 }
 
 // asked notes that the configuration asks for an environment variable.
@@ -61,6 +63,8 @@ func (l *loader) outsideOf() Outside {
 	for _, in := range l.inputs {
 		if in.File != "" {
 			o.VarFiles = append(o.VarFiles, in.File)
+		} else if l.variables[in.Name].sensitive {
+			o.SensitiveVars = append(o.SensitiveVars, in.Name)
 		}
 	}
 	return o

@@ -16,7 +16,7 @@ cluster from the most recent manager, or restores the newest verified backup. It
 take two minutes until requeen is sure that the quorum is lost; plan waits that long.
 
 Exit status: 0; or 1 after an error, or if something is due but can't be done, such as
-a recovery or a change of nodes that is refused.
+a recovery or a change of nodes that is refused, or a schedule that lacks a variable.
 With -detailed-exitcode, 2 if there are steps.`
 
 // planMore is for the man page.

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
@@ -54,6 +56,7 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	if err != nil {
 		return err
 	}
+	p.Variables = s.variables()
 	_, digest, err := planfile.Encode(p)
 	if err != nil {
 		return err
@@ -75,6 +78,9 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	if err := s.PrintPlan(p, digest); err != nil {
 		return err
 	}
+	if err := s.checkSchedules(p); err != nil {
+		return err
+	}
 	if opts.Out != "" && !s.JSON {
 		s.saved(p, digest, opts.Out)
 	}
@@ -82,6 +88,29 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 		return s.checkWithoutSteps(ctx, p)
 	}
 	return planStatus(p, opts.DetailedExitCode)
+}
+
+// checkSchedules returns the error with which apply would refuse to install the plan's schedules. A recovery
+// does not wait for those, and its plan names what they lack.
+func (s *Session) checkSchedules(p *plan.Plan) error {
+	var backups []string
+	for _, step := range p.Steps {
+		if step.Kind == plan.PutSchedule {
+			backups = append(backups, step.Schedule.Backup)
+		}
+	}
+	if p.Recovery == nil && !s.NoLock {
+		backups = append(backups, lists.Map(p.LaterSchedules, func(l plan.LaterSchedule) string { return l.Backup })...)
+	}
+	if needsNoSecrets := s.recorded != nil; needsNoSecrets && len(s.cfg.Outside.VarFiles) == 0 {
+		return nil
+	}
+	for _, name := range backups {
+		if _, err := s.extensions().Schedules.Content(name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // saved says what to type next. The digest stays the last line of the standard output.
@@ -118,7 +147,7 @@ func (s *Session) PrintPlan(p *plan.Plan, digest string) error {
 // planStatus is the exit status that the help of requeen plan promises.
 func planStatus(p *plan.Plan, detailed bool) error {
 	switch {
-	case slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.DataStayBehind }): // also if a backup is due
+	case slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return isRefusal(p, u) }):
 		return terminal.ExitStatus(diag.ExitError)
 	case len(p.Steps) > 0 && detailed:
 		return terminal.ExitStatus(diag.ExitChanges)
@@ -126,6 +155,17 @@ func planStatus(p *plan.Plan, detailed bool) error {
 		return terminal.ExitStatus(diag.ExitError)
 	}
 	return nil
+}
+
+// isRefusal reports whether an unmet goal fails a plan that has other steps: a declared change is left out, or apply
+// could not lock the repository of a schedule. A service that is in trouble already is no refusal.
+func isRefusal(p *plan.Plan, u plan.Unmet) bool {
+	if u.Code == diag.RepositoryUnusable && slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.PutSchedule && u.Because == cluster.Cause{Of: cluster.StorageProblem, Name: s.Repository}
+	}) {
+		return true
+	}
+	return u.Fails && u.Code != diag.ServiceWaits && u.Code != diag.DataLeftBehind
 }
 
 // BuildPlan returns the plan for a request, and does not show it.

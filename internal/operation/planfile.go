@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/planfile"
 	"github.com/requeen/requeen/schema"
 )
@@ -67,6 +68,25 @@ func namesBackup(typed string) bool {
 // Review returns a plan file with all that whoever approves it has to know.
 func (s *Session) Review(p *plan.Plan, digest, file string) view.Review {
 	return view.Review{Plan: p, Digest: digest, File: file, Dir: s.Chdir, Approvals: apply.NeedsApproval(p)}
+}
+
+// variables returns -var and -var-file for a plan, without the values that are secret.
+func (s *Session) variables() (list []document.Variable) {
+	secrets := []schema.Secret{s.cfg.Cluster.UnlockKey}
+	for _, b := range s.cfg.Backups {
+		if b.Notify != nil {
+			secrets = append(append(secrets, b.Notify.Heartbeat), b.Notify.URLs...)
+		}
+	}
+	for _, in := range s.Inputs {
+		v := document.Variable{File: in.File, Name: in.Name, Value: in.Value}
+		isUsedAsSecret := slices.ContainsFunc(secrets, func(secret schema.Secret) bool { return secret.Known() && strings.Contains(in.Value, secret.Reveal()) })
+		if isUsedAsSecret || diag.HasSecret(in.Value) || slices.Contains(s.cfg.Outside.SensitiveVars, in.Name) {
+			v.Value, v.IsSecret = "", true
+		}
+		list = append(list, v)
+	}
+	return list
 }
 
 // keyFileSize is more than any file of keys has.

@@ -89,8 +89,11 @@ func (r Review) markdownHead() string {
 	p := r.Plan
 	var b strings.Builder
 	// The mark is for the workflow that looks for its earlier comment.
-	fmt.Fprintf(&b, "<!-- requeen plan %s -->\n", marked(p.Cluster))
-	fmt.Fprintf(&b, "## requeen plan: %s\n\n", code(p.Cluster))
+	mark, name := marked(p.Cluster), code(p.Cluster)
+	if values := r.environment(); len(values) > 0 {
+		mark, name = mark+" "+marked(strings.Join(values, " ")), name+" with "+codes(values)
+	}
+	fmt.Fprintf(&b, "<!-- requeen plan %s -->\n## requeen plan: %s\n\n", mark, name)
 	b.WriteString(strings.TrimSpace(fmt.Sprintf("**%s** %s", prose(r.verdict(), 3000), prose(r.summary(), 3000))) + "\n\n")
 	b.WriteString(markdownLessProtection(p))
 	if r.destroys() {
@@ -144,7 +147,7 @@ func (r Review) markdownApproval() string {
 		fmt.Fprintf(&b, "Nothing to apply. The plan's digest is %s.\n", code(r.Digest))
 		return b.String()
 	}
-	fmt.Fprintf(&b, "This command approves and runs exactly this plan:\n\n%s\n", fenced("sh", clip(r.Command(), 600)))
+	fmt.Fprintf(&b, "This command approves and runs exactly this plan:\n\n%s\n", fenced("sh", clip(r.Command(), 4000)))
 	b.WriteString("If the swarm has changed since, requeen refuses it. Then plan and review again.")
 	if e := r.expires(); e != "" {
 		b.WriteString(" " + e)

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Review is a plan as it is given to whoever approves it.
@@ -24,7 +25,28 @@ type Review struct {
 }
 
 // Command is what to type to apply the plan and nothing else.
-func (r Review) Command() string { return r.typed("apply -digest " + r.Digest) }
+func (r Review) Command() string {
+	flags := strings.Join(lists.Map(r.Plan.Variables, variableFlag), "")
+	return r.typed("apply " + flags + "-digest " + r.Digest)
+}
+
+// variableFlag returns a variable's flag, and a space. A secret comes from the shell, which stops if it is not set.
+func variableFlag(v document.Variable) string {
+	switch {
+	case v.File != "":
+		return "-var-file " + words.Argument(plain(v.File)) + " "
+	case v.IsSecret:
+		name := strings.ReplaceAll(marked(v.Name), ".", "_")
+		return "-var " + words.Argument(plain(v.Name)) + `="${RQ_VAR_` + name + `:?}" `
+	}
+	return "-var " + words.Argument(plain(v.Name+"="+v.Value)) + " "
+}
+
+// environment returns the variable files and the values that are no secret. They tell apart the swarms of one configuration.
+func (r Review) environment() []string {
+	shown := lists.Filter(r.Plan.Variables, func(v document.Variable) bool { return !v.IsSecret })
+	return lists.Map(shown, func(v document.Variable) string { return cmp.Or(v.File, v.Name+"="+v.Value) })
+}
 
 // Reasons is what to type to see all that the plan says, with the reason for each backup.
 func (r Review) Reasons() string { return r.typed("show -json") }

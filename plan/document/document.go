@@ -30,6 +30,8 @@ type Plan struct {
 	// Asked are the flags that asked for single objects of a backup, such as -only=stack.shop. Whoever
 	// types the same again goes on with a run that was cut.
 	Asked []string `json:"asked,omitempty"`
+	// Variables are the flags -var and -var-file of requeen plan, in their order. apply needs them, too.
+	Variables []Variable `json:"variables,omitempty"`
 	// Applications are the services and containers that the plan changes, the worst outcome first. A plan that changes
 	// nodes also lists those that were in trouble before.
 	Applications []Forecast `json:"applications,omitempty"`
@@ -82,6 +84,14 @@ type Plan struct {
 	// Picture is for the eyes only; nil in plans of before there was one.
 	Picture *Picture `json:"picture,omitempty"`
 	Summary string   `json:"summary"` // one line
+}
+
+// Variable is one -var or, if File is set, one -var-file.
+type Variable struct {
+	File     string `json:"file,omitempty"`      // as it was typed
+	Name     string `json:"name,omitempty"`      // of the variable
+	Value    string `json:"value,omitempty"`     // as it was typed
+	IsSecret bool   `json:"is_secret,omitempty"` // its value is left out
 }
 
 // Risk is what a step may cost.

@@ -298,6 +298,21 @@ func (p *Finder) Unreadable(c *lineage.Candidate) string {
 	return p.IdentityLack(c)
 }
 
+// MissingIdentity says why this machine could not decrypt a new backup of a repository, "" if it could or that is not known.
+func (p *Finder) MissingIdentity(repository string) string {
+	switch repo, why := p.Cluster.Declared.Repository(repository), p.In.Here.CannotDecrypt[repository]; {
+	case !p.In.Here.Known || repo == nil || repo.Plaintext:
+	case repo.Identity == "":
+		return fmt.Sprintf("Repository %q has no identity here.", repository)
+	case why != "":
+		return words.Sentence(fmt.Sprintf("The identity of repository %q can't be used: %s", repository, why))
+	}
+	return ""
+}
+
+// ProvideIdentity is the remedy if a backup can't be decrypted here.
+const ProvideIdentity = "Put the identity file on this machine, and name it in identity of the repository block. Then plan again."
+
 // Command restores the parts that are asked for out of another backup, or on another manager.
 func (p *Finder) Command(backup, onto string) string {
 	command := "requeen plan -restore=" + backup

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
@@ -279,7 +280,7 @@ func (p *restoring) unfit(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet 
 	free, known := h.SwarmDir.RootRoom()
 	switch {
 	case repo != nil && !repo.Plaintext && repo.Identity == "":
-		return refuse(diag.BackupUnfit, "Repository %q has no identity, and its backups can't be decrypted without one", c.Repository)
+		return &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: n.Declared.Name, Reason: p.finder.Unreadable(c), Remedy: latest.ProvideIdentity}
 	case b.Opening != nil && b.Opening.Damaged:
 		return refuse(diag.BackupUnfit, "Backup %s is damaged and can't be restored: %s", b.ID, words.Clause(b.Opening.Problem.Text))
 	case b.Opening != nil && b.Opening.Problem != nil && b.Opening.Problem.Code != "":

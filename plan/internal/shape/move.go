@@ -62,7 +62,7 @@ func (p *Mover) AnnounceMove() {
 	if m.Block == "" {
 		p.refuseMove(m, noMoveBlock, addMoveBlock)
 	}
-	if !p.markAhead(m.Block) {
+	if p.refuseWithoutIdentity(m) || !p.markAhead(m.Block) {
 		return
 	}
 	to := words.Some(m.Targets())
@@ -90,7 +90,25 @@ func subjectOf(m *state.Move) string {
 }
 
 func (p *Mover) refuseMove(m *cluster.Move, reason, remedy string) {
-	p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: cluster.Goal{Value: "move " + subjectOf(&m.Move) + " to " + words.Some(m.Targets())}, Reason: words.Sentence(reason), Remedy: remedy})
+	p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: moveGoal(m), Reason: words.Sentence(reason), Remedy: remedy})
+}
+
+// refuseWithoutIdentity refuses a move whose backup could not be decrypted here, and reports whether it did.
+func (p *Mover) refuseWithoutIdentity(m *cluster.Move) bool {
+	block := p.Cluster.Declared.Backup(m.Block)
+	if block == nil {
+		return false
+	}
+	why := p.finder.MissingIdentity(block.Repository)
+	if why != "" {
+		p.Unmet(cluster.Unmet{Code: diag.BackupUnfit, About: moveGoal(m), Reason: why + " The data move through a backup, which has to be decrypted.",
+			Remedy: latest.ProvideIdentity, Fails: true})
+	}
+	return why != ""
+}
+
+func moveGoal(m *cluster.Move) cluster.Goal {
+	return cluster.Goal{Value: "move " + subjectOf(&m.Move) + " to " + words.Some(m.Targets())}
 }
 
 // CutOver plans a cut-over, or the rest of an interrupted one.
@@ -215,6 +233,7 @@ func (p *Mover) checkMove(m *cluster.Move) {
 	if resting := p.Cluster.AtRest(); len(resting)+len(p.Cluster.PendingRestores()) > 0 {
 		p.refuseMove(m, "A backup or a restore is at work, or was interrupted.", "Wait for it, or finish it: requeen apply")
 	}
+	p.refuseWithoutIdentity(m)
 	p.checkOrigins(m)
 	if p.checkTargets(m); len(p.Plan.Unmet) == 0 {
 		p.compareTargets(m)

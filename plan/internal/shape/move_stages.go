@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
@@ -131,11 +132,12 @@ func (s staging) source() *lineage.Candidate {
 	if s.move.Backup != "" {
 		c, why = s.finder.BackupNamed(s.move.Backup)
 	}
+	remedy := diag.Remedy(diag.BackupUnfit)
 	if c != nil {
-		why = s.finder.Unreadable(c)
+		why, remedy = s.finder.Unreadable(c), latest.ProvideIdentity
 	}
 	if why != "" {
-		s.refuse(diag.BackupUnfit, words.Capital(why), diag.Remedy(diag.BackupUnfit))
+		s.refuse(diag.BackupUnfit, words.Capital(why), remedy)
 		return nil
 	}
 	return c

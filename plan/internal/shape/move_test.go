@@ -87,7 +87,13 @@ func TestCutOver(t *testing.T) {
 		"an excluded volume": {config: strings.Replace(replaced, "applications {}", "applications {\n    exclude = [\"volume.notes\"]\n  }", 1),
 			steps: all, code: "RQ151", says: "does not hold volume.notes"},
 		"no block for the applications": {config: plantest.Ruled(3, plantest.AllRungs, "") + newWorker, code: "RQ290", says: "applications {}"},
-		"an unknown application":        {config: strings.Replace(taken, `["shop"]`, `["shpo"]`, 1), code: "RQ290", says: "There is no application shpo"},
+		"no identity": {config: replaced, code: "RQ225", says: "has no identity here",
+			edit: func(in *plan.Input) { in.Here.Known, in.Config.Repositories[0].Identity = true, "" }},
+		"no identity for the copy ahead": {config: replaced, steps: "archive-data w1, stop m2, archive m2, start m2, verify m2",
+			code: "RQ225", says: "can't be used: no such file", edit: func(in *plan.Input) {
+				in.Move, in.Here = plan.MoveRequest{Ahead: true}, plan.Here{Known: true, CannotDecrypt: map[string]string{in.Config.Repositories[0].Name: "no such file"}}
+			}},
+		"an unknown application": {config: strings.Replace(taken, `["shop"]`, `["shpo"]`, 1), code: "RQ290", says: "There is no application shpo"},
 		"a new host in a swarm": {config: replaced, code: "RQ290", says: "docker swarm leave",
 			edit: func(in *plan.Input) { in.Move.Arriving[0].Engine.LocalNodeState = "active" }},
 		"an old host that is off": {config: replaced, code: "RQ290", says: "w1 can't be checked", edit: func(in *plan.Input) { plantest.Lose(in.State, "w1") }},
