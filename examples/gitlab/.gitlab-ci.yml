@@ -1,4 +1,4 @@
-# Plans the swarm on a merge request, and applies on merge exactly the plan whose
+# Plans each swarm on a merge request, and applies on merge exactly the plan whose
 # digest an approver named. README.md beside this says what to set up.
 stages: [plan, comment, apply, observe]
 
@@ -14,17 +14,28 @@ variables:
   REQUEEN_VERSION: latest # pin it: write the release or commit that you have read
 
 # The way to the hosts, outside of the checkout, where file() can't read. SSH_KEY and
-# KNOWN_HOSTS are variables of the type file, each in the environment of its job.
+# IDENTITY are variables of the type file. ssh needs a last newline, which a pasted key lacks.
 .hosts:
   tags: [swarm]
+  parallel: &clusters
+    matrix:
+      - CLUSTER: [staging, prod] # the directories
+  variables:
+    SECRETS: SSH_KEY AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
   before_script:
     - |
+      for name in $SECRETS; do
+        [ -n "${!name-}" ] || { echo "This job's environment lacks the variable $name."; exit 1; }
+      done
       way=$(mktemp -d)
       trap 'rm -rf "$way"' EXIT
-      install -m 600 "$SSH_KEY" "$way/key"
-      install -m 600 "$KNOWN_HOSTS" "$way/known_hosts"
-      printf 'IdentityFile %s/key\nIdentitiesOnly yes\nUserKnownHostsFile %s/known_hosts\n' "$way" "$way" >"$way/config"
+      (umask 077 && { cat "$SSH_KEY"; echo; } >"$way/key")
+      printf 'IdentityFile %s/key\nIdentitiesOnly yes\nUserKnownHostsFile %s/known_hosts\n' "$way" "$PWD/$CLUSTER" >"$way/config"
       export RQ_SSH_CONFIG=$way/config
+      if [ -n "${IDENTITY-}" ]; then
+        export RQ_IDENTITY_FILE=$way/identity
+        install -m 600 "$IDENTITY" "$RQ_IDENTITY_FILE"
+      fi
 
 # Records what is there, for the merge requests that get no way to the hosts. It runs
 # what the default branch holds, which no merge request changes, and after each change of
@@ -36,16 +47,32 @@ observe:
     - if: $CI_PIPELINE_SOURCE == "schedule"
     - if: $CI_PIPELINE_SOURCE == "push"
   environment:
-    name: requeen-observe
+    name: $CLUSTER/observe
     action: access
   script:
     - |
       set -euo pipefail
       rm -rf observation && mkdir observation
-      requeen observe -out observation/state.json
+      requeen -chdir="$CLUSTER" observe -out "$PWD/observation/state.json"
   artifacts:
     paths: [observation/state.json]
     expire_in: 3 days
+
+# Fails if a swarm differs from the default branch, if a backup is overdue, or if that can't be checked.
+drift:
+  extends: .hosts
+  stage: observe
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule" && $DRIFT == "yes"
+  environment:
+    name: $CLUSTER/observe
+    action: access
+  script:
+    - |
+      set -euo pipefail
+      status=0
+      requeen -chdir="$CLUSTER" plan -refresh-only -detailed-exitcode || status=$?
+      exit "$status"
 
 # The plan of a branch of this project, of what is there now. Its HCL runs in this job,
 # and so does whatever the branch makes of this file: the job is a deployment to a protected
@@ -56,22 +83,33 @@ plan:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event" && $CI_MERGE_REQUEST_SOURCE_PROJECT_ID == $CI_MERGE_REQUEST_PROJECT_ID
   environment:
-    name: requeen-plan
+    name: $CLUSTER/plan
+  variables: &all
+    SECRETS: SSH_KEY IDENTITY AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY ALERT_URL
   script:
     - |
       set -euo pipefail
-      rm -rf plan && mkdir plan
+      out=plan/$CLUSTER
+      rm -rf plan "$CLUSTER/requeen.plan" && mkdir -p "$out"
+      flag=
+      case ",${CI_MERGE_REQUEST_LABELS-}," in
+        *",create:$CLUSTER,"*) flag=-create ;;
+        *",cut-over:$CLUSTER,"*) flag=-cut-over ;;
+      esac
       status=0
-      requeen plan -input=false -detailed-exitcode -out plan/requeen.plan >plan/plan.txt || status=$?
-      [ -s plan/requeen.plan ] || { cat plan/plan.txt; exit 1; }
-      requeen show -format=markdown plan/requeen.plan >plan/plan.md
-      [ "$status" != 1 ] || { cat plan/plan.txt; exit 1; }
+      requeen -chdir="$CLUSTER" plan -input=false -detailed-exitcode -out requeen.plan >"$out/plan.txt" $flag || status=$?
+      cat "$out/plan.txt"
+      [ -s "$CLUSTER/requeen.plan" ] || exit 1
+      requeen -chdir="$CLUSTER" show -format=markdown requeen.plan >"$out/plan.md"
+      mv "$CLUSTER/requeen.plan" "$out"
+      echo "$status" >"$out/status"
+      [ "$status" != 1 ]
   artifacts:
-    when: always # also where something is due and nothing can be done
+    when: always # also if the plan is refused
     paths: [plan/]
     expire_in: 30 days
 
-# Posts the plan. It may write to the merge request, and so it evaluates nothing.
+# Keeps one comment for each swarm. It may write to the merge request, and so it evaluates nothing.
 # GITLAB_TOKEN is a project access token: role Reporter, scope api.
 comment:
   stage: comment
@@ -80,21 +118,37 @@ comment:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event" && $CI_MERGE_REQUEST_SOURCE_PROJECT_ID == $CI_MERGE_REQUEST_PROJECT_ID
       when: always
   needs: [plan]
+  parallel: *clusters
   environment:
     name: requeen-comment
     action: access
   variables:
-    GIT_STRATEGY: none
+    GIT_STRATEGY: empty
   script:
     - |
       set -euo pipefail
-      digest=$(sed -n 's/^Digest: //p' plan/plan.txt | tail -n 1)
+      out=plan/$CLUSTER
+      export MARK="<!-- requeen comment $CLUSTER -->"
       {
-        cat plan/plan.md
-        printf '\nTo have it applied on merge, approve this merge request and write a comment of this line:\n'
-        printf '\n```text\nRequeen-Digest: %s\n```\n' "$digest"
+        echo "$MARK"
+        case $(cat "$out/status" 2>/dev/null) in
+          0) ;;
+          2) printf 'To have this plan applied on merge, approve, and write a comment of this line:\n'
+             printf '\n```text\nRequeen-Digest: %s %s\n```\n\n' "$CLUSTER" "$(sed -n 's/^Digest: //p' "$out/plan.txt" | tail -n 1)" ;;
+          *) printf '> [!CAUTION]\n> The plan has failed, so there is nothing to approve. [The log](%s) says why.\n\n' "$CI_PIPELINE_URL" ;;
+        esac
+        cat "$out/plan.md" 2>/dev/null || printf '## requeen plan: `%s`\n' "$CLUSTER"
       } >comment.md
-      glab api --method POST "projects/$CI_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes" --field body=@comment.md >posted.json
+      notes=projects/$CI_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes
+      BOT=$(glab api user | jq -r .id)
+      export BOT
+      note=$(glab api --paginate "$notes?sort=asc&per_page=100" | jq -r '
+        .[] | select((.author.id | tostring) == env.BOT and (.body | startswith(env.MARK))) | .id' | tail -n 1)
+      if [ -n "$note" ]; then
+        glab api --method PUT "$notes/$note" --field body=@comment.md >posted.json
+      else
+        glab api --method POST "$notes" --field body=@comment.md >posted.json
+      fi
 
 # The plan of a fork's merge request, whose HCL nobody has read: no secret, no way to a
 # host, and a container that is thrown away. Nothing of it is ever applied. In the
@@ -103,6 +157,7 @@ plan-untrusted:
   stage: plan
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event" && $CI_MERGE_REQUEST_SOURCE_PROJECT_ID != $CI_MERGE_REQUEST_PROJECT_ID
+  parallel: *clusters
   image: golang:1.26
   before_script:
     - GOBIN=/usr/local/bin go install "github.com/requeen/requeen/cmd/requeen@$REQUEEN_VERSION"
@@ -114,12 +169,12 @@ plan-untrusted:
       # The job's own token goes to curl on its standard input.
       printf 'header = "JOB-TOKEN: %s"\n' "$CI_JOB_TOKEN" | curl --config - --fail --silent --show-error --location \
         --output "$work/state.json" \
-        "$CI_API_V4_URL/projects/$CI_MERGE_REQUEST_PROJECT_ID/jobs/artifacts/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME/raw/observation/state.json?job=observe"
+        "$CI_API_V4_URL/projects/$CI_MERGE_REQUEST_PROJECT_ID/jobs/artifacts/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME/raw/observation/state.json?job=observe:%20%5B$CLUSTER%5D"
       git archive HEAD | tar -x -C "$work/config" # without .git, which can hold a token
       # An environment that holds nothing: env() shows what it finds, and the job's token is in it.
       status=0
       env -i PATH="$PATH" HOME="$work/home" NO_COLOR=1 \
-        requeen -chdir="$work/config" plan -input=false -detailed-exitcode \
+        requeen -chdir="$work/config/$CLUSTER" plan -input=false -detailed-exitcode \
         -state "$work/state.json" -out "$work/untrusted.plan" >"$work/plan.txt" || status=$?
       [ -s "$work/untrusted.plan" ] || { cat "$work/plan.txt"; exit 1; }
       requeen show -format=markdown "$work/untrusted.plan" >untrusted.md
@@ -131,16 +186,17 @@ plan-untrusted:
     expire_in: 30 days
 
 # Applies what was approved, once at a time. GITLAB_TOKEN is a project access token:
-# role Reporter, scope read_api; it and SSH_KEY are protected variables.
+# role Reporter, scope read_api; it and the secrets are protected variables.
 apply:
   extends: .hosts
   stage: apply
   rules:
-    - if: $CI_PIPELINE_SOURCE == "push"
-      changes: ["**/*.rq.hcl", "**/*.rqvars"]
+    - if: $CI_PIPELINE_SOURCE == "push" # whatever the files: a recovery may change none
   environment:
-    name: requeen-apply
-  resource_group: requeen-apply
+    name: $CLUSTER/apply
+  variables: *all
+  resource_group: requeen-apply-$CLUSTER
+  timeout: 24h # a first backup or a recovery takes as long as its data
   script:
     # Who merged says nothing, and neither does the commit's message, which the author
     # of a merge request writes. What counts is a comment of a maintainer who approved
@@ -159,8 +215,8 @@ apply:
       comments=$(glab api --paginate "$project/merge_requests/$merged/notes?sort=asc&per_page=100" | jq -r '
         .[] | select(.system | not) | .author.id as $who
         | select(($who | tostring) != env.AUTHOR and any(env.APPROVERS | fromjson | .[]; . == $who))
-        | .body | split("\n")[] | rtrimstr("\r") | select(test("^Requeen-Digest: sha256:[0-9a-f]{64}$"))
-        | "\($who) \(ltrimstr("Requeen-Digest: "))"')
+        | .body | split("\n")[] | rtrimstr("\r") | select(test("^Requeen-Digest: [^ ]+ sha256:[0-9a-f]{64}$"))
+        | split(" ") | select(.[1] == env.CLUSTER) | "\($who) \(.[2])"')
       digest=
       while read -r who approved; do
         [ -n "$who" ] || continue
@@ -173,16 +229,16 @@ apply:
         digest=$approved # the last one counts: plans are made anew
       done <<<"$comments"
       if [ -z "$digest" ]; then
-        requeen plan -input=false -detailed-exitcode && exit 0
+        GITLAB_TOKEN= requeen -chdir="$CLUSTER" plan -input=false -detailed-exitcode && exit 0
         echo "There are steps, and no comment approved their digest. Nothing was applied: open a merge request for what is left."
         exit 1
       fi
       rm -rf approved && mkdir approved
       for pipeline in $(glab api "$project/merge_requests/$merged/pipelines?per_page=100" | jq -r '.[].id'); do
-        for job in $(glab api "$project/pipelines/$pipeline/jobs?per_page=100" | jq -r '.[] | select(.name == "plan") | .id'); do
-          glab api "$project/jobs/$job/artifacts/plan/requeen.plan" >approved/candidate || continue
+        for job in $(glab api "$project/pipelines/$pipeline/jobs?per_page=100" | jq -r '.[] | select(.name == "plan: [\(env.CLUSTER)]") | .id'); do
+          glab api "$project/jobs/$job/artifacts/plan/$CLUSTER/requeen.plan" >approved/candidate || continue
           ! grep -qF "\"digest\": \"$digest\"" approved/candidate || cp approved/candidate approved/requeen.plan
         done
       done
       [ -s approved/requeen.plan ] || { echo "The plan $digest is in no pipeline of merge request $merged. Nothing was applied: plan again, and approve that."; exit 1; }
-      requeen apply -input=false -digest "$digest" approved/requeen.plan
+      GITLAB_TOKEN= requeen -chdir="$CLUSTER" apply -input=false -lock-timeout=30m -digest "$digest" "$PWD/approved/requeen.plan"

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,12 +25,21 @@ var update = flag.Bool("update", false, "write the examples' plans anew")
 
 // TestExamples plans every example from the state that was observed for it.
 func TestExamples(t *testing.T) {
-	dirs, err := filepath.Glob("../../examples/*")
-	if err != nil || len(dirs) == 0 {
+	states, err := filepath.Glob("../../examples/*/state.json")
+	if err != nil || len(states) == 0 {
 		t.Fatalf("no examples: %v", err)
 	}
-	for _, dir := range dirs {
+	for _, dir := range lists.Map(states, filepath.Dir) {
 		t.Run(filepath.Base(dir), func(t *testing.T) { planExample(t, dir) })
+	}
+}
+
+func TestEachEnvironmentOfTheExampleHasItsOwnName(t *testing.T) {
+	for _, name := range []string{"staging", "prod"} {
+		cfg, ds := schema.Load("../../examples/github-actions/"+name, schema.Options{})
+		if len(ds) > 0 || cfg.Cluster.Name != name || cfg.Backups[0].Applications == nil {
+			t.Errorf("%s: %v", name, ds)
+		}
 	}
 }
 
@@ -114,14 +124,18 @@ func TestTheReadmeShowsARealPlan(t *testing.T) {
 	if config, err := os.ReadFile("examples/review/shop.rq.hcl"); err != nil || block("hcl") != string(config) {
 		t.Errorf("the README's configuration is not that of the example: %v", err)
 	}
-	status, out, errOut := typed(strings.Fields(command)[1:]...)
-	oneLine := func(text string) string { return strings.Join(strings.Fields(text), " ") }
-	if status != 0 || block("text") == "" || !strings.Contains(oneLine(out), oneLine(block("text"))) {
-		t.Errorf("the README's plan is not that of %s:\n%s%s", command, out, errOut)
+	saved := filepath.Join(t.TempDir(), "review.plan")
+	if status, _, errOut := typed(append(strings.Fields(command)[1:], "-out", saved)...); status != 0 {
+		t.Fatal(errOut)
 	}
+	_, comment, _ := typed("show", "-format=markdown", saved)
 	text, err := os.ReadFile(filepath.Join("..", "..", "README.md")) // -chdir has entered the example
 	if words := len(strings.Fields(string(text))); err != nil || words >= 800 || !strings.Contains(string(text), command) {
 		t.Errorf("the README has %d words, or lacks the command: %v", words, err)
+	}
+	quoted := regexp.MustCompile(`(?m)^> (?:#+ )?(.+)$`).FindAllStringSubmatch(string(text), -1)
+	if len(quoted) == 0 || slices.ContainsFunc(quoted, func(line []string) bool { return !strings.Contains(comment, line[1]) }) {
+		t.Errorf("the README's comment is not a part of the real one:\n%s", comment)
 	}
 }
 

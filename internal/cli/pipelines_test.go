@@ -53,10 +53,11 @@ func TestPipelinesTrust(t *testing.T) {
 		values map[string]string
 		want   []string
 	}{
-		{"a branch", map[string]string{"github.event_name": "pull_request", head: "team/swarm", "github.repository": "team/swarm"}, []string{"plan"}},
+		{"a branch", map[string]string{"github.event_name": "pull_request", head: "team/swarm", "github.repository": "team/swarm"}, []string{"comment", "plan"}},
 		{"a fork", map[string]string{"github.event_name": "pull_request", head: "else/swarm", "github.repository": "team/swarm"}, []string{"plan-untrusted"}},
 		{"a deleted fork", map[string]string{"github.event_name": "pull_request", "github.repository": "team/swarm"}, []string{"plan-untrusted"}},
 		{"a merge", map[string]string{"github.event_name": "push", head: "", "github.repository": "team/swarm"}, []string{"apply"}},
+		{"the day", map[string]string{"github.event_name": "schedule", "github.event.schedule": "43 5 * * *", "github.repository": "team/swarm"}, []string{"drift", "observe"}},
 		{"the hour", map[string]string{"github.event_name": "schedule", "github.repository": "team/swarm"}, []string{"observe"}},
 	} {
 		have, err := (&forgetest.Runner{Values: c.values}).Gets(readWorkflow(t))
@@ -73,6 +74,7 @@ func TestPipelinesTrust(t *testing.T) {
 		{"a branch", map[string]string{"CI_PIPELINE_SOURCE": "merge_request_event", source: "7", target: "7"}, []string{"comment", "plan"}},
 		{"a fork", map[string]string{"CI_PIPELINE_SOURCE": "merge_request_event", source: "8", target: "7"}, []string{"plan-untrusted"}},
 		{"a merge", map[string]string{"CI_PIPELINE_SOURCE": "push"}, []string{"apply", "observe"}},
+		{"the day", map[string]string{"CI_PIPELINE_SOURCE": "schedule", "DRIFT": "yes"}, []string{"drift", "observe"}},
 		{"the hour", map[string]string{"CI_PIPELINE_SOURCE": "schedule"}, []string{"observe"}},
 	} {
 		have, err := (&forgetest.Runner{Values: c.values}).GetsPipeline(readPipeline(t))
@@ -116,13 +118,16 @@ func TestWorkflowHoldsLittle(t *testing.T) {
 			if secret && (job.Environment == "" || name == "plan-untrusted") {
 				t.Errorf("%s, %s: has a secret that no environment holds back", name, s.Name)
 			}
-			evaluates := strings.Contains(s.Run, "requeen plan") || strings.Contains(s.Run, "requeen -chdir") || strings.Contains(s.Run, "requeen apply")
-			if evaluates && (secret || writes || s.Env["GH_TOKEN"] != "") {
-				t.Errorf("%s, %s: env() of the configuration would see a token", name, s.Name)
+			evaluates := strings.Contains(s.Run, "requeen plan ") || strings.Contains(s.Run, "requeen -chdir") || strings.Contains(s.Run, "requeen apply")
+			if evaluates && (writes || s.Env["GH_TOKEN"]+s.Env["SSH_KEY"]+s.Env["IDENTITY"] != "") {
+				t.Errorf("%s, %s: env() of the configuration would see a token or a private key", name, s.Name)
+			}
+			if s.Env["IDENTITY"] != "" && name != "plan" && name != "apply" {
+				t.Errorf("%s has the identity, and restores nothing", name)
 			}
 		}
 	}
-	if apply := w.Jobs["apply"]; apply.Concurrency["group"] != "requeen-apply" || apply.Concurrency["cancel-in-progress"] != false || apply.Environment == "" {
+	if apply := w.Jobs["apply"]; apply.Concurrency["group"] != "requeen-apply-${{ matrix.cluster }}" || apply.Concurrency["cancel-in-progress"] != false || apply.Environment == "" {
 		t.Errorf("two applies could run at once, or one is cut: %+v", apply)
 	}
 	jobs := readPipeline(t)

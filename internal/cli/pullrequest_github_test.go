@@ -4,6 +4,7 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,9 +14,9 @@ import (
 // onGitHub is a scratch repository with a branch that wants younger backups, planned
 // and posted; head is its commit.
 func onGitHub(t *testing.T) (s *scratch, head, digest string) {
-	s = newScratch(t, "github-actions")
-	s.Values = map[string]string{"github.repository": "team/swarm", "github.token": "token", "github.run_id": "71",
-		"github.event.pull_request.number": "5", "runner.temp": s.Temp, "github.ref_name": "main"}
+	s = newScratch(t)
+	maps.Copy(s.Values, map[string]string{"github.repository": "team/swarm", "github.token": "token", "github.run_id": "71",
+		"github.event.pull_request.number": "5", "runner.temp": s.Temp, "github.ref_name": "main"})
 	s.git("switch", "-q", "-c", "younger")
 	s.edit(`"24h"`, `"12h"`)
 	head = s.commit("Younger backups")
@@ -50,8 +51,8 @@ func review(who, state, commit, body string) string {
 func TestPullRequestOnGitHub(t *testing.T) {
 	t.Parallel()
 	s, head, digest := onGitHub(t)
-	s.merges(head, review("reader", "COMMENTED", head, "Requeen-Digest: sha256:"+strings.Repeat("0", 64)),
-		review("reviewer", "APPROVED", head, "Good.\r\nRequeen-Digest: "+digest+"\r\n"),
+	s.merges(head, review("reader", "COMMENTED", head, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64)),
+		review("reviewer", "APPROVED", head, "Good.\r\nRequeen-Digest: prod "+digest+"\r\n"),
 		review("owner", "APPROVED", head, "Fine with me, too."))
 	s.reachedHosts(s.Run(readWorkflow(t), "apply"))
 	if !strings.Contains(s.Output.String(), "reviewer approved "+digest) {
@@ -63,7 +64,7 @@ func TestPullRequestOnGitHub(t *testing.T) {
 func TestApprovalOnGitHub(t *testing.T) {
 	t.Parallel()
 	s, head, digest := onGitHub(t)
-	line := "Requeen-Digest: " + digest
+	line := "Requeen-Digest: prod " + digest
 	s.merges(head)
 	for _, c := range []struct {
 		what    string
@@ -79,8 +80,9 @@ func TestApprovalOnGitHub(t *testing.T) {
 		{"one that was dismissed", []string{review("reviewer", "DISMISSED", head, line)}, "no review approved their digest"},
 		{"one of who may only read", []string{review("reader", "APPROVED", head, line)}, "reader may not write"},
 		{"a digest in a sentence", []string{review("reviewer", "APPROVED", head, "not "+line)}, "no review approved their digest"},
-		{"two plans", []string{review("reviewer", "APPROVED", head, line), review("owner", "APPROVED", head, "Requeen-Digest: sha256:"+strings.Repeat("0", 64))}, "approvals of two plans"},
-		{"a plan that is nowhere", []string{review("reviewer", "APPROVED", head, "Requeen-Digest: sha256:"+strings.Repeat("0", 64))}, "no artifact matches"},
+		{"one for another swarm", []string{review("reviewer", "APPROVED", head, "Requeen-Digest: staging "+digest)}, "no review approved their digest"},
+		{"two plans", []string{review("reviewer", "APPROVED", head, line), review("owner", "APPROVED", head, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64))}, "approvals of two plans"},
+		{"a plan that is nowhere", []string{review("reviewer", "APPROVED", head, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64))}, "no artifact matches"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			s.t = t
@@ -98,7 +100,7 @@ func TestApprovalOnGitHub(t *testing.T) {
 func TestApprovedPlanOnGitHub(t *testing.T) {
 	t.Parallel()
 	s, head, digest := onGitHub(t)
-	s.merges(head, review("reviewer", "APPROVED", head, "Requeen-Digest: "+digest))
+	s.merges(head, review("reviewer", "APPROVED", head, "Requeen-Digest: prod "+digest))
 	w := readWorkflow(t)
 	stored := filepath.Join(s.Forge, "artifacts", "plan-"+strings.TrimPrefix(digest, "sha256:"), "requeen.plan")
 	whole := s.read(stored)
@@ -132,10 +134,10 @@ func TestApprovedPlanOnGitHub(t *testing.T) {
 // an environment without anything, with nothing contacted.
 func TestUntrustedOnGitHub(t *testing.T) {
 	t.Parallel()
-	s := newScratch(t, "github-actions")
-	s.Values = map[string]string{"github.repository": "team/swarm", "github.token": marked, "runner.temp": s.Temp}
+	s := newScratch(t)
+	maps.Copy(s.Values, map[string]string{"github.repository": "team/swarm", "github.token": marked, "runner.temp": s.Temp})
 	s.Env = append(s.Env, "CLOUD_KEY="+marked)
-	recorded := filepath.Join(s.Forge, "artifacts", "61", "observation")
+	recorded := filepath.Join(s.Forge, "artifacts", "61", "observation-prod")
 	s.must(os.MkdirAll(recorded, 0o700))
 	s.must(s.Answer("run-list-main-schedule", `[{"databaseId": 61}]`))
 	s.must(os.Rename(filepath.Join(s.dir, "state.json"), filepath.Join(recorded, "state.json")))
@@ -154,4 +156,15 @@ func TestUntrustedOnGitHub(t *testing.T) {
 
 	s.snoops(func() error { return s.Run(w, "plan-untrusted") }, "CLOUD_KEY", "GH_TOKEN")
 	s.sawNothing(summary)
+}
+
+func TestOneCommentOnGitHub(t *testing.T) {
+	t.Parallel()
+	s, _, _ := onGitHub(t)
+	w := readWorkflow(t)
+	s.replacesComment("secrets.AWS_SECRET_ACCESS_KEY", func() error { return s.Run(w, "plan") }, func() error { return s.Run(w, "comment") })
+	s.refused(s.Run(w, "drift"))
+	if text := s.read(s.Temp, "summary.md"); !strings.Contains(text, "26 h") {
+		t.Errorf("the report of drift lacks the overdue backup:\n%s", text)
+	}
 }

@@ -4,6 +4,7 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,8 +14,8 @@ import (
 // onGitLab is a scratch project with a branch that wants younger backups, planned and
 // posted; head is its commit.
 func onGitLab(t *testing.T) (s *scratch, head, digest string) {
-	s = newScratch(t, "gitlab")
-	s.Values = map[string]string{"CI_PROJECT_ID": "7", "CI_MERGE_REQUEST_IID": "5", "CI_DEFAULT_BRANCH": "main", "GITLAB_TOKEN": "token"}
+	s = newScratch(t)
+	maps.Copy(s.Values, map[string]string{"CI_PROJECT_ID": "7", "CI_MERGE_REQUEST_IID": "5", "CI_DEFAULT_BRANCH": "main", "GITLAB_TOKEN": "token", "CI_PIPELINE_URL": "pipeline"})
 	s.git("switch", "-q", "-c", "younger")
 	s.edit(`"24h"`, `"12h"`)
 	s.git("add", "-A")
@@ -41,7 +42,7 @@ func (s *scratch) merged(head string, notes ...string) {
 		"merge_requests/5":           `{"author": {"id": 1}}`,
 		"merge_requests/5/approvals": `{"approved_by": [{"user": {"id": 1}}, {"user": {"id": 2}}, {"user": {"id": 3}}]}`,
 		"merge_requests/5/pipelines": `[{"id": 31}]`,
-		"pipelines/31/jobs":          `[{"name": "comment", "id": 42}, {"name": "plan", "id": 41}]`,
+		"pipelines/31/jobs":          `[{"name": "comment", "id": 42}, {"name": "plan: [prod]", "id": 41}]`,
 		"members/all/2":              `{"access_level": 40}`,
 		"members/all/3":              `{"access_level": 30}`,
 		"members/all/4":              `{"access_level": 50}`,
@@ -59,8 +60,8 @@ func note(who int, body string) string {
 func TestMergeRequestOnGitLab(t *testing.T) {
 	t.Parallel()
 	s, head, digest := onGitLab(t)
-	line := "Requeen-Digest: " + digest
-	s.merged(head, note(2, "Requeen-Digest: sha256:"+strings.Repeat("0", 64)), note(2, "Again:\n\n"+line), note(4, "Thank you"))
+	line := "Requeen-Digest: prod " + digest
+	s.merged(head, note(2, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64)), note(2, "Again:\n\n"+line), note(4, "Thank you"))
 	p := readPipeline(t)
 	s.reachedHosts(s.RunPipeline(p, "apply", "43"))
 	if !strings.Contains(s.Output.String(), "User 2 approved "+digest) {
@@ -74,7 +75,7 @@ func TestMergeRequestOnGitLab(t *testing.T) {
 		{"no maintainer", note(3, line), "User 3 is no maintainer"},
 		{"the forge's own note", fmt.Sprintf(`{"author": {"id": 2}, "system": true, "body": %q}`, line), none},
 		{"a digest in a sentence", note(2, "not "+line), none},
-		{"a plan that is nowhere", note(2, "Requeen-Digest: sha256:"+strings.Repeat("0", 64)), "is in no pipeline of merge request 5"},
+		{"a plan that is nowhere", note(2, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64)), "is in no pipeline of merge request 5"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			s.t = t
@@ -88,7 +89,7 @@ func TestMergeRequestOnGitLab(t *testing.T) {
 	}
 	s.t = t
 	s.must(s.Answer("projects/7/merge_requests/5/notes", "["+note(2, line)+"]"))
-	stored := filepath.Join(s.Forge, "artifacts", "41", "plan", "requeen.plan")
+	stored := filepath.Join(s.Forge, "artifacts", "41", "plan", "prod", "requeen.plan")
 	whole := s.read(stored)
 	s.must(os.WriteFile(stored, []byte(strings.Replace(whole, "stop m2", "stop m1", 1)), 0o600))
 	s.Output.Reset()
@@ -102,10 +103,10 @@ func TestMergeRequestOnGitLab(t *testing.T) {
 // TestUntrustedOnGitLab plans a fork's merge request, as TestUntrustedOnGitHub does.
 func TestUntrustedOnGitLab(t *testing.T) {
 	t.Parallel()
-	s := newScratch(t, "gitlab")
-	s.Values = map[string]string{"CI_JOB_TOKEN": marked, "CI_API_V4_URL": "https://forge.example.com/api/v4",
-		"CI_MERGE_REQUEST_PROJECT_ID": "7", "CI_MERGE_REQUEST_TARGET_BRANCH_NAME": "main"}
-	recorded := filepath.Join(s.Forge, "artifacts", "main", "observe", "observation")
+	s := newScratch(t)
+	maps.Copy(s.Values, map[string]string{"CI_JOB_TOKEN": marked, "CI_API_V4_URL": "https://forge.example.com/api/v4",
+		"CI_MERGE_REQUEST_PROJECT_ID": "7", "CI_MERGE_REQUEST_TARGET_BRANCH_NAME": "main"})
+	recorded := filepath.Join(s.Forge, "artifacts", "main", "observe: [prod]", "observation")
 	s.must(os.MkdirAll(recorded, 0o700))
 	s.must(os.Rename(filepath.Join(s.dir, "state.json"), filepath.Join(recorded, "state.json")))
 	s.edit(`"24h"`, `"12h"`)
@@ -119,4 +120,18 @@ func TestUntrustedOnGitLab(t *testing.T) {
 	s.sawNothing(shown)
 	s.snoops(func() error { return s.RunPipeline(p, "plan-untrusted", "51") }, "CI_JOB_TOKEN")
 	s.sawNothing(shown)
+}
+
+func TestOneCommentOnGitLab(t *testing.T) {
+	t.Parallel()
+	s, _, _ := onGitLab(t)
+	p := readPipeline(t)
+	plan := func() error {
+		s.must(os.RemoveAll(filepath.Join(s.Workspace, "plan")))
+		s.must(os.Mkdir(filepath.Join(s.Workspace, "plan"), 0o700))
+		return s.RunPipeline(p, "plan", "41")
+	}
+	s.replacesComment("IDENTITY", plan, func() error { return s.RunPipeline(p, "comment", "42") })
+	s.Output.Reset()
+	s.refused(s.RunPipeline(p, "drift", "44"), "26 h")
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/testing/forgetest"
 )
 
-// scratch is a git repository made of an example, with a runner and a forge of its
-// own. Its hosts can't be reached: a plan of what is there is made from the example's
+// scratch is a git repository with testdata/pipeline as prod, and a runner and a forge of its
+// own. Its hosts can't be reached: a plan of what is there is made from a recorded
 // state, and apply comes as far as the hosts.
 type scratch struct {
 	t *testing.T
@@ -21,22 +22,25 @@ type scratch struct {
 	dir string
 }
 
-func newScratch(t *testing.T, example string) *scratch {
+func newScratch(t *testing.T) *scratch {
 	t.Helper()
 	dir := t.TempDir()
 	s := &scratch{t: t, dir: dir, Runner: &forgetest.Runner{
 		Forge: filepath.Join(dir, "forge"), Workspace: filepath.Join(dir, "checkout"), Temp: filepath.Join(dir, "temp"),
-		Values: map[string]string{}, Skip: []string{"Way to the hosts", "Close the way to the hosts", "Install requeen"},
+		Values: map[string]string{}, Skip: []string{"Install requeen"},
 	}}
 	s.must(forgetest.NewForge(s.Forge))
 	for _, name := range []string{"temp", "bin", "home"} {
 		s.must(os.Mkdir(filepath.Join(dir, name), 0o700))
 	}
-	s.must(os.CopyFS(s.Workspace, os.DirFS(filepath.Join("../../examples", example))))
-	for _, file := range []string{"plan.json", "plan.txt"} {
-		s.must(os.Remove(filepath.Join(s.Workspace, file)))
+	s.must(os.CopyFS(filepath.Join(s.Workspace, "prod"), os.DirFS("testdata/pipeline")))
+	s.must(os.Rename(filepath.Join(s.Workspace, "prod", "state.json"), filepath.Join(dir, "state.json")))
+	secret := filepath.Join(dir, "secret") // GitLab's keys are files
+	s.must(os.WriteFile(secret, []byte("none"), 0o600))
+	for _, name := range []string{"SSH_KEY", "IDENTITY", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "ALERT_URL"} {
+		s.Values[name], s.Values["secrets."+name] = secret, secret
 	}
-	s.must(os.Rename(filepath.Join(s.Workspace, "state.json"), filepath.Join(dir, "state.json")))
+	maps.Copy(s.Values, map[string]string{"CLUSTER": "prod", "matrix.cluster": "prod", "inputs.cluster": "prod"})
 	s.nearby()
 	s.world()
 	s.Env = []string{"PATH=" + filepath.Join(dir, "bin") + ":" + os.Getenv("PATH"), "HOME=" + filepath.Join(dir, "home")}
@@ -66,8 +70,8 @@ func (s *scratch) world() {
 	text := fmt.Sprintf(`#!/bin/sh
 PATH=%s:$PATH
 case "$1 $2" in
-"plan "*) shift; exec requeen.real plan -state %s "$@" ;;
--chdir=*) exec requeen-sealed "$@" ;;
+"-chdir=prod plan") shift 2; exec requeen.real -chdir=prod plan -state %s "$@" ;;
+-chdir=/*) exec requeen-sealed "$@" ;;
 esac
 exec requeen.real "$@"
 `, filepath.Join(s.dir, "bin"), filepath.Join(s.dir, "state.json"))
@@ -93,7 +97,7 @@ func (s *scratch) read(elem ...string) string {
 
 func (s *scratch) edit(old, new string) {
 	s.t.Helper()
-	file := filepath.Join(s.Workspace, "prod.rq.hcl")
+	file := filepath.Join(s.Workspace, "prod", "prod.rq.hcl")
 	text := s.read(file)
 	if !strings.Contains(text, old) {
 		s.t.Fatalf("the configuration has no %q:\n%s", old, text)
@@ -130,11 +134,29 @@ func (s *scratch) posted() string {
 		s.t.Fatalf("nothing was posted:\n%s", s.Output.String())
 	}
 	text := s.read(files[len(files)-1])
-	found := regexp.MustCompile("(?m)^Requeen-Digest: (sha256:[0-9a-f]{64})$").FindStringSubmatch(text)
+	found := regexp.MustCompile("(?m)^Requeen-Digest: prod (sha256:[0-9a-f]{64})$").FindStringSubmatch(text)
 	if found == nil || !strings.Contains(text, "1 backup: stop m2") || !strings.Contains(strings.Replace(text, found[0], "", 1), found[1]) {
 		s.t.Fatalf("the comment is not the plan with its digest:\n%s", text)
 	}
 	return found[1]
+}
+
+// replacesComment has a plan fail for a missing secret, and then succeed: each replaces the one comment.
+func (s *scratch) replacesComment(secret string, plan, comment func() error) {
+	s.t.Helper()
+	value := s.Values[secret]
+	s.Values[secret] = ""
+	s.refused(plan(), "lacks the", strings.TrimPrefix(secret, "secrets."))
+	s.must(comment())
+	if text := s.read(s.Forge, "comments", "1.md"); strings.Contains(text, "Requeen-Digest") || !strings.Contains(text, "has failed") {
+		s.t.Errorf("the comment of a failed plan:\n%s", text)
+	}
+	s.Values[secret] = value
+	s.must(plan())
+	s.must(comment())
+	if files, err := os.ReadDir(filepath.Join(s.Forge, "comments")); err != nil || len(files) != 1 || s.posted() == "" {
+		s.t.Errorf("want one comment, have %v (%v)", files, err)
+	}
 }
 
 // refused says that a job failed with these words, and that apply came nowhere.

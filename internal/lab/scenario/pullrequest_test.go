@@ -34,7 +34,7 @@ func (s *swarm) underReview() *reviewed {
 		Temp: filepath.Join(dir, "temp"), Skip: []string{"Way to the hosts", "Close the way to the hosts", "Install requeen"}}}
 	must(s.t, forgetest.NewForge(r.Forge))
 	r.Values = map[string]string{"github.repository": "team/swarm", "github.token": "token", "github.run_id": "71",
-		"github.event.pull_request.number": "5", "runner.temp": r.Temp, "github.ref_name": "main"}
+		"github.event.pull_request.number": "5", "runner.temp": r.Temp, "github.ref_name": "main", "matrix.cluster": ".", "inputs.cluster": "."}
 	bin := filepath.Join(dir, "bin")
 	for _, d := range []string{bin, filepath.Join(r.Temp, "ssh")} {
 		must(s.t, os.MkdirAll(d, 0o700))
@@ -88,12 +88,10 @@ func (r *reviewed) planned() string {
 	r.s.t.Helper()
 	must(r.s.t, r.runs("plan"))
 	must(r.s.t, r.runs("comment"))
-	files, err := filepath.Glob(filepath.Join(r.Forge, "comments", "*.md"))
-	must(r.s.t, err)
-	text, err := os.ReadFile(files[len(files)-1])
+	text, err := os.ReadFile(filepath.Join(r.Forge, "comments", "1.md")) // each plan edits it
 	must(r.s.t, err)
 	r.s.t.Logf("the comment:\n%s", text)
-	found := regexp.MustCompile("(?m)^Requeen-Digest: (sha256:[0-9a-f]{64})$").FindSubmatch(text)
+	found := regexp.MustCompile("(?m)^Requeen-Digest: [^ ]+ (sha256:[0-9a-f]{64})$").FindSubmatch(text)
 	if found == nil {
 		r.s.t.Fatal("the comment asks for no digest")
 	}
@@ -112,7 +110,7 @@ func (r *reviewed) approves(branch, digest string) {
 		"commits/" + sha + "/pulls": []any{map[string]any{"number": 5, "merged_at": "2025-03-10T04:00:00Z", "merge_commit_sha": sha, "base": map[string]any{"ref": "main"}}},
 		"pulls/5":                   map[string]any{"user": map[string]any{"login": "author"}, "head": map[string]any{"sha": head}},
 		"pulls/5/reviews": []any{map[string]any{"user": map[string]any{"login": "reviewer"}, "state": "APPROVED", "commit_id": head,
-			"body": "Requeen-Digest: " + digest}},
+			"body": "Requeen-Digest: " + r.Values["matrix.cluster"] + " " + digest}},
 		"collaborators/reviewer/permission": map[string]any{"permission": "write"},
 	} {
 		text, err := json.Marshal(answer)

@@ -1,6 +1,7 @@
 package forgetest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/itchyny/gojq"
@@ -40,20 +42,45 @@ func answer(path string) ([]byte, error) {
 	}
 	file := filepath.Join(os.Getenv(Variable), "answers", filepath.FromSlash(u.Path)+".json")
 	data, err := os.ReadFile(file)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("HTTP 404: %s", path)
+	switch {
+	case !errors.Is(err, os.ErrNotExist):
+		return data, err
+	case path == "user":
+		return []byte(`{"id": 99}`), nil
+	case strings.HasSuffix(u.Path, "/comments"), strings.HasSuffix(u.Path, "/notes"):
+		return comments()
 	}
-	return data, err
+	return nil, fmt.Errorf("HTTP 404: %s", path)
 }
 
-// post keeps what was posted as the next comment.
-func post(body []byte) error {
+// post keeps a file's text as the comment with an ID, or as the next one if id is "".
+func post(id, file string) error {
+	body, err := os.ReadFile(strings.TrimPrefix(file, "body=@"))
+	if err != nil {
+		return err
+	}
 	dir := filepath.Join(os.Getenv(Variable), "comments")
 	have, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, fmt.Sprintf("%d.md", len(have)+1)), body, 0o600)
+	return os.WriteFile(filepath.Join(dir, cmp.Or(id, strconv.Itoa(len(have)+1))+".md"), body, 0o600)
+}
+
+// comments returns what was posted, as both forges list it.
+func comments() ([]byte, error) {
+	var list []string
+	for id := 1; ; id++ {
+		body, err := os.ReadFile(filepath.Join(os.Getenv(Variable), "comments", strconv.Itoa(id)+".md"))
+		if errors.Is(err, os.ErrNotExist) {
+			return []byte("[" + strings.Join(list, ",") + "]"), nil
+		}
+		text, jsonErr := json.Marshal(string(body))
+		if err := errors.Join(err, jsonErr); err != nil {
+			return nil, err
+		}
+		list = append(list, fmt.Sprintf(`{"id": %d, "user": {"login": "github-actions[bot]"}, "author": {"id": 99}, "body": %s}`, id, text))
+	}
 }
 
 // filter prints what a jq filter makes of each document, texts without quotes.

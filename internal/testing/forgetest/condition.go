@@ -24,7 +24,7 @@ func holds(condition string, values map[string]string) (bool, error) {
 		if term == "always()" || term == "!cancelled()" {
 			continue
 		}
-		words := strings.Fields(term)
+		words := strings.SplitN(term, " ", 3)
 		if len(words) != 3 || words[1] != "==" && words[1] != "!=" {
 			return false, fmt.Errorf("the condition %q is none that is known here", term)
 		}

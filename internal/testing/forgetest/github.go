@@ -25,6 +25,7 @@ type Job struct {
 	RunsOn      any               `yaml:"runs-on"`
 	Environment string            `yaml:"environment"`
 	Permissions map[string]string `yaml:"permissions"`
+	Env         map[string]string `yaml:"env"`
 	Concurrency map[string]any    `yaml:"concurrency"`
 	Outputs     map[string]string `yaml:"outputs"`
 	Steps       []Step            `yaml:"steps"`
@@ -52,6 +53,9 @@ func ReadWorkflow(file string) (*Workflow, error) {
 			return nil, err
 		}
 		delete(w.Jobs, name)
+		for _, calledJob := range called.Jobs {
+			calledJob.Env = called.Env
+		}
 		maps.Copy(w.Jobs, called.Jobs)
 	}
 	return &w, nil

@@ -2,6 +2,7 @@ package forgetest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -30,6 +31,12 @@ type PipelineJob struct {
 	BeforeScript  []string            `yaml:"before_script"`
 	Script        []string            `yaml:"script"`
 	Artifacts     PipelineArtifacts   `yaml:"artifacts"`
+	Timeout       string              `yaml:"timeout"`
+	Parallel      struct {
+		Matrix []map[string][]string `yaml:"matrix"`
+	} `yaml:"parallel"`
+
+	template *PipelineJob // the job that it extends, or an empty one
 }
 
 // PipelineRule says for what there is a pipeline, or a job in it.
@@ -90,7 +97,7 @@ func parsePipeline(text []byte) (Pipeline, error) {
 		if strings.HasPrefix(name, ".") {
 			continue
 		}
-		jobs[name] = job
+		jobs[name], job.template = job, cmp.Or(f.Jobs[job.Extends], &PipelineJob{})
 		wrong = errors.Join(wrong, f.check(name, job), checkRules(name, job.Rules), job.Artifacts.check(name), f.checkServer(name, job))
 	}
 	return jobs, wrong
@@ -150,10 +157,7 @@ func (a PipelineArtifacts) check(name string) error {
 // checkServer looks for a way for the project's token to another server than the one that runs the job: glab
 // sends it to gitlab.com where nothing names a server.
 func (f *pipelineFile) checkServer(name string, job *PipelineJob) error {
-	from := f.Jobs[job.Extends]
-	if from == nil {
-		from = &PipelineJob{}
-	}
+	from := job.template
 	script := strings.Join(slices.Concat(from.BeforeScript, job.BeforeScript, job.Script), "\n")
 	host := f.Variables["GITLAB_HOST"]
 	for _, own := range []map[string]string{from.Variables, job.Variables} {

@@ -18,9 +18,9 @@ func TestTheExampleForGitLabIsValid(t *testing.T) {
 	}
 	for _, c := range []struct{ have, mistake, words string }{
 		{"  resource_group:", "  resource-group:", "field resource-group not found"},
-		{"      changes:", "      change:", "field change not found"},
+		{"  timeout:", "  time-out:", "field time-out not found"},
 		{"      when: always\n", "      when: ever\n", "a rule has no when"},
-		{"  rules:\n    - if: $CI_PIPELINE_SOURCE == \"push\"\n      changes: [\"**/*.rq.hcl\", \"**/*.rqvars\"]\n", "", "apply has no rules"},
+		{"  rules:\n    - if: $CI_PIPELINE_SOURCE == \"push\" # whatever the files: a recovery may change none\n", "", "apply has no rules"},
 		{"stages: [plan, ", "stages: [", "which is not in stages"},
 		{"needs: [plan]", "needs: [plans]", "needs plans"},
 		{"expose_as: Plan", "expose_as: requeen's plan", "expose_as"},

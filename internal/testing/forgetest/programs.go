@@ -44,6 +44,10 @@ func gh(args []string) error {
 	flags.StringVar(&name, "name", "", "")
 	flags.StringVar(&dir, "dir", ".", "")
 	flags.StringVar(&body, "body-file", "", "")
+	flags.StringVar(&body, "field", "", "")
+	method := flags.String("method", "GET", "")
+	flags.Bool("paginate", false, "")
+	flags.Bool("silent", false, "")
 	for _, ignored := range []string{"workflow", "branch", "event", "status", "limit", "json"} {
 		flags.String(ignored, "", "")
 	}
@@ -63,14 +67,13 @@ func gh(args []string) error {
 	case "run download":
 		return download(dir, append(words[2:], name)...)
 	case "pr comment":
-		data, err := os.ReadFile(body)
-		if err != nil {
-			return err
-		}
-		return post(data)
+		return post("", body)
 	}
 	if words[0] != "api" {
 		return errUnknown
+	}
+	if _, id, isComment := strings.Cut(words[1], "/issues/comments/"); isComment && *method == "PATCH" {
+		return post(id, body)
 	}
 	return answered(words[1], expression)
 }
@@ -112,16 +115,11 @@ func glab(args []string) error {
 	if len(words) != 2 || words[0] != "api" {
 		return errUnknown
 	}
-	if *method == "POST" {
-		file, ok := strings.CutPrefix(*field, "body=@")
-		if !ok || !strings.HasSuffix(words[1], "/notes") {
-			return errUnknown
-		}
-		data, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		return post(data)
+	if _, id, isNote := strings.Cut(words[1], "/notes/"); isNote && *method == "PUT" {
+		return post(id, *field)
+	}
+	if strings.HasSuffix(words[1], "/notes") && *method == "POST" {
+		return post("", *field)
 	}
 	if _, artifact, ok := strings.Cut(words[1], "/jobs/"); ok && strings.Contains(artifact, "/artifacts/") {
 		job, path, _ := strings.Cut(artifact, "/artifacts/")

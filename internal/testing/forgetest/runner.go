@@ -2,6 +2,7 @@ package forgetest
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -62,6 +63,7 @@ func (r *Runner) Run(w *Workflow, name string) error {
 	if job == nil {
 		return fmt.Errorf("there is no job %s", name)
 	}
+	maps.DeleteFunc(r.Values, func(key, _ string) bool { return strings.HasPrefix(key, "steps.") })
 	var failed error
 	for i, s := range job.Steps {
 		if failed != nil && s.If != "always()" || s.Name != "" && slices.Contains(r.Skip, s.Name) {
@@ -74,7 +76,7 @@ func (r *Runner) Run(w *Workflow, name string) error {
 				continue
 			}
 		}
-		if err := r.step(w, s); err != nil && failed == nil {
+		if err := r.step(w, job, s); err != nil && failed == nil {
 			failed = fmt.Errorf("%s, step %d %s: %w\n%s", name, i+1, s.Name, err, r.Output.String())
 		}
 	}
@@ -84,7 +86,7 @@ func (r *Runner) Run(w *Workflow, name string) error {
 	return failed
 }
 
-func (r *Runner) step(w *Workflow, s Step) error {
+func (r *Runner) step(w *Workflow, job *Job, s Step) error {
 	if strings.HasPrefix(s.Uses, "actions/upload-artifact@") {
 		return r.upload(fill(s.With["name"], r.Values), fill(s.With["path"], r.Values))
 	}
@@ -96,7 +98,7 @@ func (r *Runner) step(w *Workflow, s Step) error {
 	env := []string{"GITHUB_OUTPUT=" + outputs, "GITHUB_STEP_SUMMARY=" + filepath.Join(r.Temp, "summary.md"), "RUNNER_TEMP=" + r.Temp,
 		"GITHUB_REPOSITORY=" + r.Values["github.repository"], "GITHUB_SHA=" + r.Values["github.sha"],
 		"GITHUB_REF_NAME=" + r.Values["github.ref_name"], "GITHUB_RUN_ID=" + r.Values["github.run_id"]}
-	for _, more := range []map[string]string{w.Env, s.Env} {
+	for _, more := range []map[string]string{w.Env, job.Env, s.Env} {
 		for k, v := range more {
 			env = append(env, k+"="+fill(v, r.Values))
 		}
@@ -160,10 +162,12 @@ func (r *Runner) RunPipeline(p Pipeline, name, artifact string) error {
 		return fmt.Errorf("there is no job %s", name)
 	}
 	env := []string{"NO_COLOR=1"}
-	for k, v := range r.Values {
-		env = append(env, k+"="+v)
+	for _, more := range []map[string]string{job.template.Variables, job.Variables, r.Values} {
+		for k, v := range more {
+			env = append(env, k+"="+v)
+		}
 	}
-	failed := r.script(strings.Join(job.Script, "\n"), env)
+	failed := r.script(strings.Join(slices.Concat(job.template.BeforeScript, job.Script), "\n"), env)
 	for _, path := range job.Artifacts.Paths {
 		path = strings.TrimSuffix(path, "/")
 		if err := r.keep(filepath.Join(r.Workspace, path), filepath.Join(r.Forge, "artifacts", artifact, path)); err != nil && failed == nil {

@@ -4,25 +4,32 @@ name: requeen-plan
 
 on:
   workflow_call:
+    inputs:
+      cluster:
+        description: The directory of the swarm's configuration
+        type: string
+        required: true
 
 env:
   NO_COLOR: "1"
+  CLUSTER: ${{ inputs.cluster }}
 
 jobs:
   # The plan of a branch of this repository, of what is there now. Its HCL runs in
   # this job, and so does whatever the branch makes of the workflows: the environment
-  # holds the key back until one of its reviewers has read both. The condition stands
+  # holds the secrets back until one of its reviewers has read both. The condition stands
   # here because a fork can call this file, too.
   plan:
     if: github.event_name == 'pull_request' && github.event.pull_request.head.repo.full_name == github.repository
     runs-on: [self-hosted, swarm]
-    environment: requeen-plan
+    environment: ${{ inputs.cluster }}-plan
     permissions:
       contents: read
     concurrency:
-      group: requeen-plan-${{ github.event.pull_request.number }}
+      group: requeen-plan-${{ inputs.cluster }}-${{ github.event.pull_request.number }}
       cancel-in-progress: true
     outputs:
+      status: ${{ steps.plan.outputs.status }}
       digest: ${{ steps.plan.outputs.digest }}
       artifact: ${{ steps.plan.outputs.artifact }}
     steps:
@@ -31,31 +38,50 @@ jobs:
           persist-credentials: false
       - name: Way to the hosts
         env:
+          SECRETS: SSH_KEY IDENTITY AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY ALERT_URL
           SSH_KEY: ${{ secrets.SSH_KEY }}
-          KNOWN_HOSTS: ${{ vars.KNOWN_HOSTS }}
+          IDENTITY: ${{ secrets.IDENTITY }}
+          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
+          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
+          ALERT_URL: ${{ secrets.ALERT_URL }}
         run: |
           set -euo pipefail
+          for name in $SECRETS; do
+            [ -n "${!name}" ] || { echo "::error::This job's environment lacks the secret $name."; exit 1; }
+          done
           umask 077
           mkdir -p "$RUNNER_TEMP/ssh"
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/ssh/key"
-          printf '%s\n' "$KNOWN_HOSTS" >"$RUNNER_TEMP/ssh/known_hosts"
+          printf '%s\n' "${IDENTITY-}" >"$RUNNER_TEMP/ssh/identity"
           cat >"$RUNNER_TEMP/ssh/config" <<EOF
           IdentityFile $RUNNER_TEMP/ssh/key
           IdentitiesOnly yes
-          UserKnownHostsFile $RUNNER_TEMP/ssh/known_hosts
+          UserKnownHostsFile $PWD/$CLUSTER/known_hosts
           EOF
       - name: Plan
         id: plan
         env:
           RQ_SSH_CONFIG: ${{ runner.temp }}/ssh/config
+          RQ_IDENTITY_FILE: ${{ runner.temp }}/ssh/identity
+          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
+          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
+          ALERT_URL: ${{ secrets.ALERT_URL }}
+          LABELS: ${{ join(github.event.pull_request.labels.*.name) }}
         run: |
           set -euo pipefail
           out=$RUNNER_TEMP/plan
-          rm -rf "$out" && mkdir "$out"
+          rm -rf "$out" "$CLUSTER/requeen.plan" && mkdir "$out"
+          flag=
+          case ",$LABELS," in
+            *",create:$CLUSTER,"*) flag=-create ;;
+            *",cut-over:$CLUSTER,"*) flag=-cut-over ;;
+          esac
           status=0
-          requeen plan -input=false -detailed-exitcode -out "$out/requeen.plan" >"$out/plan.txt" || status=$?
-          [ -s "$out/requeen.plan" ] || { cat "$out/plan.txt"; exit 1; }
-          (cd "$out" && requeen show -format=markdown requeen.plan >plan.md)
+          requeen -chdir="$CLUSTER" plan -input=false -detailed-exitcode -out requeen.plan >"$out/plan.txt" $flag || status=$?
+          cat "$out/plan.txt"
+          [ -s "$CLUSTER/requeen.plan" ] || exit 1
+          requeen -chdir="$CLUSTER" show -format=markdown requeen.plan >"$out/plan.md"
+          mv "$CLUSTER/requeen.plan" "$out"
           digest=$(sed -n 's/^Digest: //p' "$out/plan.txt" | tail -n 1)
           {
             echo "status=$status"
@@ -71,14 +97,14 @@ jobs:
       - name: Close the way to the hosts
         if: always()
         run: rm -rf "$RUNNER_TEMP/ssh"
-      - name: Something is due, and nothing can be done
+      - name: The plan is refused
         if: steps.plan.outputs.status == '1'
-        run: cat "$RUNNER_TEMP/plan/plan.txt"; exit 1
+        run: echo "::error::requeen can't do all that is declared. The step Plan says why."; exit 1
 
-  # Posts the plan. It may write to the pull request, and so it evaluates nothing.
+  # Keeps one comment for each swarm. It may write to the pull request, and so it evaluates nothing.
   comment:
     needs: plan
-    if: "!cancelled() && needs.plan.outputs.digest != ''"
+    if: "!cancelled() && needs.plan.result != 'cancelled' && github.event.pull_request.head.repo.full_name == github.repository"
     runs-on: ubuntu-latest
     permissions:
       actions: read
@@ -89,16 +115,34 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
           PULL: ${{ github.event.pull_request.number }}
+          RUN: ${{ github.server_url }}/${{ github.repository }}/actions/runs/${{ github.run_id }}
           ARTIFACT: ${{ needs.plan.outputs.artifact }}
           DIGEST: ${{ needs.plan.outputs.digest }}
+          STATUS: ${{ needs.plan.outputs.status }}
         run: |
           set -euo pipefail
           out=$RUNNER_TEMP/posted
-          rm -rf "$out"
-          gh run download "$GITHUB_RUN_ID" --name "$ARTIFACT" --dir "$out"
+          rm -rf "$out" && mkdir "$out"
+          export MARK="<!-- requeen comment $CLUSTER -->"
+          if [ -n "$DIGEST" ]; then
+            gh run download "$GITHUB_RUN_ID" --name "$ARTIFACT" --dir "$out"
+          else
+            printf '## requeen plan: `%s`\n' "$CLUSTER" >"$out/plan.md"
+          fi
           {
+            echo "$MARK"
+            case $STATUS in
+              0) ;;
+              2) printf 'To have this plan applied on merge, approve with a review that has this line:\n'
+                 printf '\n```text\nRequeen-Digest: %s %s\n```\n\n' "$CLUSTER" "$DIGEST" ;;
+              *) printf '> [!CAUTION]\n> The plan has failed, so there is nothing to approve. [The log](%s) says why.\n\n' "$RUN" ;;
+            esac
             cat "$out/plan.md"
-            printf '\nTo have it applied on merge, approve this pull request with a review that has this line:\n'
-            printf '\n```text\nRequeen-Digest: %s\n```\n' "$DIGEST"
           } >"$out/comment.md"
-          gh pr comment "$PULL" --body-file "$out/comment.md"
+          comment=$(gh api --paginate "repos/$GH_REPO/issues/$PULL/comments" --jq '
+            .[] | select(.user.login == "github-actions[bot]" and (.body | startswith(env.MARK))) | .id' | tail -n 1)
+          if [ -n "$comment" ]; then
+            gh api --silent --method PATCH "repos/$GH_REPO/issues/comments/$comment" --field body=@"$out/comment.md"
+          else
+            gh pr comment "$PULL" --body-file "$out/comment.md"
+          fi

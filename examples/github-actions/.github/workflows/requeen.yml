@@ -1,15 +1,16 @@
-# Plans the swarm on a pull request, and applies on merge exactly the plan whose digest
+# Plans each swarm on a pull request, and applies on merge exactly the plan whose digest
 # a reviewer approved. README.md at the root of this example says what to set up.
 name: requeen
 
 on:
   schedule:
     - cron: "17 * * * *"
+    - cron: "43 5 * * *" # the job drift
   pull_request:
     branches: [main]
-  push:
+    types: [opened, synchronize, reopened, labeled, unlabeled]
+  push: # whatever the files: a recovery may change none
     branches: [main]
-    paths: ["**.rq.hcl", "**.rqvars"]
 
 permissions: {} # each job names what it needs
 
@@ -22,40 +23,54 @@ jobs:
   # what main holds, which no pull request changes.
   observe:
     if: github.event_name == 'schedule'
+    strategy: &clusters
+      fail-fast: false # a swarm that is down must not hold up another
+      matrix:
+        cluster: [staging, prod] # the directories
+    env:
+      CLUSTER: ${{ matrix.cluster }}
     runs-on: [self-hosted, swarm]
-    environment: requeen-observe
+    environment: ${{ matrix.cluster }}
     permissions:
       contents: read
     steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - &checkout
+        uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       - &way
         name: Way to the hosts
         env:
+          SECRETS: SSH_KEY AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
           SSH_KEY: ${{ secrets.SSH_KEY }}
-          KNOWN_HOSTS: ${{ vars.KNOWN_HOSTS }}
-        run: |
+          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
+          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
+        run: &keys |
           set -euo pipefail
+          for name in $SECRETS; do
+            [ -n "${!name}" ] || { echo "::error::This job's environment lacks the secret $name."; exit 1; }
+          done
           umask 077
           mkdir -p "$RUNNER_TEMP/ssh"
           printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/ssh/key"
-          printf '%s\n' "$KNOWN_HOSTS" >"$RUNNER_TEMP/ssh/known_hosts"
+          printf '%s\n' "${IDENTITY-}" >"$RUNNER_TEMP/ssh/identity"
           cat >"$RUNNER_TEMP/ssh/config" <<EOF
           IdentityFile $RUNNER_TEMP/ssh/key
           IdentitiesOnly yes
-          UserKnownHostsFile $RUNNER_TEMP/ssh/known_hosts
+          UserKnownHostsFile $PWD/$CLUSTER/known_hosts
           EOF
       - name: Observe
-        env:
+        env: &reader
           RQ_SSH_CONFIG: ${{ runner.temp }}/ssh/config
+          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
+          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
         run: |
           set -euo pipefail
           rm -rf "$RUNNER_TEMP/observation" && mkdir "$RUNNER_TEMP/observation"
-          requeen observe -out "$RUNNER_TEMP/observation/state.json"
+          requeen -chdir="$CLUSTER" observe -out "$RUNNER_TEMP/observation/state.json"
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         with:
-          name: observation
+          name: observation-${{ matrix.cluster }}
           path: ${{ runner.temp }}/observation
           if-no-files-found: error
           retention-days: 3
@@ -64,11 +79,37 @@ jobs:
         if: always()
         run: rm -rf "$RUNNER_TEMP/ssh"
 
+  # Fails if a swarm differs from main, if a backup is overdue, or if that can't be checked.
+  drift:
+    if: github.event.schedule == '43 5 * * *'
+    strategy: *clusters
+    env:
+      CLUSTER: ${{ matrix.cluster }}
+    runs-on: [self-hosted, swarm]
+    environment: ${{ matrix.cluster }}
+    permissions:
+      contents: read
+    steps:
+      - *checkout
+      - *way
+      - name: Drift
+        env: *reader
+        run: |
+          set -euo pipefail
+          status=0
+          requeen -chdir="$CLUSTER" plan -refresh-only -detailed-exitcode >"$RUNNER_TEMP/drift.txt" || status=$?
+          sed 's/^/    /' "$RUNNER_TEMP/drift.txt" | tee -a "$GITHUB_STEP_SUMMARY"
+          exit "$status"
+      - *close
+
   # The jobs plan and comment. If a runner group is limited to the workflows on main, write
   # uses: OWNER/REPOSITORY/.github/workflows/requeen-plan.yml@main
   branch:
     if: github.event_name == 'pull_request'
+    strategy: *clusters
     uses: ./.github/workflows/requeen-plan.yml
+    with:
+      cluster: ${{ matrix.cluster }}
     secrets: inherit
     permissions: # the most that its jobs may name
       actions: read
@@ -80,14 +121,15 @@ jobs:
   # ever applied.
   plan-untrusted:
     if: github.event_name == 'pull_request' && github.event.pull_request.head.repo.full_name != github.repository
+    strategy: *clusters
+    env:
+      CLUSTER: ${{ matrix.cluster }}
     runs-on: ubuntu-latest
     permissions:
       actions: read
       contents: read
     steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with:
-          persist-credentials: false
+      - *checkout
       - name: Install requeen
         run: |
           go install "github.com/requeen/requeen/cmd/requeen@$REQUEEN_VERSION"
@@ -102,7 +144,7 @@ jobs:
           run=$(gh run list --workflow requeen.yml --branch main --event schedule --status success \
             --limit 1 --json databaseId --jq '.[].databaseId')
           [ -n "$run" ] || { echo "::error::There is no recorded observation yet: the job observe has not succeeded."; exit 1; }
-          gh run download "$run" --name observation --dir "$RUNNER_TEMP/observation"
+          gh run download "$run" --name "observation-$CLUSTER" --dir "$RUNNER_TEMP/observation"
       - name: Plan from the recorded observation
         run: |
           set -euo pipefail
@@ -112,7 +154,7 @@ jobs:
           # An environment that holds nothing: env() shows what it finds.
           status=0
           env -i PATH="$PATH" HOME="$work/home" NO_COLOR=1 \
-            requeen -chdir="$work/config" plan -input=false -detailed-exitcode \
+            requeen -chdir="$work/config/$CLUSTER" plan -input=false -detailed-exitcode \
             -state "$RUNNER_TEMP/observation/state.json" -out "$work/untrusted.plan" >"$work/plan.txt" || status=$?
           [ -s "$work/untrusted.plan" ] || { cat "$work/plan.txt"; exit 1; }
           (cd "$work" && requeen show -format=markdown untrusted.plan) >>"$GITHUB_STEP_SUMMARY"
@@ -121,19 +163,21 @@ jobs:
   # Applies what was approved, once at a time.
   apply:
     if: github.event_name == 'push'
+    strategy: *clusters
+    env:
+      CLUSTER: ${{ matrix.cluster }}
     runs-on: [self-hosted, swarm]
-    environment: requeen-apply
+    environment: ${{ matrix.cluster }}
+    timeout-minutes: 1440 # a first backup or a recovery takes as long as its data
     permissions:
       actions: read
       contents: read
       pull-requests: read
     concurrency:
-      group: requeen-apply
+      group: requeen-apply-${{ matrix.cluster }}
       cancel-in-progress: false
     steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with:
-          persist-credentials: false
+      - *checkout
       # Who merged says nothing, and neither does the commit's message, which the
       # author of a pull request writes. What counts is the last review of somebody
       # else who may write here, of the very commit that was merged.
@@ -156,8 +200,8 @@ jobs:
             | group_by(.user.login)[] | last
             | select(.state == "APPROVED" and .commit_id == env.HEAD and .user.login != env.AUTHOR)
             | .user.login as $who | (.body // "") | split("\n")[] | rtrimstr("\r")
-            | select(test("^Requeen-Digest: sha256:[0-9a-f]{64}$"))
-            | "\($who) \(ltrimstr("Requeen-Digest: "))"')
+            | select(test("^Requeen-Digest: [^ ]+ sha256:[0-9a-f]{64}$")) | split(" ")
+            | select(.[1] == env.CLUSTER) | "\($who) \(.[2])"')
           digest=
           while read -r who approved; do
             [ -n "$who" ] || continue
@@ -188,17 +232,29 @@ jobs:
           set -euo pipefail
           rm -rf "$RUNNER_TEMP/plan"
           gh run download --name "$ARTIFACT" --dir "$RUNNER_TEMP/plan"
-      - *way
+      - name: Way to the hosts
+        env:
+          SECRETS: SSH_KEY IDENTITY AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY ALERT_URL
+          SSH_KEY: ${{ secrets.SSH_KEY }}
+          IDENTITY: ${{ secrets.IDENTITY }}
+          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
+          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
+          ALERT_URL: ${{ secrets.ALERT_URL }}
+        run: *keys
       - name: Apply
         env:
           RQ_SSH_CONFIG: ${{ runner.temp }}/ssh/config
+          RQ_IDENTITY_FILE: ${{ runner.temp }}/ssh/identity
+          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
+          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
+          ALERT_URL: ${{ secrets.ALERT_URL }}
           DIGEST: ${{ steps.approved.outputs.digest }}
         run: |
           set -euo pipefail
           if [ -z "$DIGEST" ]; then
-            requeen plan -input=false -detailed-exitcode && exit 0
+            requeen -chdir="$CLUSTER" plan -input=false -detailed-exitcode && exit 0
             echo "::error::There are steps, and no review approved their digest. Nothing was applied: open a pull request for what is left."
             exit 1
           fi
-          requeen apply -input=false -digest "$DIGEST" "$RUNNER_TEMP/plan/requeen.plan"
+          requeen -chdir="$CLUSTER" apply -input=false -lock-timeout=30m -digest "$DIGEST" "$RUNNER_TEMP/plan/requeen.plan"
       - *close
