@@ -28,7 +28,8 @@ With -for, it prints the JSON Schema of a document that requeen writes:
   plan-stream   a line of plan -json
   apply-stream  a line of apply -json
   backup-diff   backup diff -json
-  status        status -json`,
+  status        status -json
+  if-lost       status -if-lost -json`,
 		Example: "  requeen schema\n  requeen schema -json\n  requeen schema -for=plan-stream",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {

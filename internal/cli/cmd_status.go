@@ -23,6 +23,7 @@ Exit status, for monitoring: 0 no problems, 1 no problems found, but something c
 not be checked, 2 problems.`,
 		Example: `  requeen status
   requeen status -watch
+  requeen status -if-lost
   requeen status -json -certificate 240h -disk-free 4096`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -36,6 +37,7 @@ not be checked, 2 problems.`,
 	t := &opts.Thresholds
 	flags := cmd.Flags()
 	flags.BoolVar(&a.JSON, "json", false, "print JSON (with -watch one line per check)")
+	flags.BoolVar(&opts.IfLost, "if-lost", false, "show instead what the loss of each node, each zone and all hosts would cost; exits 0")
 	flags.BoolVar(&opts.Watch, "watch", false, "check again and again, until you press Ctrl-C")
 	flags.BoolVar(&opts.All, "all", false, "show every application, node, backup and source, also without a problem")
 	flags.StringVar(&opts.Textfile, "textfile", "", "also write metrics to `FILE` (*.prom), for node_exporter's textfile collector")

@@ -62,3 +62,5 @@ var statusWords = map[string]string{
 }
 
 func init() { maps.Copy(fieldWords, statusWords) }
+
+const ifLostAbout = "What the loss of each node, each zone and all hosts would cost. Within a format_version fields may be added: a reader skips what it does not know. No secret is in it."

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/loss"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/status"
@@ -63,6 +64,9 @@ func schemaText(t *testing.T, name string) string {
 	switch name {
 	case schemas.BackupDiff:
 		body = append(object{{"title", "What requeen backup diff -json prints"}, {"description", backupDiffAbout}}, g.object(reflect.TypeFor[view.BackupDiff](), nil)...)
+	case schemas.IfLost:
+		body = append(object{{"title", "What requeen status -if-lost -json prints"}, {"description", ifLostAbout}},
+			g.object(reflect.TypeFor[loss.Table](), fixed{"format_version": loss.FormatVersion})...)
 	case schemas.Status:
 		body = append(object{{"title", "What requeen status -json prints"}, {"description", statusAbout}},
 			g.object(reflect.TypeFor[status.Report](), fixed{"format_version": status.FormatVersion})...)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -68,10 +69,15 @@ func (c *Cluster) holdsCopyFor(b *state.Backup, held state.BackupData, node stri
 
 // wasBackedUpAs reports whether a backup of applications lists a node ID under a name that a node has or replaces.
 func (c *Cluster) wasBackedUpAs(n *Node, nodeID string) bool {
-	lists := func(b state.Backup) bool {
-		at := slices.IndexFunc(b.Nodes, func(o state.BackupNode) bool { return o.NodeID == nodeID })
-		block := c.Declared.Backup(b.Backup)
-		return at >= 0 && block != nil && block.Applications != nil && c.Successor(b.Nodes[at].Name, nodeID) == n
+	var names []string
+	for _, r := range c.Observed.Repositories {
+		for i := range r.Backups {
+			b := &r.Backups[i]
+			listed := lists.Pointer(b.Nodes, func(o *state.BackupNode) bool { return o.NodeID == nodeID })
+			if block := c.Declared.Backup(b.Backup); listed != nil && block != nil && block.Applications != nil {
+				names = lists.AppendNew(names, listed.Name)
+			}
+		}
 	}
-	return slices.ContainsFunc(c.Observed.Repositories, func(r state.Repository) bool { return slices.ContainsFunc(r.Backups, lists) })
+	return slices.ContainsFunc(names, func(name string) bool { return c.Successor(name, nodeID) == n })
 }

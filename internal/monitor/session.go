@@ -5,6 +5,7 @@ package monitor
 import (
 	"context"
 
+	"github.com/requeen/requeen/internal/loss"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/status"
@@ -16,6 +17,7 @@ type session interface {
 	Config() *schema.Config
 	Judge(ctx context.Context, t status.Thresholds) (*status.Report, error)
 	JudgeWith(ctx context.Context, t status.Thresholds, sizes *operation.RepositorySizes) (*status.Report, error)
+	Losses(ctx context.Context) (*loss.Table, error)
 	Open() (err error)
 	Seen() *state.State
 }

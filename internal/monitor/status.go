@@ -20,6 +20,7 @@ import (
 type StatusOptions struct {
 	Thresholds status.Thresholds
 	All        bool // every node and source, also in a large swarm
+	IfLost     bool // show what each loss would cost, and nothing else
 	Watch      bool // again after each Interval, until an interrupt
 	Interval   time.Duration
 	Textfile   string // for the metrics
@@ -34,8 +35,14 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-interval is too short",
 			Detail: fmt.Sprintf("A check takes seconds, and -interval is %s.", opts.Interval), Remedy: "use at least 1s"}
 	}
+	if opts.IfLost && (opts.Watch || opts.Textfile != "" || opts.HTML != "") {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost can't be used with -watch, -textfile or -html", Remedy: "run them as separate commands"}
+	}
 	if err := s.Open(); err != nil {
 		return err
+	}
+	if opts.IfLost {
+		return s.showLosses(ctx, opts.All)
 	}
 	last, sizes := status.Unsure, &operation.RepositorySizes{}
 	for {
@@ -69,6 +76,22 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 		case <-time.After(opts.Interval):
 		}
 	}
+}
+
+func (s *Monitor) showLosses(ctx context.Context, isAll bool) error {
+	table, err := s.Losses(ctx)
+	if err != nil {
+		return err
+	}
+	if s.JSON {
+		enc := json.NewEncoder(s.Out)
+		enc.SetIndent("", "  ")
+		return enc.Encode(table)
+	}
+	screen := terminal.WideScreen(s.Out)
+	screen.All = isAll
+	screen.Losses(table.Losses, table.At)
+	return nil
 }
 
 // verdictStatus is the exit status for monitoring.

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/loss"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
@@ -318,9 +319,14 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan, error) {
 	helpers, lacks := helpersFor(st)
 	w.Move.Ahead, w.Move.CutOver = true, w.CutOver
-	return plan.Build(plan.Input{
+	in := plan.Input{
 		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Create: w.Create, Made: w.made, Quick: w.Quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
 		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.Schedules, Here: s.hereAnd(st, now),
 		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.Move, AsOf: s.AsOf,
-	})
+	}
+	p, err := plan.Build(in)
+	if isReviewed := s.only == "" && !w.first && !s.isSide; err == nil && isReviewed {
+		p.IfLost = loss.Changes(in, nodeHere(s.cfg, st), p)
+	}
+	return p, err
 }

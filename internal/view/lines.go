@@ -5,6 +5,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // LinesVersion is the version of the lines of plan -json and apply -json. Within a
@@ -127,6 +128,8 @@ type PlanSummaryLine struct {
 	Move *plan.Move `json:"move,omitempty"`
 	// Protection lists how the configuration changes what protects the cluster, less protection first.
 	Protection []plan.ProtectionChange `json:"protection,omitempty"`
+	// IfLost are the losses that the plan makes worse or better.
+	IfLost []document.Loss `json:"if_lost,omitempty"`
 }
 
 // DiagnosticLine is an error that ended the command; people read the same on
@@ -168,7 +171,7 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Applications, p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move, p.Protection})
+		p.Applications, p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
 }
 
 // DiagnosticLines are what ended a command as lines.

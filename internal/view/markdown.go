@@ -32,6 +32,7 @@ func (r Review) Markdown() string {
 	m.left -= len(foot) + roomLeftOut
 	m.add(r.markdownHead())
 	m.forecast(p)
+	m.losses(p)
 	m.add(r.markdownCondition())
 	m.otherProtection(p)
 	m.steps(p)

@@ -25,6 +25,7 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 		s.outcome(p)
 	}
 	s.forecast(p)
+	s.Losses(p.IfLost, p.PlannedAt)
 	if !isOutcome || p.Rollback != nil && p.Condition.Name != plan.Healthy {
 		s.labelled("", "Condition:", s.withoutSoleQuorum(fmt.Sprintf("%s. %s", p.Condition.Name, p.Condition.Reason)))
 	}

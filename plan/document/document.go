@@ -45,6 +45,8 @@ type Plan struct {
 	Hazards []Hazard `json:"hazards"`
 	// Protection lists how the configuration changes what protects the cluster, less protection first.
 	Protection []ProtectionChange `json:"protection,omitempty"`
+	// IfLost are the losses of nodes, zones and all hosts that the plan makes worse or better, as they are afterwards.
+	IfLost []Loss `json:"if_lost,omitempty"`
 	// Unprotected is what applications use and no backup block takes.
 	Unprotected []UnprotectedSource `json:"unprotected,omitempty"`
 	// NotChecked are the nodes of which it is not known what applications keep there.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -30,6 +31,7 @@ type editedSwarm struct {
 	// for which a plan has said that later writes are lost.
 	backedUp  map[string][]string
 	announced map[string]bool
+	foreseen  foreseenLoss
 }
 
 // nodeEdit is a change of node blocks, with the events on hosts that lead to it.
@@ -57,6 +59,10 @@ var (
 
 // edits makes some edits of each list, which the seed draws. The swarm has three managers and the worker w1.
 func (s *swarm) edits(living, dead int) {
+	s.makesEdits(func(e *editedSwarm) []nodeEdit { return e.drawn(living, dead) })
+}
+
+func (s *swarm) makesEdits(choose func(*editedSwarm) []nodeEdit) {
 	e := &editedSwarm{shop: &shop{swarm: s}, random: rand.New(rand.NewPCG(uint64(seed.Value()), 74)), announced: map[string]bool{}, removed: map[string]string{},
 		writer: &acknowledger{addresses: map[string]bool{}, acknowledged: map[string][]string{}}}
 	s.altered = true
@@ -73,7 +79,7 @@ func (s *swarm) edits(living, dead int) {
 	e.adopts("written/cluster.rq.hcl")
 	e.edit(fmt.Sprintf("cluster %q {", s.lab.Name()), fmt.Sprintf("cluster %q {\n  prune_nodes = true", s.lab.Name()))
 	e.converges()
-	for _, edit := range e.drawn(living, dead) {
+	for _, edit := range choose(e) {
 		s.t.Logf("=== %s", edit.name)
 		edit.run(e)
 		e.converges()
@@ -181,17 +187,20 @@ func (e *editedSwarm) swapsRoles() {
 // dies destroys the hosts of some nodes after a backup.
 func (e *editedSwarm) dies(nodes ...schema.Node) {
 	e.backedUp = e.writer.sofar()
+	began := time.Now()
 	p, _ := e.plans("-backup")
 	e.followsForecast(p, 0)
+	e.foresees(nodes[0], began)
 	for _, n := range nodes {
 		e.destroys(e.hostOf(n))
 	}
 }
 
-// awaitsDown waits until the swarm has noticed that a node is dead.
+// awaitsDown waits until the swarm has noticed that a node is dead, and compares the result with its row.
 func (e *editedSwarm) awaitsDown(dead schema.Node) {
 	manager := lists.Find(e.blocks("manager"), func(n schema.Node) bool { return n.Name != dead.Name })
 	e.succeeds(e.hostOf(manager), fmt.Sprintf("timeout 10 docker node ls | grep -w %s | grep -w Down", e.hostOf(dead)))
+	e.suffersAsForeseen(dead)
 }
 
 // replacesDead lets one node of each of some roles die, and declares new hosts in their places.

@@ -17,6 +17,7 @@ const (
 	ApplyStream = "apply-stream"
 	BackupDiff  = "backup-diff"
 	Status      = "status"
+	IfLost      = "if-lost"
 )
 
 //go:embed *.schema.json
@@ -24,7 +25,7 @@ var files embed.FS
 
 // Names are the schemas that there are, as a person would list them.
 func Names() []string {
-	return []string{Plan, Observation, PlanStream, ApplyStream, BackupDiff, Status}
+	return []string{Plan, Observation, PlanStream, ApplyStream, BackupDiff, Status, IfLost}
 }
 
 // Get gives a schema's text; false where there is none of that name.
