@@ -45,10 +45,10 @@ func lossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string,
 
 func lostWords(group []document.Loss) string {
 	l, text := group[0], words.Some(lists.Map(group, func(l document.Loss) string { return l.Name }))
-	switch {
-	case l.Kind == document.LossOfAll:
+	switch l.Kind {
+	case document.LossOfAll:
 		text = "all hosts"
-	case l.Kind == document.LossOfZone:
+	case document.LossOfZone:
 		text = "zone " + text
 	}
 	if text = strings.Replace(text, " and ", " or ", 1); l.Change != "" {
