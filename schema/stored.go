@@ -17,8 +17,8 @@ import (
 // lackingFile lists, among the files of a backup, those that the configuration reads and the backup lacks.
 const lackingFile = ".not-in-backup"
 
-// keyInFile matches private keys, the swarm's keys and tokens, and the secrets of terraform output -json.
-var keyInFile = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY|SWMKEY-|SWMTKN-|"sensitive"\s*:\s*true|` + regexp.QuoteMeta(signKeyPrefix))
+// keyInFile matches private keys, the swarm's keys and tokens, the secrets of terraform output -json, and Terraform's state.
+var keyInFile = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY|SWMKEY-|SWMTKN-|"sensitive"\s*:\s*true|"terraform_version"|` + regexp.QuoteMeta(signKeyPrefix))
 
 // isPublic reports whether nonsensitive() has let all of a file's text through, and no key is in it.
 func (l *loader) isPublic(text string) bool {

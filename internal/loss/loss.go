@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
@@ -20,6 +21,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
 )
 
 // FormatVersion is the version of a Table.
@@ -167,9 +169,10 @@ func (s *survey) withoutRepositories(nodes []string) *state.State {
 	st.Repositories = lists.Map(st.Repositories, func(r state.Repository) state.Repository {
 		at, err := url.Parse(r.URL)
 		isOn := func(name string) bool {
-			h := cmp.Or(st.Host(name), &state.Host{})
-			isOnShare := cmp.Or(cmp.Or(h.Storage, &state.Storage{}).Path(at.Path), &state.LocalPath{}).Server != ""
-			return at.Scheme == "file" && name == s.here && !isOnShare || at.Scheme == "sftp" && slices.Contains([]string{h.Address, h.Hostname}, at.Hostname())
+			h, server := cmp.Or(st.Host(name), &state.Host{}), s.serverOf(at)
+			declared := lists.Find(s.in.Config.Nodes, func(n schema.Node) bool { return n.Name == name })
+			isLocal := slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, server)
+			return isLocal && name == s.here || !isLocal && slices.Contains([]string{h.Address, h.Hostname, declared.Connection.SSH.Host}, server)
 		}
 		if r.Lock = nil; err == nil && slices.ContainsFunc(nodes, isOn) {
 			return state.Repository{Name: r.Name, URL: r.URL, Looked: state.Absent, Problem: lostWithHost}
@@ -177,4 +180,23 @@ func (s *survey) withoutRepositories(nodes []string) *state.State {
 		return r
 	})
 	return &st
+}
+
+// serverOf returns the name or address of the machine that has a repository, "" for the one that runs requeen.
+func (s *survey) serverOf(repository *url.URL) string {
+	switch repository.Scheme {
+	case "sftp":
+		return repository.Hostname()
+	case "file":
+		storage := cmp.Or(cmp.Or(s.in.State.Host(s.here), &state.Host{}).Storage, &state.Storage{})
+		_, share, _ := strings.Cut(cmp.Or(storage.Path(repository.Path), &state.LocalPath{}).Server, " ") // KIND SERVER:PATH, or KIND //SERVER/PATH
+		if end := strings.IndexAny(strings.TrimPrefix(share, "//"), ":/"); end > 0 {
+			return strings.TrimPrefix(share, "//")[:end]
+		}
+		return share
+	}
+	if endpoint, err := url.Parse(repository.Query().Get("endpoint")); err == nil && endpoint.Host != "" {
+		return endpoint.Hostname()
+	}
+	return repository.Scheme + " provider"
 }

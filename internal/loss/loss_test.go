@@ -113,7 +113,11 @@ func TestRows(t *testing.T) {
 		"there is no backup":          {func(w team) { plantest.Keep(w.State) }, "", []string{"m2 works wiki stops no backup of volume.wiki", "and 1 more refused RQ"}},
 		"there is no schedule":        {func(w team) { w.State.Host("m1").Schedules = nil }, "", []string{"wiki stops 10 min, no schedule"}},
 		"the repository is on a node": {func(team) {}, "m2", []string{"m2 works wiki stops no backup of volume.wiki refused", "shop stops up to 1 h a new host"}},
-		"a manager is dead already":   {func(w team) { plantest.Lose(w.State, "m3") }, "", []string{"m1 no quorum run on - a new host, force_new_cluster", "new hosts, restore"}},
+		"a node serves the bucket": {func(w team) {
+			w.State.Repositories[0].URL = "s3://b/p?endpoint=http://" + w.State.Host("m2").Address + ":9000"
+		}, "",
+			[]string{"m2 works wiki stops no backup of volume.wiki refused", "shop stops up to 1 h a new host"}},
+		"a manager is dead already": {func(w team) { plantest.Lose(w.State, "m3") }, "", []string{"m1 no quorum run on - a new host, force_new_cluster", "new hosts, restore"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := shop(t)

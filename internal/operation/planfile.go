@@ -70,6 +70,9 @@ func (s *Session) Review(p *plan.Plan, digest, file string) view.Review {
 	return view.Review{Plan: p, Digest: digest, File: file, Dir: s.Chdir, Approvals: apply.NeedsApproval(p)}
 }
 
+// shortestToken is the length from which a variable's value that is part of a secret is secret too.
+const shortestToken = 6
+
 // variables returns -var and -var-file for a plan, without the values that are secret.
 func (s *Session) variables() (list []document.Variable) {
 	secrets := []schema.Secret{s.cfg.Cluster.UnlockKey}
@@ -80,7 +83,9 @@ func (s *Session) variables() (list []document.Variable) {
 	}
 	for _, in := range s.Inputs {
 		v := document.Variable{File: in.File, Name: in.Name, Value: in.Value}
-		isUsedAsSecret := slices.ContainsFunc(secrets, func(secret schema.Secret) bool { return secret.Known() && strings.Contains(in.Value, secret.Reveal()) })
+		isUsedAsSecret := slices.ContainsFunc(secrets, func(secret schema.Secret) bool {
+			return secret.Known() && (strings.Contains(in.Value, secret.Reveal()) || len(in.Value) >= shortestToken && strings.Contains(secret.Reveal(), in.Value))
+		})
 		if isUsedAsSecret || diag.HasSecret(in.Value) || slices.Contains(s.cfg.Outside.SensitiveVars, in.Name) {
 			v.Value, v.IsSecret = "", true
 		}

@@ -38,6 +38,8 @@ func (r *Repository) WhyNotEmpty() string {
 		return fmt.Sprintf("Repository %q can't be read, so it may have backups of this cluster.", r.Name)
 	case len(r.Backups) > 0:
 		return fmt.Sprintf("Repository %q has backups of this cluster, such as %s.", r.Name, r.Backups[0].ID)
+	case len(r.Lost) > 0:
+		return fmt.Sprintf("Repository %q had backups of this cluster, which have vanished.", r.Name)
 	}
 	return ""
 }

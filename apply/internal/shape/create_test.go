@@ -78,6 +78,7 @@ func TestCreationStartsOver(t *testing.T) {
 // What refuses a plan makes a saved one stale, too.
 func TestCreationIsRefused(t *testing.T) {
 	for says, edit := range map[string]func(*state.State){
+		"had backups of this cluster": func(st *state.State) { st.Repositories[0].Lost = []state.Absence{{}} },
 		"has backups of this cluster": func(st *state.State) { st.Repositories[0].Backups = []state.Backup{{ID: "20260101T000000Z-abcdef"}} },
 		"can't be read":               func(st *state.State) { st.Repositories[0].Looked = state.Absent },
 		"w1 can't be reached": func(st *state.State) {

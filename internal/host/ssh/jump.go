@@ -47,10 +47,27 @@ func (h *Host) jumpFailure(ctx context.Context, log string) *Error {
 	if why := notConnected.FindStringSubmatch(log); why != nil {
 		return h.unreachableFrom("its proxy", why[1])
 	}
+	if h.wayServesOthers(ctx) {
+		return h.unreachableFrom("its proxy", causeIn(sshMessages(log)))
+	}
 	messages := sshMessages(log)
 	e := h.jumpError("its ProxyCommand", "it gave no connection: "+causeIn(messages), "With ProxyJump, requeen could find out which host fails. Try: "+h.loginCommand())
 	e.turnedAway = closedUnsaid(messages)
 	return e
+}
+
+// wayServesOthers reports whether another host has answered behind the same jump host or ProxyCommand.
+func (h *Host) wayServesOthers(ctx context.Context) bool {
+	own := h.settings(ctx)
+	for _, other := range h.pool.hosts {
+		if other == h || !other.answers.Load() {
+			continue
+		}
+		if its := other.settings(ctx); its["proxyjump"] == own["proxyjump"] && its["proxycommand"] == own["proxycommand"] {
+			return true
+		}
+	}
+	return false
 }
 
 // jumpHost returns the last host of a ProxyJump, or nil.
@@ -84,6 +101,9 @@ func (h *Host) askJump(ctx context.Context, jump *Host, address string) *Error {
 			"Check its load, and allow "+address+" there: AllowTcpForwarding and PermitOpen in sshd_config, and the key's options in authorized_keys.")
 	}
 	cause := jump.classify(ctx, log)
+	if h.wayServesOthers(ctx) { // as over the user's shared connection, which the question does not take
+		return h.unreachableFrom(name, "no answer")
+	}
 	if cause.Diagnostic.Remedy == diag.Remedy(diag.HostUnreachable) {
 		cause.Diagnostic.Remedy = "Start the jump host, or name another in the ssh configuration. Try: " + jump.loginCommand()
 	}

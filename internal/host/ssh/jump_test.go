@@ -128,6 +128,22 @@ func TestAJumpHostsTroubleIsNotTheHosts(t *testing.T) {
 	}
 }
 
+func TestAProxyThatServesAnotherHostIsNotBlamed(t *testing.T) {
+	s := newSite(t, "", "Host gate prod-m1\nProxyCommand bash -c 'exec 3<>/dev/tcp/%h/%p || exit; cat <&3 & exec cat >&3'")
+	_ = s.inner.listener.Close()
+	p, err := NewPool([]Target{{Name: "m1", Host: "prod-m1"}, {Name: "m2", Host: "gate"}}, Options{SSHConfig: filepath.Join(filepath.Dir(s.dir), "config")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = p.Close() }()
+	if err := p.hosts["m2"].Connect(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.hosts["m1"].Connect(t.Context()); !errors.Is(err, ErrUnreachable) || errors.Is(err, ErrJump) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestCommandsForHostKeysWorkAsPrinted(t *testing.T) {
 	forget := func(t *testing.T, s site) { write(t, s.dir+"/known_hosts", "", 0o600) }
 	reinstall := func(t *testing.T, s site) {
