@@ -2,8 +2,11 @@ package cli
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -21,8 +24,23 @@ import (
 // TestSchemasAreFresh holds the published schemas to the types that are encoded:
 // every field that can be written is in them with a description, and nothing else.
 func TestSchemasAreFresh(t *testing.T) {
+	texts, isPacked := map[string]string{}, true
 	for _, name := range schemas.Names() {
-		golden(t, "../../internal/view/schemas/"+name+".schema.json", schemaText(t, name))
+		texts[name] = schemaText(t, name)
+		golden(t, "../../internal/view/schemas/"+name+".schema.json", texts[name])
+		packed, _ := schemas.Get(name)
+		isPacked = isPacked && packed == texts[name]
+	}
+	if isPacked { // another Go may compress the same texts otherwise
+		return
+	}
+	if !*update {
+		t.Fatalf("the packed schemas are stale: go test ./internal/cli -run %s -update", t.Name())
+	}
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	if err := errors.Join(json.NewEncoder(w).Encode(texts), w.Close(), os.WriteFile("../../internal/view/schemas/packed.json.gz", packed.Bytes(), 0o644)); err != nil {
+		t.Fatal(err)
 	}
 }
 

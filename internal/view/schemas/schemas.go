@@ -7,7 +7,12 @@
 // document; it imports nothing of ours.
 package schemas
 
-import "embed"
+import (
+	"bytes"
+	"compress/gzip"
+	_ "embed"
+	"encoding/json"
+)
 
 // The names of the schemas.
 const (
@@ -20,8 +25,10 @@ const (
 	IfLost      = "if-lost"
 )
 
-//go:embed *.schema.json
-var files embed.FS
+// packed has the texts of the files beside it by their names, as JSON in gzip. That keeps the program smaller.
+//
+//go:embed packed.json.gz
+var packed []byte
 
 // Names are the schemas that there are, as a person would list them.
 func Names() []string {
@@ -30,6 +37,10 @@ func Names() []string {
 
 // Get gives a schema's text; false where there is none of that name.
 func Get(name string) (string, bool) {
-	data, err := files.ReadFile(name + ".schema.json")
-	return string(data), err == nil
+	var texts map[string]string
+	if r, err := gzip.NewReader(bytes.NewReader(packed)); err != nil || json.NewDecoder(r).Decode(&texts) != nil {
+		return "", false
+	}
+	text, isThere := texts[name]
+	return text, isThere
 }
