@@ -14,9 +14,11 @@ func (opts BackupRunOptions) useOwnKey(cfg *schema.Config) error {
 	if opts.Given == "" || config == "" {
 		return nil
 	}
-	for i := range cfg.Nodes {
-		if alias := host.OwnRoute(config, cfg.Nodes[i].Name); alias != "" && cfg.Nodes[i].Connection.SSH.Host != "" {
-			cfg.Nodes[i].Connection.SSH = schema.Target{Host: alias}
+	for _, nodes := range [][]schema.Node{cfg.Nodes, cfg.Incoming} { // after a cut-over the data are on an incoming node
+		for i := range nodes {
+			if alias := host.OwnRoute(config, nodes[i].Name); alias != "" && nodes[i].Connection.SSH.Host != "" {
+				nodes[i].Connection.SSH = schema.Target{Host: alias}
+			}
 		}
 	}
 	return os.Setenv("RQ_SSH_CONFIG", config)
