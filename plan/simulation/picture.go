@@ -218,7 +218,8 @@ func (s *stages) recount(from, to document.PictureWorkers, count int) {
 
 // namedBy are the names of the nodes that a step is about.
 func (s *stages) namedBy(step document.Step) []string {
-	if step.Node == "" {
+	removesEntry := step.Kind == document.RemoveNode && !step.OfRecovery() && s.ids[step.Entry] != "" // which may be its predecessor's
+	if step.Node == "" || removesEntry {
 		return []string{s.ids[step.Entry]}
 	}
 	return append([]string{step.Node}, step.With...)
