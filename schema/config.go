@@ -178,6 +178,8 @@ type Repository struct {
 	Recipients []string
 	Plaintext  bool
 	Identity   string // the path of an identity file, absolute; "" = none
+	// IsIdentityUnset reports that the identity is declared, by an env() that is not set here.
+	IsIdentityUnset bool `json:"-"`
 	// VerifyKeys are the public keys of which one has to fit a backup's signature;
 	// with none nothing is signed.
 	VerifyKeys []string

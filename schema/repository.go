@@ -53,7 +53,7 @@ func (l *loader) readRepositories() {
 			l.checkURL(f)
 		}
 		l.readRecipients(c, &r)
-		r.Identity = l.readIdentity(c)
+		r.Identity, r.IsIdentityUnset = l.readIdentity(c)
 		l.readSigning(c, &r)
 		l.cfg.Repositories = append(l.cfg.Repositories, r)
 	}
@@ -139,28 +139,28 @@ func (l *loader) unexpanded(at hcl.Range, path, remedy string) (refused bool) {
 
 // readIdentity gives the identity's path, which may be sensitive but is not
 // secret in itself.
-func (l *loader) readIdentity(c *content) string {
+func (l *loader) readIdentity(c *content) (path string, isUnset bool) {
 	l.unneeded++
 	f := l.str(c, "identity", scope{})
 	l.unneeded--
 	l.missingValue(f, "identity")
 	if !f.ok || !f.known || f.val == "" {
-		return ""
+		return "", f.ok && !f.known
 	}
 	p := strings.TrimRight(f.val, "\r\n")
 	switch {
 	case strings.Contains(strings.ToUpper(p), "AGE-SECRET-KEY-") || strings.Contains(p, "PRIVATE KEY"):
 		l.errHidden(f.at, "Key instead of a path", "identity is the path of a file that holds the key, and this is the key itself.", "Store the key in a file of mode 0600 and name the file.")
-		return ""
+		return "", false
 	case l.unexpanded(f.at, p, `Write "${env("HOME")}/…".`):
-		return ""
+		return "", false
 	case strings.ContainsAny(p, "\x00\n"):
 		l.err(f.at, "Not a path", "A path has neither a NUL nor a new line.", "Name the identity's file.")
-		return ""
+		return "", false
 	}
 	p = l.beside(p)
 	l.missingFile(f, "identity", p)
-	return p
+	return p, false
 }
 
 // beside is a path that is relative to the configuration's directory.

@@ -69,6 +69,9 @@ func TestSourceOfGood(t *testing.T) {
 		}
 		got := mustLoad(t, writeFiles(t, oneFile(string(src))), Options{})
 		cfg.Cluster.UnlockKey = Secret{}
+		for i := range cfg.Repositories { // nor is an env() written that has no value
+			cfg.Repositories[i].IsIdentityUnset = false
+		}
 		forget(got)
 		forget(cfg)
 		if !reflect.DeepEqual(got, cfg) {

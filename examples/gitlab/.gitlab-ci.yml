@@ -72,6 +72,7 @@ drift:
       set -euo pipefail
       status=0
       requeen -chdir="$CLUSTER" plan -refresh-only -detailed-exitcode || status=$?
+      requeen -chdir="$CLUSTER" status -if-lost
       exit "$status"
 
 # The plan of a branch of this project, of what is there now. Its HCL runs in this job,

@@ -156,7 +156,7 @@ func TestPullRequestsReachTheRunnersByACall(t *testing.T) {
 // TestPipelinesAsOneReads holds the words of both pipelines to the commands that there
 // are.
 func TestPipelinesAsOneReads(t *testing.T) {
-	command := regexp.MustCompile(`(?m)requeen (?:-chdir="[^"]*" )?(?:plan|show|apply|observe) [^|&>)\n]*`)
+	command := regexp.MustCompile(`(?m)requeen (?:-chdir="[^"]*" )?(?:plan|show|apply|observe|status) [^|&>)\n]*`)
 	for file, least := range map[string]int{workflowFile: 5, calledFile: 2, pipelineFile: 7} {
 		data, err := os.ReadFile(file)
 		if err != nil {

@@ -108,7 +108,9 @@ func TestRows(t *testing.T) {
 			"all hosts gone cache, shop and wiki stop up to 1 h new hosts, restore\n"}},
 		"recoveries are not allowed": {func(w team) { w.Config.Recovery = nil }, "", []string{
 			"zone a no quorum wiki stops up to 1 h refused by recovery.allow", "stop up to 1 h refused by recovery.allow", "m2 works wiki stops up to 1 h a new host\n"}},
-		"no identity is declared":     {func(w team) { w.Config.Repositories[0].Identity = "" }, "", []string{"wiki stops up to 1 h refused RQ225", "force_new_cluster; fails with"}},
+		"no identity is declared": {func(w team) { w.Config.Repositories[0].Identity = "" }, "", []string{"wiki stops up to 1 h refused RQ225", "force_new_cluster; fails with"}},
+		"the identity's variable is not set": {func(w team) { w.Config.Repositories[0].Identity, w.Config.Repositories[0].IsIdentityUnset = "", true },
+			"", []string{"shop stops up to 1 h a new host"}},
 		"the unlock key is not known": {func(w team) { plantest.Autolock(w.State) }, "", []string{"no quorum wiki stops up to 1 h refused RQ"}},
 		"there is no backup":          {func(w team) { plantest.Keep(w.State) }, "", []string{"m2 works wiki stops no backup of volume.wiki", "and 1 more refused RQ"}},
 		"there is no schedule":        {func(w team) { w.State.Host("m1").Schedules = nil }, "", []string{"wiki stops 10 min, no schedule"}},

@@ -67,6 +67,12 @@ func (l *scenario) follow(in plan.Input, isPlanned func(*plan.Plan) bool) {
 func (s *survey) afterLoss(l scenario) plan.Input {
 	in, cfg, st := s.in, *s.in.Config, s.withoutRepositories(l.Nodes)
 	in.Config, in.State, cfg.Nodes, st.Hosts = &cfg, st, slices.Clone(cfg.Nodes), slices.Clone(st.Hosts)
+	cfg.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {
+		if r.IsIdentityUnset { // whoever recovers has it
+			r.Identity = "elsewhere"
+		}
+		return r
+	})
 	for i := range st.Hosts {
 		st.Hosts[i].Runs = nil
 	}

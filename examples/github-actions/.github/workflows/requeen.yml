@@ -98,6 +98,7 @@ jobs:
           set -euo pipefail
           status=0
           requeen -chdir="$CLUSTER" plan -refresh-only -detailed-exitcode >"$RUNNER_TEMP/drift.txt" || status=$?
+          requeen -chdir="$CLUSTER" status -if-lost >>"$RUNNER_TEMP/drift.txt" || status=1
           sed 's/^/    /' "$RUNNER_TEMP/drift.txt" | tee -a "$GITHUB_STEP_SUMMARY"
           exit "$status"
       - *close
