@@ -28,14 +28,20 @@ func (s *swarm) inBucket() {
 func (s *swarm) bucketAt(host string) (url, dir string) {
 	s.t.Helper()
 	root := s.t.TempDir()
-	gateway := objectstore.InstalledGateway(s.t)
-	for _, dir := range []string{"data", "meta", "data/backups"} {
-		must(s.t, os.Mkdir(filepath.Join(root, dir), 0o700))
-	}
 	l, err := net.Listen("tcp", host+":0")
 	must(s.t, err)
 	address := l.Addr().String()
 	must(s.t, l.Close())
+	return s.serveBucket(root, address), filepath.Join(root, "data", "backups")
+}
+
+// serveBucket is bucketAt for a directory that may hold a bucket already.
+func (s *swarm) serveBucket(root, address string) (url string) {
+	s.t.Helper()
+	gateway := objectstore.InstalledGateway(s.t)
+	for _, dir := range []string{"meta", "data/backups"} {
+		must(s.t, os.MkdirAll(filepath.Join(root, dir), 0o700))
+	}
 	server := exec.Command(gateway, "--access", "AKIAREQUEENTEST", "--secret", "hush-hush-hush", "--port", address, "--keep-alive", "--quiet",
 		"posix", "--sidecar", filepath.Join(root, "meta"), filepath.Join(root, "data"))
 	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -50,5 +56,5 @@ func (s *swarm) bucketAt(host string) (url, dir string) {
 	})
 	s.env = append(s.env, "AWS_ACCESS_KEY_ID=AKIAREQUEENTEST", "AWS_SECRET_ACCESS_KEY=hush-hush-hush", "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null")
-	return "s3://backups?endpoint=http://" + address, filepath.Join(root, "data", "backups")
+	return "s3://backups?endpoint=http://" + address
 }

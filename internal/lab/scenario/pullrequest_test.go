@@ -70,7 +70,7 @@ func (r *reviewed) git(args ...string) string {
 func (r *reviewed) commit(message string) string {
 	r.s.t.Helper()
 	r.git("add", "-A")
-	r.git("commit", "-q", "-m", message)
+	r.git("commit", "-q", "--allow-empty", "-m", message)
 	return r.git("rev-parse", "HEAD")
 }
 
