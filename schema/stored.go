@@ -77,3 +77,9 @@ func SplitStored(stored []File) (files []File, lacking []string) {
 	}
 	return stored, lists.Filter(lists.Set(lacking), func(name string) bool { return !hasFile(stored, name) })
 }
+
+// NeedsVarFileFlag reports whether a stored file has variables, and is read only if -var-file names it.
+func NeedsVarFileFlag(name string) bool {
+	isAutomatic := name == ownVarFile || strings.HasSuffix(name, autoSuffix) && !strings.Contains(name, "/")
+	return strings.HasSuffix(name, ".rqvars") && !isAutomatic
+}

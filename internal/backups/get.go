@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
@@ -104,14 +105,18 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 	for _, name := range missing {
 		s.Printf("  %s\n", terminal.ShownText(name))
 	}
-	s.showNextAfterGet(opts)
+	s.showNextAfterGet(opts, names)
 	return nil
 }
 
-func (s *Commands) showNextAfterGet(opts GetOptions) {
-	next := "status" + operation.AsOfFlag(s.AsOf)
+func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
+	flags := operation.AsOfFlag(s.AsOf)
+	for _, name := range lists.Filter(files, schema.NeedsVarFileFlag) {
+		flags += " -var-file " + terminal.ShownText(words.Argument(name))
+	}
+	next := "status" + flags
 	if len(opts.Hosts) > 0 {
-		next = "apply" + operation.AsOfFlag(s.AsOf) + "    # shows the recovery, and asks before it changes anything"
+		next = "apply" + flags + "    # shows the recovery, and asks before it changes anything"
 	}
 	next = "requeen -chdir=" + opts.Out + " " + next
 	if s.AsOfCommand() != "" {

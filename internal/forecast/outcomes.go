@@ -202,8 +202,9 @@ func (r *Result) parted(tasks []*task) {
 // strayed reports whether the service runs without its data already, and makes that the result.
 func (r *Result) strayed() bool {
 	s := r.service
+	cannotStart := s.IsRefused() && !slices.ContainsFunc(s.Tasks, func(t state.PlannedTask) bool { return t.Running })
 	for _, t := range s.tasks {
-		if s.world.isSpared != nil || !t.on[t.was] {
+		if s.world.isSpared != nil || !t.on[t.was] || cannotStart {
 			continue
 		}
 		if from, places := s.strayed(t); from != nil {
