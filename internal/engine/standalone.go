@@ -193,7 +193,7 @@ func (c *Client) hasEndedWell(ctx context.Context, one container.InspectResponse
 	select {
 	case end := <-ends:
 		return end.Actor.Attributes["exitCode"] == "0"
-	case <-over:
+	case <-over: //nolint:errcheck // without the event, the end counts as a crash
 		return false
 	}
 }

@@ -44,14 +44,22 @@ func lossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string,
 }
 
 func lostWords(group []document.Loss) string {
-	l, text := group[0], words.Some(lists.Map(group, func(l document.Loss) string { return l.Name }))
+	const most = 3
+	l, names := group[0], lists.Map(group, func(l document.Loss) string { return l.Name })
+	if len(names) > most {
+		names = append(names[:most], fmt.Sprint(len(names)-most, " more"))
+	}
+	text := names[len(names)-1]
+	if len(names) > 1 {
+		text = strings.Join(names[:len(names)-1], ", ") + " or " + text
+	}
 	switch l.Kind {
 	case document.LossOfAll:
 		text = "all hosts"
 	case document.LossOfZone:
 		text = "zone " + text
 	}
-	if text = strings.Replace(text, " and ", " or ", 1); l.Change != "" {
+	if l.Change != "" {
 		return l.Change + ": " + text
 	}
 	return text
