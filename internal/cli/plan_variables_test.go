@@ -62,3 +62,11 @@ func TestPlanRefusesAScheduleThatApplyWouldRefuse(t *testing.T) {
 		t.Errorf("with -var: exit %d:\n%s", status, errOut)
 	}
 }
+
+func TestAVariableInsideASecretIsNotShown(t *testing.T) {
+	inReviewWith(t, "  notify { urls = [\"ntfy://localhost/${var.note}\"] }\n")
+	status, out, errOut := typed("plan", "-state", "state.json", "-out", "a.plan", "-var", "note=hushhush")
+	if file, err := os.ReadFile("a.plan"); status != 0 || err != nil || strings.Contains(string(file)+out+errOut, "hushhush") {
+		t.Errorf("exit %d, or the secret is shown (%v):\n%s", status, err, errOut)
+	}
+}

@@ -115,6 +115,22 @@ func TestApplications(t *testing.T) {
 	}
 }
 
+func TestAServiceThatCannotStartRunsNowhereWithoutItsData(t *testing.T) {
+	r := judged(t, "fresh", func(in *status.Input) {
+		for _, change := range []func(*status.Input){shop, protect, backUp, strays} {
+			change(in)
+		}
+		a := &in.State.Swarm.Applications[0]
+		a.Failure, a.Tasks[0].Running = "No such image: db:1", false
+	})
+	has := func(code string) bool {
+		return slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return f.Code == code })
+	}
+	if has(diag.DataLeftBehind) || !has(diag.ServiceWontRun) {
+		t.Errorf("the findings are %+v", r.Findings)
+	}
+}
+
 func TestDeclaredVolumeThatIsGone(t *testing.T) {
 	r := judged(t, "data-fresh", func(in *status.Input) {
 		shop(in)
