@@ -20,6 +20,9 @@ const lackingFile = ".not-in-backup"
 // keyInFile matches private keys, the swarm's keys and tokens, the secrets of terraform output -json, and Terraform's state.
 var keyInFile = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY|SWMKEY-|SWMTKN-|"sensitive"\s*:\s*true|"terraform_version"|` + regexp.QuoteMeta(signKeyPrefix))
 
+// keyLine matches the line of a variable file that sets a variable to an identity or a signing key.
+var keyLine = regexp.MustCompile(`(?m)^[ \t]*([\w-]+)[ \t]*=[ \t]*"(?:AGE-SECRET-KEY-|` + regexp.QuoteMeta(signKeyPrefix) + `)[^"\n]*"[^\n{}]*$`)
+
 // isPublic reports whether nonsensitive() has let all of a file's text through, and no key is in it.
 func (l *loader) isPublic(text string) bool {
 	if keyInFile.MatchString(text) {
@@ -40,6 +43,11 @@ func (l *loader) isPublic(text string) bool {
 // and that are no secret, and the names of the others.
 func (c *Config) StoredFiles() []File {
 	files := slices.Clone(c.Files)
+	for i, f := range files {
+		if !strings.HasSuffix(f.Name, configSuffix) {
+			files[i].Bytes = keyLine.ReplaceAll(f.Bytes, []byte("# $1 had a private key, which is in no backup."))
+		}
+	}
 	read := lists.Set(slices.Concat(c.Outside.Files, c.Outside.Unneeded))
 	for _, f := range c.Outside.Public {
 		if !hasFile(files, f.Name) {

@@ -62,3 +62,12 @@ locals {
 		t.Errorf("an older backup has %d files, and lacks %q", len(files), lacking)
 	}
 }
+
+func TestAStoredVariableFileLacksItsKeys(t *testing.T) {
+	const text = "zone = \"a\"\nsign_key = \"ED25519-SECRET-KEY:abc=\"\r\n  id=\"AGE-SECRET-KEY-1X\" # ours\n"
+	cfg := &schema.Config{Files: []schema.File{{Name: "requeen.rqvars", Bytes: []byte(text)}}}
+	const want = "zone = \"a\"\n# sign_key had a private key, which is in no backup.\n# id had a private key, which is in no backup.\n"
+	if have := string(cfg.StoredFiles()[0].Bytes); have != want || string(cfg.Files[0].Bytes) != text {
+		t.Errorf("stored is %q, and the configuration has %q", have, cfg.Files[0].Bytes)
+	}
+}

@@ -107,7 +107,7 @@ func (h *Host) dialThrough(ctx context.Context, addr string) (_ TCPAnswer, err e
 	select {
 	case <-said.opened:
 		cancel()
-		<-ended
+		<-ended //nolint:errcheck // it reports only the cancellation
 		return TCPOpen, nil
 	case err = <-ended:
 	}

@@ -80,7 +80,7 @@ func (d *Disaster) do(p *plan.Plan, s plan.Step, before facts) (after facts) {
 	if len(after.live) > 1 {
 		wrong("two swarms live with one ID: %q", after.live)
 	}
-	if len(before.live) > 0 && len(after.live) == 0 && !asked && !(before.voters == 1 && onlyManager(p, s)) {
+	if len(before.live) > 0 && len(after.live) == 0 && !asked && (before.voters != 1 || !onlyManager(p, s)) {
 		wrong("the quorum is lost: %d of %d were up", before.up, before.voters)
 	}
 	if stops(s.Kind) && before.leads >= 0 && before.leads == d.at(s.Node) && before.up > 1 && !asked {

@@ -151,7 +151,7 @@ func (w *Walk) through(d *Disaster, p *plan.Plan, o *Outcome) {
 	}
 	o.End, o.Live, o.last, o.Climbs = next.End, next.Live, next.last, o.Climbs || next.Climbs
 	// What differs from the declared shape is known once a swarm answers.
-	if len(p.Unmet) == 0 && next.steps > 0 && !d.noLock && !(p.Recovery != nil && next.shapes) {
+	if len(p.Unmet) == 0 && next.steps > 0 && !d.noLock && (p.Recovery == nil || !next.shapes) {
 		w.Fail("a plan that reaches all leaves another", "%s, then %s", p.Summary, next.summary)
 	}
 	for _, c := range cuts {

@@ -98,7 +98,7 @@ func (c *restless) Write(p []byte) (int, error) {
 	}
 }
 
-func (c *restless) moved() { _ = c.Conn.SetDeadline(time.Now().Add(c.after)) }
+func (c *restless) moved() { _ = c.SetDeadline(time.Now().Add(c.after)) }
 
 func (c *restless) told(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
