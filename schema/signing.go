@@ -70,7 +70,7 @@ func (l *loader) checkVerifyKey(s string, at hcl.Range) bool {
 func (l *loader) readSignKey(f field[string], r *Repository) {
 	text := strings.TrimSpace(f.val)
 	switch {
-	case !f.known || text == "":
+	case !f.known || text == "" || strings.Contains(text, withheldKey):
 		r.SignKey = UnknownSecret()
 	case strings.Contains(text, signKeyPrefix):
 		r.SignKey = NewSecret(text)

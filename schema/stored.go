@@ -20,8 +20,10 @@ const lackingFile = ".not-in-backup"
 // keyInFile matches private keys, the swarm's keys and tokens, the secrets of terraform output -json, and Terraform's state.
 var keyInFile = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY|SWMKEY-|SWMTKN-|"sensitive"\s*:\s*true|"terraform_version"|` + regexp.QuoteMeta(signKeyPrefix))
 
-// keyLine matches the line of a variable file that sets a variable to an identity or a signing key.
-var keyLine = regexp.MustCompile(`(?m)^[ \t]*([\w-]+)[ \t]*=[ \t]*"(?:AGE-SECRET-KEY-|` + regexp.QuoteMeta(signKeyPrefix) + `)[^"\n]*"[^\n{}]*$`)
+// privateKey matches an identity or a signing key. In a stored variable file, withheldKey takes its place.
+var privateKey = regexp.MustCompile(`AGE-SECRET-KEY-[0-9A-Z-]+|` + regexp.QuoteMeta(signKeyPrefix) + `[A-Za-z0-9+/=]+`)
+
+const withheldKey = "(a private key, which is in no backup)"
 
 // isPublic reports whether nonsensitive() has let all of a file's text through, and no key is in it.
 func (l *loader) isPublic(text string) bool {
@@ -45,7 +47,7 @@ func (c *Config) StoredFiles() []File {
 	files := slices.Clone(c.Files)
 	for i, f := range files {
 		if !strings.HasSuffix(f.Name, configSuffix) {
-			files[i].Bytes = keyLine.ReplaceAll(f.Bytes, []byte("# $1 had a private key, which is in no backup."))
+			files[i].Bytes = privateKey.ReplaceAllLiteral(f.Bytes, []byte(withheldKey))
 		}
 	}
 	read := lists.Set(slices.Concat(c.Outside.Files, c.Outside.Unneeded))

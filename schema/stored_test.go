@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -63,11 +64,30 @@ locals {
 	}
 }
 
-func TestAStoredVariableFileLacksItsKeys(t *testing.T) {
-	const text = "zone = \"a\"\nsign_key = \"ED25519-SECRET-KEY:abc=\"\r\n  id=\"AGE-SECRET-KEY-1X\" # ours\n"
-	cfg := &schema.Config{Files: []schema.File{{Name: "requeen.rqvars", Bytes: []byte(text)}}}
-	const want = "zone = \"a\"\n# sign_key had a private key, which is in no backup.\n# id had a private key, which is in no backup.\n"
-	if have := string(cfg.StoredFiles()[0].Bytes); have != want || string(cfg.Files[0].Bytes) != text {
-		t.Errorf("stored is %q, and the configuration has %q", have, cfg.Files[0].Bytes)
+func TestAStoredVariableFileLacksItsKeysAndLoads(t *testing.T) {
+	const config = `
+variable "keys" { sensitive = true }
+cluster "prod" {}
+node "m1" {
+  role    = "manager"
+  address = "10.0.0.11"
+}
+repository "local" {
+  url        = "file:///backups"
+  plaintext  = true
+  verify_key = ["ed25519:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="]
+  sign_key   = var.keys.sign
+}
+`
+	const variables = `keys = { sign = "# a comment\nED25519-SECRET-KEY:hush+hush=", identity = "AGE-SECRET-KEY-1HUSH" }`
+	cfg := &schema.Config{Files: []schema.File{{Name: "main.rq.hcl", Bytes: []byte(config)}, {Name: "requeen.rqvars", Bytes: []byte(variables)}}}
+	dir := t.TempDir()
+	for _, f := range cfg.StoredFiles() {
+		if err := os.WriteFile(filepath.Join(dir, f.Name), f.Bytes, 0o600); err != nil || strings.Contains(strings.ToLower(string(f.Bytes)), "hush") {
+			t.Fatalf("%s has a key (%v): %s", f.Name, err, f.Bytes)
+		}
+	}
+	if back, ds := schema.Load(dir, schema.Options{}); back == nil || back.Repositories[0].SignKey.Known() || back.Repositories[0].SignKeyFile != "" {
+		t.Errorf("the stored configuration does not load with an unknown key: %v", ds)
 	}
 }

@@ -111,7 +111,11 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 
 func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
 	flags := operation.AsOfFlag(s.AsOf)
-	for _, name := range lists.Filter(files, schema.NeedsVarFileFlag) {
+	varFiles := lists.Filter(files, schema.NeedsVarFileFlag)
+	if len(varFiles) > 1 {
+		s.Printf("The last -var-file wins, and the backup does not know their order. Correct it in this command.\n")
+	}
+	for _, name := range varFiles {
 		flags += " -var-file " + terminal.ShownText(words.Argument(name))
 	}
 	next := "status" + flags

@@ -65,8 +65,8 @@ func TestPlanRefusesAScheduleThatApplyWouldRefuse(t *testing.T) {
 
 func TestAVariableInsideASecretIsNotShown(t *testing.T) {
 	inReviewWith(t, "  notify { urls = [\"ntfy://localhost/${var.note}\"] }\n")
-	status, out, errOut := typed("plan", "-state", "state.json", "-out", "a.plan", "-var", "note=hushhush")
-	if file, err := os.ReadFile("a.plan"); status != 0 || err != nil || strings.Contains(string(file)+out+errOut, "hushhush") {
+	status, out, errOut := typed("plan", "-state", "state.json", "-out", "a.plan", "-var", "note=hushhushhush")
+	if file, err := os.ReadFile("a.plan"); status != 0 || err != nil || strings.Contains(string(file)+out+errOut, "hushhushhush") {
 		t.Errorf("exit %d, or the secret is shown (%v):\n%s", status, err, errOut)
 	}
 }

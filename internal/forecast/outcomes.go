@@ -202,9 +202,8 @@ func (r *Result) parted(tasks []*task) {
 // strayed reports whether the service runs without its data already, and makes that the result.
 func (r *Result) strayed() bool {
 	s := r.service
-	cannotStart := s.IsRefused() && !slices.ContainsFunc(s.Tasks, func(t state.PlannedTask) bool { return t.Running })
 	for _, t := range s.tasks {
-		if s.world.isSpared != nil || !t.on[t.was] || cannotStart {
+		if s.world.isSpared != nil || !t.on[t.was] {
 			continue
 		}
 		if from, places := s.strayed(t); from != nil {
@@ -217,6 +216,9 @@ func (r *Result) strayed() bool {
 	}
 	r.Outcome, r.IsChanged, r.Keeper = document.WithoutData, false, nil
 	r.Text = fmt.Sprintf("runs on %s without %s.", words.Some(names(r.Strays)), r.whereData())
+	if s.IsRefused() && !slices.ContainsFunc(s.Tasks, func(t state.PlannedTask) bool { return t.Running }) {
+		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(names(r.Strays)), r.whereData())
+	}
 	r.Remedy = fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Copies, ",")))
 	if home := r.Homes[0]; len(r.Homes) == 1 && !home.isLost {
 		r.Remedy = fmt.Sprintf("If you have copied the data yourself, make a backup. Otherwise send it back, which leaves its newer writes on %s: docker service update --constraint-add %s %s",

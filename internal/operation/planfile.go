@@ -70,8 +70,8 @@ func (s *Session) Review(p *plan.Plan, digest, file string) view.Review {
 	return view.Review{Plan: p, Digest: digest, File: file, Dir: s.Chdir, Approvals: apply.NeedsApproval(p)}
 }
 
-// shortestToken is the length from which a variable's value that is part of a secret is secret too.
-const shortestToken = 6
+// shortestToken is the length from which a variable's value that is part of a secret is secret too. A stage's name is shorter.
+const shortestToken = 12
 
 // variables returns -var and -var-file for a plan, without the values that are secret.
 func (s *Session) variables() (list []document.Variable) {

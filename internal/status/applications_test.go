@@ -91,10 +91,14 @@ func TestApplications(t *testing.T) {
 		"no bind source":                 {changes{protect, backUp, fails(`invalid mount config for type "bind": bind source path does not exist: /etc/db`)}, status.Attention, diag.ServiceWontRun, "db (/etc/db)"},
 		"no node":                        {changes{protect, backUp, fails("no suitable node (scheduling constraints not satisfied on 4 nodes)")}, status.Attention, diag.ServiceWontRun, "not satisfied on 4 nodes"},
 		"it has started on another node": {changes{protect, backUp, strays}, status.Attention, diag.DataLeftBehind, "db runs on m2 without volume.db, which is on w1"},
-		"nothing ties a database":        {changes{protect, backUp, isDatabase}, status.Fine, diag.DataLeftBehind, "Nothing ties the database db to w1"},
-		"a database is tied":             {changes{protect, backUp, isDatabase, func(in *status.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.hostname==w1"} }}, status.Fine, "", ""},
-		"its program fails":              {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
-		"scaled to 0 since":              {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", ""},
+		"it can't start on that node": {changes{protect, backUp, strays, func(in *status.Input) {
+			db := &in.State.Swarm.Applications[0]
+			db.Tasks[0].Running, db.Failure = false, "No such image: db:1"
+		}}, status.Attention, diag.DataLeftBehind, "db can't start on m2, which also lacks volume.db"},
+		"nothing ties a database": {changes{protect, backUp, isDatabase}, status.Fine, diag.DataLeftBehind, "Nothing ties the database db to w1"},
+		"a database is tied":      {changes{protect, backUp, isDatabase, func(in *status.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.hostname==w1"} }}, status.Fine, "", ""},
+		"its program fails":       {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
+		"scaled to 0 since":       {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", ""},
 	} {
 		r := judged(t, "fresh", func(in *status.Input) {
 			for _, change := range append(changes{shop}, c.changes...) {
@@ -112,22 +116,6 @@ func TestApplications(t *testing.T) {
 		if c.verdict == status.Fine && (isLate || r.Backups[0].Due) {
 			t.Errorf("%s: a monitor would see it as due or late: %+v", name, r.Backups[0])
 		}
-	}
-}
-
-func TestAServiceThatCannotStartRunsNowhereWithoutItsData(t *testing.T) {
-	r := judged(t, "fresh", func(in *status.Input) {
-		for _, change := range []func(*status.Input){shop, protect, backUp, strays} {
-			change(in)
-		}
-		a := &in.State.Swarm.Applications[0]
-		a.Failure, a.Tasks[0].Running = "No such image: db:1", false
-	})
-	has := func(code string) bool {
-		return slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return f.Code == code })
-	}
-	if has(diag.DataLeftBehind) || !has(diag.ServiceWontRun) {
-		t.Errorf("the findings are %+v", r.Findings)
 	}
 }
 

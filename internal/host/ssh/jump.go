@@ -47,11 +47,11 @@ func (h *Host) jumpFailure(ctx context.Context, log string) *Error {
 	if why := notConnected.FindStringSubmatch(log); why != nil {
 		return h.unreachableFrom("its proxy", why[1])
 	}
-	if h.wayServesOthers(ctx) {
-		return h.unreachableFrom("its proxy", causeIn(sshMessages(log)))
-	}
 	messages := sshMessages(log)
 	e := h.jumpError("its ProxyCommand", "it gave no connection: "+causeIn(messages), "With ProxyJump, requeen could find out which host fails. Try: "+h.loginCommand())
+	if h.wayServesOthers(ctx) {
+		e = h.unreachableFrom("its proxy", causeIn(messages))
+	}
 	e.turnedAway = closedUnsaid(messages)
 	return e
 }
@@ -101,7 +101,7 @@ func (h *Host) askJump(ctx context.Context, jump *Host, address string) *Error {
 			"Check its load, and allow "+address+" there: AllowTcpForwarding and PermitOpen in sshd_config, and the key's options in authorized_keys.")
 	}
 	cause := jump.classify(ctx, log)
-	if h.wayServesOthers(ctx) { // as over the user's shared connection, which the question does not take
+	if !cause.turnedAway && h.wayServesOthers(ctx) { // as over the user's shared connection, which the question does not take
 		return h.unreachableFrom(name, "no answer")
 	}
 	if cause.Diagnostic.Remedy == diag.Remedy(diag.HostUnreachable) {
