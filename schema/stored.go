@@ -23,7 +23,7 @@ var keyInFile = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY|
 // privateKey matches an identity or a signing key. In a stored variable file, withheldKey takes its place.
 var privateKey = regexp.MustCompile(`AGE-SECRET-KEY-[0-9A-Z-]+|` + regexp.QuoteMeta(signKeyPrefix) + `[A-Za-z0-9+/=]+`)
 
-const withheldKey = "(a private key, which is in no backup)"
+const withheldKey = "KEY-WITHHELD-FROM-THE-BACKUP"
 
 // isPublic reports whether nonsensitive() has let all of a file's text through, and no key is in it.
 func (l *loader) isPublic(text string) bool {
