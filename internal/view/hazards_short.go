@@ -1,7 +1,6 @@
 package view
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,13 +14,13 @@ import (
 // holds for several nodes or sources stands once.
 func (s Screen) shortHazards(heading string, p *plan.Plan, list []plan.Hazard) {
 	s.printf("%s\n", s.paint(bold, heading))
-	for _, group := range words.Alike(list, func(h plan.Hazard) string { return h.Code + "\n" + words.AnyNode(h.Remedy, h.Node) }) {
+	for _, group := range words.Alike(withOneUnfenced(p, list), func(h plan.Hazard) string { return h.Code + "\n" + words.AnyNode(h.Remedy, h.Node) }) {
 		entry := warned{Hazard: group[0], asked: approvalNeeded(p, group[0])}
 		var texts []string
 		for _, alike := range words.Alike(group, func(h plan.Hazard) string { return anySubject(p, h) }) {
 			others := words.Others(alike, func(h plan.Hazard) string { return subjectOf(p, h) })
-			if len(others) > mostRows && !entry.asked {
-				others = append(others[:fewSteps], fmt.Sprintf("%d more (-verbose)", len(others)-fewSteps))
+			if !entry.asked {
+				others = countedAfterFew(others)
 			}
 			texts = append(texts, words.AlsoTrue(alike[0].Text, others))
 		}

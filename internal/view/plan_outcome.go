@@ -13,10 +13,14 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// showsOutcome reports whether a plan is shown by its outcome in place of its steps: a rollback, or a single server's recovery.
+// showsOutcome reports whether a plan is shown by its outcome in place of its steps: a rollback, a single server's
+// recovery, or that of many nodes onto empty hosts.
 func (s Screen) showsOutcome(p *plan.Plan) bool {
-	isOfOneServer := p.Recovery != nil && p.Recovery.Rung == plan.RungRestore && p.Move == nil && len(p.Fingerprint.Hosts) == 1
-	return !s.Verbose && (p.Rollback != nil || isOfOneServer && slices.ContainsFunc(p.Steps, bringsData))
+	if s.Verbose || p.Rollback != nil {
+		return !s.Verbose
+	}
+	restoresAll := p.Recovery != nil && p.Recovery.Rung == plan.RungRestore && p.Move == nil && slices.ContainsFunc(p.Steps, bringsData)
+	return restoresAll && (len(p.Fingerprint.Hosts) == 1 || manyJoins(p) != nil && isOntoEmptyHosts(p, askedCodes(p)))
 }
 
 // bringsData reports whether a step is sure to put the files of a source in their place.
@@ -45,16 +49,32 @@ func (s Screen) outcome(p *plan.Plan) {
 		}
 		s.labelled("", "You get:", "the swarm, with the data of "+strings.Join(parts, " Also those of "))
 	}
-	var stopped, reasons []string
+	var stopped, moved, reasons []string
+	var notable []plan.Step
+	joins := manyJoins(p)
 	for _, step := range p.Steps {
 		switch {
 		case step.Kind == plan.Quiesce && step.RestoresData():
 			stopped = append(stopped, step.DataRestore.Services...)
 		case step.Kind == plan.StopContainers && !slices.ContainsFunc(step.Containers, func(c document.ContainerWork) bool { return !c.Start }):
 			stopped = append(stopped, lists.Map(step.Containers, func(c document.ContainerWork) string { return c.Name })...)
-		case !isImplied(p, step):
+		case joins == nil && !isImplied(p, step):
 			reasons = append(reasons, step.Reason)
+		case isSourceStep(step) && joins != nil && step.Origin.Node != "":
+			moved = lists.AppendNew(moved, "from "+step.Origin.Node+" to "+step.Node)
+		case !isImplied(p, step) && step.Kind != plan.Fence && (!isPartOfJoin(p, step) || step.ID == joins[0].ID):
+			notable = append(notable, step)
 		}
+	}
+	for _, group := range stepGroups(notable, nil) {
+		if group[0].ID == joins[0].ID {
+			reasons = append(reasons, joinsText(joins))
+		} else {
+			reasons = append(reasons, reasonOf(group))
+		}
+	}
+	if len(moved) > 0 {
+		reasons = append(reasons, "Data go "+words.List(moved)+".")
 	}
 	loss := "all later changes."
 	if len(stopped) > 0 {

@@ -150,7 +150,7 @@ func stepGroups(steps []plan.Step, changesQuorum map[int]bool) (groups [][]plan.
 // stepEntry writes the first step of a group, and names the nodes of the others.
 func (s Screen) stepEntry(p *plan.Plan, group []plan.Step, changesQuorum bool) {
 	step := group[0]
-	text := words.AlsoTrue(step.Reason, words.Others(group, onNode))
+	text := reasonOf(group)
 	if changesQuorum && (step.Margin.Managers > 1 || len(p.Fingerprint.Hosts) > 1 || len(p.Fingerprint.Managers) > 1) {
 		text += " Then " + Margin(step.Margin) + "."
 	}
@@ -158,7 +158,7 @@ func (s Screen) stepEntry(p *plan.Plan, group []plan.Step, changesQuorum bool) {
 	if step.Purpose() == document.ForRecovery && isOntoEmptyHosts(p, askedCodes(p)) {
 		risk = plan.Safe // nothing runs there, and nothing is replaced
 	}
-	s.entry(group, string(step.Kind)+" "+words.List(append([]string{onNode(step)}, step.With...)), risk, text)
+	s.entry(group, string(step.Kind)+" "+words.List(countedAfterFew(append([]string{onNode(step)}, step.With...))), risk, text)
 	s.foundSources(step)
 	s.pruned(step.Prune)
 }

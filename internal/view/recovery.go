@@ -22,10 +22,14 @@ func (s Screen) recovery(r *plan.Recovery) {
 		s.printf("%s\n", s.paint(bold, "Managers that are left:"))
 		s.survivors(r.Survivors)
 	}
-	if len(r.Unfenced) > 0 {
+	s.unfenced(r.Unfenced)
+}
+
+func (s Screen) unfenced(list []plan.Unfenced) {
+	if len(list) > 0 {
 		s.printf("%s\n", s.paint(bold, "Could not be stopped (may still be running):"))
 	}
-	for _, u := range r.Unfenced {
+	for _, u := range list {
 		s.hanging("  ", unfencedText(u))
 	}
 }

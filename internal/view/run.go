@@ -91,8 +91,8 @@ func (r *Run) erase() {
 }
 
 // plainEvery is the least time between two progress lines where lines can't be
-// written over, so that a log of CI stays readable.
-const plainEvery = 10 * time.Second
+// written over, so that a log of CI stays readable. In a short run that time doubles, up to plainAtLeastEvery.
+const plainEvery, plainAtLeastEvery = 10 * time.Second, 5 * time.Minute
 
 func (r *Run) progress(e ports.Event) {
 	text := e.Text
@@ -113,7 +113,11 @@ func (r *Run) progress(e ports.Event) {
 
 // takePlainTurn reports whether a plain line of progress is due.
 func (r *Run) takePlainTurn(now time.Time) bool {
-	if now.Sub(r.lastPlain) < plainEvery {
+	pause := plainEvery
+	if r.isShort {
+		pause = min(max(pause, r.lastPlain.Sub(r.started)), plainAtLeastEvery)
+	}
+	if now.Sub(r.lastPlain) < pause {
 		return false
 	}
 	r.lastPlain = now

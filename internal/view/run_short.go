@@ -18,13 +18,16 @@ type ShortRun struct {
 	mu                       sync.Mutex
 	run                      Run
 	steps                    []plan.Step
-	phase, activity, outcome string       // the last ones written
-	isRestored               map[int]bool // by ID, for each step of a source that has ended
+	phase, activity, outcome string          // the last ones written
+	isRestored               map[int]bool    // by ID, for each step of a source that has ended
+	shared                   map[int]string  // see sharedActivities
+	isWritten                map[string]bool // of the shared activities
 }
 
 // NewShortRun returns the view of a run of p.
 func NewShortRun(s Screen, p *plan.Plan) *ShortRun {
-	return &ShortRun{run: Run{Screen: s, Steps: len(p.Steps), isShort: true}, steps: p.Steps, isRestored: map[int]bool{}}
+	return &ShortRun{run: Run{Screen: s, Steps: len(p.Steps), isShort: true}, steps: p.Steps, isRestored: map[int]bool{},
+		shared: sharedActivities(p), isWritten: map[string]bool{}}
 }
 
 // Event writes an event.
@@ -49,7 +52,7 @@ func (r *ShortRun) Event(e ports.Event) {
 	case e.Type == ports.Note && step.Kind == plan.Prepare:
 		r.write("    ", withoutRoutine(e))
 	case e.Type == ports.Note && r.activity != "":
-		r.write("    ", e.Text)
+		r.write("    ", r.withNode(e, e.Text))
 	default:
 		r.run.Event(e)
 	}
@@ -70,11 +73,25 @@ func (r *ShortRun) begin(step plan.Step, e ports.Event) {
 		}
 	}
 	verify := lists.Find(r.steps, func(s plan.Step) bool { return s.Kind == plan.Verify && s.Backup == step.Backup })
-	r.announce(activityOf(step, e.Node, verify.Only), e)
+	own, shared := activityOf(step, e.Node, verify.Only), r.shared[step.ID]
+	if !r.isWritten[shared] {
+		r.announce(cmp.Or(shared, own), e)
+		r.isWritten[shared] = shared != ""
+	}
 	r.outcome, r.run.stage = "", ""
 	if isSourceStep(step) && r.run.Screen.Live {
 		r.run.line(e, sourceID(step))
+	} else if shared != "" && r.run.Screen.Live {
+		r.run.line(e, own)
 	}
+}
+
+// withNode names the node in a text of a step that has no line of its own.
+func (r *ShortRun) withNode(e ports.Event, text string) string {
+	if r.shared[e.Step] == "" || text == "" || names(text, e.Node) {
+		return text
+	}
+	return e.Node + ": " + text
 }
 
 func (r *ShortRun) announce(activity string, e ports.Event) {
@@ -100,7 +117,7 @@ func (r *ShortRun) end(step plan.Step, e ports.Event) {
 		r.run.finish(e, source+r.run.Screen.paint(yellow, "not done"), 0)
 	case text != "" && text != r.outcome:
 		r.outcome = text
-		r.write("    ", source+text)
+		r.write("    ", source+r.withNode(e, text))
 	}
 }
 

@@ -64,6 +64,28 @@ func activityOf(step plan.Step, node string, only []string) string {
 	return strings.Replace(cmp.Or(activities[step.Kind], step.Kind.Word()+" @"), "@", cmp.Or(words.Few(subjects, mostNames), node), 1)
 }
 
+// sharedActivities returns by ID the one line for steps that do the same on many nodes. Such steps may alternate with others.
+func sharedActivities(p *plan.Plan) map[int]string {
+	shared, hasManyJoins := map[int]string{}, manyJoins(p) != nil
+	activity := func(step plan.Step) string {
+		if hasManyJoins && isPartOfJoin(p, step) {
+			return activities[plan.Join]
+		}
+		return activities[step.Kind]
+	}
+	isOfNode := func(step plan.Step) bool {
+		return step.Node != "" && strings.Contains(activity(step), "@") && activityOf(step, "@", nil) == activities[step.Kind]
+	}
+	for _, group := range words.Alike(lists.Filter(p.Steps, isOfNode), func(step plan.Step) string { return phaseTitles[step.Purpose()] + activity(step) }) {
+		if nodes := lists.AppendNew(nil, lists.Map(group, onNode)...); len(nodes) > fewSteps {
+			for _, step := range group {
+				shared[step.ID] = strings.Replace(activity(step), "@", words.Some(nodes), 1)
+			}
+		}
+	}
+	return shared
+}
+
 func withoutRoutine(e ports.Event) string {
 	return strings.Join(slices.DeleteFunc(strings.Split(e.Text, "; "), e.Routine.Has), "; ")
 }
