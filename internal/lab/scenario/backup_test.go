@@ -158,11 +158,6 @@ func (s *swarm) autolockedStory(t *testing.T) {
 		}
 		s.nothingLeft()
 	})
-	if !torture() {
-		return
-	}
-	t.Run("a copy of a stopped manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(stoppedCopy) })
-	t.Run("a copy of a running manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(runningCopy) })
 	t.Run("backup verify with the configured key", func(t *testing.T) {
 		s.fresh(t)
 		s.backsUp()

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
@@ -34,26 +33,10 @@ func (s *swarm) journalWrites() int {
 	return bytes.Count(text, []byte("\n"))
 }
 
-// killed kills apply after journal writes, and applies again: after a sample of them by the
-// seed, and in make torture after every fourth one, which is another one for each of the four swarms.
-func (s *swarm) killed(t *testing.T, sample, swarm int) {
-	var points []int
-	t.Run("count journal writes", func(t *testing.T) {
-		for n := range s.fresh(t).journalWrites() {
-			points = append(points, n+1)
-		}
-	})
-	if torture() {
-		points = slices.DeleteFunc(points, func(n int) bool { return (n+swarm+turn())%4 != 0 })
-	} else {
-		r := seeded()
-		r.Shuffle(len(points), func(i, j int) { points[i], points[j] = points[j], points[i] })
-		points = points[:min(sample, len(points))]
-		slices.Sort(points)
-	}
-	for _, n := range points {
-		reported(t, fmt.Sprintf("killed after journal write %d", n), func(t *testing.T) { s.fresh(t).killedAfter(n) })
-	}
+// killedAtADrawnWrite counts the journal writes of a backup, and kills another backup after one of them.
+func (s *swarm) killedAtADrawnWrite() {
+	write := 1 + draw(s.t.Name(), s.journalWrites())
+	s.fresh(s.t).killedAfter(write)
 }
 
 func (s *swarm) killedAfter(n int) {

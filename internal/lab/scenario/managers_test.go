@@ -9,7 +9,7 @@ import (
 )
 
 // TestThreeManagers backs up and recovers one swarm in the ways that matter most. The rarer cases, and the other
-// kill points, are in torture_swarm_test.go.
+// kill points, are in torture_swarm_test.go and torture_recovery_test.go.
 func TestThreeManagers(t *testing.T) {
 	r := newStories(t, lab.Options{Name: "three", Suite: "sid", Managers: 3, Workers: 1})
 	r.tell("a backup", func(s *swarm) { s.opensByHand(s.backsUp()) })
@@ -20,12 +20,22 @@ func TestThreeManagers(t *testing.T) {
 	r.tell("every disk is new", (*swarm).refusesOnEmptyDisks)
 	r.tell("auto-lock", (*swarm).lockedRotates)
 	r.tell("a pull request", (*swarm).pullRequest)
-	r.tell("a recovery is killed and continued", func(s *swarm) { s.recoveryKilledAfter(11, true, []string{"m2", "m3"}) })
+	r.tell("a recovery is killed and continued", func(s *swarm) {
+		s.recoveryKilledAfter(func(recoveryPlan) int { return 11 }, true, []string{"m2", "m3"})
+	})
 	r.tell("two repositories, and data of stopped services", func(s *swarm) {
 		s.altered = true // it leaves services behind
 		k := s.fresh(s.t).keptTwice()
 		k.copies()
+		if torture() {
+			k.differs()
+		}
 		k.data()
+		if torture() {
+			k.cutWhileRead()
+			k.schedules()
+			k.lost()
+		}
 	})
 	r.tell("nodes are edited", func(s *swarm) { s.edits(1, 1) }) // the last, since it adds hosts
 }

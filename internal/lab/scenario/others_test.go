@@ -17,26 +17,22 @@ import (
 // its runs. Each begins with a configuration, a repository and a journal of its own. The
 // last ones are of a swarm that has lost w2 for good.
 var storiesOfOthers = []struct {
-	name    string
-	tell    func(*others)
-	torture bool // told by make torture alone
+	name string
+	tell func(*others)
 }{
-	{"a majority that only a worker hears", (*others).majorityOutOfSight, true},
-	{"two blocks at once", (*others).twoBlocksAtOnce, true},
-	{"a restore is interrupted, and its operator changes his mind", (*others).changesHisMind, false},
-	{"a release that fails, before a backup", (*others).updateStopped, true},
-	{"a backup while a node is dead", (*others).nodeDiesWithATask, true},
-	{"a volume's node is gone for nights", (*others).nodeIsGoneForNights, true},
-	{"a restore is overtaken by a deploy", (*others).restoreOvertakenByDeploy, true},
+	{"a majority that only a worker hears", (*others).majorityOutOfSight},
+	{"two blocks at once", (*others).twoBlocksAtOnce},
+	{"a restore is interrupted, and its operator changes his mind", (*others).changesHisMind},
+	{"a release that fails, before a backup", (*others).updateStopped},
+	{"a backup while a node is dead", (*others).nodeDiesWithATask},
+	{"a volume's node is gone for nights", (*others).nodeIsGoneForNights},
+	{"a restore is overtaken by a deploy", (*others).restoreOvertakenByDeploy},
 }
 
 // TestRecoveryWithOthers tells them of one swarm, one after the other.
 func TestRecoveryWithOthers(t *testing.T) {
 	o := &others{swarm: newSwarm(t, lab.Options{Name: "o28", Suite: "sid", Managers: 3, Workers: 2}), kept: filepath.Join(t.TempDir(), "repository")}
 	for _, story := range storiesOfOthers {
-		if story.torture && !torture() {
-			continue
-		}
 		t.Run(story.name, func(t *testing.T) {
 			o.fresh(t)
 			story.tell(o)

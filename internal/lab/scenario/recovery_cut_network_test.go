@@ -6,10 +6,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
@@ -34,67 +35,21 @@ var theCuts = []aCut{
 	{"from everybody", []string{lab.CutAll}, 100 * time.Millisecond},
 }
 
-// cutOff cuts the network to the host of a step while the step runs, in one way after the other: of
-// every second kind of step in a forced cluster, and of the others in a restore. What was journalled
-// of a whole recovery must be known; see killed.
-func (r *stories) cutOff(name string, lost ...string) {
-	steps := r.steps[rungOf(lost)]
-	if len(steps) == 0 {
-		r.t.Run(name+": find the steps", func(t *testing.T) {
-			r.begin(t, func(s *swarm) {
-				before := s.lostAfterBackup(lost)
-				s.recovers(rungOf(lost), "")
-				s.recovered(before, "w1")
-				steps = s.intents()
-			})
-		})
-		r.steps[rungOf(lost)] = steps
-	}
-	for i, p := range oneOfEachKind(steps) {
-		if (i+len(lost)+turn())%2 == 0 {
-			continue
-		}
-		c := theCuts[(i+turn())%len(theCuts)]
-		r.tell(fmt.Sprintf("%s, %s of %s, write %d, %s", name, p.Kind, p.Node, p.write, c.name), func(s *swarm) {
-			s.recoveryCutOff(p.write, c, lost)
-		})
-	}
-}
-
-// oneOfEachKind takes turns among the steps of a kind, which differ in their host alone.
-func oneOfEachKind(steps []intent) (list []intent) {
-	kinds := map[string][]intent{}
-	for _, p := range steps {
-		kinds[p.Kind] = append(kinds[p.Kind], p)
-	}
-	for _, p := range steps {
-		if same := kinds[p.Kind]; p == same[turn()%len(same)] {
-			list = append(list, p)
+// drawnIntent returns the journal write that announces a step on a host. The kind of step is drawn first, so that
+// a rare kind has the same chance.
+func drawnIntent(name string, p recoveryPlan) int {
+	writes := map[string][]int{}
+	for i, step := range p.Steps {
+		if step.Node != "" && step.Kind != "verify" {
+			writes[step.Kind] = append(writes[step.Kind], 2*(i+1)) // begin, and then intent and outcome of each step
 		}
 	}
-	return list
+	kind := drawFrom(name+": kind", slices.Sorted(maps.Keys(writes))...)
+	return drawFrom(name+": host", writes[kind]...)
 }
 
 // intent is a journal's word that a step is about to act on a host.
-type intent struct {
-	Type, Kind, Node string
-	write            int
-}
-
-// intents are those of the recovery's journal, which is the longest, without the
-// backup that follows it.
-func (s *swarm) intents() []intent {
-	s.t.Helper()
-	var list []intent
-	for i, line := range bytes.Split(s.longestJournal(), []byte("\n")) {
-		var r intent
-		if json.Unmarshal(line, &r) == nil && r.Type == "intent" && r.Node != "" && r.Kind != "verify" {
-			r.write = i + 1
-			list = append(list, r)
-		}
-	}
-	return list
-}
+type intent struct{ Type, Kind, Node string }
 
 func (s *swarm) longestJournal() []byte {
 	s.t.Helper()
@@ -116,10 +71,10 @@ const slowSync = `mkdir -p /usr/local/sbin
 	printf '#!/bin/sh\nsleep 0.3\nexec /bin/sync "$@"\n' >/usr/local/sbin/sync
 	chmod 755 /usr/local/sbin/sync`
 
-func (s *swarm) recoveryCutOff(write int, c aCut, lost []string) {
+func (s *swarm) recoveryCutOff(c aCut, lost []string) {
 	before := s.lostAfterBackup(lost)
 	p := s.plans(rungOf(lost), "")
-	node, r := s.appliesCutOff(write, c, p)
+	node, r := s.appliesCutOff(drawnIntent(c.name, p), c, p)
 	s.t.Logf("apply, cut from %s: exit %d\n%s", node, r.status, r.both())
 	must(s.t, s.lab.Heal(s.ctx, node))
 	switch {
@@ -130,7 +85,7 @@ func (s *swarm) recoveryCutOff(write int, c aCut, lost []string) {
 		s.does("apply", "-digest", p.Digest, "recovery.plan")
 	}
 	s.recovered(before, sameNodes(lost)...)
-	s.nextPlanAfterPoint(write)
+	s.nextPlanBacksUp()
 }
 
 // appliesCutOff applies, cuts the host of the step whose intent is a journal
@@ -155,6 +110,10 @@ func (s *swarm) appliesCutOff(write int, c aCut, p recoveryPlan) (string, result
 	lines := bytes.Split(s.longestJournal(), []byte("\n"))
 	var step intent
 	must(s.t, json.Unmarshal(lines[write-1], &step))
+	s.t.Logf("write %d is %s", write, step)
+	if step.Type != "intent" || step.Node == "" {
+		s.t.Fatal("it announces no step on a host")
+	}
 	if c.delay == 0 {
 		must(s.t, s.lab.Cut(s.ctx, step.Node, c.from...))
 		must(s.t, os.Remove(file))

@@ -141,14 +141,6 @@ func (s *swarm) expiredForced() {
 	s.nextPlanBacksUp()
 }
 
-// moreExpired are the stories of certificates that only make torture tells.
-func (r *stories) moreExpired() {
-	r.inTurn("the backup's node certificate has expired", (*swarm).expiredRestored)
-	r.inTurn("the survivor's certificate has expired", (*swarm).expiredForced)
-	r.inTurn("every certificate has expired", (*swarm).expiredEverywhere)
-	r.inTurn("auto-locked: every certificate has expired", (*swarm).expiredLocked)
-}
-
 // expiredLocked has the same of an auto-locked swarm, whose engines wait for the
 // key, which serves nothing.
 func (s *swarm) expiredLocked() {

@@ -11,23 +11,21 @@ import (
 	"strings"
 )
 
-// killedOften kills one recovery again and again: after each write of its journal, and gone on
-// with from that; and after each step, without any journal, by a new plan each time, as on
-// another machine.
-func (r *stories) killedOften(name string, lost ...string) {
-	r.inTurn(name+" after each write, and gone on with from the journal", func(s *swarm) {
-		before := s.lostAfterBackup(lost)
-		s.killedAfterWrites(s.plans(rungOf(lost), ""))
-		s.recovered(before, sameNodes(lost)...)
-		s.nextPlanBacksUp()
-	})
-	r.inTurn(name+" after each step, and gone on with by new plans", func(s *swarm) {
-		before := s.lostAfterBackup(lost)
-		s.killedAfterSteps()
-		s.plansToTheEnd()
-		s.recovered(before, sameNodes(lost)...)
-		s.nextPlanBacksUp()
-	})
+// killedAfterEachWrite kills one recovery after each write of its journal, and continues from that.
+func (s *swarm) killedAfterEachWrite(lost []string) {
+	before := s.lostAfterBackup(lost)
+	s.killedAfterWrites(s.plans(rungOf(lost), ""))
+	s.recovered(before, sameNodes(lost)...)
+	s.nextPlanBacksUp()
+}
+
+// killedAfterEachStep kills one recovery after each step, and continues by a new plan, as on another machine.
+func (s *swarm) killedAfterEachStep(lost []string) {
+	before := s.lostAfterBackup(lost)
+	s.killedAfterSteps()
+	s.plansToTheEnd()
+	s.recovered(before, sameNodes(lost)...)
+	s.nextPlanBacksUp()
 }
 
 // killedAfterWrites applies a plan until it ends well, and kills each apply after the first write

@@ -8,32 +8,12 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// more are the stories that only make torture tells.
-func (r *stories) more() {
-	r.inTurn("auto-locked: every engine is stopped", (*swarm).lockedAllStopped)
-	r.inTurn("auto-locked: every disk is new", (*swarm).lockedAllReplaced)
-	r.inTurn("auto-locked: every manager is fenced with its disk", (*swarm).lockedFencedReturn)
-	r.inTurn("auto-locked: killed when the new key is to be delivered", (*swarm).lockedCutAtDelivery)
-	r.inTurn("two managers are fenced with their disks", (*swarm).fencedReturn)
-	r.inTurn("an old majority returns", (*swarm).oldMajority)
-	r.inTurn("a backup's source returns", (*swarm).sourceReturns)
-	r.moreExpired()
-	r.inTurn("nodes that joined after the backup return", (*swarm).laterJoined)
-	r.inTurn("nodes with a newer root CA return", (*swarm).newerRoot)
-	r.inTurn("a majority with a newer root CA returns", (*swarm).newerRootMajority)
-	r.inTurn("taken back to before the root CA was rotated", (*swarm).newerRootAsked)
-	r.inTurn("with sudo, out of a link", (*swarm).forcedFromLink)
-	r.inTurn("with sudo, into a mount, a link and another file system", (*swarm).restoredElsewhere)
-}
-
 // stories are losses of one swarm, each of which ends with a whole one. Where
 // one does not, the swarm is put back for the next.
 type stories struct {
 	t       *testing.T
 	s       *swarm
 	spoiled bool
-	writes  map[string]int // by rung, of a whole recovery's journal
-	steps   map[string][]intent
 }
 
 func newStories(t *testing.T, o lab.Options) *stories {
@@ -43,7 +23,7 @@ func newStories(t *testing.T, o lab.Options) *stories {
 		docker node update --label-add disk=fast w1 >/dev/null`)
 	must(t, s.lab.Snapshot(s.ctx, lab.DefaultSnapshot))
 	s.allBack()
-	return &stories{t: t, s: s, writes: map[string]int{}, steps: map[string][]intent{}}
+	return &stories{t: t, s: s}
 }
 
 // tell tells a story; a torture that goes on does not tell again what passed.

@@ -310,18 +310,6 @@ func (s *swarm) nextPlanIsABackup() (due bool) {
 	return len(p.Steps) > 0
 }
 
-// nextPlanAfterPoint is nextPlanBacksUp; of make torture's hundreds of points every
-// fifth alone takes the backup.
-func (s *swarm) nextPlanAfterPoint(n int) {
-	s.t.Helper()
-	if torture() && n%5 != 0 {
-		s.nextPlanIsABackup()
-		s.nothingHeld()
-		return
-	}
-	s.nextPlanBacksUp()
-}
-
 // secret creates a secret on a manager.
 func (s *swarm) secret(node, name string) {
 	s.t.Helper()

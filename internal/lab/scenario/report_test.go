@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// torture tells whether every kill point is tried, not a sample.
+// torture reports whether make torture runs the test.
 func torture() bool { return os.Getenv("RQ_TORTURE") != "" }
 
 // reported runs a subtest and writes its outcome to the report of make torture,

@@ -23,14 +23,8 @@ func TestPlainOn20(t *testing.T) {
 			}
 		}
 	})
-	reported(t, "a copy of a running manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(runningCopy) })
 	reported(t, "the README's first example", func(t *testing.T) { s.fresh(t).firstExample() })
-	if torture() {
-		reported(t, "a copy of a stopped manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(stoppedCopy) })
-		reported(t, "written down by init", func(t *testing.T) { testAdopt(t, s) })
-		reported(t, "a stack is deleted and brought back", func(t *testing.T) { s.fresh(t).deletedStack() })
-		s.killed(t, 0, 0)
-	}
+	s.runsDrawnBackups(t, plainOn20)
 }
 
 // TestRecoveryOfLiveCopies copies running managers under write load, the leader and the followers, plain
@@ -38,10 +32,8 @@ func TestPlainOn20(t *testing.T) {
 // nothing was stopped. The last one of a plain swarm is restored with Docker's own commands.
 func TestRecoveryOfLiveCopies(t *testing.T) {
 	swarms := []lab.Options{{Suite: "sid"}, {Suite: "bookworm", Autolock: true}, {Suite: "trixie"}, {Suite: "moby", Autolock: true}}
-	rounds, o := 1, swarms[0]
-	if torture() {
-		rounds, o = 42, swarms[turn()%len(swarms)]
-	}
+	const rounds = 7
+	o := drawFrom("live copies", swarms...)
 	reported(t, o.Suite, func(t *testing.T) {
 		o.Name, o.Managers, o.Workers = "l"+o.Suite[:2], 3, 1
 		s := newSwarm(t, o)

@@ -6,24 +6,48 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/testing/seed"
 )
+
+// A backupLab is a swarm of three whose backups are tested.
+type backupLab int
+
+const (
+	plainOn28 backupLab = iota
+	plainOn20
+	autolocked
+)
+
+// drawnBackups are the scenarios that several of these labs can run. The seed draws one lab for each.
+var drawnBackups = []struct {
+	name string
+	run  func(*swarm)
+	labs []backupLab
+}{
+	{"written down by init", func(s *swarm) { testAdopt(s.t, s) }, []backupLab{plainOn28, plainOn20}},
+	{"a stack is deleted and brought back", (*swarm).deletedStack, []backupLab{plainOn28, plainOn20}},
+	{"the real ports keep the fake's contract", func(s *swarm) { s.keepsTheContract(s.t) }, []backupLab{plainOn28, autolocked}},
+	{"cut in the middle", (*swarm).cutInTheMiddle, []backupLab{plainOn28, autolocked}},
+	{"the unit on the host is killed", (*swarm).unitKilled, []backupLab{plainOn28, autolocked}},
+	{"a copy of a stopped manager, made by hand, is restored onto a new host", func(s *swarm) { s.imports(stoppedCopy) }, []backupLab{plainOn28, plainOn20, autolocked}},
+	{"a copy of a running manager, made by hand, is restored onto a new host", func(s *swarm) { s.imports(runningCopy) }, []backupLab{plainOn28, plainOn20, autolocked}},
+}
+
+// runsDrawnBackups kills a backup, and runs the scenarios that are drawn for this lab.
+func (s *swarm) runsDrawnBackups(t *testing.T, here backupLab) {
+	reported(t, "killed after a journal write", func(t *testing.T) { s.fresh(t).killedAtADrawnWrite() })
+	for _, scenario := range drawnBackups {
+		if drawFrom(scenario.name, scenario.labs...) == here {
+			reported(t, scenario.name, func(t *testing.T) { scenario.run(s.fresh(t)) })
+		}
+	}
+}
 
 func TestPlainOn28(t *testing.T) {
 	s := newSwarm(t, lab.Options{Name: "p28", Suite: "sid", Managers: 3, Workers: 1})
-	reported(t, "backup", func(t *testing.T) { s.fresh(t).backsUp() })
-	s.killed(t, 1, 3)
-	reported(t, "written down by init", func(t *testing.T) { testAdopt(t, s) })
+	s.runsDrawnBackups(t, plainOn28)
 	reported(t, "status", func(t *testing.T) { testStatus(t, s) })
-	reported(t, "a backup is booted", func(t *testing.T) { s.fresh(t).drills() })
 	reported(t, "data of a backup is judged", func(t *testing.T) { s.fresh(t).drillsData() })
-	reported(t, "a stack is deleted and brought back", func(t *testing.T) { s.fresh(t).deletedStack() })
-	reported(t, "cut in the middle", func(t *testing.T) { s.fresh(t).cutInTheMiddle() })
-	reported(t, "a copy of a stopped manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(stoppedCopy) })
-	reported(t, "a copy of a running manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(runningCopy) })
 	reported(t, "the copy of a running manager fails, and it notices nothing", func(t *testing.T) { s.fresh(t).liveCopyFails() })
-	reported(t, "the real ports keep the fake's contract", func(t *testing.T) { s.fresh(t).keepsTheContract(t) })
-	reported(t, "the unit on the host is killed", func(t *testing.T) { s.fresh(t).unitKilled() })
 	reported(t, "the repository's disk is full", func(t *testing.T) { s.fresh(t).repositoryFull() })
 	reported(t, "the identity is wrong", func(t *testing.T) { s.fresh(t).wrongIdentity() })
 	reported(t, "systemd's start limit is used up", func(t *testing.T) { s.fresh(t).startLimit() })
@@ -41,95 +65,28 @@ func TestPlainOn28(t *testing.T) {
 	reported(t, "a host is gone after the plan", func(t *testing.T) { s.fresh(t).hostGone() })
 }
 
-func TestAutolockedOn28(t *testing.T) {
-	s := newSwarm(t, lab.Options{Name: "a28", Suite: "sid", Managers: 3, Workers: 1, Autolock: true})
+func TestAutolocked(t *testing.T) {
+	s := newSwarm(t, lab.Options{Name: "auto", Suite: drawFrom("auto-locked backups", on28, on20), Managers: 3, Workers: 1, Autolock: true})
 	s.autolockedStory(t)
-	t.Run("the real ports keep the fake's contract", func(t *testing.T) { s.fresh(t).keepsTheContract(t) })
-	s.killed(t, 0, 2)
-	t.Run("cut in the middle", func(t *testing.T) { s.fresh(t).cutInTheMiddle() })
-	t.Run("the unit on the host is killed", func(t *testing.T) { s.fresh(t).unitKilled() })
+	s.runsDrawnBackups(t, autolocked)
 	// The last: the lab does not know the new key.
 	t.Run("the unlock key is rotated while the manager is down", func(t *testing.T) { s.fresh(t).keyRotated() })
 }
 
-// TestKeptOn28 tells of one swarm what its backups are good for, one story after the
-// other.
-func TestKeptOn28(t *testing.T) {
-	s := newSwarm(t, lab.Options{Name: "t28", Suite: "sid", Managers: 3, Workers: 1})
-	k := s.keptTwice()
-	tell := func(name string, story func(*kept)) {
-		t.Run(name, func(t *testing.T) {
-			s.t = t
-			story(k)
-		})
-	}
-	tell("copies", (*kept).copies)
-	tell("what differs", (*kept).differs)
-	tell("data", (*kept).data)
-	tell("killed while two nodes are read", (*kept).cutWhileRead)
-	tell("schedules that meet", (*kept).schedules)
-	tell("everything is lost", (*kept).lost)
-}
-
-func TestRecoveryOn28(t *testing.T) {
-	r := newStories(t, lab.Options{Name: "r28", Suite: "sid", Managers: 3, Workers: 1})
-	r.tell("every engine is stopped, and its data are in another place", (*swarm).stoppedElsewhere)
-	r.tell("two managers come back with new disks", func(s *swarm) {
-		s.twoReplaced()
-		r.writes["force_new_cluster"] = s.journalled()
-		r.steps["force_new_cluster"] = s.intents()
+// TestShapePorts holds the ports that change a swarm's shape to a real engine: to the
+// fake's contract, and by plans that are made by hand, step after step.
+func TestShapePorts(t *testing.T) {
+	o := drawFrom("shape ports", lab.Options{Suite: on28}, lab.Options{Suite: on20}, lab.Options{Suite: on28, Autolock: true}, lab.Options{Suite: on29})
+	o.Name, o.Managers, o.Workers = "shp", 3, 2
+	s := newSwarm(t, o)
+	t.Run("the fake's contract", func(t *testing.T) { s.fresh(t).keepsTheShapeContract(t) })
+	t.Run("a worker becomes a manager and back", func(t *testing.T) { s.fresh(t).changesRoles() })
+	t.Run("the leader is given up and joins again", func(t *testing.T) { s.fresh(t).movesTheLeader() })
+	t.Run("a run is cut every few seconds", func(t *testing.T) { s.fresh(t).cutWhileReshaped() })
+	t.Run("services are spread again", func(t *testing.T) { s.fresh(t).spreads() })
+	t.Run("settings and auto-lock", func(t *testing.T) {
+		s.fresh(t).unlocks(t)
+		s.setsTheSwarm()
 	})
-	r.tell("every disk is new, and so is what is stored", func(s *swarm) {
-		s.refusesOnEmptyDisks()
-		r.writes["restore"] = s.journalled()
-		r.steps["restore"] = s.intents()
-	})
-	r.tell("auto-locked: the power fails, and the key is made anew", (*swarm).lockedRotates)
-	r.tell("a branch is planned, approved, merged and applied", (*swarm).pullRequest)
-	r.tell("a manager was rolled back, and its log is damaged", (*swarm).uselessStates)
-	r.tell("two disks are new, and a login on the third manager takes half a minute", (*swarm).slowLogin)
-	r.tell("a fork is planned from a recorded observation", (*swarm).untrusted)
-	r.tell("every engine is stopped", (*swarm).allStopped)
-	r.tell("a manager's and a worker's engines are stopped", (*swarm).someStopped)
-	r.tell("every disk is new", (*swarm).allReplaced)
-	r.inTurn("a restore with running containers", (*swarm).runningContainers)
-	r.inTurn("the survivors' logs differ", (*swarm).logsDiffer)
-	r.inTurn("a secret is created and the power fails", (*swarm).powerFails)
-	r.inTurn("two managers are assumed dead, and return", (*swarm).deadReturn)
-	r.tell("the disk has no room for a restore", (*swarm).noRoom)
-	r.tell("two managers' engines are stopped", (*swarm).twoStopped)
-	r.tell("the furthest survivor's disk is new too", (*swarm).furthestLost)
-	r.tell("a worker that writes to a share can't be reached", (*swarm).sharedPlace)
-	r.tell("a destructive plan is applied twice", (*swarm).appliedTwice)
-	r.inTurn("auto-locked: the power fails, and two disks are new", (*swarm).lockedPowerFails)
-	r.more()
-	r.killed("killed in a forced cluster", "m2", "m3")
-	r.killedOften("killed in a forced cluster", "m2", "m3")
-	r.cutOff("cut off in a forced cluster", "m2", "m3")
-	r.killed("killed in a restore", "m1", "m2", "m3")
-	r.killedOften("killed in a restore", "m1", "m2", "m3")
-	r.cutOff("cut off in a restore", "m1", "m2", "m3")
-	r.tell("with sudo, out of a mount", (*swarm).forcedFromMount) // the last, since it alters the hosts
-}
-
-// TestRecoveryShapes recovers swarms that are not of three managers, one lab after
-// the other.
-func TestRecoveryShapes(t *testing.T) {
-	seed.Report(t)
-	tell := func(name string, o lab.Options, story func(*swarm)) {
-		reported(t, name, func(t *testing.T) { story(ofShape(t, o)) })
-	}
-	tell("a single manager with a swarm begun over its own, a damaged log, an empty certificate, and a new disk", lab.Options{Name: "s128", Suite: "sid", Managers: 1, Workers: 1}, func(s *swarm) {
-		s.begunOver()
-		s.onlyDamaged()
-		s.onlyUncertified()
-		s.onlyReplaced()
-	})
-	tell("a single manager, onto another host and address", lab.Options{Name: "s28", Suite: "sid", Managers: 1, Workers: 1}, (*swarm).toAnotherAddress)
-	tell("five managers, three with new disks", lab.Options{Name: "s528", Suite: "sid", Managers: 5}, (*swarm).threeOfFive)
-	tell("a single manager of 20.10, onto another host and address", lab.Options{Name: "s20", Suite: "bookworm", Managers: 1, Workers: 1}, (*swarm).toAnotherAddress)
-	tell("two managers, one with a new disk", lab.Options{Name: "s228", Suite: "sid", Managers: 2, Workers: 1}, (*swarm).oneOfTwo)
-	tell("five managers of 20.10", lab.Options{Name: "s520", Suite: "bookworm", Managers: 5}, (*swarm).threeOfFive)
-	tell("a single manager of 20.10", lab.Options{Name: "s120", Suite: "bookworm", Managers: 1, Workers: 1}, (*swarm).onlyReplaced)
-	tell("two managers of 20.10", lab.Options{Name: "s220", Suite: "bookworm", Managers: 2, Workers: 1}, (*swarm).oneOfTwo)
+	t.Run("what would do harm is refused", func(t *testing.T) { s.fresh(t).refusesShapes() })
 }

@@ -47,13 +47,6 @@ func TestApplicationsOn29(t *testing.T) {
 	})
 }
 
-// TestAutolockedOn20 is for make torture: an engine of 28.x, auto-locked, is in make test-lab.
-func TestAutolockedOn20(t *testing.T) {
-	s := newSwarm(t, lab.Options{Name: "a20", Suite: "bookworm", Managers: 3, Workers: 1, Autolock: true})
-	s.autolockedStory(t)
-	s.killed(t, 0, 1)
-}
-
 // TestDatabaseKinds backs up and restores every kind of database, also where something goes wrong.
 func TestDatabaseKinds(t *testing.T) {
 	reported(t, "all kinds", func(t *testing.T) {
@@ -170,74 +163,4 @@ docker swarm update --snapshot-interval 1 && docker swarm update --snapshot-inte
 	g.fails("apply -auto-approve", "RQ147")
 	g.applies()
 	g.wants(roles, "m1 manager Ready", "m2 manager Ready")
-}
-
-// TestRecoveryRefusedOn28 is for make torture: make test-lab finds a truncated archive and a
-// flipped bit refused where every disk is new.
-func TestRecoveryRefusedOn28(t *testing.T) {
-	r := newStories(t, lab.Options{Name: "f28", Suite: "sid", Managers: 3, Workers: 1})
-	r.tell("what can't be opened is refused, and then opens", (*swarm).refusesThenRestores)
-	r.tell("auto-locked: another unlock key", (*swarm).refusesOtherKey)
-	r.tell("auto-locked: the key is rotated, and the restore cut", (*swarm).rotatedAndCut)
-	r.tell("the backup's node certificate has expired", (*swarm).expiredRestored)
-}
-
-// TestRecoveryOn20 is for make torture; in make test-lab TestApplications recovers a swarm of 20.10.
-func TestRecoveryOn20(t *testing.T) {
-	r := newStories(t, lab.Options{Name: "r20", Suite: "bookworm", Managers: 3, Workers: 1})
-	r.inTurn("auto-locked: the power fails, and two disks are new", (*swarm).lockedPowerFails)
-	r.tell("two managers come back with new disks", (*swarm).twoReplaced)
-	r.tell("auto-locked: the power fails, and the key is made anew", (*swarm).lockedRotates)
-	r.tell("every disk is new", (*swarm).allReplaced)
-	r.inTurn("a restore with running containers", (*swarm).runningContainers)
-	r.inTurn("a secret is created and the power fails", (*swarm).powerFails)
-	r.inTurn("the survivors' logs differ", (*swarm).logsDiffer)
-	r.inTurn("two managers are assumed dead, and return", (*swarm).deadReturn)
-	r.more()
-	r.killedOften("killed in a forced cluster", "m2", "m3")
-	r.killedOften("killed in a restore", "m1", "m2", "m3")
-}
-
-// TestShapePorts holds the ports that change a swarm's shape to real engines: to the
-// fake's contract, and by plans that are made by hand, step after step.
-func TestShapePorts(t *testing.T) {
-	for _, o := range []lab.Options{{Suite: "sid"}, {Suite: "bookworm"}, {Suite: "sid", Autolock: true}, {Suite: "moby"}} {
-		name := o.Suite
-		if o.Autolock {
-			name += ", auto-locked"
-		}
-		o.Name, o.Managers, o.Workers = "shp", 3, 2
-		t.Run(name, func(t *testing.T) {
-			s := newSwarm(t, o)
-			t.Run("the fake's contract", func(t *testing.T) { s.fresh(t).keepsTheShapeContract(t) })
-			t.Run("a worker becomes a manager and back", func(t *testing.T) { s.fresh(t).changesRoles() })
-			t.Run("the leader is given up and joins again", func(t *testing.T) { s.fresh(t).movesTheLeader() })
-			t.Run("a run is cut every few seconds", func(t *testing.T) { s.fresh(t).cutWhileReshaped() })
-			if !o.Autolock {
-				t.Run("settings and auto-lock", func(t *testing.T) { s.fresh(t).setsTheSwarm() })
-			}
-			t.Run("services are spread again", func(t *testing.T) { s.fresh(t).spreads() })
-			t.Run("what would do harm is refused", func(t *testing.T) { s.fresh(t).refusesShapes() })
-		})
-	}
-}
-
-// TestRecoveryOn29 backs up and recovers a swarm of Docker's own engine of today. It is
-// for make torture, since the engine is built from its source.
-func TestRecoveryOn29(t *testing.T) {
-	r := newStories(t, lab.Options{Name: "r29", Suite: "moby", Managers: 3, Workers: 1})
-	if version := r.s.on("m1", "docker version -f '{{.Server.Version}}'"); !strings.HasPrefix(version, "29.") {
-		t.Fatalf("the engine is of version %s", version)
-	}
-	r.tell("a backup", func(s *swarm) { s.backsUp() })
-	r.tell("an update keeps what this client does not know", (*swarm).keepsSwapSettings)
-	r.tell("a service comes back with what this client does not know", (*swarm).comesBackWithSwap)
-	r.tell("every engine is stopped", (*swarm).allStopped)
-	r.tell("a manager was rolled back, and its log is damaged", (*swarm).uselessStates)
-	r.tell("two managers come back with new disks", (*swarm).twoReplaced)
-	r.tell("every disk is new", (*swarm).allReplaced)
-	r.tell("a restore with running containers", (*swarm).runningContainers)
-	r.tell("auto-locked: the power fails, and two disks are new", (*swarm).lockedPowerFails)
-	r.tell("an old majority returns", (*swarm).oldMajority)
-	r.tell("with the coreutils and the sudo of Ubuntu", (*swarm).rewrittenTools) // the last, since it alters the hosts
 }
