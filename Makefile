@@ -24,7 +24,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-tools enumerations test-lab lab-test torture torture-parts torture-rest torture-kills torture-cuts torture-scripts torture-actors torture-seed browser-test bench fmt clean go-version tools lab-tools qemu
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-tools enumerations test-lab lab-test torture torture-parts torture-programs torture-alone torture-beside torture-labs torture-quick torture-scripts torture-browser torture-enumerations torture-actors torture-rest browser-test bench fmt clean go-version tools lab-tools qemu chromium
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -76,7 +76,7 @@ ALL_TAGS := slow,lab,torture
 
 # Tests, the programs that they build and the linter compile with the same flags, so each package is compiled
 # once, also for another clone.
-NO_LAB := test scripts enumerations race vet lint lint-tools browser-test
+NO_LAB := test scripts enumerations race vet lint lint-tools browser-test $(addprefix torture-,quick scripts browser enumerations actors)
 $(NO_LAB) test-lab torture-%: export CGO_ENABLED = 0
 $(NO_LAB) test-lab torture-%: export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 # Collecting memory less often saves a fifth of the work. Not in labs, which measure the program's memory.
@@ -169,56 +169,60 @@ test-lab: go-version lab-tools
 	  { internal/lab/failures.sh bin/lab.log; exit 1; }
 lab-test: test-lab
 
-# Every test, and a share of the kill points. LABS parts run side by side, since a lab mostly waits. The seed
-# is drawn, unless RQ_SEED names one. It stands in the report with what passed, so that a run that was
-# interrupted goes on with the same seed; remove the report to begin again.
-LABS   ?= 3
+# Every test, with the kill points and engines that a seed draws: see internal/lab/torture.sh.
+# A lab mostly waits, so it takes about four to keep two processors busy.
+LABS   ?= 4
 REPORT := $(CURDIR)/bin/torture.report
 torture: go-version lab-tools
-	@mkdir -p bin && touch $(REPORT)
-	@seed=$${RQ_SEED:-$$(sed -n 's/^# RQ_SEED=//p' $(REPORT) | tail -n 1)}; export RQ_SEED=$${seed:-$$RANDOM}; \
-	  echo "# RQ_SEED=$$RQ_SEED" | tee -a $(REPORT); \
-	  $(MAKE) --no-print-directory -j $(LABS) -k torture-parts; status=$$?; \
-	  awk '/^(ok|FAIL) [^\/]*$$/{last[$$2]=$$1} END{for(n in last) c[last[n]]++; print c["ok"]+0 " parts passed, " c["FAIL"]+0 " failed"}' $(REPORT); exit $$status
+	@MAKE='$(MAKE_COMMAND)' internal/lab/torture.sh $(REPORT) $(LABS)
+torture-parts: torture-programs torture-alone torture-beside torture-labs
 
 PART = @internal/lab/torture-part.sh $(REPORT) $@
-TORTURE = $(PART) RQ_TORTURE=1 $(TEST) -timeout 8h -v
-SCENARIO = $(TORTURE) -tags $(ALL_TAGS) ./internal/lab/scenario
+
+# Linked once for all scenarios.
+PROGRAMS := $(CURDIR)/bin/torture
+torture-programs: qemu
+	$(GO) build -tags lab -ldflags '-s -w' -o $(PROGRAMS)/requeen ./cmd/requeen
+	$(GO) test -vet=off -c -tags $(ALL_TAGS) -ldflags '-s -w' -o $(PROGRAMS)/scenario.test ./internal/lab/scenario
+qemu:
+	@command -v qemu-aarch64-static >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends qemu-user-static
+
+# These have deadlines and start thousands of processes, so they do not run beside the labs.
+torture-alone: torture-quick torture-scripts torture-browser
+torture-quick:
+	$(PART) $(IN_MEMORY) $(TEST) -p 4 -parallel 8 -timeout 30m ./...
+torture-scripts:
+	$(PART) RQ_TORTURE=1 $(TEST) $(ONLY_SLOW) -p 2 -parallel 8 -timeout 1h $(filter $(SCRIPTED),$(SLOW_PACKAGES))
+torture-browser: chromium
+	$(PART) $(BROWSER_TEST)
+
+# These only compute, with the processor time that the labs leave.
+torture-beside: torture-enumerations torture-actors
+torture-enumerations:
+	$(PART) $(IN_MEMORY) internal/lab/beside.sh $(TEST) $(ONLY_SLOW) -skip TestEveryActorWithApplications -timeout 150m $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
+torture-actors:
+	$(PART) RQ_TORTURE=1 $(IN_MEMORY) internal/lab/beside.sh $(TEST) -tags slow -run TestEveryActorWithApplications -timeout 150m ./internal/testing/others
 
 # Each scenario is a part, such as torture-TestRollback, so a new test needs no entry here.
 # TestEveryTestHasATarget checks that. Some need micromamba, for programs of conda-forge.
 SCENARIOS := $(filter-out TestMain,$(shell grep -Eho '^func Test\w*' internal/lab/scenario/*_test.go | cut -c6-))
-torture-parts: torture-cuts torture-kills torture-actors $(SCENARIOS:%=torture-%) torture-rest torture-scripts torture-seed \
-  torture-emergencies-1 torture-emergencies-2 torture-emergencies-3 browser-test
-
-torture-Test%:
-	$(SCENARIO) -run '^Test$*$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
-torture-TestArchitectures: qemu
-qemu:
-	@command -v qemu-aarch64-static >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends qemu-user-static
-torture-kills:
-	$(SCENARIO) -run 'TestRecoveryOn28$$/^killed_in'
-torture-cuts:
-	$(SCENARIO) -run 'TestRecoveryOn28$$/^cut_off'
+# The longest begin first, so that none runs alone at the end.
+LONGEST := TestRecoveryOn28 TestRecoveryOn20 TestRecoveryOn29 rest TestThreeManagers TestPlainOn28 TestRoundTrip TestManyEdits TestRealPrograms \
+  TestApplicationsOn29 TestRecoveryWithOthers TestRecoveryShapes TestInterruptedRecoveries
+torture-labs: $(addprefix torture-,$(filter rest $(SCENARIOS),$(LONGEST)) $(SCENARIOS))
+torture-Test%: $(if $(RQ_TORTURE_BUILT),,torture-programs)
+	$(PART) -C internal/lab/scenario RQ_TORTURE=1 RQ_LAB_PROGRAM=$(PROGRAMS)/requeen $(PROGRAMS)/scenario.test -test.v -test.timeout 2h -test.run '^Test$*$$'
 # The tests with the tag lab or torture in all other packages.
 LAB_FILES = $(shell grep -rlE --include='*_test.go' --exclude-dir=scenario '^//go:build .*(lab|torture)' .)
 torture-rest:
-	$(TORTURE) -tags $(ALL_TAGS) -p 1 -run '$(call tests_in,$(LAB_FILES))' -skip TestPageInChromium $(sort $(dir $(LAB_FILES)))
-torture-scripts:
-	$(TORTURE) -tags slow -run 'CutAnywhere|TestForgetData' ./internal/host
-torture-actors: export GOGC = 400
-torture-actors:
-	$(TORTURE) -tags slow -run 'TestEveryActorWithApplications' ./internal/testing/others
-# All tests without a lab, the enumerations among them, with another seed than that of .ci/run.
-torture-seed:
-	$(PART) GOGC=400 $(TEST) -tags slow -timeout 2h ./...
-# Four seeds in a row draw every kind of cluster in TestEveryEmergency.
-torture-emergencies-%:
-	$(PART) GOGC=400 RQ_SEED=$$(($${RQ_SEED:-0} + $*)) $(TEST) -tags slow -timeout 1h -run 'TestEveryEmergency$$' ./plan
+	$(PART) RQ_TORTURE=1 $(TEST) -v -timeout 2h -tags $(ALL_TAGS) -p 1 -run '$(call tests_in,$(LAB_FILES))' -skip TestPageInChromium $(sort $(dir $(LAB_FILES)))
+
 # The page of requeen ui in Debian's Chromium.
-browser-test: go-version tools
+BROWSER_TEST = $(TEST) -tags torture -run 'TestPageInChromium' ./internal/backups
+browser-test: go-version tools chromium
+	$(BROWSER_TEST)
+chromium:
 	@command -v chromedriver >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends chromium chromium-driver
-	$(TEST) -tags torture -run 'TestPageInChromium' ./internal/backups
 
 # What requeen costs, next to what one does without it; about half an
 # hour on a machine with nothing else to do. Results: docs/reference/performance.md

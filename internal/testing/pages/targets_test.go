@@ -65,6 +65,28 @@ func TestEveryTestHasATarget(t *testing.T) {
 	checkTargets(t, strings.Fields(string(parts[1])), testCommand{"-tags", "slow,lab", "./..."}.compiles)
 }
 
+// testCommands returns the test runs in a script. The run of a test binary has the arguments that it was built with.
+func testCommands(script string) (commands []testCommand) {
+	binaries := map[string]testCommand{}
+	for line := range strings.Lines(script) {
+		_, args, isGoTest := strings.Cut(line, "go test ")
+		command := testCommand(strings.Fields(args))
+		switch {
+		case isGoTest && slices.Contains(command, "-c"):
+			binaries[command.flag("-o")] = command
+		case isGoTest:
+			commands = append(commands, command)
+		default:
+			for binary, built := range binaries {
+				if _, args, found := strings.Cut(line, binary+" "); found {
+					commands = append(commands, slices.Concat(built, strings.Fields(strings.ReplaceAll(args, "-test.", "-"))))
+				}
+			}
+		}
+	}
+	return commands
+}
+
 // checkTargets fails for each test in a wanted file that none of the targets runs.
 func checkTargets(t *testing.T, targets []string, isWanted func(file string) bool) {
 	t.Helper()
@@ -74,12 +96,7 @@ func checkTargets(t *testing.T, targets []string, isWanted func(file string) boo
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	var commands []testCommand
-	for line := range strings.Lines(string(out)) {
-		if _, args, found := strings.Cut(line, "go test "); found {
-			commands = append(commands, strings.Fields(args))
-		}
-	}
+	commands := testCommands(string(out))
 	declaration, count := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`), 0
 	err = fs.WalkDir(os.DirFS(moduleRoot), ".", func(file string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(file, "_test.go") || !isWanted(file) {
