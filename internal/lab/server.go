@@ -30,11 +30,7 @@ type Server struct {
 	Sources int   // volumes and directories, besides those of the databases; default 60
 	Bytes   int64 // of the files in all of them; default 400 MB
 	Rows    int   // in each database; default 50,000
-	// MovedTo is the node that answers after a move.
-	MovedTo string
 }
-
-func (o Server) node() string { return cmp.Or(o.MovedTo, ServerNode) }
 
 func (o Server) withDefaults() Server {
 	return Server{Sources: cmp.Or(o.Sources, 60), Bytes: cmp.Or(o.Bytes, 400_000_000), Rows: cmp.Or(o.Rows, 50_000)}

@@ -106,7 +106,7 @@ func (a Application) Page() string {
 // WaitServer waits until each application counts all of its files and rows.
 func (l *Lab) WaitServer(ctx context.Context, o Server) error {
 	for _, a := range o.Applications() {
-		if err := l.WaitPage(ctx, o.node(), a.Port, a.Page()); err != nil {
+		if err := l.WaitPage(ctx, ServerNode, a.Port, a.Page()); err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}
 	}
@@ -117,7 +117,7 @@ func (l *Lab) WaitServer(ctx context.Context, o Server) error {
 func (l *Lab) ServerChecksums(ctx context.Context, o Server) (string, error) {
 	var all strings.Builder
 	for _, a := range o.Applications() {
-		page, err := l.get(ctx, o.node(), a.Port, "/cgi-bin/index.cgi?checksums")
+		page, err := l.get(ctx, ServerNode, a.Port, "/cgi-bin/index.cgi?checksums")
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", a.Name, err)
 		}

@@ -59,10 +59,6 @@ var (
 
 // edits makes some edits of each list, which the seed draws. The swarm has three managers and the worker w1.
 func (s *swarm) edits(living, dead int) {
-	s.makesEdits(func(e *editedSwarm) []nodeEdit { return e.drawn(living, dead) })
-}
-
-func (s *swarm) makesEdits(choose func(*editedSwarm) []nodeEdit) {
 	e := &editedSwarm{shop: &shop{swarm: s}, random: rand.New(rand.NewPCG(uint64(seed.Value()), 74)), announced: map[string]bool{}, removed: map[string]string{},
 		writer: &acknowledger{addresses: map[string]bool{}, acknowledged: map[string][]string{}}}
 	s.altered = true
@@ -79,7 +75,7 @@ func (s *swarm) makesEdits(choose func(*editedSwarm) []nodeEdit) {
 	e.adopts("written/cluster.rq.hcl")
 	e.edit(fmt.Sprintf("cluster %q {", s.lab.Name()), fmt.Sprintf("cluster %q {\n  prune_nodes = true", s.lab.Name()))
 	e.converges()
-	for _, edit := range choose(e) {
+	for _, edit := range e.drawn(living, dead) {
 		s.t.Logf("=== %s", edit.name)
 		edit.run(e)
 		e.converges()
