@@ -34,14 +34,10 @@ echo B=2 >/srv/base/base.env
 docker run -d --name app-1 --stop-signal KILL -l com.docker.compose.project=app -l com.docker.compose.service=app \
 	-l com.docker.compose.project.working_dir=/srv/app -l com.docker.compose.project.config_files=/srv/app/compose.yml $BASE sleep 9999999`
 
-// TestContainersGetImagesAndFiles shows that containers get their images and their project's files back, in both kinds of storage.
+// TestContainersGetImagesAndFiles shows that containers get their images and their project's files back.
+// The seed draws the kind of storage.
 func TestContainersGetImagesAndFiles(t *testing.T) {
-	t.Run("archives", func(t *testing.T) { containersGetImagesAndFiles(t, false) })
-	t.Run("incremental", func(t *testing.T) { containersGetImagesAndFiles(t, true) })
-}
-
-func containersGetImagesAndFiles(t *testing.T, isIncremental bool) {
-	t.Helper()
+	isIncremental := drawVariant(t, "archives", "incremental") == "incremental"
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "con", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
 	must(t, s.lab.DeployBox(s.ctx, func(line string) { t.Log(line) }))
 	must(t, s.lab.StartLoopbackRegistry(s.ctx, s.manager, func(line string) { t.Log(line) }))
@@ -57,10 +53,8 @@ func containersGetImagesAndFiles(t *testing.T, isIncremental bool) {
 	s.prints(s.does("plan"), "/srv/app/compose.yml names ${STAGE}.env")
 	s.applies(0)
 
-	if !isIncremental { // neither depends on the storage
-		s.pullsByDigest()
-		s.finishesARefillElsewhere()
-	}
+	s.pullsByDigest()
+	s.finishesARefillElsewhere()
 
 	s.on(s.manager, "docker rm -f pulled && docker volume rm notes && docker rmi -f localhost/idle:1 && docker image prune -af")
 	if images := s.on(s.manager, "docker image ls"); strings.Contains(images, "dormant") || strings.Contains(images, "idle") {

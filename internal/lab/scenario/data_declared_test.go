@@ -21,9 +21,7 @@ func TestData(t *testing.T) {
 	s.append("\nrecovery {\n  allow = [\"start\", \"unlock\", \"force_new_cluster\", \"restore\"]\n}\n")
 
 	s.leavesOddFiles(s.lab.Disk("w1", "volumes", "appdata", "_data"))
-	if torture() {
-		s.killedWhileQuiet(3, func() {})
-	}
+	s.killedWhileQuiet(3, func() {})
 	s.comesBackToItsData(func() { s.killedWhileQuiet(5, s.prunesWhileQuiet) })
 	s.declaresPlaces()
 	before := s.rows()
@@ -42,13 +40,8 @@ func TestData(t *testing.T) {
 	s.does("apply", "-digest", p.Digest, "data.plan")
 	s.databaseRuns()
 	s.hasBack(before, after, digest)
-	s.killedInRestore(4, true, before, after, digest)
-	if torture() {
-		for n := 1; n <= 6; n++ {
-			s.killedInRestore(n, true, before, after, digest)
-			s.killedInRestore(n, false, before, after, digest)
-		}
-	}
+	s.killedInRestore(drawVariant(t, 1, 2, 3, 4, 5, 6), true, before, after, digest)
+	s.killedInRestore(drawVariant(t, 4, 5, 6, 1, 2, 3), false, before, after, digest)
 	if r := s.run("status", "-all"); !strings.Contains(strings.Join(strings.Fields(r.stdout), ""), "requeen-") {
 		t.Errorf("status lists nothing that was set aside:\n%s", r.stdout)
 	}

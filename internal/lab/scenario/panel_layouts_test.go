@@ -56,8 +56,8 @@ func (s *shop) recoversWithoutAnEdit(suite string) result {
 // TestPanelDokploy recovers all that a Dokploy server has, with the real Traefik and Compose, on a later engine.
 func TestPanelDokploy(t *testing.T) {
 	const containers = "docker ps -a --no-trunc --filter label=com.docker.compose.project=wiki --format '{{.Names}} {{.ID}}' | sort"
-	for _, engines := range []struct{ name, from, to string }{{"from 20.10 to 28", "bookworm", "sid"}, {"from 28 to 29", "sid", "moby"}} {
-		reported(t, engines.name, func(t *testing.T) {
+	type upgrade struct{ from, to string }
+	engines := drawVariant(t, upgrade{"sid", "moby"}, upgrade{"bookworm", "sid"})
 			s := newLayout(t, "dokploy", engines.from, (*lab.Lab).DeployDokploy, "/shop", "/wiki")
 			s.prints(s.recoversWithoutAnEdit(engines.to), "3 of 3 containers run")
 			s.servesSites("/shop", "/wiki") // a second migration would have left a second upload
@@ -70,8 +70,6 @@ func TestPanelDokploy(t *testing.T) {
 			}
 			s.on(s.manager, "docker service scale -d stopped=1")
 			must(t, s.lab.WaitSite(s.ctx, s.manager, "/stopped", "kept\n"))
-		})
-	}
 }
 
 // TestPanelCapRover recovers services that are tied to the IDs of lost nodes, and one whose registry is in the swarm.

@@ -32,15 +32,12 @@ touch /run/has-failed; exit 1
 END
 chmod 755 /run/failing; mount --bind /run/failing /usr/bin/sync`
 
-// TestPowerCuts cuts the power right after each run, with both image stores.
+// TestPowerCuts cuts the power right after each run. The seed draws the image store.
 func TestPowerCuts(t *testing.T) {
-	for store, isContainerd := range map[string]bool{"classic": false, "containerd": true} {
-		t.Run(store, func(t *testing.T) {
-			s := newSwarm(t, lab.Options{Name: "pwr" + store[:2], Suite: "sid", Managers: 1, OwnDisks: true})
-			s.on("m1", fmt.Sprintf(`echo '{"features": {"containerd-snapshotter": %t}}' >/etc/docker/daemon.json; systemctl restart docker`, isContainerd))
-			(&shop{swarm: s}).survivesPowerCuts()
-		})
-	}
+	s := newSwarm(t, lab.Options{Name: "power", Suite: "sid", Managers: 1, OwnDisks: true})
+	isContainerd := drawVariant(t, "containerd", "classic") == "containerd"
+	s.on("m1", fmt.Sprintf(`echo '{"features": {"containerd-snapshotter": %t}}' >/etc/docker/daemon.json; systemctl restart docker`, isContainerd))
+	(&shop{swarm: s}).survivesPowerCuts()
 }
 
 func (s *shop) survivesPowerCuts() {

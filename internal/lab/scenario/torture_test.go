@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // TestApplicationsOn29 moves the sample from the classic image store to containerd's, onto a worker of another name, and
@@ -75,7 +76,10 @@ func TestDatabaseKinds(t *testing.T) {
 			s.does("apply", "-auto-approve", "-backup",
 				"-approve=RQ191:volume.data_postgres,RQ191:volume.data_mariadb,RQ191:volume.data_mysql,RQ191:volume.data_mongodb")
 		})
-		for _, k := range databaseKinds {
+		for i, k := range databaseKinds {
+			if (i+seed.Value())%3 != 0 { // the seed draws every third kind
+				continue
+			}
 			step("interrupted "+k.service, func() {
 				alone := `applications { exclude = ["image.*"`
 				for _, other := range databaseKinds {
