@@ -61,6 +61,10 @@ func (s *state) cutPower(ctx context.Context, node string) error {
 	if err := errors.Join(s.kill(ctx, node), s.unmountDisk(ctx, node)); err != nil {
 		return err
 	}
+	// Other labs' namespaces may hold the old loop device, whose buffers would be written over the new file system.
+	if _, err := run(ctx, "sh", "-c", `cp --sparse=always "$1.disk" "$1.new" && mv "$1.new" "$1.disk"`, "sh", s.nodeDir(node)); err != nil {
+		return err
+	}
 	return s.mountDisk(ctx, node)
 }
 

@@ -58,18 +58,18 @@ func TestPanelDokploy(t *testing.T) {
 	const containers = "docker ps -a --no-trunc --filter label=com.docker.compose.project=wiki --format '{{.Names}} {{.ID}}' | sort"
 	type upgrade struct{ from, to string }
 	engines := drawVariant(t, upgrade{"sid", "moby"}, upgrade{"bookworm", "sid"})
-			s := newLayout(t, "dokploy", engines.from, (*lab.Lab).DeployDokploy, "/shop", "/wiki")
-			s.prints(s.recoversWithoutAnEdit(engines.to), "3 of 3 containers run")
-			s.servesSites("/shop", "/wiki") // a second migration would have left a second upload
-			s.nothingToDo()
+	s := newLayout(t, "dokploy", engines.from, (*lab.Lab).DeployDokploy, "/shop", "/wiki")
+	s.prints(s.recoversWithoutAnEdit(engines.to), "3 of 3 containers run")
+	s.servesSites("/shop", "/wiki") // a second migration would have left a second upload
+	s.nothingToDo()
 
-			before := s.on(s.manager, containers)
-			output := s.on(s.manager, lab.ComposeUp+" 2>&1")
-			if after := s.on(s.manager, containers); after != before {
-				t.Errorf("Compose found something to change:\n%s", output)
-			}
-			s.on(s.manager, "docker service scale -d stopped=1")
-			must(t, s.lab.WaitSite(s.ctx, s.manager, "/stopped", "kept\n"))
+	before := s.on(s.manager, containers)
+	output := s.on(s.manager, lab.ComposeUp+" 2>&1")
+	if after := s.on(s.manager, containers); after != before {
+		t.Errorf("Compose found something to change:\n%s", output)
+	}
+	s.on(s.manager, "docker service scale -d stopped=1")
+	must(t, s.lab.WaitSite(s.ctx, s.manager, "/stopped", "kept\n"))
 }
 
 // TestPanelCapRover recovers services that are tied to the IDs of lost nodes, and one whose registry is in the swarm.

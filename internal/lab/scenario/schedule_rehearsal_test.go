@@ -49,6 +49,9 @@ func TestScheduleRehearsal(t *testing.T) {
 	s.runEnds("m1")
 	s.oneVerifiedBackup()
 	s.does("backup", "verify", "latest") // the host has no identity to open it with
+	s.eventually(time.Minute, "w1 to find its restarted manager", func() (bool, error) {
+		return s.on("m1", "docker node inspect -f '{{.Status.State}}' w1") == "ready", nil
+	})
 	s.does("status")
 	left, err := filepath.Glob(filepath.Join(s.repository(), s.lab.Name(), ".requeen-*"))
 	must(t, err)

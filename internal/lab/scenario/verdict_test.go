@@ -96,7 +96,7 @@ func (s watchedServer) losesItsDatabase() {
 	s.on("m1", `docker service update -d --constraint-add node.role==worker data_postgres \
 		--constraint-rm "$(docker service inspect -f '{{index .Spec.TaskTemplate.Placement.Constraints 0}}' data_postgres)"`)
 	rowsAre("0")
-	s.prints(s.run("status"), "PostgreSQL of data_postgres has moved from m1 to "+s.worker)
+	s.prints(s.run("status"), "RQ188", "data_postgres runs on "+s.worker+" without volume.data_postgres, which is on m1")
 	s.night(0, 0, "data is at risk: volume.data_postgres holds a new PostgreSQL of data_postgres, not the one that was backed up on m1")
 	if r := s.run("status"); r.status != 2 || !strings.Contains(r.stdout, "at risk") {
 		s.t.Errorf("status ends with %d:\n%s", r.status, r.both())
