@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -69,6 +70,12 @@ func (c *Cluster) serviceObstacle(d *Source) Obstacle {
 	for _, name := range d.Quiesce {
 		if db := c.AnonymousDatabaseOf(name); db != nil {
 			return Obstacle{Code: diag.DataUnusable, Text: db.Reason() + ". " + db.Remedy()}
+		}
+		for _, h := range lists.Filter(c.Observed.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
+			if o := lists.Find(h.Storage.Containers, func(o state.LocalContainer) bool { return o.Service == name && o.SQLiteLog != "" }); o.SQLiteLog != "" {
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a SQLite file mounted alone, so quiesce would lose the writes in %s of the container %s on %s. %s",
+					name, o.SQLiteLog, o.Name, h.Name, state.LoneSQLiteRemedy)}
+			}
 		}
 		switch s := sw.Service(name); {
 		case s == nil:

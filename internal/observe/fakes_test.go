@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -353,6 +354,13 @@ func (m *fakeMachine) RegistryLogin(context.Context, string) string { return "" 
 
 func (c *fakeClient) AskRegistry(context.Context, string, string) (state.RegistryAnswer, error) {
 	return state.RegistryAnswer{}, nil
+}
+
+func (c *fakeClient) FileLogs(_ context.Context, isWanted func(string) bool, _ ...string) ([]engine.FileLog, error) {
+	if !isWanted("/srv/app.db") {
+		return nil, nil
+	}
+	return []engine.FileLog{{Container: "task", Path: "/app/app.db-wal", IsUp: true}}, nil
 }
 
 func (c *fakeClient) Storage(context.Context) (state.Storage, error) { return state.Storage{}, nil }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -84,6 +85,7 @@ type engineAPI interface {
 	VolumeHolders(ctx context.Context) ([]state.VolumeHolder, error)
 	Volume(ctx context.Context, name string) (state.Volume, error)
 	Storage(ctx context.Context) (state.Storage, error)
+	FileLogs(ctx context.Context, isWanted func(source string) bool, suffixes ...string) ([]engine.FileLog, error)
 	AskRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error)
 	Close() error
 }

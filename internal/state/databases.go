@@ -157,8 +157,10 @@ func (d Database) Flaw(source string) (has, remedy string) {
 			database.Named(d.Kind).Snapshot.Remedy
 	}
 	if d.Method == ByFileAlone {
-		return d.Words() + " without its latest writes: its file is mounted alone, so its -wal file is in the container",
-			"Stop the container with docker stop. If it still has the -wal file, copy that beside the database with docker cp -a. Then mount their directory instead"
+		return d.Words() + " without its latest writes: its file is mounted alone, so its -wal file is in the container", LoneSQLiteRemedy
 	}
 	return "no consistent copy of " + d.Words() + ", only its files as they were read", "To stop it meanwhile, give " + source + " a block with quiesce"
 }
+
+// LoneSQLiteRemedy moves the log of a SQLite file that is mounted alone out of its container.
+const LoneSQLiteRemedy = "Stop the container with docker stop. If it still has the -wal file, copy that beside the database with docker cp -a. Then mount their directory instead"

@@ -52,6 +52,8 @@ type LocalContainer struct {
 	MayShrink string `json:"may_shrink,omitempty"`
 	// HealthCheck reports that it runs with a health check.
 	HealthCheck bool `json:"health_check,omitempty"`
+	// SQLiteLog is the path in it of the log of a SQLite file that is mounted alone. It is looked for in services that quiesce lists.
+	SQLiteLog string `json:"sqlite_log,omitempty"`
 	// ChangingHostname is set only in states that older releases have saved.
 	ChangingHostname bool `json:"changing_hostname,omitempty"`
 

@@ -135,4 +135,19 @@ func TestSQLiteMountedAlone(t *testing.T) {
 	h.on(h.manager, "docker cp -a notes:/app/app.db-wal /srv/notes/ && docker rm notes")
 	h.on(h.manager, strings.Replace(aloneScript, "/srv/notes/app.db:/app/app.db", "/srv/notes:/app", 1))
 	run("select count(*) from notes;", "400")
+
+	// A service's log would go with its task, so a backup does not stop it.
+	h.on(h.manager, `mkdir /srv/task && touch /srv/task/app.db && docker service create -q --name task --stop-signal KILL --no-resolve-image `+
+		`--mount type=bind,src=/srv/task/app.db,dst=/app/app.db localhost/sqlite:1 `+
+		`sh -c '(echo "pragma journal_mode=wal; create table notes(n); insert into notes values (1);"; sleep 9999) | /usr/bin/sqlite3 /app/app.db'`)
+	const hasItsRow = `[ "$(docker exec $(docker ps -qf name=task) /usr/bin/sqlite3 /app/app.db 'select count(*) from notes')" = 1 ]`
+	h.succeeds(h.manager, hasItsRow)
+	h.edit(`backup "state" {`, `backup "state" {
+  directory "task" {
+    node    = "m1"
+    path    = "/srv/task"
+    quiesce = ["task"]
+  }`)
+	h.refuses([]string{"quiesce would lose the writes in /app/app.db-wal", "docker cp -a"}, "apply", "-backup", "-auto-approve")
+	h.on(h.manager, hasItsRow)
 }

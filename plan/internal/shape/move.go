@@ -250,8 +250,7 @@ func (p *Mover) checkMove(m *cluster.Move) {
 	}
 	for _, id := range m.StoredSources() {
 		if p.Cluster.HasLogInContainer(m.Block, id) {
-			p.refuseMove(m, "The SQLite file "+id+" is mounted alone, so its latest writes are in a container that does not move",
-				"Stop the container with docker stop. If it still has the -wal file, copy that beside the database with docker cp -a. Then mount their directory instead.")
+			p.refuseMove(m, "The SQLite file "+id+" is mounted alone, so its latest writes are in a container that does not move", state.LoneSQLiteRemedy+".")
 		}
 	}
 	for _, r := range forecast.Observed(p.Cluster).Results() {
