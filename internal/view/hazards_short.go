@@ -1,11 +1,13 @@
 package view
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -14,7 +16,9 @@ import (
 // holds for several nodes or sources stands once.
 func (s Screen) shortHazards(heading string, p *plan.Plan, list []plan.Hazard) {
 	s.printf("%s\n", s.paint(bold, heading))
-	for _, group := range words.Alike(withOneUnfenced(p, list), func(h plan.Hazard) string { return h.Code + "\n" + words.AnyNode(h.Remedy, h.Node) }) {
+	for _, group := range words.Alike(list, func(h plan.Hazard) string {
+		return h.Code + "\n" + words.AnyNode(h.Remedy, cmp.Or(h.Node, state.HostOf(lostAddress(p, h))))
+	}) {
 		entry := warned{Hazard: group[0], asked: approvalNeeded(p, group[0])}
 		var texts []string
 		for _, alike := range words.Alike(group, func(h plan.Hazard) string { return anySubject(p, h) }) {
@@ -25,6 +29,9 @@ func (s Screen) shortHazards(heading string, p *plan.Plan, list []plan.Hazard) {
 			texts = append(texts, words.AlsoTrue(alike[0].Text, others))
 		}
 		for _, h := range group {
+			if parts := strings.Split(h.Remedy, ": "); h.Remedy != group[0].Remedy && lostAddress(p, h) != "" {
+				entry.Remedy += "; " + parts[len(parts)-1] // each manager has its own command
+			}
 			if h.Step > 0 {
 				entry.steps = lists.AppendNew(entry.steps, h.Step)
 			}
@@ -52,14 +59,14 @@ func subjectOf(p *plan.Plan, h plan.Hazard) string {
 	if step := sourceStepOf(p, h); step != nil {
 		return sourceID(*step)
 	}
-	return h.Node
+	return cmp.Or(h.Node, lostAddress(p, h))
 }
 
 // anySubject returns the text of a hazard without the names of its subject.
 func anySubject(p *plan.Plan, h plan.Hazard) string {
 	step := sourceStepOf(p, h)
 	if step == nil {
-		return words.AnyNode(h.Text, h.Node)
+		return words.AnyNode(h.Text, subjectOf(p, h))
 	}
 	text := h.Text
 	for _, name := range []string{sourceID(*step), "volume " + strconv.Quote(step.DataRestore.Volume), step.DataRestore.Path} {

@@ -3,7 +3,6 @@ package view
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
@@ -28,16 +27,11 @@ func manyJoins(p *plan.Plan) []plan.Step {
 	return joins
 }
 
-// joinsText sums up manyJoins. It names every manager.
+// joinsText sums up manyJoins.
 func joinsText(joins []plan.Step) string {
-	parts := lists.Map(words.Alike(joins, func(step plan.Step) string { return step.Join.Role }), func(own []plan.Step) string {
-		if own[0].Join.Role == state.RoleManager {
-			return words.List(lists.Map(own, onNode)) + words.Plural(len(own), " as a manager", " as managers")
-		}
-		return words.Some(lists.Map(own, onNode)) + words.Plural(len(own), " as a worker", " as workers")
-	})
-	return fmt.Sprintf("%d empty hosts join under new node IDs: %s. Those with an old entry replace it, with its labels and availability unless others are declared.",
-		len(joins), strings.Join(parts, "; "))
+	managers := lists.Count(joins, func(step plan.Step) bool { return step.Join.Role == state.RoleManager })
+	return fmt.Sprintf("%s join under new node IDs: %s and %s. Those with an old entry replace it, with its labels and availability unless others are declared.",
+		words.Some(lists.Map(joins, onNode)), words.Count(managers, "manager", "managers"), words.Count(len(joins)-managers, "worker", "workers"))
 }
 
 // reasonOf returns the reason of a group's first step, and names the nodes of the others. Those of safe steps may be counted.
@@ -57,23 +51,10 @@ func countedAfterFew(names []string) []string {
 	return append(names[:fewSteps:fewSteps], fmt.Sprintf("%d more (-verbose)", len(names)-fewSteps))
 }
 
-// withOneUnfenced merges the hazards of a restore's lost managers that are not in the configuration. They differ only
-// in the address, also in the command that ends their remedy.
-func withOneUnfenced(p *plan.Plan, list []plan.Hazard) []plan.Hazard {
-	isUndeclared := func(h plan.Hazard) bool { return h.Code == diag.ManagerUnfenced && h.Node == "" }
-	hazards := lists.Filter(list, isUndeclared)
-	if len(hazards) < 2 || p.Recovery == nil || p.Recovery.Rung != plan.RungRestore {
-		return list
+// lostAddress returns the address of the undeclared manager that a hazard of a restore is about, or "".
+func lostAddress(p *plan.Plan, h plan.Hazard) string {
+	if h.Code != diag.ManagerUnfenced || p.Recovery == nil || p.Recovery.Rung != plan.RungRestore {
+		return ""
 	}
-	lost := lists.Filter(p.Recovery.Unfenced, isNamedByHazard)
-	merged := hazards[0]
-	merged.Text = words.AlsoTrue(merged.Text, lists.Map(lost[min(1, len(lost)):], func(u plan.Unfenced) string { return u.Address }))
-	for _, h := range hazards[1:] {
-		parts := strings.Split(h.Remedy, ": ")
-		merged.Remedy += "; " + parts[len(parts)-1]
-	}
-	return slices.Insert(slices.DeleteFunc(slices.Clone(list), isUndeclared), slices.IndexFunc(list, isUndeclared), merged)
+	return lists.Find(p.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Node == "" && names(h.Text, u.Address) }).Address
 }
-
-// isNamedByHazard reports whether a hazard has the address of a manager that can't be stopped.
-func isNamedByHazard(u plan.Unfenced) bool { return u.Node == "" && !u.Acknowledged }

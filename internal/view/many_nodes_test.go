@@ -110,7 +110,7 @@ func TestManyNodesKeepWhatDecides(t *testing.T) {
 		ports.Event{Type: ports.StepFailed, Step: stepOn(plan.UpdateNode, "w6").ID, Error: "no leader"})
 	for _, want := range []string{"  RQ121 ", "10.0.0.11:2377", "10.0.0.12:2377", "10.0.0.13:2377", "m4 (10.0.0.14:2377), listed in assume_dead",
 		"ip route add unreachable 10.0.0.11; ip route add unreachable 10.0.0.12; ip route add unreachable 10.0.0.13\n",
-		"m1 and m3 as managers", "from old9 to w9", lost.Reason, "to the swarm\n", "    w7: it joins anew\n", "update-node w6     failed: no leader",
+		"2 managers and 21 workers", "from old9 to w9", lost.Reason, "to the swarm\n", "    w7: it joins anew\n", "update-node w6     failed: no leader",
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("%q does not stand once in:\n%s", want, text)

@@ -34,8 +34,6 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 	}
 	if !isOutcome {
 		s.recovery(p.Recovery)
-	} else if p.Recovery != nil {
-		s.unfenced(slices.DeleteFunc(slices.Clone(p.Recovery.Unfenced), isNamedByHazard))
 	}
 	if s.Traffic != "" {
 		s.labelled("", "Traffic:", s.Traffic)

@@ -16,11 +16,8 @@ import (
 // showsOutcome reports whether a plan is shown by its outcome in place of its steps: a rollback, a single server's
 // recovery, or that of many nodes onto empty hosts.
 func (s Screen) showsOutcome(p *plan.Plan) bool {
-	if s.Verbose || p.Rollback != nil {
-		return !s.Verbose
-	}
 	restoresAll := p.Recovery != nil && p.Recovery.Rung == plan.RungRestore && p.Move == nil && slices.ContainsFunc(p.Steps, bringsData)
-	return restoresAll && (len(p.Fingerprint.Hosts) == 1 || manyJoins(p) != nil && isOntoEmptyHosts(p, askedCodes(p)))
+	return !s.Verbose && (p.Rollback != nil || restoresAll && (len(p.Fingerprint.Hosts) == 1 || manyJoins(p) != nil && isOntoEmptyHosts(p, askedCodes(p))))
 }
 
 // bringsData reports whether a step is sure to put the files of a source in their place.
@@ -50,8 +47,7 @@ func (s Screen) outcome(p *plan.Plan) {
 		s.labelled("", "You get:", "the swarm, with the data of "+strings.Join(parts, " Also those of "))
 	}
 	var stopped, moved, reasons []string
-	var notable []plan.Step
-	joins := manyJoins(p)
+	joins, notable := manyJoins(p), []plan.Step{}
 	for _, step := range p.Steps {
 		switch {
 		case step.Kind == plan.Quiesce && step.RestoresData():
@@ -62,19 +58,19 @@ func (s Screen) outcome(p *plan.Plan) {
 			reasons = append(reasons, step.Reason)
 		case isSourceStep(step) && joins != nil && step.Origin.Node != "":
 			moved = lists.AppendNew(moved, "from "+step.Origin.Node+" to "+step.Node)
-		case !isImplied(p, step) && step.Kind != plan.Fence && (!isPartOfJoin(p, step) || step.ID == joins[0].ID):
+		case joins != nil && step.ID == joins[0].ID:
+			notable = append(notable, plan.Step{ID: step.ID, Reason: joinsText(joins)})
+		case !isImplied(p, step) && step.Kind != plan.Fence && !isPartOfJoin(p, step):
 			notable = append(notable, step)
 		}
 	}
-	for _, group := range stepGroups(notable, nil) {
-		if group[0].ID == joins[0].ID {
-			reasons = append(reasons, joinsText(joins))
-		} else {
-			reasons = append(reasons, reasonOf(group))
-		}
-	}
-	if len(moved) > 0 {
+	if reasons = append(reasons, lists.Map(stepGroups(notable, nil), reasonOf)...); len(moved) > 0 {
 		reasons = append(reasons, "Data go "+words.List(moved)+".")
+	}
+	for _, u := range cmp.Or(p.Recovery, &plan.Recovery{}).Unfenced {
+		if u.Node != "" || u.Acknowledged { // a hazard has the address of any other
+			reasons = append(reasons, "Could not be stopped, and may still be running: "+unfencedText(u)+".")
+		}
 	}
 	loss := "all later changes."
 	if len(stopped) > 0 {

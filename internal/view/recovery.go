@@ -22,14 +22,10 @@ func (s Screen) recovery(r *plan.Recovery) {
 		s.printf("%s\n", s.paint(bold, "Managers that are left:"))
 		s.survivors(r.Survivors)
 	}
-	s.unfenced(r.Unfenced)
-}
-
-func (s Screen) unfenced(list []plan.Unfenced) {
-	if len(list) > 0 {
+	if len(r.Unfenced) > 0 {
 		s.printf("%s\n", s.paint(bold, "Could not be stopped (may still be running):"))
 	}
-	for _, u := range list {
+	for _, u := range r.Unfenced {
 		s.hanging("  ", unfencedText(u))
 	}
 }

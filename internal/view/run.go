@@ -91,7 +91,7 @@ func (r *Run) erase() {
 }
 
 // plainEvery is the least time between two progress lines where lines can't be
-// written over, so that a log of CI stays readable. In a short run that time doubles, up to plainAtLeastEvery.
+// written over, so that a log of CI stays readable. Within one activity that time doubles, up to plainAtLeastEvery.
 const plainEvery, plainAtLeastEvery = 10 * time.Second, 5 * time.Minute
 
 func (r *Run) progress(e ports.Event) {
@@ -113,11 +113,7 @@ func (r *Run) progress(e ports.Event) {
 
 // takePlainTurn reports whether a plain line of progress is due.
 func (r *Run) takePlainTurn(now time.Time) bool {
-	pause := plainEvery
-	if r.isShort {
-		pause = min(max(pause, r.lastPlain.Sub(r.started)), plainAtLeastEvery)
-	}
-	if now.Sub(r.lastPlain) < pause {
+	if pause := min(max(plainEvery, r.lastPlain.Sub(r.started)), plainAtLeastEvery); now.Sub(r.lastPlain) < pause {
 		return false
 	}
 	r.lastPlain = now

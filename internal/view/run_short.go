@@ -26,8 +26,7 @@ type ShortRun struct {
 
 // NewShortRun returns the view of a run of p.
 func NewShortRun(s Screen, p *plan.Plan) *ShortRun {
-	return &ShortRun{run: Run{Screen: s, Steps: len(p.Steps), isShort: true}, steps: p.Steps, isRestored: map[int]bool{},
-		shared: sharedActivities(p), isWritten: map[string]bool{}}
+	return &ShortRun{run: Run{Screen: s, Steps: len(p.Steps), isShort: true}, steps: p.Steps, isRestored: map[int]bool{}, shared: sharedActivities(p), isWritten: map[string]bool{}}
 }
 
 // Event writes an event.
