@@ -55,9 +55,12 @@ func TestOneFile(t *testing.T) {
 	s.refusesFiles()
 
 	s.prints(s.run("status", "-all"), "uploads/_data.requeen-")
-	s.does("host", "cleanup", "-without-copy", "-auto-approve")
-	s.shows("ls -A "+uploadsDir+"/.. /srv/disk /var/lib/requeen/restores | grep -c single-files || true", "0")
+	cleanup := []string{"host", "cleanup", "-without-copy", "-auto-approve"}
+	s.prints(s.does(cleanup...), "single-files stays: process") // the task still has the former site.conf mounted
 	s.shows("docker ps -qf name=gallery", task)
+	s.on("m1", "docker service update -q --force --no-resolve-image gallery")
+	s.does(cleanup...)
+	s.shows("ls -A "+uploadsDir+"/.. /srv/disk /var/lib/requeen/restores | grep -c single-files || true", "0")
 }
 
 func (s oneFile) shows(script, want string) {
