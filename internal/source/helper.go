@@ -32,6 +32,7 @@ type request struct {
 	LayOut  []string // the folders that restic is to read
 	Locate  []string // paths as restic names them
 	Settle  *settleRequest
+	Pause   *pauseRequest
 	Changes []string // the folders whose changes are wanted; restic is to read their copies
 }
 
@@ -54,6 +55,31 @@ type settleRequest struct {
 	Mounted             map[string]changes.Mounted // by folder
 }
 
+// pauseRequest is a settleRequest during a pause. The helper begins and ends the pause, so no pause waits for the
+// network or for requeen's machine.
+type pauseRequest struct {
+	Settle                  settleRequest
+	Node, MachineID, Socket string
+	Containers              []string // their IDs
+}
+
+// pauseOutcome is what came of a pause. After an error the containers were not paused all the while.
+type pauseOutcome struct {
+	Took      time.Duration
+	Error     string
+	IsAtLimit bool
+}
+
+func (p pauseOutcome) failure() error {
+	switch {
+	case p.IsAtLimit:
+		return host.ErrPauseLimit
+	case p.Error != "":
+		return errors.New(p.Error)
+	}
+	return nil
+}
+
 // answer has the fields that its request asks for. The first has the ID 0, and describes the helper.
 type answer struct {
 	ID       int
@@ -64,7 +90,8 @@ type answer struct {
 	Outcome  []byte                      // a streamOutcome
 	Archives map[string]imagetar.Archive // by folder
 	Located  []located
-	Trees    []treeAnswer
+	Trees    []treeAnswer // none where a pause has not begun
+	Pause    pauseOutcome
 }
 
 type observed struct {
@@ -90,6 +117,8 @@ type treeAnswer struct {
 	Census             *census
 	Changes            []changes.Entry
 }
+
+func (a treeAnswer) hasFailed() bool { return a.IsTooSlow || a.Error != "" || a.CopyError != "" }
 
 // helper is "host-helper read" on a host. Its methods may be called from several goroutines.
 type helper struct {
@@ -168,6 +197,8 @@ func (c *helper) call(ctx context.Context, q request) (answer, error) {
 	wanted := len(q.Changes)
 	if q.Settle != nil {
 		wanted = len(q.Settle.Folders)
+	} else if q.Pause != nil && (a.Pause.Error == "" || a.Trees != nil) {
+		wanted = len(q.Pause.Settle.Folders)
 	}
 	if err == nil && (len(a.Trees) != wanted || len(a.Located) != len(q.Locate)) {
 		return answer{}, errors.New("requeen's helper has answered another question: RQ_HELPER may name another version")

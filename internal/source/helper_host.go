@@ -33,8 +33,9 @@ import (
 // hostHelper is the side of the helper that runs on the host. It lays the sources out in a directory, each in its
 // folder: that of a tree is a link to the directory around the source, which restic follows on its way to a path.
 type hostHelper struct {
-	doors func(*host.Pool) Doors
-	dir   string
+	doors   func(*host.Pool) Doors
+	dir     string
+	pausing sync.Mutex // held during a pause
 
 	mu      sync.Mutex
 	trees   map[string]*hostTree // by folder
@@ -58,6 +59,7 @@ func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reade
 	}
 	defer remove()
 	h := &hostHelper{doors: doors, dir: dir, trees: map[string]*hostTree{}, streams: map[string]string{}}
+	defer h.pausing.Lock() // the containers run again before the helper ends
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var sending sync.Mutex
@@ -140,6 +142,8 @@ func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error
 		a.Located = lists.Map(q.Locate, h.locate)
 	case q.Settle != nil:
 		a.Trees = h.settle(ctx, *q.Settle)
+	case q.Pause != nil:
+		a.Trees, a.Pause, err = h.settlePaused(ctx, *q.Pause)
 	case q.Changes != nil:
 		for _, folder := range q.Changes {
 			t := h.tree(folder)
@@ -296,5 +300,42 @@ func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
 			a.Changed = t.ChangedPaths()
 		}
 		return a
+	})
+}
+
+// settlePaused is settle while containers are paused.
+func (h *hostHelper) settlePaused(ctx context.Context, q pauseRequest) (trees []treeAnswer, p pauseOutcome, _ error) {
+	h.pausing.Lock()
+	defer h.pausing.Unlock()
+	pool, err := host.NewOwnPool(q.Node, q.Socket)
+	if err != nil {
+		return nil, p, err
+	}
+	defer func() { _ = pool.Close() }()
+	own, _ := pool.Host(q.Node) // the pool's only one
+	var began time.Time
+	err = own.WhilePaused(ctx, q.MachineID, q.Containers, q.Settle.Limit, func() {
+		began = time.Now()
+		trees = h.settle(ctx, q.Settle)
+		isMoving := func(a treeAnswer) bool { return !a.IsStill && !a.hasFailed() }
+		if !q.Settle.IsPaused && slices.ContainsFunc(trees, isMoving) { // a writer runs on, so only a further comparison shows a quiet instant
+			h.compareAgain(ctx, q.Settle, trees)
+		}
+	})
+	if !began.IsZero() {
+		p.Took = min(time.Since(began), q.Settle.Limit)
+	}
+	if err != nil {
+		p.Error, p.IsAtLimit = causeOf(err), errors.Is(err, host.ErrPauseLimit)
+	}
+	return trees, p, nil
+}
+
+// compareAgain replaces the answers of the trees that have not failed.
+func (h *hostHelper) compareAgain(ctx context.Context, q settleRequest, trees []treeAnswer) {
+	parallel.Indexes(len(trees), parallel.All, func(i int) {
+		if !trees[i].hasFailed() {
+			trees[i] = h.settle(ctx, settleRequest{Folders: q.Folders[i : i+1], Mounted: q.Mounted})[0]
+		}
 	})
 }

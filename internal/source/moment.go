@@ -113,14 +113,24 @@ var errUnpausedWriter = errors.New("it has changed while its containers on this 
 
 // step has the helper compare the trees once, and reports whether none has changed.
 func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
-	if q.Folders = folders(m.items); len(q.Folders) == 0 {
+	if len(m.items) == 0 {
 		return true
 	}
-	q.Mounted = map[string]changes.Mounted{}
+	q = m.forItems(q)
+	m.take(m.helper.call(ctx, request{Settle: &q}))
+	return len(m.moving) == 0
+}
+
+func (m *moment) forItems(q settleRequest) settleRequest {
+	q.Folders, q.Mounted = folders(m.items), map[string]changes.Mounted{}
 	for _, it := range m.items {
 		q.Mounted[it.folder.Name] = it.lone.mounted
 	}
-	a, err := m.helper.call(ctx, request{Settle: &q})
+	return q
+}
+
+// take sorts the items by the helper's answer.
+func (m *moment) take(a answer, err error) {
 	list := m.items
 	m.items, m.moving = nil, nil
 	for i, it := range list {
@@ -143,7 +153,6 @@ func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
 		}
 	}
 	m.moved(1)
-	return len(m.moving) == 0
 }
 
 // writers returns the IDs of the containers to pause, and the names of those that are spared. Docker calls a
@@ -179,18 +188,16 @@ func (m *moment) writers(ctx context.Context, onlyBusy bool) (containers, spared
 // pause makes the last step while containers are paused. After an error they may have run during that step, so
 // every tree that has changed since it was observed counts as moving.
 func (m *moment) pause(ctx context.Context, containers []string, aside settleRequest) error {
-	all := m.items
-	var began time.Time
-	err := m.host.WhilePaused(ctx, m.machineID, containers, aside.Limit, func() {
-		began = time.Now()
-		if !m.step(ctx, aside) && !aside.IsPaused { // a writer runs on, so only a further comparison shows a quiet instant
-			m.step(ctx, settleRequest{})
+	socket, err := m.doors.EngineSocket(ctx, m.node)
+	if err == nil {
+		a, failed := m.helper.call(ctx, request{Pause: &pauseRequest{m.forItems(aside), m.node, m.machineID, socket, containers}})
+		for _, it := range m.items {
+			if len(containers) > 0 && a.Pause.Took > 0 {
+				it.out.Paused, it.out.PausedContainers = a.Pause.Took, lists.Map(containers, func(id string) string { return m.names[id] })
+			}
 		}
-	})
-	if len(containers) > 0 && !began.IsZero() {
-		took := min(time.Since(began), aside.Limit)
-		for _, it := range all {
-			it.out.Paused, it.out.PausedContainers = took, lists.Map(containers, func(id string) string { return m.names[id] })
+		if err = a.Pause.failure(); err == nil || a.Trees != nil {
+			m.take(a, failed)
 		}
 	}
 	if err != nil {

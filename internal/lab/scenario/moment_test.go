@@ -34,12 +34,13 @@ const counterService = `mkdir -p /home/app /srv/btrfs/data '/srv/xfs/the $data/s
 		--mount type=bind,src=/srv/btrfs/data,dst=/c --mount 'type=bind,src=/srv/xfs/the $data,dst=/d' --mount src=last,dst=/e \
 		` + lab.Image + ` /b/pulse /a /b /c /d /e`
 
-// slowPause keeps the helper from its work in a pause while /run/slow exists.
+const copiesDisk = "/var/lib/requeen/reading"
+
+// slowPause freezes the disk of the helper's copies in a pause, while /run/slow exists.
 const slowPause = `docker=/usr/bin/docker && mv "$docker" "$docker.real" && cat >"$docker" <<-'END' && chmod +x "$docker"
 	#!/bin/sh
 	"$0.real" "$@" || exit
-	helpers=$(grep -l '^helper-' /proc/[0-9]*/comm 2>/dev/null | cut -d/ -f3)
-	case " $* " in *' pause '*) ! [ -e /run/slow ] || kill -STOP $helpers ;; *' unpause '*) [ -z "$helpers" ] || kill -CONT $helpers ;; esac
+	case " $* " in *' pause '*) ! [ -e /run/slow ] || fsfreeze -f ` + copiesDisk + ` ;; *' unpause '*) fsfreeze -u ` + copiesDisk + ` 2>/dev/null || : ;; esac
 	END`
 
 // TestOneMoment backs up an application that never rests, on a plain file system, on btrfs and on XFS.
@@ -63,15 +64,15 @@ func TestOneMoment(t *testing.T) {
 func (c *counter) starts() {
 	c.t.Helper()
 	must(c.t, lab.Install(c.ctx, map[string]string{"mkfs.btrfs": "btrfs-progs", "mkfs.xfs": "xfsprogs"}, func(text string) { c.t.Log(text) }))
-	for _, kind := range []string{"btrfs", "xfs"} { // m1 has no loop devices
-		const script = `truncate -s 320M "$2" && mkfs.$1 -q "$2" >&2 && losetup --find --show "$2"`
+	for dir, kind := range map[string]string{"/srv/btrfs": "btrfs", "/srv/xfs": "xfs", copiesDisk: "xfs"} { // m1 has no loop devices
+		const script = `truncate -s 2G "$2" && mkfs.$1 -q "$2" >&2 && losetup --find --show "$2"`
 		out, err := exec.Command("sh", "-c", script, "sh", kind, filepath.Join(c.t.TempDir(), kind)).Output()
 		must(c.t, err)
 		device := strings.TrimSpace(string(out))
 		c.t.Cleanup(func() { must(c.t, exec.Command("losetup", "--detach", device).Run()) })
 		numbers, err := exec.Command("stat", "-c", "0x%t 0x%T", device).Output()
 		must(c.t, err)
-		c.on("m1", fmt.Sprintf("mkdir -p /srv/%s && mknod /dev/%[1]s-disk b %s && mount /dev/%[1]s-disk /srv/%[1]s", kind, strings.TrimSpace(string(numbers))))
+		c.on("m1", fmt.Sprintf("mkdir -p %s && mknod /dev/%s-disk b %s && mount /dev/%[2]s-disk %[1]s", dir, filepath.Base(dir), strings.TrimSpace(string(numbers))))
 	}
 	build := exec.Command("go", "build", "-o", c.lab.Disk("m1", "instep"), "./testdata/instep")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
