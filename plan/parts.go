@@ -23,7 +23,7 @@ func Declined(st *state.State, restore string) bool {
 // their blocks are: volume.pgdata, directory.traefik.
 const PartSwarm = selection.PartSwarm
 
-// DataNodesAtOnce is the number of nodes whose data are read side by side.
+// DataNodesAtOnce is the least number of nodes whose data are read side by side. Free memory allows more.
 const DataNodesAtOnce = backup.NodesAtOnce
 
 // DeclaresDump reports whether a configuration has a database block from which a step's dump is made.

@@ -21,12 +21,14 @@ const tasksEnd = 7 * time.Second
 // appData is what the world has of applications: the places of their data and their
 // services.
 type appData struct {
-	Places   map[string]*Place              // by node and source: "m1 volume.pgdata"
-	Apps     map[string]*App                // by service
-	Images   map[string][]string            // the tags on each host; nil: no host's storage is observed
-	Damaged  string                         // the name of the source whose archive is damaged
-	restores int                            // archives that were unpacked
-	records  map[string]state.RestoreRecord // in the swarm's own spec, by the restore's ID
+	Places      map[string]*Place              // by node and source: "m1 volume.pgdata"
+	Apps        map[string]*App                // by service
+	Images      map[string][]string            // the tags on each host; nil: no host's storage is observed
+	NodesAtOnce int                            // for which the operator's machine has the memory
+	Operator    string                         // the node whose host runs requeen
+	Damaged     string                         // the name of the source whose archive is damaged
+	restores    int                            // archives that were unpacked
+	records     map[string]state.RestoreRecord // in the swarm's own spec, by the restore's ID
 	// disturbed are the sources that were read last while somebody had scaled up a service
 	// which was to be at rest.
 	disturbed map[string]bool

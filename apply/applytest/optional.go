@@ -213,3 +213,9 @@ func (p *Process) FillTogether(_ context.Context, list []ports.DataRestore, _ []
 	}
 	return isFilled, nil
 }
+
+// NodesAtOnce is ports.Operator's.
+func (p *Process) NodesAtOnce(bool) int { return p.w.NodesAtOnce }
+
+// IsOperator is ports.Operator's.
+func (p *Process) IsOperator(h state.Host) bool { return h.Name == p.w.Operator }

@@ -75,6 +75,14 @@ type DataTogether interface {
 	StoreTogether(ctx context.Context, list []DataRequest, progress func(int, StoreProgress)) []DataResult
 }
 
+// Operator is an optional part of Data and of Recoverer: the machine that runs requeen, through which all data pass.
+type Operator interface {
+	// NodesAtOnce returns for how many nodes its memory allows transfers side by side. Full archives take more.
+	NodesAtOnce(areArchives bool) int
+	// IsOperator reports whether a host is that machine.
+	IsOperator(h state.Host) bool
+}
+
 // DataResult is what StoreData returns for one source.
 type DataResult struct {
 	Stored StoredData

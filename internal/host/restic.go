@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strconv"
 	"strings"
 
 	"github.com/requeen/requeen/internal/host/scripts"
@@ -12,13 +13,17 @@ import (
 
 // ResticLink leads a host's restic to its repository, for one run of it.
 type ResticLink struct {
-	Password string // and behind it the settings of a storage that restic is to reach by itself
-	Conn     io.ReadWriter
+	Password    string // and behind it the settings of a storage that restic is to reach by itself
+	Conn        io.ReadWriter
+	Connections int // the most requests at a time, 0 for restic's default
 }
 
 // attach connects the standard input and output of a command that calls restic_session.
 func (l ResticLink) attach(c ssh.Command) ssh.Command {
 	c.Stdin, c.Stdout = io.MultiReader(strings.NewReader(l.Password+"\n"), l.Conn), l.Conn
+	if l.Connections > 0 {
+		c.Script = "restic_connections=" + strconv.Itoa(l.Connections) + "\n" + c.Script
+	}
 	return c
 }
 
@@ -77,6 +82,8 @@ func (h *Host) restoreSnapshot(ctx context.Context, r DataRestore, attempt, fold
 		return err
 	}
 	return r.Snapshot.Serve(ctx, func(ctx context.Context, link ResticLink) error {
-		return h.refused(h.Run(ctx, link.attach(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID, folder, folders))))
+		c := link.attach(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID, folder, folders))
+		c.IsBulk = true
+		return h.refused(h.Run(ctx, c))
 	})
 }

@@ -1,7 +1,6 @@
 package privatedir
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -10,10 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
+
 	"time"
+
+	"github.com/requeen/requeen/internal/process"
 
 	"golang.org/x/sys/unix"
 )
@@ -86,7 +87,7 @@ func (p *Directory) EnsureRoom(bytes int64) error {
 	if free < bytes {
 		return noRoom(p.dir, bytes, free, "its file system")
 	}
-	if memory, ok := availableMemory(); ok && memory < bytes {
+	if memory, ok := process.AvailableMemory(); ok && memory < bytes {
 		return noRoom(p.dir, bytes, memory, "the machine's memory")
 	}
 	return nil
@@ -166,22 +167,6 @@ func freeBytes(dir string) (int64, error) {
 		return math.MaxInt64, nil
 	}
 	return int64(s.Bavail) * int64(s.Bsize), nil //nolint:unconvert // widths differ between architectures
-}
-
-func availableMemory() (int64, bool) {
-	f, err := os.Open("/proc/meminfo")
-	if err != nil {
-		return 0, false
-	}
-	defer f.Close()
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		words := strings.Fields(lines.Text())
-		if len(words) >= 2 && words[0] == "MemAvailable:" {
-			kilo, err := strconv.ParseInt(words[1], 10, 64)
-			return kilo << 10, err == nil
-		}
-	}
-	return 0, false
 }
 
 // makeOwned makes the directory and locks its owner file. A sweep that looks in

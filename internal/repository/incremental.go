@@ -143,6 +143,8 @@ type Incremental struct {
 	Parent string
 	// IsDirect lets the hosts of Serve write to the storage themselves, with all rights of its credentials.
 	IsDirect bool
+	// IsOneOfMany reports that other hosts are served at the same time.
+	IsOneOfMany bool
 
 	repo   *Repository
 	node   string
@@ -202,7 +204,7 @@ func (in *Incremental) Serve(ctx context.Context, parent string, run restic.Remo
 	serve := in.restic.Direct
 	if !in.IsDirect {
 		serve = func(ctx context.Context, run restic.Remote) (restic.Added, error) {
-			return in.restic.Serve(ctx, restic.Access{MayAdd: true, Snapshots: []string{parent}}, run)
+			return in.restic.Serve(ctx, restic.Access{MayAdd: true, Snapshots: []string{parent}, IsOneOfMany: in.IsOneOfMany}, run)
 		}
 	}
 	added, err := serve(ctx, func(ctx context.Context, password string, conn io.ReadWriter) error {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
@@ -110,7 +111,7 @@ func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) 
 	if err := b.open(ctx, repo); err != nil {
 		return err
 	}
-	b.in.IsDirect = first.Direct
+	b.in.IsDirect, b.in.IsOneOfMany = first.Direct, first.SideBySide
 	composition, err := b.read(ctx)
 	if err == nil && len(composition.Folders) > 0 {
 		err = b.commit(ctx, first.ID, composition)
@@ -342,14 +343,24 @@ func (b *batch) serve(ctx context.Context, parent string, run func(context.Conte
 	b.oneRun.Lock()
 	defer b.oneRun.Unlock()
 	s, err := b.in.Serve(ctx, parent, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		return run(ctx, host.ResticLink{Password: password, Conn: conn})
+		link := host.ResticLink{Password: password, Conn: conn}
+		if b.in.IsOneOfMany {
+			link.Connections = restic.PacksPerHost
+		}
+		return run(ctx, link)
 	})
 	b.added += s.Added
 	return s.ID, err
 }
 
-// commit composes the snapshot, and makes it a part of a backup.
+// commit composes the snapshot, and makes it a part of a backup. Only a few nodes do that at a time, since each has
+// its index in memory.
 func (b *batch) commit(ctx context.Context, id string, c *restic.Composition) error {
+	release, err := b.awaitCommit(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
 	snapshot, err := b.in.Compose(ctx, c)
 	if err != nil {
 		return err
@@ -370,6 +381,20 @@ func (b *batch) commit(ctx context.Context, id string, c *restic.Composition) er
 		it.out.Object, it.out.Data.Object, it.out.Data.Folder = object, object.Name, it.folder.Name
 	}
 	return nil
+}
+
+// awaitCommit waits for the batch's turn. The wait is no stall, so it reports signs of life.
+func (b *batch) awaitCommit(ctx context.Context) (release func(), _ error) {
+	for {
+		select {
+		case b.committing <- struct{}{}:
+			return func() { <-b.committing }, nil
+		case <-time.After(10 * time.Second):
+			b.moved(1)
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
 }
 
 // moved reports further bytes that were read.

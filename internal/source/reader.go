@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -31,14 +32,17 @@ type Doors interface {
 
 // Reader reads sources. Its methods may be called from several goroutines.
 type Reader struct {
-	doors Doors
+	doors      Doors
+	committing chan struct{} // has an element for each batch that composes and checks its snapshot
 
 	mu     sync.Mutex
 	stores map[string]string // of images, by node
 }
 
 // New returns a Reader. Nothing is contacted.
-func New(doors Doors) *Reader { return &Reader{doors: doors, stores: map[string]string{}} }
+func New(doors Doors) *Reader {
+	return &Reader{doors: doors, committing: make(chan struct{}, restic.ChecksAtOnce()+1), stores: map[string]string{}}
+}
 
 const (
 	// askLimit bounds a question to an engine.

@@ -101,7 +101,11 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 		return
 	}
 	r.sideBySide = true
-	parallel.Each(slices.Sorted(maps.Keys(nodes)), plan.DataNodesAtOnce, func(name string) { r.node(ctx, nodes[name]) })
+	atOnce := plan.DataNodesAtOnce
+	if operator, is := r.t.room.Data.(ports.Operator); is {
+		atOnce = max(atOnce, operator.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s plan.DataSource) bool { return !s.Incremental })))
+	}
+	parallel.Each(slices.Sorted(maps.Keys(nodes)), atOnce, func(name string) { r.node(ctx, nodes[name]) })
 }
 
 func (r *reading) node(ctx context.Context, list []plan.DataSource) {

@@ -48,7 +48,7 @@ run_restic() { # ARGUMENT…; once in a session
 		run_directly "$@"
 		return
 	fi
-	RESTIC_PROGRESS_FPS=1 "$restic" --option=rclone.program=sh --option=rclone.args=-c \
+	RESTIC_PROGRESS_FPS=1 "$restic" --option=rclone.program=sh --option=rclone.args=-c ${restic_connections:+"--option=rclone.connections=$restic_connections"} \
 		--repo='rclone:cat <&3 2>/dev/null 4>&- & exec cat >&4' --cache-dir="$restic_cache" --cleanup-cache "$@"
 }
 

@@ -24,6 +24,8 @@ type Host struct {
 	answers atomic.Bool // the sshd there has answered the last connection
 	hung    atomic.Bool // and its login did not end
 
+	separatesBulk atomic.Bool
+
 	mu       sync.Mutex
 	master   *master
 	opening  *opening

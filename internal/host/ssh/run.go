@@ -26,6 +26,8 @@ type Command struct {
 	// Lines, which may be nil, gets each line of the standard error. Those that it takes are not kept.
 	Lines func(line string) (isTaken bool)
 	Root  bool // as root, by sudo where the target says so
+	// IsBulk marks a command that gets much input. See SeparateBulk.
+	IsBulk bool
 }
 
 // statusNotRoot ends a Root script that does not run as root.
@@ -81,6 +83,10 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 	if err != nil {
 		release()
 		return nil, err
+	}
+	if s := h.launchApart(ctx, m, c); s != nil {
+		s.release = release
+		return s, nil
 	}
 	s, err := h.launch(ctx, m, c)
 	if err == nil && m != nil && s.refused() {

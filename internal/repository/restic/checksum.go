@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"io"
 	"runtime/debug"
-	"slices"
 	"sync"
 
 	"github.com/requeen/requeen/internal/repository/store"
@@ -29,16 +28,11 @@ func (s *server) putPack(ctx context.Context, id string, body io.Reader, size in
 	if size >= packSize {
 		defer limitGarbage()()
 	}
-	var content []byte
-	if s.mu.Lock(); len(s.buffers) > 0 {
-		content, s.buffers = s.buffers[0][:0], s.buffers[1:]
-	}
-	s.mu.Unlock()
-	content = slices.Grow(content, int(size))[:size]
-	defer func() { s.mu.Lock(); s.buffers = append(s.buffers, content); s.mu.Unlock() }()
-	if _, err := io.ReadFull(body, content); err != nil {
+	content, release, err := s.receive(ctx, body, size)
+	if err != nil {
 		return 0, err
 	}
+	defer release()
 	sum := sha256.Sum256(content)
 	if hex.EncodeToString(sum[:]) != id || store.PutChecked(ctx, s.Store, s.key(dataDir, id), content, sum) != nil {
 		return s.put(ctx, dataDir, id, bytes.NewReader(content)) // refuses a wrong name, and waits for a storage that is away

@@ -42,19 +42,6 @@ func (r Repository) Exists(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// turns lets restic check one repository at a time. Each such process takes some 80 MB, and the
-// sources of several hosts are stored side by side.
-var turns = make(chan struct{}, 1)
-
-func turn(ctx context.Context) (release func(), _ error) {
-	select {
-	case turns <- struct{}{}:
-		return func() { <-turns }, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-}
-
 // configuration is the content of configFile.
 type configuration struct {
 	Version    int         `json:"version"`

@@ -37,10 +37,11 @@ type Repository struct {
 
 // Access is what one restic process may do. With the zero value it may read, and sees no snapshot.
 type Access struct {
-	Snapshots []string // those that it sees, beside the ones that it adds
-	MayAdd    bool
-	MayRemove bool
-	Reads     func(bytes int64) // is told how much was read so far; may be nil
+	Snapshots   []string // those that it sees, beside the ones that it adds
+	MayAdd      bool
+	MayRemove   bool
+	IsOneOfMany bool              // other hosts send at the same time, so its packs arrive on the disk
+	Reads       func(bytes int64) // is told how much was read so far; may be nil
 }
 
 // Added is what a restic process has stored. All of it was read back or compared with its checksum, and is durable.
@@ -153,9 +154,11 @@ const cacheRoom = 256 << 20
 // gcPercent is how much garbage restic may hold beside its index, here as in restic.sh.
 const gcPercent = "20"
 
+func scratchPlace() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
+
 // scratchDirectory makes a directory for restic's cache and packs. /tmp is the last choice, since it may be memory.
 func scratchDirectory() (string, error) {
-	if dir, err := os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "requeen-restic-"); err == nil {
+	if dir, err := os.MkdirTemp(scratchPlace(), "requeen-restic-"); err == nil {
 		return dir, nil
 	}
 	return os.MkdirTemp("", "requeen-restic-")

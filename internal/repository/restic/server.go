@@ -61,7 +61,7 @@ type server struct {
 	unsettled map[string]bool // directories with new names
 	added     Added
 	read      int64
-	buffers   [][]byte // of putPack, not in use
+	buffers   [][]byte // of receive, not in use
 }
 
 func (r Repository) serve(ctx context.Context, a Access, use func(context.Context, *server) error) (Added, error) {

@@ -30,9 +30,8 @@ type dataGroup struct {
 	after    []document.DataCommand
 }
 
-// NodesAtOnce is of how many nodes data are read side by side. All of it passes
-// through the machine where requeen runs, whose line and memory are what more of them
-// would wait for.
+// NodesAtOnce is of how many nodes data are read side by side at least. Only the run knows
+// for how many more its machine has the memory.
 const NodesAtOnce = 2
 
 // dataGroups joins the sources of a backup that share a service, in the order of the
