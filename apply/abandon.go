@@ -162,6 +162,9 @@ func (r *runner) undo(ctx context.Context, locked bool) error {
 	if err := left.GiveUp(ctx, r.ports); err != nil {
 		return err
 	}
+	if err := r.restores.ForgetFetched(ctx); err != nil {
+		return err
+	}
 	return r.seenAgain(ctx, left)
 }
 

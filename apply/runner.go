@@ -192,6 +192,7 @@ func (r *runner) beforeStep(ctx context.Context, next plan.Step) error {
 	if err := r.shapes.StopForMove(ctx, next); err != nil {
 		return err
 	}
+	r.restores.FetchAhead(ctx, next)
 	r.services.AwaitBeforeCheck(ctx, next)
 	return nil
 }

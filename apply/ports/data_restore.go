@@ -43,6 +43,8 @@ type DataRestore struct {
 	// Replacing is called once all is unpacked and the place is seen to be unused, right before
 	// anything in it is moved. Its error ends the restore with nothing moved.
 	Replacing func() error
+	// Unmakes has ForgetData also remove the volume, which the restore has made, if that is empty and unused.
+	Unmakes bool
 	// OnlyStage makes the RestoreData of a Stager end once the data lie beside their place.
 	OnlyStage bool
 	// Incomplete is called before a damaged source is unpacked without the files that loss names. Its error ends the

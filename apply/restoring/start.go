@@ -102,7 +102,7 @@ const (
 )
 
 // Waves returns, for each node, its restore steps in the groups that are unpacked together. They keep their order.
-// A node with one small source has no wave.
+// One small source alone has no wave.
 func Waves(steps []plan.Step) map[string][][]plan.Step {
 	waves, bytes := map[string][][]plan.Step{}, map[string]int64{}
 	for _, s := range steps {
@@ -114,10 +114,8 @@ func Waves(steps []plan.Step) map[string][][]plan.Step {
 			waves[s.Node], bytes[s.Node] = append(list, []plan.Step{s}), size
 		}
 	}
-	for node, list := range waves {
-		if all := slices.Concat(list...); len(all) == 1 && all[0].DataRestore.Bytes < WorthUnpacking {
-			delete(waves, node)
-		}
+	if len(steps) == 1 && steps[0].DataRestore.Bytes < WorthUnpacking {
+		clear(waves)
 	}
 	return waves
 }

@@ -36,11 +36,11 @@ func TestWaves(t *testing.T) {
 		megabytes []int64
 		want      string
 	}{
-		"one small source has its own step": {[]int64{1}, "[]"},
-		"one larger source goes ahead":      {[]int64{40}, "[[40]]"},
-		"small ones go together":            {[]int64{1, 2, 3}, "[[1 2 3]]"},
-		"nobody waits for a large one":      {[]int64{1, 2, 10_000, 3}, "[[1 2] [10000] [3]]"},
-		"a wave is bounded":                 {[]int64{250, 250, 250, 250, 250}, "[[250 250 250 250] [250]]"},
+		"small sources of two nodes go ahead": {[]int64{1}, "[[1]]"},
+		"one larger source goes ahead":        {[]int64{40}, "[[40]]"},
+		"small ones go together":              {[]int64{1, 2, 3}, "[[1 2 3]]"},
+		"nobody waits for a large one":        {[]int64{1, 2, 10_000, 3}, "[[1 2] [10000] [3]]"},
+		"a wave is bounded":                   {[]int64{250, 250, 250, 250, 250}, "[[250 250 250 250] [250]]"},
 	} {
 		var steps []plan.Step
 		for _, size := range c.megabytes {
@@ -54,5 +54,8 @@ func TestWaves(t *testing.T) {
 		if got := fmt.Sprint(sizes); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
+	}
+	if waves := Waves([]plan.Step{{Node: "w1", DataRestore: &plan.DataRestore{Bytes: 1 << 20}}}); len(waves) > 0 {
+		t.Errorf("one small source has no step of its own: %v", waves)
 	}
 }

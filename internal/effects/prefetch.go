@@ -17,6 +17,7 @@ var _ ports.Prefetcher = (*World)(nil)
 // SendHelper puts the helper on a node's host.
 func (w *World) SendHelper(ctx context.Context, node string) error {
 	return w.onHost(node, func(h *host.Host) error {
+		h.SeparateBulk() // the steps of the recovery run meanwhile
 		_, err := h.EnsureHelper(ctx)
 		return err
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -111,7 +112,18 @@ func (w *World) ForgetData(ctx context.Context, d ports.DataRestore) (replaced b
 		replaced, err = h.ForgetData(ctx, hostRestore(d, place))
 		return err
 	})
+	if err == nil && !replaced && d.Unmakes && d.Kind == state.DataVolume {
+		err = w.removeEmptyVolume(ctx, d)
+	}
 	return replaced, err
+}
+
+// removeEmptyVolume removes a volume that holds nothing. A later plan would take it for one that has its data.
+func (w *World) removeEmptyVolume(ctx context.Context, d ports.DataRestore) error {
+	if place, err := w.LookData(ctx, d); err != nil || place.Filled {
+		return err
+	}
+	return w.guardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) error { return c.RemoveVolume(ctx, d.Volume) })
 }
 
 // inExistingPlace is inPlace that makes no volume, and does not call use where there is none.

@@ -186,7 +186,7 @@ func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind p
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
 	defer func() { _ = content.Close() }()
-	err = h.Run(ctx, ssh.Command{Script: scripts.Sync + helperPut, Args: []string{dir, f.sum, kind.name, kind.check, p.unpack}, Stdin: taken{content, h}, Root: true})
+	err = h.Run(ctx, ssh.Command{Script: scripts.Sync + helperPut, Args: []string{dir, f.sum, kind.name, kind.check, p.unpack}, Stdin: taken{content, h}, Root: true, IsBulk: true})
 	var exit *ssh.ExitError
 	if errors.As(err, &exit) && exit.Status == statusHelperBroken {
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Linked: f.linked, Err: fmt.Errorf("it does not run there: %s", words.LastLine(exit.Stderr))}

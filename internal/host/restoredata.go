@@ -314,11 +314,15 @@ func (h *Host) dataCommand(ctx context.Context, r DataRestore, stdin io.Reader, 
 	return h.dataCommandTo(ctx, r, stdin, io.Discard, act, more...)
 }
 
+// worthALogin is the size from which an archive counts as bulk.
+const worthALogin = 8 << 20
+
 // dataCommandTo also gives what the command prints to another writer, as it comes.
 func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader, also io.Writer, act string, more ...string) (state string, asides []string, err error) {
 	var out bytes.Buffer
 	c := h.restoreCommand(r, act, more...)
 	c.Stdin, c.Stdout = stdin, io.MultiWriter(&out, also)
+	c.IsBulk = strings.HasPrefix(act, "unpack") && r.Bytes >= worthALogin
 	if err := h.Run(ctx, c); err != nil {
 		return "", nil, h.refused(err)
 	}

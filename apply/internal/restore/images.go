@@ -14,7 +14,6 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/apply/restoring"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
@@ -22,10 +21,6 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
-
-// loadsAtOnce is on how many nodes an image is loaded side by side. Each gets its own stream from the
-// repository.
-const loadsAtOnce = 4
 
 // loadsObservedFor is how long one observation serves the images that are loaded in a row. A load only adds an
 // image, under the host's own guard.
@@ -127,7 +122,7 @@ func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.Im
 		loaded, err := load(loads[0])
 		return []ports.ImageLoaded{loaded}, err
 	}
-	loaded, errs := parallel.Try(loads, loadsAtOnce, load)
+	loaded, errs := parallel.Try(loads, t.room.nodesAtOnce(), load)
 	return loaded, errors.Join(errs...)
 }
 
@@ -178,34 +173,6 @@ func containersNotReady(detail, alternative string, err error) error {
 		Detail: detail + " Nothing was stopped or replaced.", Remedy: "Fix that, then run the same command again." + alternative}}
 }
 
-// SendHelpers sends the helper to the nodes whose data a recovery restores, while the swarm comes up.
-func (r *Room) SendHelpers(ctx context.Context) {
-	prefetcher, can := r.Applications.(ports.Prefetcher)
-	if !can || r.Plan.Recovery == nil || len(r.Changes) > 0 {
-		return
-	}
-	waves := restoring.Waves(lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && !r.Journal.Done(s.ID) && !r.Unreached(s.Node)
-	}))
-	ctx, cancel := context.WithCancel(ctx)
-	var sending sync.WaitGroup
-	sending.Go(func() {
-		parallel.Each(slices.Sorted(maps.Keys(waves)), loadsAtOnce, func(node string) { _ = prefetcher.SendHelper(ctx, node) })
-	})
-	r.stopSending = func() {
-		cancel()
-		sending.Wait()
-	}
-}
-
-// StopTransfers ends what was sent or unpacked ahead of its steps.
-func (r *Room) StopTransfers() {
-	if r.stopSending != nil {
-		r.stopSending()
-	}
-	r.stopUnpacking()
-}
-
 // prefetchImages loads the images of the step and of those that follow it directly, unless they replace others. Their
 // steps then take the results, or meet an error again.
 func (t *task) prefetchImages(ctx context.Context) {
@@ -230,7 +197,7 @@ func (t *task) prefetchImages(ctx context.Context) {
 	m := t.room.restoringMeter()
 	report := t.RestoreProgress("images", m)
 	var mu sync.Mutex
-	parallel.Each(slices.Sorted(maps.Keys(loads)), loadsAtOnce, func(node string) {
+	parallel.Each(slices.Sorted(maps.Keys(loads)), t.room.nodesAtOnce(), func(node string) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		current, transfer := -1, m.Transfer("")

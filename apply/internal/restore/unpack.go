@@ -17,8 +17,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// unpacksAtOnce is on how many nodes data are unpacked side by side.
-const unpacksAtOnce = 16
+// leastAtOnce is to how many nodes data and images are sent side by side, however little memory is free.
+const leastAtOnce = 4
+
+func (r *Room) nodesAtOnce() int {
+	if operator, is := r.Recoverer.(ports.Operator); is {
+		return max(leastAtOnce, operator.NodesAtOnce(true))
+	}
+	return leastAtOnce
+}
 
 var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts them in place")
 
@@ -27,9 +34,11 @@ var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts the
 type unpacking struct {
 	restore      string
 	meter        *meter.Meter
-	waves        map[int]*wave // by step
+	waves        map[int]*wave   // by step
+	nodes        map[string]bool // on which it has begun
+	turns        chan struct{}   // has an element for each wave that is under way
 	bytes, moves atomic.Int64
-	cancel       context.CancelFunc
+	cancels      []context.CancelFunc
 	transferred  sync.WaitGroup
 }
 
@@ -43,42 +52,48 @@ type wave struct {
 
 // unpackAhead begins to unpack the data that the step's restore has still to bring, unless they replace others.
 func (t *task) unpackAhead(ctx context.Context) {
-	id := t.Step.DataRestore.ID
-	if u := t.room.unpacking; u != nil && u.restore == id {
-		return
+	t.room.unpackOn(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:], func([]plan.Step) bool { return true })
+}
+
+// unpackOn begins to unpack some steps of a restore on each node that isReady for its steps, and has not begun yet.
+func (r *Room) unpackOn(ctx context.Context, id string, steps []plan.Step, isReady func(ofNode []plan.Step) bool) {
+	if r.unpacking == nil || r.unpacking.restore != id {
+		r.stopUnpacking()
+		r.unpacking = &unpacking{restore: id, meter: r.restoringMeter(), waves: map[int]*wave{}, nodes: map[string]bool{},
+			turns: make(chan struct{}, r.nodesAtOnce())}
 	}
-	t.room.stopUnpacking()
-	u := &unpacking{restore: id, meter: t.room.restoringMeter(), waves: map[int]*wave{}}
-	ctx, u.cancel = context.WithCancel(context.WithoutCancel(ctx)) // it outlasts the step
-	steps := slices.DeleteFunc(slices.Clone(t.Plan.Steps[t.Step.ID-1:]), func(s plan.Step) bool { return !t.canUnpackAhead(s) })
-	free := make(chan struct{}, unpacksAtOnce)
-	for _, ofNode := range restoring.Waves(steps) {
-		var waves []*wave
-		for _, steps := range ofNode {
-			w := &wave{steps: steps, done: make(chan struct{}), requests: lists.Map(steps, func(s plan.Step) ports.DataRestore { return t.room.task(s).dataRestore() })}
+	u := r.unpacking
+	steps = lists.Filter(steps, func(s plan.Step) bool { return !u.nodes[s.Node] && r.canUnpackAhead(id, s) })
+	for node, ofNode := range restoring.Waves(steps) {
+		if u.nodes[node] = isReady(slices.Concat(ofNode...)); !u.nodes[node] {
+			continue
+		}
+		waves := lists.Map(ofNode, func(steps []plan.Step) *wave {
+			w := &wave{steps: steps, done: make(chan struct{}), requests: lists.Map(steps, func(s plan.Step) ports.DataRestore { return r.task(s).dataRestore() })}
 			for _, s := range steps {
 				u.waves[s.ID] = w
 			}
-			waves = append(waves, w)
-		}
+			return w
+		})
+		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // it outlasts the step
+		u.cancels = append(u.cancels, cancel)
 		u.transferred.Go(func() {
 			for _, w := range waves {
-				free <- struct{}{}
-				u.unpack(ctx, t.room.Recoverer, w)
-				<-free
+				u.turns <- struct{}{}
+				u.unpack(ctx, r.Recoverer, w)
+				<-u.turns
 			}
 		})
 	}
-	t.room.unpacking = u
 }
 
-func (t *task) canUnpackAhead(s plan.Step) bool {
-	if s.Kind != plan.RestoreVolume || s.DataRestore.ID != t.Step.DataRestore.ID || s.DataRestore.Dump != nil {
+func (r *Room) canUnpackAhead(id string, s plan.Step) bool {
+	if s.Kind != plan.RestoreVolume || s.DataRestore.ID != id || s.DataRestore.Dump != nil {
 		return false
 	}
-	isSkipped := t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s) || t.Unreached(s.Node)
-	replacesLivingData := s.DataRestore.Replace && t.Plan.Recovery == nil
-	return !isSkipped && !replacesLivingData && !t.room.mayBeNested(s)
+	isSkipped := r.Journal.Done(s.ID) || r.Progress.ByStep[s.ID].Met || r.Progress.LeftBehind(s) || r.Unreached(s.Node)
+	replacesLivingData := s.DataRestore.Replace && r.Plan.Recovery == nil
+	return !isSkipped && !replacesLivingData && !r.mayBeNested(s)
 }
 
 // mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
@@ -208,7 +223,9 @@ func (t *task) isFilled() bool {
 // stopUnpacking ends the transfers that no step has waited for.
 func (r *Room) stopUnpacking() {
 	if r.unpacking != nil {
-		r.unpacking.cancel()
+		for _, cancel := range r.unpacking.cancels {
+			cancel()
+		}
 		r.unpacking.transferred.Wait()
 	}
 	r.filled = map[int]ports.DataRestored{}

@@ -15,6 +15,7 @@ type pausedRun struct {
 	t            *testing.T
 	paused, said string // the file for which it waits to go, and its output
 	ended        chan error
+	process      *os.Process
 }
 
 // pausedAfter starts a command, and returns once it waits after so many writes of its journal.
@@ -28,6 +29,7 @@ func (s *swarm) pausedAfter(write int, args ...string) *pausedRun {
 	err = cmd.Start()
 	must(s.t, out.Close())
 	must(s.t, err)
+	p.process = cmd.Process
 	go func() { p.ended <- cmd.Wait() }()
 	s.eventually(time.Minute, "requeen to pause", func() (bool, error) {
 		if len(p.ended) > 0 {
@@ -42,6 +44,13 @@ func (s *swarm) pausedAfter(write int, args ...string) *pausedRun {
 func (p *pausedRun) goesOn() {
 	p.t.Helper()
 	must(p.t, os.Remove(p.paused))
+}
+
+func (p *pausedRun) dies() {
+	p.t.Helper()
+	must(p.t, p.process.Kill())
+	<-p.ended
+	p.goesOn()
 }
 
 // says is what it has written so far.

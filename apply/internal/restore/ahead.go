@@ -1,0 +1,107 @@
+package restore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/apply/restoring"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// A recovery mostly waits until its swarm is back: for probes of the old managers, and for joins. Meanwhile the new
+// hosts fetch their data. These only lie beside empty places, until the steps that follow the probes put them there.
+
+// SendHelpers sends the helper to the nodes whose data a recovery restores, while the swarm comes up.
+func (r *Room) SendHelpers(ctx context.Context) {
+	prefetcher, can := r.Applications.(ports.Prefetcher)
+	if !can || r.Plan.Recovery == nil || len(r.Changes) > 0 {
+		return
+	}
+	waves := restoring.Waves(lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.RestoreVolume && !r.Journal.Done(s.ID) && !r.Unreached(s.Node)
+	}))
+	ctx, cancel := context.WithCancel(ctx)
+	atOnce := r.nodesAtOnce()
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		parallel.Each(slices.Sorted(maps.Keys(waves)), atOnce, func(node string) { _ = prefetcher.SendHelper(ctx, node) })
+	})
+	r.stopSending = func() {
+		cancel()
+		sending.Wait()
+	}
+}
+
+// StopTransfers ends what was sent or unpacked ahead of its steps.
+func (r *Room) StopTransfers() {
+	if r.stopSending != nil {
+		r.stopSending()
+	}
+	r.stopUnpacking()
+}
+
+// FetchAhead lets the new hosts of a recovery fetch their data, from the step next on. A manager that joins has to get
+// the swarm's state in time, so until the last one has joined, nothing is fetched through any manager's link.
+func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
+	bringsSwarm := next.OfRecovery() && r.Plan.Recovery.MakesCluster() && r.Plan.Move == nil
+	if !bringsSwarm || r.Journal.Done(next.ID) || len(r.Changes) > 0 || r.StopAsked() || r.Locks.MayAct() != nil {
+		return
+	}
+	steps := r.Plan.Steps[next.ID-1:]
+	isUnprepared := slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Prepare }) // a run that fails there leaves nothing
+	if isUnprepared || len(volumeSteps(steps)) == 0 {
+		return
+	}
+	awaitsManager := slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join.Role == state.RoleManager })
+	if operator, is := r.Recoverer.(ports.Operator); is && awaitsManager {
+		if slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool { return !r.joinsAsWorker(h.Name) && operator.IsOperator(h) }) {
+			return
+		}
+	}
+	r.unpackOn(ctx, r.Plan.Recovery.ID, steps, func(ofNode []plan.Step) bool {
+		node := ofNode[0].Node
+		return (!awaitsManager || r.joinsAsWorker(node)) && r.wasNew(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayServeOthers)
+	})
+}
+
+func (r *Room) joinsAsWorker(node string) bool {
+	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.Join && s.Node == node && s.Join.Role == state.RoleWorker
+	})
+}
+
+// wasNew reports whether the plan found a step's host without a swarm, and the host is still that machine.
+func (r *Room) wasNew(s plan.Step) bool {
+	isNew := func(h plan.HostPrint) bool { return h.Name == s.Node && h.NodeID == "" }
+	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).OtherMachine()) == 0
+}
+
+// mayServeOthers reports whether a step's place is not known to be empty, or is on a share that the old swarm may still use.
+func (r *Room) mayServeOthers(s plan.Step) bool {
+	return !s.DataRestore.Gone || r.heldSource(s.DataRestore.Backup, Source(s)).Shared
+}
+
+// ForgetFetched removes what a recovery that is given up has fetched, and the empty volumes that it has made for that.
+func (r *Room) ForgetFetched(ctx context.Context) error {
+	for _, s := range volumeSteps(r.Plan.Steps) {
+		h := r.Host(s.Node)
+		if was := h.Restore(s.DataRestore.ID, Source(s)); was == nil || was.Phase == state.RestoreDone {
+			continue
+		}
+		t := r.task(s)
+		d := t.dataRestore()
+		d.Unmakes = s.DataRestore.Gone
+		call, cancel := t.Within(ctx)
+		_, err := r.Recoverer.ForgetData(call, d)
+		if cancel(); err != nil {
+			return t.Acted(ctx, "Removing the fetched copy of "+Source(s), err)
+		}
+	}
+	return nil
+}

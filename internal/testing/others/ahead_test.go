@@ -1,0 +1,107 @@
+package others
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"testing"
+	"testing/synctest"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
+	"github.com/requeen/requeen/plan"
+)
+
+// fetchLog notes for each node the last step that had begun when its data were fetched.
+type fetchLog struct {
+	*applytest.Process
+	step    chan string // holds the kind of the step in hand
+	fetched chan [2]string
+}
+
+func (l *fetchLog) Event(e apply.Event) {
+	if e.Type == apply.StepStarted {
+		synctest.Wait() // for the transfers that began before this step
+		<-l.step
+		l.step <- e.Kind + " " + e.Node
+	}
+	l.Process.Event(e)
+}
+
+func (l *fetchLog) UnpackTogether(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) ([]ports.Unpacked, error) {
+	after := <-l.step
+	l.step <- after
+	l.fetched <- [2]string{list[0].Node, after}
+	return l.Process.UnpackTogether(ctx, list, progress)
+}
+
+// lostWithData returns the recovery of empty hosts, with data on the worker and on a manager.
+func lostWithData(t *testing.T) (*scene, *plan.Plan) {
+	t.Helper()
+	s := newScene(t, t.TempDir())
+	s.useApplications()
+	s.w.Places["m2 volume.logs"] = &applytest.Place{Holds: "lines"}
+	s.w.Places["m2 volume.mail"] = &applytest.Place{Holds: "letters"}
+	for _, name := range []string{"logs", "mail"} {
+		s.w.AddApplication(name, 1)
+		s.w.Apps[name].Uses, s.wanted[name] = "m2 volume."+name, 1
+	}
+	s.cfg.Nodes[1].Availability = ""
+	s.loseAll()
+	s.w.Hook = nil
+	return s, runtest.PlanOf(t, s.w, s.cfg)
+}
+
+func TestFetchingKeepsTheManagersLinksFree(t *testing.T) {
+	for operator, workerWaits := range map[string]bool{"": false, "w1": false, "m1": true} {
+		synctest.Test(t, func(t *testing.T) {
+			s, p := lostWithData(t)
+			s.w.Operator = operator
+			log := &fetchLog{Process: s.w.Process(), step: make(chan string, 1), fetched: make(chan [2]string, 9)}
+			log.step <- ""
+			through := log.Ports()
+			through.Recoverer, through.Sink = log, log
+			if _, err := apply.Start(t.Context(), through, runtest.Approved(p, t.TempDir())); err != nil {
+				t.Fatal(err)
+			}
+			close(log.fetched)
+			after := map[string]string{}
+			for f := range log.fetched {
+				after[f[0]] = f[1]
+			}
+			lastManager := lists.Filter(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join.Role == state.RoleManager })[1]
+			want := map[string]string{"w1": "prepare " + p.Recovery.Node, "m2": "join " + lastManager.Node}
+			if workerWaits {
+				want["w1"] = want["m2"]
+			}
+			if !maps.Equal(after, want) {
+				t.Errorf("with requeen on %q, the fetches began after %q, want %q", operator, after, want)
+			}
+		})
+	}
+}
+
+func TestGivingARecoveryUpRemovesTheFetchedData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, p := lostWithData(t)
+		hasFetched := func() bool { return len(s.w.State().Host("w1").DataRestores) > 0 }
+		process, q := s.w.Process(), runtest.Approved(p, t.TempDir())
+		s.w.Hook = func(c applytest.Call) error {
+			if c.Port != "Hold" {
+				return nil
+			}
+			return errors.New("the host does not answer")
+		}
+		process.OnEvent = func(apply.Event) { synctest.Wait() } // for the transfers
+		if _, err := apply.Start(t.Context(), process.Ports(), q); err == nil || !hasFetched() {
+			t.Fatalf("the run has ended with %v, and has fetched data: %t", err, hasFetched())
+		}
+		if err := apply.GiveUp(t.Context(), s.w.Process().Ports(), q); err != nil || hasFetched() {
+			t.Errorf("giving up has ended with %v, and fetched data are left: %t", err, hasFetched())
+		}
+	})
+}
