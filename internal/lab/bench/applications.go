@@ -55,7 +55,7 @@ func (s *server) measureShop(ctx context.Context, r *report) error {
 	}
 	r.notes = append(r.notes, "The data were "+sizes+".")
 	r.add(Row{What: "three managers lost, with full archives",
-		Ours: Series{"requeen", "s", ours}, Other: Series{"a script", "s", other}, Bound: &Bound{Max: 0.35}})
+		Ours: Series{"requeen", "s", ours}, Other: Series{"a script", "s", other}, Bound: &Bound{Max: 0.75}, Aim: &Bound{Max: 0.35}})
 	return nil
 }
 

@@ -7,17 +7,21 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 )
 
 // stamped writes each line with the seconds since its own creation.
 type stamped struct {
+	mu      sync.Mutex // commands may run side by side
 	to      io.Writer
 	began   time.Time
 	midLine bool
 }
 
 func (s *stamped) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for line := range bytes.Lines(p) {
 		stamp := ""
 		if !s.midLine {

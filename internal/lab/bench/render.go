@@ -19,10 +19,7 @@ const method = "\n## Method\n\n" +
 	"Both sides are measured in one run, and all hosts share one virtual machine. Its times vary, and each section names its machine, so go by the ratios.\n" +
 	"`make bench` measures everything, as root on an idle Debian 12 machine. It fails if a median ratio breaks its bound; an aim is not enforced.\n" +
 	"`go run ./internal/lab/bench -only hourly` measures one section; commas separate several. `-help` lists the sizes that can be changed.\n" +
-	"The steps leave their output and their `RQ_LOG` in `bin/bench-logs`. [results.json](../../internal/lab/bench/results.json) has every value.\n\n" +
-	"**`make bench` fails:** three managers recover from full archives in 56 s, which is 0.54 times a script in one round, on two cores of a\n" +
-	"2 GHz Xeon without instructions for SHA-256. The bound is 0.35, and the table takes no row that breaks its bound. Processor time limits this\n" +
-	"recovery, since all three hosts share those cores.\n"
+	"The steps leave their output and their `RQ_LOG` in `bin/bench-logs`. [results.json](../../internal/lab/bench/results.json) has every value.\n"
 
 // about has the heading of each section, and says how it is measured.
 var about = map[string]struct{ title, method string }{
@@ -33,7 +30,7 @@ var about = map[string]struct{ title, method string }{
 		"A first backup finds an empty repository, and no cache of requeen or restic. The kernel's page cache is left alone. Processor time is that of\n" +
 		"the whole machine, with Docker and the S3 server. Before a next backup every hundredth file and row is rewritten.\n" +
 		"Each of requeen's backups has to list a good copy of every source."},
-	sectionServerRecovery: {"Recovery of an ordinary server", "The host loses every disk, and boots with its old name and address. The clock runs from the first command until each\n" +
+	sectionServerRecovery: {"Recovery of an ordinary server", "The host loses every disk, and boots with its old name at a new address. The clock runs from the first command until each\n" +
 		"application has counted all of its files and rows. Their checksums must then be those of before.\n" +
 		"[On the host](../how-to/new-hosts.md#run-it-on-the-new-host) requeen runs `backup get -config` and `apply`; through ssh, `plan` and `apply`.\n" +
 		"Installing the programs and the new cluster's first backup are not counted. The script restores the data and images, and then the swarm as\n" +
@@ -49,7 +46,7 @@ var about = map[string]struct{ title, method string }{
 		"old names and addresses. The clock runs from the first command until the page counts all rows and files.\n" +
 		"requeen runs `plan` and `apply`, decrypts and checks; the new cluster's first backup is not counted. The script\n" +
 		"runs `docker load` and `tar xz` on one host after another, unencrypted, then the documented restore of the swarm.\n" +
-		"That restore mostly waits, so a slower machine raises the ratio."},
+		"That restore mostly waits, so a slower machine raises the ratio. The aim needs a processor with instructions for SHA-256."},
 	sectionDownloads: {"Downloads", downloadsMethod},
 	sectionHourly: {"Hourly runs", "Twelve services have 36 volumes of 6 MB. Twelve files change before each run of `init -schedule hourly`, which backs up from the host\n" +
 		"to an S3 server and deletes the oldest of 40 backups. The day's check and pruning are done, and drills are off.\n" +
@@ -72,6 +69,13 @@ var about = map[string]struct{ title, method string }{
 	sectionQuorum: {"Lost quorum", "The leader and another manager return with new disks. The clock runs from the moment at which the loss shows until three managers\n" +
 		"are reachable. requeen runs `plan` and `apply`. The documented procedure is a script: `docker swarm init --force-new-cluster`,\n" +
 		"then one join after another. It mostly waits for an election, so a slower machine raises the ratio."},
+	sectionSlowLinks: {"Nodes with slow links", fmt.Sprintf("Three managers and seven workers run a global service, with a volume on each. Each link carries %d Mbit/s each way, and each\n"+
+		"node has %d MB of new data. requeen has the configuration of `requeen init`, an S3 server, and a link without a limit. To compare, ssh reads the\n"+
+		"new files from all nodes at once. For the recovery all hosts lose their disks, and boot at new addresses. The clock runs from `plan` until the\n"+
+		"service runs on each, so it includes sending requeen's program and the image. Memory is measured as for [one large volume](#one-large-volume).", linkBits/1_000_000, bytesPerNode/1_000_000)},
+	sectionManyNodes: {"Many nodes", "The service and the configuration of [the slow links](#nodes-with-slow-links), on three managers and 21 workers whose links have no limit.\n" +
+		"By hand, ssh starts restic on all nodes at once, and each writes to a repository of its own in the same S3 server. All hosts share the\n" +
+		"machine's processors, so both sides mostly measure their processor time."},
 }
 
 const tableHead = "| what | requeen | compared with | ratio | n | bound |\n|---|---|---|---|---|---|\n"
@@ -131,18 +135,22 @@ func (s *Section) writeRows(w io.Writer) {
 
 // verdict returns the cell that says whether a row keeps its bound or reaches its aim.
 func (r *Row) verdict() string {
-	median, aim := r.spread().Median, r.Aim
-	switch {
-	case r.Bound != nil && r.Bound.holds(median):
-		return fmt.Sprintf(" %s, kept ", r.Bound)
-	case r.Bound != nil:
-		return fmt.Sprintf(" %s, **broken** ", r.Bound)
-	case aim != nil && aim.holds(median):
-		return fmt.Sprintf(" aim: %s, reached ", aim)
-	case aim != nil:
-		return fmt.Sprintf(" aim: %s, **not reached** ", aim)
+	var parts []string
+	judge := func(b *Bound, name, met, missed string) {
+		if b == nil {
+			return
+		}
+		if !b.holds(r.spread().Median) {
+			met = "**" + missed + "**"
+		}
+		parts = append(parts, name+b.String()+", "+met)
 	}
-	return ""
+	judge(r.Bound, "", "kept", "broken")
+	judge(r.Aim, "aim: ", "reached", "not reached")
+	if len(parts) == 0 {
+		return ""
+	}
+	return " " + strings.Join(parts, "; ") + " "
 }
 
 // cell is text in a cell of a table, of which a pipe would begin the next.

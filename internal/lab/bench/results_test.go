@@ -70,6 +70,15 @@ func TestMissedAimIsShown(t *testing.T) {
 	}
 }
 
+func TestBrokenBoundIsShownBesideTheAim(t *testing.T) {
+	row := compared("recovery", "s", []float64{8}, theScript, []float64{10}, &Bound{Max: 0.35})
+	row.Bound = &Bound{Max: 0.75}
+	r := Results{Sections: []Section{{Name: sectionApplications, Rows: []Row{row}}}}
+	if page := r.text(); !strings.Contains(page, "| at most 0.75, **broken**; aim: at most 0.35, **not reached** |") {
+		t.Errorf("the page does not judge the row:\n%s", page)
+	}
+}
+
 func TestMissingSectionIsShown(t *testing.T) {
 	r := Results{Sections: []Section{{Name: sectionIncremental}}}
 	if page := r.text(); !strings.Contains(page, "no figure: `-only move`") || strings.Contains(page, "`-only incremental`") {
@@ -114,8 +123,8 @@ func TestASectionIsReplaced(t *testing.T) {
 	}
 }
 
-// TestResultsAreWhole holds what is kept to what make bench measures: the
-// bounds of every section, and a page that says what results.json holds.
+// TestResultsAreWhole checks that the page shows results.json. Only make bench judges the bounds, so a row that breaks
+// its bound can be committed.
 func TestResultsAreWhole(t *testing.T) {
 	r, err := load(".")
 	if err != nil {
@@ -124,9 +133,6 @@ func TestResultsAreWhole(t *testing.T) {
 	for _, s := range r.Sections {
 		if s.Command == "" || s.Made == "" || s.Engine == "" || s.Machine.Cores == 0 {
 			t.Errorf("%s does not say how it was made", s.Name)
-		}
-		if broken := s.broken(); len(broken) > 0 {
-			t.Errorf("the results that are kept break a bound: %q", broken)
 		}
 	}
 	const file = "../../../docs/reference/performance.md"

@@ -21,6 +21,8 @@ const (
 	sectionRollback       = "rollback"
 	sectionMove           = "move"
 	sectionQuorum         = "quorum"
+	sectionSlowLinks      = "slow-links"
+	sectionManyNodes      = "many-nodes"
 )
 
 // group is a lab, and the sections that share it and its data.
@@ -48,6 +50,8 @@ var groups = []group{
 	{lab.Options{Name: "bnfiles", Managers: 1}, []part{{sectionManyFiles, (*server).measureManyFiles}}},
 	{lab.Options{Name: "bnmove", Managers: 1}, []part{{sectionRollback, (*server).measureRollback}, {sectionMove, (*server).measureMove}}},
 	{lab.Options{Name: "bnlost", Managers: 3, Workers: 1, DrainManagers: true}, []part{{sectionQuorum, (*server).measureQuorum}}},
+	{lab.Options{Name: "bnslow", Managers: 3, Workers: 7}, []part{{sectionSlowLinks, (*server).measureSlowLinks}}},
+	{lab.Options{Name: "bnmany", Managers: 3, Workers: 21}, []part{{sectionManyNodes, (*server).measureManyNodes}}},
 }
 
 func sectionNames() (names []string) {

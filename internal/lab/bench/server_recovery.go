@@ -51,7 +51,7 @@ func (s *server) recoverBy(ctx context.Context, way string) error {
 // they then have the wanted checksums.
 func (s *server) recovery(ctx context.Context, way, want string) (float64, error) {
 	name := "recovery " + way
-	if err := s.replaceHosts(ctx); err != nil {
+	if err := s.moveToNewHosts(ctx, lab.ServerNode); err != nil {
 		return 0, err
 	}
 	if way == onTheHost {

@@ -100,8 +100,9 @@ func (s *swarm) configure(name string, edit func(string) string) (string, error)
 
 // ended is a command that has run.
 type ended struct {
-	took time.Duration
-	said string
+	took      time.Duration
+	processor time.Duration // its own, and that of the programs that it has started on this machine
+	said      string
 }
 
 // watch observes a process until stop is closed.
@@ -136,7 +137,7 @@ func (s *swarm) requeen(ctx context.Context, dir string, watch watch, args ...st
 		}
 	}()
 	err := cmd.Wait()
-	e := ended{took: time.Since(begin), said: said.String()}
+	e := ended{took: time.Since(begin), processor: cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), said: said.String()}
 	close(stop)
 	<-stopped
 	if err != nil {
