@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
@@ -162,9 +163,6 @@ func (r *runner) undo(ctx context.Context, locked bool) error {
 	if err := left.GiveUp(ctx, r.ports); err != nil {
 		return err
 	}
-	if err := r.restores.ForgetFetched(ctx); err != nil {
-		return err
-	}
 	return r.seenAgain(ctx, left)
 }
 
@@ -241,7 +239,29 @@ func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
 		}
 		ports.Sink.Event(Event{Type: Note, At: ports.Clock.Now().UTC(), Node: h.Name, Text: h.Name + ": " + text})
 	}
-	return nil
+	for _, h := range l.Hosts {
+		l.forgetFetched(ctx, ports, h)
+	}
+	return ctx.Err()
+}
+
+// forgetFetched removes the data that the recovery has fetched ahead onto a host, with the volumes that it has made for
+// them. Data that stay are in nobody's way.
+func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Host) {
+	for _, left := range h.DataRestores {
+		source, isOwn := strings.CutPrefix(left.ID, l.Recovery+".")
+		if hasMovedNothing := left.Phase == state.RestoreBegun || left.Phase == state.RestoreUnpacked; !isOwn || !hasMovedNothing || !left.WasEmpty {
+			continue
+		}
+		d := DataRestore{Shape: Shape{Cluster: l.Cluster, Node: h.Name, Token: l.Token, Host: h}, RestoreID: l.Recovery, Path: left.Place, Unmakes: true}
+		d.Kind, d.Name, _ = strings.Cut(source, ".")
+		call, cancel := context.WithTimeout(ctx, letGoTime)
+		_, err := ports.Recoverer.ForgetData(call, d)
+		if cancel(); err != nil {
+			ports.Sink.Event(Event{Type: Note, At: ports.Clock.Now().UTC(), Node: h.Name,
+				Text: fmt.Sprintf("%s: the data that were fetched beside %s stay there until the next recovery: %s", h.Name, left.Place, runerr.OneText(err))})
+		}
+	}
 }
 
 func (l LeftOnHosts) failed(h state.Host, err error) error {

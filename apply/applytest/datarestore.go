@@ -271,9 +271,11 @@ func (p *Place) forget(d ports.DataRestore) {
 // ForgetData removes what is unpacked beside a place.
 func (p *Process) ForgetData(_ context.Context, d ports.DataRestore) (replaced bool, err error) {
 	err = p.atHost("ForgetData", d.Shape, func(*host) error {
-		if place := p.w.Places[d.Node+" "+d.Kind+"."+d.Name]; place != nil {
-			if replaced = place.done(d); !replaced {
-				place.forget(d)
+		for key, place := range p.w.Places {
+			if source, isHere := strings.CutPrefix(key, d.Node+" "); isHere && (source == d.Kind+"."+d.Name || state.SourceKey(source) == d.Kind+"."+d.Name) {
+				if replaced = place.done(d); !replaced {
+					place.forget(d)
+				}
 			}
 		}
 		return nil

@@ -43,7 +43,10 @@ type DataRestore struct {
 	// Replacing is called once all is unpacked and the place is seen to be unused, right before
 	// anything in it is moved. Its error ends the restore with nothing moved.
 	Replacing func() error
-	// Unmakes has ForgetData also remove the volume, which the restore has made, if that is empty and unused.
+	// LatestToken, which may be nil, returns the run's token for a transfer that outlasts its step. The token rises when
+	// a recovery gets the lock of its new swarm.
+	LatestToken func() uint64
+	// Unmakes has ForgetData also remove the volume at Path, which the restore has made, if that is empty and unused.
 	Unmakes bool
 	// OnlyStage makes the RestoreData of a Stager end once the data lie beside their place.
 	OnlyStage bool

@@ -3,6 +3,7 @@ package effects
 import (
 	"context"
 	"errors"
+	"path"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
@@ -108,22 +109,31 @@ func (w *World) ForgetData(ctx context.Context, d ports.DataRestore) (replaced b
 		left, err := dumpRecord(h, d).Forget(ctx)
 		return left.Phase != "", err
 	}
+	if d.Unmakes && d.Kind == state.DataVolume && path.Base(d.Path) == "_data" {
+		if err := w.removeEmptyVolume(ctx, d); err != nil {
+			return false, err
+		}
+	}
 	err = w.inExistingPlace(ctx, h, d, func(place dataPlace) (err error) {
 		replaced, err = h.ForgetData(ctx, hostRestore(d, place))
 		return err
 	})
-	if err == nil && !replaced && d.Unmakes && d.Kind == state.DataVolume {
-		err = w.removeEmptyVolume(ctx, d)
-	}
 	return replaced, err
 }
 
-// removeEmptyVolume removes a volume that holds nothing. A later plan would take it for one that has its data.
+// removeEmptyVolume removes the volume at a restore's Path if that holds nothing. Without the host's record of the
+// restore, a later plan would take it for one that has its data.
 func (w *World) removeEmptyVolume(ctx context.Context, d ports.DataRestore) error {
-	if place, err := w.LookData(ctx, d); err != nil || place.Filled {
+	name := path.Base(path.Dir(d.Path))
+	v, err := w.volume(ctx, d.Node, name)
+	if err != nil || v.Looked == state.Absent || !v.Plain() {
 		return err
 	}
-	return w.guardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) error { return c.RemoveVolume(ctx, d.Volume) })
+	d.Volume, d.Path = name, ""
+	if place, err := w.LookData(ctx, d); err != nil || place.Filled || place.Replaced {
+		return err
+	}
+	return w.guardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) error { return c.RemoveVolume(ctx, name) })
 }
 
 // inExistingPlace is inPlace that makes no volume, and does not call use where there is none.
@@ -143,6 +153,6 @@ func (w *World) inExistingPlace(ctx context.Context, h *host.Host, d ports.DataR
 
 // hostRestore is the restore as its host knows it.
 func hostRestore(d ports.DataRestore, place dataPlace) host.DataRestore {
-	return host.DataRestore{ID: dataRestoreID(d), Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID,
+	return host.DataRestore{ID: dataRestoreID(d), Cluster: d.Cluster, Token: d.Token, LatestToken: d.LatestToken, MachineID: d.Host.MachineID,
 		Place: place.path, Mounted: place.mounted, Fill: !d.Replace}
 }

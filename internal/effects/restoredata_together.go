@@ -20,7 +20,7 @@ var _ ports.TogetherRestorer = (*World)(nil)
 const volumesAtOnce = 4
 
 func guardOf(d ports.DataRestore) host.Guard {
-	return host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}
+	return hostRestore(d, dataPlace{}).Guard()
 }
 
 // UnpackTogether lays the data of one node's empty places beside them. All are of one repository.

@@ -21,6 +21,8 @@ type Options struct {
 	// PackZstd compresses programs for hosts that have zstd; nil: gzip does.
 	PackZstd func(io.Writer, io.Reader) error
 
+	isOwn bool // of a helper
+
 	// These take the places of the ssh client, of /var/lib/requeen and of /run/requeen.
 	testOnlySSH, testOnlyDir, testOnlyRun string
 }
@@ -51,7 +53,7 @@ type Host struct {
 
 // NewPool checks the targets. It contacts nobody.
 func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
-	connections, err := ssh.NewPool(targets, ssh.Options{SSHConfig: o.SSHConfig, Program: o.testOnlySSH, Describe: scripts.Describe})
+	connections, err := ssh.NewPool(targets, ssh.Options{SSHConfig: o.SSHConfig, Program: o.testOnlySSH, Describe: scripts.Describe, IsLocalOnly: o.isOwn})
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (h *Host) BackUpStream(ctx context.Context, s ResticStream, link ResticLink
 
 // NewOwnPool returns the pool of a helper: only the host on which it runs, whose engine listens on socket.
 func NewOwnPool(node, socket string) (*Pool, error) {
-	p, err := NewPool([]ssh.Target{{Name: node, Local: true}}, Options{})
+	p, err := NewPool([]ssh.Target{{Name: node, Local: true}}, Options{isOwn: true})
 	if err == nil {
 		p.hosts[node].socket.Store(&engineSocket{path: socket})
 	}

@@ -60,6 +60,17 @@ type DataRestore struct {
 	IsIncomplete bool
 
 	helper, leftOut string // set by withExclusions; the helper also by unpackData
+
+	// LatestToken, which may be nil, returns the run's token where that may have risen above Token.
+	LatestToken func() uint64
+}
+
+// Guard returns the restore's guard, with the run's latest token.
+func (r DataRestore) Guard() Guard {
+	if r.LatestToken != nil {
+		r.Token = max(r.Token, r.LatestToken())
+	}
+	return Guard{Cluster: r.Cluster, Token: r.Token, MachineID: r.MachineID}
 }
 
 // MountedVolume is a volume that a container holds mounted.
@@ -332,7 +343,7 @@ func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader
 
 // restoreCommand returns one of the commands of restore_data.sh.
 func (h *Host) restoreCommand(r DataRestore, act string, more ...string) ssh.Command {
-	args := []string{digit(r.File), r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), r.helper, r.leftOut, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, r.Place, act}
+	args := []string{digit(r.File), r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), r.helper, r.leftOut, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Guard().Token, 10), r.MachineID, r.Place, act}
 	return ssh.Command{Script: scripts.RestoreData, Args: append(args, more...), Root: true}
 }
 

@@ -109,7 +109,7 @@ func placeIDs(places []fill.Place) []string {
 
 // fill runs one stage, under the guards of a restore.
 func (h *Host) fill(ctx context.Context, r DataRestore, q fill.Request) ([]fill.Place, error) {
-	return askFill[fill.Place](ctx, h, Guard{Cluster: r.Cluster, Token: r.Token, MachineID: r.MachineID}, q)
+	return askFill[fill.Place](ctx, h, r.Guard(), q)
 }
 
 func askFill[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q fill.Request) (passed []T, err error) {

@@ -193,7 +193,7 @@ func (s *Session) giveUpOnHosts(ctx context.Context, left []cluster.LeftRecovery
 		if !slices.ContainsFunc(now, func(o cluster.LeftRecovery) bool { return o.ID == l.ID && o.Ends() }) {
 			return &apply.NotGivenUpError{Reason: "The recovery " + l.ID + " has changed in the meantime"}
 		}
-		on := apply.LeftOnHosts{Cluster: s.cfg.Cluster.Name, Recovery: l.ID, Hosts: HostsNamed(st, l.Nodes), Token: token}
+		on := apply.LeftOnHosts{Cluster: s.cfg.Cluster.Name, Recovery: l.ID, Hosts: st.Hosts, Token: token}
 		if err := on.GiveUp(ctx, s.ports(&plan.Plan{})); err != nil {
 			return err
 		}

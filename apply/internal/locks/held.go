@@ -34,8 +34,12 @@ func (r *Set) HighestLock() uint64 {
 	if r.highest == 0 {
 		return r.highestToken()
 	}
+	r.latest.Store(r.highest)
 	return r.highest
 }
+
+// LatestToken returns the last number of an own lock that HighestLock has returned. Any goroutine may call it.
+func (r *Set) LatestToken() uint64 { return r.latest.Load() }
 
 // counting are the locks without which the run does nothing. A step on a repository needs
 // that one's, and no other step needs that of one which only gets copies: the cluster's

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
@@ -326,6 +327,8 @@ type Set struct {
 	onlyClusterCounts bool                        // the run is at its end, and only brings things back
 	sleptBefore       time.Duration               // how long the machine had slept at the last check, see Awake
 	CheckHolds        func(context.Context) error // whether a recovery still holds the managers that it has stopped
+
+	latest atomic.Uint64 // of LatestToken
 }
 
 // coversCluster reports whether the cluster's lock is held, or is taken once a manager answers.

@@ -28,6 +28,10 @@ func guardForce(ctx context.Context, t *task) error {
 		return t.Locks.StillHolds(ctx)
 	}
 	heard := t.room.Recoverer.Answering(ctx, ops)
+	isSilent := func(h ports.Hearing) bool { return h.Err != nil }
+	if t.room.whoAnswers(heard) == "" && slices.ContainsFunc(heard, isSilent) && t.room.Restores.FreeLinks() { // data may have delayed its report
+		heard = t.room.Recoverer.Answering(ctx, ops)
+	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -39,7 +43,7 @@ func guardForce(ctx context.Context, t *task) error {
 		return runerr.OfStep(t.Step, diag.HostUnreachable, "requeen could not check if an old manager is still running",
 			words.Capital(err.Error())+". No new cluster was created.", "Fix what the message names, then run requeen apply again.", err)
 	}
-	unable := lists.Filter(heard[1:], func(h ports.Hearing) bool { return h.Err != nil })
+	unable := lists.Filter(heard[1:], isSilent)
 	deaf := lists.Map(unable, func(h ports.Hearing) string { return fmt.Sprintf("%s (%v)", h.Node, h.Err) })
 	if len(deaf) > 0 {
 		t.Note(t.Step, "no lost manager answers the nodes that could look; these could not: %s", words.Few(deaf, 3))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/apply/restoring"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
@@ -66,8 +67,29 @@ func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
 	}
 	r.unpackOn(ctx, r.Plan.Recovery.ID, steps, func(ofNode []plan.Step) bool {
 		node := ofNode[0].Node
-		return (!awaitsManager || r.joinsAsWorker(node)) && r.wasNew(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayServeOthers)
+		return (!awaitsManager || r.joinsAsWorker(node)) && r.wasNew(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayServeOthers) &&
+			(node != r.Plan.Recovery.Node || r.leavesRoomForSwarm(ofNode))
 	})
+	r.unpacking.isEarly = true
+}
+
+// leavesRoomForSwarm reports whether the data of a node's steps fit beside the swarm that is to start there.
+func (r *Room) leavesRoomForSwarm(ofNode []plan.Step) bool {
+	free, isKnown := r.Host(ofNode[0].Node).SwarmDir.RootRoom()
+	for _, s := range ofNode {
+		free -= s.DataRestore.Bytes
+	}
+	return !isKnown || free >= 3*cluster.ExtraRoom
+}
+
+// FreeLinks ends the transfers that run ahead, and reports whether there may have been any. The next step begins them again.
+func (r *Room) FreeLinks() bool {
+	hasBegun := r.unpacking != nil && len(r.unpacking.waves) > 0
+	if hasBegun {
+		r.StopTransfers()
+		r.unpacking = nil
+	}
+	return hasBegun
 }
 
 func (r *Room) joinsAsWorker(node string) bool {
@@ -85,23 +107,4 @@ func (r *Room) wasNew(s plan.Step) bool {
 // mayServeOthers reports whether a step's place is not known to be empty, or is on a share that the old swarm may still use.
 func (r *Room) mayServeOthers(s plan.Step) bool {
 	return !s.DataRestore.Gone || r.heldSource(s.DataRestore.Backup, Source(s)).Shared
-}
-
-// ForgetFetched removes what a recovery that is given up has fetched, and the empty volumes that it has made for that.
-func (r *Room) ForgetFetched(ctx context.Context) error {
-	for _, s := range volumeSteps(r.Plan.Steps) {
-		h := r.Host(s.Node)
-		if was := h.Restore(s.DataRestore.ID, Source(s)); was == nil || was.Phase == state.RestoreDone {
-			continue
-		}
-		t := r.task(s)
-		d := t.dataRestore()
-		d.Unmakes = s.DataRestore.Gone
-		call, cancel := t.Within(ctx)
-		_, err := r.Recoverer.ForgetData(call, d)
-		if cancel(); err != nil {
-			return t.Acted(ctx, "Removing the fetched copy of "+Source(s), err)
-		}
-	}
-	return nil
 }

@@ -37,6 +37,7 @@ type unpacking struct {
 	waves        map[int]*wave   // by step
 	nodes        map[string]bool // on which it has begun
 	turns        chan struct{}   // has an element for each wave that is under way
+	isEarly      bool            // FetchAhead has begun it, and no step has come to it yet
 	bytes, moves atomic.Int64
 	cancels      []context.CancelFunc
 	transferred  sync.WaitGroup
@@ -52,6 +53,10 @@ type wave struct {
 
 // unpackAhead begins to unpack the data that the step's restore has still to bring, unless they replace others.
 func (t *task) unpackAhead(ctx context.Context) {
+	if u := t.room.unpacking; u != nil && u.isEarly {
+		u.isEarly = false
+		u.forgetFailedNodes()
+	}
 	t.room.unpackOn(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:], func([]plan.Step) bool { return true })
 }
 
@@ -69,9 +74,11 @@ func (r *Room) unpackOn(ctx context.Context, id string, steps []plan.Step, isRea
 			continue
 		}
 		waves := lists.Map(ofNode, func(steps []plan.Step) *wave {
-			w := &wave{steps: steps, done: make(chan struct{}), requests: lists.Map(steps, func(s plan.Step) ports.DataRestore { return r.task(s).dataRestore() })}
+			w := &wave{steps: steps, done: make(chan struct{})}
 			for _, s := range steps {
-				u.waves[s.ID] = w
+				d := r.task(s).dataRestore()
+				d.LatestToken = r.Locks.LatestToken
+				u.waves[s.ID], w.requests = w, append(w.requests, d)
 			}
 			return w
 		})
@@ -84,6 +91,22 @@ func (r *Room) unpackOn(ctx context.Context, id string, steps []plan.Step, isRea
 				<-u.turns
 			}
 		})
+	}
+}
+
+// forgetFailedNodes lets the nodes begin again whose waves have all ended with nothing unpacked. Else their steps
+// would fetch one source after the other.
+func (u *unpacking) forgetFailedNodes() {
+	clear(u.nodes)
+	for _, w := range u.waves {
+		select {
+		case <-w.done:
+			if !slices.ContainsFunc(w.unpacked, func(u ports.Unpacked) bool { return u.Place != "" }) {
+				continue
+			}
+		default:
+		}
+		u.nodes[w.steps[0].Node] = true
 	}
 }
 

@@ -16,6 +16,7 @@ type Options struct {
 	SSHConfig      string        // ssh -F; empty: ssh's own
 	ConnectTimeout time.Duration // 0: 5 s
 	Program        string        // the ssh client; empty: "ssh"
+	IsLocalOnly    bool          // no target is reached by ssh, so the pool needs no directory in /tmp, which may be full
 	// Describe names a command in the log of the run.
 	Describe func(script string, args []string) string
 }
@@ -51,6 +52,9 @@ func NewPool(targets []Target, o Options) (*Pool, error) {
 			return nil, fmt.Errorf("host: two targets are named %q", t.Name)
 		}
 		p.hosts[t.Name] = newHost(p, t, i)
+	}
+	if o.IsLocalOnly {
+		return p, nil
 	}
 	return p, p.privateDir()
 }
@@ -114,7 +118,9 @@ func (p *Pool) Close() error {
 			wg.Go(func() { _ = h.Close() })
 		}
 		wg.Wait()
-		p.closeErr = errors.Join(os.RemoveAll(p.dir), p.lock.Close())
+		if p.lock != nil {
+			p.closeErr = errors.Join(os.RemoveAll(p.dir), p.lock.Close())
+		}
 	})
 	return p.closeErr
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/requeen/requeen/internal/helper/changes"
 )
 
@@ -26,7 +28,13 @@ const (
 
 var sendingSpooled = make(chan struct{}, spooledAtOnce)
 
-func hasSpoolRoom() bool { return changes.Free(scratchPlace()) >= spoolRoom }
+// hasSpoolRoom reports whether packs can wait on a disk. A tmpfs is memory.
+func hasSpoolRoom() bool {
+	const tmpfs = 0x01021994
+	var disk unix.Statfs_t
+	dir := scratchPlace()
+	return unix.Access(dir, unix.W_OK) == nil && unix.Statfs(dir, &disk) == nil && disk.Type != tmpfs && changes.Free(dir) >= spoolRoom
+}
 
 // MemoryPerHost returns the bytes that each of many hosts takes on this machine while it is served.
 func MemoryPerHost() int64 {

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/runtest"
@@ -104,4 +105,35 @@ func TestGivingARecoveryUpRemovesTheFetchedData(t *testing.T) {
 			t.Errorf("giving up has ended with %v, and fetched data are left: %t", err, hasFetched())
 		}
 	})
+}
+
+// lateWorker is a worker whose first report comes too late, and which alone hears an old manager.
+type lateWorker struct {
+	*applytest.Process
+	probes int
+}
+
+func (l *lateWorker) Answering(_ context.Context, ops []ports.Operation) []ports.Hearing {
+	l.probes++
+	return lists.Map(ops, func(op ports.Operation) ports.Hearing {
+		switch {
+		case op.Node != "w1":
+			return ports.Hearing{Node: op.Node}
+		case l.probes == 1:
+			return ports.Hearing{Node: op.Node, Err: context.DeadlineExceeded}
+		}
+		return ports.Hearing{Node: op.Node, Answers: op.Unfenced}
+	})
+}
+
+func TestAProbeThatFetchingDelaysIsRepeated(t *testing.T) {
+	s, p := lostWithData(t)
+	p.Recovery.Unfenced = []plan.Unfenced{{Address: "10.9.9.9:2377"}}
+	worker := &lateWorker{Process: s.w.Process()}
+	through := worker.Ports()
+	through.Recoverer = worker
+	_, err := apply.Start(t.Context(), through, runtest.Approved(p, t.TempDir()))
+	if run, is := errors.AsType[*apply.RunError](err); !is || run.Diag.Code != diag.ManagerAnswers || p.Steps[run.Step-1].Kind != plan.Hold {
+		t.Errorf("the run does not end before its hold: %v", err)
+	}
 }
