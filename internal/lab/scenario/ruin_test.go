@@ -23,7 +23,7 @@ func TestRuinedData(t *testing.T) {
 	s.on("m1", s.in("redis", `/ask eval "for i = 1, 20000 do redis.call('set', i, i) end" 0`))
 	s.night(0, 1)
 	s.sql("truncate sessions; alter table clients rename to customers")
-	s.night(0, 1)
+	s.night(0, 1, "has lost a table with 3000 rows in PostgreSQL of data_postgres, unless that was renamed")
 
 	s.purgesAndTruncates()
 	s.losesRows()
