@@ -18,12 +18,12 @@ import (
 //   - RQ_TESTONLY_KILL_AFTER_JOURNAL_WRITE=N makes the process kill itself with
 //     SIGKILL right after its Nth journal write is on the disk;
 //   - RQ_TESTONLY_PAUSE_AFTER_JOURNAL_WRITE=N:FILE makes it write FILE there, and
-//     go on once somebody has removed it.
+//     go on once somebody has removed it. With "step N" for N it does so after the first write of that step, its intent.
 func init() {
 	killAt, _ := strconv.Atoi(os.Getenv("RQ_TESTONLY_KILL_AFTER_JOURNAL_WRITE"))
 	at, file, _ := strings.Cut(os.Getenv("RQ_TESTONLY_PAUSE_AFTER_JOURNAL_WRITE"), ":")
 	pauseAt, _ := strconv.Atoi(at)
-	if killAt == 0 && pauseAt == 0 {
+	if killAt == 0 && at == "" {
 		return
 	}
 	sync, writes := Sync, 0
@@ -31,7 +31,13 @@ func init() {
 		if err := sync(f); err != nil || filepath.Base(f.Name()) != "journal" {
 			return err
 		}
-		switch writes++; writes {
+		writes++
+		if step, isStep := strings.CutPrefix(at, "step "); isStep && pauseAt == 0 {
+			if text, _ := os.ReadFile(f.Name()); strings.Contains(string(text), `"step":`+step+",") {
+				pauseAt = writes
+			}
+		}
+		switch writes {
 		case killAt:
 			fmt.Fprintf(os.Stderr, "testonly: killed after journal write %d\n", writes)
 			_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)

@@ -4,7 +4,6 @@ package scenario
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -35,17 +34,16 @@ var theCuts = []aCut{
 	{"from everybody", []string{lab.CutAll}, 100 * time.Millisecond},
 }
 
-// drawnIntent returns the journal write that announces a step on a host. The kind of step is drawn first, so that
-// a rare kind has the same chance.
-func drawnIntent(name string, p recoveryPlan) int {
-	writes := map[string][]int{}
+// drawnStep returns the index of a step on a host. Its kind is drawn first, so that a rare kind has the same chance.
+func drawnStep(name string, p recoveryPlan) int {
+	steps := map[string][]int{}
 	for i, step := range p.Steps {
 		if step.Node != "" && step.Kind != "verify" {
-			writes[step.Kind] = append(writes[step.Kind], 2*(i+1)) // begin, and then intent and outcome of each step
+			steps[step.Kind] = append(steps[step.Kind], i)
 		}
 	}
-	kind := drawFrom(name+": kind", slices.Sorted(maps.Keys(writes))...)
-	return drawFrom(name+": host", writes[kind]...)
+	kind := drawFrom(name+": kind", slices.Sorted(maps.Keys(steps))...)
+	return drawFrom(name+": host", steps[kind]...)
 }
 
 // intent is a journal's word that a step is about to act on a host.
@@ -74,7 +72,7 @@ const slowSync = `mkdir -p /usr/local/sbin
 func (s *swarm) recoveryCutOff(c aCut, lost []string) {
 	before := s.lostAfterBackup(lost)
 	p := s.plans(rungOf(lost), "")
-	node, r := s.appliesCutOff(drawnIntent(c.name, p), c, p)
+	node, r := s.appliesCutOff(drawnStep(c.name, p), c, p)
 	s.t.Logf("apply, cut from %s: exit %d\n%s", node, r.status, r.both())
 	must(s.t, s.lab.Heal(s.ctx, node))
 	switch {
@@ -88,13 +86,13 @@ func (s *swarm) recoveryCutOff(c aCut, lost []string) {
 	s.nextPlanBacksUp()
 }
 
-// appliesCutOff applies, cuts the host of the step whose intent is a journal
-// write, and returns when apply has ended. A cut that apply waits out, in the
+// appliesCutOff applies, cuts the host of the plan's step with that index once its intent is
+// written, and returns when apply has ended. A cut that apply waits out, in the
 // hope that the host comes back, is healed after half a minute.
-func (s *swarm) appliesCutOff(write int, c aCut, p recoveryPlan) (string, result) {
+func (s *swarm) appliesCutOff(index int, c aCut, p recoveryPlan) (string, result) {
 	s.t.Helper()
 	file := filepath.Join(s.dir, "paused")
-	cmd := s.command([]string{fmt.Sprintf("%s=%d:%s", pauseVariable, write, file)}, "apply", "-digest", p.Digest, "recovery.plan")
+	cmd := s.command([]string{fmt.Sprintf("%s=step %d:%s", pauseVariable, index+1, file)}, "apply", "-digest", p.Digest, "recovery.plan")
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	must(s.t, cmd.Start())
@@ -102,18 +100,16 @@ func (s *swarm) appliesCutOff(write int, c aCut, p recoveryPlan) (string, result
 	go func() { ended <- cmd.Wait() }()
 	s.eventually(5*time.Minute, "apply to come to the step", func() (bool, error) {
 		if len(ended) > 0 {
-			return false, fmt.Errorf("apply ended before its write %d:\n%s%s", write, out.String(), errOut.String())
+			return false, fmt.Errorf("apply ended before its step %d:\n%s%s", index+1, out.String(), errOut.String())
 		}
 		_, err := os.Stat(file)
 		return err == nil, nil
 	})
-	lines := bytes.Split(s.longestJournal(), []byte("\n"))
-	var step intent
-	must(s.t, json.Unmarshal(lines[write-1], &step))
-	s.t.Logf("write %d is %s", write, step)
-	if step.Type != "intent" || step.Node == "" {
-		s.t.Fatal("it announces no step on a host")
+	step := p.Steps[index]
+	if last := s.lastWrite(); last != (intent{"intent", step.Kind, step.Node}) {
+		s.t.Fatalf("apply is to pause before %s of %s, and its last write is %s", step.Kind, step.Node, last)
 	}
+	s.t.Logf("%s is disconnected in its step %s", step.Node, step.Kind)
 	if c.delay == 0 {
 		must(s.t, s.lab.Cut(s.ctx, step.Node, c.from...))
 		must(s.t, os.Remove(file))

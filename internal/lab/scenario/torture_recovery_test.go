@@ -107,7 +107,7 @@ func TestInterruptedRecoveries(t *testing.T) {
 	r := newStories(t, lab.Options{Name: "i28", Suite: on28, Managers: 3, Workers: 1})
 	for i, name := range []string{"killed, and continued from the journal", "killed, and continued by a new plan"} {
 		r.tell(name, func(s *swarm) {
-			// A journal has a write at its begin and its end, and two for each step.
+			// A journal has a write at its begin and its end, and at least two for each step.
 			write := func(p recoveryPlan) int { return 1 + draw(name, 2+2*len(p.Steps)) }
 			s.recoveryKilledAfter(write, i == 0, drawnLoss(i+1))
 		})
