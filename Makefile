@@ -10,7 +10,8 @@ TAGS    := grpcnotrace
 # which keeps the program under its bound.
 GCFLAGS := $(patsubst %,-gcflags=%/...=-l,github.com go.etcd.io google.golang.org go.opentelemetry.io go.uber.org gocloud.dev gopkg.in \
     cloud.google.com golang.org/x/net golang.org/x/oauth2 golang.org/x/text k8s.io \
-    debug text log mime database net/http encoding/gob encoding/xml encoding/asn1 crypto/x509 runtime/pprof) \
+    debug text log mime database net/http encoding/gob encoding/xml encoding/asn1 crypto/x509 runtime/pprof \
+    golang.org/x/crypto/ssh golang.org/x/crypto/pkcs12 golang.org/x/crypto/ocsp golang.org/x/term net/mail net/smtp compress/bzip2 encoding/csv) \
   $(patsubst %,-gcflags=github.com/%/...=,klauspost mikelolasagasti pkg/sftp \
     $(addprefix requeen/requeen/internal/,helper repository/restic repository/archive))
 BIN     := bin/requeen
