@@ -87,10 +87,13 @@ const (
 const hasDigest = `has_digest() { [ "$(openssl dgst -sha256 -r <"$1" 2>/dev/null)" = "$2 *stdin" ] || [ "$(sha256sum <"$1")" = "$2  -" ]; }
 `
 
+// helperLook succeeds if the binary is there. It reads the file once a day, and after any change of it.
 const helperLook = hasDigest + `dir=$1 sum=$2 name=$3
 f=$dir/$name-$(printf %.12s "$sum")
+mark() { echo "$sum $(date +%F) $(stat -c '%i %s %z' "$f")"; }
+[ -x "$f" ] && read -r checked 2>/dev/null <"$dir/.checked-$name" && [ "$checked" = "$(mark)" ] && exit
 [ -x "$f" ] && has_digest "$f" "$sum" || { command -v zstd; exit 114; }
-touch "$f"`
+touch "$f" && { mark 2>/dev/null >"$dir/.checked-$name" || :; }`
 
 // helperPut installs a binary from standard input, and removes those of other
 // versions that no run or schedule names and nobody has asked for in a week.
@@ -142,11 +145,11 @@ func (h *Host) presentHelper(ctx context.Context) string {
 }
 
 func (h *Host) ensureHelper(ctx context.Context) (string, error) {
-	uname, err := h.Output(ctx, ssh.Command{Script: "uname -sm"})
+	said, err := h.programFacts(ctx, ssh.Command{Script: `printf '\nuname='; uname -sm`})
 	if err != nil {
 		return "", err
 	}
-	f, lack := h.pool.helpers.find(goSystem(words.LastLine(uname))) // after what a login shell may have printed
+	f, lack := h.pool.helpers.find(goSystem(said["uname"]))
 	if lack != nil {
 		lack.Node = h.Target().Name
 		return "", lack

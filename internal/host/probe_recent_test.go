@@ -4,6 +4,7 @@ package host
 
 import (
 	"context"
+	"strings"
 	"testing"
 )
 
@@ -22,6 +23,12 @@ func TestRecentProbeIsReusedOnlyWhereAllowed(t *testing.T) {
 	expect(recent, "second", "first")
 	expect(t.Context(), "not allowed", "not allowed")
 	last := f.host.lastProbe.Load()
+	last.ended = last.ended.Add(-recentProbeAge)
+	last.text = strings.ReplaceAll(last.text, "has_raft=1\n", "")
+	expect(WithWorkerProbes(t.Context()), "a worker's", "not allowed")
+	last.text = strings.Replace(last.text, "\nend=", "\nhas_raft=1\nend=", 1)
+	expect(WithWorkerProbes(t.Context()), "a manager's", "a manager's")
+	last = f.host.lastProbe.Load()
 	last.ended = last.ended.Add(-recentProbeAge)
 	expect(recent, "too old", "too old")
 	if err := f.host.RemoveRun(recent, f.run.ID, 1); err != nil {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
@@ -65,14 +64,9 @@ func (h *Host) Restic(ctx context.Context) (string, error) {
 }
 
 func (h *Host) ensureRestic(ctx context.Context) (string, error) {
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.FindRestic, Root: true})
+	said, err := h.programFacts(ctx, ssh.Command{Script: scripts.FindRestic, Root: true})
 	if err != nil {
 		return "", err
-	}
-	said := map[string]string{}
-	for line := range strings.Lines(out) {
-		key, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
-		said[key] = value
 	}
 	seen := state.Host{Name: h.Target().Name, System: goSystem(said["uname"]), Restic: state.ParseRestic(said["restic"])}
 	if seen.Restic.IsUsable() {

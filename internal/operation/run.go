@@ -60,7 +60,7 @@ func WithProbesFor(ctx context.Context, p *plan.Plan) context.Context {
 	if slices.ContainsFunc(p.Steps, changesHost) {
 		return ctx
 	}
-	return host.WithRecentProbes(ctx)
+	return host.WithWorkerProbes(ctx)
 }
 
 func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) (apply.Result, error) {
