@@ -93,11 +93,12 @@ $(NO_LAB): export PATH := $(PATH):$(TOOLS)/bin
 tools:
 	@internal/testing/tools.sh '$(TOOLS)' restic sqlite3
 
+apt_install = { apt-get update -q; DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends $(1); }
+
 # The hosts of a lab see this machine's /usr/bin, so for them the programs are installed.
 lab-tools:
 	@[ "$$(id -u)" = 0 ] || { echo "A lab needs root. The tests that need none: make test"; exit 1; }
-	@{ command -v restic && command -v sqlite3; } >/dev/null || \
-	  { apt-get update -q; DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends restic sqlite3; }
+	@{ command -v restic && command -v sqlite3; } >/dev/null || $(call apt_install,restic sqlite3)
 
 # The pattern for the tests in some files.
 tests_in = ^($(shell grep -Eho '^func (Test|Fuzz|Example)\w*' $(1) | cut -c6- | paste -sd'|'))$$
@@ -186,7 +187,7 @@ torture-programs: qemu
 	$(GO) build -tags lab -ldflags '-s -w' -o $(PROGRAMS)/requeen ./cmd/requeen
 	$(GO) test -vet=off -c -tags $(ALL_TAGS) -ldflags '-s -w' -o $(PROGRAMS)/scenario.test ./internal/lab/scenario
 qemu:
-	@command -v qemu-aarch64-static >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends qemu-user-static
+	@command -v qemu-aarch64-static >/dev/null || $(call apt_install,qemu-user-static)
 
 # These have deadlines and start thousands of processes, so they do not run beside the labs.
 torture-alone: torture-quick torture-scripts torture-browser
@@ -223,9 +224,9 @@ BROWSER_TEST = $(TEST) -tags torture -run 'TestPageInChromium' ./internal/backup
 browser-test: go-version tools chromium
 	$(BROWSER_TEST)
 chromium:
-	@command -v chromedriver >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends chromium chromium-driver
+	@command -v chromedriver >/dev/null || $(call apt_install,chromium chromium-driver)
 
-# What requeen costs, next to what one does without it; about half an
+# What requeen costs, next to what one does without it; about an
 # hour on a machine with nothing else to do. Results: docs/reference/performance.md
 bench: build
 	$(GO) run ./internal/lab/bench -program $(BIN)

@@ -239,8 +239,10 @@ func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
 		}
 		ports.Sink.Event(Event{Type: Note, At: ports.Clock.Now().UTC(), Node: h.Name, Text: h.Name + ": " + text})
 	}
-	for _, h := range l.Hosts {
-		l.forgetFetched(ctx, ports, h)
+	if hasReplacedNothing := len(on) > 0; hasReplacedNothing { // so whatever it has restored was fetched ahead
+		for _, h := range l.Hosts {
+			l.forgetFetched(ctx, ports, h)
+		}
 	}
 	return ctx.Err()
 }

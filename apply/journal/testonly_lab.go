@@ -18,7 +18,7 @@ import (
 //   - RQ_TESTONLY_KILL_AFTER_JOURNAL_WRITE=N makes the process kill itself with
 //     SIGKILL right after its Nth journal write is on the disk;
 //   - RQ_TESTONLY_PAUSE_AFTER_JOURNAL_WRITE=N:FILE makes it write FILE there, and
-//     go on once somebody has removed it. With "step N" for N it does so after the first write of that step, its intent.
+//     go on once somebody has removed it. With "step=N" for N it does so after the first write of that step, its intent.
 func init() {
 	killAt, _ := strconv.Atoi(os.Getenv("RQ_TESTONLY_KILL_AFTER_JOURNAL_WRITE"))
 	at, file, _ := strings.Cut(os.Getenv("RQ_TESTONLY_PAUSE_AFTER_JOURNAL_WRITE"), ":")
@@ -32,7 +32,7 @@ func init() {
 			return err
 		}
 		writes++
-		if step, isStep := strings.CutPrefix(at, "step "); isStep && pauseAt == 0 {
+		if step, isStep := strings.CutPrefix(at, "step="); isStep && pauseAt == 0 {
 			if text, _ := os.ReadFile(f.Name()); strings.Contains(string(text), `"step":`+step+",") {
 				pauseAt = writes
 			}

@@ -43,7 +43,7 @@ func (r resticHost) directStream(ctx context.Context, script string) (restic.Add
 	write(r.t, r.path("helper"), "#!/bin/sh\n"+script, 0o700)
 	s := ResticStream{MachineID: "machine1", Helper: r.path("helper"), Order: []byte("the order"), File: restic.StreamName}
 	return r.repo.Direct(ctx, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		return r.host.BackUpStream(ctx, s, ResticLink{password, conn})
+		return r.host.BackUpStream(ctx, s, ResticLink{Password: password, Conn: conn})
 	})
 }
 

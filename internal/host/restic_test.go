@@ -50,7 +50,7 @@ func (r resticHost) backUp(source DataSource, parent string) (added restic.Added
 		r.t.Fatal(err)
 	}
 	added, err = r.repo.Serve(r.t.Context(), restic.Access{MayAdd: true, Snapshots: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
-		isIncomplete, err = r.host.BackUp(ctx, ResticBackup{From: dir, MachineID: "machine1", Parent: parent, Lines: report.Line}, ResticLink{password, conn})
+		isIncomplete, err = r.host.BackUp(ctx, ResticBackup{From: dir, MachineID: "machine1", Parent: parent, Lines: report.Line}, ResticLink{Password: password, Conn: conn})
 		return err
 	})
 	return added, report, isIncomplete, err
@@ -68,7 +68,7 @@ func (r resticHost) mustBackUp(source DataSource, parent string) (restic.Added, 
 func (r resticHost) restoreSnapshot(id string) error {
 	r.r.Snapshot = &ResticSnapshot{ID: id, Folder: testFolder, Serve: func(ctx context.Context, run func(context.Context, ResticLink) error) error {
 		_, err := r.repo.Serve(ctx, restic.Access{Snapshots: []string{id}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-			return run(ctx, ResticLink{password, conn})
+			return run(ctx, ResticLink{Password: password, Conn: conn})
 		})
 		return err
 	}}

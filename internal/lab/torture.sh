@@ -29,6 +29,12 @@ fi
 trap 'exit 130' INT
 parts torture-programs || exit
 export RQ_TORTURE_BUILT=1
+# The labs of an interrupted run are still up. Each scenario notes its lab in this directory.
+noted=${report%.*}/labs
+mkdir -p "$noted" || exit
+for lab in "$noted"/*; do
+	[ ! -e "$lab" ] || { "${report%.*}/requeen" lab down -name "${lab##*/}" && rm "$lab"; } || exit
+done
 status=0
 parts torture-alone || status=1
 (
@@ -44,5 +50,6 @@ awk -v title="$title" -v minutes=$((SECONDS / 60)) '
 		for (part in last) if (last[part] == "ok") passed++; else { failed++; print "FAIL " part }
 		printf "%s: %d parts passed and %d failed. This run took %d minutes.\n", title, passed, failed, minutes
 	}' "$report"
+[ "$status" = 0 ] || echo "# make torture has failed: see above, also for parts that could not begin" | tee -a "$report"
 echo "# the run ended after $SECONDS s" >>"$report"
 exit "$status"

@@ -163,4 +163,4 @@ func (d Database) Flaw(source string) (has, remedy string) {
 }
 
 // LoneSQLiteRemedy moves the log of a SQLite file that is mounted alone out of its container.
-const LoneSQLiteRemedy = "Stop the container with docker stop; if it is a task, first pause its node with docker node update --availability pause, so that no new one starts. If it still has the -wal file, copy that beside the database with docker cp -a. Then mount their directory instead, and make the node active again"
+const LoneSQLiteRemedy = "Stop the container with docker stop; if it is a task, first pause each node that can run it with docker node update --availability pause, so that no new one starts. If it still has the -wal file, copy that beside the database with docker cp -a. Then mount their directory instead, and make those nodes active again"

@@ -104,7 +104,9 @@ func (r *Room) wasNew(s plan.Step) bool {
 	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).OtherMachine()) == 0
 }
 
-// mayServeOthers reports whether a step's place is not known to be empty, or is on a share that the old swarm may still use.
+// mayServeOthers reports whether a step's place is not known to be empty, or may be one that the old swarm still uses:
+// a share, or the device of a volume with options.
 func (r *Room) mayServeOthers(s plan.Step) bool {
-	return !s.DataRestore.Gone || r.heldSource(s.DataRestore.Backup, Source(s)).Shared
+	held := r.heldSource(s.DataRestore.Backup, Source(s))
+	return !s.DataRestore.Gone || held.Shared || held.Mounted
 }

@@ -34,7 +34,7 @@ var about = map[string]struct{ title, method string }{
 		"application has counted all of its files and rows. Their checksums must then be those of before.\n" +
 		"[On the host](../how-to/new-hosts.md#run-it-on-the-new-host) requeen runs `backup get -config` and `apply`; through ssh, `plan` and `apply`.\n" +
 		"Installing the programs and the new cluster's first backup are not counted. The script restores the data and images, and then the swarm as\n" +
-		"Docker's guide says, but without `docker-state.json`: with that file Docker often rejects the tasks."},
+		"Docker's guide says, but without `docker-state.json` and `state.json`, which have the old address."},
 	sectionIncremental: {"One large volume", "One volume of mixed data, with `incremental = true` and a `file://` repository. Before each backup 1 % of the\n" +
 		"bytes are overwritten: every hundredth small file, and a part of one large file of each kind. requeen's figures are those of\n" +
 		"a whole `apply` through ssh, which also plans and backs up the swarm. By hand, restic runs on the host and writes to the same\n" +

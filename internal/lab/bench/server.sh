@@ -56,7 +56,7 @@ restore_swarm() { # ADDRESS
 	systemctl stop docker.socket docker.service
 	rm -rf /var/lib/docker/swarm
 	tar -xf $stage/swarm.tar -C /var/lib/docker
-	rm /var/lib/docker/swarm/docker-state.json
+	rm /var/lib/docker/swarm/docker-state.json /var/lib/docker/swarm/state.json # both have the old address
 	systemctl start docker.socket docker.service
 	docker swarm init --force-new-cluster --advertise-addr "$1" >/dev/null
 }

@@ -92,7 +92,7 @@ func (s *swarm) recoveryCutOff(c aCut, lost []string) {
 func (s *swarm) appliesCutOff(index int, c aCut, p recoveryPlan) (string, result) {
 	s.t.Helper()
 	file := filepath.Join(s.dir, "paused")
-	cmd := s.command([]string{fmt.Sprintf("%s=step %d:%s", pauseVariable, index+1, file)}, "apply", "-digest", p.Digest, "recovery.plan")
+	cmd := s.command([]string{fmt.Sprintf("%s=step=%d:%s", pauseVariable, index+1, file)}, "apply", "-digest", p.Digest, "recovery.plan")
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	must(s.t, cmd.Start())

@@ -85,6 +85,7 @@ func newSwarm(t *testing.T, o lab.Options) *swarm {
 	o.Name = o.Name[:min(len(o.Name), longestName-len(suffix))] + suffix
 	_, err := lab.Down(ctx, o.Name, func(string) {}) // of a run that was killed
 	must(t, err)
+	noteLab(t, o.Name)
 	begin := time.Now()
 	l, err := lab.Up(ctx, o, func(line string) {})
 	if err != nil {
@@ -106,6 +107,16 @@ func newSwarm(t *testing.T, o lab.Options) *swarm {
 	}
 	s.fresh(t)
 	return s
+}
+
+// noteLab notes a lab of make torture until the test ends. After an interruption torture.sh takes it down.
+func noteLab(t *testing.T, name string) {
+	t.Helper()
+	if report := os.Getenv("RQ_TORTURE_REPORT"); report != "" {
+		dir := filepath.Join(strings.TrimSuffix(report, filepath.Ext(report)), "labs")
+		must(t, errors.Join(os.MkdirAll(dir, 0o750), os.WriteFile(filepath.Join(dir, name), nil, 0o600)))
+		t.Cleanup(func() { must(t, os.RemoveAll(filepath.Join(dir, name))) })
+	}
 }
 
 const engineWords = `
