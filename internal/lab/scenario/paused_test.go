@@ -49,7 +49,9 @@ func (p *pausedRun) goesOn() {
 func (p *pausedRun) dies() {
 	p.t.Helper()
 	must(p.t, p.process.Kill())
-	<-p.ended
+	if <-p.ended == nil {
+		p.t.Fatal("the run had ended before it was killed")
+	}
 	p.goesOn()
 }
 
