@@ -208,11 +208,11 @@ func (s *swarm) forceByHand(ctx context.Context, l *loss) error {
 	return s.joinByHand(ctx, l)
 }
 
-// restoreByHand is what docker's guide has for a restore: stop, replace, start,
-// init. The engine starts as the manager of three that it was, and answers nobody
-// until it has given up to find the others.
+// restoreByHand is what docker's guide has for a restore: stop, replace, start, init. But the engine starts outside
+// its swarm: a cluster that is forced on an active engine may reject all tasks with an overlay network.
 func (s *swarm) restoreByHand(ctx context.Context, l *loss) error {
-	if _, err := s.lab.Run(ctx, l.target, stopEngine+"rm -rf /var/lib/docker/swarm && tar xzf /root/swarm.tgz -C /var/lib/docker && "+startEngine); err != nil {
+	if _, err := s.lab.Run(ctx, l.target, stopEngine+"rm -rf /var/lib/docker/swarm && tar xzf /root/swarm.tgz -C /var/lib/docker && "+
+		"rm /var/lib/docker/swarm/docker-state.json && "+startEngine); err != nil {
 		return err
 	}
 	if _, err := s.lab.Run(ctx, l.target, "docker swarm init --force-new-cluster --advertise-addr "+s.address(l.target)); err != nil {
