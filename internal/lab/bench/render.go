@@ -45,7 +45,8 @@ var about = map[string]struct{ title, method string }{
 	sectionApplications: {"Three managers from full archives", "The sample application (`requeen lab app`) runs on three managers, which lose every disk and boot with their\n" +
 		"old names and addresses. The clock runs from the first command until the page counts all rows and files.\n" +
 		"requeen runs `plan` and `apply`, decrypts and checks; the new cluster's first backup is not counted. The script\n" +
-		"runs `docker load` and `tar xz` on one host after another, unencrypted, then the documented restore of the swarm.\n" +
+		"runs `docker load` and `tar xz` on one host after another, unencrypted, then the documented restore of the swarm,\n" +
+		"but without `docker-state.json`: with that file Docker often rejects the tasks.\n" +
 		"That restore mostly waits, so a slower machine raises the ratio. The aim needs a processor with instructions for SHA-256."},
 	sectionDownloads: {"Downloads", downloadsMethod},
 	sectionHourly: {"Hourly runs", "Twelve services have 36 volumes of 6 MB. Twelve files change before each run of `init -schedule hourly`, which backs up from the host\n" +
