@@ -252,7 +252,8 @@ func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
 func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Host) {
 	for _, left := range h.DataRestores {
 		source, isOwn := strings.CutPrefix(left.ID, l.Recovery+".")
-		if hasMovedNothing := left.Phase == state.RestoreBegun || left.Phase == state.RestoreUnpacked; !isOwn || !hasMovedNothing || !left.WasEmpty {
+		hasMovedNothing := left.Phase == state.RestoreBegun || left.Phase == state.RestoreUnpacked
+		if isOnlyFetched := isOwn && hasMovedNothing && left.WasEmpty; !isOnlyFetched {
 			continue
 		}
 		d := DataRestore{Shape: Shape{Cluster: l.Cluster, Node: h.Name, Token: l.Token, Host: h}, RestoreID: l.Recovery, Path: left.Place, Unmakes: true}

@@ -51,7 +51,10 @@ func (r *Room) StopTransfers() {
 // the swarm's state in time, so until the last one has joined, nothing is fetched through any manager's link.
 func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
 	bringsSwarm := next.OfRecovery() && r.Plan.Recovery.MakesCluster() && r.Plan.Move == nil
-	if !bringsSwarm || r.Journal.Done(next.ID) || len(r.Changes) > 0 || r.StopAsked() || r.Locks.MayAct() != nil {
+	if !bringsSwarm || r.Journal.Done(next.ID) {
+		return
+	}
+	if isAboutToEnd := len(r.Changes) > 0 || r.StopAsked() || r.Locks.MayAct() != nil; isAboutToEnd {
 		return
 	}
 	steps := r.Plan.Steps[next.ID-1:]
@@ -67,8 +70,9 @@ func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
 	}
 	r.unpackOn(ctx, r.Plan.Recovery.ID, steps, func(ofNode []plan.Step) bool {
 		node := ofNode[0].Node
-		return (!awaitsManager || r.joinsAsWorker(node)) && r.wasNew(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayServeOthers) &&
-			(node != r.Plan.Recovery.Node || r.leavesRoomForSwarm(ofNode))
+		mayUseLink := !awaitsManager || r.joinsAsWorker(node)
+		hasEmptyPlaces := r.wasNew(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayServeOthers)
+		return mayUseLink && hasEmptyPlaces && (node != r.Plan.Recovery.Node || r.leavesRoomForSwarm(ofNode))
 	})
 	r.unpacking.isEarly = true
 }
