@@ -11,6 +11,8 @@ function close_message(    l) {
 /^ *=== (RUN|NAME|CONT) / { close_message(); test = $3; next }
 /^ *[a-z0-9_]+_test\.go:[0-9]+: / {
 	close_message()
+	sub(/ engines$/, "", test)
+	if ($3 == "engine") test = test " engines" # logged after the failure, so they would hide its cause
 	keep = ($0 !~ /\$ requeen /) ? 8 : 0 # commands are told of every test
 	told = keep
 }
@@ -23,7 +25,7 @@ END {
 	if (n) print "\nWhat failed:"
 	for (i = 1; i <= n; i++) { # a test tells of the whole lab; its stories, which tell the cause, come last
 		lines = split(said[failed[i]], line, "\n")
-		printf "--- FAIL: %s\n", failed[i]
+		printf "--- FAIL: %s\n%s", failed[i], said[failed[i] " engines"]
 		for (l = (lines > 60 ? lines - 60 : 1); l < lines; l++) print line[l]
 	}
 }' "$1"

@@ -40,7 +40,7 @@ func workerApplications() (subjects, bystanders []*drawnApplication) {
 		{name: "oak", script: "mkdir -p /srv/ginkgo/files/uploads/oak; docker volume create -o type=none -o o=bind -o device=/srv/ginkgo/files/uploads/oak oak; container -v oak:/files/data"},
 		{name: "spruce", script: "mkdir -p /srv/spruce; touch /srv/spruce/main.db; " +
 			"docker run -d --restart always --stop-signal KILL --name spruce --label part=spruce/spruce -v /srv/spruce/main.db:/data/app/main.db localhost/sqlite:1 " +
-			`sh -c '/start & until /check; do sleep 0.2; done; mkfifo /in; exec sqlite3 -cmd "select count(*) from a" /data/app/main.db <>/in'`},
+			`sh -ec 'sed /sleep/d /start | sh -e; [ -p /in ] || mkfifo /in; exec sqlite3 -cmd "select count(*) from a" /data/app/main.db <>/in'`},
 		{panelLayout: panelLayout{form: asServices}, name: "pine", script: "docker service create -qd --no-resolve-image --stop-signal KILL --constraint node.role==worker " +
 			"--name pine --container-label part=pine/pine --replicas 2 --mount 'src=pine-{{.Task.Slot}},dst=/files/data' $box sleep 9999999"},
 	}
