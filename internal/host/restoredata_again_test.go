@@ -13,7 +13,7 @@ import (
 // The application has worked in the place since. Weeks later a recovery restores only what is lost: the place holds
 // something, and is to be left as it is. The old restore must not come to its end there, with the data of its day.
 func TestAnOldCutRestoreReplacesNothingLater(t *testing.T) {
-	for n := 19; n <= 22; n++ { // about its renames
+	for n := 20; n <= 25; n++ { // about its renames
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
 			d := newDataHost(t)
 			d.cutAt(n)

@@ -70,7 +70,7 @@ func TestAMountBelowFillsNoPlace(t *testing.T) {
 }
 
 func TestRestoreDataAroundAMountInterrupted(t *testing.T) {
-	interruptEverywhere(t, 48, newAroundHost, func(d *dataHost, replaced bool) {
+	interruptEverywhere(t, 50, newAroundHost, func(d *dataHost, replaced bool) {
 		if replaced {
 			d.isRestoredAround()
 			return

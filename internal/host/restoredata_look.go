@@ -28,7 +28,7 @@ func (h *Host) LookData(ctx context.Context, r DataRestore) (DataPlace, error) {
 }
 
 // ForgetData gives a restore up: what it has unpacked beside its place goes, and the place
-// holds what it held before. Of one that has put its data there nothing is changed, and
+// holds what it held before. One that has put its data there is ended instead, and
 // replaced is true. It may be called again, and for a restore that the host does not know.
 func (h *Host) ForgetData(ctx context.Context, r DataRestore) (replaced bool, err error) {
 	if err := r.names(); err != nil {

@@ -56,7 +56,7 @@ func TestVolumesBehindALink(t *testing.T) {
 // and nothing beside it. One that is done stays done.
 func TestForgetData(t *testing.T) {
 	first, stride := drawn(t, 4)
-	for n := 8 + first; n <= 21; n += stride { // from the unpacking to the end and beyond
+	for n := 8 + first; n <= 27; n += stride { // from the unpacking to the end and beyond
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
 			d := newDataHost(t)
 			d.cutAt(n)
@@ -71,6 +71,9 @@ func TestForgetData(t *testing.T) {
 			}
 			if before.Replaced {
 				d.isRestored()
+				if err := d.host.RemoveDataAside(t.Context(), "prod", 7, "machine1", d.r.ID, d.r.Place+".requeen-"+d.r.ID); err != nil {
+					t.Errorf("the old data can't be removed: %v", err)
+				}
 				return
 			}
 			d.holds("old")

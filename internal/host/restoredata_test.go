@@ -33,6 +33,8 @@ func newDataHost(t *testing.T) *dataHost {
 	f := newFakeHost(t)
 	write(t, f.path("mounts"), "", 0o644)
 	write(t, f.path("bin/sync"), "#!/bin/sh\nfor last; do :; done\n[ -e \"$last\" ]\n", 0o755) // a busy disk takes seconds
+	// Tests that run at the same time have set-asides of the same name open.
+	write(t, f.path("bin/find"), "#!/bin/sh\n[ \"$(pwd)\" != /proc ] || set -- \"$@\" -lname \"$FAKE/*\"\nPATH=$REAL_PATH exec find \"$@\"\n", 0o755)
 	f.host.Env = append(f.host.Env, "mount_table="+f.path("mounts"))
 	place := f.path("docker/volumes/pg data/_data")
 	write(t, place+"/old", "old", 0o600)
@@ -300,7 +302,7 @@ func (d *dataHost) linkOfAnother() {
 // repeated under its own ID, or followed by another restore of the place, it ends the
 // same, and the old data are kept.
 func TestRestoreDataCutAnywhere(t *testing.T) {
-	const cuts = 26 // more than there are: the last ones are not reached
+	const cuts = 28 // more than there are: the last ones are not reached
 	first, stride := drawn(t, 4)
 	for n := 1 + first; n <= cuts; n += stride {
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
@@ -311,6 +313,8 @@ func TestRestoreDataCutAnywhere(t *testing.T) {
 					t.Error("it was not cut")
 				}
 				return
+			} else if n == cuts {
+				t.Error("there are more points than are tried")
 			}
 			_ = os.Remove(d.path("cut.at"))
 			if n%3 == 0 {
@@ -331,10 +335,11 @@ func TestRestoreDataCutAnywhere(t *testing.T) {
 // n-th time.
 func (d *dataHost) cutAt(n int) {
 	const tool = `#!/bin/sh
+[ "$1" != --version ] || PATH=$REAL_PATH exec %[1]s "$@"
 n=$(cat "$FAKE/cut.n" 2>/dev/null)
 echo $((${n:-0} + 1)) >"$FAKE/cut.n"
 if [ "$((${n:-0} + 1))" = "$(cat "$FAKE/cut.at" 2>/dev/null)" ]; then kill -9 $PPID; exit 1; fi
-PATH=$REAL_PATH exec %s "$@"
+PATH=$REAL_PATH exec %[1]s "$@"
 `
 	for _, name := range []string{"mv", "sync", "rm", "rmdir", "mkdir"} {
 		write(d.t, d.path("bin/"+name), fmt.Sprintf(tool, name), 0o755)

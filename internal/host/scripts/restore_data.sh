@@ -435,6 +435,8 @@ forget() {
 	fi
 	reached "$rec" restored || guard_mounted
 	if replaced; then
+		# Interrupted after its last rename, it is ended, or its set-aside could never be removed.
+		reached "$rec" restored || ! there "$place" || exchange "$rec" "$place" "$aside"
 		keep_excluded
 		echo state=restored
 		exit
