@@ -36,6 +36,7 @@ func (r *stories) begin(t *testing.T, story func(*swarm)) {
 		must(t, r.s.lab.Reset(r.s.ctx, lab.DefaultSnapshot))
 	}
 	r.spoiled = true
+	t.Cleanup(func() { enginesSay(t, r.s.lab) }) // the reset takes their logs away
 	s := r.s.fresh(t)
 	s.altered = false
 	s.allBack()

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/requeen/requeen/internal/lab"
 )
 
 // recoveryPlan is what the tests read of a plan that recovers.
@@ -179,12 +181,14 @@ func (s *swarm) recovered(before holdings, keep ...string) {
 	s.t.Helper()
 	s.allBack()
 	s.oneSwarm()
-	var now holdings
-	s.eventually(time.Minute, "every node to be ready", func() (bool, error) {
-		out := s.on("m1", `docker node ls --format '{{.Status}}'`)
-		return !strings.Contains(out, "Down") && !strings.Contains(out, "Unknown"), nil
-	})
-	now = s.holdings("m1")
+	var nodes string
+	if err := lab.WaitFor(s.ctx, time.Minute, "every node to be ready", func() (bool, error) {
+		nodes = s.on("m1", "docker node ls")
+		return !strings.Contains(nodes, " Down ") && !strings.Contains(nodes, " Unknown "), nil
+	}); err != nil {
+		s.t.Fatalf("%v:\n%s", err, nodes)
+	}
+	now := s.holdings("m1")
 	if now.swarm != before.swarm {
 		s.t.Errorf("the swarm was %s, it is %s", before.swarm, now.swarm)
 	}
@@ -263,7 +267,7 @@ func (s *swarm) backsUpContainersOf(node string) []string {
 	s.t.Helper()
 	must(s.t, s.lab.WaitServices(s.ctx, "m1"))
 	before := s.containers(node)
-	s.does("apply", "-auto-approve")
+	s.does("apply", "-auto-approve", "-backup")
 	s.allBack()
 	return slices.DeleteFunc(s.containers(node), func(id string) bool { return !slices.Contains(before, id) })
 }
