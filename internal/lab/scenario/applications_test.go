@@ -75,13 +75,19 @@ func (s *shop) restoresAVolumeInUse() {
 	}
 }
 
-// replacesTheWorker destroys the database's host. An empty one gets its data and images before it joins.
+// replacesTheWorker destroys the database's host. An empty one gets its data and images before it joins. Then the
+// whole swarm goes back to a backup that does not list the new node.
 func (s *shop) replacesTheWorker() {
 	s.t.Helper()
+	before := s.backups()[0].ID
 	must(s.t, s.lab.Break(s.ctx, s.worker, lab.Destroy, lab.BreakOptions{}))
 	must(s.t, s.lab.Heal(s.ctx, s.worker))
 	s.succeeds(s.manager, "docker node ls | grep -q Down")
 	s.prints(s.applies(0), "2 of 2 services and 1 of 1 container run")
+	s.answers()
+	s.nothingToDo()
+
+	s.prints(s.applies(0, "-restore="+before), "5 of 5 services and 1 of 1 container run")
 	s.answers()
 	s.nothingToDo()
 }

@@ -62,7 +62,7 @@ func (p *forcing) rungForce(list []*cluster.Node) {
 	p.takeover.saveStep(best)
 	p.step(best, document.Prepare, document.Safe, prepareTimeout, "Builds a new swarm state with %s as the only manager, at %s. The current state is not touched yet%s",
 		best.Declared.Name, r.Address, p.prepareWords(best))
-	p.takeover.takeOver(best, list)
+	p.takeover.takeOver(best, list, nil)
 	p.forceApplications(best)
 }
 
@@ -81,7 +81,7 @@ func (p *forcing) goOn(target *cluster.Node, list []*cluster.Node) bool {
 	s := p.step(target, document.Init, document.Destructive, initTimeout, "%s", p.takeover.initWords(target))
 	p.Hazard(diag.StateReplaced, s.ID, target.Declared.Name, "Recovery %s was interrupted on %s. This plan makes its new cluster now", id, target.Declared.Name)
 	p.takeover.unfencedHazards(s.ID)
-	p.takeover.comeBack(target, fenced, list)
+	p.takeover.comeBack(target, fenced, list, nil)
 	return true
 }
 

@@ -1,11 +1,13 @@
 package recovery_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -26,6 +28,36 @@ func TestAnothersEntryIsNotReplaced(t *testing.T) {
 		}
 		if p := plantest.Build(t, cfg, st); len(p.Steps) > 0 {
 			t.Errorf("%s: %s", name, p.Summary)
+		}
+	}
+}
+
+// TestAWorkerThatTheBackupLacksJoinsAnew: w1 was replaced after the backup. It would never reconnect by itself.
+func TestAWorkerThatTheBackupLacksJoinsAnew(t *testing.T) {
+	for listedAs, want := range map[string][]plan.Kind{
+		plantest.IDOf("w1"): {plan.Await},
+		"former":            {plan.Fence, plan.Join, plan.UpdateNode, plan.RemoveNode},
+	} {
+		cfg, st := plantest.Literal(1, "state"), plantest.Observed(1)
+		cfg.Recovery = &schema.Recovery{Allow: []string{schema.AllowRestore}}
+		dir := &st.Host("w1").SwarmDir
+		dir.Presence, dir.NodeID, dir.HasKey, dir.HasRootCA = state.Present, plantest.IDOf("w1"), true, true
+		b := plantest.BackedUp(time.Hour, "")
+		b.Opening = &state.Opening{Store: &state.Store{Nodes: map[string]state.StoreNode{
+			plantest.IDOf("m1"): {Hostname: "m1", Addr: "10.0.0.11"}, listedAs: {Hostname: "w1", Addr: cfg.Node("w1").Address}}}}
+		plantest.Keep(st, b)
+		p := plantest.Restoring(t, cfg, st, "latest", "")
+		var have []plan.Kind
+		for _, s := range p.Steps {
+			if s.Node == "w1" {
+				have = append(have, s.Kind)
+			}
+			if s.Kind == plan.Join && s.Join.Keep {
+				t.Errorf("%s joins with a certificate that the swarm refuses", s.Node)
+			}
+		}
+		if !slices.Equal(have, want) {
+			t.Errorf("listed as %s: w1 has the steps %v, want %v; %+v", listedAs, have, want, p.Unmet)
 		}
 	}
 }

@@ -381,7 +381,7 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	if r.Asked && p.Cluster.Leads(target) {
 		p.takeover.saveStep(target)
 	}
-	p.takeover.takeOver(target, p.backupMembers(b))
+	p.takeover.takeOver(target, p.backupMembers(b), b.Opening.Content())
 	p.restoreHazards(b, target)
 	p.data.Places.LackingData(c, target)
 	p.containers.running(b.Opening.Content(), replaced)

@@ -141,8 +141,8 @@ func (p *takeover) retain(store *state.Store, replaced []string) {
 }
 
 // takeOver is what force and restore share: fence, swap, start, init, and the
-// managers that come back.
-func (p *takeover) takeOver(target *cluster.Node, survivors []*cluster.Node) {
+// managers that come back. restored is the content of a backup, if one is restored and could be read.
+func (p *takeover) takeOver(target *cluster.Node, survivors []*cluster.Node, restored *state.Store) {
 	fenced := p.fence(target)
 	swap := p.step(target, document.Restore, document.Destructive, restoreTimeout, "Puts the new swarm state in place on %s. The old state is moved aside, not deleted", target.Declared.Name)
 	p.recoveryHazards(swap.ID, target, survivors)
@@ -152,7 +152,7 @@ func (p *takeover) takeOver(target *cluster.Node, survivors []*cluster.Node) {
 		p.step(target, document.Start, document.Safe, hosts.StartTimeout, "Starts %s's engine, which is in no swarm yet", target.Declared.Name)
 	}
 	p.step(target, document.Init, document.Safe, initTimeout, "%s", p.initWords(target))
-	p.comeBack(target, fenced, survivors)
+	p.comeBack(target, fenced, survivors, restored)
 }
 
 // initWords say how the new cluster is made, with who might be alive after all.
@@ -192,7 +192,7 @@ func (p *takeover) fence(target *cluster.Node) []*cluster.Node {
 }
 
 // comeBack plans the managers that join again, and names those that can't.
-func (p *takeover) comeBack(target *cluster.Node, fenced, survivors []*cluster.Node) {
+func (p *takeover) comeBack(target *cluster.Node, fenced, survivors []*cluster.Node, restored *state.Store) {
 	for _, n := range fenced {
 		if p.Cluster.Condition.Name == cluster.Stalled {
 			p.staysOut(n, target)
@@ -209,7 +209,7 @@ func (p *takeover) comeBack(target *cluster.Node, fenced, survivors []*cluster.N
 	}
 	p.rotateTokens(target)
 	p.rotateKey(target, survivors)
-	p.rejoinWorkers(survivors[0].Host.SwarmDir.Raft)
+	p.rejoinWorkers(survivors[0].Host.SwarmDir.Raft, restored)
 	p.awaitWorkers(survivors[0].Host.SwarmDir.Raft)
 	for _, u := range p.Plan.Recovery.Unfenced {
 		if n := p.Cluster.Node(u.Node); n != nil && n.IsManager() {
@@ -286,8 +286,8 @@ func (p *takeover) managerGone(n *cluster.Node) {
 // one of them is a manager again the workers come back by themselves.
 //
 // One whose root CA is another than the cluster's trusts no manager of it, whatever
-// its address (safety rule 13).
-func (p *takeover) rejoinWorkers(log *state.RaftReport) {
+// its address (safety rule 13). One that a restored swarm does not list is refused (safety rule 12).
+func (p *takeover) rejoinWorkers(log *state.RaftReport, restored *state.Store) {
 	stays := p.anyAddressStays(log.Members)
 	for _, n := range p.Cluster.Workers() {
 		d := n.Host.SwarmDir
@@ -295,6 +295,9 @@ func (p *takeover) rejoinWorkers(log *state.RaftReport) {
 			continue
 		}
 		switch {
+		case !isListed(restored, d.NodeID):
+			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s joined after the backup, so the restored swarm does not know it. Stops its engine, which ends its containers, and moves its state aside without deleting it", n.Declared.Name)
+			p.joinWorker(n, false)
 		case otherRoot(n, log.RootCASHA256):
 			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s's certificate is from another root CA, which the cluster does not trust. Stops its engine, which ends its containers, and moves its state aside without deleting it", n.Declared.Name)
 			p.joinWorker(n, false)
