@@ -127,7 +127,7 @@ func (r *runner) complaints(ctx context.Context) error {
 		}
 	}
 	if len(texts) == 0 {
-		return cmp.Or(r.notBack(), r.failedSources())
+		return cmp.Or(r.notBack(), r.failedSources(), r.recoveries.ServicesWithoutData())
 	}
 	for _, name := range r.Progress.Behind() {
 		texts = append(texts, r.Progress.WhyBehind(name)+": a later plan lets it back.")

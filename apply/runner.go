@@ -170,7 +170,6 @@ func (r *runner) finish(ctx context.Context) error {
 	}
 	r.closeSuperseded()
 	r.removeOldJournals()
-	r.recoveries.NoteWaitingServices()
 	return r.complaints(ctx)
 }
 

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -132,16 +133,23 @@ func (r *Room) IsSwarmBack() bool {
 	})
 }
 
-// NoteWaitingServices says which services a recovery has left without tasks, since they wait for data that another run was to
-// restore: the plan could not know of them before the swarm answered.
-func (r *Room) NoteWaitingServices() {
+// ServicesWithoutData is the error of a recovery after which services have no tasks, since they wait for data that another
+// run was to restore. The plan may not know of them before the swarm answers.
+func (r *Room) ServicesWithoutData() error {
 	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, plan.Step.RestoresData) {
-		return
+		return nil
 	}
+	var texts []string
 	for _, p := range (&cluster.Cluster{Observed: r.Seen}).PendingRestores() {
 		if len(p.Waiting) > 0 {
-			r.Emit(ports.Event{Type: ports.Note, Text: fmt.Sprintf("%s %s no tasks yet, since data from backup %s are still to be restored. To restore them: requeen apply",
-				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup)})
+			texts = append(texts, fmt.Sprintf("%s %s no tasks yet, since data from backup %s are still to be restored.",
+				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup))
 		}
 	}
+	if len(texts) == 0 {
+		return nil
+	}
+	d := diag.Diagnostic{Severity: diag.Error, Code: diag.ServicesDown, Summary: "The swarm is back, but not everything runs",
+		Detail: strings.Join(texts, "\n"), Remedy: "To restore the data: requeen apply"}
+	return &runerr.RunError{Step: len(r.Plan.Steps) + 1, Err: errors.New(d.Detail), Diag: d}
 }

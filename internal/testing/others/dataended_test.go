@@ -129,9 +129,13 @@ func TestDataAreLeftOutOfACutRecovery(t *testing.T) {
 			t.Fatalf("cut at call %d: %d runs, %v", at, len(runs), err)
 		}
 		err = u.close(runs[0])
-		for range 2 {
+		for _, isLast := range []bool{false, true} { // the first run may only bring nodes back
 			_, again := u.apply(wish{exclude: []string{"volume.pgdata", "directory.etc"}})
-			err = errors.Join(err, again)
+			if waits := s.w.Apps["db"].Waits != ""; waits && again == nil {
+				t.Errorf("cut at call %d: a run succeeds while the database waits for its data", at)
+			} else if isLast || !waits {
+				err = errors.Join(err, again)
+			}
 		}
 		if a, holds := s.w.Apps["db"], s.w.Places[database].Holds; err != nil || a.Scale != 1 || a.Waits != "" || holds != "rows" {
 			t.Errorf("cut at call %d: %v; the database is %+v, and %q is in its place", at, err, a, holds)

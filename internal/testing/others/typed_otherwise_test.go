@@ -284,7 +284,7 @@ func TestWhatIsAskedForAgainIsRestored(t *testing.T) {
 
 // TestNobodyGoesHomeWithHisApplicationsDown: the laptop loses its network while a whole swarm is
 // restored, as Docker starts on the first manager. A colleague types requeen apply, whose plan can't
-// know that services wait for data. The run says so, and what to type.
+// know that services wait for data. The run fails, and says what to type.
 func TestNobodyGoesHomeWithHisApplicationsDown(t *testing.T) {
 	k := kindOf("rollback")
 	s := k.scene(t, journalRoot(t))
@@ -294,11 +294,11 @@ func TestNobodyGoesHomeWithHisApplicationsDown(t *testing.T) {
 	}
 	s.w.Clock.Advance(3 * time.Minute)
 	colleague := s.user("colleague")
-	if _, err := colleague.apply(wish{}); err != nil {
-		t.Fatal(err)
+	if _, err := colleague.apply(wish{}); err == nil || !strings.Contains(err.Error(), "To restore the data: requeen apply") {
+		t.Fatalf("requeen apply ends with %v, and %s\n    %s", err, strings.Join(s.w.AtScale(), "; "), s.story())
 	}
-	if down := s.w.AtScale(); len(down) > 0 && !strings.Contains(strings.Join(colleague.notes, "\n"), "To restore them: requeen apply") {
-		t.Errorf("requeen apply ends well, and %s\n    %s", strings.Join(down, "; "), s.story())
+	if _, err := colleague.apply(wish{}); err != nil || len(s.w.AtScale()) > 0 {
+		t.Errorf("the next one ends with %v, and %s\n    %s", err, strings.Join(s.w.AtScale(), "; "), s.story())
 	}
 }
 
