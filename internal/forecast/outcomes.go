@@ -92,7 +92,7 @@ func (s *service) result() Result {
 	parted := lists.Filter(replicas, func(t *task) bool { return len(t.strays) > 0 })
 	restores := lists.Filter(s.restores(), func(o restored) bool {
 		d := o.step.DataRestore
-		mayBeKept := o.step.Kind == document.RestoreVolume && !d.Replace && !d.Gone && len(before) > 0
+		mayBeKept := o.mayKeepPlace() && len(before) > 0
 		return !mayBeKept && (d.Dump != nil || slices.Contains(r.After, o.node) || slices.Contains(d.Services, s.Name))
 	})
 	switch {
@@ -282,9 +282,17 @@ func (r *Result) restored(list []restored) {
 		r.After = lists.Set(lists.Map(list, func(o restored) string { return o.node }))
 	}
 	r.Text = fmt.Sprintf("runs on %s with %s%s. Later writes are lost.", r.service.onNodes(r.After), words.Some(r.Data), when)
+	if occupied := lists.Filter(list, restored.mayKeepPlace); len(occupied) > 0 {
+		r.Text += fmt.Sprintf(" If %s holds data already, it runs with those instead.", strings.Join(sourceIDs(occupied), " or "))
+	}
 	if step.Kind == document.RestoreFiles {
 		r.Text = fmt.Sprintf("keeps running, and gets files of %s back%s.", words.Some(r.Data), when)
 	}
+}
+
+// mayKeepPlace reports whether a step restores only into an empty place, and the place is not known to be empty.
+func (o restored) mayKeepPlace() bool {
+	return o.step.Kind == document.RestoreVolume && !o.step.DataRestore.Replace && !o.step.DataRestore.Gone
 }
 
 // placed is the result for a service that runs afterwards, with all its data.

@@ -86,3 +86,24 @@ func TestARecoveryDropsNoDataBelowTheHostsLog(t *testing.T) {
 		t.Errorf("/var/log is left out: %s", p.Summary)
 	}
 }
+
+// A recovery restores only into an empty place, so the forecast promises the backup's data only there.
+func TestTheForecastOfAPlaceThatMayHoldData(t *testing.T) {
+	db := plantest.DbService("node.hostname==w1")
+	db.Tasks = []state.PlannedTask{{Slot: 1, NodeID: plantest.IDOf("w1"), Running: true}}
+	for _, isThere := range []bool{false, true} {
+		in := plantest.Given(t, plantest.AllWiped("", "", "volume.pg w1"))
+		for i := range in.State.Repositories[0].Backups {
+			in.State.Repositories[0].Backups[i].Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{db}}}
+		}
+		storage := &state.Storage{}
+		if isThere {
+			storage.Volumes = []state.LocalVolume{{Name: "pg"}}
+		}
+		in.State.Host("w1").Storage = storage
+		list := plantest.PlanOf(t, in).Applications
+		if len(list) != 1 || strings.Contains(list[0].Text, "If volume.pg holds data already") != isThere {
+			t.Errorf("the volume is there: %t; the forecast is %+v", isThere, list)
+		}
+	}
+}
