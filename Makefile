@@ -25,7 +25,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-tools enumerations test-lab lab-test torture torture-parts torture-programs torture-alone torture-beside torture-labs torture-quick torture-scripts torture-browser torture-enumerations torture-actors torture-rest browser-test bench fmt clean go-version tools lab-tools qemu chromium
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-tools enumerations test-lab lab-test torture torture-parts torture-programs torture-alone torture-labs torture-quick torture-scripts torture-browser torture-enumerations torture-rest browser-test bench fmt clean go-version tools lab-tools qemu chromium
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -77,7 +77,7 @@ ALL_TAGS := slow,lab,torture
 
 # Tests, the programs that they build and the linter compile with the same flags, so each package is compiled
 # once, also for another clone.
-NO_LAB := test scripts enumerations race vet lint lint-tools browser-test $(addprefix torture-,quick scripts browser enumerations actors)
+NO_LAB := test scripts enumerations race vet lint lint-tools browser-test $(addprefix torture-,quick scripts browser enumerations)
 $(NO_LAB) test-lab torture-%: export CGO_ENABLED = 0
 $(NO_LAB) test-lab torture-%: export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 # Collecting memory less often saves a fifth of the work. Not in labs, which measure the program's memory.
@@ -177,7 +177,7 @@ LABS   ?= 4
 REPORT := $(CURDIR)/bin/torture.report
 torture: go-version lab-tools
 	@MAKE='$(MAKE_COMMAND)' internal/lab/torture.sh $(REPORT) $(LABS)
-torture-parts: torture-programs torture-alone torture-beside torture-labs
+torture-parts: torture-programs torture-alone torture-enumerations torture-labs
 
 PART = @internal/lab/torture-part.sh $(REPORT) $@
 
@@ -199,11 +199,8 @@ torture-browser: chromium
 	$(PART) $(BROWSER_TEST)
 
 # These only compute, with the processor time that the labs leave.
-torture-beside: torture-enumerations torture-actors
 torture-enumerations:
-	$(PART) $(IN_MEMORY) internal/lab/beside.sh $(TEST) $(ONLY_SLOW) -skip TestEveryActorWithApplications -timeout 150m $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
-torture-actors:
-	$(PART) RQ_TORTURE=1 $(IN_MEMORY) internal/lab/beside.sh $(TEST) -tags slow -run TestEveryActorWithApplications -timeout 150m ./internal/testing/others
+	$(PART) $(IN_MEMORY) internal/lab/beside.sh $(TEST) $(ONLY_SLOW) -timeout 150m $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
 
 # Each scenario is a part, such as torture-TestRollback, so a new test needs no entry here.
 # TestEveryTestHasATarget checks that. Some need micromamba, for programs of conda-forge.

@@ -39,7 +39,7 @@ status=0
 parts torture-alone || status=1
 (
 	trap 'exit 130' INT # a background job would ignore Ctrl-C
-	parts torture-beside
+	parts torture-enumerations
 ) &
 parts -j "$labs" torture-labs || status=1
 wait $! || status=1
