@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,7 +141,9 @@ func (r *Room) ServicesWithoutData() error {
 		return nil
 	}
 	var texts []string
-	for _, p := range (&cluster.Cluster{Observed: r.Seen}).PendingRestores() {
+	seen := *r.Seen
+	seen.Swarm = cmp.Or(seen.Swarm, r.Answered)
+	for _, p := range (&cluster.Cluster{Observed: &seen}).PendingRestores() {
 		if len(p.Waiting) > 0 {
 			texts = append(texts, fmt.Sprintf("%s %s no tasks yet, since data from backup %s are still to be restored.",
 				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup))
@@ -150,6 +153,6 @@ func (r *Room) ServicesWithoutData() error {
 		return nil
 	}
 	d := diag.Diagnostic{Severity: diag.Error, Code: diag.ServicesDown, Summary: "The swarm is back, but not everything runs",
-		Detail: strings.Join(texts, "\n"), Remedy: "To restore the data: requeen apply"}
+		Detail: strings.Join(texts, "\n"), Remedy: "To continue, with the same -exclude if this run had one: requeen apply"}
 	return &runerr.RunError{Step: len(r.Plan.Steps) + 1, Err: errors.New(d.Detail), Diag: d}
 }

@@ -294,7 +294,7 @@ func TestNobodyGoesHomeWithHisApplicationsDown(t *testing.T) {
 	}
 	s.w.Clock.Advance(3 * time.Minute)
 	colleague := s.user("colleague")
-	if _, err := colleague.apply(wish{}); err == nil || !strings.Contains(err.Error(), "To restore the data: requeen apply") {
+	if _, err := colleague.apply(wish{}); err == nil || !strings.Contains(err.Error(), "had one: requeen apply") {
 		t.Fatalf("requeen apply ends with %v, and %s\n    %s", err, strings.Join(s.w.AtScale(), "; "), s.story())
 	}
 	if _, err := colleague.apply(wish{}); err != nil || len(s.w.AtScale()) > 0 {

@@ -81,7 +81,7 @@ func (p *forcing) goOn(target *cluster.Node, list []*cluster.Node) bool {
 	s := p.step(target, document.Init, document.Destructive, initTimeout, "%s", p.takeover.initWords(target))
 	p.Hazard(diag.StateReplaced, s.ID, target.Declared.Name, "Recovery %s was interrupted on %s. This plan makes its new cluster now", id, target.Declared.Name)
 	p.takeover.unfencedHazards(s.ID)
-	p.takeover.comeBack(target, fenced, list, nil)
+	p.takeover.comeBack(target, fenced, list, target.Host.SwarmDir.Store)
 	return true
 }
 

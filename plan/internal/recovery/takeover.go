@@ -288,15 +288,15 @@ func (p *takeover) managerGone(n *cluster.Node) {
 // One whose root CA is another than the cluster's trusts no manager of it, whatever
 // its address (safety rule 13). One that a restored swarm does not list is refused (safety rule 12).
 func (p *takeover) rejoinWorkers(log *state.RaftReport, restored *state.Store) {
-	stays := p.anyAddressStays(log.Members)
+	stays, areNodesKnown := p.anyAddressStays(log.Members), restored != nil && len(restored.Nodes) > 0
 	for _, n := range p.Cluster.Workers() {
 		d := n.Host.SwarmDir
 		if !n.Fenceable() || d.Presence != state.Present || d.NodeID == "" || !d.HasKey || !d.HasRootCA {
 			continue
 		}
 		switch {
-		case !isListed(restored, d.NodeID):
-			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s joined after the backup, so the restored swarm does not know it. Stops its engine, which ends its containers, and moves its state aside without deleting it", n.Declared.Name)
+		case areNodesKnown && !isListed(restored, d.NodeID):
+			p.step(n, document.Fence, document.Interrupts, holdTimeout, "The new cluster does not know %s, and would refuse it. Stops its engine, which ends its containers, and moves its state aside without deleting it", n.Declared.Name)
 			p.joinWorker(n, false)
 		case otherRoot(n, log.RootCASHA256):
 			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s's certificate is from another root CA, which the cluster does not trust. Stops its engine, which ends its containers, and moves its state aside without deleting it", n.Declared.Name)
