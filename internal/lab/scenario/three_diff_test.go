@@ -17,17 +17,17 @@ func (k *kept) differs() {
 	k.on("m1", `docker service update -q --detach --env-add REVISION=2 --replicas 2 --label-add tier=front web >/dev/null
 		printf new | docker secret create fresh-secret - >/dev/null
 		printf new | docker config create fresh-conf - >/dev/null
-		docker node update --label-add disk=fast w1 >/dev/null
+		docker node update --label-add shelf=top w1 >/dev/null
 		docker network rm old-net >/dev/null`)
 	have := k.changesTo("live")
-	want := []string{"config fresh-conf added", "network old-net removed", "node w1 changed labels.disk", "secret fresh-secret added",
+	want := []string{"config fresh-conf added", "network old-net removed", "node w1 changed labels.shelf", "secret fresh-secret added",
 		"service web changed env.REVISION", "service web changed labels.tier", "service web changed replicas"}
 	if strings.Join(have, "\n") != strings.Join(want, "\n") {
 		k.t.Errorf("what differs is\n%s\nwant\n%s", strings.Join(have, "\n"), strings.Join(want, "\n"))
 	}
 	r := k.run("plan", "-restore=latest")
 	text := strings.Join(strings.Fields(r.stdout), " ")
-	for _, words := range []string{"config fresh-conf removed", "network old-net added", "node w1 changed", "labels.disk", "secret fresh-secret removed",
+	for _, words := range []string{"config fresh-conf removed", "network old-net added", "node w1 changed", "labels.shelf", "secret fresh-secret removed",
 		"service web changed", "replicas: 2 -> 3"} {
 		if !strings.Contains(text, words) {
 			k.t.Errorf("the plan that restores does not say %q", words)
