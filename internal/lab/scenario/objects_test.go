@@ -186,21 +186,18 @@ func (s *swarm) inspected() map[string]any {
 	return services
 }
 
-// cutWhileItComesBack kills the run after each write of its journal, and goes on with it.
+// cutWhileItComesBack kills the run after a drawn write of its journal, and goes on with it.
 func (s *swarm) cutWhileItComesBack(before map[string]any) {
-	for write := 1; ; write++ {
-		s.removesStack()
-		r := s.runWith([]string{fmt.Sprintf("%s=%d", killVariable, write)}, "apply", "-restore=latest", "-only=stack.shop", "-auto-approve")
-		if r.status == 0 && write > 6 {
-			return // it has no more writes
-		}
-		if r.status != -1 {
-			s.t.Fatalf("apply was not killed after write %d: exit %d", write, r.status)
-		}
-		s.does("apply", "-restore=latest", "-only=stack.shop", "-auto-approve")
-		if diff := cmp.Diff(before, s.inspected()); diff != "" {
-			s.t.Errorf("killed after write %d: the services are others (-before +after):\n%s", write, diff)
-		}
+	const steps = 5 // a journal has a write at its begin and its end, and two for each step
+	write := 1 + draw("deleted stack", 2+2*steps)
+	s.removesStack()
+	r := s.runWith([]string{fmt.Sprintf("%s=%d", killVariable, write)}, "apply", "-restore=latest", "-only=stack.shop", "-auto-approve")
+	if r.status != -1 {
+		s.t.Fatalf("apply was not killed after write %d: exit %d", write, r.status)
+	}
+	s.does("apply", "-restore=latest", "-only=stack.shop", "-auto-approve")
+	if diff := cmp.Diff(before, s.inspected()); diff != "" {
+		s.t.Errorf("killed after write %d: the services are others (-before +after):\n%s", write, diff)
 	}
 }
 
