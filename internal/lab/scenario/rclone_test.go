@@ -27,7 +27,7 @@ func TestSecondCopyThroughRclone(t *testing.T) {
 	must(t, err)
 	page, err := pages.Read("../../../docs/how-to/repositories.md")
 	must(t, err)
-	block, err := page.Marked("rclone")
+	block, err := page.Marked("rclone: run by " + t.Name())
 	must(t, err)
 	drive, webdav, endpoint := t.TempDir(), loopbackAddress(t), loopbackAddress(t)
 	s.useKey(objectstore.AdminKey)
