@@ -71,10 +71,12 @@ func TestDatabaseKinds(t *testing.T) {
 		}
 		step("moved", func() {
 			s.movesTo("w2")
-			s.comesBackWhole()
+			s.answersAll()
 			// The databases began empty on w2. Until that is accepted, latest means their copies from w1.
+			s.prints(s.does("apply", "-auto-approve", "-backup"), "is suspect (RQ191)")
 			s.does("apply", "-auto-approve", "-backup",
 				"-approve=RQ191:volume.data_postgres,RQ191:volume.data_mariadb,RQ191:volume.data_mysql,RQ191:volume.data_mongodb")
+			s.comesBackWhole()
 		})
 		for i, k := range databaseKinds {
 			if (i+seed.Value())%3 != 0 { // the seed draws every third kind
