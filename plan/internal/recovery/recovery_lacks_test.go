@@ -94,7 +94,8 @@ func TestTheForecastOfAPlaceThatMayHoldData(t *testing.T) {
 	for _, isThere := range []bool{false, true} {
 		in := plantest.Given(t, plantest.AllWiped("", "", "volume.pg w1"))
 		for i := range in.State.Repositories[0].Backups {
-			in.State.Repositories[0].Backups[i].Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{db}}}
+			in.State.Repositories[0].Backups[i].Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{db},
+				Nodes: map[string]state.StoreNode{plantest.IDOf("m2"): {Hostname: "m2"}}}} // so w1 joins as a new node
 		}
 		storage := &state.Storage{}
 		if isThere {
