@@ -134,7 +134,7 @@ func (r *Room) IsSwarmBack() bool {
 	})
 }
 
-// ServicesWithoutData is the error of a recovery after which services have no tasks, since they wait for data that another
+// ServicesWithoutData is the error of a recovery after which services or containers wait for data that another
 // run was to restore. The plan may not know of them before the swarm answers.
 func (r *Room) ServicesWithoutData() error {
 	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, plan.Step.RestoresData) {
@@ -147,6 +147,9 @@ func (r *Room) ServicesWithoutData() error {
 		if len(p.Waiting) > 0 {
 			texts = append(texts, fmt.Sprintf("%s %s no tasks yet, since data from backup %s are still to be restored.",
 				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup))
+		}
+		if len(p.Stopped) > 0 && !p.Declined {
+			texts = append(texts, fmt.Sprintf("The restore from backup %s is not finished for %s.", p.Backup, words.List(p.Stopped)))
 		}
 	}
 	if len(texts) == 0 {

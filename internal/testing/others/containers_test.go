@@ -100,6 +100,21 @@ func TestNoDataAreReplacedForAContainerThatLacksItsImage(t *testing.T) {
 	}
 }
 
+func TestARunThatOnlyBringsNodesBackNamesTheContainersThatWait(t *testing.T) {
+	s := work{make: (*scene).useContainers}.scene(t, journalRoot(t))
+	want := s.containers()
+	s.interrupted(t, "Withhold", wish{restore: "latest", only: []string{"volume.pages"}})
+	s.w.SetEngine("m2", false)
+	s.w.SetEngine("m3", false)
+	colleague := s.user("colleague")
+	if _, err := colleague.apply(wish{}); err == nil || !strings.Contains(err.Error(), "is not finished for "+wikiApp) {
+		t.Fatalf("requeen apply ends with %v; the containers are: %s\n    %s", err, s.containers(), s.story())
+	}
+	if _, err := colleague.apply(wish{}); err != nil || s.containers() != want {
+		t.Errorf("the next run ends with %v; the containers are: %s\n    %s", err, s.containers(), s.story())
+	}
+}
+
 func TestAnInterruptedRefillIsPlannedAnewWithItsContainers(t *testing.T) {
 	for _, port := range []string{"Withhold", "MakeContainer"} {
 		s := work{make: (*scene).useContainers}.scene(t, journalRoot(t))
