@@ -72,7 +72,8 @@ func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
 		node := ofNode[0].Node
 		mayUseLink := !awaitsManager || r.joinsAsWorker(node)
 		hasEmptyPlaces := r.wasNew(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayServeOthers)
-		return mayUseLink && hasEmptyPlaces && (node != r.Plan.Recovery.Node || r.leavesRoomForSwarm(ofNode))
+		hasRoom := node != r.Plan.Recovery.Node || r.leavesRoomForSwarm(ofNode)
+		return mayUseLink && hasEmptyPlaces && hasRoom
 	})
 	r.unpacking.isEarly = true
 }
