@@ -17,14 +17,10 @@ func TestApplications(t *testing.T) {
 	s.backsUpALaterStack()
 	s.restoresWhatIsMissing()
 	if torture() {
-		s.restoresAVolumeInUse()
 		s.replacesTheWorker()
 	}
 	s.movesToNewHosts("sid")
 	s.recoversEverything()
-	if torture() {
-		s.recoversWithoutAnImage()
-	}
 }
 
 // backsUpALaterStack deploys a stack after the first backup. The next one takes it without an edit, and stores

@@ -13,22 +13,13 @@ import (
 )
 
 // TestDataIncremental protects the lab's sample with the configuration that init writes, on hosts
-// like those that people rent today. Its drill, rollback and recovery are for make torture: TestRoundTrip has its own.
+// like those that people rent today. Drill, rollback and recovery on such hosts are in TestRoundTrip.
 func TestDataIncremental(t *testing.T) {
 	s := newRentedShop(t, lab.Options{Name: "incr", Suite: "current", Managers: 1, Workers: 1})
 	s.hostsHave(containerdStore)
 	s.storesOnlyChanges()
 	s.readsSnapshots()
-	if torture() {
-		s.prints(s.does("backup", "drill", "-only=application.shop"), "restored volume.shop_pgdata", "4 of 4 services run", "shop is proved")
-	}
 	s.putsOneFileBack()
-	if torture() {
-		s.rollsBackTheDifference()
-		s.movesToNewHosts("current")
-		s.recoversEverything()
-		s.runsTheReleases()
-	}
 	s.passesResticChecks()
 }
 
