@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -148,8 +149,11 @@ func (r *Room) ServicesWithoutData() error {
 			texts = append(texts, fmt.Sprintf("%s %s no tasks yet, since data from backup %s are still to be restored.",
 				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup))
 		}
-		if len(p.Stopped) > 0 && !p.Declined {
-			texts = append(texts, fmt.Sprintf("The restore from backup %s is not finished for %s.", p.Backup, words.List(p.Stopped)))
+		isOwed := func(source string) bool {
+			return !p.Ending && !p.Declined && strings.HasPrefix(source, state.ContainerPart+".")
+		}
+		if containers := lists.AppendNew(lists.Filter(p.Sources, isOwed), p.Stopped...); len(containers) > 0 {
+			texts = append(texts, fmt.Sprintf("The restore from backup %s is not finished for %s.", p.Backup, words.List(containers)))
 		}
 	}
 	if len(texts) == 0 {

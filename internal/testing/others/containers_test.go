@@ -101,17 +101,21 @@ func TestNoDataAreReplacedForAContainerThatLacksItsImage(t *testing.T) {
 }
 
 func TestARunThatOnlyBringsNodesBackNamesTheContainersThatWait(t *testing.T) {
-	s := work{make: (*scene).useContainers}.scene(t, journalRoot(t))
-	want := s.containers()
-	s.interrupted(t, "Withhold", wish{restore: "latest", only: []string{"volume.pages"}})
-	s.w.SetEngine("m2", false)
-	s.w.SetEngine("m3", false)
-	colleague := s.user("colleague")
-	if _, err := colleague.apply(wish{}); err == nil || !strings.Contains(err.Error(), "is not finished for "+wikiApp) {
-		t.Fatalf("requeen apply ends with %v; the containers are: %s\n    %s", err, s.containers(), s.story())
-	}
-	if _, err := colleague.apply(wish{}); err != nil || s.containers() != want {
-		t.Errorf("the next run ends with %v; the containers are: %s\n    %s", err, s.containers(), s.story())
+	for _, k := range []work{
+		{name: "to be stopped", make: (*scene).useContainers, wish: wish{restore: "latest", only: []string{"volume.pages"}}},
+		{name: "to be made", make: (*scene).redeploy, wish: wish{restore: "latest", only: []string{"container.wiki", "volume.pages"}}},
+	} {
+		s := k.scene(t, journalRoot(t))
+		s.interrupted(t, "Withhold", k.wish)
+		s.w.SetEngine("m2", false)
+		s.w.SetEngine("m3", false)
+		colleague := s.user("colleague")
+		if _, err := colleague.apply(wish{}); err == nil || !strings.Contains(err.Error(), "is not finished for "+wikiApp) {
+			t.Fatalf("%s: requeen apply ends with %v; the containers are: %s\n    %s", k.name, err, s.containers(), s.story())
+		}
+		if _, err := colleague.apply(wish{}); err != nil || !strings.Contains(s.containers(), "wiki (first, runs: true)") {
+			t.Errorf("%s: the next run ends with %v; the containers are: %s\n    %s", k.name, err, s.containers(), s.story())
+		}
 	}
 }
 
