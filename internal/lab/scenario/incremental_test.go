@@ -13,12 +13,15 @@ import (
 )
 
 // TestDataIncremental protects the lab's sample with the configuration that init writes, on hosts
-// like those that people rent today. Drill, rollback and recovery on such hosts are in TestRoundTrip.
+// like those that people rent today. make torture also drills the sample, whose data lie on two nodes.
 func TestDataIncremental(t *testing.T) {
 	s := newRentedShop(t, lab.Options{Name: "incr", Suite: "current", Managers: 1, Workers: 1})
 	s.hostsHave(containerdStore)
 	s.storesOnlyChanges()
 	s.readsSnapshots()
+	if torture() {
+		s.prints(s.does("backup", "drill", "-only=application.shop"), "restored volume.shop_pgdata", "4 of 4 services run", "shop is proved")
+	}
 	s.putsOneFileBack()
 	s.passesResticChecks()
 }
