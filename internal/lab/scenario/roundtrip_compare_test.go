@@ -29,6 +29,8 @@ var allowedDifferences = []struct {
 	{"A hostname that Docker generates, unless data are filed under it: then it is written into the definition",
 		regexp.MustCompile(` container\.Config\.Hostname$|-broker service\..*\.Hostname$`)},
 	{"The name of an image whose tag has moved; the image is the same", regexp.MustCompile(`\.(Config|ContainerSpec)\.Image$`)},
+	// The facts of the kind mount still compare each source.
+	{"A container's anonymous volume is mounted by its generated name, so `docker rm -v` leaves it", regexp.MustCompile(`\.HostConfig\.Mounts\.\d+\.Source$`)},
 	{"Data and containers that a restore has set aside", regexp.MustCompile(`\.requeen-|^aside/`)},
 }
 

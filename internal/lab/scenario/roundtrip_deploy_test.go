@@ -191,6 +191,7 @@ set -e
 docker service ls -qf name=$name | xargs -r docker service rm
 docker ps -aqf name=^$name | xargs -r docker rm -fv
 docker volume ls -qf name=^$name | xargs -r docker volume rm
+docker volume ls -qf dangling=true | grep -Ex '[0-9a-f]{64}' | xargs -r docker volume rm
 docker network ls -qf name=$name | xargs -r docker network rm
 docker image ls -q localhost/$name | xargs -r docker image rm -f
 [ -z "$(docker network ls -qf name=$name)" ]`

@@ -302,7 +302,11 @@ func (s *roundTrip) moves(facts) {
 	next := s.declaresSuccessor()
 	s.applies(0)
 	last := s.works()
-	r := s.does(cutOver...)
+	command := slices.Clone(cutOver)
+	if s.excludes {
+		command = append(command, "-approve=RQ151") // the excluded files stay behind
+	}
+	r := s.does(command...)
 	s.manager, s.members = next, []string{next}
 	s.finishes(r)
 	s.has(s.restored(last, nil))
