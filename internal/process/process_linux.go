@@ -8,11 +8,17 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 )
 
 // This names this process.
-func This() ID {
+func This() ID { return this() }
+
+// this is read once: under qemu each thread reports its own start, and a run would not know its own lock.
+var this = sync.OnceValue(readThis)
+
+func readThis() ID {
 	p := ID{PID: os.Getpid(), Boot: readLine("/proc/sys/kernel/random/boot_id")}
 	if id := readLine("/etc/machine-id"); id != "" {
 		sum := sha256.Sum256([]byte("requeen lock " + id))
