@@ -206,8 +206,8 @@ torture-enumerations:
 # TestEveryTestHasATarget checks that. Some need micromamba, for programs of conda-forge.
 SCENARIOS := $(filter-out TestMain,$(shell grep -Eho '^func Test\w*' internal/lab/scenario/*_test.go | cut -c6-))
 # The longest begin first, so that none runs alone at the end.
-LONGEST := TestRecoveryOn28 TestRecoveryOn20 TestRecoveryOn29 rest TestThreeManagers TestPlainOn28 TestRoundTrip TestManyEdits TestRealPrograms \
-  TestApplicationsOn29 TestRecoveryWithOthers TestRecoveryShapes TestInterruptedRecoveries
+LONGEST := TestRecoveryOn28 TestRealPrograms TestRecoveryOn20 TestThreeManagers TestManyEdits TestRoundTrip TestScheduleProves \
+  TestApplicationsOn29 TestRecoveryWithOthers TestStalledSwarm rest TestPlainOn20 TestTeam TestPlainOn28 TestRecoveryOn29
 torture-labs: $(addprefix torture-,$(filter rest $(SCENARIOS),$(LONGEST)) $(SCENARIOS))
 torture-Test%: $(if $(RQ_TORTURE_BUILT),,torture-programs)
 	$(PART) -C internal/lab/scenario RQ_TORTURE=1 RQ_LAB_PROGRAM=$(PROGRAMS)/requeen $(PROGRAMS)/scenario.test -test.v -test.timeout 2h -test.run '^Test$*$$'
