@@ -29,8 +29,7 @@ var allowedDifferences = []struct {
 	{"A hostname that Docker generates, unless data are filed under it: then it is written into the definition",
 		regexp.MustCompile(` container\.Config\.Hostname$|-broker service\..*\.Hostname$`)},
 	{"The name of an image whose tag has moved; the image is the same", regexp.MustCompile(`\.(Config|ContainerSpec)\.Image$`)},
-	// The facts of the kind mount still compare each source.
-	{"A container's anonymous volume is mounted by its generated name, so `docker rm -v` leaves it", regexp.MustCompile(`\.HostConfig\.Mounts\.\d+\.Source$`)},
+	{"A container's anonymous volume is mounted by its generated name, so `docker rm -v` leaves it", regexp.MustCompile(`\.Source, generated$`)},
 	{"Data and containers that a restore has set aside", regexp.MustCompile(`\.requeen-|^aside/`)},
 }
 
@@ -189,6 +188,9 @@ func observeFacts(run func(script string) (string, error), applications []*drawn
 	return seen, nil
 }
 
+// generatedName matches the name that an engine generates for an anonymous volume.
+var generatedName = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
 // addContainer adds a container's definition, and returns its part. It returns "" for a task that has ended.
 func (f facts) addContainer(c inspectedContainer, networks map[string]string) string {
 	config := facts{}
@@ -211,7 +213,14 @@ func (f facts) addContainer(c inspectedContainer, networks map[string]string) st
 	f[key+" state"] += c.State.Status
 	f[key+" image"], f[key+" start"] = c.Image, c.ID+" "+c.State.StartedAt
 	f.addJSON(key+" container.Config", c.Config)
-	f.addJSON(key+" container.HostConfig", c.HostConfig)
+	host := facts{}
+	host.addJSON(key+" container.HostConfig", c.HostConfig)
+	for field, value := range host {
+		if strings.HasSuffix(field, ".Source") && generatedName.MatchString(value) {
+			field += ", generated" // the mount's own fact below still compares the name
+		}
+		f[field] = value
+	}
 	for _, m := range c.Mounts {
 		f[key+" mount "+m.Destination] = fmt.Sprint(m.Type, " ", cmp.Or(m.Name, m.Source), " ", m.RW)
 	}
