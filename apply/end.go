@@ -112,6 +112,9 @@ const slowStart = 15 * time.Minute
 // start, and no more.
 func (r *runner) complaints(ctx context.Context) error {
 	if err := r.restores.ServicesNotBack(); err != nil {
+		if pending := r.recoveries.ServicesWithoutData(); pending != nil {
+			return errors.Join(err, pending)
+		}
 		return err
 	}
 	late := r.Clock.Now().Add(slowStart)

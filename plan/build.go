@@ -138,7 +138,7 @@ func (p *planner) opening() []phase {
 // recovering brings back a swarm that has no leader, or continues an interrupted recovery.
 //
 // ClimbLadder plans a new recovery whole, by the lowest rung that serves:
-//  1. start: start the stopped managers, then unlock them.
+//  1. start: start the stopped managers, then unlock them. FinishStart adds the workers, and the wait for the services.
 //  2. force: retain volumes; hold, save and prepare the best survivor.
 //  3. restore: prepare a backup's state; retain volumes; hold the manager that gets it.
 //
@@ -148,6 +148,7 @@ func (p *planner) opening() []phase {
 func (p *planner) recovering() []phase {
 	return []phase{
 		p.recovery.ClimbLadder,
+		p.recovery.FinishStart,
 		p.recovery.ReportSwarmMadeAnew,
 		p.recovery.RejoinNodes,
 		p.restores.ContinueRestores,

@@ -39,7 +39,8 @@ func phasesOf(steps []plan.Step) (list []phase) {
 		if step.Kind == plan.CopyAhead {
 			title = phaseTitles[document.ForMove]
 		}
-		if last >= 0 && (title == list[last].title || step.Kind.Judges()) {
+		continuesRecovery := last >= 0 && step.BringsBack() && list[last].title == phaseTitles[document.ForRecovery]
+		if last >= 0 && (title == list[last].title || step.Kind.Judges()) || continuesRecovery {
 			list[last].steps = append(list[last].steps, step)
 			continue
 		}

@@ -222,6 +222,8 @@ func (p *Planner) Await(r Restore) {
 	s := document.Step{Kind: document.AwaitServices, Risk: document.Safe, TimeoutSeconds: draft.Seconds(limit), Await: &wait,
 		Reason: fmt.Sprintf("Waits up to %s for %s. The run fails if one does not run, and says why.", words.Span(limit), cmp.Or(words.Some(named), "the services"))}
 	switch {
+	case r.Purpose == Recovery && p.Plan.Recovery.Rung == document.RungStart:
+		s.Recovery = p.Plan.Recovery.ID
 	case r.Purpose == Recovery:
 		s.Recovery = p.Plan.Recovery.ID
 		s.Reason = fmt.Sprintf("Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why.", words.Span(limit), countOf(wait))

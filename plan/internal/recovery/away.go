@@ -69,6 +69,12 @@ func (p *ladder) setAsideFiles(id int, list ...*cluster.Node) {
 	}
 }
 
+// isStoppedWorker reports whether a host has a worker's state, and its engine is down or has lost its swarm.
+func isStoppedWorker(n *cluster.Node) bool {
+	isDown := n.State.State == cluster.NodeStopped || n.State.State == cluster.NodeOrphaned
+	return isDown && n.Doubt == nil && n.FencedBy() == "" && !n.Host.SwarmDir.HasRaft
+}
+
 // bringIn plans the steps for one node, or says why there are none.
 func (p *Planner) bringIn(n *cluster.Node) {
 	goal, name := goalBack(n), n.Declared.Name
@@ -156,7 +162,7 @@ func (p *Planner) staysAway(n *cluster.Node) *cluster.Unmet {
 		u := crashes(n)
 		u.Remedy += ". If the cause is in its swarm directory: " + p.Cluster.MoveAside(n)
 		return u
-	case !d.HasRaft && (v != nil || n.Entry.Role == schema.RoleManager):
+	case !d.HasRaft && (v != nil || n.Entry != nil && n.Entry.Role == schema.RoleManager):
 		return &cluster.Unmet{Code: diag.NodeDiffers, Reason: fmt.Sprintf("%s is %s. The swarm counts it as a manager, but it has no manager's state yet: its promotion was not finished.", name, n.State.State),
 			Remedy: fmt.Sprintf("Start it there by hand (systemctl start %s) and check that it becomes a manager. Then plan again.", n.Unit())}
 	}

@@ -294,7 +294,7 @@ func (p *Planner) Summary() string {
 			steps++
 		}
 		word := draft.Verb(s) + " " + words.List(append([]string{s.Node}, s.With...))
-		if s.OfRecovery() && (len(parts) == 0 || parts[len(parts)-1] != word) {
+		if s.OfRecovery() && s.Kind != document.AwaitServices && (len(parts) == 0 || parts[len(parts)-1] != word) {
 			parts = append(parts, word)
 		}
 	}

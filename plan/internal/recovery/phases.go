@@ -83,6 +83,25 @@ func (p *Planner) ClimbLadder() {
 	p.forcing.rungForce(list)
 }
 
+// FinishStart plans the rest of a recovery that starts or unlocks the managers: the stopped workers start too, and
+// the run waits for the services.
+func (p *Planner) FinishStart() {
+	if r := p.Plan.Recovery; r == nil || r.Rung != document.RungStart || p.Sim.Margin().Spare < 0 {
+		return
+	}
+	var store *state.Store
+	if n := p.Cluster.Furthest(); n != nil {
+		store = n.Host.SwarmDir.Store
+	}
+	through := p.checkedFrom()
+	for _, n := range p.Cluster.Workers() {
+		if isStoppedWorker(n) && isListed(store, n.NodeID()) {
+			p.bringIn(n)
+		}
+	}
+	p.restores.AfterStart(through, store)
+}
+
 // RestoreAsked plans the restore that the operator asks for, which goes back in
 // time where the swarm is well.
 func (p *Planner) RestoreAsked() {

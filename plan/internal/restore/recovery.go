@@ -75,10 +75,27 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 // AwaitUnprotected waits for the services of a swarm whose applications no backup holds: it has no backup block, as
 // init declares a broken one, or none has been made. No service is adapted to the nodes.
 func (p *Planner) AwaitUnprotected(survivor *cluster.Node, to *data.Target) {
-	blocks := p.Cluster.Declared.Backups
-	takesSwarmAlone := len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
 	to.Successions = nil
-	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, To: to, AwaitsNone: takesSwarmAlone})
+	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, To: to, AwaitsNone: p.takesSwarmAlone()})
+}
+
+// takesSwarmAlone reports whether the configuration has backups, and none of them answers for the applications.
+func (p *Planner) takesSwarmAlone() bool {
+	blocks := p.Cluster.Declared.Backups
+	return len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
+}
+
+// AfterStart waits for the services of a swarm whose managers are started or unlocked. store is nil where no log was read.
+// All services count, since the log shows one as pending if its node has stopped before the managers.
+func (p *Planner) AfterStart(through *cluster.Node, store *state.Store) {
+	if p.takesSwarmAlone() || store != nil && len(store.Applications) == 0 {
+		return
+	}
+	wait := document.ServiceWait{All: true}
+	if c := p.finder.FirstCopy(p.finder.NewestUsable(p.finder.ProtectsApplications)); c != nil && store != nil {
+		wait.Volumes = p.workingVolumes(data.Restore{From: c, To: &data.Target{Services: store.Applications}})
+	}
+	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: through, Wait: wait})
 }
 
 // applicationSteps are the steps after the new cluster is made. lacks say which data
