@@ -96,7 +96,8 @@ func (f *failurePolicy) inTheWay(err error) error {
 		return err
 	}
 	asked := f.Request.Only != "" && !slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool { return s.Backup == f.Request.Only })
-	if !asked && f.BegunNow() {
+	isVerdict := run.Diag.Code == diag.ServicesDown && !f.Journal.Unfinished && f.Request.Only == "" // no new plan would repeat it
+	if isVerdict || !asked && f.BegunNow() {
 		return err
 	}
 	changes := []plan.Change{runerr.Change(plan.RunGone, run.Diag.Node, "What was begun could not be finished, and is not waited for any longer: %s", strings.TrimSuffix(runerr.WhatHappened(err), "."))}

@@ -169,11 +169,12 @@ func (c *comparison) clusterMade() bool {
 	return c.plan.Recovery.Rung == document.RungGrow || slices.ContainsFunc(c.plan.Steps, func(s document.Step) bool { return s.Kind == document.Init && c.ran(s) })
 }
 
-// goesWithout tells whether a recovery can be brought to its end without a host: it has begun
+// goesWithout tells whether a recovery can be brought to its end without a host: it only starts engines or has begun
 // to replace something, and the host is only to be let back, or to be backed up then. Once
 // the swarm was made it has to answer: without it the host may have been its quorum.
 func (c *comparison) goesWithout(name string) bool {
-	return c.replaced() && (c.st.Swarm != nil || !c.clusterMade()) && !slices.ContainsFunc(c.plan.Steps, func(s document.Step) bool {
+	goesOn := c.replaced() || c.plan.Recovery.Rung == document.RungStart
+	return goesOn && (c.st.Swarm != nil || !c.clusterMade()) && !slices.ContainsFunc(c.plan.Steps, func(s document.Step) bool {
 		return !c.ran(s) && (s.Node == name || slices.Contains(s.With, name)) && (s.OfRecovery() || s.RestoresData()) && s.Kind != document.Await && !c.plan.LetsBack(s)
 	})
 }

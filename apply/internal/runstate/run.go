@@ -240,8 +240,12 @@ const (
 
 // SwarmLost tells whether no manager answers for the swarm of a run that was cut, which neither
 // caused that nor mends it: one that stops no manager, or one of several at a time. It can't be
-// finished before the swarm is back.
+// finished before the swarm is back. Nor can one that has started the managers already.
 func (r *Run) SwarmLost() bool {
+	if recovery := r.Plan.Recovery; recovery != nil && recovery.Rung == plan.RungStart {
+		isToStart := func(s plan.Step) bool { return s.OfRecovery() && s.Kind.StartsEngine() && !r.Journal.Done(s.ID) }
+		return r.Result.Resumed && r.Seen.Swarm == nil && !slices.ContainsFunc(r.Plan.Steps, isToStart)
+	}
 	managers := len(r.Plan.Fingerprint.Managers)
 	if !r.Result.Resumed || r.Seen.Swarm != nil || managers == 0 || managers == 1 && len(r.Progress.Backups) > 0 {
 		return false
