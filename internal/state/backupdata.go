@@ -227,6 +227,11 @@ func (b *Backup) HoldsPerNode(d BackupData) bool {
 	return false
 }
 
+// IsLeftOver reports whether a source is a further copy of one that the backup holds under its plain name.
+func (b *Backup) IsLeftOver(d BackupData) bool {
+	return d.Name != SourceSubject(d.Name) && b.Holds(d.Kind+"."+SourceSubject(d.Name))
+}
+
 // SamePlace tells whether two copies were read on the same machine. A node that was renamed has its ID still, and one
 // that has joined anew its machine. Where that is not known, the name tells.
 func (d *BackupData) SamePlace(o *BackupData) bool {

@@ -35,8 +35,10 @@ func TestEveryNodeIsStopped(t *testing.T) {
 		t.Errorf("db has the data %q, want %q", got, born)
 	}
 
-	// The worker takes no new task, so the swarm starts db on the manager.
-	s.on("m1", "docker node update --label-add db=1 m1 && docker node update --availability pause w1 && "+stopEngine)
+	// The worker stops first and takes no new task, so db has left its data before the manager stops.
+	s.on("m1", "docker node update --label-add db=1 m1 && docker node update --availability pause w1")
 	s.on("w1", stopEngine)
+	s.eventually(time.Minute, "db to run on m1", func() (bool, error) { return s.on("m1", "docker ps -qf name=db") != "", nil })
+	s.on("m1", stopEngine)
 	s.prints(s.applies(1), "Service db runs on m1 without its data", "the volume db is on w1")
 }

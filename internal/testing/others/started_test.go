@@ -1,10 +1,15 @@
 package others
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/plan"
 )
 
 // allStopped returns a swarm with a backup of its applications, whose engines are all stopped.
@@ -43,4 +48,59 @@ func TestAStartFailsForAServiceThatStaysDown(t *testing.T) {
 			t.Errorf("%s: the managers are not back", want)
 		}
 	}
+}
+
+func TestThePlanOfAStartNamesAWorkerThatIsAway(t *testing.T) {
+	s := allStopped(t)
+	s.w.Faults.Unreached = map[string]bool{"w1": true}
+	p, err := s.user("operator").apply(wish{})
+	failureOf(t, s, err, diag.ServicesDown)
+	if !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ServiceWontRun && h.Node == "w1" }) {
+		t.Errorf("the hazards are %+v", p.Hazards)
+	}
+}
+
+// interruptedStart kills the run that starts the engines in one of its steps, and returns its user.
+func interruptedStart(t *testing.T, step int) (*scene, *user) {
+	t.Helper()
+	s := allStopped(t)
+	s.w.Hook = func(applytest.Call) error {
+		if len(s.working) > 0 && s.working[0].step == step {
+			s.w.Hook = nil
+			panic(cut{})
+		}
+		return nil
+	}
+	u := s.user("operator")
+	if _, err := u.apply(wish{}); !errors.Is(err, errCut) {
+		t.Fatalf("step %d is not interrupted: %v\n%s", step, err, s.story())
+	}
+	return s, u
+}
+
+const workerStep, waitStep = 2, 3
+
+func TestASecondOutageInAnInterruptedStart(t *testing.T) {
+	for _, step := range []int{workerStep, waitStep} {
+		s, u := interruptedStart(t, step)
+		for _, n := range s.cfg.Nodes {
+			s.w.SetEngine(n.Name, false)
+		}
+		if _, err := u.apply(wish{}); err != nil || len(s.w.NotRunning()) > 0 {
+			t.Errorf("step %d: %v; without a task: %v\n%s", step, err, s.w.NotRunning(), s.story())
+		}
+	}
+}
+
+func TestAContinuedStartStillJudgesTheServices(t *testing.T) {
+	s, u := interruptedStart(t, waitStep)
+	s.w.Apps["web"].Crashes = true
+	s.w.Clock.Advance(2 * time.Hour)
+	_, err := u.apply(wish{})
+	failureOf(t, s, err, diag.ServicesDown)
+
+	s, u = interruptedStart(t, workerStep)
+	s.w.Faults.Unreached = map[string]bool{"w1": true}
+	_, err = u.apply(wish{})
+	failureOf(t, s, err, diag.ServicesDown)
 }

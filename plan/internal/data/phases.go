@@ -245,12 +245,11 @@ func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []docume
 	b := r.From.Backup
 	for _, held := range b.Data {
 		d, isPlaced := p.Cluster.PlaceOf(b, held)
-		isLeftOver := held.Name != state.SourceSubject(held.Name) && b.Holds(held.Kind+"."+state.SourceSubject(held.Name))
 		isOfReplica := func(a state.Application) bool {
 			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 				return state.IsTemplate(m.Source) && state.SourceMatches(m.Source, d.Volume)
 			})
-			hasOneEach := isOfSlot && !isLeftOver || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
+			hasOneEach := isOfSlot && !b.IsLeftOver(held) || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
 			return a.Mode == state.ModeReplicated && slices.Contains(services, a.Name) && Uses(&a, d) && hasOneEach
 		}
 		if isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing; isOnNode && isPlaced && slices.ContainsFunc(r.To.Services, isOfReplica) {

@@ -95,7 +95,10 @@ func (p *Planner) FinishStart() {
 	}
 	through := p.checkedFrom()
 	for _, n := range p.Cluster.Workers() {
-		if isStoppedWorker(n) && isListed(store, n.NodeID()) {
+		switch {
+		case n.Host.Looked == state.Absent:
+			p.Hazard(diag.ServiceWontRun, 0, n.Declared.Name, "%s can't be reached, so it is not started. If it is down, services that need it or its data may not run", n.Declared.Name)
+		case isStoppedWorker(n) && isListed(store, n.NodeID()):
 			p.bringIn(n)
 		}
 	}

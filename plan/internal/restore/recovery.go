@@ -86,16 +86,27 @@ func (p *Planner) takesSwarmAlone() bool {
 }
 
 // AfterStart waits for the services of a swarm whose managers are started or unlocked. store is nil where no log was read.
-// All services count, since the log shows one as pending if its node has stopped before the managers.
+// The log's tasks do not count: where a node has stopped before the managers, they are pending or have left their data.
 func (p *Planner) AfterStart(through *cluster.Node, store *state.Store) {
 	if p.takesSwarmAlone() || store != nil && len(store.Applications) == 0 {
 		return
 	}
 	wait := document.ServiceWait{All: true}
-	if c := p.finder.FirstCopy(p.finder.NewestUsable(p.finder.ProtectsApplications)); c != nil && store != nil {
-		wait.Volumes = p.workingVolumes(data.Restore{From: c, To: &data.Target{Services: store.Applications}})
+	if c := p.finder.NewestUsable(p.finder.ProtectsApplications); c != nil {
+		wait.Volumes = p.heldVolumes(c.Backup)
 	}
 	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: through, Wait: wait})
+}
+
+// heldVolumes returns the local volumes that were in use at a backup, with their nodes now.
+func (p *Planner) heldVolumes(b *state.Backup) (list []document.VolumeAt) {
+	for _, held := range b.Data {
+		isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing
+		if d, isPlaced := p.Cluster.PlaceOf(b, held); isOnNode && isPlaced && !b.IsLeftOver(held) {
+			list = append(list, document.VolumeAt{Volume: d.Volume, Node: d.Node})
+		}
+	}
+	return list
 }
 
 // applicationSteps are the steps after the new cluster is made. lacks say which data
