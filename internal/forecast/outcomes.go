@@ -221,8 +221,9 @@ func (r *Result) strayed() bool {
 	}
 	r.Remedy = fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Copies, ",")))
 	if home := r.Homes[0]; len(r.Homes) == 1 && !home.isLost {
-		r.Remedy = fmt.Sprintf("If you have copied the data yourself, make a backup. Otherwise send it back, which leaves its newer writes on %s: docker service update --constraint-add %s %s",
-			words.Some(names(r.Strays)), s.world.cluster.Observed.Swarm.Tie(&home.SwarmNode), s.Name)
+		removals := lists.Map(s.unfulfilled(home), func(c string) string { return " --constraint-rm " + words.Argument(c) })
+		r.Remedy = fmt.Sprintf("If you have copied the data yourself, make a backup. Otherwise send it back, which leaves its newer writes on %s: docker service update%s --constraint-add %s %s",
+			words.Some(names(r.Strays)), strings.Join(removals, ""), s.world.cluster.Observed.Swarm.Tie(&home.SwarmNode), s.Name)
 	}
 	return true
 }

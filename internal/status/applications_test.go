@@ -91,6 +91,8 @@ func TestApplications(t *testing.T) {
 		"no bind source":                 {changes{protect, backUp, fails(`invalid mount config for type "bind": bind source path does not exist: /etc/db`)}, status.Attention, diag.ServiceWontRun, "db (/etc/db)"},
 		"no node":                        {changes{protect, backUp, fails("no suitable node (scheduling constraints not satisfied on 4 nodes)")}, status.Attention, diag.ServiceWontRun, "not satisfied on 4 nodes"},
 		"it has started on another node": {changes{protect, backUp, strays}, status.Attention, diag.DataLeftBehind, "db runs on m2 without volume.db, which is on w1"},
+		"it is pinned to that node": {changes{protect, backUp, strays, func(in *status.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.hostname==m2"} }},
+			status.Attention, diag.DataLeftBehind, "--constraint-rm node.hostname==m2 --constraint-add node.hostname==w1 db"},
 		"it can't start on that node": {changes{protect, backUp, strays, func(in *status.Input) {
 			db := &in.State.Swarm.Applications[0]
 			db.Tasks[0].Running, db.Failure = false, "No such image: db:1"
