@@ -127,7 +127,8 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 		return nil
 	}
 	t, k := r.BeginStep(r.restores.Failures().Narrow(s)), r.kinds.Find(s)
-	if t.Sequence.Met {
+	judgesStart := s.Kind == plan.AwaitServices && s.OfRecovery() && r.Plan.Recovery.Rung == plan.RungStart // also in a plan that was carried out before
+	if t.Sequence.Met && !judgesStart {
 		return t.Skip(t.Sequence.MetBy())
 	}
 	if r.Progress.SkipsData(t.Sequence, s) {

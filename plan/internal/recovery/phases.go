@@ -96,8 +96,8 @@ func (p *Planner) FinishStart() {
 	through := p.checkedFrom()
 	for _, n := range p.Cluster.Workers() {
 		switch {
-		case n.Host.Looked == state.Absent:
-			p.Hazard(diag.ServiceWontRun, 0, n.Declared.Name, "%s can't be reached, so it is not started. If it is down, services that need it or its data may not run", n.Declared.Name)
+		case !n.Declared.Connection.None && (n.State.State == cluster.NodeUnknown || n.State.State == cluster.NodeDamaged):
+			p.Hazard(diag.ServiceWontRun, 0, n.Declared.Name, "%s is not started, so services that need it or its data may not run: %s", n.Declared.Name, n.State.Reason)
 		case isStoppedWorker(n) && isListed(store, n.NodeID()):
 			p.bringIn(n)
 		}
