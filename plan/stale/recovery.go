@@ -173,8 +173,9 @@ func (c *comparison) clusterMade() bool {
 // to replace something, and the host is only to be let back, or to be backed up then. Once
 // the swarm was made it has to answer: without it the host may have been its quorum.
 func (c *comparison) goesWithout(name string) bool {
-	goesOn := c.replaced() || c.plan.Recovery.Rung == document.RungStart
-	return goesOn && (c.st.Swarm != nil || !c.clusterMade()) && !slices.ContainsFunc(c.plan.Steps, func(s document.Step) bool {
-		return !c.ran(s) && (s.Node == name || slices.Contains(s.With, name)) && (s.OfRecovery() || s.RestoresData()) && s.Kind != document.Await && !c.plan.LetsBack(s)
+	onlyStarts := c.plan.Recovery.Rung == document.RungStart
+	return (onlyStarts || c.replaced()) && (c.st.Swarm != nil || !c.clusterMade()) && !slices.ContainsFunc(c.plan.Steps, func(s document.Step) bool {
+		onlyWaits := s.Kind == document.Await || onlyStarts && s.Kind == document.AwaitServices && c.st.Swarm != nil
+		return !c.ran(s) && (s.Node == name || slices.Contains(s.With, name)) && (s.OfRecovery() || s.RestoresData()) && !onlyWaits && !c.plan.LetsBack(s)
 	})
 }

@@ -74,9 +74,12 @@ func (t *awaitTask) awaitRunning(ctx context.Context) (list []*Watch, _ error) {
 				w.ForgetCrashes()
 			}
 		}
-		t.restartStuck(ctx, list)
+		mayChange := !t.Sequence.Met // a plan that was carried out before holds no lock
+		if mayChange {
+			t.restartStuck(ctx, list)
+		}
 		isWaiting := slices.ContainsFunc(list, func(w *Watch) bool { return !w.Runs && !w.IsHopeless(t.Clock.Now()) })
-		isWaiting = isWaiting || t.replaceDetachedTasks(ctx, list)
+		isWaiting = isWaiting || mayChange && t.replaceDetachedTasks(ctx, list)
 		if t.Seen.Swarm != nil && !isWaiting || !t.Clock.Now().Before(t.Deadline) {
 			break
 		}

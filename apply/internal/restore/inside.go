@@ -128,7 +128,9 @@ func (t *awaitTask) withoutData() (texts []string) {
 		a := state.FindApplication(t.Seen.Swarm.Applications, mounted[0].service)
 		var nodes, places []string
 		for _, m := range mounted {
-			unused := lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool { return !inUse[v] && sameMount(a, v.Volume, m.Volume) })
+			unused := lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool {
+				return !inUse[v] && sameMount(a, v.Volume, m.Volume) && !t.wasMovedFrom(a, v.Node)
+			})
 			if len(unused) > 0 && !slices.Contains(t.Step.Await.Volumes, m.VolumeAt) {
 				nodes = lists.AppendNew(nodes, m.hostname)
 				places = lists.AppendNew(places, lists.Map(unused, func(v plan.VolumeAt) string { return "the volume " + v.Volume + " is on " + v.Node })...)
@@ -139,6 +141,16 @@ func (t *awaitTask) withoutData() (texts []string) {
 		}
 	}
 	return texts
+}
+
+// wasMovedFrom reports whether a run only starts engines, and the service's constraints have left a node since the backup.
+func (t *awaitTask) wasMovedFrom(a *state.Application, node string) bool {
+	h := t.Seen.Host(node)
+	if r := t.Plan.Recovery; r == nil || r.Rung != plan.RungStart || h == nil {
+		return false
+	}
+	entry := t.Listed(h.NodeID())
+	return entry != nil && len(state.Unfulfilled(entry, a.Constraints)) > 0
 }
 
 // mostPlaces is how many volumes of a service a message names.

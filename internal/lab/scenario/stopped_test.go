@@ -41,4 +41,8 @@ func TestEveryNodeIsStopped(t *testing.T) {
 	s.eventually(time.Minute, "db to run on m1", func() (bool, error) { return s.on("m1", "docker ps -qf name=db") != "", nil })
 	s.on("m1", stopEngine)
 	s.prints(s.applies(1), "Service db runs on m1 without its data", "the volume db is on w1")
+
+	// Its owner keeps it there.
+	s.on("m1", "docker node update --label-rm db w1 && "+stopEngine)
+	s.applies(0)
 }

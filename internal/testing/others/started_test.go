@@ -26,6 +26,14 @@ func allStopped(t *testing.T) *scene {
 	return s
 }
 
+// namesService checks that a run has failed for a service that does not run.
+func namesService(t *testing.T, s *scene, err error, name string) {
+	t.Helper()
+	if d := failureOf(t, s, err, diag.ServicesDown); !strings.Contains(d.Detail, "Service "+name+" does not run") {
+		t.Errorf("the failure does not name %s: %s", name, d.Detail)
+	}
+}
+
 func TestOneApplyStartsTheWorkersWithTheManagers(t *testing.T) {
 	s := allStopped(t)
 	if _, err := s.user("operator").apply(wish{}); err != nil || len(s.w.NotRunning())+len(s.w.Violations()) > 0 {
@@ -34,18 +42,16 @@ func TestOneApplyStartsTheWorkersWithTheManagers(t *testing.T) {
 }
 
 func TestAStartFailsForAServiceThatStaysDown(t *testing.T) {
-	for want, fault := range map[string]func(*scene){
-		"Service web does not run: task: non-zero exit (1)": func(s *scene) { s.w.Apps["web"].Crashes = true },
-		"Service db does not run":                           func(s *scene) { s.w.Faults.Broken = map[string]bool{"w1": true} },
+	for name, fault := range map[string]func(*scene){
+		"web": func(s *scene) { s.w.Apps["web"].Crashes = true },
+		"db":  func(s *scene) { s.w.Faults.Broken = map[string]bool{"w1": true} },
 	} {
 		s := allStopped(t)
 		fault(s)
 		_, err := s.user("operator").apply(wish{})
-		if d := failureOf(t, s, err, diag.ServicesDown); !strings.Contains(d.Detail, want) {
-			t.Errorf("the failure says %q, want %q", d.Detail, want)
-		}
+		namesService(t, s, err, name)
 		if s.w.State().Swarm == nil {
-			t.Errorf("%s: the managers are not back", want)
+			t.Errorf("%s: the managers are not back", name)
 		}
 	}
 }
@@ -54,7 +60,7 @@ func TestThePlanOfAStartNamesAWorkerThatIsAway(t *testing.T) {
 	s := allStopped(t)
 	s.w.Faults.Unreached = map[string]bool{"w1": true}
 	p, err := s.user("operator").apply(wish{})
-	failureOf(t, s, err, diag.ServicesDown)
+	namesService(t, s, err, "web")
 	if !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ServiceWontRun && h.Node == "w1" }) {
 		t.Errorf("the hazards are %+v", p.Hazards)
 	}
@@ -97,12 +103,17 @@ func TestAContinuedStartStillJudgesTheServices(t *testing.T) {
 	s.w.Apps["web"].Crashes = true
 	s.w.Clock.Advance(2 * time.Hour)
 	_, err := u.apply(wish{})
-	failureOf(t, s, err, diag.ServicesDown)
+	namesService(t, s, err, "web")
 
 	s, u = interruptedStart(t, workerStep)
 	s.w.Faults.Unreached = map[string]bool{"w1": true}
 	_, err = u.apply(wish{})
-	failureOf(t, s, err, diag.ServicesDown)
+	namesService(t, s, err, "web")
+
+	s, u = interruptedStart(t, waitStep)
+	s.w.Apps["web"].Crashes, s.w.Faults.Unreached = true, map[string]bool{"m1": true}
+	_, err = u.apply(wish{})
+	namesService(t, s, err, "web")
 }
 
 func TestAStartThatIsAppliedAgainJudgesTheServices(t *testing.T) {
@@ -118,5 +129,5 @@ func TestAStartThatIsAppliedAgainJudgesTheServices(t *testing.T) {
 	}
 	s.w.Apps["web"].Crashes = true
 	_, err = u.runPlan(p)
-	failureOf(t, s, err, diag.ServicesDown)
+	namesService(t, s, err, "web")
 }
