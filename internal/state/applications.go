@@ -54,6 +54,17 @@ type Application struct {
 	Finished bool `json:"finished,omitempty"`
 	// StartsFirst reports that an update starts the new task before it stops the old one.
 	StartsFirst bool `json:"starts_first,omitempty"`
+	// Update is the state of an update that has not completed: updating, paused, rollback_started or rollback_paused.
+	Update string `json:"update,omitempty"`
+	// RestartCondition is none or on-failure. It is absent for any.
+	RestartCondition string `json:"restart_condition,omitempty"`
+	// MaxAttempts is how often the swarm restarts a replica, 0 for any number.
+	MaxAttempts uint64 `json:"max_attempts,omitempty"`
+	// Completed counts the replicas whose task has ended with status 0, and which the restart condition leaves so.
+	Completed uint64 `json:"completed,omitempty"`
+	// ShortSince is since when a replica has had no task that stayed up, by a manager's clock. It is zero where all
+	// replicas have one, and where the time is not known.
+	ShortSince time.Time `json:"-"`
 	// CreatedAt is when the service was made, by a manager's clock.
 	CreatedAt time.Time `json:"-"`
 	// LastTaskAt is when the swarm made the newest task of a service that has finished.
@@ -74,6 +85,12 @@ type PlannedTask struct {
 	Running bool   `json:"running,omitempty"` // as its node reported last
 	// FormerNodeID is the node that ran its slot last, of a task without a node.
 	FormerNodeID string `json:"former_node_id,omitempty"`
+	// Outdated reports that an unfinished update has left the task with a former spec.
+	Outdated bool `json:"outdated,omitempty"`
+	// Crashes counts the tasks before it in its slot that have failed in a row, each soon after its start.
+	Crashes int `json:"-"`
+	// OutlastsAt is when it will have lived longer than each of those, by a manager's clock.
+	OutlastsAt time.Time `json:"-"`
 }
 
 // LastNodeID returns the node of the task, or else the one that ran its slot last.
@@ -122,6 +139,9 @@ func (a *Application) IsToRun() bool {
 // StaysFinished reports whether a recovery sets the service to 0 replicas, so that it does not run again. A global
 // service has no replicas, and runs on every new node.
 func (a *Application) StaysFinished() bool { return a.Finished && a.Mode == ModeReplicated }
+
+// IsUpdatePaused reports whether the swarm has stopped the service's update or its rollback, as it does when new tasks fail.
+func (a *Application) IsUpdatePaused() bool { return strings.HasSuffix(a.Update, "paused") }
 
 // IsUnplaced reports whether the swarm finds no node for the service.
 func (a *Application) IsUnplaced() bool { return strings.HasPrefix(a.Failure, "no suitable node") }

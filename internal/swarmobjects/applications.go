@@ -34,6 +34,7 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 		if a.Finished {
 			a.LastTaskAt = slices.MaxFunc(byService[services[i].ID], func(x, y swarm.Task) int { return x.CreatedAt.Compare(y.CreatedAt) }).CreatedAt
 		}
+		addHistory(&a, &services[i], byService[services[i].ID])
 		list = append(list, a)
 	}
 	slices.SortFunc(list, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })

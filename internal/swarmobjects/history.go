@@ -1,0 +1,102 @@
+package swarmobjects
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// longestTry is the life of a task up to which its end counts as a failed start.
+const longestTry = 2 * time.Minute
+
+// addHistory adds the service's update and restart policy, and the facts that its earlier tasks show.
+func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
+	if u := s.UpdateStatus; u != nil && u.State != swarm.UpdateStateCompleted && u.State != swarm.UpdateStateRollbackCompleted {
+		a.Update = string(u.State)
+	}
+	if p := s.Spec.TaskTemplate.RestartPolicy; p != nil && p.MaxAttempts != nil {
+		a.MaxAttempts = *p.MaxAttempts
+	}
+	if a.IsJob() {
+		return
+	}
+	if mayFinish(s) {
+		a.RestartCondition, a.Completed = string(s.Spec.TaskTemplate.RestartPolicy.Condition), WorkDone(tasks)
+	}
+	for _, history := range slotHistories(tasks) {
+		for i, t := range history {
+			if planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID }); planned != nil {
+				planned.Outdated = a.Update != "" && !reflect.DeepEqual(t.Spec.ContainerSpec, s.Spec.TaskTemplate.ContainerSpec)
+				planned.Crashes, planned.OutlastsAt = failedStarts(t, history[i+1:])
+			}
+		}
+		if since := shortSince(s, history); !since.IsZero() && (a.ShortSince.IsZero() || since.Before(a.ShortSince)) {
+			a.ShortSince = since
+		}
+	}
+}
+
+// slotHistories returns the tasks of each replica, the newest first. A global service has a replica on each node.
+func slotHistories(tasks []swarm.Task) map[state.PlannedTask][]swarm.Task {
+	slots := map[state.PlannedTask][]swarm.Task{}
+	for _, t := range tasks {
+		slot := state.PlannedTask{Slot: t.Slot}
+		if t.Slot == 0 {
+			slot.NodeID = t.NodeID
+		}
+		if t.DesiredState != swarm.TaskStateRemove {
+			slots[slot] = append(slots[slot], t)
+		}
+	}
+	for _, history := range slots {
+		slices.SortFunc(history, func(a, b swarm.Task) int { return b.CreatedAt.Compare(a.CreatedAt) })
+	}
+	return slots
+}
+
+func hasFailedAtStart(t swarm.Task) bool {
+	hasFailed := t.Status.State == swarm.TaskStateFailed || t.Status.State == swarm.TaskStateRejected
+	return hasFailed && t.Status.Timestamp.Sub(t.CreatedAt) < longestTry
+}
+
+// failedStarts counts the failed starts of a task's spec that came right before it, and returns when it outlasts them.
+func failedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Time) {
+	var longest time.Duration
+	for _, o := range earlier {
+		if !hasFailedAtStart(o) || !reflect.DeepEqual(o.Spec.ContainerSpec, t.Spec.ContainerSpec) {
+			break
+		}
+		n, longest = n+1, max(longest, o.Status.Timestamp.Sub(o.CreatedAt))
+	}
+	if n == 0 {
+		return 0, time.Time{}
+	}
+	return n, t.CreatedAt.Add(longest)
+}
+
+// shortSince returns since when a replica has had no task that stayed up, and zero if it has one. The swarm remembers
+// only a few tasks. If all of those are failed starts, the replica counts as short since the service's last update.
+func shortSince(s *swarm.Service, history []swarm.Task) time.Time {
+	isUp := func(t swarm.Task) bool {
+		return t.DesiredState == swarm.TaskStateRunning && t.Status.State == swarm.TaskStateRunning
+	}
+	newest, earlier := history[0], history[1:]
+	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) })
+	isLeftByGlobal := newest.Slot == 0 && newest.DesiredState == swarm.TaskStateShutdown && newest.Status.State != swarm.TaskStateFailed
+	switch {
+	case isLeftByGlobal, slices.ContainsFunc(earlier, isUp), isUp(newest) && (failed == 0 || len(earlier) == 0):
+		return time.Time{}
+	case newest.DesiredState == swarm.TaskStateShutdown:
+		return newest.Status.Timestamp
+	case failed >= 0:
+		return history[failed].CreatedAt
+	case len(earlier) > 0 && s.UpdatedAt.Before(earlier[len(earlier)-1].CreatedAt):
+		return s.UpdatedAt
+	}
+	return history[len(history)-1].CreatedAt
+}
