@@ -70,10 +70,13 @@ func (h *Host) wayServesOthers(ctx context.Context) bool {
 	return false
 }
 
+// bracketedIPv4 matches an IPv4 address as ssh -G prints it. A URL allows brackets only around IPv6.
+var bracketedIPv4 = regexp.MustCompile(`\[([0-9.]+)\]`)
+
 // jumpHost returns the last host of a ProxyJump, or nil.
 func (h *Host) jumpHost(hops string) *Host {
 	comma := strings.LastIndexByte(hops, ',')
-	u, err := url.Parse("ssh://" + strings.TrimPrefix(hops[comma+1:], "ssh://"))
+	u, err := url.Parse("ssh://" + bracketedIPv4.ReplaceAllString(strings.TrimPrefix(hops[comma+1:], "ssh://"), "$1"))
 	if err != nil || plainWord(u.Hostname()) != nil || strings.HasPrefix(u.User.Username(), "-") {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -74,6 +75,8 @@ func newSite(t *testing.T, gateConfig, clientConfig string) site {
 		config += fmt.Sprintf("Host %s\nHostName 127.0.0.1\nPort %d\nIdentityFile %s/user\n", alias, at.port(), at.dir)
 		known += fmt.Sprintf("[127.0.0.1]:%d %s", at.port(), read(t, at.dir+"/host.pub"))
 	}
+	config += "Host 127.0.0.1\nIdentityFile " + s.gate.dir + "/user\n"
+	clientConfig = strings.ReplaceAll(clientConfig, "GATE_PORT", strconv.Itoa(s.gate.port()))
 	if err := os.Mkdir(s.dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -107,6 +110,7 @@ func TestAJumpHostsTroubleIsNotTheHosts(t *testing.T) {
 		"all is well":            {"", jump, func(*testing.T, site) {}, nil, ""},
 		"the host is off":        {"", jump, stopHost, ErrUnreachable, "gate works, and can't connect to it: Connection refused"},
 		"it is off, two hops":    {"", "ProxyJump gate,gate", stopHost, ErrUnreachable, "gate works"},
+		"a gate by its address":  {"", "ProxyJump 127.0.0.1:GATE_PORT", stopHost, ErrUnreachable, "the jump host 127.0.0.1:"},
 		"the gate is off":        {"", jump, stopGate, ErrJump, "jump host gate: gate: ssh: connect to host"},
 		"it is off, of two hops": {"", "ProxyJump gate,gate", stopGate, ErrJump, "Connection refused"},
 		"it does not forward":    {"AllowTcpForwarding no\n", jump, stopHost, ErrJump, "administratively prohibited"},
