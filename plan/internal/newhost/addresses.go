@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -72,6 +73,29 @@ func LackedAddress(c schema.Cluster, h *state.Host) *Difference {
 		}
 	}
 	return nil
+}
+
+// networkCard matches the names that Linux gives to network cards. Docker ignores tunnels, bridges and VLANs.
+var networkCard = regexp.MustCompile(`^(eth|en|wl)\w+$`)
+
+// AmbiguousAddress returns why Docker can't initialize a swarm on a host, or nil. If the host lacks the address that it
+// advertises, as behind a NAT, Docker needs a listen address or a single address on the network cards.
+func AmbiguousAddress(c schema.Cluster, h *state.Host) *Difference {
+	declared := net.ParseIP(h.Address)
+	isOwn := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool { return declared.Equal(net.ParseIP(a.Address())) })
+	if declared == nil || isOwn || h.IsSandbox || isSpecific(cmp.Or(c.ListenAddr, h.SwarmDir.ListenAddr)) {
+		return nil
+	}
+	candidates := lists.Filter(h.Addresses, func(a state.InterfaceAddress) bool {
+		return networkCard.MatchString(a.Interface) && net.ParseIP(a.Address()).IsGlobalUnicast()
+	})
+	isDualStack := len(candidates) == 2 && candidates[0].Interface == candidates[1].Interface &&
+		strings.Contains(candidates[0].Prefix, ":") != strings.Contains(candidates[1].Prefix, ":")
+	if len(candidates) < 2 || isDualStack {
+		return nil
+	}
+	return &Difference{Reason: fmt.Sprintf("%s does not have its address %s, and Docker can't choose among its own.%s", h.Name, h.Address, describeAddresses(h)),
+		Remedy: "Correct the address. If a NAT forwards it, write the interface that it leads to into the cluster block: " + clusterLine(h, "listen_addr", c.ListenAddr, false)}
 }
 
 func (s Succession) publicAddress() *Difference {

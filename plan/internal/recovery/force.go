@@ -229,7 +229,7 @@ func (p *forcing) notReadyToForce(n *cluster.Node) *cluster.Unmet {
 				Reason: words.Sentence(fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s, but that host %s. Its engine is not stopped until this is fixed", p.gone(), n.Declared.Name, o.Text))}
 		}
 	}
-	if m := newhost.LackedAddress(p.Cluster.Declared.Cluster, &n.Host); m != nil {
+	if m := cmp.Or(newhost.LackedAddress(p.Cluster.Declared.Cluster, &n.Host), newhost.AmbiguousAddress(p.Cluster.Declared.Cluster, &n.Host)); m != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, About: p.GoalLeader(), Node: n.Declared.Name, Reason: m.Reason, Remedy: m.Remedy}
 	}
 	return p.withoutCertificate(n)

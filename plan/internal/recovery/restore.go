@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/newhost"
 	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
@@ -275,6 +276,9 @@ func (p *restoring) unfit(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet 
 	}
 	if u := cantStart(n, diag.BackupUnfit, goal, cluster.OfDirectory, cluster.OfObjects); u != nil {
 		return u
+	}
+	if d := newhost.AmbiguousAddress(p.Cluster.Declared.Cluster, &h); d != nil {
+		return &cluster.Unmet{Code: diag.HostUnfit, About: goal, Node: n.Declared.Name, Reason: d.Reason, Remedy: d.Remedy}
 	}
 	repo := p.Cluster.Declared.Repository(c.Repository)
 	free, known := h.SwarmDir.RootRoom()

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/plan/internal/newhost"
 )
 
 // ReportUnfitForCreation says all that is in the way of a new swarm. Above all, the cluster must never have had one.
@@ -37,7 +38,10 @@ func (p *Planner) ReportUnfitForCreation() {
 	for _, n := range slices.Concat(p.Cluster.Managers(), p.Cluster.Workers()) {
 		report(n.Declared.Name, cmp.Or(whyNotEmpty(n), hosts.Unjoinable(p.Cluster, n)))
 	}
-	declared := p.Cluster.Declared.Cluster
+	declared, first := p.Cluster.Declared.Cluster, p.Cluster.Managers()[0]
+	if d := newhost.AmbiguousAddress(declared, &first.Host); d != nil {
+		report(first.Declared.Name, &cluster.Unmet{Code: diag.HostUnfit, Reason: d.Reason, Remedy: d.Remedy})
+	}
 	if declared.ID != "" {
 		report("", notNew("cluster.id names the swarm "+declared.ID+", and a new swarm gets another ID.", "Remove id from the cluster block, then plan again."))
 	}

@@ -114,7 +114,9 @@ func TestANewHostIsComparedWithTheOldOne(t *testing.T) {
 		"a separate data path":        {func(s *succession) { s.old.SwarmDir.DataPathAddr = "10.9.0.1" }, diag.HostDiffers, `data_path_addr = "eth1"`},
 		"a narrow listen address": {func(s *succession) { s.old.SwarmDir.HasRaft, s.old.SwarmDir.ListenAddr = true, "10.0.0.99:2377" },
 			diag.HostDiffers, "would listen on all"},
-		"a public address": {func(s *succession) { s.next.Address = "203.0.113.7" }, diag.HostDiffers, "the public one 203.0.113.7"},
+		"a public address": {func(s *succession) {
+			s.next.Address, s.next.Addresses[0].Prefix = "203.0.113.7", "203.0.113.7/24"
+		}, diag.HostDiffers, "the public one 203.0.113.7"},
 		"address pools": {func(s *succession) { s.old.Engine.AddressPools = `{"base": "10.8.0.0/16", "size": 24}` },
 			diag.HostDiffers, `"default-address-pools": [{"base": "10.8.0.0/16", "size": 24}]`},
 		"no record": {edit: func(s *succession) { s.old.Engine.DataRoot, s.next.Engine.DataRoot = "", remapped }},
@@ -129,6 +131,26 @@ func TestANewHostIsComparedWithTheOldOne(t *testing.T) {
 					t.Errorf("want the code %q and the words %q; the data arrive: %t; got:\n%s", c.code, c.says, arrives, plantest.AllWords(p))
 				}
 			})
+		}
+	}
+}
+
+func TestNoSwarmIsInitializedAtAnAmbiguousAddress(t *testing.T) {
+	for _, creates := range []bool{true, false} {
+		g := plantest.Of("behind a NAT", "", func(st *state.State) {
+			plantest.Lost(st)
+			for _, name := range []string{"m1", "m2", "m3"} {
+				plantest.Wiped(st, name)
+				st.Host(name).Addresses = []state.InterfaceAddress{{Interface: "eth0", Prefix: "10.8.0.5/24"}, {Interface: "eth1", Prefix: "10.9.0.5/24"}}
+			}
+			if !creates {
+				plantest.Keep(st, plantest.BackedUp(time.Hour, ""))
+			}
+		})
+		in := plantest.Given(t, g.With(plantest.Ruled(3, plantest.AllRungs, "")))
+		in.Create = creates
+		if p := plantest.PlanOf(t, in); len(p.Steps) > 0 || !strings.Contains(plantest.AllWords(p), `listen_addr = "eth0"`) {
+			t.Errorf("with -create=%t: %s", creates, plantest.AllWords(p))
 		}
 	}
 }
