@@ -24,6 +24,9 @@ import (
 
 // CatchUp implements Sides.
 func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
+	if c.before.Now().After(c.reviewed.BegunUntil()) { // after the return of an interrupted cut-over
+		return nil, expiredMove("The applications run on " + words.Some(c.reviewed.Move.From) + ".")
+	}
 	c.begin(plan.CatchUp)
 	if err := errors.Join(c.closeInterrupted(ctx, c.before.Config().MovesWholeSwarm()), c.before.ResumeUnattended(ctx)); err != nil {
 		return nil, err
@@ -73,7 +76,7 @@ func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
 			Detail: "Other nodes take part, or more would stay behind. Nothing was stopped.", Remedy: "requeen apply -cut-over"}
 	}
 	m := cluster.Join(c.before.Config(), c.before.Seen()).DeclaredMove()
-	m.ID = layout.NewID(c.before.Now().UTC(), rand.Reader)
+	m.ID, m.PlanDigest = layout.NewID(c.before.Now().UTC(), rand.Reader), c.digest
 	return &m.Move, nil
 }
 

@@ -22,6 +22,7 @@ type cutOver struct {
 	old      effects.Side // that swarm
 	swarmID  string       // of both sides
 	reviewed *plan.Plan
+	digest   string   // of that plan
 	approved []string // codes
 	sink     apply.Sink
 
@@ -87,18 +88,15 @@ func (s *Mover) RunCutOver(ctx context.Context, opts operation.ApplyOptions, p *
 	if err := apply.Check(p, digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve, Typed: typed}); err != nil {
 		return err
 	}
-	if s.Now().After(p.BegunUntil()) {
-		row, _ := diag.Lookup(diag.PlanExpired)
-		return diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: row.Title, Detail: "Nothing was changed.", Remedy: "requeen plan -cut-over"}
-	}
-	return s.inMove(ctx, p, func(ctx context.Context, c *cutOver, open *state.Move) error {
-		if !open.IsOpen() {
-			open = nil
+	return s.inMove(ctx, p, func(ctx context.Context, c *cutOver, record *state.Move) error {
+		if c.swarmID != p.SwarmID {
+			return staleMove(movedOn)
 		}
-		if isReviewed := open == nil && p.Move.Continues == "" || open != nil && open.ID == p.Move.Continues; !isReviewed || c.swarmID != p.SwarmID {
-			return diag.Diagnostic{Severity: diag.Error, Code: diag.PlanStale, Summary: "The move has changed since the plan was made", Detail: "Nothing was changed.", Remedy: "requeen plan -cut-over"}
+		open, err := continued(p, digest, record, s.Now())
+		if err != nil {
+			return err
 		}
-		c.approved = opts.Approve
+		c.approved, c.digest = opts.Approve, digest
 		c.emit(apply.Event{Type: apply.RunStarted, Digest: digest, Text: p.Summary})
 		m, err := CutOver(ctx, c, open)
 		if err != nil {

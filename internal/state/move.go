@@ -31,6 +31,8 @@ type Move struct {
 	ID    string    `json:"id"`              // in the form of a backup's
 	Phase MovePhase `json:"phase"`           // how far it has come
 	Epoch string    `json:"epoch,omitempty"` // of the swarm that has the record
+	// PlanDigest is the digest of the plan that has begun the cut-over.
+	PlanDigest string `json:"plan_digest,omitempty"`
 	// Whole reports that the applications go into a new swarm. IsArrival marks the record of that swarm.
 	Whole     bool `json:"whole,omitempty"`
 	IsArrival bool `json:"is_arrival,omitempty"` // see Whole
