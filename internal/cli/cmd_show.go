@@ -22,7 +22,7 @@ const (
 
 func newShowCommand(a *app) *cobra.Command {
 	var asJSON bool
-	var format string
+	var format, howToApply string
 	cmd := &cobra.Command{
 		Use:   "show FILE",
 		Short: "Show a saved plan, also as markdown or an html page",
@@ -45,11 +45,15 @@ file. Nothing is contacted, and no configuration is needed.
 			if asJSON {
 				format = formatJSON
 			}
-			return a.show(format, args[0])
+			if howToApply != "" && format != formatMarkdown {
+				return diag.Diagnostic{Severity: diag.Error, Summary: "-how-to-apply only works with markdown", Remedy: "add -format=markdown"}
+			}
+			return a.show(format, args[0], howToApply)
 		},
 	}
 	cmd.Flags().StringVar(&format, "format", formatHuman, "print as `FORMAT`: human, json, markdown or html")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "short for -format=json")
+	cmd.Flags().StringVar(&howToApply, "how-to-apply", "", "in markdown, print `TEXT` in place of the apply command")
 	a.verboseFlag(cmd)
 	mayBe(cmd, "format", cobra.CompletionWithDesc(formatHuman, "as plan prints it"), cobra.CompletionWithDesc(formatMarkdown, "for a pull request"),
 		cobra.CompletionWithDesc(formatHTML, "one page that loads nothing"), cobra.CompletionWithDesc(formatJSON, "the plan document"))
@@ -57,7 +61,7 @@ file. Nothing is contacted, and no configuration is needed.
 }
 
 // show prints a plan file in one of the formats.
-func (a *app) show(format, file string) error {
+func (a *app) show(format, file, howToApply string) error {
 	if err := oneOf("format", format, formatHuman, formatJSON, formatMarkdown, formatHTML); err != nil {
 		return err
 	}
@@ -74,7 +78,9 @@ func (a *app) show(format, file string) error {
 		_, err = a.Out.Write(raw)
 		return err
 	case formatMarkdown:
-		_, err := io.WriteString(a.Out, a.Review(p, digest, file).Markdown())
+		review := a.Review(p, digest, file)
+		review.HowToApply = howToApply
+		_, err := io.WriteString(a.Out, review.Markdown())
 		return err
 	case formatHTML:
 		return a.Review(p, digest, file).HTML(a.Out)

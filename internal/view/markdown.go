@@ -144,6 +144,10 @@ func (r Review) markdownApproval() string {
 	p := r.Plan
 	var b strings.Builder
 	b.WriteString("\n### How to apply it\n\n")
+	if r.HowToApply != "" {
+		b.WriteString(strings.TrimSpace(clip(r.HowToApply, 4000)+"\n\n"+r.expires()) + "\n")
+		return b.String()
+	}
 	if len(p.Steps) == 0 && protectionNews(p) == "" {
 		fmt.Fprintf(&b, "Nothing to apply. The plan's digest is %s.\n", code(r.Digest))
 		return b.String()

@@ -22,6 +22,8 @@ type Review struct {
 	File, Dir string
 	// Approvals are what of the plan must be approved, as apply tells it.
 	Approvals []string
+	// HowToApply is markdown that stands in place of that command, where a pipeline applies the plan.
+	HowToApply string
 }
 
 // Command is what to type to apply the plan and nothing else.
