@@ -207,7 +207,7 @@ torture-enumerations:
 SCENARIOS := $(filter-out TestMain,$(shell grep -Eho '^func Test\w*' internal/lab/scenario/*_test.go | cut -c6-))
 # The longest begin first, so that none runs alone at the end.
 LONGEST := TestRecoveryOn28 TestRealPrograms TestRecoveryOn20 TestThreeManagers TestManyEdits TestRoundTrip TestScheduleProves \
-  TestApplicationsOn29 TestRecoveryWithOthers TestStalledSwarm rest TestPlainOn20 TestTeam TestPlainOn28 TestRecoveryOn29
+  TestApplicationsOn29 TestRecoveryWithOthers TestStalledSwarm rest TestPlainOn20 TestTeam TestInterruptedJobs TestPlainOn28 TestRecoveryOn29
 torture-labs: $(addprefix torture-,$(filter rest $(SCENARIOS),$(LONGEST)) $(SCENARIOS))
 torture-Test%: $(if $(RQ_TORTURE_BUILT),,torture-programs)
 	$(PART) -C internal/lab/scenario RQ_TORTURE=1 RQ_LAB_PROGRAM=$(PROGRAMS)/requeen $(PROGRAMS)/scenario.test -test.v -test.timeout 2h -test.run '^Test$*$$'

@@ -30,7 +30,7 @@ backup "all" {
 
   schedule {
     every       = "1h"
-    on          = "m1"
+    on          = local.scheduler
     authorize   = true
     environment = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]
   }

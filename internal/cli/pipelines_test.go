@@ -35,11 +35,18 @@ func readPipeline(t *testing.T) forgetest.Pipeline {
 	return p
 }
 
-// TestPipelinesInstall: who copies a pipeline gets a version that exists, also before the first release.
-func TestPipelinesInstall(t *testing.T) {
-	for _, file := range []string{workflowFile, pipelineFile} {
-		if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), "\n  REQUEEN_VERSION: latest # pin it") {
-			t.Errorf("%s does not install the latest version (%v)", file, err)
+// TestJobsOfBranchesShareNoMachine checks that no machine with the secrets has run a job of a branch before.
+func TestJobsOfBranchesShareNoMachine(t *testing.T) {
+	const guard = `mkdir "$HOME/.requeen-job"`
+	for name, job := range readWorkflow(t).Jobs {
+		if strings.Contains(fmt.Sprint(job.RunsOn), "self-hosted") && !strings.Contains(job.Steps[0].Run, guard) {
+			t.Errorf("GitHub: %s accepts a machine that has run a job before", name)
+		}
+	}
+	jobs := readPipeline(t)
+	for _, name := range []string{"plan", "comment"} {
+		if job := jobs[name]; !slices.Equal(job.Tags, []string{"swarm-plan"}) || !strings.Contains(job.Script[0], guard) {
+			t.Errorf("GitLab: %s accepts a machine that outlives it, with the tags %v", name, job.Tags)
 		}
 	}
 }
@@ -167,7 +174,8 @@ func TestPipelinesAsOneReads(t *testing.T) {
 			t.Errorf("%s: only the commands %q were found", file, found)
 		}
 		for _, line := range found {
-			if err := parses(strings.ReplaceAll(line, `"`, ""), true); err != nil {
+			line = strings.NewReplacer(`"${flags[@]}"`, "", `"The plan of a fork is never applied."`, "TEXT", `"`, "").Replace(line)
+			if err := parses(line, true); err != nil {
 				t.Errorf("%s: %s: %v", file, line, err)
 			}
 		}

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/requeen/requeen/internal/testing/forgetest"
 )
 
 // onGitHub is a scratch repository with a branch that wants younger backups, planned
@@ -27,7 +29,7 @@ func onGitHub(t *testing.T) (s *scratch, head, digest string) {
 }
 
 // merges merges the branch, and has the forge tell of its reviews.
-func (s *scratch) merges(head string, reviews ...string) {
+func (s *scratch) merges(head string, reviews ...forgetest.Review) {
 	s.t.Helper()
 	s.git("switch", "-q", "main")
 	s.git("merge", "-q", "--no-ff", "-m", "Merge pull request 5", head)
@@ -37,14 +39,14 @@ func (s *scratch) merges(head string, reviews ...string) {
 		`[{"number": 4, "merged_at": null, "merge_commit_sha": %q, "base": {"ref": "main"}},
 		  {"number": 5, "merged_at": "2025-03-10T04:00:00Z", "merge_commit_sha": %[1]q, "base": {"ref": "main"}}]`, merged)))
 	s.must(s.Answer("repos/team/swarm/pulls/5", fmt.Sprintf(`{"user": {"login": "author"}, "head": {"sha": %q}}`, head)))
-	s.must(s.Answer("repos/team/swarm/pulls/5/reviews", "["+strings.Join(reviews, ",")+"]"))
+	s.must(s.Answer("graphql", forgetest.Reviews(reviews...)))
 	for who, may := range map[string]string{"author": "write", "reviewer": "write", "owner": "admin", "reader": "read"} {
 		s.must(s.Answer("repos/team/swarm/collaborators/"+who+"/permission", fmt.Sprintf(`{"permission": %q}`, may)))
 	}
 }
 
-func review(who, state, commit, body string) string {
-	return fmt.Sprintf(`{"user": {"login": %q}, "state": %q, "commit_id": %q, "body": %q}`, who, state, commit, body)
+func review(who, state, commit, body string) forgetest.Review {
+	return forgetest.Review{Author: who, State: state, Commit: commit, Body: body}
 }
 
 // TestPullRequestOnGitHub goes from a branch to apply by the commands of the workflow.
@@ -68,26 +70,27 @@ func TestApprovalOnGitHub(t *testing.T) {
 	s.merges(head)
 	for _, c := range []struct {
 		what    string
-		reviews []string
+		reviews []forgetest.Review
 		words   string
 	}{
 		{"no review", nil, "no review approved their digest"},
-		{"a review without the digest", []string{review("reviewer", "APPROVED", head, "LGTM")}, "no review approved their digest"},
-		{"the author's own", []string{review("author", "APPROVED", head, line)}, "no review approved their digest"},
-		{"one of an older commit", []string{review("reviewer", "APPROVED", strings.Repeat("a", 40), line)}, "no review approved their digest"},
-		{"no approval", []string{review("reviewer", "COMMENTED", head, line)}, "no review approved their digest"},
-		{"one that was taken back", []string{review("reviewer", "APPROVED", head, line), review("reviewer", "CHANGES_REQUESTED", head, "Wait.")}, "no review approved their digest"},
-		{"one that was dismissed", []string{review("reviewer", "DISMISSED", head, line)}, "no review approved their digest"},
-		{"one of who may only read", []string{review("reader", "APPROVED", head, line)}, "reader may not write"},
-		{"a digest in a sentence", []string{review("reviewer", "APPROVED", head, "not "+line)}, "no review approved their digest"},
-		{"one for another swarm", []string{review("reviewer", "APPROVED", head, "Requeen-Digest: staging "+digest)}, "no review approved their digest"},
-		{"two plans", []string{review("reviewer", "APPROVED", head, line), review("owner", "APPROVED", head, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64))}, "approvals of two plans"},
-		{"a plan that is nowhere", []string{review("reviewer", "APPROVED", head, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64))}, "no artifact matches"},
+		{"a review without the digest", []forgetest.Review{review("reviewer", "APPROVED", head, "LGTM")}, "no review approved their digest"},
+		{"the author's own", []forgetest.Review{review("author", "APPROVED", head, line)}, "no review approved their digest"},
+		{"one of an older commit", []forgetest.Review{review("reviewer", "APPROVED", strings.Repeat("a", 40), line)}, "no review approved their digest"},
+		{"no approval", []forgetest.Review{review("reviewer", "COMMENTED", head, line)}, "no review approved their digest"},
+		{"one that was taken back", []forgetest.Review{review("reviewer", "APPROVED", head, line), review("reviewer", "CHANGES_REQUESTED", head, "Wait.")}, "no review approved their digest"},
+		{"one that was dismissed", []forgetest.Review{review("reviewer", "DISMISSED", head, line)}, "no review approved their digest"},
+		{"one that was edited", []forgetest.Review{{Author: "reviewer", State: "APPROVED", Commit: head, Body: line, EditedAt: "2025-03-10T03:30:00Z"}}, "was edited"},
+		{"one of who may only read", []forgetest.Review{review("reader", "APPROVED", head, line)}, "reader may not write"},
+		{"a digest in a sentence", []forgetest.Review{review("reviewer", "APPROVED", head, "not "+line)}, "no review approved their digest"},
+		{"one for another swarm", []forgetest.Review{review("reviewer", "APPROVED", head, "Requeen-Digest: staging "+digest)}, "no review approved their digest"},
+		{"two plans", []forgetest.Review{review("reviewer", "APPROVED", head, line), review("owner", "APPROVED", head, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64))}, "approvals of two plans"},
+		{"a plan that is nowhere", []forgetest.Review{review("reviewer", "APPROVED", head, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64))}, "no artifact matches"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			s.t = t
 			s.Output.Reset()
-			s.must(s.Answer("repos/team/swarm/pulls/5/reviews", "["+strings.Join(c.reviews, ",")+"]"))
+			s.must(s.Answer("graphql", forgetest.Reviews(c.reviews...)))
 			s.refused(s.Run(readWorkflow(t), "apply"), c.words)
 			if strings.Contains(s.Output.String(), "RQ403") {
 				t.Errorf("apply looked at the hosts:\n%s", s.Output.String())

@@ -74,6 +74,7 @@ func TestMergeRequestOnGitLab(t *testing.T) {
 		{"one who did not approve", note(4, line), none},
 		{"no maintainer", note(3, line), "User 3 is no maintainer"},
 		{"the forge's own note", fmt.Sprintf(`{"author": {"id": 2}, "system": true, "body": %q}`, line), none},
+		{"an edited one", note(2, line) + fmt.Sprintf(`, {"author": {"id": 2}, "created_at": "03:00", "updated_at": "03:30", "body": %q}`, line), "was edited"},
 		{"a digest in a sentence", note(2, "not "+line), none},
 		{"a plan that is nowhere", note(2, "Requeen-Digest: prod sha256:"+strings.Repeat("0", 64)), "is in no pipeline of merge request 5"},
 	} {

@@ -27,10 +27,10 @@ func newScratch(t *testing.T) *scratch {
 	dir := t.TempDir()
 	s := &scratch{t: t, dir: dir, Runner: &forgetest.Runner{
 		Forge: filepath.Join(dir, "forge"), Workspace: filepath.Join(dir, "checkout"), Temp: filepath.Join(dir, "temp"),
-		Values: map[string]string{}, Skip: []string{"Install requeen"},
+		Values: map[string]string{},
 	}}
 	s.must(forgetest.NewForge(s.Forge))
-	for _, name := range []string{"temp", "bin", "home"} {
+	for _, name := range []string{"temp", "bin"} {
 		s.must(os.Mkdir(filepath.Join(dir, name), 0o700))
 	}
 	s.must(os.CopyFS(filepath.Join(s.Workspace, "prod"), os.DirFS("testdata/pipeline")))
@@ -43,9 +43,12 @@ func newScratch(t *testing.T) *scratch {
 	maps.Copy(s.Values, map[string]string{"CLUSTER": "prod", "matrix.cluster": "prod", "inputs.cluster": "prod"})
 	s.nearby()
 	s.world()
-	s.Env = []string{"PATH=" + filepath.Join(dir, "bin") + ":" + os.Getenv("PATH"), "HOME=" + filepath.Join(dir, "home")}
+	s.must(s.Pin(filepath.Join(dir, "bin", "requeen")))
+	s.Env = []string{"PATH=" + os.Getenv("PATH")}
 	s.git("init", "-q", "-b", "main")
-	s.commit("The swarm as it is")
+	base := s.commit("The swarm as it is")
+	s.git("symbolic-ref", "refs/remotes/origin/main", "refs/heads/main")
+	maps.Copy(s.Values, map[string]string{"github.event.before": base, "CI_COMMIT_BEFORE_SHA": base, "CI_MERGE_REQUEST_DIFF_BASE_SHA": base})
 	return s
 }
 
@@ -62,19 +65,20 @@ func (s *scratch) nearby() {
 	s.must(os.WriteFile(file, []byte(strings.ReplaceAll(text, "/mnt/nas/swarm-backups", filepath.Join(s.dir, "repository"))), 0o600))
 }
 
-// world puts a requeen before the real one, which looks into the file of the state
+// world writes the pinned requeen, which notes its arguments. It looks into the file of the state
 // where it would look at hosts to plan, and may open no socket where it is told to
 // contact nothing.
 func (s *scratch) world() {
 	s.t.Helper()
 	text := fmt.Sprintf(`#!/bin/sh
 PATH=%s:$PATH
+printf '[%%s]' "$@" >>%s
 case "$1 $2" in
 "-chdir=prod plan") shift 2; exec requeen.real -chdir=prod plan -state %s "$@" ;;
 -chdir=/*) exec requeen-sealed "$@" ;;
 esac
 exec requeen.real "$@"
-`, filepath.Join(s.dir, "bin"), filepath.Join(s.dir, "state.json"))
+`, filepath.Join(s.dir, "bin"), filepath.Join(s.dir, "calls"), filepath.Join(s.dir, "state.json"))
 	s.must(os.WriteFile(filepath.Join(s.dir, "bin", "requeen"), []byte(text), 0o700))
 	real, err := exec.LookPath("requeen")
 	s.must(err)
@@ -135,8 +139,9 @@ func (s *scratch) posted() string {
 	}
 	text := s.read(files[len(files)-1])
 	found := regexp.MustCompile("(?m)^Requeen-Digest: prod (sha256:[0-9a-f]{64})$").FindStringSubmatch(text)
-	if found == nil || !strings.Contains(text, "1 backup: stop m2") || !strings.Contains(strings.Replace(text, found[0], "", 1), found[1]) {
-		s.t.Fatalf("the comment is not the plan with its digest:\n%s", text)
+	if found == nil || !strings.Contains(text, "1 backup: stop m2") || !strings.Contains(strings.Replace(text, found[0], "", 1), found[1]) ||
+		strings.Contains(text, "apply -digest") {
+		s.t.Fatalf("the comment is not the plan with its digest, or has a command that bypasses the pipeline:\n%s", text)
 	}
 	return found[1]
 }

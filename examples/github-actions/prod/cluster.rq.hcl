@@ -3,6 +3,7 @@ cluster "prod" {
 }
 
 locals {
+  scheduler  = "m1" # the node that makes the hourly backup
   bucket     = "s3://example-backups/prod?region=eu-central-1"
   recipients = ["age10eyh46jjryc85nrdsqfwru3fdssfhr4rhw3jugfffpvgp9nh04ls26cyl6"]
 }

@@ -31,7 +31,7 @@ func (s *swarm) underReview() *reviewed {
 	must(s.t, err)
 	dir := s.t.TempDir()
 	r := &reviewed{s: s, w: w, Runner: &forgetest.Runner{Forge: filepath.Join(dir, "forge"), Workspace: s.dir,
-		Temp: filepath.Join(dir, "temp"), Skip: []string{"Way to the hosts", "Close the way to the hosts", "Install requeen"}}}
+		Temp: filepath.Join(dir, "temp"), Skip: []string{"Way to the hosts", "Close the way to the hosts"}}}
 	must(s.t, forgetest.NewForge(r.Forge))
 	r.Values = map[string]string{"github.repository": "team/swarm", "github.token": "token", "github.run_id": "71",
 		"github.event.pull_request.number": "5", "runner.temp": r.Temp, "github.ref_name": "main", "matrix.cluster": ".", "inputs.cluster": "."}
@@ -44,7 +44,7 @@ func (s *swarm) underReview() *reviewed {
 	for _, name := range forgetest.Programs {
 		must(s.t, os.Symlink(self, filepath.Join(bin, name)))
 	}
-	must(s.t, os.Symlink(program, filepath.Join(bin, "requeen")))
+	must(s.t, r.Pin(program))
 	way, err := os.ReadFile(s.lab.SSHConfig())
 	must(s.t, err)
 	must(s.t, os.WriteFile(filepath.Join(r.Temp, "ssh", "config"), way, 0o600))
@@ -52,6 +52,7 @@ func (s *swarm) underReview() *reviewed {
 	must(s.t, os.WriteFile(filepath.Join(s.dir, ".gitignore"), []byte("*\n!*.rq.hcl\n"), 0o600))
 	r.git("init", "-q", "-b", "main")
 	r.commit("The swarm as it is")
+	r.git("symbolic-ref", "refs/remotes/origin/main", "refs/heads/main")
 	return r
 }
 
@@ -103,20 +104,21 @@ func (r *reviewed) approves(branch, digest string) {
 	r.s.t.Helper()
 	head := r.git("rev-parse", branch)
 	r.git("switch", "-q", "main")
+	r.Values["github.event.before"] = r.git("rev-parse", "HEAD")
 	r.git("merge", "-q", "--no-ff", "-m", "Merge pull request 5", branch)
 	sha := r.git("rev-parse", "HEAD")
 	r.Values["github.sha"] = sha
 	for path, answer := range map[string]any{
-		"commits/" + sha + "/pulls": []any{map[string]any{"number": 5, "merged_at": "2025-03-10T04:00:00Z", "merge_commit_sha": sha, "base": map[string]any{"ref": "main"}}},
-		"pulls/5":                   map[string]any{"user": map[string]any{"login": "author"}, "head": map[string]any{"sha": head}},
-		"pulls/5/reviews": []any{map[string]any{"user": map[string]any{"login": "reviewer"}, "state": "APPROVED", "commit_id": head,
-			"body": "Requeen-Digest: " + r.Values["matrix.cluster"] + " " + digest}},
+		"commits/" + sha + "/pulls":         []any{map[string]any{"number": 5, "merged_at": "2025-03-10T04:00:00Z", "merge_commit_sha": sha, "base": map[string]any{"ref": "main"}}},
+		"pulls/5":                           map[string]any{"user": map[string]any{"login": "author"}, "head": map[string]any{"sha": head}},
 		"collaborators/reviewer/permission": map[string]any{"permission": "write"},
 	} {
 		text, err := json.Marshal(answer)
 		must(r.s.t, err)
 		must(r.s.t, r.Answer("repos/team/swarm/"+path, string(text)))
 	}
+	must(r.s.t, r.Answer("graphql", forgetest.Reviews(forgetest.Review{Author: "reviewer", State: "APPROVED", Commit: head,
+		Body: "Requeen-Digest: " + r.Values["matrix.cluster"] + " " + digest})))
 }
 
 // plan is the plan that the newest job made or fetched.

@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -25,8 +26,14 @@ import (
 // its files and on the hosts, so that a later run can continue.
 type team struct {
 	*swarm
+	setup teamLab
 	forge *reviewed
-	root  string // holds the clone, the bucket, the identity and the journals
+	root  string // holds the clone, the bucket and the identity
+}
+
+type teamLab struct {
+	name        string
+	hasSchedule bool // and a bucket for it; otherwise the backups are in a directory
 }
 
 type teamStage struct {
@@ -48,15 +55,18 @@ var teamStages = []teamStage{
 	{"recover", (*team).recoversAllHosts},
 }
 
-// TestTeam follows docs/how-to/team.md. With RQ_TEAM_STAGE it begins at that stage, and keeps its lab if it fails.
-func TestTeam(t *testing.T) {
+// TestTeam follows docs/how-to/team.md.
+func TestTeam(t *testing.T) { runStages(t, teamLab{name: "team", hasSchedule: true}, teamStages) }
+
+// runStages runs stages in a lab. With RQ_TEAM_STAGE it begins at that stage, and keeps the lab if it fails.
+func runStages(t *testing.T, setup teamLab, stages []teamStage) {
 	from := os.Getenv("RQ_TEAM_STAGE")
-	first := slices.IndexFunc(teamStages, func(s teamStage) bool { return from == "" || s.name == from })
+	first := slices.IndexFunc(stages, func(s teamStage) bool { return from == "" || s.name == from })
 	if first < 0 {
 		t.Fatalf("there is no stage %q", from)
 	}
-	m := newTeam(t, first == 0, from != "")
-	for _, stage := range teamStages[first:] {
+	m := newTeam(t, setup, first == 0, from != "")
+	for _, stage := range stages[first:] {
 		t.Logf("stage %s, at %s", stage.name, time.Now().Format(time.TimeOnly))
 		if stage.run(m); t.Failed() {
 			return
@@ -64,9 +74,9 @@ func TestTeam(t *testing.T) {
 	}
 }
 
-func newTeam(t *testing.T, isNew, keepsFailedLab bool) *team {
+func newTeam(t *testing.T, setup teamLab, isNew, keepsFailedLab bool) *team {
 	t.Helper()
-	const name = "team"
+	name := setup.name
 	ctx, quiet := t.Context(), func(string) {}
 	root := filepath.Join(lab.Root, name, "team")
 	down := func() {
@@ -86,7 +96,7 @@ func newTeam(t *testing.T, isNew, keepsFailedLab bool) *team {
 			down()
 		}
 	})
-	m := &team{root: root, swarm: &swarm{t: t, ctx: ctx, lab: l}}
+	m := &team{setup: setup, root: root, swarm: &swarm{t: t, ctx: ctx, lab: l}}
 	m.dir = filepath.Join(m.root, "clone")
 	m.env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + m.root, "NO_COLOR=1"}
 	if isNew {
@@ -94,7 +104,13 @@ func newTeam(t *testing.T, isNew, keepsFailedLab bool) *team {
 	}
 	here, err := l.Operator()
 	must(t, err)
-	bucket := m.serveBucket(filepath.Join(m.root, "bucket"), net.JoinHostPort(here, "9000"))
+	bucket := "file://" + filepath.Join(m.root, "bucket")
+	if setup.hasSchedule {
+		bucket = m.serveBucket(filepath.Join(m.root, "bucket"), net.JoinHostPort(here, "9000"))
+	} else {
+		m.env = append(m.env, "AWS_ACCESS_KEY_ID=unused", "AWS_SECRET_ACCESS_KEY=unused")
+		m.write("backup.rq.hcl", regexp.MustCompile(`(?s)  schedule \{.*?\}\n`).ReplaceAllString(m.read(m.dir, "backup.rq.hcl"), ""))
+	}
 	identity := filepath.Join(m.root, "identity.txt")
 	if isNew {
 		recipient := regexp.MustCompile(`age1\w+`)
@@ -120,6 +136,7 @@ func (m *team) serveAlerts(address string) string {
 func (m *team) connectForge(identity string) {
 	r := m.underReview()
 	must(m.t, os.Remove(filepath.Join(m.dir, ".gitignore")))
+	r.commit("The other files")
 	r.Skip = nil
 	r.Env = lists.Filter(r.Env, func(variable string) bool {
 		name, value, _ := strings.Cut(variable, "=")
@@ -189,28 +206,36 @@ func (m *team) destroy(nodes ...string) {
 	}
 }
 
-// push commits all edits to the branch of a pull request with a label.
-func (m *team) push(message, label string) {
-	m.forge.Values["join(github.event.pull_request.labels.*.name)"] = label
+// push commits all edits to the branch of a pull request, with a request unless that is empty.
+func (m *team) push(message, request string) {
 	m.forge.git("switch", "-q", "-C", "change")
+	m.write("requests.txt", m.forge.git("show", "main:prod/requests.txt")+"\n"+cmp.Or(request, "# "+message)+"\n")
 	m.forge.commit(message)
 }
 
-// merge has a pull request planned, approved and applied. Its comment must have the words.
-func (m *team) merge(message, label string, words ...string) {
+// approve has a pull request planned, approved and merged. Its comment must have the words.
+func (m *team) approve(message, request string, words ...string) {
 	m.t.Helper()
-	m.push(message, label)
+	m.push(message, request)
 	digest := m.forge.planned()
 	m.commentHas(words...)
 	m.forge.approves("change", digest)
+}
+
+// merge is approve with the job that applies the plan.
+func (m *team) merge(message, request string, words ...string) {
+	m.t.Helper()
+	m.approve(message, request, words...)
 	must(m.t, m.forge.runs("apply"))
-	m.awaitSchedule()
+	if m.setup.hasSchedule {
+		m.awaitSchedule()
+	}
 }
 
 // isRefused requires that a pull request's plan fails, and that its comment has the words and nothing to approve.
-func (m *team) isRefused(message, label string, words ...string) {
+func (m *team) isRefused(message, request string, words ...string) {
 	m.t.Helper()
-	m.push(message, label)
+	m.push(message, request)
 	if m.forge.runs("plan") == nil {
 		m.t.Fatalf("%s: the plan does not fail", message)
 	}
@@ -245,6 +270,10 @@ func (m *team) isSettled() {
 
 // backsUp makes a backup as the schedule does, on its host and with its keys.
 func (m *team) backsUp() {
+	if !m.setup.hasSchedule {
+		m.does("-chdir=prod", "apply", "-backup", "-auto-approve")
+		return
+	}
 	m.t.Log(m.on(m.host("m1"), "sh /var/lib/requeen/schedules/*/files/command backup run all -last=/run/last 2>&1"))
 }
 
@@ -272,15 +301,17 @@ func (m *team) hasRows(node string, count int) {
 	}
 }
 
-func (m *team) getsHosts() {
+func (m *team) getsHosts() { m.getsHostsFor("m1", "m2", "m3", "web1", "db1") }
+
+func (m *team) getsHostsFor(nodes ...string) {
 	must(m.t, m.lab.Break(m.ctx, "m1", lab.Destroy, lab.BreakOptions{})) // the lab's own swarm
 	m.write("addresses.json", "{}")
-	m.provision("m1", "m2", "m3", "web1", "db1")
+	m.provision(nodes...)
 }
 
 func (m *team) createsSwarm() {
 	m.isRefused("Declare the swarm", "", "-create")
-	m.merge("Declare the swarm", "create:prod")
+	m.merge("Declare the swarm", "-create")
 	m.isSettled()
 }
 
@@ -338,7 +369,7 @@ func (m *team) replacesLivingHost() {
 		m.t.Errorf("a move is planned without the identity: exit %d", r.status)
 	}
 	m.writesRows("db1", 2000) // which no backup has
-	m.merge("Move the database to db2", "cut-over:prod", "shop_db")
+	m.merge("Move the database to db2", "-cut-over", "shop_db")
 	m.hasRows("db2", 2000)
 }
 
@@ -380,9 +411,8 @@ func (m *team) losesAllHosts() {
 }
 
 func (m *team) recoversAllHosts() {
-	must(m.t, os.RemoveAll(filepath.Join(m.root, ".local"))) // the runner is new, too
 	m.provision(teamNodesAtLast...)
-	m.isRefused("Use new hosts", "create:prod", "RQ232")
+	m.isRefused("Use new hosts", "-create", "RQ232")
 	m.merge("Use new hosts", "", "**Recovery:**")
 	m.hasRows("db3", 4000)
 	m.isSettled()

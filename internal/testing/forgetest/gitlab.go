@@ -30,6 +30,7 @@ type PipelineJob struct {
 	Variables     map[string]string   `yaml:"variables"`
 	BeforeScript  []string            `yaml:"before_script"`
 	Script        []string            `yaml:"script"`
+	AfterScript   []string            `yaml:"after_script"`
 	Artifacts     PipelineArtifacts   `yaml:"artifacts"`
 	Timeout       string              `yaml:"timeout"`
 	Parallel      struct {

@@ -20,14 +20,14 @@ func TestTheExampleForGitLabIsValid(t *testing.T) {
 		{"  resource_group:", "  resource-group:", "field resource-group not found"},
 		{"  timeout:", "  time-out:", "field time-out not found"},
 		{"      when: always\n", "      when: ever\n", "a rule has no when"},
-		{"  rules:\n    - if: $CI_PIPELINE_SOURCE == \"push\" # whatever the files: a recovery may change none\n", "", "apply has no rules"},
+		{"  rules:\n    - if: $CI_PIPELINE_SOURCE == \"push\" # a merge\n", "", "apply has no rules"},
 		{"stages: [plan, ", "stages: [", "which is not in stages"},
 		{"needs: [plan]", "needs: [plans]", "needs plans"},
 		{"expose_as: Plan", "expose_as: requeen's plan", "expose_as"},
 		{"paths: [untrusted.md]", `paths: ["*.md"]`, "without a wildcard"},
 		{"  GITLAB_HOST: $CI_SERVER_URL", "  OTHER: x", "glab sends the token"},
 		{`"$CI_API_V4_URL/`, `"https://gitlab.com/api/v4/`, "names a server of its own"},
-		{"  tags: [swarm] # which has glab\n", "", "it has no tags"},
+		{"  tags: [swarm-plan] # which has glab\n", "", "it has no tags"},
 	} {
 		if strings.Count(string(text), c.have) != 1 {
 			t.Errorf("%q is not once in the example", c.have)

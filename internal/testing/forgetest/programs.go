@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -39,12 +40,18 @@ func signedIn(variable string) error {
 // gh is GitHub's program, as far as the example uses it.
 func gh(args []string) error {
 	flags := flag.NewFlagSet("gh", flag.ContinueOnError)
-	var expression, name, dir, body string
+	var expression, name, dir, body, query string
 	flags.StringVar(&expression, "jq", "", "")
 	flags.StringVar(&name, "name", "", "")
 	flags.StringVar(&dir, "dir", ".", "")
 	flags.StringVar(&body, "body-file", "", "")
 	flags.StringVar(&body, "field", "", "")
+	flags.Func("raw-field", "", func(field string) error {
+		if text, isQuery := strings.CutPrefix(field, "query="); isQuery {
+			query = text
+		}
+		return nil
+	})
 	method := flags.String("method", "GET", "")
 	flags.Bool("paginate", false, "")
 	flags.Bool("silent", false, "")
@@ -66,6 +73,10 @@ func gh(args []string) error {
 		return answered("run-list-"+flags.Lookup("branch").Value.String()+"-"+flags.Lookup("event").Value.String(), expression)
 	case "run download":
 		return download(dir, append(words[2:], name)...)
+	case "api graphql":
+		if err := checkQuery(query); err != nil {
+			return err
+		}
 	case "pr comment":
 		return post("", body)
 	}
@@ -76,6 +87,19 @@ func gh(args []string) error {
 		return post(id, body)
 	}
 	return answered(words[1], expression)
+}
+
+var answeredField = regexp.MustCompile(`"(\w+)":`)
+
+// checkQuery refuses a query of GraphQL that does not ask for each field of the answer: GitHub would leave that out.
+func checkQuery(query string) error {
+	data, err := answer("graphql")
+	for _, field := range answeredField.FindAllStringSubmatch(string(data), -1) {
+		if field[1] != "data" && !strings.Contains(query, field[1]) {
+			return fmt.Errorf("the query lacks %s", field[1])
+		}
+	}
+	return err
 }
 
 func answered(path, expression string) error {
@@ -147,38 +171,40 @@ func jq(args []string) error {
 	return filter(os.Stdout, words[0], os.Stdin, *compact)
 }
 
-// curl fetches an artifact of a branch's newest job; the token has to come on its
-// standard input.
+// curl fetches a file, or an artifact of a branch's newest job. The project is private, so for that a token has to
+// come on the standard input.
 func curl(args []string) error {
 	flags := flag.NewFlagSet("curl", flag.ContinueOnError)
 	config := flags.String("config", "", "")
 	output := flags.String("output", "", "")
+	address := flags.String("url", "", "")
 	for _, ignored := range []string{"fail", "silent", "show-error", "location"} {
 		flags.Bool(ignored, false, "")
 	}
-	words, err := arguments(flags, args)
+	if _, err := arguments(flags, args); err != nil {
+		return err
+	}
+	u, err := url.Parse(*address)
 	if err != nil {
 		return err
 	}
-	if len(words) != 1 || *config != "-" {
-		return errUnknown
+	file := u.Path
+	if u.Scheme != "file" {
+		if *config != "-" || !hasJobToken(os.Stdin) {
+			return errors.New("HTTP 404")
+		}
+		_, path, _ := strings.Cut(u.Path, "/jobs/artifacts/")
+		branch, path, _ := strings.Cut(path, "/raw/")
+		file = filepath.Join(os.Getenv(Variable), "artifacts", branch, u.Query().Get("job"), path)
 	}
-	header, err := io.ReadAll(os.Stdin)
-	if err != nil {
-		return err
-	}
-	if !strings.HasPrefix(string(header), `header = "JOB-TOKEN: `) {
-		return errors.New("no token came on standard input")
-	}
-	u, err := url.Parse(words[0])
-	if err != nil {
-		return err
-	}
-	_, path, _ := strings.Cut(u.Path, "/jobs/artifacts/")
-	branch, path, _ := strings.Cut(path, "/raw/")
-	data, err := os.ReadFile(filepath.Join(os.Getenv(Variable), "artifacts", branch, u.Query().Get("job"), path))
+	data, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(*output, data, 0o600)
+}
+
+func hasJobToken(config io.Reader) bool {
+	text, err := io.ReadAll(config)
+	return err == nil && strings.HasPrefix(string(text), `header = "JOB-TOKEN: `)
 }

@@ -1,6 +1,7 @@
 package forgetest
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -8,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
+	"time"
 )
 
 // Runner is a machine that runs jobs, and the forge that they see.
@@ -19,6 +22,30 @@ type Runner struct {
 	Values    map[string]string // of ${{ … }}, or of a pipeline's predefined variables
 	Skip      []string          // the names of steps that are not run
 	Output    strings.Builder   // all that the jobs wrote
+	Home      string            // of a machine that outlives its jobs; without it each job gets a new one
+	// Cancel is asked while a script runs. Once it returns true the script gets SIGTERM, and Cancel is cleared.
+	Cancel func() bool
+
+	jobEnv []string // what the running job adds to Env
+}
+
+// startJob gives the next job its machine.
+func (r *Runner) startJob() (err error) {
+	home := r.Home
+	if home == "" {
+		home, err = os.MkdirTemp(r.Temp, "home")
+	}
+	r.jobEnv = []string{"HOME=" + home, "CI_BUILDS_DIR=" + r.Temp, "CI_JOB_ID=" + filepath.Base(home)}
+	return err
+}
+
+// Pin packs a program as a release's archive, and names that in the workspace's requeen.pin.
+func (r *Runner) Pin(program string) error {
+	const script = `mkdir -p "$1/requeen_test" && ln -sf "$2" "$1/requeen_test/requeen" && tar -czf "$1/requeen.tar.gz" -C "$1" requeen_test &&
+		echo "$(sha256sum <"$1/requeen.tar.gz" | cut -c-64) file://$1/requeen.tar.gz" >requeen.pin`
+	cmd := exec.Command("sh", "-c", script, "sh", filepath.Join(r.Forge, "release"), program)
+	cmd.Dir = r.Workspace
+	return cmd.Run()
 }
 
 // NewForge makes the directory of a forge.
@@ -63,6 +90,9 @@ func (r *Runner) Run(w *Workflow, name string) error {
 	if job == nil {
 		return fmt.Errorf("there is no job %s", name)
 	}
+	if err := r.startJob(); err != nil {
+		return err
+	}
 	maps.DeleteFunc(r.Values, func(key, _ string) bool { return strings.HasPrefix(key, "steps.") })
 	var failed error
 	for i, s := range job.Steps {
@@ -93,9 +123,9 @@ func (r *Runner) step(w *Workflow, job *Job, s Step) error {
 	if s.Uses != "" {
 		return nil // a checkout: the workspace is one
 	}
-	outputs := filepath.Join(r.Temp, "outputs-of-step")
-	_ = os.Remove(outputs)
-	env := []string{"GITHUB_OUTPUT=" + outputs, "GITHUB_STEP_SUMMARY=" + filepath.Join(r.Temp, "summary.md"), "RUNNER_TEMP=" + r.Temp,
+	outputs, path := filepath.Join(r.Temp, "outputs-of-step"), filepath.Join(r.Temp, "path-of-step")
+	_, _ = os.Remove(outputs), os.Remove(path)
+	env := []string{"GITHUB_PATH=" + path, "GITHUB_OUTPUT=" + outputs, "GITHUB_STEP_SUMMARY=" + filepath.Join(r.Temp, "summary.md"), "RUNNER_TEMP=" + r.Temp,
 		"GITHUB_REPOSITORY=" + r.Values["github.repository"], "GITHUB_SHA=" + r.Values["github.sha"],
 		"GITHUB_REF_NAME=" + r.Values["github.ref_name"], "GITHUB_RUN_ID=" + r.Values["github.run_id"]}
 	for _, more := range []map[string]string{w.Env, job.Env, s.Env} {
@@ -104,6 +134,13 @@ func (r *Runner) step(w *Workflow, job *Job, s Step) error {
 		}
 	}
 	err := r.script(s.Run, env)
+	if added, _ := os.ReadFile(path); len(added) > 0 {
+		for _, variable := range r.Env {
+			if former, isPath := strings.CutPrefix(variable, "PATH="); isPath {
+				r.jobEnv = append(r.jobEnv, "PATH="+strings.TrimSpace(string(added))+":"+former)
+			}
+		}
+	}
 	data, _ := os.ReadFile(outputs)
 	for line := range strings.Lines(string(data)) {
 		if k, v, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
@@ -117,9 +154,24 @@ func (r *Runner) step(w *Workflow, job *Job, s Step) error {
 func (r *Runner) script(text string, env []string) error {
 	cmd := exec.Command("bash", "-e", "-c", text)
 	cmd.Dir = r.Workspace
-	cmd.Env = append(append(slices.Clone(r.Env), Variable+"="+r.Forge), env...)
+	cmd.Env = slices.Concat(r.Env, r.jobEnv, []string{Variable + "=" + r.Forge}, env)
 	cmd.Stdout, cmd.Stderr = &r.Output, &r.Output
-	return cmd.Run()
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	ended := make(chan error)
+	go func() { ended <- cmd.Wait() }()
+	for {
+		select {
+		case err := <-ended:
+			return err
+		case <-time.After(50 * time.Millisecond):
+			if r.Cancel != nil && r.Cancel() {
+				r.Cancel = nil
+				_ = cmd.Process.Signal(syscall.SIGTERM) // it may just have ended
+			}
+		}
+	}
 }
 
 // upload keeps an artifact under its name, for its run and for all.
@@ -161,13 +213,17 @@ func (r *Runner) RunPipeline(p Pipeline, name, artifact string) error {
 	if job == nil {
 		return fmt.Errorf("there is no job %s", name)
 	}
+	if err := r.startJob(); err != nil {
+		return err
+	}
 	env := []string{"NO_COLOR=1"}
 	for _, more := range []map[string]string{job.template.Variables, job.Variables, r.Values} {
 		for k, v := range more {
 			env = append(env, k+"="+v)
 		}
 	}
-	failed := r.script(strings.Join(slices.Concat(job.template.BeforeScript, job.Script), "\n"), env)
+	failed := r.script(strings.Join(slices.Concat(job.template.BeforeScript, job.BeforeScript, job.Script), "\n"), env)
+	failed = errors.Join(failed, r.script(strings.Join(job.template.AfterScript, "\n"), env))
 	for _, path := range job.Artifacts.Paths {
 		path = strings.TrimSuffix(path, "/")
 		if err := r.keep(filepath.Join(r.Workspace, path), filepath.Join(r.Forge, "artifacts", artifact, path)); err != nil && failed == nil {

@@ -33,9 +33,22 @@ jobs:
       digest: ${{ steps.plan.outputs.digest }}
       artifact: ${{ steps.plan.outputs.artifact }}
     steps:
+      - name: Unused machine
+        run: |
+          mkdir "$HOME/.requeen-job" || { echo "::error::This machine has run a job before, perhaps that of a branch. Use runners that are destroyed after one job."; exit 1; }
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+          fetch-depth: 0
+      - name: Install requeen
+        run: |
+          set -euo pipefail
+          read -r sum url < <(grep -E '^[0-9a-f]{64} ' requeen.pin) || { echo "::error::requeen.pin names no archive. Its comment says what to write."; exit 1; }
+          mkdir -p "$RUNNER_TEMP/requeen"
+          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/requeen/archive" --url "$url"
+          sha256sum --check --status <<<"$sum  $RUNNER_TEMP/requeen/archive" || { echo "::error::The archive has another checksum than requeen.pin."; exit 1; }
+          tar -xzf "$RUNNER_TEMP/requeen/archive" --strip-components=1 -C "$RUNNER_TEMP/requeen"
+          echo "$RUNNER_TEMP/requeen" >>"$GITHUB_PATH"
       - name: Way to the hosts
         env:
           SECRETS: SSH_KEY IDENTITY AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY ALERT_URL
@@ -66,23 +79,34 @@ jobs:
           AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           ALERT_URL: ${{ secrets.ALERT_URL }}
-          LABELS: ${{ join(github.event.pull_request.labels.*.name) }}
         run: |
           set -euo pipefail
           out=$RUNNER_TEMP/plan
           rm -rf "$out" "$CLUSTER/requeen.plan" && mkdir "$out"
-          flag=
-          case ",$LABELS," in
-            *",create:$CLUSTER,"*) flag=-create ;;
-            *",cut-over:$CLUSTER,"*) flag=-cut-over ;;
-          esac
+          # The line that the branch adds is split into words, and never evaluated.
+          request=$(git diff --text --unified=0 --ignore-space-at-eol origin/main...HEAD -- "$CLUSTER/requests.txt" | tr -d '\r' | sed -n 's/^+\([^+#]\)/\1/p')
+          [[ $request != *$'\n'* ]] || { echo "::error::$CLUSTER/requests.txt has several new requests. Keep one."; exit 1; }
+          words=$(xargs printf '%s\n' <<<"$request")
+          flags=()
+          while IFS= read -r word; do
+            case $word in
+              "" | requeen | "-chdir=$CLUSTER" | plan | apply) ;;
+              -create | -cut-over | -backup | -skip-backup | -restore=* | -as-of=* | -onto=* | -only=* | -exclude=* | -files=* | -target=*) flags+=("$word") ;;
+              *) echo "::error::$CLUSTER/requests.txt can't ask for $word"; exit 1 ;;
+            esac
+          done <<<"$words"
           status=0
-          requeen -chdir="$CLUSTER" plan -input=false -detailed-exitcode -out requeen.plan >"$out/plan.txt" $flag || status=$?
+          requeen -chdir="$CLUSTER" plan -input=false -detailed-exitcode -out requeen.plan "${flags[@]}" >"$out/plan.txt" || status=$?
           cat "$out/plan.txt"
           [ -s "$CLUSTER/requeen.plan" ] || exit 1
-          requeen -chdir="$CLUSTER" show -format=markdown requeen.plan >"$out/plan.md"
+          digest=$(jq -r .digest <"$CLUSTER/requeen.plan")
+          case $status,$request in
+            0,) how="Merge it. A plan without steps needs no digest, and the merge still checks the applications." ;;
+            [02],*) how=$(printf 'To have this plan applied on merge, approve with a review that has this line:\n\n```text\nRequeen-Digest: %s %s\n```' "$CLUSTER" "$digest") ;;
+            *) how="Fix what is not reached. Until then, the job of a merge fails." ;;
+          esac
+          requeen -chdir="$CLUSTER" show -format=markdown -how-to-apply="$how" requeen.plan >"$out/plan.md"
           mv "$CLUSTER/requeen.plan" "$out"
-          digest=$(sed -n 's/^Digest: //p' "$out/plan.txt" | tail -n 1)
           {
             echo "status=$status"
             echo "digest=$digest"
@@ -131,12 +155,7 @@ jobs:
           fi
           {
             echo "$MARK"
-            case $STATUS in
-              0) ;;
-              2) printf 'To have this plan applied on merge, approve with a review that has this line:\n'
-                 printf '\n```text\nRequeen-Digest: %s %s\n```\n\n' "$CLUSTER" "$DIGEST" ;;
-              *) printf '> [!CAUTION]\n> The plan has failed, so there is nothing to approve. [The log](%s) says why.\n\n' "$RUN" ;;
-            esac
+            [[ $STATUS = [02] ]] || printf '> [!CAUTION]\n> The plan has failed, so there is nothing to approve. [The log](%s) says why.\n\n' "$RUN"
             cat "$out/plan.md"
           } >"$out/comment.md"
           comment=$(gh api --paginate "repos/$GH_REPO/issues/$PULL/comments" --jq '

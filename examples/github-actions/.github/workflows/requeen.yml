@@ -8,15 +8,13 @@ on:
     - cron: "43 5 * * *" # the job drift
   pull_request:
     branches: [main]
-    types: [opened, synchronize, reopened, labeled, unlabeled]
-  push: # whatever the files: a recovery may change none
+  push:
     branches: [main]
 
 permissions: {} # each job names what it needs
 
 env:
   NO_COLOR: "1"
-  REQUEEN_VERSION: latest # pin it: write the release or commit that you have read
 
 jobs:
   # Records what is there, for the pull requests that get no way to the hosts. It runs
@@ -34,10 +32,26 @@ jobs:
     permissions:
       contents: read
     steps:
+      # A branch can send a job to any runner, so none may outlive its job.
+      - &unused
+        name: Unused machine
+        run: |
+          mkdir "$HOME/.requeen-job" || { echo "::error::This machine has run a job before, perhaps that of a branch. Use runners that are destroyed after one job."; exit 1; }
       - &checkout
         uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+          fetch-depth: 0
+      - &install
+        name: Install requeen
+        run: |
+          set -euo pipefail
+          read -r sum url < <(grep -E '^[0-9a-f]{64} ' requeen.pin) || { echo "::error::requeen.pin names no archive. Its comment says what to write."; exit 1; }
+          mkdir -p "$RUNNER_TEMP/requeen"
+          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/requeen/archive" --url "$url"
+          sha256sum --check --status <<<"$sum  $RUNNER_TEMP/requeen/archive" || { echo "::error::The archive has another checksum than requeen.pin."; exit 1; }
+          tar -xzf "$RUNNER_TEMP/requeen/archive" --strip-components=1 -C "$RUNNER_TEMP/requeen"
+          echo "$RUNNER_TEMP/requeen" >>"$GITHUB_PATH"
       - &way
         name: Way to the hosts
         env:
@@ -79,7 +93,7 @@ jobs:
         if: always()
         run: rm -rf "$RUNNER_TEMP/ssh"
 
-  # Fails if a swarm differs from main, if a backup is overdue, or if that can't be checked.
+  # Fails if a swarm differs from main, if status finds a problem, or if that can't be checked.
   drift:
     if: github.event.schedule == '43 5 * * *'
     strategy: *clusters
@@ -90,7 +104,9 @@ jobs:
     permissions:
       contents: read
     steps:
+      - *unused
       - *checkout
+      - *install
       - *way
       - name: Drift
         env: *reader
@@ -98,6 +114,7 @@ jobs:
           set -euo pipefail
           status=0
           requeen -chdir="$CLUSTER" plan -refresh-only -detailed-exitcode >"$RUNNER_TEMP/drift.txt" || status=$?
+          requeen -chdir="$CLUSTER" status >>"$RUNNER_TEMP/drift.txt" || status=1
           requeen -chdir="$CLUSTER" status -if-lost >>"$RUNNER_TEMP/drift.txt" || status=1
           sed 's/^/    /' "$RUNNER_TEMP/drift.txt" | tee -a "$GITHUB_STEP_SUMMARY"
           exit "$status"
@@ -131,10 +148,7 @@ jobs:
       contents: read
     steps:
       - *checkout
-      - name: Install requeen
-        run: |
-          go install "github.com/requeen/requeen/cmd/requeen@$REQUEEN_VERSION"
-          echo "$(go env GOPATH)/bin" >>"$GITHUB_PATH"
+      - *install
       - name: Recorded observation
         env:
           GH_TOKEN: ${{ github.token }}
@@ -158,7 +172,7 @@ jobs:
             requeen -chdir="$work/config/$CLUSTER" plan -input=false -detailed-exitcode \
             -state "$RUNNER_TEMP/observation/state.json" -out "$work/untrusted.plan" >"$work/plan.txt" || status=$?
           [ -s "$work/untrusted.plan" ] || { cat "$work/plan.txt"; exit 1; }
-          (cd "$work" && requeen show -format=markdown untrusted.plan) >>"$GITHUB_STEP_SUMMARY"
+          (cd "$work" && requeen show -format=markdown -how-to-apply="The plan of a fork is never applied." untrusted.plan) >>"$GITHUB_STEP_SUMMARY"
           [ "$status" != 1 ]
 
   # Applies what was approved, once at a time.
@@ -178,10 +192,13 @@ jobs:
       group: requeen-apply-${{ matrix.cluster }}
       cancel-in-progress: false
     steps:
+      - *unused
       - *checkout
+      - *install
       # Who merged says nothing, and neither does the commit's message, which the
       # author of a pull request writes. What counts is the last review of somebody
-      # else who may write here, of the very commit that was merged.
+      # else who may write here, of the very commit that was merged. Whoever may write
+      # can also edit that review, and only GraphQL reports an edit.
       - name: Approved digest
         id: approved
         env:
@@ -196,16 +213,23 @@ jobs:
           AUTHOR=$(gh api "$repo/pulls/$pull" --jq .user.login)
           HEAD=$(gh api "$repo/pulls/$pull" --jq .head.sha)
           export AUTHOR HEAD
-          approvals=$(gh api "$repo/pulls/$pull/reviews?per_page=100" --jq '
-            [.[] | select(.state == "APPROVED" or .state == "CHANGES_REQUESTED" or .state == "DISMISSED")]
-            | group_by(.user.login)[] | last
-            | select(.state == "APPROVED" and .commit_id == env.HEAD and .user.login != env.AUTHOR)
-            | .user.login as $who | (.body // "") | split("\n")[] | rtrimstr("\r")
+          approvals=$(gh api graphql --raw-field owner="${GITHUB_REPOSITORY%/*}" --raw-field name="${GITHUB_REPOSITORY#*/}" \
+            --field pull="$pull" --raw-field query='query($owner: String!, $name: String!, $pull: Int!) {
+              repository(owner: $owner, name: $name) { pullRequest(number: $pull) {
+                reviews(last: 100, states: [APPROVED, CHANGES_REQUESTED, DISMISSED]) {
+                  nodes { author { login } state commit { oid } body lastEditedAt } } } } }' --jq '
+            .data.repository.pullRequest.reviews.nodes | map(select(.author != null)) | group_by(.author.login)[] | last
+            | select(.state == "APPROVED" and .commit.oid == env.HEAD and .author.login != env.AUTHOR)
+            | . as $review | .body | split("\n")[] | rtrimstr("\r")
             | select(test("^Requeen-Digest: [^ ]+ sha256:[0-9a-f]{64}$")) | split(" ")
-            | select(.[1] == env.CLUSTER) | "\($who) \(.[2])"')
+            | select(.[1] == env.CLUSTER) | "\($review.author.login) \(.[2]) \($review.lastEditedAt // "")"')
           digest=
-          while read -r who approved; do
+          while read -r who approved edited; do
             [ -n "$who" ] || continue
+            if [ -n "$edited" ]; then
+              echo "The review of $who was edited at $edited: that approval does not count."
+              continue
+            fi
             may=$(gh api "$repo/collaborators/$who/permission" --jq .permission)
             if [ "$may" != admin ] && [ "$may" != write ]; then
               echo "$who may not write to this repository: that approval does not count."
@@ -250,12 +274,37 @@ jobs:
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           ALERT_URL: ${{ secrets.ALERT_URL }}
           DIGEST: ${{ steps.approved.outputs.digest }}
+          BEFORE: ${{ github.event.before }}
         run: |
           set -euo pipefail
-          if [ -z "$DIGEST" ]; then
-            requeen -chdir="$CLUSTER" plan -input=false -detailed-exitcode && exit 0
-            echo "::error::There are steps, and no review approved their digest. Nothing was applied: open a pull request for what is left."
-            exit 1
+          plan=$RUNNER_TEMP/plan/requeen.plan
+          if [ -z "$DIGEST" ]; then # only a plan without steps needs no approval
+            request=$(git diff --text --unified=0 --ignore-space-at-eol "$BEFORE" HEAD -- "$CLUSTER/requests.txt" | tr -d '\r' | sed -n 's/^+\([^+#]\)/\1/p')
+            [ -z "$request" ] || { echo "::error::No review approved the digest of the new request. Nothing was applied: add the request again in another pull request."; exit 1; }
+            rm -f "$plan" && mkdir -p "${plan%/*}"
+            requeen -chdir="$CLUSTER" plan -input=false -out "$plan" || [ -s "$plan" ]
+            steps=$(jq '.steps | length' <"$plan")
+            [ "$steps" = 0 ] || { echo "::error::There are steps, and no review approved their digest. Nothing was applied: open a pull request for what is left."; exit 1; }
+            DIGEST=$(jq -r .digest <"$plan")
           fi
-          requeen -chdir="$CLUSTER" apply -input=false -lock-timeout=30m -digest "$DIGEST" "$RUNNER_TEMP/plan/requeen.plan"
+          # A cancelled script is killed within seconds. So requeen runs apart from it, and the next step ends it.
+          : >"$RUNNER_TEMP/apply.log"
+          setsid requeen -chdir="$CLUSTER" apply -input=false -lock-timeout=30m -digest "$DIGEST" "$plan" >>"$RUNNER_TEMP/apply.log" 2>&1 &
+          pid=$!
+          echo "$pid" >"$RUNNER_TEMP/apply.pid"
+          tail -n +1 -f -s 0.2 --pid="$pid" "$RUNNER_TEMP/apply.log" &
+          trap 'kill $!; exit 1' INT TERM
+          status=0
+          wait "$pid" || status=$?
+          rm "$RUNNER_TEMP/apply.pid"
+          wait
+          exit "$status"
+      - name: End a cancelled run
+        if: always()
+        run: |
+          if [ -f "$RUNNER_TEMP/apply.pid" ]; then
+            pid=$(cat "$RUNNER_TEMP/apply.pid")
+            kill "$pid" || true # like the first Ctrl-C
+            tail -n +1 -f -s 0.2 --pid="$pid" "$RUNNER_TEMP/apply.log"
+          fi
       - *close
