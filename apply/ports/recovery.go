@@ -80,6 +80,8 @@ type Withheld struct {
 	On []state.Host
 	// Tied are the services that start only on one node, by their names. None of them is withheld.
 	Tied map[string]state.Home
+	// Servers are the services that are database servers. They get their tasks back even if those had ended.
+	Servers []string
 }
 
 // Recoverer acts for recoveries. Every method may be called again for the same

@@ -34,8 +34,7 @@ func (f *finder) idleOwner(d state.BackupData) *state.Application {
 	if !isOfService || d.Empty() || a == nil || a.Ran() || a.MountsVolume(v.Named()) {
 		return nil
 	}
-	isEndedServer := a.Finished && (len(d.Databases) > 0 || d.Missing) // as after a reboot, with the condition on-failure
-	if !a.IsToRun() && !isEndedServer {
+	if !a.IsToRun() {
 		return nil
 	}
 	for _, s := range f.sources {

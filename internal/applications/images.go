@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// images finds the image of each service: the one that its tasks run, else the one that they would start
-// from. It also finds those of containers outside the swarm. Nodes may have different images under one tag, and each is a source then.
+// images finds the images of each service: those that its tasks run, and the one that a new task would start
+// from, unless a former release serves in its place. It also finds those of containers outside the swarm. Nodes may have different images under one tag, and each is a source then.
 func (f *finder) images() {
 	read := map[sourceKey]*Source{}
 	use := func(reference string, n *Node, image *state.LocalImage, u user) {
@@ -28,7 +28,6 @@ func (f *finder) images() {
 		}
 		read[key].usedBy(u)
 	}
-	add := func(a *state.Application, n *Node, image *state.LocalImage) { use(a.Image, n, image, serviceUser(a)) }
 	running := map[string]bool{}
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
@@ -43,9 +42,10 @@ func (f *finder) images() {
 				use(c.Image, n, &state.LocalImage{ID: c.ImageID}, f.maker(&c))
 			}
 			if a := f.services[c.Service]; a != nil && c.Running {
-				if image := imageOf(a, c, n.storage()); image != nil {
-					add(a, n, image)
-					running[a.Name] = true
+				reference := a.ImageIn(c)
+				if image := imageOf(reference, c, n.storage()); image != nil {
+					use(reference, n, image, serviceUser(a))
+					running[a.Name] = running[a.Name] || reference == a.Image || a.IsUpdatePaused()
 				}
 			}
 		}
@@ -54,7 +54,7 @@ func (f *finder) images() {
 		a := &f.Swarm.Applications[i]
 		for k := 0; k < len(f.Nodes) && !running[a.Name]; k++ {
 			if n := &f.Nodes[k]; n.storage() != nil && n.storage().Resolve(a.Image) != nil {
-				add(a, n, n.storage().Resolve(a.Image))
+				use(a.Image, n, n.storage().Resolve(a.Image), serviceUser(a))
 				break
 			}
 		}
@@ -79,14 +79,14 @@ func (s Source) FetchCommand() string {
 	return "ctr -n moby content fetch " + name + "@" + s.ImageID
 }
 
-// imageOf returns the image of a service that one of its containers runs, nil where that is of a former
-// release. An engine shows an ID in place of a tag that has moved on.
-func imageOf(a *state.Application, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
-	if state.IsPinned(a.Image) {
-		_, digest := state.SplitImage(a.Image)
-		return cmp.Or(storage.Resolve(a.Image), storage.Resolve(digest)) // containerd's store lists no digest without a name
+// imageOf returns the image that a task's container runs, nil where that was not made from the reference, as while
+// it is being replaced. An engine shows an ID in place of a tag that has moved on.
+func imageOf(reference string, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
+	if state.IsPinned(reference) {
+		_, digest := state.SplitImage(reference)
+		return cmp.Or(storage.Resolve(reference), storage.Resolve(digest)) // containerd's store lists no digest without a name
 	}
-	wanted, _ := state.SplitImage(a.Image)
+	wanted, _ := state.SplitImage(reference)
 	tag, _ := state.SplitImage(c.Image)
 	if tag != wanted && !state.IsImageID(c.Image) {
 		return nil
@@ -94,7 +94,7 @@ func imageOf(a *state.Application, c state.LocalContainer, storage *state.Storag
 	if image := storage.Resolve(c.ImageID); image != nil {
 		return image
 	}
-	return storage.Resolve(a.Image)
+	return storage.Resolve(reference)
 }
 
 // isServed reports whether a registry outside the swarm is known to have an image. A digest is the

@@ -36,8 +36,9 @@ func (f *finder) prunedImages() {
 
 // namers returns the services that name an image, and the containers of a node that were made from it. n may be nil.
 func (f *finder) namers(image *state.BackupImage, n *Node) (list []user) {
+	runsIt := func(t state.PlannedTask) bool { return t.Image == image.Reference }
 	for i := range f.Swarm.Applications {
-		if a := &f.Swarm.Applications[i]; a.Image == image.Reference {
+		if a := &f.Swarm.Applications[i]; a.Image == image.Reference || slices.ContainsFunc(a.Tasks, runsIt) {
 			list = append(list, serviceUser(a))
 		}
 	}

@@ -74,20 +74,19 @@ func TestADiskIsMissedOnceWhereFilesLieInItsMountPoint(t *testing.T) {
 
 func TestAnAnonymousVolumeIsMissedWhileItsServiceHasNoTask(t *testing.T) {
 	for name, c := range map[string]struct {
-		service   state.Application
-		databases []state.Database
-		missed    int
+		service state.Application
+		missed  int
 	}{
 		"it is down":           {service: state.Application{Replicas: 1}, missed: 1},
 		"it is scaled to 0":    {},
 		"it is left out":       {service: state.Application{Replicas: 1, Excluded: true}},
 		"a one-shot has ended": {service: state.Application{Replicas: 1, Finished: true}},
-		"a database has ended": {service: state.Application{Replicas: 1, Finished: true}, databases: []state.Database{{Kind: "postgresql"}}, missed: 1},
+		"a database has ended": {service: state.Application{Replicas: 1, StoppedServer: true}, missed: 1},
 	} {
 		s := newStack()
 		c.service.Name, c.service.Mode = "db", state.ModeReplicated
 		s.Swarm.Applications = []state.Application{c.service}
-		s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "db:/data", Node: "a", Found: true, Files: 5, Anonymous: "0123", Databases: c.databases}}
+		s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "db:/data", Node: "a", Found: true, Files: 5, Anonymous: "0123"}}
 		taken := Find(s.Input).TakenBy(schema.Backup{Applications: &schema.Applications{}})
 		if missed := lists.Filter(taken, func(s Source) bool { return s.Name == "db:/data" && s.Unreadable != "" }); len(missed) != c.missed {
 			t.Errorf("%s: missed are %+v", name, missed)

@@ -50,11 +50,11 @@ func (f *finder) unfoundImage(n *Node, c *state.LocalContainer) {
 	reference, u := c.Image, f.maker(c)
 	reason := "the engine has dropped the image of container " + c.Name + ", so remove the container or make it again, as with docker compose up -d --force-recreate"
 	if a := f.services[c.Service]; a != nil {
-		reference, u, reason = a.Image, serviceUser(a), "no node that was checked has the image, so build or pull it again"
+		reference, u, reason = a.ImageIn(*c), serviceUser(a), "no node that was checked has the image, so build or pull it again"
 	}
 	for _, s := range f.sources {
 		isOfContainer := s.ImageID == c.ImageID && slices.Contains(s.Containers, c.Name)
-		if s.Kind == state.DataImage && (isOfContainer || slices.Contains(s.Services, c.Service)) {
+		if s.Kind == state.DataImage && (isOfContainer || s.Subject == reference && slices.Contains(s.Services, c.Service)) {
 			return
 		}
 	}

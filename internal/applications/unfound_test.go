@@ -55,3 +55,29 @@ func TestAClusterVolumeIsReportedUntilItIsExcluded(t *testing.T) {
 		t.Errorf("takes the excluded %+v", taken)
 	}
 }
+
+func TestAStuckUpdateNeedsTheImageThatServes(t *testing.T) {
+	old, next := state.LocalImage{ID: "sha256:a", Tags: []string{"web:1"}}, state.LocalImage{ID: "sha256:b", Tags: []string{"web:2"}}
+	for name, c := range map[string]struct {
+		update string
+		images []state.LocalImage
+		want   string
+	}{
+		"paused":   {"paused", []state.LocalImage{old, next}, "web:1 "},
+		"updating": {"updating", []state.LocalImage{old, next}, "web:1 web:2 "},
+		"dropped":  {"paused", []state.LocalImage{next}, "web:1 unreadable web:2 "},
+	} {
+		s := newStack()
+		s.Swarm.Applications = []state.Application{{Name: "web", Image: "web:2", Update: c.update, Tasks: []state.PlannedTask{{ID: "t", Image: "web:1"}}}}
+		*s.on("a") = state.Storage{Images: c.images, Containers: []state.LocalContainer{{Name: "web.1.t", Service: "web", Image: "web:1", ImageID: old.ID, Running: true}}}
+		got := ""
+		for _, taken := range Find(s.Input).TakenBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesAll}}) {
+			if got += taken.Subject + " "; taken.Unreadable != "" {
+				got += "unreadable "
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: takes %q, want %q", name, got, c.want)
+		}
+	}
+}

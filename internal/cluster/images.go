@@ -16,16 +16,16 @@ func (c *Cluster) TaskImages() (list []state.TaskImage) {
 		}
 		for _, task := range n.Host.Storage.Containers {
 			a, image := c.Application(task.Service), n.Host.Storage.Resolve(task.ImageID)
-			if a == nil || image == nil || !runsTag(task, a.Image) {
+			if a == nil || image == nil || !runsTag(task, a.ImageIn(task)) {
 				continue
 			}
-			prefix := state.ImageRepository(state.LocalTag(a.Image)) + "@"
+			prefix := state.ImageRepository(state.LocalTag(a.ImageIn(task))) + "@"
 			digest := strings.TrimPrefix(lists.Find(image.Digests, func(d string) bool { return strings.HasPrefix(d, prefix) }), prefix)
 			if n.Host.Engine.ContainerdImages {
 				digest = image.ID
 			}
 			if digest != "" {
-				list = lists.AppendNew(list, state.TaskImage{Service: a.Name, Reference: a.Image, ID: image.ID, Digest: digest})
+				list = lists.AppendNew(list, state.TaskImage{Service: a.Name, Reference: a.ImageIn(task), ID: image.ID, Digest: digest})
 			}
 		}
 	}

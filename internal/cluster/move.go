@@ -133,7 +133,7 @@ func (c *Cluster) addMovedServices(m *Move) {
 	for _, a := range c.Observed.Swarm.Applications {
 		application := cmp.Or(a.Stack, a.Name)
 		staysEverywhere := len(m.Applications) > 0 && a.Mode == state.ModeGlobal
-		if !m.concerns(application, a.Name) || a.IsJob() || a.Finished || staysEverywhere {
+		if !m.concerns(application, a.Name) || a.IsJob() || a.HasEnded() || staysEverywhere {
 			continue
 		}
 		s := state.MovedService{Name: a.Name, Ran: a.Ran() || a.IsToRun() && len(m.Applications) > 0 && a.IsUnplaced(), Constraints: state.OwnConstraints(a.Constraints), Image: a.Image, Anonymous: map[string]string{}}

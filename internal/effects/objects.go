@@ -19,7 +19,7 @@ var _ ports.Objects = (*World)(nil)
 // all values, which stay in memory.
 func heldObjects(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte) (held *swarmobjects.Objects, err error) {
 	err = readSwarm(ctx, repo, b, unlockKey, func(dir string, key []byte) (err error) {
-		held, err = raftdir.Objects(ctx, dir, key)
+		held, err = raftdir.Objects(ctx, dir, key, b.ServerNames()...)
 		return err
 	})
 	if err != nil {

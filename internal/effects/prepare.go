@@ -167,6 +167,7 @@ func (w *World) rewrite(ctx context.Context, source, out string, op ports.Operat
 	done, err := raftdir.Prepare(ctx, source, out, raftdir.Preparation{
 		UnlockKey: key, Address: op.Address, Epoch: op.ID, Lock: w.reserved(op.Token), TermAbove: op.TermAbove, Removed: membersEver(op.RaftIDs), KeepTail: true,
 		Withheld:      raftdir.Withheld{Volumes: op.Withheld.Volumes, Paths: op.Withheld.Paths, Services: op.Withheld.Services, Tied: op.Withheld.Tied, Restore: restore, Beside: w.besidePaths(ctx, op.Withheld)},
+		Servers:       op.Withheld.Servers,
 		UpToDamage:    op.UpToDamage && op.Backup == "",
 		FreshIdentity: op.FreshIdentity, Now: w.o.Now().Add(op.Host.ClockSkew), RenewIfExpired: true, RenewIfLost: op.Backup == "",
 	})

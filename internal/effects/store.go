@@ -78,8 +78,9 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 		manifest.Kind = state.KindQuick
 	}
 	req.Data = markSuspect(req, earlier)
+	copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
+	manifest.StoppedServers = state.StoppedServers(req.Services, copies, earlier)
 	if !req.Quick {
-		copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
 		earlier = lists.Filter(earlier, func(b state.Backup) bool { return !slices.Contains(manifest.Misdated, b.ID) })
 		manifest.Changes = verdict.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
 		verdict.NoteApplications(&manifest, req.Services, slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Found }), earlier)

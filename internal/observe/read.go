@@ -51,6 +51,9 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	if o.Drilled != nil && s.Swarm != nil {
 		s.Repositories[0].Backups[0].SwarmID = s.Swarm.ID
 	}
+	if s.Swarm != nil {
+		state.MarkServers(s.Swarm.Applications, s.ServerNames())
+	}
 	s.Hosts = hostsOf(rows)
 	l.stall(ctx, rows, s)
 	l.containers(ctx, rows, s.Swarm, s.Swarm == nil || o.Containers)

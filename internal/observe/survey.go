@@ -38,6 +38,11 @@ func (l *look) survey(ctx context.Context, s *state.State) {
 		wg.Go(func() { l.surveyOne(ctx, m, h) })
 	}
 	wg.Wait()
+	for _, h := range s.Hosts {
+		if store := h.SwarmDir.Store; store != nil {
+			state.MarkServers(store.Applications, s.ServerNames())
+		}
+	}
 }
 
 func (l *look) surveyOne(parent context.Context, m machine, h *state.Host) {

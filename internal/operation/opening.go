@@ -78,6 +78,7 @@ func (s *Session) opens(ctx context.Context, p *plan.Plan, st *state.State, quie
 	if specs != nil {
 		s.specs[at] = specs
 	}
+	state.MarkServers(o.Applications(), st.ServerNames())
 	s.openings[at], b.Opening = o, o
 	if o.Store == nil {
 		st.Parts = nil // they were compared with this backup, and the next plan may choose another

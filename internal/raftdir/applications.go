@@ -2,6 +2,7 @@ package raftdir
 
 import (
 	"errors"
+	"slices"
 
 	gogotypes "github.com/gogo/protobuf/types"
 	"github.com/moby/swarmkit/v2/api"
@@ -11,36 +12,51 @@ import (
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
 
-// applications returns the services of a store as a manager would list them.
-func applications(all *api.StoreSnapshot) []state.Application {
+// applications returns the services of a store as they come back, with the specs that were serving. It writes those into all.
+func applications(all *api.StoreSnapshot, servers []string) []state.Application {
+	reverted := revertStuckUpdates(all)
 	var tasks []swarmobjects.Task
 	for _, t := range all.Tasks {
 		task := swarmobjects.StoredTask(t.ID, t.ServiceID, t.NodeID, int(t.Slot), t.DesiredState.String(), t.Status.State.String())
 		task.CreatedAt, _ = gogotypes.TimestampFromProto(t.Meta.CreatedAt) // a task without a time is the oldest
 		tasks = append(tasks, task)
 	}
-	return swarmobjects.Applications(objects(&api.StoreSnapshot{Services: all.Services}).Services, tasks)
+	list := swarmobjects.Applications(objects(&api.StoreSnapshot{Services: all.Services}).Services, tasks)
+	state.MarkServers(list, servers)
+	for i := range list {
+		a := &list[i]
+		a.Finished = a.HasEnded() && !a.IsJob()
+		a.Reverted = slices.ContainsFunc(reverted, func(s *api.Service) bool { return s.Spec.Annotations.Name == a.Name })
+	}
+	return list
 }
 
-// keepFinished sets the services that have finished to 0 replicas. The swarm forgets a completed task with its node,
-// and replaces it after a change of the spec, so their work would be done a second time.
-func keepFinished(src *source) error {
+// keepAsItRan makes the services come back as they ran, and returns them. A stuck update is reverted. A service that
+// has finished gets 0 replicas: the swarm forgets an ended task with its node, and replaces it after a change of the spec.
+func keepAsItRan(src *source, servers []string) ([]state.Application, error) {
 	all, err := src.swarm.save()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return src.swarm.store.Update(func(tx store.Tx) error {
-		listed := applications(all)
+	listed := applications(all, servers)
+	return listed, src.swarm.store.Update(func(tx store.Tx) error {
 		for _, s := range all.Services {
-			name := s.Spec.Annotations.Name
-			if a := state.FindApplication(listed, name); a == nil || !a.StaysFinished() {
-				continue
+			var err error
+			switch a := state.FindApplication(listed, s.Spec.Annotations.Name); {
+			case a.Reverted:
+				err = store.UpdateService(tx, s)
+				for _, t := range all.Tasks {
+					if t.ServiceID == s.ID {
+						err = errors.Join(err, store.UpdateTask(tx, t))
+					}
+				}
+			case a.StaysFinished():
+				s.Spec.GetReplicated().Replicas = 0
+				delete(s.Spec.Annotations.Labels, state.ScaleLabel)
+				err = errors.Join(store.UpdateService(tx, s), endTasks(tx, s.ID, api.TaskStateRemove))
 			}
-			next := store.GetService(tx, s.ID)
-			next.Spec.GetReplicated().Replicas = 0
-			delete(next.Spec.Annotations.Labels, state.ScaleLabel)
-			if err := errors.Join(store.UpdateService(tx, next), endTasks(tx, s.ID, api.TaskStateRemove)); err != nil {
-				return storeError(fileRaft, "its service "+name+" can't be changed", err)
+			if err != nil {
+				return storeError(fileRaft, "its service "+s.Spec.Annotations.Name+" can't be changed", err)
 			}
 		}
 		return nil

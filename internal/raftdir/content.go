@@ -64,7 +64,7 @@ func savedBy(ctx context.Context, read func(context.Context, string) (*survivor,
 }
 
 func content(all *api.StoreSnapshot) state.Store {
-	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}, Applications: applications(all)}
+	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}, Applications: applications(all, nil)}
 	for _, n := range all.Nodes {
 		node := state.StoreNode{Addr: n.Status.Addr}
 		if n.Description != nil {

@@ -24,14 +24,23 @@ func TestFinishedServicesGetNoTask(t *testing.T) {
 	add("migration", api.RestartOnFailure, api.TaskStateShutdown, api.TaskStateCompleted)
 	add("running", api.RestartOnNone, api.TaskStateRunning, api.TaskStateRunning, volume)
 	add("failed", api.RestartOnFailure, api.TaskStateShutdown, api.TaskStateFailed, volume)
+	add("once", api.RestartOnNone, api.TaskStateShutdown, api.TaskStateFailed, volume)
+	add("db", api.RestartOnFailure, api.TaskStateShutdown, api.TaskStateCompleted, volume)
+	done := dataTask("job", api.TaskStateCompleted)
+	done.Status.State = api.TaskStateCompleted
+	objects = append(objects, dataService("job", nil, nil, volume), done)
 	add("loop", api.RestartOnAny, api.TaskStateShutdown, api.TaskStateCompleted)
 	p := preparation()
-	p.UnlockKey = nil
+	p.UnlockKey, p.Servers = nil, []string{"db"}
 	p.Withheld = raftdir.Withheld{Volumes: []string{"outbox"}, Restore: state.RestoreRecord{ID: "r", Backup: "b", Repository: "offsite", Sources: []string{"volume.outbox"}}}
-	_, out := prepare(t, build(t, raftdirtest.Options{Extra: objects}), p)
+	prepared, out := prepare(t, build(t, raftdirtest.Options{Extra: objects}), p)
+	if len(prepared.Jobs) > 0 {
+		t.Errorf("these are said to run again: %v", prepared.Jobs)
+	}
 	specs, err := raftdir.Specs(t.Context(), out, nil)
 	must(t, err)
-	want := map[string]string{"mail": "0, then 0", "migration": "0, then ", "running": "0, then 1", "failed": "0, then 1", "loop": "1, then "}
+	want := map[string]string{"mail": "0, then 0", "migration": "0, then ", "running": "0, then 1", "failed": "0, then 1", "loop": "1, then ",
+		"once": "0, then 0", "db": "0, then 1"}
 	got := map[string]string{}
 	for _, s := range specs {
 		if want[s.Name] != "" {

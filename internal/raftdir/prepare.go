@@ -73,6 +73,8 @@ type Preparation struct {
 	RenewIfLost bool
 	// Withheld are the services that are without tasks until their data are back.
 	Withheld Withheld
+	// Servers are the names of the services that are database servers, and so have never finished.
+	Servers []string
 	// Scratch is as in Options; empty: beside the prepared directory.
 	Scratch string
 }
@@ -108,7 +110,7 @@ type Prepared struct {
 	// Dropped are the members of the source's log other than this node.
 	Dropped []state.Member
 	// Withheld are the names of the services that have no tasks until their data are
-	// back, and Jobs those of jobs that use the data and are left as they are; sorted.
+	// back, and Jobs those of unfinished jobs that use the data and are left as they are; sorted.
 	Withheld, Jobs []string
 	// Removed are the raft IDs, hex and sorted, that the prepared log refuses.
 	Removed []string

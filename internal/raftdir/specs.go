@@ -24,16 +24,17 @@ func Specs(ctx context.Context, dir string, unlockKey []byte) ([]state.Spec, err
 	return objects.Specs(), nil
 }
 
-// Objects are what Specs tells of, with all their values, as Docker's API takes them.
-func Objects(ctx context.Context, dir string, unlockKey []byte) (*swarmobjects.Objects, error) {
+// Objects are what Specs tells of, with all their values, as Docker's API takes them. servers is Preparation.Servers.
+func Objects(ctx context.Context, dir string, unlockKey []byte, servers ...string) (*swarmobjects.Objects, error) {
 	all, err := saved(ctx, dir, unlockKey)
 	if err != nil {
 		return nil, err
 	}
+	services := applications(all, servers)
 	o := objects(all)
-	o.Tasks, o.Finished = map[string][]state.PlannedTask{}, map[string]bool{}
-	for _, a := range applications(all) {
-		o.Tasks[a.Name], o.Finished[a.Name] = a.Tasks, a.Finished
+	o.Tasks, o.Finished, o.Reverted = map[string][]state.PlannedTask{}, map[string]bool{}, map[string]bool{}
+	for _, a := range services {
+		o.Tasks[a.Name], o.Finished[a.Name], o.Reverted[a.Name] = a.Tasks, a.Finished, a.Reverted
 	}
 	return o, nil
 }

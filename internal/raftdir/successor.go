@@ -71,12 +71,14 @@ func succeed(src *source, p Preparation, others []uint64) (*successor, error) {
 	if err := n.changeObjects(src, p, self.NodeID); err != nil {
 		return nil, err
 	}
-	if err := keepFinished(src); err != nil {
+	services, err := keepAsItRan(src, p.Servers)
+	if err != nil {
 		return nil, err
 	}
 	if err := n.withhold(src, p.Withheld); err != nil {
 		return nil, err
 	}
+	n.jobs = slices.DeleteFunc(n.jobs, func(name string) bool { return state.FindApplication(services, name).HasEnded() })
 	if err := n.makeLog(src, self, term); err != nil {
 		return nil, err
 	}

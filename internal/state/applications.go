@@ -50,8 +50,15 @@ type Application struct {
 	NoPlacement bool `json:"no_placement,omitempty"`
 	// MayShrink is the value of its label io.requeen.may_shrink.
 	MayShrink string `json:"may_shrink,omitempty"`
-	// Finished reports that its tasks have completed, and its restart condition starts no others.
+	// Finished reports that its tasks have completed, and its restart condition starts no others. In a raft log,
+	// a service with Ended has finished too, unless it is a job. A database server never has.
 	Finished bool `json:"finished,omitempty"`
+	// Ended reports that it is a job that has completed, or that it has failed and its restart condition is none.
+	Ended bool `json:"ended,omitempty"`
+	// StoppedServer reports that it is a database server whose tasks have ended, and which the swarm does not start again.
+	StoppedServer bool `json:"stopped_server,omitempty"`
+	// Reverted reports that its update is stuck in a raft log, and that it is listed with the spec that was serving.
+	Reverted bool `json:"reverted,omitempty"`
 	// StartsFirst reports that an update starts the new task before it stops the old one.
 	StartsFirst bool `json:"starts_first,omitempty"`
 	// Update is the state of an update that has not completed: updating, paused, rollback_started or rollback_paused.
@@ -87,6 +94,8 @@ type PlannedTask struct {
 	FormerNodeID string `json:"former_node_id,omitempty"`
 	// Outdated reports that an unfinished update has left the task with a former spec.
 	Outdated bool `json:"outdated,omitempty"`
+	// Image is the reference in its spec, if the service has another one by now.
+	Image string `json:"image,omitempty"`
 	// Crashes counts the tasks before it in its slot that have failed in a row, each soon after its start.
 	Crashes int `json:"-"`
 	// OutlastsAt is when it will have lived longer than each of those, by a manager's clock.
@@ -134,6 +143,15 @@ func (a *Application) Ran() bool {
 // IsToRun reports whether the service is to have a task that stays.
 func (a *Application) IsToRun() bool {
 	return !a.IsJob() && !a.Finished && (a.Replicas > 0 || len(a.Tasks) > 0)
+}
+
+// HasEnded reports whether the service's work is over, well or not. A change of its spec or scale would do it again.
+func (a *Application) HasEnded() bool { return a.Finished || a.Ended }
+
+// ImageIn returns the reference from which one of the service's containers was made.
+func (a *Application) ImageIn(c LocalContainer) string {
+	task := lists.Find(a.Tasks, func(t PlannedTask) bool { return strings.HasSuffix(c.Name, "."+t.ID) })
+	return cmp.Or(task.Image, a.Image)
 }
 
 // StaysFinished reports whether a recovery sets the service to 0 replicas, so that it does not run again. A global

@@ -184,6 +184,8 @@ type Backup struct {
 	Misdated []string `json:"misdated,omitempty"`
 	// Homeless are the databases that it lacks, because their files were in no volume and no bind mount.
 	Homeless []Database `json:"homeless,omitempty"`
+	// StoppedServers are the services that are database servers, and ran on none of its sources.
+	StoppedServers []string `json:"stopped_servers,omitempty"`
 	// TaskImages are the images that services ran behind their tags.
 	TaskImages []TaskImage `json:"task_images,omitempty"`
 	// Listening has the TCP ports on which services and containers listened, by service.NAME and container.NAME.

@@ -40,7 +40,7 @@ type RestoreRecord struct {
 	Newer map[string]string `json:"newer,omitempty"`
 	// Borrowed are the IDs of the backups from which single sources come in place of Backup, by source.
 	Borrowed map[string]string `json:"borrowed,omitempty"`
-	// NewerSpecs reports that specs come from those backups too.
+	// NewerSpecs reports that specs come from those backups too, or from those of borrowed databases.
 	NewerSpecs bool `json:"newer_specs,omitempty"`
 	// Rollback is set where specs are restored too, before the services run again.
 	Rollback *RollbackRecord `json:"rollback,omitempty"`

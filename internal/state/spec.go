@@ -52,6 +52,8 @@ type Spec struct {
 	Tasks []PlannedTask
 	// Finished is Application.Finished of a service of a backup.
 	Finished bool
+	// Reverted is Application.Reverted of a service of a backup.
+	Reverted bool
 	// Login tells that a backup has the registry login with which a service's image is pulled. No engine tells it.
 	Login bool
 	// Lost names what a service of a backup has and the living swarm can't hold, such as "swap limit".

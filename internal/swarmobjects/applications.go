@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -35,18 +36,44 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 			a.LastTaskAt = slices.MaxFunc(byService[services[i].ID], func(x, y swarm.Task) int { return x.CreatedAt.Compare(y.CreatedAt) }).CreatedAt
 		}
 		addHistory(&a, &services[i], byService[services[i].ID])
+		a.Ended = !a.Finished && hasEnded(&a, byService[services[i].ID])
+		addFormerImages(&a, byService[services[i].ID])
 		list = append(list, a)
 	}
 	slices.SortFunc(list, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })
 	return list
 }
 
+// hasEnded reports whether a job has completed, or a service that is never restarted has failed.
+func hasEnded(a *state.Application, tasks []swarm.Task) bool {
+	var last []swarm.TaskState
+	for _, history := range slotHistories(tasks) {
+		last = lists.AppendNew(last, history[0].Status.State)
+	}
+	if a.IsJob() {
+		return slices.Equal(last, []swarm.TaskState{swarm.TaskStateComplete})
+	}
+	isNeverRestarted := a.RestartCondition == string(swarm.RestartPolicyConditionNone)
+	return isNeverRestarted && len(a.Tasks) == 0 && slices.Contains(last, swarm.TaskStateFailed)
+}
+
+// addFormerImages notes the images of the tasks that an update has not replaced.
+func addFormerImages(a *state.Application, tasks []swarm.Task) {
+	for _, t := range tasks {
+		if c := t.Spec.ContainerSpec; c != nil && c.Image != a.Image {
+			if planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID }); planned != nil {
+				planned.Image = c.Image
+			}
+		}
+	}
+}
+
 // crashTime returns when the newest task that has ended did so, if it has failed.
 func crashTime(tasks []swarm.Task) time.Time {
 	var last swarm.Task
 	for _, t := range tasks {
-		hasEnded := slices.Contains([]swarm.TaskState{swarm.TaskStateFailed, swarm.TaskStateComplete, swarm.TaskStateShutdown}, t.Status.State)
-		if hasEnded && t.CreatedAt.After(last.CreatedAt) {
+		isOver := slices.Contains([]swarm.TaskState{swarm.TaskStateFailed, swarm.TaskStateComplete, swarm.TaskStateShutdown}, t.Status.State)
+		if isOver && t.CreatedAt.After(last.CreatedAt) {
 			last = t
 		}
 	}

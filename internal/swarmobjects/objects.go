@@ -39,6 +39,8 @@ type Objects struct {
 	Tasks map[string][]state.PlannedTask
 	// Finished has the names of the services of a backup that had finished.
 	Finished map[string]bool
+	// Reverted has the names of the services of a backup that have the spec from before their stuck update.
+	Reverted map[string]bool
 }
 
 // ClusterVolume is a volume that the swarm keeps as an object.

@@ -29,7 +29,7 @@ func (o *Objects) ServiceSpec(s *swarm.Service) state.Spec {
 	out.mode(&rest.Mode)
 	out.task(&rest.TaskTemplate)
 	out.mounts(application(s).Mounts)
-	out.Tasks, out.Finished = o.Tasks[s.Spec.Name], o.Finished[s.Spec.Name]
+	out.Tasks, out.Finished, out.Reverted = o.Tasks[s.Spec.Name], o.Finished[s.Spec.Name], o.Reverted[s.Spec.Name]
 	out.networks(o, rest)
 	if e := rest.EndpointSpec; e != nil {
 		out.set("endpoint-mode", string(e.Mode))

@@ -207,7 +207,10 @@ func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
 			continue
 		}
 		if len(d.Newer) > 0 {
-			r.Newer, r.NewerSpecs = d.Newer, slices.ContainsFunc(p.Steps, plan.Step.BringsObjects)
+			r.Newer = d.Newer
+		}
+		if isOfRecovery := p.Recovery != nil || id == p.Epoch; isOfRecovery || len(d.Newer) > 0 {
+			r.NewerSpecs = slices.ContainsFunc(p.Steps, plan.Step.BringsObjects)
 		}
 		if s.Kind == plan.RestoreContainers {
 			sources := lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })

@@ -52,7 +52,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 	return t.Acted(ctx, "Starting containers on "+t.Step.Node, t.startContainers(ctx, t.Step.Node, starting))
 }
 
-// adaptServices changes the services as the step says. One that has finished would run again, and is left alone
+// adaptServices changes the services as the step says. One that has ended would run again, and is left alone
 // unless its data were asked for.
 func adaptServices(ctx context.Context, t *task) error {
 	if len(t.Step.Adapt.Connections) > 0 {
@@ -68,7 +68,7 @@ func adaptServices(ctx context.Context, t *task) error {
 		}
 		change := ports.Adaptation{Successors: successions, Volumes: lists.Filter(t.Step.Adapt.Volumes, func(v state.ServiceVolume) bool { return v.Service == a.Name })}
 		change.Stop = slices.Contains(t.Step.Adapt.Stopped, a.Name)
-		if a.Finished && len(change.Volumes) == 0 {
+		if a.HasEnded() && len(change.Volumes) == 0 {
 			continue
 		}
 		for _, d := range t.Step.Adapt.Dropped {

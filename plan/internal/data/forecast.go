@@ -168,7 +168,7 @@ func (p *Planner) isSpared(r Restore, m state.DataMount) bool {
 
 // ran reports whether a service worked at the backup's time, or only waited for something that the restore brings.
 func (r Restore) ran(a *state.Application) bool {
-	return !a.Finished && (a.Ran() || isWithheld(a) || r.waitedForNode(a))
+	return !a.Finished && (a.Ran() || a.StoppedServer || isWithheld(a) || r.waitedForNode(a))
 }
 
 // isWithheld reports whether a service is to have tasks, and the backup shows it between two of them or before

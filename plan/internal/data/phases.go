@@ -99,7 +99,7 @@ func (p *Planner) Swap(r Restore) Restore {
 		p.fillArriving(r)
 		return r
 	}
-	if r.Objects == nil || len(r.Newer) > 0 {
+	if r.Objects == nil || r.Purpose == Recovery || r.Purpose == Continuation {
 		later := slices.Concat(objects.Servers.Adapted, objects.Rest.Adapted)
 		p.AdaptStep(r.withServices(func(a state.Application) bool { return !slices.Contains(later, a.Name) }), nil)
 	}

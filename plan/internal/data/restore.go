@@ -340,10 +340,10 @@ func (p *Planner) hasAnonymousNow(d Restored) bool {
 	return v != nil && slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.AnonymousVolume(*v) != "" })
 }
 
-// hasFinished reports whether a service of the swarm that answers has finished.
+// hasFinished reports whether a service of the swarm that answers has ended.
 func (p *Places) hasFinished(service string) bool {
 	a := p.Cluster.Application(service)
-	return a != nil && a.Finished
+	return a != nil && a.HasEnded()
 }
 
 // finishedWords returns a sentence on the finished services that use the data, "" for none.
@@ -353,12 +353,12 @@ func (p *Planner) finishedWords(d Restored) string {
 	}
 	var names []string
 	for _, a := range p.Cluster.Observed.Swarm.Applications {
-		if a.Finished && Uses(&a, &d.Place) && d.Place.Replaces == nil {
+		if a.HasEnded() && !a.IsJob() && Uses(&a, &d.Place) && d.Place.Replaces == nil {
 			names = append(names, a.Name)
 		}
 	}
 	if len(names) == 0 {
 		return ""
 	}
-	return ". " + words.Some(names) + words.Plural(len(names), " has finished, and does", " have finished, and do") + " not run again"
+	return ". " + words.Some(names) + words.Plural(len(names), " has ended, and does", " have ended, and do") + " not run again"
 }

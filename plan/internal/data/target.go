@@ -183,7 +183,7 @@ func Uses(a *state.Application, d *cluster.Source) bool {
 }
 
 // usersNow returns the services of the swarm that answers whose tasks may use a place: those with a task on
-// its node, or with none anywhere. A job, or a service that has finished, would run again if it were
+// its node, or with none anywhere. A job, or a service that has ended, would run again if it were
 // stopped and started.
 func (p *Places) usersNow(d Restored) (names []string) {
 	if !p.Cluster.Usable() {
@@ -200,7 +200,7 @@ func (p *Places) usersNow(d Restored) (names []string) {
 		hasBoundVolume := slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool { // which its spec may only name
 			return c.Service == a.Name && c.Running && mounts(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Place)
 		})
-		if isUser := Uses(a, &d.Place) || device != "" && a.UsesPath(device) || hasBoundVolume; isUser && mayBeHere && !a.IsJob() && !a.Finished {
+		if isUser := Uses(a, &d.Place) || device != "" && a.UsesPath(device) || hasBoundVolume; isUser && mayBeHere && !a.IsJob() && !a.HasEnded() {
 			names = append(names, a.Name)
 		}
 	}
@@ -246,7 +246,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 	for i := range r.To.Services {
 		a := &r.To.Services[i]
-		if a.Finished && r.Purpose != Recovery { // a change would run it again
+		if isScaledToZero := r.Purpose == Recovery && !a.IsJob(); a.HasEnded() && !isScaledToZero { // a change would run it again
 			continue
 		}
 		if dropped := p.dropConstraints(r, a); len(dropped) > 0 {

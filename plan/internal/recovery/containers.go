@@ -36,7 +36,7 @@ func (p *containers) running(store *state.Store, replaced []string) {
 	p.Plan.Recovery.Containers = p.endings(store, replaced)
 	p.endingHazards(step, p.Plan.Recovery.Containers)
 	p.repeatHazards(step, store)
-	p.finishedHazards(step, store)
+	p.serviceHazards(step, store)
 	p.sharedHazards(step, store)
 }
 
@@ -150,13 +150,13 @@ func (p *containers) repeatHazards(step int, store *state.Store) {
 	}
 	again := map[string]bool{}
 	for _, t := range store.Tasks {
-		if t.Job && !over(t) && !seen[t.ID] {
+		if t.Job && (!over(t) && !seen[t.ID] || t.State == "failed") {
 			again[t.ServiceID] = true
 		}
 	}
 	var jobs, updates, parts []string
 	for _, s := range store.Services {
-		if again[s.ID] {
+		if a := state.FindApplication(store.Applications, s.Name); again[s.ID] && (a == nil || !a.HasEnded()) {
 			jobs = append(jobs, s.Name)
 		}
 		if s.Updating {
@@ -174,23 +174,38 @@ func (p *containers) repeatHazards(step int, store *state.Store) {
 	}
 }
 
-// finishedHazards say what becomes of the services whose tasks had completed.
-func (p *containers) finishedHazards(step int, store *state.Store) {
-	var stay, repeat []string
+// serviceHazards say what becomes of the services that did not run as their specs asked for.
+func (p *containers) serviceHazards(step int, store *state.Store) {
+	var finished, failed, global, retried []string
 	for _, a := range store.Applications {
-		if a.StaysFinished() {
-			stay = append(stay, a.Name)
-		} else if a.Finished {
-			repeat = append(repeat, a.Name)
+		switch {
+		case a.Reverted:
+			p.Plan.Hazards = append(p.Plan.Hazards, restore.RevertedHazard(a.Name, a.Image))
+		case a.StaysFinished() && a.Ended:
+			failed = append(failed, a.Name)
+		case a.StaysFinished():
+			finished = append(finished, a.Name)
+		case a.HasEnded() && strings.HasPrefix(a.Mode, state.ModeGlobal):
+			global = append(global, a.Name)
+		case a.IsToRun() && len(a.Tasks) == 0 && !a.StoppedServer:
+			retried = append(retried, a.Name)
 		}
 	}
-	if len(stay) > 0 {
+	if len(finished) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted, Step: step,
-			Text:   fmt.Sprintf("%s had finished, and %s 0 replicas so that no task runs again.", restore.Services(stay), words.Plural(len(stay), "gets", "get")),
-			Remedy: "The next deployment runs such a service again, and so does: docker service scale " + stay[0] + "=1"})
+			Text:   fmt.Sprintf("%s had finished, and %s 0 replicas so that no task runs again.", restore.Services(finished), words.Plural(len(finished), "gets", "get")),
+			Remedy: "The next deployment runs such a service again, and so does: docker service scale " + finished[0] + "=1"})
 	}
-	if len(repeat) > 0 {
-		p.Hazard(diag.WorkRepeats, step, "", "%s had finished, but a global service may run again on every node", restore.Services(repeat))
+	for _, name := range failed {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted, Step: step, Remedy: "To run it again",
+			Text: "Service " + name + " had failed, and its restart condition is none. It gets 0 replicas so that no task runs again.",
+		}.AsTask(document.TaskOptional, "docker service scale "+name+"=1"))
+	}
+	if len(global) > 0 {
+		p.Hazard(diag.WorkRepeats, step, "", "%s had ended, but a global service may run again on every node", restore.Services(global))
+	}
+	if len(retried) > 0 {
+		p.Hazard(diag.WorkRepeats, step, "", "%s had stopped, and may start again", restore.Services(retried))
 	}
 }
 

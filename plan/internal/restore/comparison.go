@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -50,8 +49,7 @@ func (p *Planner) compareRecovered(r data.Restore) {
 		return
 	}
 	for _, a := range lists.Filter(r.To.Services, func(a state.Application) bool { return a.Ran() }) {
-		n := lists.Find(p.newer, func(n newer) bool { return slices.Contains(n.applications, cmp.Or(a.Stack, a.Name)) })
-		p.comparer.compareServices(cmp.Or(n.Candidate, r.From), a.Name)
+		p.comparer.compareServices(p.originOf(r, a), a.Name)
 	}
 }
 

@@ -28,6 +28,11 @@ type newer struct {
 	applications []string
 }
 
+// has reports whether a service comes from the backup.
+func (n newer) has(a state.Application) bool {
+	return slices.Contains(n.applications, cmp.Or(a.Stack, a.Name))
+}
+
 // WithNewer returns the backup of a swarm with each application as its newest good backup has it. A backup that is
 // named by its ID stays as it is.
 func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
@@ -40,7 +45,7 @@ func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 		_, why := p.newerSpecs(n, c)
 		return why
 	})
-	return p.composed(base, p.newer, services)
+	return p.withServers(p.composed(base, p.newer, services))
 }
 
 // chooseNewer finds the newest good partial backup of each application. obstacle says why an application can't come
@@ -181,7 +186,11 @@ func (p *Planner) withRecordedNewer(base *lineage.Candidate, r *cluster.PendingR
 		p.newer = append(p.newer, newer{p.finder.UsableCopy(c), names})
 	}
 	slices.SortStableFunc(p.newer, func(a, b newer) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
-	return p.finder.WithRecordedCopies(p.composed(base, p.newer, p.Cluster.Observed.Swarm.Applications), r)
+	c, why := p.finder.WithRecordedCopies(p.composed(base, p.newer, p.Cluster.Observed.Swarm.Applications), r)
+	if c != nil && r.ID == p.Cluster.Observed.Swarm.Epoch {
+		c = p.withServers(c)
+	}
+	return c, why
 }
 
 // noteNewer says in the plan and in the swarm's record which application comes from which backup.
@@ -231,24 +240,9 @@ func (p *Planner) wasRolledBack(name string, since *state.Backup) bool {
 // newerSpecs compares the specs of applications in their newer backup with those of the recovered swarm. It returns
 // the objects that differ, or why those can't come back. all is the composed backup.
 func (p *Planner) newerSpecs(n newer, all *lineage.Candidate) (*objectsBack, string) {
-	apart := p.withScratchPlan() // the refusals of this comparison must not stop the recovery
-	parts, u := apart.search.Opened(cluster.Goal{}, n.Candidate)
-	if u != nil {
-		if p.Plan.Opens = cmp.Or(p.Plan.Opens, apart.Plan.Opens); parts != nil {
-			return nil, "That backup can't be opened: " + words.Sentence(parts.Problem.Text)
-		}
-		return nil, "That backup was not opened."
-	}
-	apart.In.Only = lists.Map(n.applications, func(name string) string { return selection.ApplicationPrefix + name })
-	apart.In.Exclude = []string{state.DataVolume + ".*"} // the recovery judges the volumes
-	for _, s := range parts.Held {
-		if s.Finished || applicationOf(s).IsJob() { // it would run again
-			apart.In.Exclude = append(apart.In.Exclude, s.Part())
-		}
-	}
-	b := &objectsBack{common: apart, parts: parts, from: n.Candidate, to: &data.Target{}, withData: true}
-	if b.choice().choose(); b.refused {
-		return nil, apart.Plan.Unmet[0].Reason
+	b, why := p.specsFrom(n.Candidate, lists.Map(n.applications, func(name string) string { return selection.ApplicationPrefix + name }))
+	if b == nil {
+		return nil, why
 	}
 	isStored := func(s state.Spec) bool {
 		return slices.ContainsFunc(all.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == applicationOf(s).Image })
@@ -257,6 +251,31 @@ func (p *Planner) newerSpecs(n newer, all *lineage.Candidate) (*objectsBack, str
 		if isStored(o.now) && !isStored(o.Spec) && !state.IsPinned(applicationOf(o.Spec).Image) {
 			return nil, "That backup lacks the new image of " + o.Name + "."
 		}
+	}
+	return b, ""
+}
+
+// specsFrom compares parts of another backup with the recovered swarm. It returns the objects that differ, or why those
+// can't come back.
+func (p *Planner) specsFrom(c *lineage.Candidate, only []string) (*objectsBack, string) {
+	apart := p.withScratchPlan() // the refusals of this comparison must not stop the recovery
+	parts, u := apart.search.Opened(cluster.Goal{}, c)
+	if u != nil {
+		if p.Plan.Opens = cmp.Or(p.Plan.Opens, apart.Plan.Opens); parts != nil {
+			return nil, "That backup can't be opened: " + words.Sentence(parts.Problem.Text)
+		}
+		return nil, "That backup was not opened."
+	}
+	apart.In.Only = only
+	apart.In.Exclude = []string{state.DataVolume + ".*"} // the recovery judges the volumes
+	for _, s := range parts.Held {
+		if s.Finished || applicationOf(s).IsJob() { // it would run again
+			apart.In.Exclude = append(apart.In.Exclude, s.Part())
+		}
+	}
+	b := &objectsBack{common: apart, parts: parts, from: c, to: &data.Target{}, withData: true}
+	if b.choice().choose(); b.refused {
+		return nil, apart.Plan.Unmet[0].Reason
 	}
 	return b, ""
 }
@@ -278,18 +297,11 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 		}
 		b.describeIn(r.To, removed)
 		b.withhold(r)
-		isNew := func(o objectMade) bool { return selection.IsService(o.Spec) && o.now.Name == "" }
 		if len(removed) > 0 {
 			r.Objects.First.Steps = append(r.Objects.First.Steps, stopServices(*r, removed, "backup "+n.Backup.ID+" does not have any more"))
 		}
-		for _, d := range b.writer().objectSteps(func(o objectMade) bool { return !isNew(o) }) {
-			if o := &d.Step.Objects.Objects[0]; d.Step.Kind == document.UpdateService {
-				o.Version, o.Replaces, d.Step.Risk, d.Changes = 0, state.AnySpec, document.Safe, ""
-				d.Step.Reason = "Gives " + o.Name + " its newer spec."
-			}
-			r.Objects.First.Steps = append(r.Objects.First.Steps, d)
-		}
-		for _, o := range lists.Filter(b.made, isNew) {
+		b.defineFirst(r, "its newer spec")
+		for _, o := range lists.Filter(b.made, isNewService) {
 			list := &r.Objects.Rest
 			if slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.IsDump() && d.Place.Dump.Service == o.Name }) {
 				list = &r.Objects.Servers
@@ -302,19 +314,35 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 	return ""
 }
 
+func isNewService(o objectMade) bool { return selection.IsService(o.Spec) && o.now.Name == "" }
+
+// defineFirst adds the steps that update withheld services, and make what those need. which names the spec.
+func (b *objectsBack) defineFirst(r *data.Restore, which string) {
+	for _, d := range b.writer().objectSteps(func(o objectMade) bool { return !isNewService(o) }) {
+		if o := &d.Step.Objects.Objects[0]; d.Step.Kind == document.UpdateService {
+			o.Version, o.Replaces, d.Step.Risk, d.Changes = 0, state.AnySpec, document.Safe, ""
+			d.Step.Reason = "Gives " + o.Name + " " + which + "."
+		}
+		r.Objects.First.Steps = append(r.Objects.First.Steps, d)
+	}
+}
+
+// originOf returns the backup whose spec a recovery gives a service.
+func (p *Planner) originOf(r data.Restore, a state.Application) *lineage.Candidate {
+	return cmp.Or(p.serverOrigins[a.Name], lists.Find(p.newer, func(n newer) bool { return n.has(a) }).Candidate, r.From)
+}
+
 // chooseRecoveredImages decides how some services, and the new ones, get the images that they ran in their own backups.
 func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
 	objects := cmp.Or(r.Objects, &data.Objects{})
 	names = slices.Concat(names, objects.Servers.Adapted, objects.Rest.Adapted)
-	for _, n := range p.newer {
-		own := *n.Backup
-		own.Data, own.Stored = r.From.Backup.Data, r.From.Backup.Stored // an older backup may hold the image
-		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: n.Repository}, r.To, lists.Filter(names, func(name string) bool {
-			a := state.FindApplication(r.To.Services, name)
-			return a != nil && slices.Contains(n.applications, cmp.Or(a.Stack, a.Name))
-		}), nil)
+	services := lists.Filter(r.To.Services, func(a state.Application) bool { return slices.Contains(names, a.Name) })
+	for _, group := range words.Alike(services, func(a state.Application) string { return p.originOf(r, a).Backup.ID }) {
+		origin := p.originOf(r, group[0])
+		own := *origin.Backup
+		own.Data, own.Stored = r.From.Backup.Data, r.From.Backup.Stored // another backup may hold the image
+		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: origin.Repository}, r.To, lists.Map(group, func(a state.Application) string { return a.Name }), nil)
 	}
-	p.images.ChooseImages(r.From, r.To, names, nil)
 	for _, d := range slices.Concat(objects.Servers.Steps, objects.Rest.Steps) {
 		o := &d.Step.Objects.Objects[0]
 		o.Image = p.Plan.ImageOf(o.Name).Pin

@@ -191,13 +191,23 @@ func (b objectChoice) bringAlong(s state.Spec) {
 			b.refuse(s, "Create it first, or leave the service out: -exclude="+s.Part(), "Service %s needs %s, which neither the backup nor the swarm has", s.Name, need)
 		}
 	}
+	if s.Reverted {
+		b.Plan.Hazards = append(b.Plan.Hazards, RevertedHazard(s.Name, s.Fields["image"].Value))
+	}
 	if strings.HasSuffix(s.Fields["mode"].Value, "-job") {
 		b.Hazard(diag.WorkRepeats, 0, "", "Job %s runs again as soon as it is restored", s.Name)
 	} else if s.Finished && s.Fields["mode"].Value == state.ModeReplicated {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
-			Text:   "Service " + s.Name + " had finished, and gets 0 replicas so that no task runs again.",
+			Text:   "Service " + s.Name + " had ended, and gets 0 replicas so that no task runs again.",
 			Remedy: "To run it again: docker service scale " + s.Name + "=1"})
 	} else if s.Finished {
-		b.Hazard(diag.WorkRepeats, 0, "", "Service %s had finished, and runs again as soon as it is restored", s.Name)
+		b.Hazard(diag.WorkRepeats, 0, "", "Service %s had ended, and runs again as soon as it is restored", s.Name)
 	}
+}
+
+// RevertedHazard says that a service comes back as it was before its stuck update.
+func RevertedHazard(service, image string) document.Hazard {
+	return document.Hazard{Code: diag.ServiceAdapted,
+		Text:   fmt.Sprintf("The update of %s was stuck. It comes back with the release that was serving (%s).", service, image),
+		Remedy: "Fix the newer release before you deploy it again."}
 }

@@ -79,7 +79,7 @@ func (b objectChoice) ownsNetwork(own state.Attachment, members []state.Attachme
 func (b objectChoice) liveCounterpart(a state.Attachment) (_ state.Attachment, exists bool) {
 	if a.Node == "" {
 		service := b.Cluster.Application(a.Name)
-		return a, service != nil && !service.IsJob() && !service.Finished // an update would run those again
+		return a, service != nil && !service.IsJob() && !service.HasEnded() // an update would run those again
 	}
 	n := b.Cluster.Successor(a.Node, lists.Find(b.from.Backup.Containers, func(c state.BackupContainer) bool { return c.Node == a.Node }).NodeID)
 	if n == nil {

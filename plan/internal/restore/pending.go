@@ -99,6 +99,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 			stuck(diag.LeftoverStuck, "A recovery was interrupted, and can't take specs from a newer backup. "+why, "Fix that, then plan again."+without)
 			return
 		}
+		p.defineServers(&next)
 	}
 	if r.ID == p.Cluster.Observed.Swarm.Epoch { // of a recovery
 		p.chooseRecoveredImages(next, r.Waiting)

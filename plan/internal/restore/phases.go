@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
@@ -42,6 +43,8 @@ type common struct {
 	images   *data.Images
 	comparer *comparer
 	newer    []newer // of the recovery, newest first
+	// serverOrigins are the older backups from which a recovery takes database services, by their names.
+	serverOrigins map[string]*lineage.Candidate
 }
 
 // NewPlanner returns the Planner of a draft.

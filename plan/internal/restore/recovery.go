@@ -118,6 +118,7 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 		if why := p.defineNewer(&r); why != "" { // each application was checked alone
 			lacks = append(lacks, "Not all services get their newer specs. "+why)
 		}
+		p.defineServers(&r)
 		ran := lists.Filter(r.To.Services, func(a state.Application) bool { return a.IsToRun() })
 		p.chooseRecoveredImages(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
 	}

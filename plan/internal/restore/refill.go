@@ -288,7 +288,7 @@ func (p *Refill) StartSteps() {
 	for i := range to.Services {
 		a := &to.Services[i]
 		isTaken := slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool { return slices.Contains(to.Arriving, n.Declared) })
-		isDown := a.Replicas > 0 && !a.Finished && p.places.IsAdrift(a)
+		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.IsAdrift(a)
 		if !isTaken && len(to.Arriving) > 0 || !isDown || !serves(before, a) {
 			continue
 		}

@@ -198,7 +198,7 @@ func (b *rollback) runningServices() (names []string) {
 	for _, a := range b.Cluster.Observed.Swarm.Applications {
 		held := selection.Find(b.asked, "service."+a.Name)
 		isOwn := held != nil || b.WantsApplication(cmp.Or(a.Stack, a.Name))
-		staysFinished := a.Finished && (held == nil || !applicationOf(*held).Ran())
+		staysFinished := a.HasEnded() && (held == nil || !applicationOf(*held).Ran())
 		if isOwn && !a.IsJob() && !staysFinished {
 			names = append(names, a.Name)
 		}
@@ -358,7 +358,7 @@ func (b *objectsBack) addedServices(isOf func(application string) bool) (names [
 		}
 		a := b.Cluster.Application(s.Name)
 		isStopped := s.Fields["replicas"].Value == "0" || slices.Contains(s.Constraints, state.StoppedConstraint)
-		if a != nil && !a.IsJob() && !a.Finished && !isStopped {
+		if a != nil && !a.IsJob() && !a.HasEnded() && !isStopped {
 			names = append(names, s.Name)
 		}
 	}

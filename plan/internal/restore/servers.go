@@ -1,0 +1,118 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/specdiff"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/latest"
+)
+
+// A recovery may take a database's files from an older backup than the swarm. Only the release that wrote them is known
+// to start on them, so the server's image and definition come from that backup too.
+
+// olderServer is a database server whose files come from an older backup.
+type olderServer struct {
+	state.Database
+	source string
+	from   *lineage.Candidate
+}
+
+// olderServers returns the servers of the wanted sources that a backup has borrowed from earlier ones.
+func (p *Planner) olderServers(c *lineage.Candidate) (list []olderServer) {
+	for _, d := range c.Backup.Data {
+		if d.Earlier == "" || !p.WantsPart(d.ID()) {
+			continue
+		}
+		if from := p.places.Holder(c, d.Earlier); from.Backup.TakenAt.Before(c.Backup.TakenAt) {
+			list = append(list, lists.Map(d.Servers(), func(db state.Database) olderServer { return olderServer{db, d.ID(), from} })...)
+		}
+	}
+	return list
+}
+
+// withServers returns a backup with the images and the containers of its older servers.
+func (p *Planner) withServers(c *lineage.Candidate) *lineage.Candidate {
+	servers := p.olderServers(c)
+	if len(servers) == 0 {
+		return c
+	}
+	b := *c.Backup
+	b.Data, b.Containers = slices.Clone(b.Data), slices.Clone(b.Containers)
+	for _, s := range servers {
+		older := s.from.Backup
+		for _, d := range older.Data {
+			if d.Image != nil && !d.Missing && d.Image.ID == s.Image {
+				borrowImage(&b, older, d)
+			}
+		}
+		for i, held := range b.Containers {
+			if was := older.Container(held.ID()); held.Name == s.Name && was != nil && !was.Missing {
+				b.Containers[i] = *was
+				b.Containers[i].Earlier = older.ID
+			}
+		}
+	}
+	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
+}
+
+// borrowImage adds an image of an older backup to b. It replaces another image of its name, unless a database needs that.
+func borrowImage(b, older *state.Backup, d state.BackupData) {
+	there := b.Source(d.ID())
+	if there == nil {
+		borrowed := latest.Borrow(b, older, d)
+		b.Data = append(b.Data, borrowed)
+		return
+	}
+	isKept := !there.Missing && there.Image != nil && (*there.Image == *d.Image || slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
+		return slices.ContainsFunc(o.Servers(), func(db state.Database) bool { return db.Image == there.Image.ID && db.Image != d.Image.ID })
+	}))
+	if !isKept {
+		*there = latest.Borrow(b, older, d)
+	}
+}
+
+// defineServers gives the services among the older servers the specs of their backups, while they are withheld.
+func (p *Planner) defineServers(r *data.Restore) {
+	p.serverOrigins = map[string]*lineage.Candidate{}
+	for _, s := range p.olderServers(r.From) {
+		isWithheld := r.Purpose == data.Recovery || slices.Contains(r.Withheld, s.Name)
+		if a := state.FindApplication(r.To.Services, s.Name); a == nil || !isWithheld || p.originOf(*r, *a) != r.From {
+			continue
+		}
+		id := s.from.Backup.ID
+		b, why := p.specsFrom(s.from, []string{"service." + s.Name})
+		if b != nil && b.changesField(func(path string) bool { return path == "constraints" }) {
+			b, why = nil, "Its placement has changed since." // the files go to the node that it has now
+		}
+		if b == nil {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceWontRun,
+				Text:   fmt.Sprintf("%s gets the files of backup %s, but keeps its newer definition. %s", s.Words(), id, why),
+				Remedy: fmt.Sprintf("If it does not start: requeen apply -restore=%s -only=service.%s,%s", id, s.Name, s.source)})
+			continue
+		}
+		if p.serverOrigins[s.Name] = s.from; !b.changesField(func(path string) bool { return path != "replicas" }) {
+			continue
+		}
+		b.through, r.Objects = r.Through, cmp.Or(r.Objects, &data.Objects{})
+		b.describeIn(r.To, nil)
+		b.defineFirst(r, "the spec that ran on its files")
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
+			Text:   fmt.Sprintf("Service %s gets its definition and its image (%s) from backup %s, like its files.", s.Name, state.FindApplication(r.To.Services, s.Name).Image, id),
+			Remedy: "The next deployment gives it the newer ones again. Make sure that those start on these files."})
+	}
+}
+
+// changesField reports whether an updated service differs in a field of some kind.
+func (b *objectsBack) changesField(is func(path string) bool) bool {
+	return slices.ContainsFunc(b.updated, func(o objectMade) bool {
+		return slices.ContainsFunc(o.changes, func(f specdiff.Field) bool { return is(f.Path) })
+	})
+}
