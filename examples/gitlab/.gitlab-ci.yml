@@ -49,6 +49,7 @@ variables:
       way=$CI_BUILDS_DIR/requeen-$CI_JOB_ID
       if [ -f "$way/apply.pid" ]; then
         pid=$(cat "$way/apply.pid")
+        echo "The job has ended early, so requeen is interrupted. Its whole log follows."
         kill "$pid" || true # like the first Ctrl-C
         tail -n +1 -f -s 0.2 --pid="$pid" "$way/apply.log"
       fi

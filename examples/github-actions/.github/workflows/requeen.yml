@@ -304,6 +304,7 @@ jobs:
         run: |
           if [ -f "$RUNNER_TEMP/apply.pid" ]; then
             pid=$(cat "$RUNNER_TEMP/apply.pid")
+            echo "The job has ended early, so requeen is interrupted. Its whole log follows."
             kill "$pid" || true # like the first Ctrl-C
             tail -n +1 -f -s 0.2 --pid="$pid" "$RUNNER_TEMP/apply.log"
           fi
