@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
@@ -31,6 +32,11 @@ func (a *startsAway) Observe(ctx context.Context) (*state.State, error) {
 		s.Volumes, s.OwnVolumes, s.RunsOn = []string{"pgdata"}, []string{"pgdata"}, []string{a.home}
 		if a.back {
 			s.RunsOn = []string{"node3"}
+		}
+		db := st.Swarm.Application("db")
+		db.Mounts = []state.DataMount{{Type: state.MountVolume, Source: "pgdata"}}
+		for i := range db.Tasks {
+			db.Tasks[i].NodeID = s.RunsOn[0]
 		}
 	}
 	return st, nil
@@ -209,6 +215,9 @@ func (d *drained) Observe(ctx context.Context) (*state.State, error) {
 		s.Volumes, s.OwnVolumes, s.RunsOn = []string{"pgdata"}, []string{"pgdata"}, []string{"node2"}
 		if d.back {
 			s.Home, s.RunsOn, s.Unplaced = "node2", nil, 1
+			db := st.Swarm.Application("db")
+			db.Tasks, db.Constraints = nil, state.WithHome(nil, "node2")
+			lists.Pointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == "node2" }).Availability = state.AvailabilityDrain
 		}
 	}
 	return st, nil
@@ -227,7 +236,7 @@ func TestNoBackupEndsWellWithItsDatabaseDown(t *testing.T) {
 		t.Fatal("db was never scaled back: ", err)
 	}
 	var failed *apply.RunError
-	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "has no task") {
+	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "db is down: it waits for m2, which is drained") {
 		t.Errorf("db has no task since the backup, and the run ends with: %v\n%s", err, runtest.Texts(process, apply.Note))
 	}
 }

@@ -127,8 +127,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 		return nil
 	}
 	t, k := r.BeginStep(r.restores.Failures().Narrow(s)), r.kinds.Find(s)
-	judgesStart := s.Kind == plan.AwaitServices && s.OfRecovery() && r.Plan.Recovery.Rung == plan.RungStart // also in a plan that was carried out before
-	if t.Sequence.Met && !judgesStart {
+	if t.Sequence.Met {
 		return t.Skip(t.Sequence.MetBy())
 	}
 	if r.Progress.SkipsData(t.Sequence, s) {
@@ -140,6 +139,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if err := r.mayBegin(ctx, t, k); err != nil {
 		return err
 	}
+	r.OweAhead(ctx, t.Step)
 	return k.Run(ctx, t) // probe, guard, journalled intent, effect, wait, journalled outcome
 }
 

@@ -107,6 +107,7 @@ func (p *planner) describe() {
 	p.hazards()
 	p.recovery.OtherSwarmHazard()
 	p.findAway()
+	p.findTroubles()
 	p.backups.Protection.ProtectionChanges()
 	p.Plan.Summary = p.partly(p.summary(p.Wanted())) + p.finder.TimeMeaning() + p.backups.Protection.ProtectionSummary()
 }
@@ -122,6 +123,7 @@ func (p *planner) check() error {
 
 func (p *planner) planCutOver() {
 	p.moves.CutOver()
+	p.findTroubles()
 	p.backups.Protection.ProtectionChanges()
 	p.Plan.Fingerprint, p.Plan.Summary = fingerprint(p.Cluster, &Plan{}, nil), p.moves.CutOverSummary()+p.backups.Protection.ProtectionSummary()
 }

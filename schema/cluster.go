@@ -31,6 +31,7 @@ var clusterSpec = &blockSpec{
 		{name: "unlock_key", typ: "string", secret: true, doc: "The unlock key of an auto-locked swarm. requeen needs it only if no running manager can tell it. It is always sensitive. If it comes from an `env()` that is not set, only a step that needs it complains.",
 			misuse: []string{"anything but an unlock key (`SWMKEY-1-…`)", "a key written into the files, or with autolock = false: a warning"}},
 		{name: "prune_nodes", typ: "bool", def: "false", doc: "Removes nodes that are not in the configuration.", effect: "A manager is demoted first. The tasks end, and start on other nodes that may run them. Then the node is removed by force. If requeen can't tell which entry in the swarm belongs to a declared node, it removes none."},
+		{name: "strict_status", typ: "bool", def: "false", doc: "Makes it a problem for `status` if a service has been down or has lacked replicas for five minutes, also for a reason of its own. Without it that is a note.", effect: "`status` exits 2 then. `apply` and scheduled runs don't fail for it."},
 		{name: "remove_down_after", typ: "duration", def: "never", doc: "How long a node may be down before it counts as dead: " + durationForm + ".", effect: "A declared node that is down for longer, and that ssh can't reach either, is removed by force. A manager is demoted first. Nodes in `recovery { assume_dead }` stay listed.",
 			misuse: []string{"less than a minute: a machine that restarts is down for longer"}},
 		{name: "rebalance", typ: "list of strings", def: "none", doc: "Services whose tasks are spread over all nodes again after nodes joined.", effect: "The plan in which the nodes join ends with a forced update of each service. Until then the new nodes have the label `io.requeen.rebalance`, so that an interrupted run can be finished.",
@@ -88,6 +89,7 @@ func (l *loader) readClusterBlock(c *content) {
 	out.ID = id.val
 	out.UnlockKey = l.readUnlockKey(c)
 	l.readAutolock(c, &out)
+	out.StrictStatus = l.bool(c, "strict_status", scope{}).val
 	out.PruneNodes = l.bool(c, "prune_nodes", scope{}).val
 	out.RemoveDownAfter = l.atLeast(c, "remove_down_after", time.Minute, "a machine that restarts is down for longer")
 	out.Rebalance = l.readRebalance(c)

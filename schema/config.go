@@ -53,6 +53,7 @@ type Cluster struct {
 	Autolock  *bool
 
 	PruneNodes      bool          // nodes of the swarm that are not declared are to be removed
+	StrictStatus    bool          // status reports a problem for a service that is down for its own reasons
 	RemoveDownAfter time.Duration // how long a node is down before it is taken for dead; 0 = never
 	Rebalance       []string      // names of services to be spread again after nodes were added
 

@@ -41,7 +41,7 @@ var recoverySpec = &blockSpec{
 			misuse: []string{"a node that is not declared, is a worker, or has no connection"}},
 		{name: "rotate_join_tokens", typ: "bool", def: "after a restore", doc: "Whether a recovery that makes a new cluster replaces the join tokens at its end. Others may still know those from the backup's time."},
 		{name: "rotate_unlock_key", typ: "bool", def: "after a restore", doc: "Whether a recovery that makes a new, auto-locked cluster replaces the unlock key at its end. This needs `unlock_key_to`. Without it the plan says that the old key stays."},
-		{name: "service_timeout", typ: "duration", def: `"5m"`, doc: "How long a recovery waits for the services that ran before. If some still do not run, it names them, and its exit status is 1.",
+		{name: "service_timeout", typ: "duration", def: `"5m"`, doc: "How long `apply` waits for the services that a run has changed or restored. If some still do not run, it names them, and its exit status is 1.",
 			misuse: []string{"less than ten seconds"}},
 		{name: "verify", typ: "list of strings", def: "none", doc: "Shell commands that check the recovered swarm. They run in this order when the recovery has changed everything, and before its backup. Each is a step of the plan, runs in the configuration's directory where requeen runs, and has five minutes. Their output is shown. Their environment has `RQ_CLUSTER`, `RQ_RECOVERY` (the recovery's ID), `RQ_MANAGER` and `RQ_MANAGER_ADDRESS`. If one fails, the run ends, and the swarm stays as it is. `requeen apply` then tries that command again. If the journal is lost, the commands are not run again.",
 			misuse: []string{"an empty command, or one of several lines"}},

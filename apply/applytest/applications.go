@@ -60,8 +60,8 @@ func (w *World) seenApplications(nodes []state.SwarmNode) (list []state.Applicat
 		a := w.Apps[name]
 		seen := state.Application{Name: name, Mode: state.ModeReplicated, Replicas: uint64(a.Scale), Image: a.Image, Constraints: a.constraints()}
 		seen.Mounts, _ = a.mount()
-		if a.Scale > 0 {
-			task := state.PlannedTask{ID: "task-" + name, Slot: 1}
+		for slot := 1; slot <= int(a.Scale); slot++ {
+			task := state.PlannedTask{ID: fmt.Sprint("task-", name, "-", slot), Slot: slot}
 			switch h := w.placed(a, nodes); {
 			case h == nil:
 				seen.Failure = "no suitable node (scheduling constraints not satisfied)"
@@ -72,7 +72,7 @@ func (w *World) seenApplications(nodes []state.SwarmNode) (list []state.Applicat
 			default:
 				task.NodeID, task.Running = h.nodeID, true
 			}
-			seen.Tasks = []state.PlannedTask{task}
+			seen.Tasks = append(seen.Tasks, task)
 		}
 		list = append(list, seen)
 	}

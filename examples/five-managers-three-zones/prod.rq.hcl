@@ -17,6 +17,7 @@ locals {
 }
 
 cluster "prod" {
+  strict_status = true
 }
 
 node "manager" {

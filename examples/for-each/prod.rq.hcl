@@ -16,6 +16,7 @@ locals {
 }
 
 cluster "prod" {
+  strict_status = true
 }
 
 node "manager" {

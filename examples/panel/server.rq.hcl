@@ -2,6 +2,7 @@
 # builds their images on the host, so nothing here names an application.
 
 cluster "server" {
+  strict_status = true
 }
 
 node "vps" {

@@ -1,4 +1,5 @@
 cluster "prod" {
+  strict_status = true
 }
 
 node "m1" {

@@ -2,6 +2,7 @@
 # for that long, and its own backup is all there is on the day its disk dies.
 
 cluster "home" {
+  strict_status = true
 }
 
 node "nas" {

@@ -132,7 +132,7 @@ var defaultPool = []string{"10.0.0.0/8"}
 func (m *maker) cluster() {
 	s := m.in.Swarm
 	autolock := s.Autolock
-	c := schema.Cluster{Name: m.in.Name, ID: s.ID, Autolock: &autolock}
+	c := schema.Cluster{Name: m.in.Name, ID: s.ID, Autolock: &autolock, StrictStatus: true}
 	if autolock {
 		m.comment("cluster "+m.in.Name, "The swarm is auto-locked. Its unlock key is needed only when no live manager can\n"+
 			"tell it; give it then as unlock_key = env(\"UNLOCK_KEY\"), never as a text here.")

@@ -116,7 +116,7 @@ func isFurther(log, other *state.RaftReport) bool {
 
 // clusterOnDisks declares the cluster of a swarm that does not answer.
 func (m *maker) clusterOnDisks() {
-	c := schema.Cluster{Name: m.in.Name, ID: m.in.Swarm.ID}
+	c := schema.Cluster{Name: m.in.Name, ID: m.in.Swarm.ID, StrictStatus: true}
 	for _, h := range m.in.Hosts {
 		if h.SwarmDir.Locked && SwarmID(&h) == c.ID {
 			c.UnlockKey = schema.UnknownSecret()

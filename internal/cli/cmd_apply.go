@@ -49,8 +49,9 @@ plan) or with -approve (single codes). -auto-approve does not approve them.
 Ctrl-C finishes the current step, brings a stopped manager back, and ends there.
 A second Ctrl-C ends at once; the host then restarts its manager by itself.
 
-Exit status: 0 if all steps are done, or if nothing was due; 1 after an error, or if
-something is due but can't be done.`,
+Exit status: 1 after an error, if a goal is not reached, if an application that this or
+an earlier run has changed is not as planned, or if a service runs without its data.
+Otherwise 0. The last line names services that are down for their own reasons.`,
 		Annotations: map[string]string{more: applyMore},
 		Example: `  requeen apply
   requeen apply -restore=yesterday -only=application.shop
@@ -87,7 +88,7 @@ something is due but can't be done.`,
 	a.verboseFlag(cmd)
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "without FILE: don't ask (does not approve destructive steps)")
 	cmd.Flags().StringVar(&opts.Digest, "digest", "", "run only the plan with this `DIGEST`, and approve all of its steps")
-	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "approve destructive steps by their `CODES`, separated by commas; RQ191:SOURCE accepts a suspect copy, RQ189 vanished backups, and RQ106 a swarm that you emptied")
+	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "approve destructive steps by their `CODES`, separated by commas; RQ191:SOURCE accepts a suspect copy, RQ451:service.NAME or RQ451:container.NAME@NODE one that is not as planned, RQ189 vanished backups, and RQ106 a swarm that you emptied")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=apply-stream); needs FILE or -auto-approve")
 	a.questionsFlag(cmd)
 	a.completeNodes(cmd)

@@ -28,7 +28,7 @@ Schedules run this command on their hosts; -on, -given, -export, -last, -after a
 -rehearse are for them.
 
 Exit status: 0 if the backup was made or there is a recent one; 1 if not, if the backup
-is suspect, or if copying it or deleting old ones failed.`,
+is suspect, if copying it or deleting old ones failed, or if a service runs without its data.`,
 		Example: "  requeen backup run state\n  requeen backup run state -only=application.shop\n  requeen backup run state -fresh=3h -textfile=/var/lib/node-exporter/requeen.prom",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -17,7 +17,7 @@ take two minutes until requeen is sure that the quorum is lost; plan waits that 
 
 Exit status: 0; or 1 after an error, or if something is due but can't be done, such as
 a recovery or a change of nodes that is refused, or a schedule that lacks a variable.
-With -detailed-exitcode, 2 if there are steps.`
+Without steps it is that of apply. With -detailed-exitcode, 2 if there are steps.`
 
 // planMore is for the man page.
 const planMore = `The shape of the swarm: requeen lets new nodes join and sets roles, labels,

@@ -61,7 +61,7 @@ func jsonFields(t reflect.Type) []jsonField {
 func readWords(t *testing.T) *sourceWords {
 	t.Helper()
 	w := &sourceWords{types: map[string]string{}, fields: map[string]string{}, constants: map[string][]constant{}}
-	for _, dir := range []string{"plan", "plan/document", "internal/cluster", "internal/retention", "apply/ports", "internal/state", "internal/state/statefile", "internal/view", "internal/diag", "internal/specdiff", "internal/status", "internal/verdict", "internal/operation", "internal/loss"} {
+	for _, dir := range []string{"plan", "plan/document", "internal/cluster", "internal/retention", "apply/ports", "internal/state", "internal/state/statefile", "internal/view", "internal/diag", "internal/specdiff", "internal/status", "internal/health", "internal/verdict", "internal/operation", "internal/loss"} {
 		pkgs, err := parser.ParseDir(token.NewFileSet(), "../../"+dir, func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)

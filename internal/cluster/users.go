@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -136,19 +136,12 @@ func (c *Cluster) containerNamed(name, node string) (found *state.LocalContainer
 	return found
 }
 
-// crashSpan is how long after a crash a running task may still be one of a series of failed starts.
-const crashSpan = 2 * time.Minute
-
 // CrashingUsers returns the services and containers of a source that are to run, and have ended with an error.
 func (c *Cluster) CrashingUsers(d *Source) []string {
-	services := lists.Filter(d.Services, func(name string) bool {
-		a := c.Application(name)
-		hasCrashed := a != nil && a.IsToRun() && !a.CrashedAt.IsZero()
-		return hasCrashed && (!a.Ran() || c.Observed.ObservedAt.Sub(a.CrashedAt) < crashSpan)
-	})
+	services := lists.Filter(d.Services, func(name string) bool { return health.Service(c.Observed, name).HasCrashed })
 	return slices.Concat(services, lists.Filter(d.Containers, func(name string) bool {
 		container := c.containerNamed(name, d.Node)
-		return container != nil && (container.Restarting || container.Crashed)
+		return container != nil && health.Container(d.Node, *container).HasCrashed
 	}))
 }
 

@@ -45,7 +45,8 @@ type drillRun struct {
 	compared map[databaseKey]effects.Comparison
 	subject  *effects.DrillSubject
 	sandbox  *host.Sandbox
-	world    *effects.World // reaches only the sandbox
+	inside   *operation.Session
+	world    *effects.World // like inside, it reaches only the sandbox
 	proof    state.Proof
 }
 
@@ -219,7 +220,7 @@ func (d *drillRun) session() *operation.Session {
 // restore plans and applies -restore=ID -only=application.NAME in the sandbox.
 func (d *drillRun) restore(ctx context.Context) *objection {
 	s := d.session()
-	d.world = effects.New(s.Effects())
+	d.inside, d.world = s, effects.New(s.Effects())
 	p, err := s.Decide(ctx, operation.Request{Restore: d.Backup.ID, Only: d.subject.Parts, SkipBackup: true}, true)
 	if err == nil && len(p.Unmet) > 0 {
 		err = errors.New(strings.Join(lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Reason }), " "))

@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/repository"
@@ -134,35 +135,41 @@ func (d *drillRun) patience() time.Duration {
 }
 
 // await repeats a check until it passes, or no more waiting helps.
-func (d *drillRun) await(ctx context.Context, patience time.Duration, check func() *objection) *objection {
-	for deadline, shown := time.Now().Add(patience), ""; ; {
-		found := check()
-		isFinal := found == nil || found.result == state.ProofFailed && len(found.culprits) == 0
-		if isFinal || time.Now().After(deadline) {
-			return found
+func (d *drillRun) await(ctx context.Context, patience time.Duration, check func() *objection) (found *objection) {
+	deadline, shown := time.Now().Add(patience), ""
+	_ = health.Poll(ctx, operation.Clock, deadline, time.Second, func() (bool, error) { // the caller asks the context
+		found = check()
+		select {
+		case <-d.sandbox.Ended():
+			return true, nil
+		default:
 		}
-		if found.reason != shown && time.Until(deadline) < patience-10*time.Second {
+		isFinal := found == nil || found.result == state.ProofFailed && len(found.culprits) == 0
+		if !isFinal && found.reason != shown && time.Until(deadline) < patience-10*time.Second {
 			shown = found.reason
 			d.progress("  waiting up to %s: %s", words.Span(time.Until(deadline).Round(time.Second)), shown)
 		}
-		select {
-		case <-ctx.Done():
-			return found
-		case <-d.sandbox.Ended():
-			return found
-		case <-time.After(time.Second):
-		}
+		return isFinal, nil
+	})
+	return found
+}
+
+// debtOf returns the debt for a workload of the drill: one replica has to run.
+func (d *drillRun) debtOf(w effects.DrillWorkload) state.Debt {
+	if w.Kind == state.ContainerPart {
+		return state.Debt{Name: w.Name, Node: d.proof.Node, MayBeUnhealthy: true} // the restore's wait has compared its health
 	}
+	return state.Debt{Name: w.Name, Replicas: 1}
 }
 
 func (d *drillRun) check(ctx context.Context) *objection {
-	running, unlisted := d.world.RunningContainers(ctx, d.proof.Node)
+	findings, unlisted := d.inside.Findings(ctx, lists.Map(d.subject.Workloads, d.debtOf))
 	listening, err := d.world.Listening(ctx, d.proof.Node)
 	if err := errors.Join(unlisted, err); err != nil {
 		return notJudged("the sandbox does not answer: %s", operation.Describe(err))
 	}
 	for _, w := range d.subject.Workloads {
-		if len(running[w.Name]) == 0 {
+		if lists.Find(findings, func(f health.Finding) bool { return f.ID() == d.debtOf(w).ID() }).Running == 0 {
 			return failureOf(w.Name+" does not stay up", w)
 		}
 		for _, port := range d.Backup.Listening[w.ID()] {

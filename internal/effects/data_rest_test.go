@@ -37,22 +37,29 @@ func TestQuiesced(t *testing.T) {
 
 // TestResumed: a service is waited for until it has all tasks that a node can have.
 func TestResumed(t *testing.T) {
-	back := state.ServiceScale{Name: "web"}
+	back, runs := state.ServiceScale{Name: "web"}, state.PlannedTask{Slot: 1, NodeID: "m1", Running: true}
+	begins, pending := []state.PlannedTask{runs, {Slot: 2, NodeID: "m1"}}, []state.PlannedTask{runs, {Slot: 2}}
 	for name, test := range map[string]struct {
-		standing engine.Standing
-		done     bool
-		seen     string
+		scale   state.ServiceScale
+		service state.Application
+		done    bool
+		seen    string
 	}{
-		"all run":               {engine.Standing{ServiceScale: back, Wanted: 3, Running: 3}, true, ""},
-		"one begins":            {engine.Standing{ServiceScale: back, Wanted: 3, Running: 2}, false, "web runs 2 of 3 tasks"},
-		"no node for one":       {engine.Standing{ServiceScale: back, Wanted: 3, Running: 2, Unplaced: 1}, true, "web runs 2 of 3 tasks, and the swarm finds no node for the others"},
-		"its node is down":      {engine.Standing{ServiceScale: back, Wanted: 1, Unplaced: 1, Awaited: "m2"}, false, "web runs 0 of 1 tasks: m2 has its data, and is down"},
-		"one prepares and ends": {engine.Standing{ServiceScale: back, Wanted: 1, Ended: 1}, true, "web runs 0 of 1 tasks, and the others have done their work"},
-		"an update stopped":     {engine.Standing{ServiceScale: back, Wanted: 3, Running: 2, Halted: true}, true, "web runs 2 of 3 tasks, and the swarm has stopped its update"},
-		"at rest still":         {engine.Standing{ServiceScale: state.ServiceScale{Name: "web", Scale: "3"}}, false, "web runs 0 of 0 tasks"},
-		"scaled up by a deploy": {engine.Standing{ServiceScale: state.ServiceScale{Name: "web", Scale: "3", ScaledBack: true}, Wanted: 1, Running: 1}, true, ""},
+		"all run":               {back, state.Application{Replicas: 1, Tasks: begins[:1]}, true, ""},
+		"one begins":            {back, state.Application{Replicas: 2, Tasks: begins}, false, "web runs 1 of 2 tasks"},
+		"no node for one":       {back, state.Application{Replicas: 2, Tasks: pending, Failure: "no suitable node (max replicas per node limit exceed)"}, true, "web runs 1 of 2 tasks: the swarm finds no suitable node (max replicas per node limit exceed)"},
+		"its node is down":      {state.ServiceScale{Name: "web", Home: "m2"}, state.Application{Replicas: 1, Tasks: pending[1:], Constraints: state.WithHome(nil, "m2"), Failure: "no suitable node"}, false, "web runs 0 of 1 tasks: it waits for m2, which is down"},
+		"one prepares and ends": {back, state.Application{Replicas: 1, Finished: true}, true, ""},
+		"an update stopped":     {back, state.Application{Replicas: 2, Tasks: begins, Update: "paused"}, true, "web runs 1 of 2 tasks"},
+		"at rest still":         {state.ServiceScale{Name: "web", Scale: "3"}, state.Application{}, false, "web runs 0 of 0 tasks: an interrupted run keeps it at 0"},
+		"scaled up by a deploy": {state.ServiceScale{Name: "web", Scale: "3", ScaledBack: true}, state.Application{Replicas: 1, Tasks: begins[:1]}, true, ""},
 	} {
-		if done, seen := resumed(test.standing); done != test.done || seen != test.seen {
+		test.service.Name, test.service.Mode = "web", state.ModeReplicated
+		swarm := &state.Swarm{Services: []state.ServiceScale{test.scale}, Applications: []state.Application{test.service}, Nodes: []state.SwarmNode{{ID: "m1", Status: "ready"}}}
+		if test.scale.Home != "" {
+			swarm.Nodes = append(swarm.Nodes, state.SwarmNode{ID: "m2", Status: "down"})
+		}
+		if done, seen := resumed(engine.Standing{ServiceScale: test.scale, Observed: &state.State{Swarm: swarm}}); done != test.done || seen != test.seen {
 			t.Errorf("%s: %v, %q", name, done, seen)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -131,21 +132,18 @@ func (w *World) ServiceResumed(ctx context.Context, s ports.Shape) (bool, string
 }
 
 func resumed(v engine.Standing) (done bool, seen string) {
-	waits := v.Unplaced > 0 && v.Awaited != ""
-	done = (v.Scale == "" || v.ScaledBack) && !waits && (v.Halted || v.Running+v.Unplaced+v.Ended >= v.Wanted)
-	if done && v.Running >= v.Wanted {
+	f, a := health.Service(v.Observed, v.Name), v.Observed.Swarm.Application(v.Name)
+	isHomeDown := func(n state.SwarmNode) bool { return v.Home.Is(&n) && !n.Ready() }
+	isHomeUp := func(n state.SwarmNode) bool { return v.Home.Is(&n) && n.Ready() } // one that has joined anew may be there twice
+	awaitsHome := slices.ContainsFunc(v.Observed.Swarm.Nodes, isHomeDown) && !slices.ContainsFunc(v.Observed.Swarm.Nodes, isHomeUp)
+	lacksOnlyNodes := a.IsUnplaced() && f.Running+f.Unplaced >= f.Wanted && !awaitsHome
+	hasScale := v.Scale == "" || v.ScaledBack
+	if hasScale && f.IsUp() {
 		return true, ""
 	}
-	seen = fmt.Sprintf("%s runs %d of %d tasks", v.Name, v.Running, v.Wanted)
-	switch {
-	case v.Halted:
-		seen += ", and the swarm has stopped its update"
-	case waits:
-		seen += fmt.Sprintf(": %s has its data, and is down", v.Awaited)
-	case v.Unplaced > 0:
-		seen += ", and the swarm finds no node for the others"
-	case v.Ended > 0:
-		seen += ", and the others have done their work"
+	seen = fmt.Sprintf("%s runs %d of %d tasks", v.Name, f.Running, f.Wanted)
+	if f.State != health.Starting && f.Cause != "" {
+		seen += ": " + f.Cause
 	}
-	return done, seen
+	return hasScale && (lacksOnlyNodes || a.IsUpdatePaused()), seen
 }

@@ -21,14 +21,8 @@ type Standing struct {
 	// Gone are the hostnames of nodes that are down, sorted, on which the swarm has tasks
 	// as running: it goes on to do so for a day. They are not among Alive.
 	Gone []string
-	// Wanted are the tasks that it is to have, Running those that it has on nodes that are
-	// not down, Unplaced those for which the swarm finds no node now, and Ended those that have
-	// done their work and are not started again.
-	Wanted, Running, Unplaced, Ended uint64
-	// Awaited is the hostname of a node that is down and that has the service's data: its tasks start there alone.
-	Awaited string
-	// Halted tells that the swarm has stopped its last update, as it does when new tasks fail.
-	Halted bool
+	// Observed has the service and the nodes, for package health.
+	Observed *state.State
 }
 
 // ServiceScale tells how a service stands. On a node that is down a task counts only
@@ -43,7 +37,8 @@ func (c *Client) ServiceScale(ctx context.Context, name string, own ...string) (
 	if err != nil {
 		return Standing{}, err
 	}
-	out := Standing{ServiceScale: scaleOf(found), Wanted: serviceOf(found).Replicas, Ended: swarmobjects.WorkDone(tasks), Halted: halted(found)}
+	seen := &state.Swarm{Services: []state.ServiceScale{scaleOf(found)}, Applications: swarmobjects.Applications([]swarm.Service{found}, tasks)}
+	out := Standing{ServiceScale: scaleOf(found), Observed: &state.State{ObservedAt: time.Now(), Swarm: seen}}
 	tasks = slices.DeleteFunc(tasks, func(t swarm.Task) bool { return over[t.Status.State] || neverBegins(t) })
 	if len(tasks) == 0 {
 		return out, nil
@@ -52,27 +47,13 @@ func (c *Client) ServiceScale(ctx context.Context, name string, own ...string) (
 	if err != nil {
 		return Standing{}, err
 	}
-	for _, n := range nodes { // one that has joined anew may be there twice
-		if out.Home.Is(&n) && n.Ready() {
-			out.Awaited = ""
-			break
-		} else if out.Home.Is(&n) {
-			out.Awaited = n.Hostname
-		}
-	}
+	seen.Nodes = nodes
 	for _, t := range tasks {
 		at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return n.ID == t.NodeID })
 		if at < 0 || nodes[at].Status != string(swarm.NodeStateDown) || slices.Contains(own, t.NodeID) {
 			out.Alive++
 		} else {
 			out.Gone = append(out.Gone, nodes[at].Hostname)
-		}
-		switch {
-		case t.DesiredState != swarm.TaskStateRunning:
-		case t.Status.State == swarm.TaskStatePending && t.Status.Err != "": // in the scheduler's words: no suitable node
-			out.Unplaced++
-		case t.Status.State == swarm.TaskStateRunning && at >= 0 && nodes[at].Status != string(swarm.NodeStateDown):
-			out.Running++
 		}
 	}
 	slices.Sort(out.Gone)

@@ -56,6 +56,7 @@ func swarmOf(cluster swarm.Swarm) state.Swarm {
 		CreatedAs:      cluster.Spec.Labels[state.CreatedLabel],
 		Lock:           lock,
 		Restores:       state.RestoreRecords(cluster.Spec.Labels),
+		Owed:           state.ParseOwed(cluster.Spec.Labels[state.OwedLabel]),
 		Move:           state.ParseMove(cluster.Spec.Labels[state.MoveLabel], cluster.Spec.Labels[state.EpochLabel]),
 
 		ID:           cluster.ID,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -221,9 +222,7 @@ func (r *Result) strayed() bool {
 	}
 	r.Remedy = fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Copies, ",")))
 	if home := r.Homes[0]; len(r.Homes) == 1 && !home.isLost {
-		removals := lists.Map(s.unfulfilled(home), func(c string) string { return " --constraint-rm " + words.Argument(c) })
-		r.Remedy = fmt.Sprintf("If you have copied the data yourself, make a backup. Otherwise send it back, which leaves its newer writes on %s: docker service update%s --constraint-add %s %s",
-			words.Some(names(r.Strays)), strings.Join(removals, ""), s.world.cluster.Observed.Swarm.Tie(&home.SwarmNode), s.Name)
+		r.Remedy = health.WayBack(s.world.cluster.Observed.Swarm, s.Application, &home.SwarmNode, "on "+words.Some(names(r.Strays)))
 	}
 	return true
 }

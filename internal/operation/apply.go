@@ -9,7 +9,6 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
@@ -29,7 +28,7 @@ type ApplyOptions struct {
 
 // ApplyFile runs a plan file as it is.
 func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) (err error) {
-	defer func() { err = s.conclude(err) }()
+	defer func() { err = s.conclude(ctx, opts, err) }()
 	defer s.SendMessages()
 	if opts.Create {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-create can't be used with a plan file",
@@ -62,18 +61,26 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 	}
 	if len(p.Steps) == 0 {
 		if err = s.applyNothing(opts, p, digest); err == nil {
-			s.recordProtection(ctx, p)
-			s.endWithoutSteps(ctx, p)
+			s.takeWithoutSteps(ctx, p)
 		}
 		return err
 	}
 	return s.InTurn(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, false) })
 }
 
+// takeWithoutSteps applies a plan that has nothing to run.
+func (s *Session) takeWithoutSteps(ctx context.Context, p *plan.Plan) {
+	if s.applying = p; len(p.OpenGoals()) == 0 {
+		s.recordProtection(ctx, p)
+		s.endWithoutSteps(ctx, p)
+	}
+}
+
 // applied runs a plan, and tells the hooks also of what it does not reach.
 func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) (err error) {
+	s.applying = p
 	defer func() {
-		if err == nil {
+		if err == nil && !slices.ContainsFunc(p.OpenGoals(), func(u plan.Unmet) bool { return u.Fails }) {
 			s.recordProtection(ctx, p)
 		}
 	}()
@@ -88,10 +95,6 @@ func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, 
 	s.extensions().Listener.AfterPlan(p, began, err)
 	if p.Move != nil && (err == nil || len(s.made) > 0 && !IsInterruption(err)) { // a source that is lacking keeps no other from being copied
 		err = errors.Join(err, s.extensions().Moves.CopyAhead(ctx, p))
-	}
-	if u := lists.Find(p.Unmet, func(u plan.Unmet) bool { return u.Fails }); err == nil && u.Fails {
-		return diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: "The steps are done, but this goal is not reached: " + u.Goal, Detail: u.Reason,
-			Remedy: "to see what to do: requeen plan"}
 	}
 	return err
 }
@@ -112,7 +115,7 @@ func (s *Session) fits(p *plan.Plan) error {
 
 // Apply finishes what was cut, plans, asks and runs.
 func (s *Session) Apply(ctx context.Context, opts ApplyOptions) (err error) {
-	defer func() { err = s.conclude(err) }()
+	defer func() { err = s.conclude(ctx, opts, err) }()
 	defer s.SendMessages()
 	if s.JSON && !s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -auto-approve or a plan file",
@@ -164,11 +167,8 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 	}
 	if len(p.Steps) == 0 {
 		s.extensions().Listener.AfterPlan(p, s.Now(), nil)
-		if len(p.Unmet) == 0 {
-			s.recordProtection(ctx, p)
-			s.endWithoutSteps(ctx, p)
-		}
-		return planStatus(p, false)
+		s.takeWithoutSteps(ctx, p)
+		return nil
 	}
 	s.showAccepted(opts)
 	typed, err := s.ask(opts, p)
@@ -178,8 +178,7 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 	return t.wait(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, typed) })
 }
 
-// applyNothing is apply of a plan file without steps: nothing is contacted, what the plan
-// does not reach is named, also to the hooks, and the exit status is that of plan.
+// applyNothing shows a plan file without steps, and names what it does not reach, also to the hooks.
 func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) error {
 	if err := apply.Check(p, digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve}); err != nil {
 		return err
@@ -187,7 +186,7 @@ func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) e
 	defer s.extensions().Listener.AfterPlan(p, s.Now(), nil)
 	if !s.JSON {
 		s.Screen(s.Out).Nothing(p)
-		return planStatus(p, false)
+		return nil
 	}
 	sink, now := s.Sink(p), s.Now().UTC()
 	sink.Event(apply.Event{Type: apply.RunStarted, At: now, Digest: digest, Text: p.Summary})
@@ -199,7 +198,7 @@ func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) e
 		end.Type, end.Text, end.Error, end.Remedy = apply.RunFailed, "", "something is due, but the plan has no step for it", "Fix that, then run requeen plan again."
 	}
 	sink.Event(end)
-	return planStatus(p, false)
+	return nil
 }
 
 // FirstBackups makes the backups with which a recovery or the replacement of a host ends. They are planned only now: the data that they

@@ -27,22 +27,32 @@ type comparison struct {
 	world    *effects.World
 	excluded []string // by the plan, or by the command that continues it
 	tasks    []plan.Hazard
+	faults   []state.Debt // the tasks that are about a service or a container
 }
 
 // compare returns a task for each difference. A comparison that fails counts as one.
-func (s *Session) compare(ctx context.Context, world *effects.World, list []document.Comparison, excluded []string) (tasks []plan.Hazard) {
+func (s *Session) compare(ctx context.Context, world *effects.World, list []document.Comparison, excluded []string) (tasks []plan.Hazard, faults []state.Debt) {
 	for _, one := range list {
 		c := comparison{Comparison: one, session: s, world: world, excluded: slices.Concat(excluded, one.Excluded)}
 		if err := errors.Join(c.mounts(ctx), c.services(ctx), c.containers(ctx)); err != nil {
 			c.report("The result could not be compared with the backup: "+diag.Hide(err.Error()), "Compare it yourself", "requeen backup diff "+c.Backup+" live")
 		}
-		tasks = append(tasks, c.tasks...)
+		tasks, faults = append(tasks, c.tasks...), append(faults, c.faults...)
 	}
-	return tasks
+	return tasks, faults
 }
 
 func (c *comparison) report(cause, instruction string, commands ...string) {
 	c.tasks = append(c.tasks, plan.Hazard{Code: diag.NotAsItWas, Text: words.Sentence(cause), Remedy: instruction}.AsTask(document.TaskMissing, commands...))
+}
+
+// about calls compare, and notes the tasks that it adds as the fault of a service, or of a node's container.
+func (c *comparison) about(name, node string, compare func()) {
+	before := len(c.tasks)
+	compare()
+	if texts := lists.Map(c.tasks[before:], func(h plan.Hazard) string { return h.Text + " " + h.Remedy }); len(texts) > 0 {
+		c.faults = append(c.faults, state.Debt{Name: name, Node: node, Action: state.DebtRestored, MayBeUnhealthy: true, Fault: strings.Join(texts, "\n")})
+	}
 }
 
 func (c *comparison) restoreCommand(part string) string {
@@ -57,7 +67,8 @@ func (c *comparison) services(ctx context.Context) error {
 	held, live, err := c.world.Compared(ctx, c.Repository, c.Backup, "", noSecrets)
 	for _, was := range held {
 		if was.Kind == "service" && slices.Contains(c.Services, was.Name) && !state.NamedBy(c.excluded, was.Part()) && !panels.IsSelfManaged(was.Name) {
-			c.service(was, lists.Find(live, func(s state.Spec) bool { return s.Kind == was.Kind && s.Name == was.Name }))
+			now := lists.Find(live, func(s state.Spec) bool { return s.Kind == was.Kind && s.Name == was.Name })
+			c.about(was.Name, "", func() { c.service(was, now) })
 		}
 	}
 	return err
@@ -80,7 +91,7 @@ func (c *comparison) containers(ctx context.Context) error {
 			return err
 		}
 		for i, at := range list {
-			c.container(at, held[i], live[i])
+			c.about(held[i].Name, at.Node, func() { c.container(at, held[i], live[i]) })
 		}
 		away, err := c.world.DetachedNeighbours(ctx, c.Repository, c.Backup, list[0].Node, ids)
 		if err != nil {
@@ -188,5 +199,6 @@ func (s *Session) findContainerChanges(ctx context.Context, b *state.Backup, onl
 
 // Differences returns a task for each part that is not as in its backup.
 func (s *Session) Differences(ctx context.Context, list []document.Comparison) []plan.Hazard {
-	return s.compare(ctx, s.runWorld(), list, nil)
+	tasks, _ := s.compare(ctx, s.runWorld(), list, nil)
+	return tasks
 }

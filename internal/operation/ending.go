@@ -8,8 +8,6 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/terminal"
-	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -53,27 +51,17 @@ func (s *Session) checkWithoutSteps(ctx context.Context, p *plan.Plan) error {
 		Detail: strings.Join(lists.Map(missing, func(h plan.Hazard) string { return h.Text + " " + h.Remedy }), "\n")}
 }
 
-// conclude returns the result of an apply: a part that is not back fails it.
-func (s *Session) conclude(err error) error {
-	if err == nil && len(document.Tasks(s.tasks, document.TaskMissing)) > 0 {
-		err = diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup",
-			Remedy: "see the list at the end of the output"}
-	}
-	if s.JSON { // the line of an error stays the last one
-		s.ShowEnding()
-	}
-	return err
-}
-
-// ShowEnding writes a command's last lines, once: its tasks, then the undo of a rollback. They follow its error.
+// ShowEnding writes a command's last lines, once: its tasks, the undo of a rollback, and the services that are down for
+// their own reasons. They follow its error.
 func (s *Session) ShowEnding() {
 	if s.JSON {
 		for _, h := range document.Tasks(s.tasks, document.TaskOptional, document.TaskMissing, document.TaskRequired) {
-			_ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, apply.Event{Type: apply.Note, At: s.Now().UTC(), Node: h.Node, Text: h.Text, Remedy: h.Remedy}})
+			s.writeNote(h.Node, h.Text, h.Remedy)
 		}
 	} else {
 		s.Screen(s.Out).Tasks(s.tasks, s.Chdir)
 	}
 	s.showUndo()
+	s.showOwnTroubles()
 	s.tasks, s.rollback = nil, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/planfile"
 )
 
@@ -85,7 +86,7 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	if opts.Out != "" && !s.JSON {
 		s.saved(p, digest, opts.Out)
 	}
-	if isLive := s.State == ""; isLive && len(p.Steps)+len(p.Unmet) == 0 {
+	if isLive := s.State == ""; isLive && len(p.Steps)+len(p.Unmet) == 0 && !document.AnyFails(p.Troubles) {
 		return s.checkWithoutSteps(ctx, p)
 	}
 	return planStatus(p, opts.DetailedExitCode)
@@ -152,7 +153,7 @@ func planStatus(p *plan.Plan, detailed bool) error {
 		return terminal.ExitStatus(diag.ExitError)
 	case len(p.Steps) > 0 && detailed:
 		return terminal.ExitStatus(diag.ExitChanges)
-	case len(p.Steps) == 0 && len(p.Unmet) > 0:
+	case len(p.Steps) == 0 && (len(p.Unmet) > 0 || document.AnyFails(p.Troubles)):
 		return terminal.ExitStatus(diag.ExitError)
 	}
 	return nil

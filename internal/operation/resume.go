@@ -122,6 +122,7 @@ func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c InterruptedRun)
 		s.Printf("Finishing the run that was cut: %s\n", c.Plan.Summary)
 	}
 	since, meant := s.Now(), opts.meant()
+	s.applying = c.Plan
 	err := s.runPlan(ctx, opts, c.Plan, c.Digest, c.PlanBytes, true)
 	opts.atWork = false
 	if err == nil {

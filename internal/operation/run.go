@@ -21,6 +21,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
@@ -77,6 +78,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	}
 	world := s.runWorld()
 	result, err := apply.Start(WithProbesFor(ctx, p), s.portsOf(world, p), request)
+	s.noteRun(result)
 	if len(result.Backups) > 0 {
 		s.RecordCensus(ctx, slices.Contains(opts.Approve, diag.BackupsVanished))
 	}
@@ -87,7 +89,9 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 		s.showVerdict(ctx, p, result)
 	}
 	if hasRestored(p, err) && !result.LacksData { // else the error names the parts, and how to continue
-		s.AddTasks(s.compare(ctx, world, p.Comparisons, opts.Exclude)...)
+		tasks, faults := s.compare(ctx, world, p.Comparisons, opts.Exclude)
+		s.AddTasks(tasks...)
+		s.owe(state.Owed{Debts: faults})
 	}
 	if hasRestored(p, err) || result.IsRolledBack || result.LacksData { // the plan that continues lacks these tasks
 		s.AddTasks(p.Hazards...)
@@ -152,7 +156,7 @@ func (s *Session) request(opts ApplyOptions, p *plan.Plan, digest string, raw []
 		Plan: p, Digest: digest, PlanBytes: raw, JournalRoot: s.journal,
 		Approval:  apply.Approval{Digest: opts.Digest, Codes: opts.Approve, Typed: typed, AtWork: opts.atWork},
 		Interrupt: interrupt, ToolVersion: s.Version, Owner: Owner(), ConfigSHA256: s.cfg.SHA256, NoLock: s.NoLock, Only: s.only,
-		LeaveOut: opts.meant().Unwanted(p), Wanted: opts.meant().Wanted(p),
+		LeaveOut: opts.meant().Unwanted(p), Wanted: opts.meant().Wanted(p), RecordOwed: s.recorder(p),
 		NewID: func(now time.Time) string { return layout.NewID(now, rand.Reader) },
 	}
 }
@@ -310,6 +314,9 @@ func (s *Session) Sink(p *plan.Plan) apply.Sink {
 type SinkFunc func(apply.Event)
 
 func (f SinkFunc) Event(e apply.Event) { f(e) }
+
+// Clock is the clock of all runs.
+var Clock = realClock{}
 
 // realClock is time as it passes.
 type realClock struct{}

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
@@ -100,6 +101,10 @@ type Session struct {
 
 	rollback *plan.Rollback // the last one that was run, see showUndo
 	tasks    []plan.Hazard  // see ShowEnding
+
+	applying    *plan.Plan       // the last plan that apply has taken up, see conclude
+	promises    promises         // see promised
+	ownTroubles []health.Finding // see showOwnTroubles
 
 	parent       *Session   // of a side
 	hostnameLock sync.Mutex // see noteHostname

@@ -95,7 +95,7 @@ func (s *Session) RunIsolated(ctx context.Context, p *plan.Plan, journal string,
 	}
 	request, ports := s.request(ApplyOptions{Digest: digest}, p, digest, raw, true, nil), s.ports(p)
 	request.JournalRoot, request.NoLock, ports.Locker, ports.Sink = journal, true, nil, sink
-	request.Drill = drill
+	request.Drill, request.RecordOwed = drill, nil
 	_, err = apply.Start(ctx, ports, request)
 	return err
 }
@@ -106,6 +106,7 @@ func (s *Session) RunStage(ctx context.Context, run InterruptedRun, interrupt <-
 	request.StopForMove = stop
 	err = s.InTurn(ctx, func() (err error) {
 		result, err = apply.Start(ctx, s.ports(run.Plan), request)
+		s.noteRun(result)
 		return err
 	})
 	return result, err

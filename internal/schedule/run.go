@@ -242,7 +242,10 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions) (err erro
 			}
 		}
 	}
-	return s.othersStart(operation.NotMade(p, opts.Name, w.Backup), upFor())
+	if err := s.othersStart(operation.NotMade(p, opts.Name, w.Backup), upFor()); err != nil {
+		return err
+	}
+	return s.ConcludeUnattended(ctx)
 }
 
 // leftBehind refuses the run of a schedule whose machine is no node of the swarm any more, since another

@@ -46,6 +46,7 @@ type session interface {
 	RunAs(block, node string)
 	RunSchedules(ctx context.Context, p *plan.Plan) error
 	RunUnattended(ctx context.Context, p *plan.Plan) error
+	ConcludeUnattended(ctx context.Context) error
 	ScheduleObstacles(p *plan.Plan, due []plan.LaterSchedule) error
 	ScheduledOn() string
 	Seen() *state.State

@@ -71,7 +71,7 @@ type Application struct {
 	Completed uint64 `json:"completed,omitempty"`
 	// ShortSince is since when a replica has had no task that stayed up, by a manager's clock. It is zero where all
 	// replicas have one, and where the time is not known.
-	ShortSince time.Time `json:"-"`
+	ShortSince time.Time `json:"short_since,omitzero"`
 	// CreatedAt is when the service was made, by a manager's clock.
 	CreatedAt time.Time `json:"-"`
 	// LastTaskAt is when the swarm made the newest task of a service that has finished.
@@ -97,9 +97,9 @@ type PlannedTask struct {
 	// Image is the reference in its spec, if the service has another one by now.
 	Image string `json:"image,omitempty"`
 	// Crashes counts the tasks before it in its slot that have failed in a row, each soon after its start.
-	Crashes int `json:"-"`
+	Crashes int `json:"crashes,omitempty"`
 	// OutlastsAt is when it will have lived longer than each of those, by a manager's clock.
-	OutlastsAt time.Time `json:"-"`
+	OutlastsAt time.Time `json:"outlasts_at,omitzero"`
 }
 
 // LastNodeID returns the node of the task, or else the one that ran its slot last.

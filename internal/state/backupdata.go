@@ -91,6 +91,8 @@ type BackupData struct {
 	AcceptedAt time.Time `json:"accepted_at,omitzero"`
 	// Crashing are the services and containers whose database ran on it and can't start.
 	Crashing []string `json:"crashing,omitempty"`
+	// IsStray reports of a new copy that its service runs without the data that it had on another node. No file has it.
+	IsStray bool `json:"-"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`
 	// Lasting measures its files without logs and caches. It is absent where they were not measured.

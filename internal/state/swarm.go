@@ -62,6 +62,8 @@ type Swarm struct {
 	Lock *Lock `json:"lock,omitempty"`
 	// Restores are the restores of data that are not at their end, sorted by ID.
 	Restores []RestoreRecord `json:"restores,omitempty"`
+	// Owed is what requeen still owes the applications, absent for nothing.
+	Owed *Owed `json:"owed,omitempty"`
 	// Move is the record of the last cut-over, absent where there was none.
 	Move *Move `json:"move,omitempty"`
 	// VersionIndex is the highest object version seen: a lower bound of the

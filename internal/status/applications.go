@@ -15,7 +15,7 @@ import (
 // mostNamed is how many sources, nodes or services a finding names.
 const mostNamed = 4
 
-// applications judges what the applications use against what backups hold, and whether they can run.
+// applications judges what the applications use against what backups hold.
 func (j *judge) applications() {
 	var unknown []string
 	for _, n := range j.needs {
@@ -43,8 +43,6 @@ func (j *judge) applications() {
 		a.Unused = append(a.Unused, list...)
 		j.unused(list)
 	}
-	a.Blocked = blockedServices(j.in.State.Swarm)
-	j.blocked(a.Blocked)
 }
 
 // toProtect says which line protects all that the applications use.

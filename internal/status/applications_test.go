@@ -59,6 +59,11 @@ func isDatabase(in *status.Input) {
 	newest(in).Data[0].Databases = []state.Database{{Kind: state.SQLite, Name: "db"}}
 }
 
+func crashesForLong(in *status.Input) {
+	db := &in.State.Swarm.Applications[0]
+	db.Tasks[0].Running, db.Tasks[0].Crashes, db.ShortSince = false, 4, in.State.ObservedAt.Add(-time.Hour)
+}
+
 func TestApplications(t *testing.T) {
 	type changes = []func(*status.Input)
 	for name, c := range map[string]struct {
@@ -87,8 +92,8 @@ func TestApplications(t *testing.T) {
 		"images left out":                {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Images = schema.ImagesNone }}, status.Fine, "", "needs a registry for db:1"},
 		"a misspelt expect":              {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "bd"}} }}, status.Fine, "", `expect "bd"`},
 		"a right expect":                 {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "db"}} }}, status.Fine, "", ""},
-		"no image":                       {changes{protect, backUp, fails("No such image: db:1")}, status.Attention, diag.ServiceWontRun, "the image is missing: db (db:1)"},
-		"no bind source":                 {changes{protect, backUp, fails(`invalid mount config for type "bind": bind source path does not exist: /etc/db`)}, status.Attention, diag.ServiceWontRun, "db (/etc/db)"},
+		"no image":                       {changes{protect, backUp, fails("No such image: db:1")}, status.Attention, diag.ServiceWontRun, "db is down: the image db:1 is missing"},
+		"no bind source":                 {changes{protect, backUp, fails(`invalid mount config for type "bind": bind source path does not exist: /etc/db`)}, status.Attention, diag.ServiceWontRun, "the mounted path /etc/db is missing"},
 		"no node":                        {changes{protect, backUp, fails("no suitable node (scheduling constraints not satisfied on 4 nodes)")}, status.Attention, diag.ServiceWontRun, "not satisfied on 4 nodes"},
 		"it has started on another node": {changes{protect, backUp, strays}, status.Attention, diag.DataLeftBehind, "db runs on m2 without volume.db, which is on w1"},
 		"it is pinned to that node": {changes{protect, backUp, strays, func(in *status.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.hostname==m2"} }},
@@ -97,10 +102,15 @@ func TestApplications(t *testing.T) {
 			db := &in.State.Swarm.Applications[0]
 			db.Tasks[0].Running, db.Failure = false, "No such image: db:1"
 		}}, status.Attention, diag.DataLeftBehind, "db can't start on m2, which also lacks volume.db"},
-		"nothing ties a database": {changes{protect, backUp, isDatabase}, status.Fine, diag.DataLeftBehind, "Nothing ties the database db to w1"},
-		"a database is tied":      {changes{protect, backUp, isDatabase, func(in *status.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.hostname==w1"} }}, status.Fine, "", ""},
-		"its program fails":       {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
-		"scaled to 0 since":       {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", ""},
+		"nothing ties a database":     {changes{protect, backUp, isDatabase}, status.Fine, diag.DataLeftBehind, "Nothing ties the database db to w1"},
+		"a database is tied":          {changes{protect, backUp, isDatabase, func(in *status.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.hostname==w1"} }}, status.Fine, "", ""},
+		"its program fails":           {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
+		"scaled to 0 since":           {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", "db has 0 replicas"},
+		"it has crashed for long":     {changes{protect, backUp, crashesForLong}, status.Fine, diag.ServiceWontRun, "docker service logs db"},
+		"the same with strict_status": {changes{protect, backUp, crashesForLong, func(in *status.Input) { in.Config.Cluster.StrictStatus = true }}, status.Attention, diag.ServiceWontRun, "docker service scale db=0"},
+		"a run owes it": {changes{protect, backUp, fails("task: non-zero exit (1)"), func(in *status.Input) {
+			in.State.Swarm.Owed = &state.Owed{Debts: []state.Debt{{Name: "db", Action: state.DebtRestored}}}
+		}}, status.Attention, diag.ServicesDown, "requeen has restored it"},
 	} {
 		r := judged(t, "fresh", func(in *status.Input) {
 			for _, change := range append(changes{shop}, c.changes...) {

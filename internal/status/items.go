@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Items returns the findings as the screen and the page show them: one item for each fact. With all, only the
@@ -106,6 +107,8 @@ func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
 		return found, false
 	case open > 0:
 		return "No problems found, but " + unknown, false
+	case len(r.Troubles) > 0:
+		return "No problems found, but " + document.TroubleWords(r.Troubles), false
 	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Code == diag.SourcesDamaged }):
 		return "The newest backup is good, but earlier backups are damaged", false
 	case len(failed) > 0:

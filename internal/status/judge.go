@@ -48,7 +48,8 @@ func Judge(in Input) (*Report, error) {
 	j.backups()
 	j.protection()
 	j.applications()
-	j.placement()
+	j.services()
+	j.untiedDatabases()
 	for _, w := range j.cluster.StartFirstWarnings() {
 		j.find(Note, w.Code, "", w.Text, w.Remedy)
 	}
@@ -163,7 +164,7 @@ func (j *judge) goals() {
 		if u.Code == diag.NotHealthy && u.About == plan.GoalLeader(j.in.Config) || own[u.About] {
 			continue
 		}
-		if u.Code == diag.DataLeftBehind { // see placement
+		if u.Code == diag.DataLeftBehind { // see services
 			continue
 		}
 		if u.HCL != "" {

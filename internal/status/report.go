@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -92,6 +93,8 @@ type Report struct {
 	Lock *state.Lock `json:"lock,omitempty"`
 	// Applications is absent where the swarm does not answer.
 	Applications *Applications `json:"applications,omitempty"`
+	// Troubles are the services and containers that are not as they should be, the gravest first.
+	Troubles []document.Trouble `json:"troubles,omitempty"`
 	// Protection is the verdict on each application, by name.
 	Protection []verdict.Application `json:"protection,omitempty"`
 	// Schedules are those that hosts have of this cluster.

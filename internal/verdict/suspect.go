@@ -36,6 +36,9 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		if d.Missing || d.Kind == state.DataImage {
 			continue
 		}
+		if d.IsStray && accepted(d.ID()) { // a person has seen it run without its data
+			continue
+		}
 		if was := h.unaccepted[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {
 			d.Suspect, d.Replaces = was.Suspect, was.Replaces // whether or not its server runs
 			continue
@@ -50,6 +53,10 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
 			continue
 		}
+		if d.IsStray {
+			markMoved(d, last)
+			continue
+		}
 		if d.MayShrink {
 			continue
 		}
@@ -59,11 +66,14 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		was, now := sizesOf(last, d)
 		isSmaller := now.Bytes < was.Bytes/10*9 || d.Bytes < last.Bytes/10*9
 		if hasMoved(last, d) && isSmaller {
-			d.Suspect = fmt.Sprintf("is now on %s, without the data that it had on %s", d.Node, last.Node)
-			d.Replaces = d.ID()
+			markMoved(d, last)
 		}
 	}
 	return marked
+}
+
+func markMoved(d, last *state.BackupData) {
+	d.Suspect, d.Replaces = fmt.Sprintf("is now on %s, without the data that it had on %s", d.Node, last.Node), d.ID()
 }
 
 // history holds the copies in a block's backups, by source.

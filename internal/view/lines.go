@@ -112,6 +112,10 @@ type PlanSummaryLine struct {
 	Expires    time.Time `json:"expires,omitzero"` // until when a plan that destroys may be begun; absent where it destroys nothing
 	// Applications are the services and containers that the plan changes, the worst outcome first.
 	Applications []plan.Forecast `json:"applications,omitempty"`
+	// Troubles are the services and containers that are not as they should be now, the gravest first.
+	Troubles []document.Trouble `json:"troubles,omitempty"`
+	// WillFail reports that an apply of the plan ends with status 1, even if all its steps succeed.
+	WillFail bool `json:"will_fail,omitempty"`
 	// Untouched counts the other services, in a plan that changes nodes.
 	Untouched int `json:"untouched,omitempty"`
 	// Unprotected is what applications use and no backup block takes.
@@ -171,7 +175,7 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Applications, p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
+		p.Applications, p.Troubles, p.WillFail(), p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
 }
 
 // DiagnosticLines are what ended a command as lines.

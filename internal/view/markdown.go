@@ -31,6 +31,7 @@ func (r Review) Markdown() string {
 	foot := r.markdownApproval()
 	m.left -= len(foot) + roomLeftOut
 	m.add(r.markdownHead())
+	m.troubles(p)
 	m.forecast(p)
 	m.losses(p)
 	m.add(r.markdownCondition())
@@ -96,6 +97,7 @@ func (r Review) markdownHead() string {
 	}
 	fmt.Fprintf(&b, "<!-- requeen plan %s -->\n## requeen plan: %s\n\n", mark, name)
 	b.WriteString(strings.TrimSpace(fmt.Sprintf("**%s** %s", prose(r.verdict(), 3000), prose(r.summary(), 3000))) + "\n\n")
+	b.WriteString(markdownEnd(p))
 	b.WriteString(markdownLessProtection(p))
 	if r.destroys() {
 		fmt.Fprintf(&b, "> [!CAUTION]\n> %s. It runs only if you approve its digest or %s.\n\n", Stake(p, r.Approvals), codes(r.Approvals))

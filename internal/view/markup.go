@@ -54,6 +54,7 @@ func (r Review) HTML(w io.Writer) error {
 	d, m := r.page(), &markup{}
 	m.head(d)
 	m.put("\n<main id=\"main\">")
+	m.troubles(r.Plan)
 	m.forecast(d.Counts, d.Effects)
 	m.apply(d)
 	m.stepList(d)

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Nothing tells of a plan without steps that was to be carried out: there is nothing to
@@ -17,7 +18,7 @@ func (s Screen) Nothing(p *plan.Plan) {
 	s.partial(p)
 	defer s.dataHazards(p)
 	if len(p.Unmet) == 0 {
-		if len(p.Away) > 0 || dataGap(p) != "" || protectionNews(p) != "" {
+		if len(p.Away)+len(p.Troubles) > 0 || dataGap(p) != "" || protectionNews(p) != "" {
 			s.printf("%s\n", s.paint(yellow, nothingToDo(p)))
 			return
 		}
@@ -32,6 +33,9 @@ func (s Screen) Nothing(p *plan.Plan) {
 func nothingToDo(p *plan.Plan) string {
 	if news := protectionNews(p); news != "" {
 		return "No steps, but " + news + "."
+	}
+	if len(p.Troubles) > 0 {
+		return "No steps, but " + plain(document.TroubleWords(p.Troubles)) + "."
 	}
 	if gap := dataGap(p); gap != "" && len(p.Away) == 0 {
 		return "Nothing to do, but " + gap + "."

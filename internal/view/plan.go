@@ -20,6 +20,7 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 		planned += ", valid for " + words.Span(p.BegunUntil().Sub(p.PlannedAt))
 	}
 	s.printf("%s %s\n", s.paint(bold, "Cluster "+p.Cluster), s.paint(dim, planned))
+	s.troubles(p)
 	s.protection(p)
 	if isOutcome {
 		s.outcome(p)
@@ -92,7 +93,7 @@ func (s Screen) noSteps(p *plan.Plan) {
 		return
 	}
 	color := green
-	if len(p.Away) > 0 || dataGap(p) != "" || p.LessensProtection() {
+	if len(p.Away)+len(p.Troubles) > 0 || dataGap(p) != "" || p.LessensProtection() {
 		color = yellow
 	}
 	s.printf("%s\n\n", s.paint(color, nothingToDo(p)))

@@ -90,6 +90,8 @@ type DataSource struct {
 	MayShrinkFiles []string `json:"may_shrink_files,omitempty"`
 	// Crashing are its services and containers that are to run, and have ended with an error.
 	Crashing []string `json:"crashing,omitempty"`
+	// IsStray reports that its service runs here without the data that it had on another node.
+	IsStray bool `json:"is_stray,omitempty"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`
 

@@ -35,6 +35,10 @@ type Plan struct {
 	// Applications are the services and containers that the plan changes, the worst outcome first. A plan that changes
 	// nodes also lists those that were in trouble before.
 	Applications []Forecast `json:"applications,omitempty"`
+	// Troubles are the services and containers that are not as they should be when the plan is made, the gravest first.
+	Troubles []Trouble `json:"troubles,omitempty"`
+	// GivenUp names the data, as -exclude does, without which the plan lets services run on purpose.
+	GivenUp []string `json:"given_up,omitempty"`
 	// Untouched counts the other services, in a plan that changes nodes.
 	Untouched int             `json:"untouched,omitempty"`
 	Steps     []Step          `json:"steps"`

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,22 +14,19 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
-// longestPause lies between two observations of the services.
-const longestPause = 10 * time.Second
-
-// clockSlack is how far a manager's clock may be behind that of the machine that made the plan.
-const clockSlack = 10 * time.Second
-
 // awaitTask is the wait for the applications.
 type awaitTask struct {
 	*step.Task
-	room *Room
+	room  *Room
+	watch health.Watch
+	debts []state.Debt // for the services and containers that it waits for
 }
 
 func awaitAll(ctx context.Context, t *task) (string, error) { return t.room.AwaitServices(ctx, t.Task) }
@@ -36,16 +34,19 @@ func awaitAll(ctx context.Context, t *task) (string, error) { return t.room.Awai
 // AwaitServices waits for the services and containers that ran before. It records those that do not run as complaints,
 // which end the run as a failure once everything else is done.
 func (r *Room) AwaitServices(ctx context.Context, base *step.Task) (string, error) {
-	t := &awaitTask{base, r}
+	t := &awaitTask{Task: base, room: r}
 	list, err := t.awaitRunning(ctx)
 	if err != nil {
 		return "", err
 	}
 	t.room.Services.Awaited = true
 	wrong := t.wrongImages(ctx)
-	for _, w := range list {
-		if why := wrong[w.Name]; why != "" && w.Node == "" {
-			w.Runs, w.Reason = false, why
+	for i, f := range list {
+		if why := wrong[f.Name]; why != "" && f.Node == "" {
+			list[i] = health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: why, Debt: &state.Debt{}}
+			t.oweFault(ctx, f.Name, "", words.Sentence(words.Capital(why)))
+		} else if f.Debt == nil {
+			t.Result.Awaited = append(t.Result.Awaited, f.ID())
 		}
 	}
 	if err := t.complainOfServices(ctx, list); err != nil {
@@ -54,50 +55,81 @@ func (r *Room) AwaitServices(ctx context.Context, base *step.Task) (string, erro
 	if err := t.rejoinStandbys(ctx, list); err != nil {
 		return "", err
 	}
-	return Tally(list), nil
+	return health.Tally(list), nil
 }
 
 // awaitRunning observes until all run, no more waiting helps, or the step's time is over.
-func (t *awaitTask) awaitRunning(ctx context.Context) (list []*Watch, _ error) {
-	watches, mostRunning := map[string]*Watch{}, 0
-	t.RecheckBy(func(ctx context.Context) error { return t.recheck(ctx, watches) })
-	for shown := ""; ; {
-		began := t.Clock.Now()
-		if err := t.ObserveSwarm(ctx); err != nil {
-			return nil, err
+func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, err error) {
+	t.RecheckBy(t.recheck)
+	shown := ""
+	err = health.Poll(ctx, t.Clock, t.Deadline, max(t.Request.PollEvery, time.Second), func() (bool, error) {
+		if err := cmp.Or(t.Locks.MayAct(), t.ObserveSwarm(ctx)); err != nil {
+			return false, err
 		}
-		pause := max(t.Request.PollEvery, time.Second, 2*t.Clock.Now().Sub(began)) // the starting tasks need the processors
-		list = append(t.watchServices(watches), t.watchContainers(ctx, watches)...)
-		if running := lists.Count(list, func(w *Watch) bool { return w.Runs }); running > mostRunning {
-			mostRunning = running
-			for _, w := range list {
-				w.ForgetCrashes()
-			}
+		t.owe(ctx)
+		list = t.judge(ctx)
+		t.restartStuck(ctx, list)
+		if t.Seen.Swarm != nil && health.AreSteady(list) && !t.replaceDetachedTasks(ctx, list) {
+			return true, nil
 		}
-		mayChange := !t.Sequence.Met // a plan that was carried out before holds no lock
-		if mayChange {
-			t.restartStuck(ctx, list)
-		}
-		isWaiting := slices.ContainsFunc(list, func(w *Watch) bool { return !w.Runs && !w.IsHopeless(t.Clock.Now()) })
-		isWaiting = isWaiting || mayChange && t.replaceDetachedTasks(ctx, list)
-		if t.Seen.Swarm != nil && !isWaiting || !t.Clock.Now().Before(t.Deadline) {
-			break
-		}
-		if text := diag.Hide(Progress(list)); text != shown || text != Tally(list) { // a log shows only some progress
+		if text := diag.Hide(health.Progress(list)); text != shown || text != health.Tally(list) { // a log shows only some progress
 			shown = text
 			t.Emit(ports.Event{Type: ports.StepProgress, Text: text})
 		}
 		if t.StopAsked() {
-			return nil, runerr.ErrInterrupted
+			return false, runerr.ErrInterrupted
 		}
-		if err := errors.Join(t.Sleep(ctx, min(pause, longestPause)), t.Locks.MayAct()); err != nil {
-			return nil, err
-		}
+		return false, nil
+	})
+	if err == nil && t.Seen.Swarm == nil {
+		err = t.servicesUnknown()
 	}
+	return list, err
+}
+
+// owe adds the services and containers that the step waits for to the run's debts.
+func (t *awaitTask) owe(ctx context.Context) {
 	if t.Seen.Swarm == nil {
-		return nil, t.servicesUnknown()
+		return
 	}
-	return list, nil
+	earlier := cmp.Or(t.Owed, &state.Owed{}).Debts
+	debts := lists.Filter(t.ServiceDebts(t.Step, nil), func(d state.Debt) bool { return !t.room.Failures().HasService(d.Name) })
+	for i, d := range debts {
+		debts[i] = lists.Find(append(slices.Clone(earlier), d), func(o state.Debt) bool { return o.ID() == d.ID() })
+		a := cmp.Or(t.Seen.Swarm.Application(d.Name), &state.Application{})
+		for _, v := range lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool { return a.MountsVolume(v.Volume) }) {
+			debts[i].Volumes = lists.AppendNew(slices.Clone(debts[i].Volumes), state.NodeVolume(v))
+		}
+	}
+	for _, c := range t.Step.Await.Containers {
+		if d := t.ContainerDebt(t.Step, c); !state.NamedBy(t.Request.LeaveOut, d.ID()) && !t.room.Failures().Has(d.ID()) {
+			debts = append(debts, d)
+		}
+	}
+	t.Owe(ctx, debts...)
+	t.debts = health.Merge(&state.Owed{Debts: t.debts}, state.Owed{Debts: debts}).Debts
+}
+
+// oweFault records how a service, or a node's container, differs from its backup.
+func (t *awaitTask) oweFault(ctx context.Context, name, node, text string) {
+	debt := lists.Find(append(slices.Clone(t.debts), state.Debt{Name: name, Node: node, Action: state.DebtRestored}), func(d state.Debt) bool { return d.Name == name && d.Node == node })
+	debt.Fault = diag.Hide(text)
+	t.Owe(ctx, debt)
+}
+
+// judge returns the findings of the newest observation on the services and containers that are waited for.
+func (t *awaitTask) judge(ctx context.Context) []health.Finding {
+	expected := health.Expected{Owed: state.Owed{Debts: t.debts, GivenUp: t.Plan.GivenUp}}
+	expected.Containers = health.ContainerStates(t.debts, func(node string, names []string) (map[string]state.ContainerState, error) {
+		return t.room.Containers.ContainerStates(ctx, node, names)
+	})
+	for _, d := range lists.Filter(t.debts, func(d state.Debt) bool { return d.Node != "" && t.hasComplainedOf(d.Name, d.Node) }) {
+		expected.Containers[d.ID()] = state.ContainerState{} // it may be another container of that name that runs
+	}
+	return lists.Filter(t.watch.Judge(t.Seen, expected, t.Clock.Now()), func(f health.Finding) bool {
+		isDropped := f.State == health.Idle || f.Node == "" && t.Seen.Swarm.Application(f.Name).IsJob()
+		return !isDropped && slices.ContainsFunc(t.debts, func(d state.Debt) bool { return d.ID() == f.ID() })
+	})
 }
 
 func (t *awaitTask) servicesUnknown() error {
@@ -108,20 +140,22 @@ func (t *awaitTask) servicesUnknown() error {
 // replaceDetachedTasks stops the tasks that run without their networks, so that the swarm starts others, and reports
 // whether there were any. A busy engine that had to start a container twice may clean up after the first start
 // during the second. The swarm still lists such a task as running.
-func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []*Watch) (found bool) {
+func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Finding) (found bool) {
 	inspector, canInspect := t.room.Applications.(ports.TaskInspector)
-	services := lists.Filter(list, func(w *Watch) bool { return w.Node == "" && w.Runs })
+	services := lists.Filter(list, func(f health.Finding) bool { return f.Node == "" && f.Debt == nil })
 	if !canInspect || len(services) == 0 {
 		return false
 	}
 	for _, node := range t.EngineNodes() {
 		detached, err := inspector.DetachedTasks(ctx, node)
-		for _, w := range lists.Filter(services, func(w *Watch) bool { return len(detached[w.Name]) > 0 }) {
-			const reason = "Docker has started its task without networks"
-			found, *w = true, Watch{Name: w.Name, PlannedAt: t.Clock.Now(), Reason: reason, Failure: reason}
+		for _, f := range lists.Filter(services, func(f health.Finding) bool { return len(detached[f.Name]) > 0 }) {
+			const cause = "Docker has started its task without networks"
+			at := slices.IndexFunc(list, func(o health.Finding) bool { return o.ID() == f.ID() })
+			found, list[at] = true, health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: cause, Failure: cause, Debt: &state.Debt{}}
+			t.watch.Forget(f.Name)
 			s := t.Shape()
 			s.Node, s.Host = node, t.Host(node)
-			err = errors.Join(err, inspector.StopTasks(ctx, s, detached[w.Name]))
+			err = errors.Join(err, inspector.StopTasks(ctx, s, detached[f.Name]))
 		}
 		if err != nil {
 			t.Note(t.Step, "tasks on %s may run without their networks: %s", node, runerr.OneText(err))
@@ -130,80 +164,20 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []*Watch) (fo
 	return found
 }
 
-// watchServices adds the newest observation to the watches, and returns those of the services that are waited for.
-func (t *awaitTask) watchServices(watches map[string]*Watch) (list []*Watch) {
-	names, swarm := t.Step.Await.Services, t.Seen.Swarm
-	if t.Step.Await.All && swarm != nil {
-		names = nil
-		for _, a := range swarm.Applications {
-			if a.IsToRun() || watches[a.Name] != nil {
-				names = append(names, a.Name)
-			}
-		}
-	}
-	for _, name := range names {
-		if watches[name] == nil {
-			watches[name] = &Watch{Name: name}
-		}
-		w := watches[name]
-		if !t.Step.Await.All && w.PlannedAt.IsZero() {
-			w.PlannedAt = t.Plan.PlannedAt.Add(-clockSlack)
-		}
-		if swarm != nil {
-			w.ObserveService(t.Seen, t.Clock.Now())
-		}
-		if !w.Dropped && !t.room.Failures().HasService(name) {
-			list = append(list, w)
-		}
-	}
-	return list
-}
-
-// watchContainers adds how the awaited containers stand to the watches, and returns theirs.
-func (t *awaitTask) watchContainers(ctx context.Context, watches map[string]*Watch) (list []*Watch) {
-	awaited := lists.Filter(t.Step.Await.Containers, func(c plan.ContainerAt) bool {
-		id := state.ContainerID(c.Name, c.Node)
-		return !state.NamedBy(t.Request.LeaveOut, id) && !t.room.Failures().Has(id)
-	})
-	for _, some := range words.Alike(awaited, func(c plan.ContainerAt) string { return c.Node }) {
-		states, err := t.room.Containers.ContainerStates(ctx, some[0].Node, lists.Map(some, func(c plan.ContainerAt) string { return c.Name }))
-		for _, c := range some {
-			id := state.ContainerID(c.Name, c.Node)
-			if watches[id] == nil {
-				watches[id] = &Watch{Name: c.Name, Node: c.Node}
-			}
-			w := watches[id]
-			if err != nil {
-				w.Runs, w.HasEnded, w.Reason = false, false, runerr.OneText(err)
-			} else {
-				w.ObserveContainer(states[c.Name], c.Unhealthy, t.Clock.Now())
-			}
-			// It may be another container of that name that runs.
-			if t.hasComplainedOf(w) {
-				w.Runs, w.HasEnded = false, true
-			}
-			list = append(list, w)
-		}
-	}
-	return list
-}
-
 // hasComplainedOf reports whether a step has said why a container does not run.
-func (t *awaitTask) hasComplainedOf(w *Watch) bool {
+func (t *awaitTask) hasComplainedOf(name, node string) bool {
 	return slices.ContainsFunc(t.Plan.Steps[:t.Step.ID-1], func(s plan.Step) bool {
-		return slices.ContainsFunc(t.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down == journal.Workload{Name: w.Name, Node: w.Node} })
+		return slices.ContainsFunc(t.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down == journal.Workload{Name: name, Node: node} })
 	})
 }
 
-func (t *awaitTask) complainOfServices(ctx context.Context, list []*Watch) error {
-	for _, w := range lists.Filter(list, func(w *Watch) bool { return !w.Runs && (w.Node == "" || !t.hasComplainedOf(w)) }) {
-		complaint := downComplaint(w.Name, w.Node, diag.Hide(w.Reason))
-		complaint.Text = words.Sentence(complaint.Text)
-		if err := t.Record(complaint); err != nil {
+func (t *awaitTask) complainOfServices(ctx context.Context, list []health.Finding) error {
+	for _, f := range lists.Filter(health.Failing(list), func(f health.Finding) bool { return f.Node == "" || !t.hasComplainedOf(f.Name, f.Node) }) {
+		if err := t.Record(complaintOf(f)); err != nil {
 			return err
 		}
 	}
-	for _, text := range slices.Concat(t.withoutData(), t.faultsInside(ctx), t.keptOut(), t.Step.Await.Lacks) {
+	for _, text := range slices.Concat(t.faultsInside(ctx), t.keptOut(ctx), t.Step.Await.Lacks) {
 		if err := t.Complain(text); err != nil {
 			return err
 		}
@@ -211,9 +185,19 @@ func (t *awaitTask) complainOfServices(ctx context.Context, list []*Watch) error
 	return nil
 }
 
+// complaintOf returns the record of a service or container that is not as it is owed.
+func complaintOf(f health.Finding) journal.Record {
+	if f.State == health.WithoutData {
+		return journal.Record{Type: journal.Complain, Text: "Service " + f.Name + " " + f.Text() + " " + f.Remedy}
+	}
+	complaint := downComplaint(f.Name, f.Node, diag.Hide(f.Reason()))
+	complaint.Text = words.Sentence(complaint.Text)
+	return complaint
+}
+
 // keptOut names the found data that a new host did not get, because something else was in their place, such
 // as the defaults of an installer. A file server is expected to have its data still.
-func (t *awaitTask) keptOut() (texts []string) {
+func (t *awaitTask) keptOut(ctx context.Context) (texts []string) {
 	for _, s := range t.Plan.Steps {
 		if s.Kind != plan.RestoreVolume || !t.Journal.Outcomes[s.ID].Kept {
 			continue
@@ -222,14 +206,14 @@ func (t *awaitTask) keptOut() (texts []string) {
 		if isOnNewHost := h != nil && held.Machine != state.MachineMark(h.MachineID); isOnNewHost && held.Found && !held.Shared && !t.room.cameWithAnother(s, held) {
 			texts = append(texts, fmt.Sprintf("%s is not restored, because its place on %s holds other data. If those are not the ones that you want: requeen plan -restore=%s -only=%s",
 				Source(s), s.Node, s.DataRestore.Backup, words.Argument(Source(s))))
+			for _, a := range t.Seen.Swarm.Applications {
+				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
+					t.oweFault(ctx, a.Name, "", texts[len(texts)-1])
+				}
+			}
 		}
 	}
 	return texts
-}
-
-// nameOf returns the name in the configuration of a node of the swarm, "" where it has none.
-func (t *awaitTask) nameOf(nodeID string) string {
-	return lists.Find(t.Seen.Hosts, func(h state.Host) bool { return h.IsNode(nodeID) }).Name
 }
 
 // ServiceTally returns how many services run, as the wait for them has found; "" where there was none.
@@ -319,42 +303,49 @@ func (r *Room) ServicesNotBack() error {
 	return &runerr.RunError{Step: len(r.Plan.Steps) + 1, Err: &NotBackError{errors.New(strings.Join(texts, " ")), down}, Diag: d}
 }
 
-func (t *awaitTask) recheck(ctx context.Context, watches map[string]*Watch) error {
-	deadline := t.Clock.Now().Add(t.Step.Timeout())
-	for {
+// recheck is Result.CheckStillRunning.
+func (t *awaitTask) recheck(ctx context.Context) error {
+	var down []health.Finding
+	err := health.Poll(ctx, t.Clock, t.Clock.Now().Add(t.Step.Timeout()), time.Second, func() (bool, error) {
 		if err := t.ObserveSwarm(ctx); err != nil {
-			return err
+			return false, err
 		}
-		down := lists.Filter(append(t.watchServices(watches), t.watchContainers(ctx, watches)...), func(w *Watch) bool { return !w.Runs })
-		now := t.Clock.Now()
-		switch isLate := !now.Before(deadline); {
-		case t.Seen.Swarm == nil && isLate:
-			return t.servicesUnknown()
-		case t.Seen.Swarm != nil && len(down) == 0:
-			return nil
+		down = health.Failing(t.judge(ctx))
+		return t.Seen.Swarm != nil && health.AreSteady(down), nil
+	})
+	switch {
+	case err != nil:
+		return err
+	case t.Seen.Swarm == nil:
+		return t.servicesUnknown()
+	case len(down) == 0:
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ServicesDown, Summary: "All steps are done, but not everything has stayed up",
+		Detail: strings.Join(complaintTexts(lists.Map(down, complaintOf)), "\n"), Remedy: diag.Remedy(diag.ServicesDown)}
+}
+
+// restartStuck replaces the tasks that stay pending although a node fits.
+func (t *awaitTask) restartStuck(ctx context.Context, list []health.Finding) {
+	for _, f := range list {
+		if t.room.Applications == nil || f.Node != "" || !t.watch.NeedsRestart(f.Name, t.Clock.Now()) {
+			continue
 		}
-		if mayComeUp := t.Seen.Swarm == nil || slices.ContainsFunc(down, func(w *Watch) bool { return !w.IsHopeless(now) }); !mayComeUp || !now.Before(deadline) {
-			texts := lists.Map(down, func(w *Watch) string {
-				return words.Sentence(downComplaint(w.Name, w.Node, diag.Hide(w.Reason)).Text)
-			})
-			return diag.Diagnostic{Severity: diag.Error, Code: diag.ServicesDown, Summary: "All steps are done, but not everything has stayed up",
-				Detail: strings.Join(texts, "\n"), Remedy: diag.Remedy(diag.ServicesDown)}
-		}
-		if err := t.Sleep(ctx, time.Second); err != nil {
-			return err
+		if _, err := t.room.Services.For(t.Task).AdaptService(ctx, "Replacing the tasks of", f.Name, ports.Adaptation{Restart: true}); err != nil {
+			t.Note(t.Step, "the pending tasks of %s can't be replaced: %s", f.Name, runerr.OneText(err))
 		}
 	}
 }
 
-// restartStuck replaces the tasks that stay pending although a node fits. The swarm's scheduler forgets a pending task
-// once its service has been updated, even in a label.
-func (t *awaitTask) restartStuck(ctx context.Context, list []*Watch) {
-	for _, w := range list {
-		if t.room.Applications == nil || !w.NeedsRestart(t.Clock.Now()) {
-			continue
-		}
-		if _, err := t.room.Services.For(t.Task).AdaptService(ctx, "Replacing the tasks of", w.Name, ports.Adaptation{Restart: true}); err != nil {
-			t.Note(t.Step, "the pending tasks of %s can't be replaced: %s", w.Name, runerr.OneText(err))
-		}
+// Unawaited returns the services that a restore into a living swarm starts, and for which no step waits. Older plans
+// have such services.
+func Unawaited(p *plan.Plan, resume plan.Step) []string {
+	if p.Recovery != nil || p.Rollback != nil || resume.Kind != plan.Resume || !resume.RestoresData() {
+		return nil
 	}
+	return slices.DeleteFunc(slices.Clone(resume.DataRestore.Services), func(name string) bool {
+		return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+			return s.Await != nil && (s.Await.All || slices.Contains(s.Await.Services, name))
+		})
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/scaling"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
@@ -33,7 +34,7 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 	nodes := lists.Filter(t.EngineNodes(), func(node string) bool {
 		return slices.ContainsFunc(restored, func(s plan.Step) bool { return s.Node == node })
 	})
-	found := parallel.Map(nodes, parallel.All, func(node string) []string {
+	found := parallel.Map(nodes, parallel.All, func(node string) []state.Debt {
 		stepsOf := func(m state.LiveMount) []plan.Step {
 			return lists.Filter(restored, func(s plan.Step) bool {
 				return s.Node == node && m.PlaceIn(s.DataRestore.Volume, s.DataRestore.Path) != ""
@@ -41,11 +42,22 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 		}
 		mounts, err := inspector.LiveMounts(ctx, node, t.Host(node).MachineID, func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 })
 		if err != nil {
-			return []string{fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, runerr.OneText(err))}
+			return []state.Debt{{Fault: fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, runerr.OneText(err))}}
 		}
-		return lists.Map(mounts, func(m state.LiveMount) string { return mountFault(m, node, t.placesAtBackup(m, stepsOf(m))) })
+		return lists.Map(mounts, func(m state.LiveMount) state.Debt {
+			fault := mountFault(m, node, t.placesAtBackup(m, stepsOf(m)))
+			if m.Service != "" {
+				return state.Debt{Name: m.Service, Fault: fault}
+			}
+			return state.Debt{Name: m.Container, Node: node, Fault: fault}
+		})
 	})
-	return lists.Filter(lists.AppendNew(nil, slices.Concat(found...)...), func(text string) bool { return text != "" })
+	for _, d := range lists.Filter(slices.Concat(found...), func(d state.Debt) bool { return d.Fault != "" }) {
+		if texts = lists.AppendNew(texts, d.Fault); d.Name != "" {
+			t.oweFault(ctx, d.Name, d.Node, d.Fault)
+		}
+	}
+	return texts
 }
 
 // hasRestored reports whether a step has put data in their place.
@@ -103,106 +115,6 @@ func mountFault(m state.LiveMount, node string, before []placeAtBackup) string {
 	return ""
 }
 
-// placedVolume is a volume that a task mounts on its node.
-type placedVolume struct {
-	service, hostname string
-	plan.VolumeAt
-}
-
-// withoutData names the tasks that have started on an empty volume, while theirs lies unused on another node.
-func (t *awaitTask) withoutData() (texts []string) {
-	var all []placedVolume
-	inUse := map[plan.VolumeAt]bool{}
-	for _, a := range t.Seen.Swarm.Applications {
-		for _, task := range a.Tasks {
-			n := t.Listed(task.NodeID)
-			for _, m := range a.Mounts {
-				if n != nil && m.Type == state.MountVolume {
-					at := plan.VolumeAt{Volume: state.FillTask(m.Source, task, n.Hostname), Node: t.nameOf(n.ID)}
-					all, inUse[at] = append(all, placedVolume{a.Name, cmp.Or(at.Node, n.Hostname), at}), true
-				}
-			}
-		}
-	}
-	for _, mounted := range words.Alike(all, func(m placedVolume) string { return m.service }) {
-		a := state.FindApplication(t.Seen.Swarm.Applications, mounted[0].service)
-		var nodes, places []string
-		for _, m := range mounted {
-			unused := lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool {
-				return !inUse[v] && sameMount(a, v.Volume, m.Volume) && !t.wasMovedFrom(a, v.Node)
-			})
-			if len(unused) > 0 && !slices.Contains(t.Step.Await.Volumes, m.VolumeAt) {
-				nodes = lists.AppendNew(nodes, m.hostname)
-				places = lists.AppendNew(places, lists.Map(unused, func(v plan.VolumeAt) string { return "the volume " + v.Volume + " is on " + v.Node })...)
-			}
-		}
-		if len(nodes) > 0 {
-			texts = append(texts, fmt.Sprintf("Service %s runs on %s without its data: %s.%s", a.Name, words.Some(nodes), words.Few(places, mostPlaces), t.wayToVolumes(a)))
-		}
-	}
-	return texts
-}
-
-// wasMovedFrom reports whether a run only starts engines, and the service's constraints have left a node since the backup.
-func (t *awaitTask) wasMovedFrom(a *state.Application, node string) bool {
-	h := t.Seen.Host(node)
-	if r := t.Plan.Recovery; r == nil || r.Rung != plan.RungStart || h == nil {
-		return false
-	}
-	entry := t.Listed(h.NodeID())
-	return entry != nil && len(state.Unfulfilled(entry, a.Constraints)) > 0
-}
-
-// mostPlaces is how many volumes of a service a message names.
-const mostPlaces = 6
-
-// wayToVolumes returns the command that starts each replica of a service on the node with its volume, "" for none. The
-// swarm has no constraint for a single task, so the replicas start one by one while only their own node takes tasks.
-func (t *awaitTask) wayToVolumes(a *state.Application) string {
-	homes := t.homesOfSlots(a)
-	if a.Mode != state.ModeReplicated || len(homes) == 0 || slices.Contains(homes, "") {
-		return ""
-	}
-	if len(lists.Set(homes)) == 1 {
-		return fmt.Sprintf(" To bring it to them, on a manager:\n$ docker service update --constraint-add node.hostname==%s %s", homes[0], a.Name)
-	}
-	able := lists.Filter(t.Seen.Swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() && len(state.Unfulfilled(&n, a.Constraints)) == 0 })
-	each := "for node in " + strings.Join(lists.Set(lists.Map(able, func(n state.SwarmNode) string { return n.Hostname })), " ") + "; do docker node update --availability %s $node; done"
-	return fmt.Sprintf(" To start each task on the node with its volume, on a manager:\n$ docker service scale %s=0; n=0; for home in %s; do %s; docker node update --availability active $home; "+
-		"docker service scale -d %[1]s=$((n+=1)); sleep 3; done; %[4]s; docker service scale -d %[1]s=%[5]d", a.Name, strings.Join(homes, " "), fmt.Sprintf(each, "pause"), fmt.Sprintf(each, "active"), a.Replicas)
-}
-
-// homesOfSlots returns the hostnames of the nodes with a service's volumes, in the order of its slots. One that takes no tasks is "".
-func (t *awaitTask) homesOfSlots(a *state.Application) (homes []string) {
-	bySlot := func(m state.DataMount) bool { return strings.Contains(m.Source, ".Task.Slot") }
-	mounts := slices.Concat(lists.Filter(a.Mounts, bySlot), a.Mounts)
-	left := slices.Clone(t.Step.Await.Volumes)
-	for slot := 1; slot <= int(a.Replicas); slot++ {
-		at := -1
-		for i := 0; i < len(mounts) && at < 0; i++ {
-			at = slices.IndexFunc(left, func(v plan.VolumeAt) bool {
-				return v.Volume == state.FillTask(mounts[i].Source, state.PlannedTask{Slot: slot}, "")
-			})
-		}
-		if at < 0 {
-			break
-		}
-		hostname := ""
-		if h := t.Seen.Host(left[at].Node); h != nil && t.Listed(h.NodeID()) != nil && t.Listed(h.NodeID()).TakesTasks() {
-			hostname = t.Listed(h.NodeID()).Hostname
-		}
-		homes, left = append(homes, hostname), slices.Delete(left, at, at+1)
-	}
-	return homes
-}
-
-// sameMount reports whether one mount of a service stands for both volumes.
-func sameMount(a *state.Application, one, other string) bool {
-	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
-		return state.SourceMatches(m.Source, one) && state.SourceMatches(m.Source, other)
-	})
-}
-
 // replica is a server that shares its database with a restored one.
 type replica struct {
 	state.Replica
@@ -214,12 +126,12 @@ type replica struct {
 // rejoinStandbys makes the PostgreSQL standbys of restored servers follow their primaries, or complains. The copies
 // of a pair are of two moments, so a restored standby is filled from its primary. Any other may have the newest data,
 // and is only checked.
-func (t *awaitTask) rejoinStandbys(ctx context.Context, watches []*Watch) error {
+func (t *awaitTask) rejoinStandbys(ctx context.Context, findings []health.Finding) error {
 	keeper, can := t.room.Recoverer.(ports.StandbyKeeper)
 	if !can {
 		return nil
 	}
-	list := t.replicasOf(watches)
+	list := t.replicasOf(findings)
 	for i, r := range list {
 		if r.restored == nil {
 			continue
@@ -247,6 +159,8 @@ func (t *awaitTask) rejoinStandbys(ctx context.Context, watches []*Watch) error 
 		}
 		command := strings.Join(lists.Map(r.backup.RestoreArguments(r.Source), words.Argument), " ")
 		text := "PostgreSQL of " + r.Name + " does not follow its primary: " + words.Clause(runerr.OneText(r.failure)) + ". " + remedy + ": requeen " + command
+		standby := lists.Find(findings, func(f health.Finding) bool { return f.Name == r.Name })
+		t.oweFault(ctx, r.Name, standby.Node, text)
 		if err := errors.Join(ctx.Err(), t.Complain(text)); err != nil {
 			return err
 		}
@@ -254,18 +168,18 @@ func (t *awaitTask) rejoinStandbys(ctx context.Context, watches []*Watch) error 
 	return nil
 }
 
-// replicasOf returns the replicas of the restored servers among the watches, but for groups of which one does not run.
-func (t *awaitTask) replicasOf(watches []*Watch) (list []replica) {
+// replicasOf returns the replicas of the restored servers among the findings, but for groups of which one does not run.
+func (t *awaitTask) replicasOf(findings []health.Finding) (list []replica) {
 	for _, s := range t.Plan.Steps {
 		if !t.room.hasRestored(s) {
 			continue
 		}
 		held, b := t.room.heldSource(s.DataRestore.Backup, Source(s)), t.listedBackup(s.DataRestore.Backup)
 		group := b.Replicas(held)
-		watched := lists.Filter(watches, func(w *Watch) bool {
+		watched := lists.Filter(findings, func(w health.Finding) bool {
 			return slices.ContainsFunc(group, func(r state.Replica) bool { return r.Name == w.Name })
 		})
-		if len(watched) == 0 || slices.ContainsFunc(watched, func(w *Watch) bool { return !w.Runs }) {
+		if len(watched) == 0 || slices.ContainsFunc(watched, func(w health.Finding) bool { return w.Debt != nil }) {
 			continue
 		}
 		for _, member := range group {
@@ -273,7 +187,7 @@ func (t *awaitTask) replicasOf(watches []*Watch) (list []replica) {
 			if at < 0 {
 				at, list = len(list), append(list, replica{Replica: member, backup: b})
 			}
-			isWatched := slices.ContainsFunc(watched, func(w *Watch) bool { return w.Name == member.Name })
+			isWatched := slices.ContainsFunc(watched, func(w health.Finding) bool { return w.Name == member.Name })
 			isJustRestored := member.Source == held.ID() && !t.Journal.Outcomes[s.ID].Skipped
 			if isJustRestored && isWatched && !t.restoresOlder(group, s) {
 				list[at].restored = &s

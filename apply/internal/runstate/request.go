@@ -59,6 +59,9 @@ type Request struct {
 	// back up and could not plan for; the run fails then. It may be nil.
 	Unprotected func(Result) []string
 
+	// RecordOwed has the observed swarm remember what the run owes its applications, before they are changed. It may be nil.
+	RecordOwed func(ctx context.Context, seen *state.State, owed state.Owed) error
+
 	// StopForMove stops the applications in the last backup of a move.
 	StopForMove func(context.Context) error
 	// Drill is nil unless the plan has the steps of a drill.
@@ -114,6 +117,9 @@ type Result struct {
 	LacksData bool
 	// IsRolledBack reports that a rollback has changed something, so that there is something to undo.
 	IsRolledBack bool
+
+	// Awaited are the IDs of the services and containers that its waits have seen stay up.
+	Awaited []string
 
 	recheck func(context.Context) error // see CheckStillRunning
 }

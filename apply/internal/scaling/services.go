@@ -17,9 +17,9 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -135,20 +135,18 @@ func (t *Task) runsAgain(ctx context.Context, name string) bool {
 // ComesUp waits until a service is seen to have its tasks, or is gone, and says why it does. Nothing is
 // being changed, so that an interrupt ends the wait.
 func (t *Task) ComesUp(ctx context.Context, name, why string, late time.Time) bool {
-	began := t.Clock.Now()
-	for told := false; !t.isUp(ctx, name); told = true {
-		if t.StopAsked() || !t.Clock.Now().Before(late) {
-			return false
+	isUp, isAnnounced := false, false
+	_ = health.Poll(ctx, t.Clock, late, t.Request.PollEvery, func() (bool, error) { // its only error is the context's
+		if isUp = t.isUp(ctx, name); isUp || t.StopAsked() {
+			return true, nil
 		}
-		if !told {
+		if !isAnnounced && t.Clock.Now().Before(late) {
 			t.Note(t.Step, "%s; the tasks of %s are waited for until %s, or an interrupt", why, name, step.TimeOfDay(late))
 		}
-		pause := min(t.Clock.Now().Sub(began)/10, 5*time.Second) // most services are up within seconds
-		if t.Sleep(ctx, max(t.Request.PollEvery, pause)) != nil {
-			return false
-		}
-	}
-	return true
+		isAnnounced = true
+		return false, nil
+	})
+	return isUp
 }
 
 // isUp tells whether a service is seen to have its tasks, or is gone.
@@ -254,7 +252,7 @@ func (t *Task) Untie(ctx context.Context, names []string, complain func(text str
 		}
 		s := t.Seen.Swarm.Service(name)
 		if s.Unplaced > 0 && len(s.RunsOn) == 0 {
-			if err := complain(t.whyDown(name, s.Home)); err != nil {
+			if err := complain(describe(health.Service(t.Seen, name))); err != nil {
 				return err
 			}
 			continue
@@ -269,23 +267,12 @@ func (t *Task) Untie(ctx context.Context, names []string, complain func(text str
 			t.Note(t.Step, "%s stays tied to its node until the next plan: %v", name, err)
 		}
 	}
-	return t.tellStrayed(complain)
+	return t.reportStrays(ctx, complain)
 }
 
-// whyDown says why a service has no task that is tied to the node that has its data, and what to type.
-func (t *Task) whyDown(name string, home state.Home) string {
-	text, n := "the service "+name+" has no task, because ", t.all.HomeNode(home)
-	switch {
-	case n == nil && !home.Comes():
-		return text + "the node that has its data is not in the swarm any more. To see how it gets them: requeen plan"
-	case n == nil:
-		return text + home.Hostname() + " has its data and is not in the swarm yet. It starts there once it is."
-	case !n.Ready():
-		return text + n.Hostname + " has its data and is down. It starts there once " + n.Hostname + " is back."
-	case !n.TakesTasks():
-		return text + fmt.Sprintf("%s has its data and takes no tasks (to change that: docker node update --availability active %[1]s)", n.Hostname)
-	}
-	return text + fmt.Sprintf("the swarm can't start it on %s, which has its data (to see why: docker service ps %s)", n.Hostname, name)
+// describe returns a finding with its remedy.
+func describe(f health.Finding) string {
+	return "the service " + f.Name + " " + f.Text() + " " + f.Remedy
 }
 
 // untiePatience is how long the end of a run waits for services that nobody has waited for.
@@ -320,27 +307,27 @@ func (r *Services) UntieFromNodes(ctx context.Context) error {
 	return t.Untie(ctx, r.Tied, t.Mention)
 }
 
-// tellStrayed records which services have started on another node than the one that has their data, as the
-// swarm was seen last.
-func (t *Task) tellStrayed(complain func(text string) error) error {
-	homes := t.all.Homes
-	for _, name := range slices.Sorted(maps.Keys(homes)) {
-		s, home, sw := t.Seen.Swarm.Service(name), t.all.HomeNode(homes[name]), t.Seen.Swarm
-		if s == nil || home == nil {
+// reportStrays records which services have started on another node than the one that has their data, as the
+// swarm was seen last. The run owes each its way back.
+func (t *Task) reportStrays(ctx context.Context, complain func(text string) error) error {
+	var debts []state.Debt
+	for _, name := range slices.Sorted(maps.Keys(t.all.Homes)) {
+		s, home := t.Seen.Swarm.Service(name), t.all.HomeNode(t.all.Homes[name])
+		if s == nil || home == nil || t.Listed(cluster.LoneNode(s)) == nil || t.all.Homes[name].Is(t.Listed(cluster.LoneNode(s))) {
 			continue
 		}
-		on := cluster.LoneNode(s)
-		if on == "" || on == home.ID {
+		node := cmp.Or(lists.Find(t.Seen.Hosts, func(h state.Host) bool { return h.IsNode(home.ID) }).Name, home.Hostname)
+		volumes := lists.Map(s.OwnVolumes, func(volume string) state.NodeVolume {
+			return state.NodeVolume{Volume: state.FillTask(volume, state.PlannedTask{Slot: 1, NodeID: home.ID}, home.Hostname), Node: node}
+		})
+		debts = append(debts, state.Debt{Name: name, Action: state.DebtRestarted, Replicas: 1, Volumes: volumes})
+	}
+	t.Owe(ctx, debts...)
+	for _, f := range health.Judge(t.Seen, health.Expected{Owed: state.Owed{Debts: debts}}) {
+		if f.State != health.WithoutData {
 			continue
 		}
-		if n := t.Listed(on); n != nil && homes[name].Is(n) { // its old entry has that hostname, too
-			continue
-		} else if n != nil {
-			on = n.Hostname
-		}
-		text := fmt.Sprintf("the service %s works on %s now, without its data: %s %s on %s (to bring it back to them: docker service update --constraint-add %s %s)",
-			name, on, words.List(s.OwnVolumes), words.Plural(len(s.OwnVolumes), "is", "are"), home.Hostname, sw.Tie(home), name)
-		if err := complain(text); err != nil {
+		if err := complain(describe(f)); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -29,6 +30,8 @@ type Draft struct {
 	Needs   []*cluster.Need        // how each backup block stands; nil in a plan that is about no backup
 	Busy    []string               // the nodes on which another run is at work
 	Err     error                  // the first invariant that a step breaks
+
+	findings []health.Finding // see Findings
 }
 
 // New joins the configuration with the observation, and returns a plan without steps.

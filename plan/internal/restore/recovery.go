@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -91,22 +92,7 @@ func (p *Planner) AfterStart(through *cluster.Node, store *state.Store) {
 	if p.takesSwarmAlone() || store != nil && len(store.Applications) == 0 {
 		return
 	}
-	wait := document.ServiceWait{All: true}
-	if c := p.finder.NewestUsable(p.finder.ProtectsApplications); c != nil {
-		wait.Volumes = p.heldVolumes(c.Backup)
-	}
-	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: through, Wait: wait})
-}
-
-// heldVolumes returns the local volumes that were in use at a backup, with their nodes now.
-func (p *Planner) heldVolumes(b *state.Backup) (list []document.VolumeAt) {
-	for _, held := range b.Data {
-		isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing
-		if d, isPlaced := p.Cluster.PlaceOf(b, held); isOnNode && isPlaced && !b.IsLeftOver(held) {
-			list = append(list, document.VolumeAt{Volume: d.Volume, Node: d.Node})
-		}
-	}
-	return list
+	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: through, Wait: document.ServiceWait{All: true}})
 }
 
 // applicationSteps are the steps after the new cluster is made. lacks say which data
@@ -232,8 +218,6 @@ func (p *Planner) recoveryRestore() *cluster.PendingRestore {
 
 // lacksTask reports whether a service is to have a task, and none runs on a node that is ready.
 func (p *Planner) lacksTask(a state.Application) bool {
-	return a.IsToRun() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		n := p.Cluster.EntryOf(t.NodeID)
-		return t.Running && n != nil && n.Ready()
-	})
+	f := health.Service(p.Cluster.Observed, a.Name)
+	return f.Wanted > 0 && f.Running == 0
 }

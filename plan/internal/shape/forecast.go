@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/forecast"
+	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -40,6 +41,9 @@ func (p *Planner) Forecast() {
 		case changesNodes:
 			p.Plan.Untouched++
 		}
+		if r.Outcome == document.WithoutData && p.judgesPlacement() && p.isWaived(r) {
+			p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
+		}
 		if p.judgesPlacement() && !isRefused {
 			p.staysDown(r)
 			p.staysWithoutData(r)
@@ -57,7 +61,7 @@ func (p *Planner) raiseRisk(r forecast.Result) {
 	switch {
 	case !step.Shapes() && !step.OfRecovery(): // a restore has its own approvals
 	case r.Outcome == document.WithoutData:
-		step.Risk = document.Destructive
+		step.Risk, p.Plan.GivenUp = document.Destructive, append(p.Plan.GivenUp, r.Data...)
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step, Text: r.Name + " " + r.Text, Remedy: "If it is to start empty, approve this code."})
 	case step.Risk == document.Safe:
 		step.Risk = document.Interrupts
@@ -122,19 +126,20 @@ func (p *Planner) staysDown(r forecast.Result) {
 	u := cluster.Unmet{Code: diag.ServiceWaits, About: cluster.Goal{Value: "run " + r.Name}, Reason: r.Name + " " + r.Text, Remedy: p.otherWay(r), Fails: fails}
 	if r.Keeper != nil && !r.Keeper.Down() {
 		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s", r.Keeper.Name, r.Keeper.Hostname)
+		if r.Keeper.Declared != nil {
+			u.Remedy = health.Activation(r.Keeper.Name)
+		}
 	}
 	u.Remedy = cmp.Or(u.Remedy, diag.Remedy(diag.ServiceWaits))
 	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.Differs), u.Worded())
 }
 
-// staysWithoutData adds an unmet goal for a service that runs without its data already. If their node lives, the owner
-// may have copied them, and a backup settles that.
+// staysWithoutData adds an unmet goal for a service that runs without its data already.
 func (p *Planner) staysWithoutData(r forecast.Result) {
-	if r.Outcome != document.WithoutData || r.IsChanged || p.isWaived(r) {
+	if r.Outcome != document.WithoutData || r.IsChanged || p.isWaived(r) || p.Finding(r.Name).State != health.WithoutData {
 		return
 	}
-	u := cluster.Unmet{Code: diag.DataLeftBehind, About: cluster.Goal{Value: "run " + r.Name + " with its data"}, Reason: r.Name + " " + r.Text, Remedy: r.Remedy,
-		Fails: r.Homes[0].IsLost() || p.Shapes()}
+	u := cluster.Unmet{Code: diag.DataLeftBehind, About: cluster.Goal{Value: "run " + r.Name + " with its data"}, Reason: r.Name + " " + r.Text, Remedy: r.Remedy, Fails: true}
 	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.Differs), u.Worded())
 }
 
@@ -296,7 +301,7 @@ func (s *shaping) awaitServices() {
 		isAwaited := slices.ContainsFunc(s.Plan.Steps, func(step document.Step) bool {
 			return step.Await != nil && slices.Contains(step.Await.Services, r.Name)
 		})
-		wasBroken := len(r.Before) > 0 && !r.Service.Ran()
+		wasBroken := len(r.Before) > 0 && s.Finding(r.Name).Running == 0
 		isStarted := isByShape && !keepsRunning && !isAwaited && !wasBroken
 		if len(r.After) > 0 && r.Outcome != document.NoNode && (r.Tie != "" || isStarted) {
 			names = append(names, r.Name)

@@ -1,0 +1,116 @@
+package runstate
+
+import (
+	"cmp"
+	"context"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/health"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// clockSlack is how far a manager's clock may be behind that of the machine that made the plan.
+const clockSlack = 10 * time.Second
+
+// Owe adds debts to those of the run, and has the swarm remember them. If that fails the run continues: the end of the
+// command records what is still open.
+func (r *Run) Owe(ctx context.Context, debts ...state.Debt) {
+	for i := range debts {
+		debts[i].Run = r.Request.Digest
+	}
+	owed := health.Merge(r.Owed, state.Owed{Debts: debts, GivenUp: r.Plan.GivenUp})
+	if owed.Label() == "" || reflect.DeepEqual(&owed, r.Owed) {
+		return
+	}
+	if r.Owed = &owed; r.Request.RecordOwed == nil || r.Seen.Swarm == nil {
+		return
+	}
+	if err := r.Request.RecordOwed(ctx, r.Seen, owed); err != nil && ctx.Err() == nil {
+		_ = r.Mention("the swarm has not recorded which applications this run changes: " + err.Error())
+	}
+}
+
+// OweAhead records what the plan promises, before the first step that changes an application.
+func (r *Run) OweAhead(ctx context.Context, next plan.Step) {
+	changesApplications := next.Shapes() || next.RestoresData() || next.BringsObjects() || next.Kind == plan.Quiesce || next.Kind == plan.Stop || next.Await != nil
+	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.Seen.Swarm != nil && !r.Opens(r.Seen.Swarm.Epoch)
+	if r.hasOwed || !changesApplications || r.Seen.Swarm == nil || isOldSwarm {
+		return
+	}
+	r.hasOwed = true
+	before := health.Judge(r.Seen, health.Expected{})
+	var debts []state.Debt
+	for _, f := range r.Plan.Applications {
+		debts = append(debts, r.forecastDebts(f, before)...)
+	}
+	for _, s := range r.Plan.Steps {
+		if s.Await != nil && !r.Journal.Done(s.ID) {
+			debts = append(debts, r.ServiceDebts(s, before)...)
+		}
+	}
+	r.Owe(ctx, debts...)
+}
+
+// forecastDebts returns the debt for a service that the plan restarts or lets wait: it gets the replicas back that run
+// now. One that is down already is down for its own reasons.
+func (r *Run) forecastDebts(f plan.Forecast, before []health.Finding) []state.Debt {
+	now := lists.Find(before, func(o health.Finding) bool { return o.Name == f.Name && o.Node == "" })
+	isDrained := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Change != nil && s.Change.Availability == state.AvailabilityDrain && slices.Contains(f.Before, s.Node)
+	})
+	debt := state.Debt{Name: f.Name, Action: state.DebtRestarted, Replicas: now.Running, Since: r.Plan.PlannedAt.Add(-clockSlack)}
+	switch {
+	case f.Container || f.Refused || now.Running == 0 || r.Plan.Recovery != nil: // their waits name what comes back
+		return nil
+	case f.Outcome == document.Restarts:
+	case isDrained && (f.Outcome == document.Waits || f.Outcome == document.NoNode):
+		debt.Action, debt.MayWait = state.DebtStopped, true
+	default:
+		return nil
+	}
+	return []state.Debt{debt}
+}
+
+// ServiceDebts returns the debts for the services that a step waits for. before are the findings from before the
+// plan's changes, or nil.
+func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.Debt) {
+	debt := state.Debt{Action: r.action(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
+	names := s.Await.Services
+	if s.Await.All {
+		isToRun := func(a state.Application) bool {
+			return a.IsToRun() || health.Service(r.Seen, a.Name).State == health.Stopped
+		}
+		names = lists.Map(lists.Filter(cmp.Or(r.Seen.Swarm, &state.Swarm{}).Applications, isToRun), func(a state.Application) string { return a.Name })
+	} else {
+		debt.Since = r.Plan.PlannedAt.Add(-clockSlack)
+	}
+	for _, debt.Name = range names {
+		was := lists.Find(before, func(o health.Finding) bool { return o.Name == debt.Name && o.Node == "" })
+		debts = append(debts, debt)
+		if hasOwnFault := was.Blame() == health.Itself && was.Running > 0 && was.Unplaced == 0; hasOwnFault && s.Shapes() {
+			debts[len(debts)-1].AllPlaced = false
+		}
+	}
+	return debts
+}
+
+// ContainerDebt returns the debt for a container that a step waits for.
+func (r *Run) ContainerDebt(s plan.Step, c plan.ContainerAt) state.Debt {
+	return state.Debt{Name: c.Name, Node: c.Node, Action: r.action(s), MayBeUnhealthy: c.Unhealthy}
+}
+
+// action returns what a plan does to the workloads that its step waits for.
+func (r *Run) action(s plan.Step) string {
+	switch {
+	case s.RestoresData() || s.BringsObjects() || r.Plan.Recovery.MakesCluster():
+		return state.DebtRestored
+	case s.Shapes():
+		return state.DebtRestarted
+	}
+	return state.DebtStarted
+}

@@ -1,0 +1,63 @@
+package health
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Merge adds new debts to a record, which may be nil. A later run lowers nothing that an earlier one still owes, but a
+// restore decides anew how many replicas there are, and where the data are.
+func Merge(record *state.Owed, more state.Owed) state.Owed {
+	record = cmp.Or(record, &state.Owed{})
+	all := state.Owed{Debts: slices.Clone(record.Debts), GivenUp: lists.Set(slices.Concat(record.GivenUp, more.GivenUp))}
+	for _, next := range more.Debts {
+		old := lists.Pointer(all.Debts, func(d *state.Debt) bool { return d.Name == next.Name && d.Node == next.Node })
+		switch {
+		case old == nil:
+			all.Debts = append(all.Debts, next)
+		case next.Action == state.DebtRestored && next.Run != old.Run:
+			*old = next
+		default:
+			next.Replicas, next.AllPlaced = max(next.Replicas, old.Replicas), next.AllPlaced || old.AllPlaced
+			if len(next.Volumes) == 0 {
+				next.Volumes = old.Volumes
+			}
+			if next.Fault == "" {
+				next.Fault, next.FaultRuns = old.Fault, old.FaultRuns
+			}
+			*old = next
+		}
+	}
+	slices.SortFunc(all.Debts, func(a, b state.Debt) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
+	return all
+}
+
+// Settle returns a record without the debts that the findings show as kept. judged is what the findings were made with:
+// whatever another run has added to the record since stays, and so do the debts of a run that is at work.
+func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
+	isOpen, lacked := map[string]bool{}, []string{}
+	for _, f := range findings {
+		isOpen[f.ID()], lacked = f.Debt != nil, append(lacked, f.Data...)
+	}
+	left := state.Owed{Debts: lists.Filter(record.Debts, func(d state.Debt) bool {
+		wasJudged := slices.ContainsFunc(judged.Debts, func(o state.Debt) bool { return o.Name == d.Name && reflect.DeepEqual(o, d) })
+		return !wasJudged || isOpen[d.ID()] || d.Run != "" && d.Run == judged.ActiveRun
+	})}
+	for i, d := range left.Debts {
+		if d.Fault != "" && len(d.FaultRuns) == 0 {
+			left.Debts[i].FaultRuns = lists.Find(findings, func(f Finding) bool { return f.ID() == d.ID() }).runs
+		}
+	}
+	// Data stay given up until a backup has the new ones. A service that has not started yet lacks none so far.
+	left.GivenUp = lists.Filter(record.GivenUp, func(given string) bool {
+		isLacked := slices.ContainsFunc(lacked, func(id string) bool { return state.NamedBy([]string{given}, id) })
+		return isLacked || !slices.Contains(judged.GivenUp, given) || judged.ActiveRun != "" || slices.ContainsFunc(findings, isYetToStart)
+	})
+	return left
+}
+
+func isYetToStart(f Finding) bool { return f.Debt != nil && f.Running == 0 && f.State != Waits }

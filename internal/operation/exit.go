@@ -1,0 +1,134 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/health"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// conclude decides the exit status of an apply, given the result of its steps. It fails if a step has failed, if a goal
+// of the plan is not reached, if an application is not as a run has said, or if a service runs without its data.
+func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) error {
+	if s.JSON { // the line of an error stays the last one
+		defer s.ShowEnding()
+	}
+	p := s.applying
+	if p == nil || IsInterruption(err) || errors.As(err, new(*apply.NotApprovedError)) {
+		return err
+	}
+	goals := p.OpenGoals()
+	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: p.GivenUp, hasFailed: err != nil, needsSwarm: len(goals) == 0})
+	if IsInterruption(unjudged) && err == nil {
+		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked", Next: "to check them: requeen apply"}
+	}
+	failing := health.Failing(j)
+	s.ownTroubles = lists.Filter(j, func(f health.Finding) bool { return f.Blame() == health.Itself && document.IsTrouble(f) })
+	s.showTroubles(failing)
+	switch {
+	case err != nil:
+		return err
+	case len(goals) > 0 && len(p.Steps) == 0: // the plan has just named them
+		return terminal.ExitStatus(diag.ExitError)
+	case len(goals) > 0:
+		return notReached(goals)
+	case unjudged != nil:
+		return unjudged
+	case len(document.Tasks(s.tasks, document.TaskMissing)) > 0:
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup", Remedy: "see the list at the end of the output"}
+	}
+	return notAsPlanned(failing)
+}
+
+// ConcludeUnattended ends a backup run that has done its steps. It fails only for a service that runs without its data.
+func (s *Session) ConcludeUnattended(ctx context.Context) error {
+	findings, _ := s.judgeApplications(ctx, judging{ApplyOptions: unattended}) // the backup is made, whether or not the swarm still answers
+	strays := lists.Filter(findings, func(f health.Finding) bool { return f.Blame() == health.Data })
+	if len(strays) == 0 {
+		return nil
+	}
+	texts := lists.Map(strays, func(f health.Finding) string { return f.Name + " " + f.Text() })
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataLeftBehind, Summary: withoutData(strays), Detail: strings.Join(texts, " "),
+		Remedy: view.Ways(document.TroubleOf(strays[0]))}
+}
+
+func notReached(goals []plan.Unmet) error {
+	var all diag.Diagnostics
+	for _, u := range goals {
+		if u.HCL != "" {
+			u.Remedy = "To see the node blocks that take the data along: requeen plan"
+		}
+		all = append(all, diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: StepsDoneBut + u.Goal, Detail: u.Reason, Remedy: u.Remedy})
+	}
+	return all
+}
+
+// StepsDoneBut begins the error for a goal that a plan with steps does not reach.
+const StepsDoneBut = "The steps are done, but this goal is not reached: "
+
+// notAsPlanned returns the error for the findings that fail an apply, nil for none.
+func notAsPlanned(failing []health.Finding) error {
+	if len(failing) == 0 {
+		return nil
+	}
+	d := diag.Diagnostic{Severity: diag.Error, Code: document.TroubleOf(health.Worst(failing)[0]).Code, Remedy: "follow the lines above, and then: requeen apply",
+		Summary: fmt.Sprintf("%s %s not as planned", subjects(failing), words.Plural(len(failing), "is", "are"))}
+	if !slices.ContainsFunc(failing, func(f health.Finding) bool { return f.Blame() != health.Data }) {
+		d.Summary = withoutData(failing)
+	}
+	return d
+}
+
+func withoutData(strays []health.Finding) string {
+	return words.Count(len(strays), "service runs without its data", "services run without their data") + ": " + subjects(strays)
+}
+
+func subjects(list []health.Finding) string {
+	return words.Few(lists.Map(list, health.Finding.Subject), 8)
+}
+
+// showTroubles writes the findings that fail an apply, each with its ways out.
+func (s *Session) showTroubles(failing []health.Finding) {
+	troubles := lists.Map(health.Worst(failing), document.TroubleOf)
+	if !s.JSON {
+		s.Screen(s.Out).FailingTroubles(troubles, s.Chdir)
+		return
+	}
+	for _, t := range troubles {
+		s.writeNote(t.Node, t.Name+" "+t.Text, view.Ways(t))
+	}
+}
+
+// showOwnTroubles writes the last line of an apply: the services that are not as they should be for their own reasons.
+func (s *Session) showOwnTroubles() {
+	if len(s.ownTroubles) == 0 {
+		return
+	}
+	each := lists.Map(s.ownTroubles, func(f health.Finding) string {
+		if f.State == health.UpdateStuck {
+			return f.Subject() + " has a paused update"
+		}
+		return f.Subject() + " " + f.Standing()
+	})
+	text := "Not caused by requeen: " + strings.Join(each, ", ") + "."
+	if s.ownTroubles = nil; s.JSON {
+		s.writeNote("", text, "To see why: requeen status")
+		return
+	}
+	s.Screen(s.Out).LastLine(text + " To see why: " + view.Typed(s.Chdir, "status"))
+}
+
+func (s *Session) writeNote(node, text, remedy string) {
+	_ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, apply.Event{Type: apply.Note, At: s.Now().UTC(), Node: node, Text: text, Remedy: remedy}})
+}

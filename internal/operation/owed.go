@@ -1,0 +1,198 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/forecast"
+	"github.com/requeen/requeen/internal/health"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// promises are what the runs of one command have said of applications.
+type promises struct {
+	unrecorded state.Owed // the swarm does not have these yet
+	awaited    []string   // the IDs of the workloads that a wait has seen stay up
+	hasRun     bool       // a step may have changed something since the plan's observation
+}
+
+// promised returns those of the command, to which the sides of a move add.
+func (s *Session) promised() *promises {
+	for s.parent != nil {
+		s = s.parent
+	}
+	return &s.promises
+}
+
+// recorder returns Request.RecordOwed for a plan.
+func (s *Session) recorder(p *plan.Plan) func(context.Context, *state.State, state.Owed) error {
+	return func(ctx context.Context, seen *state.State, owed state.Owed) error {
+		if p.Move != nil && p.Move.Stage != "" { // a return to the old side changes the places again; the move's record has them
+			owed.Debts = lists.Filter(owed.Debts, func(d state.Debt) bool { return d.Node == "" })
+			owed.Debts = lists.Map(owed.Debts, func(d state.Debt) state.Debt { d.Volumes = nil; return d })
+		}
+		err := s.runWorld().ChangeOwed(ctx, seen, func(record state.Owed) state.Owed { return health.Merge(&record, owed) })
+		if err != nil {
+			s.owe(owed)
+		}
+		return err
+	}
+}
+
+// owe adds debts that the end of the command records.
+func (s *Session) owe(owed state.Owed) {
+	s.promised().unrecorded = health.Merge(&s.promised().unrecorded, owed)
+}
+
+// noteRun keeps what the end of the command needs of a run.
+func (s *Session) noteRun(result apply.Result) {
+	s.promised().awaited, s.promised().hasRun = append(s.promised().awaited, result.Awaited...), true
+}
+
+// judging is how the end of a command judges the applications.
+type judging struct {
+	ApplyOptions
+	givenUp    []string
+	hasFailed  bool // nothing is waited for, and only the debts are settled that a wait has seen kept
+	needsSwarm bool // the command can't end well without an answer of the swarm
+}
+
+// electionPatience is how long the end of a run waits for a swarm that does not answer.
+const electionPatience = time.Minute
+
+// judgeApplications waits until the findings on all services and containers are steady, and returns them. The swarm's
+// record keeps what is still owed.
+func (s *Session) judgeApplications(ctx context.Context, q judging) (findings []health.Finding, err error) {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if q.hasFailed && s.seen != nil && s.seen.Swarm == nil {
+		return nil, nil
+	}
+	var watch health.Watch
+	for _, id := range s.promised().awaited {
+		watch.Trust(id)
+	}
+	var st *state.State
+	var expected health.Expected
+	began, shown, waits := time.Now(), "", !q.hasFailed && !s.interrupted
+	limit := cmp.Or((&cluster.Cluster{Declared: s.cfg}).Rules().ServiceTimeout, schema.DefaultServiceTimeout)
+	err = health.Poll(ctx, realClock{}, began.Add(limit), time.Second, func() (isSteady bool, err error) {
+		if st, err = s.observeApplications(ctx, q, st == nil); err != nil || st.Swarm == nil {
+			return !waits || !q.needsSwarm || !s.promised().hasRun || time.Since(began) > electionPatience, err
+		}
+		if expected = s.expected(ctx, q, st); !waits {
+			findings = health.Judge(st, expected)
+			return true, nil
+		}
+		findings = watch.Judge(st, expected, time.Now())
+		isOfOthers := func(f health.Finding) bool { return f.IsInOtherHands && !q.unattended }
+		open := lists.Filter(findings, func(f health.Finding) bool { return isOfOthers(f) || !health.AreSteady([]health.Finding{f}) })
+		if text := subjects(open); len(open) > 0 && text != shown && time.Since(began) > 10*time.Second {
+			shown = text
+			_, _ = fmt.Fprintf(s.Err, "Waiting up to %s for %s.\n", words.Span(time.Until(began.Add(limit)).Round(time.Second)), text)
+		}
+		return len(open) == 0, nil
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case st.Swarm == nil:
+		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotHealthy, Summary: "It is not known whether the applications run",
+			Detail: words.Sentence(words.Capital(cmp.Or(cluster.ProblemText(st.SwarmProblem), "no manager answers for the swarm"))), Remedy: "To see how the swarm stands: requeen status"}
+	}
+	if !waits {
+		expected.Debts = lists.Filter(expected.Debts, func(d state.Debt) bool { return slices.Contains(s.promised().awaited, d.ID()) })
+	}
+	s.settle(ctx, q, st, expected, findings)
+	for i := range findings {
+		findings[i].IsInOtherHands = findings[i].IsInOtherHands && !waits // it was waited for in vain
+	}
+	return findings, nil
+}
+
+// observeApplications observes the swarm, and the hosts' data once. The plan's own observation serves as the first where
+// nothing can have changed an application since.
+func (s *Session) observeApplications(ctx context.Context, q judging, isFirst bool) (*state.State, error) {
+	data := s.inventoried
+	if data == nil {
+		return s.ObserveWith(ctx, observe.Options{Storage: true})
+	}
+	owesNothing := s.seen.Swarm != nil && s.seen.Swarm.Owed == nil && s.promised().unrecorded.Label() == ""
+	if isFirst && (!s.promised().hasRun && s.seen == data || q.unattended && owesNothing) {
+		return data, nil
+	}
+	seen, err := s.ObserveEngines(ctx)
+	if err != nil {
+		return nil, err
+	}
+	st := *seen
+	st.Hosts = lists.Map(seen.Hosts, func(h state.Host) state.Host {
+		h.Storage = cmp.Or(data.Host(h.Name), &h).Storage
+		return h
+	})
+	return &st, nil
+}
+
+// expected returns what the applications of an observation are judged by.
+func (s *Session) expected(ctx context.Context, q judging, st *state.State) health.Expected {
+	expected := forecast.Expected(cluster.Join(s.cfg, st))
+	if expected.Owed = s.adjusted(q, expected.Owed); st.Swarm.Lock != nil && st.Swarm.Lock.Owner == Owner() {
+		expected.ActiveRun = ""
+	}
+	declared := lists.Filter(expected.Debts, func(d state.Debt) bool { return s.cfg.Node(d.Node) != nil })
+	expected.Containers = health.ContainerStates(declared, func(node string, names []string) (map[string]state.ContainerState, error) {
+		return s.runWorld().ContainerStates(ctx, node, names)
+	})
+	return expected
+}
+
+// adjusted returns the swarm's record with the command's own debts, and without those that its flags give up.
+func (s *Session) adjusted(q judging, record state.Owed) state.Owed {
+	owed := health.Merge(&record, s.promised().unrecorded)
+	owed = health.Merge(&owed, state.Owed{GivenUp: q.givenUp})
+	owed.Debts = lists.Filter(owed.Debts, func(d state.Debt) bool {
+		isExcluded := d.Node != "" && q.Restore == "" && state.NamedBy(q.Exclude, d.ID())
+		return !isExcluded && !slices.Contains(q.Approve, diag.ServicesDown+":"+d.ID())
+	})
+	approval := apply.Approval{Codes: q.Approve}
+	for i, d := range owed.Debts {
+		owed.Debts[i].Volumes = lists.Filter(d.Volumes, func(v state.NodeVolume) bool { return !approval.Accepts(state.DataVolume + "." + v.Volume) })
+	}
+	return owed
+}
+
+// settle leaves in the swarm's record what the findings show as still owed.
+func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged health.Expected, findings []health.Finding) {
+	settled := func(record state.Owed) state.Owed { return health.Settle(s.adjusted(q, record), judged, findings) }
+	observed := *cmp.Or(st.Swarm.Owed, &state.Owed{})
+	if settled(observed).Label() == observed.Label() {
+		return
+	}
+	if err := s.runWorld().ChangeOwed(ctx, st, settled); err != nil {
+		_, _ = fmt.Fprintf(s.Err, "The swarm has not recorded which applications are as planned, so the next apply checks them again: %s\n", diag.Hide(err.Error()))
+	}
+}
+
+// Findings observes the swarm once, and judges some services and containers that are to run.
+func (s *Session) Findings(ctx context.Context, debts []state.Debt) ([]health.Finding, error) {
+	st, err := s.ObserveEngines(ctx)
+	if err != nil || st.Swarm == nil {
+		return nil, cmp.Or(err, apply.ErrNoManager)
+	}
+	return health.Judge(st, health.Expected{Owed: state.Owed{Debts: debts}, Containers: health.ContainerStates(debts,
+		func(node string, names []string) (map[string]state.ContainerState, error) {
+			return s.runWorld().ContainerStates(ctx, node, names)
+		})}), nil
+}

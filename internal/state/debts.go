@@ -1,0 +1,80 @@
+package state
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// OwedLabel is the label on the swarm's spec that has its Owed. Every machine that observes the swarm reads it.
+const OwedLabel = "io.requeen.owed"
+
+// Owed is what requeen still owes the applications of a swarm.
+type Owed struct {
+	Debts []Debt `json:"debts,omitempty"` // sorted by name and node
+	// GivenUp names the data, as -exclude does, without which approved plans have let services start.
+	GivenUp []string `json:"given_up,omitempty"`
+}
+
+// Debt is a service or a container that a run has changed, and that has not been as its plan said since.
+type Debt struct {
+	Name   string `json:"name"`           // of the service or container
+	Node   string `json:"node,omitempty"` // of a container: its node's name in the configuration
+	Action string `json:"action"`         // of the run: stopped, restarted, started or restored
+	Run    string `json:"run,omitempty"`  // the digest of the run's plan
+	// Replicas is how many have to run, at most all.
+	Replicas int `json:"replicas,omitempty"`
+	// AllPlaced reports that each replica with a node has to run, too.
+	AllPlaced bool `json:"all_placed,omitempty"`
+	// MayWait reports that the plan lets it wait for a drained node.
+	MayWait bool `json:"may_wait,omitempty"`
+	// Since is when the run was planned. An older task that has completed was ended by the run, and has not finished.
+	Since time.Time `json:"since,omitzero"`
+	// Volumes are those that its tasks have to find, with their nodes.
+	Volumes []NodeVolume `json:"volumes,omitempty"`
+	// Fault says in sentences how it differs from its backup, in its definition, its image or its mounts. It lasts for as
+	// long as one of FaultRuns does, which are the IDs of its tasks, or the start of a container.
+	Fault     string   `json:"fault,omitempty"`
+	FaultRuns []string `json:"fault_runs,omitempty"` // absent until they are known
+	// MayBeUnhealthy reports that a container's health check did not pass before, either.
+	MayBeUnhealthy bool `json:"may_be_unhealthy,omitempty"`
+}
+
+// The actions of a Debt.
+const (
+	DebtStopped   = "stopped"
+	DebtRestarted = "restarted"
+	DebtStarted   = "started"
+	DebtRestored  = "restored"
+)
+
+// NodeVolume is a volume of one node.
+type NodeVolume struct {
+	Volume string `json:"volume"` // its name for the engine
+	Node   string `json:"node"`   // the node's name in the configuration
+}
+
+// ID returns the name by which flags call the service or container.
+func (d Debt) ID() string {
+	if d.Node != "" {
+		return ContainerID(d.Name, d.Node)
+	}
+	return "service." + d.Name
+}
+
+// Label returns the value of OwedLabel. Later releases only add fields, so it has no version.
+func (o Owed) Label() string {
+	if len(o.Debts)+len(o.GivenUp) == 0 {
+		return ""
+	}
+	text, _ := json.Marshal(o) // of texts, numbers and times: it never fails
+	return string(text)
+}
+
+// ParseOwed returns the record in a value of OwedLabel, or nil.
+func ParseOwed(value string) *Owed {
+	var o Owed
+	if json.Unmarshal([]byte(value), &o) != nil {
+		return nil
+	}
+	return &o
+}

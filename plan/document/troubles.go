@@ -1,0 +1,75 @@
+package document
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/health"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// Trouble is a service, or a container outside the swarm, that is not as it should be.
+type Trouble struct {
+	Name string `json:"name"`           // of the service or container
+	Node string `json:"node,omitempty"` // of a container
+	// State is waits, update_stuck, short, crashes, given_up, stopped, starting, differs or without_data.
+	State  string `json:"state"`
+	Code   string `json:"code"`             // an RQ code
+	Text   string `json:"text"`             // in sentences, the first without its subject
+	Remedy string `json:"remedy,omitempty"` // ends with the thing to type
+	// GiveUp is the command that gives it up on purpose, where it fails an apply.
+	GiveUp string `json:"give_up,omitempty"`
+	// Fails reports that an apply ends with status 1 for it. In a plan, it is absent if a step is to end the trouble.
+	Fails bool `json:"fails,omitempty"`
+}
+
+// IsTrouble reports whether a finding is worth a line. A task that is starting is so only if it is owed, or takes long.
+func IsTrouble(f health.Finding) bool {
+	isPassing := f.State == health.Starting && !f.IsLasting || f.IsInOtherHands
+	return f.Fails() || f.Blame() != health.Nobody && f.State != health.Idle && !isPassing
+}
+
+// TroubleOf returns a finding as plans and the end of a run show it.
+func TroubleOf(f health.Finding) Trouble {
+	t := Trouble{Name: f.Name, Node: f.Node, State: string(f.State), Code: diag.ServiceWontRun, Text: f.Text(), Remedy: f.Remedy, Fails: f.Fails()}
+	switch {
+	case f.State == health.WithoutData:
+		t.Code = diag.DataLeftBehind
+	case f.State == health.Waits || f.Fails() && f.Debt.MayWait && f.Unplaced > 0:
+		t.Code = diag.ServiceWaits
+	case f.Fails():
+		t.Code = diag.ServicesDown
+	}
+	if t.Fails {
+		t.GiveUp = f.GiveUp
+	}
+	return t
+}
+
+// OpenGoals returns the unmet goals for which an apply fails whatever the applications do. Whether a service has its
+// data is judged after the steps.
+func (p *Plan) OpenGoals() []cluster.Unmet {
+	return lists.Filter(p.Unmet, func(u cluster.Unmet) bool { return u.Code != diag.DataLeftBehind })
+}
+
+// WillFail reports whether an apply of the plan ends with status 1, even if all its steps succeed.
+func (p *Plan) WillFail() bool {
+	lacksData := slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Await != nil && len(s.Await.Lacks) > 0 })
+	return lacksData || len(p.OpenGoals())+len(Tasks(p.Hazards, TaskMissing)) > 0 || AnyFails(p.Troubles)
+}
+
+// AnyFails reports whether an apply fails for one of some troubles.
+func AnyFails(list []Trouble) bool {
+	return slices.ContainsFunc(list, func(t Trouble) bool { return t.Fails })
+}
+
+// TroubleWords names some troubles in a clause.
+func TroubleWords(list []Trouble) string {
+	names := words.Few(lists.Map(list, func(t Trouble) string { return t.Name }), 4)
+	if !slices.ContainsFunc(list, func(t Trouble) bool { return t.State != string(health.Waits) || t.Fails }) {
+		return names + words.Plural(len(list), " waits", " wait") + " for a drained node"
+	}
+	return names + words.Plural(len(list), " does not run as it should", " do not run as they should")
+}

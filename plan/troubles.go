@@ -1,0 +1,55 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/health"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// findTroubles lists what is wrong with the applications now, and for which of that the apply will fail.
+func (p *planner) findTroubles() {
+	p.findGivenUp()
+	isOwnCommand := !p.In.Prune && len(p.In.Schedules) == 0 && p.In.Move.Stage == ""
+	if !isOwnCommand {
+		return
+	}
+	for _, f := range health.Worst(lists.Filter(p.Findings(), document.IsTrouble)) {
+		t := document.TroubleOf(f)
+		if t.Fails && p.mayEnd(f) {
+			t.Fails, t.Remedy, t.GiveUp = false, "", ""
+		}
+		p.Plan.Troubles = append(p.Plan.Troubles, t)
+	}
+}
+
+// mayEnd reports whether the plan is to end a trouble: it starts the service or container anew, or gives its data up.
+func (p *planner) mayEnd(f health.Finding) bool {
+	if f.State == health.WithoutData {
+		isRestored := func(o Forecast) bool { return o.Name == f.Name && o.Outcome == document.Restored }
+		return slices.ContainsFunc(p.Plan.Applications, isRestored) || !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(p.Plan.GivenUp, id) })
+	}
+	isStarted := func(s Step) bool {
+		return s.GivesScaleBack() && slices.Contains(s.Data.Services, f.Name) || s.RestoresData() && slices.Contains(s.DataRestore.Services, f.Name) ||
+			s.Await != nil && (s.Await.All || slices.Contains(s.Await.Services, f.Name))
+	}
+	isChanged := func(o Forecast) bool { return o.Name == f.Name && !o.Outcome.IsTrouble() }
+	return p.Plan.Move.IsCutOver() && f.State == health.Stopped || slices.ContainsFunc(p.Plan.Steps, isStarted) || slices.ContainsFunc(p.Plan.Applications, isChanged)
+}
+
+// findGivenUp adds the data that the flags leave out of a recovery or a change of nodes to those without which services
+// are to run. Flags of a restore into a living swarm only leave data as they are.
+func (p *planner) findGivenUp() {
+	given := p.Plan.GivenUp
+	for _, f := range p.Plan.Applications {
+		if f.Outcome == document.WithoutData && p.Plan.Recovery != nil {
+			given = append(given, lists.Filter(f.Data, func(id string) bool { return !p.WantsPart(id) })...)
+		}
+	}
+	if p.In.Restore == "" || p.Plan.Recovery != nil {
+		given = append(given, p.In.Exclude...)
+	}
+	p.Plan.GivenUp = lists.Set(given)
+}
