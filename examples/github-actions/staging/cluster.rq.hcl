@@ -1,5 +1,6 @@
 cluster "staging" {
-  prune_nodes = true
+  prune_nodes   = true
+  strict_status = true
 }
 
 locals {
