@@ -37,7 +37,7 @@
 //	edits of nodes under applications             TestThreeManagers
 //	full archives, images, a newer engine         TestApplications
 //	incremental data, single files                TestDataIncremental
-//	databases, counted rows                       TestDatabases
+//	databases, counted rows, stuck updates        TestDatabases
 //	containers, panels, rollback, undo, drill     TestRoundTrip
 //	two nodes, slots, subpaths, other engines     TestRoundTripOfTwoNodes
 //	move                                          TestRoundTrip, TestMoveOfAServer
