@@ -28,9 +28,26 @@ func Build(in Input) (*Plan, error) {
 		}
 		var isNew bool
 		if restraints, isNew = p.shape.Restrain(); !isNew {
-			return p.Plan, nil
+			return unlessRefused(in, p)
 		}
 	}
+}
+
+// unlessRefused returns the plan, or one without steps if -exclude has a name that matches nothing.
+func unlessRefused(in Input, made *planner) (*Plan, error) {
+	unmatched := made.unmatchedExclusions(in.Exclude)
+	if len(unmatched) == 0 {
+		return made.Plan, nil
+	}
+	p := join(in, shape.Restraints{})
+	for _, u := range unmatched {
+		p.Unmet(u)
+	}
+	p.describe()
+	if err := p.check(); err != nil {
+		return nil, fmt.Errorf("plan: %w", err)
+	}
+	return p.Plan, nil
 }
 
 // build makes one plan: it joins the configuration with the observation, chooses the kind of plan, adds its steps,

@@ -63,7 +63,11 @@ func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 				d.Differs = append(d.Differs, n.Doubt.Worded())
 			}
 		}
-		d.Differs = append(d.Differs, c.Differences()...)
+		if move := c.MoveInTheWay(); move != nil { // it has changed nodes on purpose
+			d.Differs = append(d.Differs, move.Worded())
+		} else {
+			d.Differs = append(d.Differs, c.Differences()...)
+		}
 	}
 	for _, n := range c.Nodes {
 		if n.Host.Looked != state.Present && !n.Declared.Connection.None {

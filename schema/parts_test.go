@@ -138,18 +138,6 @@ func TestCIDRFunctions(t *testing.T) {
 	}
 }
 
-func TestNearest(t *testing.T) {
-	known := []string{"address", "role", "for_each", "connection", "engine"}
-	for in, want := range map[string]string{
-		"adress": "address", "Address": "address", "addresses": "address", "conection": "connection", "connections": "connection",
-		"foreach": "for_each", "x": "", "": "", "labels": "", "rloe": "role",
-	} {
-		if got := nearest(in, known); got != want {
-			t.Errorf("%q: %q, want %q", in, got, want)
-		}
-	}
-}
-
 func TestRecipients(t *testing.T) {
 	good := "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 	if err := recipientError(good); err != nil {

@@ -94,12 +94,12 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 }
 
 func noNodeBlock(name string, nodes []editedBlock) error {
-	detail := "Nothing was written."
+	detail, names := "Nothing was written.", lists.Map(nodes, func(b editedBlock) string { return b.name })
 	if len(nodes) > 0 {
-		detail = "It has blocks for " + words.List(lists.Map(nodes, func(b editedBlock) string { return b.name })) + ". " + detail
+		detail = "It has blocks for " + words.List(names) + ". " + detail
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("The configuration has no block for a single node %q", name), Detail: detail,
-		Remedy: "use a node's name from the configuration. For a node of a for_each, leave out -host, and correct its address in the files"}
+		Remedy: words.DidYouMean(name, names, "use a node's name from the configuration. For a node of a for_each, leave out -host, and correct its address in the files")}
 }
 
 // rewriteRepository gives the URL to its repository, and the identity also to those that name the same one.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // attrSpec is one attribute's row of the one table that the decoder, the
@@ -165,7 +166,7 @@ func (l *loader) missing(c *content, a attrSpec, at hcl.Range) {
 }
 
 func (l *loader) unknownName(c *content, what, name string, at hcl.Range) {
-	c.meant[nearest(name, c.spec.names())] = true
+	c.meant[words.Nearest(name, c.spec.names())] = true
 	l.err(at, "Unknown "+what, fmt.Sprintf("%s blocks have no %s %q.", c.spec.name, what, name), suggest(name, c.spec.names()))
 }
 

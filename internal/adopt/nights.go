@@ -60,7 +60,7 @@ func (m *maker) schedule(b *schema.Backup) {
 	}
 	if !slices.Contains(names, s.On) {
 		m.fail("", "The node of the schedule is not in the swarm", fmt.Sprintf("There is no node %q. Nothing was written.", s.On),
-			"use one of these in -schedule-on: "+words.List(names))
+			words.DidYouMean(s.On, names, "use one of these in -schedule-on: "+words.List(names)))
 		return
 	}
 	s.Authorize = true

@@ -19,7 +19,7 @@ import (
 func noRepository(open catalog.Catalog, name, flag string) error {
 	names := lists.Map(open.Config.Repositories, func(r schema.Repository) string { return r.Name })
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no repository %q", name),
-		Detail: "The configuration has: " + words.Choices(names) + ".", Remedy: "use one of them in " + flag}
+		Detail: "The configuration has: " + words.Choices(names) + ".", Remedy: words.DidYouMean(name, names, "use one of them in "+flag)}
 }
 
 // RepositoryCheck is what was found of a declared repository before it is used.

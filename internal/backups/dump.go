@@ -145,13 +145,12 @@ func databasesNamed(b state.Backup, name string) []heldDatabase {
 func (h heldDatabase) fullName() string { return h.source.ID() + ":" + h.db.Kind + ":" + h.db.Name }
 
 // databaseNames returns for each database the shortest name that means no other.
-func databaseNames(b state.Backup, list []heldDatabase) string {
-	var names []string
+func databaseNames(b state.Backup, list []heldDatabase) (names []string) {
 	for _, h := range list {
 		choices := []string{h.db.Name, h.source.ID(), h.fullName()}
 		names = append(names, choices[max(0, slices.IndexFunc(choices, func(name string) bool { return len(databasesNamed(b, name)) == 1 }))])
 	}
-	return words.List(names)
+	return names
 }
 
 // findDatabase returns the one database that a name means. latest is the newest backup that holds it.
@@ -182,9 +181,10 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 		return heldDatabase{}, dumpError("Backup "+b.ID+" holds no database that requeen has recognised",
 			"Databases are recognised in what applications {} finds, while they run.", "to see what it holds: requeen backup show "+b.ID)
 	case len(found) == 0:
-		return heldDatabase{}, dumpError(fmt.Sprintf("Backup %s holds no database %q", b.ID, name), "It holds "+databaseNames(b, all)+".", "name one of them")
+		names := databaseNames(b, all)
+		return heldDatabase{}, dumpError(fmt.Sprintf("Backup %s holds no database %q", b.ID, name), "It holds "+words.List(names)+".", words.DidYouMean(name, names, "name one of them"))
 	case len(found) > 1:
-		return heldDatabase{}, dumpError("More than one database of backup "+b.ID+" fits", "They are "+databaseNames(b, found)+".",
+		return heldDatabase{}, dumpError("More than one database of backup "+b.ID+" fits", "They are "+words.List(databaseNames(b, found))+".",
 			"name one of them: requeen backup dump "+b.ID+" DATABASE -out FILE")
 	}
 	found[0].repo = repo

@@ -51,6 +51,9 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	if err != nil {
 		return err
 	}
+	if err := checkSource(backups, opts.Source); err != nil {
+		return err
+	}
 	f := &fileSearch{opts: opts, dir: dir, versions: map[view.Version]*view.FoundFile{}}
 	lastSaid := s.Now()
 	for i := range backups {
@@ -100,6 +103,26 @@ func searched(ctx context.Context, o catalog.Catalog, accepts func(string) bool)
 		}
 	}
 	return lists.Map(slices.Sorted(maps.Keys(byID)), func(id string) searchedBackup { return byID[id] }), nil
+}
+
+// checkSource refuses a value of -in that no backup lists, unless one of them can't be read.
+func checkSource(backups []searchedBackup, name string) error {
+	var ids []string
+	for _, b := range backups {
+		if b.Problem != nil || len(catalog.SourcesNamed(&b.Backup, name)) > 0 {
+			return nil
+		}
+		ids = append(ids, lists.Map(b.Data, state.BackupData.ID)...)
+	}
+	if name == "" {
+		return nil
+	}
+	return noSource(name, lists.Set(ids))
+}
+
+func noSource(name string, ids []string) error {
+	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("No backup holds %q", name),
+		Remedy: words.DidYouMean(name, ids, "to see the sources: requeen backup show latest -all")}
 }
 
 // fileSearch is a search that is under way.
@@ -181,7 +204,7 @@ func (f *fileSearch) result(backups int) error {
 			d.Code, d.Detail, d.Remedy = ds[0].Code, strings.TrimSpace(d.Detail+" "+words.Sentence(ds[0].Summary)+" "+ds[0].Detail), cmp.Or(ds[0].Remedy, d.Remedy)
 		}
 	case f.searched == 0 && f.opts.Source != "":
-		d.Summary, d.Remedy = fmt.Sprintf("No backup holds %q", f.opts.Source), "to see the sources: requeen backup show latest -all"
+		return noSource(f.opts.Source, nil)
 	case len(f.versions) == 0:
 		d.Summary, d.Detail = fmt.Sprintf("No name fits %q", f.opts.Text), words.Count(backups, "backup was", "backups were")+" searched."
 		d.Remedy = "try a shorter part of the name"

@@ -235,6 +235,9 @@ func (s *Commands) placesOf(ctx context.Context, opts GetOptions) (catalog.Catal
 		s.SuggestAsOf("of -url", repository.TimeBeforeEmptied(ctx, opts.URL))
 		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no backup at " + opts.URL,
 			Detail: "requeen found no cluster there. Perhaps a disk or share is not mounted.", Remedy: "check the URL, and that the disk or share is mounted"}
+	case name != "" && !slices.Contains(clusters, name):
+		s.SuggestAsOf("of -url", repository.TimeBeforeEmptied(ctx, opts.URL))
+		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no cluster %q at %s", name, opts.URL), Remedy: words.OneOf(name, clusters)}
 	case name == "":
 		stored, err := StoredClusters(ctx, opts.URL, s.AsOf)
 		if err == nil {

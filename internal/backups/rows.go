@@ -34,6 +34,9 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 	if err != nil {
 		return err
 	}
+	if err := checkSource(backups, opts.Source); err != nil {
+		return err
+	}
 	search := rowSearch{opts: opts}
 	var unread []string
 	for _, b := range backups {
@@ -51,7 +54,8 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 		_, _ = fmt.Fprintf(s.Err, "These backups are damaged or can't be decrypted, and are left out: %s\n", words.Some(unread))
 	}
 	if len(search.tables) == 0 {
-		return cmp.Or[error](err, diag.Diagnostic{Severity: diag.Error, Summary: "No backup has counted such a table", Remedy: "to see the tables: requeen backup show latest -all"})
+		return cmp.Or[error](err, diag.Diagnostic{Severity: diag.Error, Summary: "No backup has counted such a table",
+			Remedy: words.DidYouMean(opts.Text, lists.Set(search.others), "to see the tables: requeen backup show latest -all")})
 	}
 	screen, shown := s.Screen(s.Out), search.sorted()
 	screen.All = opts.All
@@ -78,6 +82,7 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 type rowSearch struct {
 	opts   FindOptions
 	tables []*view.TableHistory
+	others []string // the names of the tables that are not asked for
 }
 
 func (r *rowSearch) add(b *state.Backup) {
@@ -108,7 +113,9 @@ func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Con
 		}
 	}
 	for _, t := range c.Tables {
-		if !isKnown[t.Mark] && namesTable(r.opts.Text, t.Name) {
+		if !namesTable(r.opts.Text, t.Name) {
+			r.others = append(r.others, t.Name)
+		} else if !isKnown[t.Mark] {
 			r.tables = append(r.tables, &view.TableHistory{Source: source, Database: *c,
 				Spans: []view.RowSpan{{Table: t, First: backup, Last: backup, Backups: 1}}})
 		}

@@ -202,7 +202,8 @@ func (s *Commands) revealed(id string, asked []string, secrets map[string][]byte
 	}
 	if len(missing) > 0 {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + id + " does not contain the secret " + words.Choices(missing),
-			Detail: "Secrets from a secret driver are in no backup.", Remedy: "to list its secrets: requeen backup show " + id}
+			Detail: "Secrets from a secret driver are in no backup.",
+			Remedy: words.DidYouMean(missing[0], slices.Sorted(maps.Keys(secrets)), "to list its secrets: requeen backup show "+id)}
 	}
 	fmt.Fprintf(s.Err, "Warning: the output shows the value of %s. Keep it out of logs, tickets and shell histories.\n", words.Choices(asked))
 	return nil

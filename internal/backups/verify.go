@@ -28,8 +28,8 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 	if on != "" && level == "" {
 		level = state.LevelBoot
 	}
-	if !slices.Contains([]string{"", state.LevelObjects, state.LevelRaft, state.LevelPlan, state.LevelBoot}, level) {
-		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no level %q", level), Remedy: "use objects, raft, plan or boot"}
+	if levels := []string{state.LevelObjects, state.LevelRaft, state.LevelPlan, state.LevelBoot}; level != "" && !slices.Contains(levels, level) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no level %q", level), Remedy: words.OneOf(level, levels)}
 	}
 	open, err := s.OpenRepositories(ctx, s.Repository, "")
 	if err != nil {

@@ -7,10 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/agext/levenshtein"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
@@ -31,10 +28,8 @@ func CheckLatest(typed, before string) error {
 	}
 	d := diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", typed), Detail: "Nothing was done.",
 		Remedy: `name it by its ID, as latest, or by a time: yesterday, 12h, 3d, 2026-03-10, "2026-03-10 14:00". To see all backups: requeen backup list`}
-	for _, word := range []string{"latest", "yesterday"} {
-		if levenshtein.Distance(strings.ToLower(typed), word, nil) <= 2 {
-			d.Remedy = fmt.Sprintf("Did you mean %s%s?", before, word)
-		}
+	if word := words.Nearest(typed, []string{"latest", "yesterday"}); word != "" {
+		d.Remedy = fmt.Sprintf("Did you mean %s%s?", before, word)
 	}
 	return d
 }

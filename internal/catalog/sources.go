@@ -100,5 +100,5 @@ func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
 	case len(ids) == 0:
 		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds the swarm and images.", "use another backup: requeen backup list")
 	}
-	return nil, refuse(fmt.Sprintf("Backup %s does not hold %q", b.ID, name), "It holds "+words.List(ids)+".", "name one of them")
+	return nil, refuse(fmt.Sprintf("Backup %s does not hold %q", b.ID, name), "It holds "+words.List(ids)+".", words.DidYouMean(name, ids, "name one of them"))
 }

@@ -28,7 +28,7 @@ func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bo
 	for _, name := range nodes {
 		if s.Config().Node(name) == nil {
 			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no node %q", name),
-				Detail: "requeen only checks hosts from the configuration.", Remedy: "use a node from the configuration, or none for all"}
+				Detail: "requeen only checks hosts from the configuration.", Remedy: words.DidYouMean(name, operation.NodeNames(s.Config()), "use a node from the configuration, or none for all")}
 		}
 	}
 	if err := s.NoUnfinished(); err != nil {

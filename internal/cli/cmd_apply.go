@@ -65,6 +65,9 @@ Otherwise 0. The last line names services that are down for their own reasons.`,
 				opts.Digest = digestOf(opts.Digest)
 			}
 			err := opts.Check(a.NoLock)
+			if err == nil {
+				err = a.CheckApprovals(cmd.Context(), opts.Approve)
+			}
 			switch {
 			case err != nil:
 			case strings.ContainsAny(opts.Digest, "./"):

@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // newCompletionCommand is `requeen completion`: the scripts by which shells ask
@@ -51,7 +52,7 @@ Permanently, as root:
 				return root.GenFishCompletion(a.Out, true)
 			}
 			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no script for the shell %q", args[0]),
-				Remedy: "name one of " + strings.Join(shells, ", ")}
+				Remedy: words.OneOf(args[0], shells)}
 		},
 	}
 }

@@ -36,7 +36,8 @@ func newExplainCommand(a *app) *cobra.Command {
 					names = append(names, g.Name)
 				}
 				return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no code %q", args[0]),
-					Detail: "A code looks like RQ121. The guides are " + words.List(names) + ".", Remedy: "copy the code from the message. For the recovery guide: requeen explain recovery"}
+					Detail: "A code looks like RQ121. The guides are " + words.List(names) + ".",
+					Remedy: words.DidYouMean(args[0], names, "copy the code from the message. For the recovery guide: requeen explain recovery")}
 			}
 			_, err := fmt.Fprintf(a.Out, "%s: %s (%s)\n\n%s\n\nWhat to do: %s\n", code.ID, code.Title, code.Class, code.Meaning, code.Remedy)
 			return err

@@ -121,7 +121,7 @@ func (a *app) chooseNodes(cfg *schema.Config, undeclared []*state.SwarmNode, nam
 				detail = "Its undeclared nodes: " + words.List(hostnames) + "."
 			}
 			return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("The swarm has no undeclared node %q", name), Detail: detail + " Nothing was changed.",
-				Remedy: "let the host join with docker swarm join, then: requeen node add"}
+				Remedy: words.DidYouMean(name, hostnames, "let the host join with docker swarm join, then: requeen node add")}
 		case cfg.Node(name).Connection.None:
 			return nil, diag.Diagnostic{Severity: diag.Error, Summary: name + " is declared already, but without a connection", Detail: "requeen changes none of your files.",
 				Remedy: `write connection { ssh = "USER@HOST" } in its block, then: requeen apply`}

@@ -37,6 +37,7 @@ What an applications block has found is called volume.DOCKER_NAME, directory./PA
 image.NAME:TAG, as requeen backup show lists it. Where several nodes have one of that
 name, NAME@NODE is that of one node, and NAME alone stands for all of them. Without
 swarm, a running swarm stays as it is, except for the services that use the data.
+A name that matches nothing is refused, and the nearest one is offered.
 
 Single objects: -only also restores objects into a running swarm, for instance after
 docker stack rm: secret.NAME, config.NAME, network.NAME, service.NAME and stack.NAME.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/view/schemas"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -56,7 +57,7 @@ func (a *app) documentSchema(name string) error {
 	text, ok := schemas.Get(name)
 	if !ok {
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no schema of %q", name),
-			Remedy: "use one of " + strings.Join(schemas.Names(), ", ")}
+			Remedy: words.OneOf(name, schemas.Names())}
 	}
 	_, err := fmt.Fprint(a.Out, text)
 	return err

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // The formats of show.
@@ -98,5 +98,5 @@ func oneOf(flag, value string, known ...string) error {
 		}
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no -%s=%s", flag, value),
-		Remedy: "use one of " + strings.Join(known, ", ")}
+		Remedy: words.OneOf(value, known)}
 }

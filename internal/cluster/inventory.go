@@ -36,7 +36,7 @@ func (c *Cluster) inventoryNodes() (list []applications.Node) {
 		return list
 	}
 	for i := range c.Observed.Swarm.Nodes {
-		if m := &c.Observed.Swarm.Nodes[i]; c.DeclaredAs(m.ID) == nil && !m.Down() {
+		if m := &c.Observed.Swarm.Nodes[i]; c.DeclaredAs(m.ID) == nil && !m.Down() && !c.IsArriving(m) {
 			list = append(list, applications.Node{Name: c.Called(m, nil), ID: m.ID, Hostname: m.Hostname, Address: placeOf(m)})
 		}
 	}

@@ -50,6 +50,12 @@ func (c *Cluster) MoveInTheWay() *Unmet {
 	return nil
 }
 
+// IsArriving reports whether an entry of the swarm is that of an incoming node, which an unfinished cut-over has joined.
+func (c *Cluster) IsArriving(m *state.SwarmNode) bool {
+	isIt := func(n schema.Node) bool { return Canonical(n.Address) == Canonical(placeOf(m)) }
+	return c.Observed.Swarm != nil && c.Observed.Swarm.Move.IsOpen() && slices.ContainsFunc(c.Declared.Incoming, isIt)
+}
+
 // Redirect lets the data and containers of some nodes belong on others, by their names.
 func (c *Cluster) Redirect(successors map[string]string) { c.redirect = successors }
 

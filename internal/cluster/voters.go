@@ -105,7 +105,7 @@ func (n *Node) isMember(m state.Member) bool {
 // MayBeDeclared tells whether an entry could be a declared node's, though it was
 // matched to none: then it is not called undeclared.
 func (c *Cluster) MayBeDeclared(m *state.SwarmNode) bool {
-	return c.Index.places[Canonical(placeOf(m))] || c.Index.rivals[m.ID]
+	return c.Index.places[Canonical(placeOf(m))] || c.Index.rivals[m.ID] || c.IsArriving(m)
 }
 
 // VoterOf is a declared node as a voter, nil where it is none.

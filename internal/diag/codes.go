@@ -173,6 +173,7 @@ const (
 	NotCreated            = "RQ232"
 	ServiceWaits          = "RQ231"
 	PartUnfit             = "RQ237"
+	NameUnmatched         = "RQ238"
 	RecoveryTargeted      = "RQ240"
 	DataRootUnknown       = "RQ241"
 	PruneWaits            = "RQ250"
@@ -430,6 +431,7 @@ var codes = []Code{
 	{SharedPart, Refusal, "Another application uses the same data or image", "A rollback changes only the applications that you name. Another one uses a volume, a directory, a database or an image tag that it would replace.", "Leave that part as it is with -exclude. Or add it to -only, to take it back for all who use it."},
 	{RollbackUnfinished, Refusal, "An application waits for an interrupted run", "A rollback or a restore was interrupted. The application stays stopped, so that no release runs on the data of another one.", "Run requeen apply on the machine where it began, or the command that the message gives."},
 	{PartUnfit, Refusal, "An object can't be restored", "The backup does not contain it or was not opened, or the swarm has a different object with the same name or port. requeen changes nothing of what you asked for.", "Do what the message says, or leave the object out with -exclude."},
+	{NameUnmatched, Refusal, "A name matches nothing", "A name in -exclude or -approve is probably mistyped, so requeen changes nothing. Volumes and services have their names in Docker, which begin with that of their stack.", "Correct the name, or leave it out. To see what a backup holds: requeen backup show latest -all"},
 	{DataStayBehind, Refusal, "A change of nodes would leave data behind", "A local volume or directory stays on its node. The service would start without it on another node, or could never return to it. So the plan changes no node, and apply exits 1.", "Write the node blocks that the message prints: they move the data, or restore them on a lost node's successor. To start empty instead, plan with the -exclude that it prints, and approve RQ188."},
 	{ServiceWaits, Refusal, "A service waits for its data", "requeen keeps the service for the node that has its data, so that it does not start empty. That node is lost, or takes no tasks.", "Let that node take tasks again. If it is gone for good, name it in replaces of the node that takes its place."},
 	{NotCreated, Refusal, "No swarm is created", "-create is for a cluster that never had a swarm. Every host must be empty, and every repository readable and without backups of the cluster. cluster.id must not be set, and auto-lock needs recovery { unlock_key_to }.", "Fix what the message names. To recover a swarm or to continue with one, leave out -create."},

@@ -131,13 +131,15 @@ func Target(cfg *schema.Config, on string) (ssh.Target, error) {
 		}
 		return t, nil
 	}
+	var names []string
 	for _, t := range observe.Targets(cfg) {
 		if t.Name == on {
 			return t, nil
 		}
+		names = append(names, t.Name)
 	}
 	return ssh.Target{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no reachable node %q", on),
-		Detail: "requeen contacted nothing.", Remedy: "use a node from the configuration in -on"}
+		Detail: "requeen contacted nothing.", Remedy: words.DidYouMean(on, names, "use a node from the configuration in -on")}
 }
 
 // Boot boots a backup on one host. Another is contacted only for a database whose image that one lacks.

@@ -75,7 +75,8 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 	for _, part := range o.Only {
 		if !state.Includes([]string{part}, held...) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " does not hold " + part,
-				Detail: "It has " + cmp.Or(words.Few(held, 50), "no application") + ".", Remedy: "name one of those, or another backup: requeen backup list"}
+				Detail: "It has " + cmp.Or(words.Few(held, 50), "no application") + ".",
+				Remedy: words.DidYouMean(part, state.ApplicationParts(held), "name one of those, or another backup: requeen backup list")}
 		}
 	}
 	names := lists.Filter(held, func(name string) bool { return state.Includes(o.Only, name) })

@@ -50,6 +50,11 @@ func (r restored) holds(p place) bool {
 	return p.liesIn(r.step.DataRestore.Kind, cmp.Or(r.step.DataRestore.Volume, r.step.DataRestore.Path))
 }
 
+// isVolumeInUse reports whether it is the volume that a backup names without a node: the only one, or the one in use.
+func (r restored) isVolumeInUse() bool {
+	return r.step.DataRestore.Kind == state.DataVolume && !strings.Contains(r.step.DataRestore.Name, "@")
+}
+
 // dataOf returns where the data of a task are: on the node that runs it, else on that to which it is tied, else on
 // that which ran it last, else on that from which the newest backup has them.
 func (s *service) dataOf(t *task) *taskData {

@@ -13,8 +13,9 @@ import (
 // Lose lets nodes die at once, and returns the results of the services and containers that suffer from it. A swarm
 // without a quorum starts no task.
 func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
+	isLostNow := func(n *Node) bool { return slices.Contains(ids, n.ID) }
 	for _, n := range w.nodes {
-		if slices.Contains(ids, n.ID) {
+		if isLostNow(n) {
 			n.Status = "down"
 		} else if !hasQuorum && n.TakesTasks() {
 			n.Availability = schema.AvailabilityPause
@@ -39,6 +40,13 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 		}
 		r.Remedy = ""
 		list = append(list, r)
+	}
+	for _, s := range lists.Filter(w.services, func(s *service) bool { return !s.isRestarted && len(s.nodes()) == 0 }) {
+		r := s.result()
+		if isDown := r.Outcome == document.Waits || r.Outcome == document.NoNode; isDown && slices.ContainsFunc(r.Homes, isLostNow) {
+			r.Outcome, r.Text = document.Waits, "stays down."
+			list = append(list, r)
+		}
 	}
 	for _, f := range w.containers {
 		f.Outcome, f.After, f.Text = document.NoNode, nil, "stops."

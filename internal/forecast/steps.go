@@ -208,8 +208,12 @@ func (w *World) followRestore(s document.Step) {
 // followData starts the tasks of a service on the one node that has got its data, as the end of a restore does.
 // It reports nothing about the data that the service had before: the restore's own approval is about those.
 func (s *service) followData() {
+	files := lists.Filter(s.restores(), func(r restored) bool { return r.step.DataRestore.Dump == nil })
+	if slices.ContainsFunc(files, restored.isVolumeInUse) { // it wins over the copies that were left behind
+		files = lists.Filter(files, func(r restored) bool { return r.isVolumeInUse() || r.step.DataRestore.Kind != state.DataVolume })
+	}
 	homes := lists.Filter(s.world.nodes, func(n *Node) bool {
-		return !n.isGone && !n.Down() && slices.ContainsFunc(s.restores(), func(r restored) bool { return r.node == n.Name && r.step.DataRestore.Dump == nil })
+		return !n.isGone && !n.Down() && slices.ContainsFunc(files, func(r restored) bool { return r.node == n.Name })
 	})
 	if len(homes) != 1 || len(s.nodesBefore()) > 1 || len(s.unfulfilled(homes[0])) > 0 {
 		return

@@ -52,7 +52,7 @@ func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 
 // runs reports whether a service or container runs: the last loss, that of all hosts, stops it.
 func runs(losses []scenario, name string) bool {
-	return slices.ContainsFunc(losses[len(losses)-1].Applications, func(f document.Forecast) bool { return f.Name == name })
+	return slices.ContainsFunc(losses[len(losses)-1].Applications, func(f document.Forecast) bool { return f.Name == name && f.Outcome != document.Waits })
 }
 
 // after returns the survey of the swarm that a plan leaves. It has today's backups.

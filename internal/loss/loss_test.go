@@ -119,6 +119,11 @@ func TestRows(t *testing.T) {
 			w.State.Repositories[0].URL = "s3://b/p?endpoint=http://" + w.State.Host("m2").Address + ":9000"
 		}, "",
 			[]string{"m2 works wiki stops no backup of volume.wiki refused", "shop stops up to 1 h a new host"}},
+		"a service waits for a drained node": {func(w team) {
+			plantest.Member(w.State, "m2").Availability = "drain"
+			wiki := w.State.Swarm.Application("wiki")
+			wiki.Constraints, wiki.Tasks = state.WithHome(nil, state.Home(plantest.IDOf("m2"))), []state.PlannedTask{{Slot: 1, FormerNodeID: plantest.IDOf("m2")}}
+		}, "", []string{"m2 works wiki stays down up to 1 h a new host; fails with RQ231"}},
 		"a manager is dead already": {func(w team) { plantest.Lose(w.State, "m3") }, "", []string{"m1 no quorum run on - a new host, force_new_cluster", "new hosts, restore"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -134,6 +139,9 @@ func TestRows(t *testing.T) {
 				if !strings.Contains(got, want) {
 					t.Errorf("no %q in:\n%s", want, got)
 				}
+			}
+			if strings.Contains(got, "new-") {
+				t.Errorf("an invented hostname is in:\n%s", got)
 			}
 			if string(plantest.Must(json.Marshal(w.State))) != before {
 				t.Error("the observation has changed")

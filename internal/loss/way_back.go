@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/applications"
@@ -36,7 +37,26 @@ func (s *survey) withWayBack(l scenario) document.Loss {
 			l.follow(in, func(p *plan.Plan) bool { return len(p.Steps) > 0 })
 		}
 	}
+	l.Obstacle = withoutInventedHosts(l.Obstacle, l.Nodes)
 	return l.Loss
+}
+
+// newHostPrefix begins the hostnames that are invented for the successors of lost nodes.
+const newHostPrefix = "new-"
+
+// withoutInventedHosts returns an obstacle that names each successor by its block, and has no command for its hostname.
+func withoutInventedHosts(u *plan.Unmet, nodes []string) *plan.Unmet {
+	if u == nil {
+		return nil
+	}
+	worded := *u
+	for _, name := range nodes {
+		worded.Reason = strings.ReplaceAll(worded.Reason, newHostPrefix+name, "the new host of "+name)
+		if strings.Contains(u.Remedy, newHostPrefix+name) {
+			worded.Remedy = diag.Remedy(u.Code)
+		}
+	}
+	return &worded
 }
 
 // follow makes one plan of the way back, and notes what it refuses, lacks and restores.
@@ -104,7 +124,7 @@ func (s *survey) afterLoss(l scenario) plan.Input {
 
 // emptyHost returns a new host for a block, with the programs, settings, shares and disk size of another.
 func emptyHost(block schema.Node, like state.Host) state.Host {
-	h := state.Host{Name: block.Name, Address: block.Address, Looked: state.Present, MachineID: "new-" + block.Name, Hostname: "new-" + block.Name,
+	h := state.Host{Name: block.Name, Address: block.Address, Looked: state.Present, MachineID: newHostPrefix + block.Name, Hostname: newHostPrefix + block.Name,
 		System: like.System, Restic: like.Restic, IDRanges: like.IDRanges, Service: like.Service, Storage: &state.Storage{}, ContainersLooked: state.Present,
 		Engine: state.Engine{Answered: state.Present, Version: like.Engine.Version, DataRoot: like.Engine.DataRoot, LocalNodeState: "inactive",
 			AddressPools: like.Engine.AddressPools, ContainerdImages: like.Engine.ContainerdImages}}

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -46,7 +47,8 @@ func noNotifyBlock(cfg *schema.Config, name string) error {
 	d := diag.Diagnostic{Severity: diag.Error, Summary: "No backup has a notify block", Detail: "requeen contacted nothing.",
 		Remedy: `add this to a backup block: notify { urls = [env("ALERT_URL")] }`}
 	if name != "" && cfg.Backup(name) == nil {
-		d.Summary, d.Remedy = fmt.Sprintf("There is no backup block %q", name), "to test all: requeen notify test"
+		names := lists.Map(cfg.Backups, func(b schema.Backup) string { return b.Name })
+		d.Summary, d.Remedy = fmt.Sprintf("There is no backup block %q", name), words.DidYouMean(name, names, "to test all: requeen notify test")
 	} else if name != "" {
 		d.Summary = "Backup " + name + " has no notify block"
 	}

@@ -70,7 +70,8 @@ func (s *Session) ResolveAsOf(repositories []schema.Repository) error {
 	}
 	switch name := strings.TrimSuffix(prefix, "="); {
 	case name != "" && !slices.ContainsFunc(repositories, func(r schema.Repository) bool { return r.Name == name }):
-		return asOfError(fmt.Sprintf("-as-of names the unknown repository %q", name), "use the name of a repository block, or leave out "+prefix)
+		return asOfError(fmt.Sprintf("-as-of names the unknown repository %q", name),
+			words.DidYouMean(name, lists.Map(repositories, func(r schema.Repository) string { return r.Name }), "use the name of a repository block, or leave out "+prefix))
 	case len(read) == 0:
 		return asOfError("No repository can be read as of "+s.AsOf, "give a time for an s3:// repository, or a snapshot's path for a file:// or sftp:// one. For other storages, bring the old versions back with the provider's tools")
 	case len(read) > 1 && path.IsAbs(past):

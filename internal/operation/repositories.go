@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -41,7 +42,7 @@ func (s *Session) OpenRepositories(ctx context.Context, only, into string) (cata
 	}
 	if len(o.Repositories) == 0 {
 		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no repository %q", only),
-			Detail: "The configuration has: " + strings.Join(names, ", "), Remedy: "use one of them in -repository"}
+			Detail: "The configuration has: " + strings.Join(names, ", "), Remedy: words.DidYouMean(only, names, "use one of them in -repository")}
 	}
 	return o, nil
 }

@@ -104,7 +104,7 @@ func (w *Request) fits(cfg *schema.Config) error {
 	if managers := Managers(cfg); w.Onto != "" && !slices.Contains(managers, w.Onto) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no manager %q", w.Onto),
 			Detail: "-onto needs a manager from the configuration. requeen contacted nothing.",
-			Remedy: "use one of " + words.Choices(managers)}
+			Remedy: words.OneOf(w.Onto, managers)}
 	}
 	known := Targets(cfg)
 	for i, t := range w.Targets {
@@ -117,7 +117,7 @@ func (w *Request) fits(cfg *schema.Config) error {
 		}
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no target %q", t),
 			Detail: "-target needs a node from the configuration, or a backup as backup.NAME. requeen contacted nothing.",
-			Remedy: "use one of " + words.Choices(known)}
+			Remedy: words.OneOf(t, known)}
 	}
 	return nil
 }
@@ -137,11 +137,12 @@ func nodeAddress(target string) string {
 
 // Targets are what -target can name.
 func Targets(cfg *schema.Config) []string {
-	list := lists.Map(cfg.Backups, func(b schema.Backup) string { return plan.TargetBackup + b.Name })
-	for _, n := range cfg.Nodes {
-		list = append(list, n.Name)
-	}
-	return list
+	return append(lists.Map(cfg.Backups, func(b schema.Backup) string { return plan.TargetBackup + b.Name }), NodeNames(cfg)...)
+}
+
+// NodeNames returns the names of the declared nodes.
+func NodeNames(cfg *schema.Config) []string {
+	return lists.Map(cfg.Nodes, func(n schema.Node) string { return n.Name })
 }
 
 // Managers returns the names of the declared managers.

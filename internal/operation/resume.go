@@ -60,6 +60,11 @@ func (s *Session) resume(ctx context.Context, opts ApplyOptions) error {
 	if err != nil {
 		return err
 	}
+	if len(runs) > 0 {
+		if err := s.checkExclusions(ctx, opts.Request); err != nil {
+			return err
+		}
+	}
 	for _, c := range runs {
 		if err := s.MayBegin(); err != nil {
 			return err

@@ -3,6 +3,8 @@ package state
 import (
 	"slices"
 	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // applicationPrefix stands before the name of an application in -only, in include, and in Backup.Only.
@@ -29,4 +31,9 @@ func (b *Backup) HoldsParts(parts []string) bool {
 		return !b.Holds(part) && !slices.ContainsFunc(b.Containers, func(c BackupContainer) bool { return NamedBy([]string{part}, c.ID()) })
 	}
 	return len(parts) > 0 && !slices.ContainsFunc(parts, lacks)
+}
+
+// ApplicationParts returns the names of applications as -only takes them.
+func ApplicationParts(names []string) []string {
+	return lists.Map(names, func(name string) string { return applicationPrefix + name })
 }

@@ -72,7 +72,8 @@ func sufferers(group []document.Loss) string {
 		all = append(all, l.Applications...)
 	}
 	var parts []string
-	verbs := map[document.Outcome][2]string{document.WithoutData: {"starts empty", "start empty"}, document.NoNode: {"stops", "stop"}, document.Stops: {"loses tasks", "lose tasks"}}
+	verbs := map[document.Outcome][2]string{document.WithoutData: {"starts empty", "start empty"}, document.NoNode: {"stops", "stop"}, document.Stops: {"loses tasks", "lose tasks"},
+		document.Waits: {"stays down", "stay down"}}
 	for _, outcome := range document.Outcomes {
 		alike := lists.Filter(all, func(f plan.Forecast) bool { return f.Outcome == outcome })
 		names := lists.Set(lists.Map(alike, func(f plan.Forecast) string { return f.Application }))

@@ -1,10 +1,13 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/requeen/requeen/internal/words"
 )
 
 // Text from outside (names, labels, engines' errors, reasons that quote them) goes
@@ -16,10 +19,8 @@ import (
 // prose is a text as a part of a paragraph or table cell, at most limit bytes of it,
 // so that it never is cut within a character or a word's markup.
 func prose(text string, limit int) string {
-	const longest = 200
 	var b strings.Builder
-	for _, word := range strings.Fields(plain(text)) {
-		set := proseWord(clip(word, longest))
+	for _, set := range proseParts(strings.Join(strings.Fields(plain(text)), " ")) {
 		if b.Len() > 0 {
 			set = " " + set
 		}
@@ -29,6 +30,24 @@ func prose(text string, limit int) string {
 		b.WriteString(set)
 	}
 	return b.String()
+}
+
+// proseParts sets each command of a text as one code span, and the rest word by word. The text has single blanks.
+func proseParts(text string) (parts []string) {
+	const longest = 200
+	for text != "" {
+		start, end := words.FindCommand(text)
+		before, command, after := text[:start], text[start:end], text[end:]
+		opening := before[len(strings.TrimRight(before, "(")):]
+		for _, word := range strings.Fields(strings.TrimSuffix(before, opening)) {
+			parts = append(parts, proseWord(clip(word, longest)))
+		}
+		if text = strings.TrimLeft(after, ".,;:)"); command+opening != "" {
+			parts = append(parts, opening+span(command)+strings.TrimSuffix(after, text))
+		}
+		text = strings.TrimSpace(text)
+	}
+	return parts
 }
 
 // proseWord sets one word, with the sentence's punctuation outside of what is code. Quotes, leading dots and
@@ -48,15 +67,18 @@ func proseWord(word string) string {
 	return entities(word[:len(word)-len(rest)]) + code(inner) + entities(rest[len(inner):])
 }
 
-// code is a text as inline code, cut to what a name may have. A code span holds its
-// text as it is; one with a backtick, which would end it, or a bar, which would end a
-// table's cell, is written in character references instead.
+// code is a text as inline code, cut to what a name may have.
 func code(text string) string {
 	const longest = 120
-	text = strings.TrimSpace(clip(plain(text), longest))
+	return cmp.Or(span(strings.TrimSpace(clip(plain(text), longest))), "-")
+}
+
+// span is a plain text as inline code. A code span holds its text as it is; one with a backtick, which would
+// end it, or a bar, which would end a table's cell, is written in character references instead.
+func span(text string) string {
 	switch {
 	case text == "":
-		return "-"
+		return ""
 	case !strings.ContainsAny(text, "`|"):
 		return "`" + text + "`"
 	}

@@ -14,6 +14,7 @@ const (
 var (
 	// offeredCommand matches a command that begins a text or follows a colon, "then", "run" or "type", up to the end of its clause.
 	offeredCommand = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) |^or )(` + program + arguments + `(?:; ` + program + arguments + `)*)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
+	inParentheses  = regexp.MustCompile(`\(([^()]+)\)`)
 	// sentenceWord shows that a clause only speaks of a command, as in "requeen plan shows how".
 	sentenceWord = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)
 )
@@ -21,11 +22,31 @@ var (
 // CutCommand splits a message around the first command that it offers, without the punctuation after that.
 // It is for layout only. command is "" if there is none.
 func CutCommand(text string) (before, command, after string) {
-	for _, at := range offeredCommand.FindAllStringSubmatchIndex(text, -1) {
-		isForbidden := strings.HasSuffix(text[:at[0]], "n't ")
-		if command = text[at[2]:at[3]]; !isForbidden && !sentenceWord.MatchString(command) {
-			return strings.TrimSpace(text[:at[2]]), command, strings.TrimLeft(text[at[3]:], ".,;: \n")
+	start, end := findOffered(text)
+	if start == end {
+		return text, "", ""
+	}
+	return strings.TrimSpace(text[:start]), text[start:end], strings.TrimLeft(text[end:], ".,;: \n")
+}
+
+// FindCommand returns the bounds of the first command that a message offers or has in parentheses. Without one, both
+// are the message's length.
+func FindCommand(text string) (start, end int) {
+	start, end = findOffered(text)
+	for _, at := range inParentheses.FindAllStringSubmatchIndex(text[:start], -1) {
+		if from, to := findOffered(text[at[2]:at[3]]); to-from == at[3]-at[2] {
+			return at[2], at[3]
 		}
 	}
-	return text, "", ""
+	return start, end
+}
+
+func findOffered(text string) (start, end int) {
+	for _, at := range offeredCommand.FindAllStringSubmatchIndex(text, -1) {
+		isForbidden := strings.HasSuffix(text[:at[0]], "n't ")
+		if !isForbidden && !sentenceWord.MatchString(text[at[2]:at[3]]) {
+			return at[2], at[3]
+		}
+	}
+	return len(text), len(text)
 }

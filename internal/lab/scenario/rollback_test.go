@@ -65,6 +65,7 @@ func TestRollback(t *testing.T) {
 	s.runs("new", "0", broken)
 	neighbour := s.on("m1", "docker ps -q --filter name=blog")
 	s.refuses([]string{"does not hold application.dada", "It has blog, data and notes"}, "plan", restore, "-only=application.dada")
+	s.refuses([]string{"RQ238", "Did you mean volume.data_files?"}, "apply", restore, "-only=application.data", "-exclude=volume.files", "-auto-approve", rollbackApproval)
 	s.prints(s.does("plan", restore, "-only=stack.data"), "the image localhost/web:1, which is not the one in the backup", "volume.data_postgres",
 		"data_agent and data_worker, added since", "-only=application.data")
 	s.on("m1", rollbackFunctions+"create other --replicas 0 localhost/web:1")
@@ -79,6 +80,7 @@ func TestRollback(t *testing.T) {
 
 	// The backups that undo a rollback are not the latest.
 	s.killedAt("update-service", "apply", "-restore=latest", "-only=application.data,application.notes", "-auto-approve", rollbackApproval)
+	s.refuses([]string{"RQ238", "does not continue", "Did you mean volume.data_files?"}, "apply", "-exclude=volume.files", "-auto-approve")
 	s.prints(s.run("plan"), "RQ282", "-only=application.data -only=application.notes")
 	s.undoOf(s.does("apply", "-auto-approve"))
 	s.runs("old", "200000", good)

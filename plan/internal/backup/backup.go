@@ -249,9 +249,9 @@ func partOf(s document.Step, n *cluster.Need) bool {
 	return n.Met && s.Backup == n.Block.Name && s.Run == n.Adopted && s.Kind != document.CleanUp && !s.OnRepository()
 }
 
-// LeftSteps names what is done about cut runs beside a backup.
+// LeftSteps names what is done about interrupted runs beside a backup, and about the traces of finished ones.
 func (p *Planner) LeftSteps(needs []*cluster.Need) string {
-	var words []string
+	var left, parts []string
 	for _, s := range p.Plan.Steps {
 		part := s.Purpose() != document.ForBackup
 		for _, n := range needs {
@@ -259,16 +259,18 @@ func (p *Planner) LeftSteps(needs []*cluster.Need) string {
 		}
 		switch {
 		case part:
+		case s.Kind == document.Resume && s.Data != nil && len(p.Cluster.AtRest()) == 0:
+			parts = append(parts, "tidy up "+words.Few(s.Data.Services, 5))
 		case s.Data != nil:
-			words = append(words, s.Data.Words(s.Kind))
+			left = append(left, s.Data.Words(s.Kind))
 		default:
-			words = append(words, s.Kind.Word()+" "+s.Node)
+			left = append(left, s.Kind.Word()+" "+s.Node)
 		}
 	}
-	if len(words) == 0 {
-		return ""
+	if len(left) > 0 {
+		parts = append(parts, "after an interrupted run: "+strings.Join(left, ", "))
 	}
-	return "after an interrupted run: " + strings.Join(words, ", ")
+	return strings.Join(parts, "; ")
 }
 
 func SourceGoal(n *cluster.Need, s cluster.Coverage) cluster.Goal {
@@ -383,7 +385,7 @@ func (p *Planner) makeQuick(n *cluster.Need) {
 	if unmatched := p.Cluster.UnmatchedPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {
 		names := lists.Filter(p.Cluster.ApplicationNames(), func(name string) bool { return state.Includes(n.Block.Included(), name) })
 		p.UnmetNeed(n, cluster.Unmet{Code: diag.BackupPartial, About: n.Goal(), Reason: fmt.Sprintf("Backup %q takes no %s.", n.Block.Name, words.List(unmatched)),
-			Remedy: "Name one of its applications: " + words.Few(names, 20) + "."})
+			Remedy: words.DidYouMean(unmatched[0], state.ApplicationParts(names), "Name one of its applications: "+words.Few(names, 20)+".")})
 	}
 }
 

@@ -116,7 +116,8 @@ func (p *Planner) escrows(s document.Step) bool {
 // is not known.
 func (p *Data) ProtectionHazards() {
 	wasAsked := slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
-	if !wasAsked || p.In.Restore != "" || p.In.Prune {
+	hasEndedEarly := len(p.Needs) < len(p.Cluster.Declared.Backups) // so it is not known what the blocks take
+	if !wasAsked || hasEndedEarly || p.In.Restore != "" || p.In.Prune {
 		return
 	}
 	var names []string

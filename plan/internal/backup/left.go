@@ -298,8 +298,8 @@ func (p *Planner) ResumeServices() {
 			words.List(names), words.Plural(len(names), "it", "them"))))
 	}
 	if len(traces) > 0 {
-		reasons = append(reasons, words.Sentence(fmt.Sprintf("Updates %s without touching %s tasks. Until then, docker service rollback would scale %s to 0, as the last backup did for a while",
-			words.List(traces), words.Plural(len(traces), "its", "their"), words.Plural(len(traces), "it", "them"))))
+		reasons = append(reasons, words.Sentence(fmt.Sprintf("Updates %s without touching %s tasks. Until then, docker service rollback would bring back a temporary change by requeen",
+			words.List(traces), words.Plural(len(traces), "its", "their"))))
 	}
 	p.Add(via, document.Step{Kind: document.Resume, Repository: repository, Data: &document.DataWork{Services: append(names, traces...)}, Risk: document.Safe, TimeoutSeconds: draft.Seconds(ResumeTimeout),
 		Reason: strings.Join(reasons, " ")})

@@ -37,7 +37,8 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 		return p.WantsPart(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
 	})
 	if len(wanted) == 0 {
-		return f.refuse(diag.DataUnfit, f.findCommand(paths[0]), "Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.In.Only), words.Few(selection.PartsOf(c.Backup), selection.MostParts))
+		return f.refuse(diag.DataUnfit, words.DidYouMean(p.In.Only[0], selection.PartsOf(c.Backup), f.findCommand(paths[0])),
+			"Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.In.Only), words.Few(selection.PartsOf(c.Backup), selection.MostParts))
 	}
 	if exact := lists.Filter(wanted, func(d state.BackupData) bool { return slices.Contains(p.In.Only, d.ID()) }); len(exact) > 0 {
 		wanted = exact // a plain name also matches the copies on other nodes

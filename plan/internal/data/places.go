@@ -104,7 +104,7 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 	if len(absent) > 0 {
 		return nil, &cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
 			Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, words.List(absent), words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
-			Remedy: "Name one of those, or another backup. To see what a backup holds: requeen backup show"}
+			Remedy: words.DidYouMean(absent[0], selection.PartsOf(c.Backup), "Name one of those, or another backup. To see what a backup holds: requeen backup show")}
 	}
 	return list, nil
 }

@@ -248,7 +248,7 @@ func (p *Search) PartsWithMissing(goal cluster.Goal, newest *state.Parts) (*stat
 				Text: fmt.Sprintf("Deleted earlier, after backup %s (%s old), and not restored: %s.", parts.Backup, age, words.Few(gone, selection.MostNamed))}
 			flags := selection.PartFlags([]string{strings.Join(gone, ",")}, nil)
 			if (len(gone) > selection.MostNamed || len(p.In.Exclude) > 0) && slices.Contains(p.In.Only, selection.PartMissing) {
-				flags = selection.PartFlags([]string{selection.PartMissing}, p.In.Exclude)
+				flags = selection.PartFlags([]string{selection.PartMissing}, selection.ExcludesFor(p.In.Exclude, parts.Held, parts.HeldAttachments))
 			}
 			p.EarlierLosses = append(p.EarlierLosses, h.AsTask(document.TaskOptional, "requeen apply -restore="+parts.Backup+" "+strings.Join(lists.Map(flags, words.Argument), " ")))
 		}
@@ -337,47 +337,19 @@ func (p *Search) Opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, 
 	return parts, nil
 }
 
-// holdsNot names what no object of a backup is called, with the names that are near.
+// holdsNot names what no object of a backup is called, with the nearest name.
 func (p *Search) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []string) *cluster.Unmet {
 	if len(nothing) == 0 {
 		return nil
 	}
-	remedy := "To see what a backup holds: requeen backup show"
-	if near := near(nothing[0], parts.Held); len(near) > 0 {
-		remedy = "It has " + words.Few(near, 8) + ". " + remedy
+	held := selection.PartsOf(p.CandidateOf(parts).Backup)
+	for _, s := range parts.Held {
+		if slices.Contains(selection.ObjectKinds, s.Kind) {
+			held = append(held, selection.ObjectParts(s)...)
+		}
 	}
+	remedy := words.DidYouMean(selection.StoredName(nothing[0]), lists.Set(held), "To see what a backup holds: requeen backup show")
 	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("Backup %s does not hold %s. Nothing is changed.", parts.Backup, words.List(nothing)), Remedy: remedy}
-}
-
-// near are the parts that may have been meant: of the same kind, those that share most with the
-// name come first.
-func near(part string, held []state.Spec) []string {
-	kind, name, _ := strings.Cut(part, ".")
-	var list []string
-	for _, s := range held {
-		id := s.Part()
-		if kind == "stack" {
-			id = "stack." + s.Stack()
-		}
-		if strings.HasPrefix(id, kind+".") && id != "stack." && !slices.Contains(list, id) {
-			list = append(list, id)
-		}
-	}
-	slices.SortStableFunc(list, func(a, b string) int {
-		return shared(name, strings.TrimPrefix(b, kind+".")) - shared(name, strings.TrimPrefix(a, kind+"."))
-	})
-	return list
-}
-
-// shared counts the pairs of letters that two names have in common.
-func shared(a, b string) (n int) {
-	a, b = strings.ToLower(a), strings.ToLower(b)
-	for i := 0; i+2 <= len(a); i++ {
-		if strings.Contains(b, a[i:i+2]) {
-			n++
-		}
-	}
-	return n
 }
 
 // HeldApplications returns the names of the backup's applications, sorted. A partial one has the specs of others too.
@@ -402,10 +374,6 @@ func (p *Search) UnknownApplications(goal cluster.Goal, parts *state.Parts, b *s
 	if len(held) > 0 {
 		has = "It has " + words.Few(held, selection.MostApplications) + "."
 	}
-	remedy := "Name one of those, or another backup: requeen backup list"
-	typed := strings.TrimPrefix(unknown[0], selection.ApplicationPrefix)
-	if similar := lists.Filter(held, func(name string) bool { return strings.Contains(name, typed) }); len(similar) > 0 {
-		remedy = "Did you mean -only=" + selection.ApplicationPrefix + strings.Join(similar, " or -only="+selection.ApplicationPrefix) + "?"
-	}
+	remedy := words.DidYouMean(unknown[0], state.ApplicationParts(held), "Name one of those, or another backup: requeen backup list")
 	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", parts.Backup, words.List(unknown), has), Remedy: remedy}
 }

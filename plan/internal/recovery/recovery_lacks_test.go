@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -106,5 +107,19 @@ func TestTheForecastOfAPlaceThatMayHoldData(t *testing.T) {
 		if len(list) != 1 || strings.Contains(list[0].Text, "If volume.pg holds data already") != isThere {
 			t.Errorf("the volume is there: %t; the forecast is %+v", isThere, list)
 		}
+	}
+}
+
+// A recovery starts a service on the node that gets the volume which was in use, wherever older copies go.
+func TestACopyThatWasLeftBehindRaisesNoAlarm(t *testing.T) {
+	db := plantest.DbService()
+	db.Tasks = []state.PlannedTask{{Slot: 1, NodeID: plantest.IDOf("m3"), Running: true}}
+	in := plantest.Given(t, plantest.AllWiped("", "", "volume.pg m3", "volume.pg@m1 m1"))
+	in.State.Repositories[0].Backups[0].Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{db}}}
+	for _, name := range []string{"m1", "m2", "m3"} {
+		in.State.Host(name).Storage = &state.Storage{}
+	}
+	if list := plantest.PlanOf(t, in).Applications; len(list) != 1 || list[0].Outcome == document.WithoutData || !slices.Equal(list[0].After, []string{"m3"}) {
+		t.Errorf("want db on m3, with its data; the forecast is %+v", list)
 	}
 }

@@ -230,7 +230,7 @@ func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*linea
 		if held == nil || held.Missing {
 			others := lists.Filter(selection.PartsOf(c.Backup), c.Backup.Holds)
 			return c, refuse(fmt.Sprintf("Backup %s does not hold %s; it holds %s", b.ID, old, cmp.Or(words.Few(others, selection.MostParts), "no data")),
-				"Name one of those, or another backup. To see what a backup holds: requeen backup show")
+				words.DidYouMean(old, slices.DeleteFunc(others, func(id string) bool { return id == old }), "Name one of those, or another backup. To see what a backup holds: requeen backup show"))
 		}
 		from, _ := p.Cluster.PlaceOf(&b, *held)
 		d := held.WithoutPlace()

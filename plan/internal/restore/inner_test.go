@@ -78,6 +78,7 @@ func TestInnerSources(t *testing.T) {
 		"a path by its name":                   {only: "directory./srv/shop/uploads", restored: "shop/uploads!"},
 		"nobody's path":                        {only: "directory./srv/other", says: "does not hold directory./srv/other"},
 		"an excluded folder beside its mounts": {only: "application.shop", exclude: "directory./srv/shop/code", restored: "routes/shop.yml! shop/conf! shop/uploads!"},
+		"a mistyped mount":                     {only: "application.shop", exclude: "directory./srv/shop/uplods", says: "Did you mean directory./srv/shop/uploads?"},
 		"an excluded parent":                   {only: "application.shop", exclude: "directory./srv/routes", restored: "shop!"},
 		"an excluded part of a mount":          {only: "application.shop", exclude: "directory./srv/shop/uploads/new", says: "so /srv/shop/uploads/new can't be excluded"},
 		"an excluded part of the whole":        {only: "directory./srv", exclude: "directory./srv/shop", says: "so /srv/shop can't be excluded"},

@@ -47,8 +47,7 @@ func (b objectChoice) chooseNetworks(r data.Restore) {
 }
 
 func (b objectChoice) isExcluded(a state.Attachment) bool {
-	parts := []string{a.Part(), selection.ApplicationPrefix + a.Application, "stack." + a.Application, "network." + a.Network}
-	return slices.ContainsFunc(parts, func(part string) bool { return state.NamedBy(b.In.Exclude, part) })
+	return slices.ContainsFunc(selection.AttachmentParts(a), func(part string) bool { return state.NamedBy(b.In.Exclude, part) })
 }
 
 func isSameAttachment(a, b state.Attachment) bool {

@@ -53,7 +53,7 @@ func TestObjectsComeBack(t *testing.T) {
 		{"all that lacks", []string{"missing"}, []string{"stack.shop"}, nil, "create secret db_password safe"},
 		{"nothing lacks", []string{"missing"}, nil, plantest.Shop(), ""},
 		{"all is there", []string{"stack.shop", "secret.db_password"}, nil, plantest.Shop(), ""},
-		{"a name that nothing has", []string{"secret.db_pasword"}, nil, nil, "RQ237 Backup ID does not hold secret.db_pasword. Nothing is changed. It has secret.db_password and secret.shop_key. To see what a backup holds: requeen backup show"},
+		{"a name that nothing has", []string{"secret.db_pasword"}, nil, nil, "RQ237 Backup ID does not hold secret.db_pasword. Nothing is changed. Did you mean secret.db_password? If not, to see what a backup holds: requeen backup show"},
 		{"a service that differs", []string{"service.shop_web"}, nil, with(3, func(s *state.Spec) { s.Version, s.Fields["replicas"] = 7, state.SpecField{Value: "1"} }),
 			"update-service service shop_web destructive\nRQ138 shop_web: replicas: 1 becomes 3."},
 		{"a secret with another value", []string{"secret.shop_key"}, nil, with(1, func(s *state.Spec) { s.Fields["data"] = state.SpecField{SHA256: "x"} }), "another value, and a secret can't be changed. shop_web uses it."},

@@ -133,7 +133,8 @@ func (b *rollback) describe(r data.Restore) {
 		}
 	}
 	if len(undone) > 0 {
-		d.UndoParts = selection.PartFlags(slices.Concat(undone, slices.DeleteFunc(slices.Clone(b.only), selection.IsApplication)), b.exclude)
+		d.UndoParts = selection.PartFlags(slices.Concat(undone, slices.DeleteFunc(slices.Clone(b.only), selection.IsApplication)),
+			selection.ExcludesFor(b.exclude, b.parts.Live, b.parts.LiveAttachments))
 	}
 	block := cmp.Or(b.Cluster.Declared.Backup(b.from.Backup.Backup), lists.Pointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
 	why := ""

@@ -76,7 +76,7 @@ func TestRollback(t *testing.T) {
 		"the image stays":  {exclude: "image.*", steps: "quiesce, " + volume + specs + end, says: "not in the backup: the image shop:1."},
 		"specs alone":      {exclude: "image.* volume.*", steps: "quiesce, " + specs + end, says: "services to 0 (shop_web)."},
 		"an addition runs": {exclude: "service.shop_worker", steps: "quiesce, " + image + volume + "update-service, " + end},
-		"part of a name":   {only: "application.ho", says: "Did you mean -only=application.shop?"},
+		"part of a name":   {only: "application.ho", says: "Did you mean application.shop?"},
 		"an unknown name":  {only: "application.shopp", says: "It has blog and shop."},
 		"a pattern and a partial backup": {only: "application.*", steps: whole, says: "back up shop, then",
 			edit: func(in *plan.Input) {

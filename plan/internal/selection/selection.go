@@ -92,10 +92,7 @@ func Renamed(part string) (pattern, as string) {
 
 // Names tells whether a pattern names an object, by itself, its stack or its application.
 func Names(pattern string, s state.Spec) bool {
-	if IsApplication(pattern) {
-		return OwnerOf(s) != "" && state.NamedBy([]string{pattern}, ApplicationPrefix+OwnerOf(s))
-	}
-	return state.NamedBy([]string{pattern}, s.Part()) || s.Stack() != "" && state.NamedBy([]string{pattern}, "stack."+s.Stack())
+	return slices.ContainsFunc(ObjectParts(s), func(part string) bool { return state.NamedBy([]string{pattern}, part) })
 }
 
 // Excluded tells whether somebody wants an object to stay away.

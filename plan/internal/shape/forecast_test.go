@@ -321,3 +321,15 @@ func TestNoApplySucceedsWhileAServiceLacksTheDataOfALostNode(t *testing.T) {
 		t.Errorf("the plan is %s; %+v; %+v", outcomesOf(p), p.Unmet, p.Move)
 	}
 }
+
+func TestADeploymentDuringADrainIsNoInterruption(t *testing.T) {
+	w := newTeam(t)
+	w.deploy("shop_web", "uploads", nil, "w1")
+	w.backUp()
+	in := w.input()
+	in.State.Swarm.Service("shop_web").FormerAtRest = true // its former spec has the tie
+	p := w.build(in)
+	if text := plantest.AllWords(p); !strings.Contains(p.Summary, "tidy up shop_web") || strings.Contains(p.Summary+text, "interrupted") || strings.Contains(text, "scale") {
+		t.Errorf("%s\n%s", p.Summary, text)
+	}
+}

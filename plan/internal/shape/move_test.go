@@ -1,10 +1,13 @@
 package shape_test
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
@@ -143,5 +146,28 @@ func TestCutOver(t *testing.T) {
 				t.Errorf("want the steps %q, the code %q and the words %q; got %q in:\n%s", c.steps, c.code, c.says, got, plantest.AllWords(p))
 			}
 		})
+	}
+}
+
+func TestAnInterruptedCutOverHasNoStrangers(t *testing.T) {
+	config := strings.Replace(plantest.Ruled(3, plantest.AllRungs, "  prune_nodes = true\n"), "  swarm {", movingBlock, 1) + newWorker
+	in := plantest.Given(t, plantest.Golden{Config: config, State: movingSwarm()})
+	swarm := in.State.Swarm
+	swarm.Move = &state.Move{ID: "move1", Block: "state", Phase: state.MoveStarting, Nodes: []state.MovedNode{{Name: "w1", To: "w2"}}}
+	swarm.Nodes = append(swarm.Nodes, state.SwarmNode{ID: "w2id", Hostname: "node6", Role: "worker", Availability: "active", Status: "ready", Addr: "10.0.0.22"})
+	swarm.Applications[0].Tasks[0].NodeID = "w2id"
+	report, err := status.Judge(status.Input{Config: in.Config, State: in.State, Now: in.Now})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for command, text := range map[string]string{
+		"plan":               plantest.AllWords(plantest.PlanOf(t, in)),
+		"plan -refresh-only": fmt.Sprint(plan.FindDrift(in.Config, in.State, in.Now).Differs),
+		"status":             fmt.Sprint(report.Findings),
+	} {
+		isFalse := func(claim string) bool { return strings.Contains(text, claim) }
+		if !strings.Contains(text, "The cut-over from w1 to w2") || slices.ContainsFunc([]string{"not in the configuration", "docker swarm leave", "No backup holds"}, isFalse) {
+			t.Errorf("%s says:\n%s", command, text)
+		}
 	}
 }

@@ -1,0 +1,84 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/catalog"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// checkExclusions refuses an -exclude that matches nothing, before an interrupted run restores what was meant by it.
+func (s *Session) checkExclusions(ctx context.Context, w Request) error {
+	if len(w.Exclude) == 0 {
+		return nil
+	}
+	p, err := s.PlanToRun(ctx, w, true)
+	if err != nil {
+		return err
+	}
+	if u := lists.Find(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.NameUnmatched }); u.Code != "" {
+		return diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: "The interrupted run does not continue", Detail: u.Reason, Remedy: u.Remedy}
+	}
+	return nil
+}
+
+// CheckApprovals refuses a value of -approve that is no code, or whose source is in no backup.
+func (s *Session) CheckApprovals(ctx context.Context, approvals []string) error {
+	for _, approval := range approvals {
+		code, source, hasSource := strings.Cut(approval, ":")
+		_, isCode := diag.Lookup(code)
+		switch {
+		case approval == "", code == "step" && hasSource, isCode && !hasSource:
+		case code != diag.DataShrunk:
+			return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched, Summary: fmt.Sprintf("There is no code %q", approval),
+				Detail: "Nothing was changed.", Remedy: "copy the codes for -approve from the plan: requeen plan"}
+		default:
+			if err := s.checkAccepted(ctx, source); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkAccepted refuses a source that no backup lists. It refuses none while a repository can't be read.
+func (s *Session) checkAccepted(ctx context.Context, source string) error {
+	if err := s.Open(); err != nil {
+		return err
+	}
+	var ids []string
+	for _, r := range s.cfg.Repositories {
+		held, isListed := s.sourcesIn(ctx, r)
+		if !isListed || slices.Contains(held, source) {
+			return nil
+		}
+		ids = append(ids, held...)
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched, Summary: fmt.Sprintf("No backup holds %q", source),
+		Detail: "-approve names it. Nothing was changed.", Remedy: words.DidYouMean(source, lists.Set(ids), "copy the command from the alarm: requeen status")}
+}
+
+// sourcesIn returns the IDs of the sources in a repository's backups.
+func (s *Session) sourcesIn(ctx context.Context, r schema.Repository) (ids []string, isListed bool) {
+	options := catalog.RepositoryOptions(s.cfg, r, s.journal)
+	options.NoNewBackups = true
+	repo, err := repository.Open(ctx, options)
+	if err != nil {
+		return nil, false
+	}
+	defer func() { _ = repo.Close() }()
+	backups, err := repo.List(ctx)
+	for _, b := range backups {
+		ids = append(ids, lists.Map(b.Data, state.BackupData.ID)...)
+	}
+	return ids, err == nil
+}

@@ -1,0 +1,219 @@
+package selection
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Known are the parts that -exclude may name: what any backup holds, and what the applications use. So a name stays
+// valid after the run that has left it out, and with another backup.
+type Known struct {
+	parts map[string]bool
+	// unlisted are patterns of the parts that may exist though nothing lists them, such as the paths in a directory.
+	unlisted map[string]bool
+}
+
+// KnownIn collects the parts in an observation.
+func KnownIn(c *cluster.Cluster) Known {
+	k := Known{parts: map[string]bool{PartSwarm: true}, unlisted: map[string]bool{}}
+	for _, r := range c.Observed.Repositories {
+		for i := range r.Backups {
+			k.addBackup(&r.Backups[i])
+		}
+	}
+	for _, opened := range c.Observed.Parts {
+		k.addObjects(opened)
+	}
+	for _, answer := range c.Observed.Owned {
+		k.addPaths(answer.Outer, answer.Paths)
+	}
+	for _, r := range c.PendingRestores() {
+		k.add(r.Sources...)
+	}
+	k.addLive(c)
+	return k
+}
+
+// Parts returns the names, sorted.
+func (k Known) Parts() []string { return slices.Sorted(maps.Keys(k.parts)) }
+
+// Has reports whether a pattern names a part. One for a whole kind, such as image.*, can't be mistyped and always does.
+func (k Known) Has(pattern string) bool {
+	_, name, _ := strings.Cut(pattern, ".")
+	return name == "*" || slices.ContainsFunc(k.Parts(), func(part string) bool { return state.NamedBy([]string{StoredName(pattern)}, StoredName(part)) })
+}
+
+// MayHave reports whether a pattern may name a part that nothing lists.
+func (k Known) MayHave(pattern string) bool {
+	return state.NamedBy(slices.Collect(maps.Keys(k.unlisted)), StoredName(pattern))
+}
+
+func (k Known) add(parts ...string) {
+	for _, part := range parts {
+		k.parts[part] = true
+	}
+}
+
+func (k Known) addBackup(b *state.Backup) {
+	k.add(PartsOf(b)...)
+	for _, d := range b.Data {
+		if d.Dump != nil {
+			k.add(state.DatabasePart + "." + d.Dump.Service)
+		}
+		if d.Kind == state.DataDirectory && d.Found {
+			d.Path = d.Subject()
+			k.addPaths(d, d.Owned)
+		}
+	}
+	for _, e := range b.Excluded {
+		k.add(state.DataDirectory + "." + state.SourceName(e.Path, e.Node))
+	}
+	for _, c := range b.Containers {
+		k.addUser(c.Image, c.Mounts)
+	}
+	for _, i := range b.TaskImages {
+		k.add("service." + i.Service)
+		k.addUser(i.Reference, nil)
+	}
+	for name := range b.Applications {
+		k.add(ApplicationPrefix + name)
+	}
+	k.addDatabases(b.Homeless)
+	if b.Opening != nil && b.Opening.Store != nil {
+		k.addServices(b.Opening.Store.Applications)
+	}
+}
+
+// addPaths adds the applications' paths in a directory, with the folders above them.
+func (k Known) addPaths(outer state.BackupData, owned []state.OwnedPath) {
+	k.addDirectory(outer.Path)
+	for _, o := range owned {
+		for dir := o.Path; dir != path.Dir(dir); dir = path.Dir(dir) {
+			k.add(outer.InnerID(dir))
+		}
+	}
+}
+
+func (k Known) addDirectory(dir string) {
+	if dir != "" {
+		k.unlisted[state.DataDirectory+"."+state.SourceName(dir, "")+"/*"] = true
+	}
+}
+
+func (k Known) addObjects(opened state.Parts) {
+	for _, s := range slices.Concat(opened.Held, opened.Live) {
+		k.add(ObjectParts(s)...)
+		k.add(slices.Concat(s.Needs, s.Dangling)...)
+		k.addUser(s.Fields["image"].Value, s.Binds)
+		for _, name := range s.Volumes {
+			k.addMount(state.DataVolume, name)
+		}
+	}
+	for _, a := range slices.Concat(opened.HeldAttachments, opened.LiveAttachments) {
+		k.add(AttachmentParts(a)...)
+	}
+	for _, used := range opened.HeldUses {
+		k.add(state.ApplicationParts(used)...)
+	}
+	for _, used := range opened.LiveUses {
+		k.add(state.ApplicationParts(used)...)
+	}
+}
+
+func (k Known) addLive(c *cluster.Cluster) {
+	for _, s := range c.Sources {
+		k.add(s.ID())
+		k.addDirectory(s.Path)
+	}
+	for _, s := range c.Inventory().Sources {
+		k.add(s.ID())
+	}
+	k.addDatabases(c.Inventory().Homeless)
+	for _, name := range c.ApplicationNames() {
+		k.add(ApplicationPrefix + name)
+	}
+	for _, o := range LiveContainers(c) {
+		k.add(o.Id())
+		k.addUser(o.Image, o.Mounts)
+	}
+	if c.Observed.Swarm != nil {
+		k.addServices(c.Observed.Swarm.Applications)
+	}
+	for _, n := range c.Nodes {
+		if store := n.Host.SwarmDir.Store; store != nil {
+			k.addServices(store.Applications)
+		}
+		if n.Host.Storage != nil {
+			for _, v := range n.Host.Storage.Volumes {
+				k.addDirectory(v.Mountpoint)
+			}
+		}
+	}
+}
+
+func (k Known) addDatabases(list []state.Database) {
+	for _, db := range list {
+		k.add(state.DatabasePart + "." + db.Name)
+	}
+}
+
+func (k Known) addServices(list []state.Application) {
+	for _, a := range list {
+		k.addUser(a.Image, a.Mounts)
+		k.unlisted[state.DataVolume+"."+state.SourceName(state.ServiceVolume{Service: a.Name}.String(), "")+"*"] = true
+	}
+}
+
+// addUser adds the image and the mounts of a service or a container.
+func (k Known) addUser(image string, mounts []state.DataMount) {
+	if tag, _, _ := strings.Cut(image, "@"); tag != "" {
+		k.add(state.DataImage+"."+state.SourceName(image, ""), state.DataImage+"."+state.SourceName(tag, ""))
+	}
+	for _, m := range mounts {
+		if m.Type == state.MountBind {
+			k.addMount(state.DataDirectory, m.Source)
+		} else {
+			k.addMount(state.DataVolume, m.Source)
+		}
+	}
+}
+
+// addMount adds the source of a mount. Any node may have a copy of it, and a template stands for many names.
+func (k Known) addMount(kind, source string) {
+	fixed, _, isTemplate := strings.Cut(source, "{{")
+	if id := kind + "." + state.SourceName(fixed, ""); isTemplate {
+		k.unlisted[id+"*"] = true
+	} else {
+		k.parts[id], k.unlisted[id+"@*"] = true, true
+	}
+}
+
+// ObjectParts returns the parts that stand for an object: itself, its stack and its application.
+func ObjectParts(s state.Spec) []string {
+	parts := []string{s.Part()}
+	if s.Stack() != "" {
+		parts = append(parts, "stack."+s.Stack())
+	}
+	if OwnerOf(s) != "" {
+		parts = append(parts, ApplicationPrefix+OwnerOf(s))
+	}
+	return parts
+}
+
+// AttachmentParts returns the parts that stand for an attachment to a network.
+func AttachmentParts(a state.Attachment) []string {
+	return []string{a.Part(), ApplicationPrefix + a.Application, "stack." + a.Application, "network." + a.Network}
+}
+
+// ExcludesFor returns the values of -exclude for a command that restores other objects. It leaves out those that name
+// none of them, which that command would refuse.
+func ExcludesFor(exclude []string, objects []state.Spec, attachments []state.Attachment) []string {
+	k := Known{parts: map[string]bool{}, unlisted: map[string]bool{}}
+	k.addObjects(state.Parts{Held: objects, HeldAttachments: attachments})
+	return slices.DeleteFunc(slices.Clone(exclude), func(pattern string) bool { return IsObject(pattern) && !IsApplication(pattern) && !k.Has(pattern) })
+}
