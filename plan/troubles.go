@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // findTroubles lists what is wrong with the applications now, and for which of that the apply will fail.
@@ -44,8 +45,9 @@ func (p *planner) mayEnd(f health.Finding) bool {
 func (p *planner) findGivenUp() {
 	given := p.Plan.GivenUp
 	for _, f := range p.Plan.Applications {
+		isExcluded := state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+f.Application) || state.NamedBy(p.In.Exclude, "service."+f.Name)
 		if f.Outcome == document.WithoutData && p.Plan.Recovery != nil {
-			given = append(given, lists.Filter(f.Data, func(id string) bool { return !p.WantsPart(id) })...)
+			given = append(given, lists.Filter(f.Data, func(id string) bool { return isExcluded || !p.WantsPart(id) })...)
 		}
 	}
 	if p.In.Restore == "" || p.Plan.Recovery != nil {

@@ -95,7 +95,7 @@ func (s *shop) applies(status int, flags ...string) result {
 	var p recoveryPlan
 	must(s.t, json.Unmarshal(document, &p))
 	r := s.run("apply", fmt.Sprintf("-verbose=%t", slices.Contains(flags, "-verbose")), "-digest", p.Digest, file)
-	if r.status != status {
+	if r.status != status && r.stepsStatus() != status {
 		tasks, _ := s.lab.Run(s.ctx, s.manager, "timeout 10 docker service ps --no-trunc $(timeout 10 docker service ls -q)")
 		s.t.Logf("The tasks:\n%s", tasks)
 		s.t.Fatalf("apply: exit %d, want %d:\n%s", r.status, status, r.both()) // a log's summary shows a message's end

@@ -127,5 +127,5 @@ func (s *shop) recoversWithoutAnImage() {
 	r := s.applies(1, "-exclude=image.localhost/shop-app:1")
 	s.prints(r, "4 of 5 services and 1 of 1 container run", "RQ451", "shop_app", "No such image: localhost/shop-app:1")
 	must(s.t, s.lab.WaitPage(s.ctx, s.manager, lab.BlogPort, lab.BlogPage))
-	s.prints(s.run("status"), "RQ192", "shop_app")
+	s.prints(s.run("status"), "RQ451", "shop_app is down")
 }

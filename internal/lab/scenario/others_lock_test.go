@@ -68,7 +68,7 @@ func (s *swarm) twoBlocksAtOnce() {
 // ends has a run succeed that is to take a lock over from one killed at a time.
 func (s *swarm) ends(killed time.Time, args ...string) {
 	s.t.Helper()
-	if r := s.run(args...); r.status != 0 {
+	if r := s.run(args...); r.stepsStatus() != 0 {
 		s.t.Errorf("exit %d:\n%s", r.status, r.both())
 	}
 	if waited := time.Since(killed); waited < 60*time.Second {

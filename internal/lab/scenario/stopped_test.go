@@ -40,9 +40,16 @@ func TestEveryNodeIsStopped(t *testing.T) {
 	s.on("w1", stopEngine)
 	s.eventually(time.Minute, "db to run on m1", func() (bool, error) { return s.on("m1", "docker ps -qf name=db") != "", nil })
 	s.on("m1", stopEngine)
-	s.prints(s.applies(1), "Service db runs on m1 without its data", "the volume db is on w1")
+	const lacksData = "runs on m1 without volume.db, which is on w1"
+	s.prints(s.applies(1), lacksData)
+
+	// No backup ends the alarm, and no second try.
+	s.refuses([]string{lacksData}, "backup", "run", "state")
+	s.refuses([]string{lacksData, "-approve=RQ191:volume.db"}, "apply", "-auto-approve")
+	s.says(2, "status", "RQ188")
 
 	// Its owner keeps it there.
-	s.on("m1", "docker node update --label-rm db w1 && "+stopEngine)
-	s.applies(0)
+	s.does("apply", "-auto-approve", "-backup", "-approve=RQ191:volume.db")
+	s.does("backup", "run", "state")
+	s.says(0, "status", "No problems found")
 }

@@ -16,7 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/testing/forgetest"
 	"github.com/requeen/requeen/internal/testing/seed"
@@ -216,11 +218,21 @@ func (s *swarm) runWith(env []string, args ...string) result {
 	return r
 }
 
-// does runs requeen and expects success.
+// stepsStatus is the exit status, but 0 for an apply that has done its steps, and fails only for goals that its plan
+// has named as not reached. Many scenarios leave a lost node declared. The month judges by the exit status itself.
+func (r result) stepsStatus() int {
+	failures, unreached := strings.Count("\n"+r.stderr, "\nError: "), strings.Count(r.stderr, "Error: "+operation.StepsDoneBut)
+	if r.status == 1 && unreached > 0 && unreached == failures && !strings.Contains(r.stdout, "Not as planned:") && !strings.Contains(r.stderr, diag.ServiceWaits) {
+		return 0
+	}
+	return r.status
+}
+
+// does runs requeen and expects its steps to succeed.
 func (s *swarm) does(args ...string) result {
 	s.t.Helper()
 	r := s.run(args...)
-	if r.status != 0 {
+	if r.stepsStatus() != 0 {
 		s.t.Fatalf("requeen %s: exit %d\n%s", strings.Join(args, " "), r.status, r.both())
 	}
 	return r
