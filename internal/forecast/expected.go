@@ -1,8 +1,11 @@
 package forecast
 
 import (
+	"strings"
+
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/health"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // Expected returns what the configuration, the backups and the swarm's own record say about the services of an observation.
@@ -25,7 +28,8 @@ func Expected(c *cluster.Cluster) health.Expected {
 	}
 	for _, s := range Observed(c).services {
 		if r := (Result{Service: s.Application, service: s}); r.strayed() {
-			expected.Strays[s.Name] = health.Stray{Text: r.Text, Remedy: r.Remedy, Data: r.Data}
+			sources := lists.Map(r.Copies, func(id string) string { return strings.Split(id, "@")[0] })
+			expected.Strays[s.Name] = health.Stray{Text: r.Text, Remedy: r.Remedy, Data: r.Data, Sources: lists.Set(sources)}
 		}
 	}
 	return expected

@@ -88,9 +88,13 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 	if len(away) < len(fitting) && !isRefused {
 		return false
 	}
-	if slices.ContainsFunc(away, wasOn) {
+	needsMoreNodes := len(away) == len(fitting) || f.Running > 0 && (a.MaxPerNode > 0 || len(a.HostPorts) > 0)
+	switch {
+	case slices.ContainsFunc(away, wasOn):
 		away = lists.Filter(away, wasOn)
-	} else if slices.ContainsFunc(away, j.isHeldAsDeclared) {
+	case !needsMoreNodes: // the nodes that take tasks refuse it, and a drained one is no excuse for that
+		away = nil
+	case slices.ContainsFunc(away, j.isHeldAsDeclared):
 		away = lists.Filter(away, j.isHeldAsDeclared)
 	}
 	unmet := a.UnmetConstraints(lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }))

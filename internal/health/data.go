@@ -25,7 +25,10 @@ func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
 	if f.Data = stray.Data; !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) }) {
 		return
 	}
-	codes := lists.Map(f.Data, func(id string) string { return diag.DataShrunk + ":" + id })
+	if len(stray.Sources) == 0 {
+		stray.Sources = stray.Data
+	}
+	codes := lists.Map(stray.Sources, func(id string) string { return diag.DataShrunk + ":" + id })
 	f.State, f.strayText, f.Remedy, f.Lack = WithoutData, stray.Text, stray.Remedy, ""
 	f.GiveUp = "requeen apply -backup -approve=" + words.Argument(strings.Join(codes, ","))
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -19,21 +20,29 @@ func Merge(record *state.Owed, more state.Owed) state.Owed {
 		switch {
 		case old == nil:
 			all.Debts = append(all.Debts, next)
-		case next.Action == state.DebtRestored && next.Run != old.Run:
+		case next.Action == state.DebtRestored && next.Run != "" && next.Run != old.Run:
 			*old = next
 		default:
-			next.Replicas, next.AllPlaced = max(next.Replicas, old.Replicas), next.AllPlaced || old.AllPlaced
-			if len(next.Volumes) == 0 {
-				next.Volumes = old.Volumes
-			}
-			if next.Fault == "" {
-				next.Fault, next.FaultRuns = old.Fault, old.FaultRuns
-			}
-			*old = next
+			*old = joined(*old, next)
 		}
 	}
 	slices.SortFunc(all.Debts, func(a, b state.Debt) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
 	return all
+}
+
+// joined returns one debt for two of one workload.
+func joined(old, next state.Debt) state.Debt {
+	next.Run, next.Since = cmp.Or(next.Run, old.Run), cmp.Or(next.Since, old.Since)
+	next.Replicas, next.AllPlaced, next.MayWait = max(next.Replicas, old.Replicas), next.AllPlaced || old.AllPlaced, next.MayWait || old.MayWait
+	if len(next.Volumes) == 0 {
+		next.Volumes = old.Volumes
+	}
+	if next.IsFaultOfData = next.IsFaultOfData || old.IsFaultOfData; strings.Contains(old.Fault, next.Fault) {
+		next.Fault, next.FaultRuns = old.Fault, old.FaultRuns
+	} else if !strings.Contains(next.Fault, old.Fault) {
+		next.Fault = old.Fault + "\n" + next.Fault
+	}
+	return next
 }
 
 // Settle returns a record without the debts that the findings show as kept. judged is what the findings were made with:
@@ -48,7 +57,7 @@ func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
 		return !wasJudged || isOpen[d.ID()] || d.Run != "" && d.Run == judged.ActiveRun
 	})}
 	for i, d := range left.Debts {
-		if d.Fault != "" && len(d.FaultRuns) == 0 {
+		if d.Fault != "" && !d.IsFaultOfData && len(d.FaultRuns) == 0 {
 			left.Debts[i].FaultRuns = lists.Find(findings, func(f Finding) bool { return f.ID() == d.ID() }).runs
 		}
 	}

@@ -125,7 +125,7 @@ func (f Finding) Subject() string {
 	if f.Node != "" {
 		return f.Name + " on " + f.Node
 	}
-	return f.Name
+	return cmp.Or(f.Name, "The restore")
 }
 
 // Standing says in a clause without its subject how many replicas run.
@@ -147,6 +147,8 @@ func (f Finding) Text() string {
 	switch {
 	case f.State == WithoutData:
 		return f.strayText
+	case f.Name == "":
+		return "has not brought everything back. " + f.Cause
 	case f.State == Differs:
 		return "runs, but not as it was restored. " + f.Cause
 	case f.State == UpdateStuck:
@@ -195,7 +197,7 @@ func (f *Finding) judgeFault(debt *state.Debt) {
 	if debt == nil || debt.Fault == "" || f.Running == 0 || f.State == WithoutData {
 		return
 	}
-	isReplaced := len(debt.FaultRuns) > 0 && len(f.runs) > 0 && !slices.ContainsFunc(f.runs, func(run string) bool { return slices.Contains(debt.FaultRuns, run) })
+	isReplaced := !debt.IsFaultOfData && len(debt.FaultRuns) > 0 && len(f.runs) > 0 && !slices.ContainsFunc(f.runs, func(run string) bool { return slices.Contains(debt.FaultRuns, run) })
 	if !isReplaced {
 		f.State, f.Cause, f.Remedy, f.GiveUp, f.Debt, f.IsFinal = Differs, debt.Fault, "", forgiving(debt), debt, true
 	}

@@ -34,6 +34,8 @@ type Stray struct {
 	Text   string // without its subject
 	Remedy string
 	Data   []string // their IDs
+	// Sources are their IDs in backups, which differ for a declared block or a part of a directory.
+	Sources []string
 }
 
 // judge has one observation in which the swarm has answered.
@@ -87,7 +89,13 @@ func (j *judge) all() (list []Finding) {
 	for i := range j.swarm.Applications {
 		list = append(list, j.service(&j.swarm.Applications[i]))
 	}
-	return append(list, j.containers()...)
+	list = append(list, j.containers()...)
+	if lacks := j.debts[state.Debt{}.ID()]; lacks != nil && lacks.Fault != "" {
+		f := Finding{Running: 1, Wanted: 1}
+		f.judgeFault(lacks)
+		list = append(list, f)
+	}
+	return list
 }
 
 // nameOf returns the name of a node in the configuration, or else its hostname.

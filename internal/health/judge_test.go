@@ -61,34 +61,36 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 		problem  string
 		says     string
 	}{
-		"it runs":                {runs, Expected{Owed: owing(state.Debt{Replicas: 1})}, Runs, false, never, ""},
-		"it has 0 replicas":      {state.Application{}, Expected{Owed: owing(state.Debt{Replicas: 1})}, Idle, false, never, ""},
-		"it has finished":        {state.Application{Replicas: 1, Finished: true, LastTaskAt: began}, Expected{Owed: owing(state.Debt{Since: began})}, Finished, false, never, ""},
-		"the run has ended it":   {state.Application{Replicas: 1, Finished: true, Completed: 1, RestartCondition: "on-failure", LastTaskAt: began.Add(-time.Hour)}, Expected{Owed: owing(state.Debt{Since: began})}, GivenUp, true, always, "docker service update --force db"},
-		"attempts are used up":   {state.Application{Replicas: 1, MaxAttempts: 3, ShortSince: began.Add(-Grace)}, Expected{}, GivenUp, false, ifStrict, "its 3 restart attempts"},
-		"it waits as declared":   {onlyOnW1, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{MayWait: true})}, Waits, false, never, "w1, which is drained"},
-		"the drain is reverted":  {onlyOnW1, Expected{Nodes: declaring(""), Owed: owing(state.Debt{MayWait: true})}, Short, true, always, `availability = "active" into the block of w1`},
-		"an older release's tie": {tied, Expected{Nodes: declaring("")}, Short, true, always, "requeen has stopped it"},
-		"drained by hand":        {onlyOnW1, Expected{Nodes: declaring("")}, Short, false, always, "is down"},
-		"its node is down":       {state.Application{Replicas: 1, Constraints: []string{"node.id==w2"}, Tasks: []state.PlannedTask{{Slot: 1}}}, Expected{}, Short, false, always, `replaces = ["w2"]`},
-		"a replica waits":        {oneOfTwo, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{Replicas: 2, MayWait: true})}, Waits, false, never, "has 1 of 2 replicas"},
-		"it was to restart":      {oneOfTwo, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{Replicas: 2})}, Waits, true, always, "has 1 of 2 replicas"},
-		"it lacked one before":   {oneOfTwo, Expected{Nodes: declaring(""), Owed: owing(state.Debt{Replicas: 1, AllPlaced: true})}, Short, false, never, ""},
-		"a young crash":          {crashing(time.Minute, false), Expected{}, Crashes, false, never, "non-zero exit (1)"},
-		"a lasting crash":        {crashing(Grace, false), Expected{}, Crashes, false, ifStrict, "docker service logs db"},
-		"between two crashes":    {crashing(Grace, true), Expected{Owed: owing(state.Debt{Replicas: 1})}, Crashes, true, always, ""},
-		"a run is at work":       {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRun: "run"}, Crashes, false, never, ""},
-		"another is at work":     {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRun: "backup"}, Crashes, true, always, ""},
-		"its image is missing":   {state.Application{Replicas: 1, Image: "app:2", Failure: "No such image: app:2", Tasks: []state.PlannedTask{{Slot: 1, NodeID: "m1"}}}, Expected{}, Short, false, always, "the image app:2 is missing"},
-		"its update is paused":   {state.Application{Replicas: 1, Update: "paused", Tasks: []state.PlannedTask{running, {Slot: 1, NodeID: "m1", Crashes: 4}}}, Expected{}, UpdateStuck, false, never, "docker service rollback db"},
-		"it lacks its data":      {runs, Expected{Strays: stray}, WithoutData, true, always, "-approve=RQ191:volume.db"},
-		"they are given up":      {runs, Expected{Strays: stray, Owed: state.Owed{GivenUp: []string{"volume.db"}}}, Runs, false, never, ""},
-		"restored elsewhere":     {runs, Expected{Owed: owing(state.Debt{Volumes: []state.NodeVolume{{Volume: "db", Node: "w1"}}})}, WithoutData, true, always, "the volume db is on w1"},
-		"it differs":             {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t1"}})}, Differs, true, always, "-approve=RQ451:service.db"},
-		"it was deployed since":  {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t0"}})}, Runs, false, never, ""},
-		"a global one waits":     {state.Application{Mode: state.ModeGlobal, Constraints: []string{"node.id==w1"}}, Expected{Nodes: declaring("drain")}, Waits, false, never, ""},
-		"a global one is idle":   {state.Application{Mode: state.ModeGlobal, Constraints: []string{"node.platform.os==windows"}}, Expected{}, Idle, false, never, ""},
-		"a global one runs":      {state.Application{Mode: state.ModeGlobal, Tasks: []state.PlannedTask{{ID: "t1", NodeID: "m1", Running: true}, {ID: "t2", NodeID: "w2"}}}, Expected{}, Runs, false, never, ""},
+		"it runs":                   {runs, Expected{Owed: owing(state.Debt{Replicas: 1})}, Runs, false, never, ""},
+		"it has 0 replicas":         {state.Application{}, Expected{Owed: owing(state.Debt{Replicas: 1})}, Idle, false, never, ""},
+		"it has finished":           {state.Application{Replicas: 1, Finished: true, LastTaskAt: began}, Expected{Owed: owing(state.Debt{Since: began})}, Finished, false, never, ""},
+		"the run has ended it":      {state.Application{Replicas: 1, Finished: true, Completed: 1, RestartCondition: "on-failure", LastTaskAt: began.Add(-time.Hour)}, Expected{Owed: owing(state.Debt{Since: began})}, GivenUp, true, always, "docker service update --force db"},
+		"attempts are used up":      {state.Application{Replicas: 1, MaxAttempts: 3, ShortSince: began.Add(-Grace)}, Expected{}, GivenUp, false, ifStrict, "its 3 restart attempts"},
+		"it waits as declared":      {onlyOnW1, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{MayWait: true})}, Waits, false, never, "w1, which is drained"},
+		"the drain is reverted":     {onlyOnW1, Expected{Nodes: declaring(""), Owed: owing(state.Debt{MayWait: true})}, Short, true, always, `availability = "active" into the block of w1`},
+		"an older release's tie":    {tied, Expected{Nodes: declaring("")}, Short, true, always, "requeen has stopped it"},
+		"no node has room for it":   {state.Application{Replicas: 1, Tasks: []state.PlannedTask{{Slot: 1}}, Failure: "no suitable node (insufficient resources on 1 node)"}, Expected{Nodes: declaring("drain")}, Short, false, always, "insufficient resources"},
+		"its data are not restored": {runs, Expected{Owed: owing(state.Debt{Fault: "It has no files.", IsFaultOfData: true, FaultRuns: []string{"t0"}})}, Differs, true, always, "It has no files."},
+		"drained by hand":           {onlyOnW1, Expected{Nodes: declaring("")}, Short, false, always, "is down"},
+		"its node is down":          {state.Application{Replicas: 1, Constraints: []string{"node.id==w2"}, Tasks: []state.PlannedTask{{Slot: 1}}}, Expected{}, Short, false, always, `replaces = ["w2"]`},
+		"a replica waits":           {oneOfTwo, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{Replicas: 2, MayWait: true})}, Waits, false, never, "has 1 of 2 replicas"},
+		"it was to restart":         {oneOfTwo, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{Replicas: 2})}, Waits, true, always, "has 1 of 2 replicas"},
+		"it lacked one before":      {oneOfTwo, Expected{Nodes: declaring(""), Owed: owing(state.Debt{Replicas: 1, AllPlaced: true})}, Short, false, never, ""},
+		"a young crash":             {crashing(time.Minute, false), Expected{}, Crashes, false, never, "non-zero exit (1)"},
+		"a lasting crash":           {crashing(Grace, false), Expected{}, Crashes, false, ifStrict, "docker service logs db"},
+		"between two crashes":       {crashing(Grace, true), Expected{Owed: owing(state.Debt{Replicas: 1})}, Crashes, true, always, ""},
+		"a run is at work":          {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRun: "run"}, Crashes, false, never, ""},
+		"another is at work":        {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRun: "backup"}, Crashes, true, always, ""},
+		"its image is missing":      {state.Application{Replicas: 1, Image: "app:2", Failure: "No such image: app:2", Tasks: []state.PlannedTask{{Slot: 1, NodeID: "m1"}}}, Expected{}, Short, false, always, "the image app:2 is missing"},
+		"its update is paused":      {state.Application{Replicas: 1, Update: "paused", Tasks: []state.PlannedTask{running, {Slot: 1, NodeID: "m1", Crashes: 4}}}, Expected{}, UpdateStuck, false, never, "docker service rollback db"},
+		"it lacks its data":         {runs, Expected{Strays: stray}, WithoutData, true, always, "-approve=RQ191:volume.db"},
+		"they are given up":         {runs, Expected{Strays: stray, Owed: state.Owed{GivenUp: []string{"volume.db"}}}, Runs, false, never, ""},
+		"restored elsewhere":        {runs, Expected{Owed: owing(state.Debt{Volumes: []state.NodeVolume{{Volume: "db", Node: "w1"}}})}, WithoutData, true, always, "the volume db is on w1"},
+		"it differs":                {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t1"}})}, Differs, true, always, "-approve=RQ451:service.db"},
+		"it was deployed since":     {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t0"}})}, Runs, false, never, ""},
+		"a global one waits":        {state.Application{Mode: state.ModeGlobal, Constraints: []string{"node.id==w1"}}, Expected{Nodes: declaring("drain")}, Waits, false, never, ""},
+		"a global one is idle":      {state.Application{Mode: state.ModeGlobal, Constraints: []string{"node.platform.os==windows"}}, Expected{}, Idle, false, never, ""},
+		"a global one runs":         {state.Application{Mode: state.ModeGlobal, Tasks: []state.PlannedTask{{ID: "t1", NodeID: "m1", Running: true}, {ID: "t2", NodeID: "w2"}}}, Expected{}, Runs, false, never, ""},
 	} {
 		f := Judge(observed(c.service), c.expected)[0]
 		problem := map[[2]bool]string{{false, false}: never, {false, true}: ifStrict, {true, true}: always}[[2]bool{f.IsProblem(false), f.IsProblem(true)}]
@@ -147,7 +149,19 @@ func TestADebtIsSettledOnlyOnceItIsKept(t *testing.T) {
 			t.Errorf("%s: %+v", name, left)
 		}
 	}
-	if merged := Merge(&record, later).Debts; len(merged) != 1 || merged[0].Replicas != 2 || merged[0].MayWait {
+	if merged := Merge(&record, later).Debts; len(merged) != 1 || merged[0].Replicas != 2 || !merged[0].MayWait {
 		t.Errorf("a later run has lowered a debt: %+v", merged)
+	}
+}
+
+func TestThePartsThatARestoreLacksStayOwedUntilAnotherRestore(t *testing.T) {
+	record := state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, Run: "first", Fault: "A dump is not restored.", IsFaultOfData: true}}}
+	failing := Failing(Judge(observed(), Expected{Owed: record}))
+	if len(failing) != 1 || failing[0].GiveUp != "requeen apply -approve=RQ451:restore" || len(Settle(record, Expected{Owed: record}, failing).Debts) != 1 {
+		t.Errorf("%+v", failing)
+	}
+	later := Merge(&record, state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, Run: "second"}}})
+	if failing := Failing(Judge(observed(), Expected{Owed: later})); len(failing) > 0 {
+		t.Errorf("after another restore: %+v", failing)
 	}
 }

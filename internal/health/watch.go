@@ -272,7 +272,7 @@ func Tally(list []Finding) string {
 func Progress(list []Finding) string {
 	for _, f := range Failing(list) {
 		if f.Failure != "" || f.Lack != "" {
-			return Tally(list) + "; " + f.Name + ": " + cmp.Or(f.Failure, f.Cause)
+			return Tally(list) + "; " + f.Name + ": " + f.Reason()
 		}
 	}
 	return Tally(list)

@@ -81,11 +81,11 @@ func TestLastLines(t *testing.T) {
 	s.Out = &out
 	restart := plan.Hazard{Text: "Old file.", Remedy: "Restart"}.AsTask(document.TaskRequired, "docker restart a", "docker restart b")
 	s.AddTasks(restart, restart, plan.Hazard{Text: "No task."}, plan.Hazard{Text: "Set aside.", Remedy: "Remove it"}.AsTask(document.TaskOptional, "docker rm c"))
-	if err := s.conclude(nil); err != nil {
+	if err := s.missingParts(); err != nil {
 		t.Errorf("nothing is missing, but: %v", err)
 	}
 	s.AddTasks(plan.Hazard{Text: "Empty.", Remedy: "Restore it"}.AsTask(document.TaskMissing, "requeen apply -restore=B -only=volume.v"))
-	if s.conclude(nil) == nil {
+	if s.missingParts() == nil {
 		t.Error("a missing part does not fail the command")
 	}
 	s.ShowEnding()

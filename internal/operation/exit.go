@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,10 +46,16 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 		return notReached(goals)
 	case unjudged != nil:
 		return unjudged
-	case len(document.Tasks(s.tasks, document.TaskMissing)) > 0:
-		return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup", Remedy: "see the list at the end of the output"}
 	}
-	return notAsPlanned(failing)
+	return cmp.Or(s.missingParts(), notAsPlanned(failing))
+}
+
+// missingParts returns the error for the parts that differ from their backup, nil for none.
+func (s *Session) missingParts() error {
+	if len(document.Tasks(s.tasks, document.TaskMissing)) == 0 {
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup", Remedy: "see the list at the end of the output"}
 }
 
 // ConcludeUnattended ends a backup run that has done its steps. It fails only for a service that runs without its data.

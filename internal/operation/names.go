@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,6 +39,10 @@ func (s *Session) CheckApprovals(ctx context.Context, approvals []string) error 
 		_, isCode := diag.Lookup(code)
 		switch {
 		case approval == "", code == "step" && hasSource, isCode && !hasSource:
+		case code == diag.ServicesDown:
+			if err := s.checkForgiven(ctx, source); err != nil {
+				return err
+			}
 		case code != diag.DataShrunk:
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched, Summary: fmt.Sprintf("There is no code %q", approval),
 				Detail: "Nothing was changed.", Remedy: "copy the codes for -approve from the plan: requeen plan"}
@@ -48,6 +53,24 @@ func (s *Session) CheckApprovals(ctx context.Context, approvals []string) error 
 		}
 	}
 	return nil
+}
+
+// checkForgiven refuses the ID of a service or container that the swarm neither has nor is owed. It refuses none while
+// the swarm does not answer.
+func (s *Session) checkForgiven(ctx context.Context, id string) error {
+	if err := s.Open(); err != nil {
+		return err
+	}
+	st, err := s.Observe(ctx)
+	if err != nil || st.Swarm == nil {
+		return err
+	}
+	ids := lists.Map(cmp.Or(st.Swarm.Owed, &state.Owed{}).Debts, state.Debt.ID)
+	if slices.Contains(ids, id) || st.Swarm.Application(strings.TrimPrefix(id, "service.")) != nil && strings.HasPrefix(id, "service.") {
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched, Summary: fmt.Sprintf("requeen owes nothing to %q", id),
+		Detail: "-approve names it. Nothing was changed.", Remedy: words.DidYouMean(id, ids, "copy the command from the problem: requeen status")}
 }
 
 // checkAccepted refuses a source that no backup lists. It refuses none while a repository can't be read.

@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/process"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
 	"github.com/requeen/requeen/schema"
@@ -78,7 +79,7 @@ func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 		}
 		remedy := "add a backup block to the configuration"
 		if len(names) > 0 {
-			remedy = "use one of " + strings.Join(names, ", ")
+			remedy = words.OneOf(opts.Name, names)
 		}
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup block %q", opts.Name),
 			Detail: "requeen contacted nothing.", Remedy: remedy}

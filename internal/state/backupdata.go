@@ -93,6 +93,8 @@ type BackupData struct {
 	Crashing []string `json:"crashing,omitempty"`
 	// IsStray reports of a new copy that its service runs without the data that it had on another node. No file has it.
 	IsStray bool `json:"-"`
+	// IsStrayAccepted reports that a person has accepted that. No file has it.
+	IsStrayAccepted bool `json:"-"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`
 	// Lasting measures its files without logs and caches. It is absent where they were not measured.

@@ -17,7 +17,7 @@ type Owed struct {
 
 // Debt is a service or a container that a run has changed, and that has not been as its plan said since.
 type Debt struct {
-	Name   string `json:"name"`           // of the service or container
+	Name   string `json:"name"`           // of the service or container; empty for the parts that a restore has left out
 	Node   string `json:"node,omitempty"` // of a container: its node's name in the configuration
 	Action string `json:"action"`         // of the run: stopped, restarted, started or restored
 	Run    string `json:"run,omitempty"`  // the digest of the run's plan
@@ -35,6 +35,8 @@ type Debt struct {
 	// long as one of FaultRuns does, which are the IDs of its tasks, or the start of a container.
 	Fault     string   `json:"fault,omitempty"`
 	FaultRuns []string `json:"fault_runs,omitempty"` // absent until they are known
+	// IsFaultOfData reports that no new task ends the fault, but only another restore or an approval.
+	IsFaultOfData bool `json:"is_fault_of_data,omitempty"`
 	// MayBeUnhealthy reports that a container's health check did not pass before, either.
 	MayBeUnhealthy bool `json:"may_be_unhealthy,omitempty"`
 }
@@ -55,7 +57,10 @@ type NodeVolume struct {
 
 // ID returns the name by which flags call the service or container.
 func (d Debt) ID() string {
-	if d.Node != "" {
+	switch {
+	case d.Name == "":
+		return "restore"
+	case d.Node != "":
 		return ContainerID(d.Name, d.Node)
 	}
 	return "service." + d.Name

@@ -3,6 +3,7 @@ package swarmobjects
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -13,6 +14,9 @@ import (
 
 // longestTry is the life of a task up to which its end counts as a failed start.
 const longestTry = 2 * time.Minute
+
+// longestHealthCheck is the same for a task that the swarm ends as unhealthy.
+const longestHealthCheck = 30 * time.Minute
 
 // addHistory adds the service's update and restart policy, and the facts that its earlier tasks show.
 func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
@@ -64,6 +68,11 @@ func hasFailedAtStart(t swarm.Task) bool {
 	return hasFailed && t.Status.Timestamp.Sub(t.CreatedAt) < longestTry
 }
 
+// wasNeverHealthy reports whether a task has failed its health check so early that it may never have passed it.
+func wasNeverHealthy(t swarm.Task) bool {
+	return strings.Contains(t.Status.Err, "unhealthy container") && t.Status.Timestamp.Sub(t.CreatedAt) < longestHealthCheck
+}
+
 // failedStarts counts the failed starts of a task's spec that came right before it, and returns when it outlasts them.
 func failedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Time) {
 	var longest time.Duration
@@ -86,7 +95,7 @@ func shortSince(s *swarm.Service, history []swarm.Task) time.Time {
 		return t.DesiredState == swarm.TaskStateRunning && t.Status.State == swarm.TaskStateRunning
 	}
 	newest, earlier := history[0], history[1:]
-	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) })
+	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) && !wasNeverHealthy(t) })
 	isLeftByGlobal := newest.Slot == 0 && newest.DesiredState == swarm.TaskStateShutdown && newest.Status.State != swarm.TaskStateFailed
 	switch {
 	case isLeftByGlobal, slices.ContainsFunc(earlier, isUp), isUp(newest) && (failed == 0 || len(earlier) == 0):

@@ -36,7 +36,7 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		if d.Missing || d.Kind == state.DataImage {
 			continue
 		}
-		if d.IsStray && accepted(d.ID()) { // a person has seen it run without its data
+		if d.IsStrayAccepted {
 			continue
 		}
 		if was := h.unaccepted[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {
@@ -47,14 +47,17 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 			continue
 		}
 		if last == nil {
+			if d.IsStray {
+				markMoved(d, "another node")
+			}
 			continue
 		}
 		if gone := h.goneDatabase(last, d, copies); gone != nil {
 			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
 			continue
 		}
-		if d.IsStray {
-			markMoved(d, last)
+		if wasAccepted := accepted(d.ID()) && last.Node == d.Node; d.IsStray && !wasAccepted {
+			markMoved(d, last.Node)
 			continue
 		}
 		if d.MayShrink {
@@ -66,14 +69,14 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		was, now := sizesOf(last, d)
 		isSmaller := now.Bytes < was.Bytes/10*9 || d.Bytes < last.Bytes/10*9
 		if hasMoved(last, d) && isSmaller {
-			markMoved(d, last)
+			markMoved(d, last.Node)
 		}
 	}
 	return marked
 }
 
-func markMoved(d, last *state.BackupData) {
-	d.Suspect, d.Replaces = fmt.Sprintf("is now on %s, without the data that it had on %s", d.Node, last.Node), d.ID()
+func markMoved(d *state.BackupData, from string) {
+	d.Suspect, d.Replaces = fmt.Sprintf("is now on %s, without the data that it had on %s", d.Node, from), d.ID()
 }
 
 // history holds the copies in a block's backups, by source.

@@ -91,3 +91,26 @@ func TestADatabaseFromAnotherSourceIsNoRuin(t *testing.T) {
 		}
 	}
 }
+
+func TestNoBackupEndsTheAlarmForAServiceWithoutItsData(t *testing.T) {
+	good := state.BackupData{Kind: state.DataVolume, Name: "db", Node: "w1", NodeID: "w1", Found: true, Bytes: 100}
+	stray := good
+	stray.Node, stray.NodeID, stray.Bytes, stray.IsStray = "m1", "m1", 200, true
+	named := stray
+	named.IsStrayAccepted = true
+	earlier := []state.Backup{{Backup: "all", Data: []state.BackupData{good}}}
+	for name, c := range map[string]struct {
+		copy                 state.BackupData
+		earlier              []state.Backup
+		acceptsAll, isMarked bool
+	}{
+		"it is larger than the good copy": {stray, earlier, false, true},
+		"it is the block's first":         {stray, nil, false, true},
+		"an approval names no source":     {stray, earlier, true, true},
+		"an approval names it":            {named, earlier, true, false},
+	} {
+		if d := MarkSuspect([]state.BackupData{c.copy}, "all", c.earlier, func(string) bool { return c.acceptsAll })[0]; d.IsSuspect() != c.isMarked {
+			t.Errorf("%s: %q", name, d.Suspect)
+		}
+	}
+}

@@ -33,7 +33,7 @@ func IsTrouble(f health.Finding) bool {
 
 // TroubleOf returns a finding as plans and the end of a run show it.
 func TroubleOf(f health.Finding) Trouble {
-	t := Trouble{Name: f.Name, Node: f.Node, State: string(f.State), Code: diag.ServiceWontRun, Text: f.Text(), Remedy: f.Remedy, Fails: f.Fails()}
+	t := Trouble{Name: health.Finding{Name: f.Name}.Subject(), Node: f.Node, State: string(f.State), Code: diag.ServiceWontRun, Text: f.Text(), Remedy: f.Remedy, Fails: f.Fails()}
 	switch {
 	case f.State == health.WithoutData:
 		t.Code = diag.DataLeftBehind

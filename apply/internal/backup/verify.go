@@ -153,6 +153,7 @@ func (t *task) storeRequest(st state.HostRun) ports.StoreRequest {
 		req.Services = t.Seen.Swarm.Applications
 	}
 	req.TaskImages = slices.DeleteFunc(slices.Clone(req.TaskImages), func(i state.TaskImage) bool { return t.isReplacedImage(i.ID, req.Data) })
+	t.markStrays(req.Data)
 	req.Accepted = lists.Filter(lists.Map(req.Data, func(d ports.StoredData) string { return d.Data.ID() }), t.Request.Approval.Accepts)
 	h := t.Seen.Host(t.Step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine
@@ -328,3 +329,15 @@ func (t *task) leftOut(b state.Backup) []ports.LeftOut {
 // oldCopyTime is for how long a swarm that is to be recovered waits until the copy of an earlier
 // run is stored.
 const oldCopyTime = 5 * time.Minute
+
+// markStrays marks the copies that the plan has found in use by a service without its data. Only an approval that
+// names such a source accepts it at once.
+func (t *task) markStrays(list []ports.StoredData) {
+	for i := range list {
+		d := &list[i].Data
+		d.IsStray = slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+			return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(o plan.DataSource) bool { return o.IsStray && o.Kind == d.Kind && o.Name == d.Name })
+		})
+		d.IsStrayAccepted = d.IsStray && slices.Contains(t.Request.Approval.Codes, diag.DataShrunk+":"+d.ID())
+	}
+}

@@ -44,7 +44,7 @@ func (r *Room) AwaitServices(ctx context.Context, base *step.Task) (string, erro
 	for i, f := range list {
 		if why := wrong[f.Name]; why != "" && f.Node == "" {
 			list[i] = health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: why, Debt: &state.Debt{}}
-			t.oweFault(ctx, f.Name, "", words.Sentence(words.Capital(why)))
+			t.oweFault(ctx, state.Debt{Name: f.Name, Fault: words.Sentence(words.Capital(why))})
 		} else if f.Debt == nil {
 			t.Result.Awaited = append(t.Result.Awaited, f.ID())
 		}
@@ -111,10 +111,22 @@ func (t *awaitTask) owe(ctx context.Context) {
 }
 
 // oweFault records how a service, or a node's container, differs from its backup.
-func (t *awaitTask) oweFault(ctx context.Context, name, node, text string) {
-	debt := lists.Find(append(slices.Clone(t.debts), state.Debt{Name: name, Node: node, Action: state.DebtRestored}), func(d state.Debt) bool { return d.Name == name && d.Node == node })
-	debt.Fault = diag.Hide(text)
-	t.Owe(ctx, debt)
+func (t *awaitTask) oweFault(ctx context.Context, d state.Debt) {
+	d.Action, d.Fault, d.MayBeUnhealthy = state.DebtRestored, diag.Hide(d.Fault), true
+	t.Owe(ctx, d)
+}
+
+// oweLacks records the parts that the plan does not restore, in place of those of an earlier restore. A service that
+// waits for a lost node is judged by itself.
+func (t *awaitTask) oweLacks(ctx context.Context) {
+	lacks := lists.Filter(t.Step.Await.Lacks, func(text string) bool {
+		return !slices.ContainsFunc(t.Plan.Applications, func(f plan.Forecast) bool { return strings.HasPrefix(text, f.Name+" "+f.Text) })
+	})
+	hadLacks := slices.ContainsFunc(cmp.Or(t.Seen.Swarm.Owed, &state.Owed{}).Debts, func(d state.Debt) bool { return d.Name == "" })
+	restoresParts := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return t.room.hasRestored(s) || s.Kind == plan.RestoreContainers })
+	if len(lacks) > 0 || hadLacks && restoresParts {
+		t.oweFault(ctx, state.Debt{Fault: strings.Join(lacks, "\n"), IsFaultOfData: true})
+	}
 }
 
 // judge returns the findings of the newest observation on the services and containers that are waited for.
@@ -177,6 +189,7 @@ func (t *awaitTask) complainOfServices(ctx context.Context, list []health.Findin
 			return err
 		}
 	}
+	t.oweLacks(ctx)
 	for _, text := range slices.Concat(t.faultsInside(ctx), t.keptOut(ctx), t.Step.Await.Lacks) {
 		if err := t.Complain(text); err != nil {
 			return err
@@ -208,7 +221,7 @@ func (t *awaitTask) keptOut(ctx context.Context) (texts []string) {
 				Source(s), s.Node, s.DataRestore.Backup, words.Argument(Source(s))))
 			for _, a := range t.Seen.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
-					t.oweFault(ctx, a.Name, "", texts[len(texts)-1])
+					t.oweFault(ctx, state.Debt{Name: a.Name, Fault: texts[len(texts)-1], IsFaultOfData: true})
 				}
 			}
 		}

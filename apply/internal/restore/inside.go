@@ -47,14 +47,14 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 		return lists.Map(mounts, func(m state.LiveMount) state.Debt {
 			fault := mountFault(m, node, t.placesAtBackup(m, stepsOf(m)))
 			if m.Service != "" {
-				return state.Debt{Name: m.Service, Fault: fault}
+				return state.Debt{Name: m.Service, Fault: fault, IsFaultOfData: !m.IsOutdated}
 			}
-			return state.Debt{Name: m.Container, Node: node, Fault: fault}
+			return state.Debt{Name: m.Container, Node: node, Fault: fault, IsFaultOfData: !m.IsOutdated}
 		})
 	})
 	for _, d := range lists.Filter(slices.Concat(found...), func(d state.Debt) bool { return d.Fault != "" }) {
 		if texts = lists.AppendNew(texts, d.Fault); d.Name != "" {
-			t.oweFault(ctx, d.Name, d.Node, d.Fault)
+			t.oweFault(ctx, d)
 		}
 	}
 	return texts
@@ -160,7 +160,7 @@ func (t *awaitTask) rejoinStandbys(ctx context.Context, findings []health.Findin
 		command := strings.Join(lists.Map(r.backup.RestoreArguments(r.Source), words.Argument), " ")
 		text := "PostgreSQL of " + r.Name + " does not follow its primary: " + words.Clause(runerr.OneText(r.failure)) + ". " + remedy + ": requeen " + command
 		standby := lists.Find(findings, func(f health.Finding) bool { return f.Name == r.Name })
-		t.oweFault(ctx, r.Name, standby.Node, text)
+		t.oweFault(ctx, state.Debt{Name: r.Name, Node: standby.Node, Fault: text, IsFaultOfData: true})
 		if err := errors.Join(ctx.Err(), t.Complain(text)); err != nil {
 			return err
 		}

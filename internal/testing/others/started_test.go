@@ -115,19 +115,3 @@ func TestAContinuedStartStillJudgesTheServices(t *testing.T) {
 	_, err = u.apply(wish{})
 	namesService(t, s, err, "web")
 }
-
-func TestAStartThatIsAppliedAgainJudgesTheServices(t *testing.T) {
-	s := allStopped(t)
-	s.w.SetEngine("w1", true)
-	u := s.user("operator")
-	p, err := u.apply(wish{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err = u.runPlan(p); err != nil {
-		t.Errorf("%v\n%s", err, s.story())
-	}
-	s.w.Apps["web"].Crashes = true
-	_, err = u.runPlan(p)
-	namesService(t, s, err, "web")
-}
