@@ -34,7 +34,7 @@
 //	a killed run and its continuation             TestThreeManagers
 //	copies, pull requests, stopped services       TestThreeManagers
 //	nodes, roles and labels                       TestShapeOn28
-//	edits of nodes under applications             TestThreeManagers
+//	a month of edits, outages and deployments     TestThreeManagers
 //	full archives, images, a newer engine         TestApplications
 //	incremental data, single files                TestDataIncremental
 //	databases, counted rows, stuck updates        TestDatabases

@@ -43,6 +43,13 @@ func (e *editedSwarm) sets(node, attribute string, value cty.Value) {
 	})
 }
 
+func (e *editedSwarm) unsets(node, attribute string) {
+	e.t.Logf("the block of %s loses %s", node, attribute)
+	e.rewrites(func(body *hclwrite.Body) {
+		body.FirstMatchingBlock("node", []string{node}).Body().RemoveAttribute(attribute)
+	})
+}
+
 func (e *editedSwarm) removesBlock(node string) {
 	e.t.Logf("the block of %s is removed", node)
 	e.rewrites(func(body *hclwrite.Body) {

@@ -23,7 +23,7 @@ type foreseenLoss struct {
 	before placement
 }
 
-// foresees reads the row of a node right after a backup. converges and hasAllWrites test the way back that it promises.
+// foresees reads the row of a node right after a backup. converges and checksRules test the way back that it promises.
 func (e *editedSwarm) foresees(n schema.Node, backupBegan time.Time) {
 	e.t.Helper()
 	e.does("status", "-if-lost")
@@ -56,10 +56,10 @@ func (e *editedSwarm) departuresFromRow(dead schema.Node, after placement) (faul
 	isOnDead := func(task string) bool { return strings.HasPrefix(task, e.hostOf(dead)+" ") }
 	for _, a := range journalApplications {
 		said := lists.Find(e.foreseen.Applications, func(f plan.Forecast) bool { return f.Name == a.name })
-		log, answers := e.writer.ask(e.ctx, a, "read", "log ")
-		hasData := !slices.ContainsFunc(e.backedUp[a.name], func(n string) bool { return !slices.Contains(strings.Fields(log), n) })
+		log, address := e.writer.ask(e.ctx, a, "read", "log ")
+		hasData := !slices.ContainsFunc(e.backedUp[a.name], func(w write) bool { return !slices.Contains(strings.Fields(log), w.number) })
 		var happened document.Outcome
-		if !answers {
+		if address == "" {
 			happened = document.NoNode
 		} else if !hasData {
 			happened = document.WithoutData

@@ -25,6 +25,7 @@ import (
 type reviewedPlan struct {
 	plan.Plan
 	Digest string `json:"digest"`
+	file   []byte
 }
 
 // removal matches the sentences that ask to remove a node block.
@@ -34,6 +35,11 @@ var restoreCommand = regexp.MustCompile(`requeen plan (-restore=.*)`)
 
 // converges applies the edited configuration, and types what requeen prints, until a plan has nothing to do.
 func (e *editedSwarm) converges() {
+	e.t.Helper()
+	e.convergesBy(e.cutsOver)
+}
+
+func (e *editedSwarm) convergesBy(cutOver func()) {
 	e.t.Helper()
 	var afterMove []string
 	for range 12 {
@@ -68,7 +74,7 @@ func (e *editedSwarm) converges() {
 			}
 		case p.Move != nil:
 			e.followsForecast(p, 0)
-			e.cutsOver()
+			cutOver()
 		case len(p.Steps) > 0:
 			e.followsForecast(p, 0)
 		case len(afterMove) > 0:
@@ -93,7 +99,16 @@ func (e *editedSwarm) plans(flags ...string) (p reviewedPlan, printed string) {
 	text, err := os.ReadFile(filepath.Join(e.dir, "edit.plan"))
 	must(e.t, err)
 	must(e.t, json.Unmarshal(text, &p))
+	p.file = text
 	return p, printed
+}
+
+// applies approves a plan file by its digest, as a job does.
+func (e *editedSwarm) applies(p reviewedPlan, env ...string) result {
+	e.t.Helper()
+	must(e.t, os.WriteFile(filepath.Join(e.dir, "edit.plan"), p.file, 0o600))
+	e.expected.approve(p)
+	return e.runWith(env, "apply", "-input=false", "-lock-timeout=5m", "-digest", p.Digest, "edit.plan")
 }
 
 func (e *editedSwarm) cutsOver() {
@@ -130,12 +145,9 @@ func (e *editedSwarm) placement() (placement, error) {
 func (e *editedSwarm) followsForecast(p reviewedPlan, status int) result {
 	e.t.Helper()
 	before, _ := e.placement() // there is none without a quorum
-	r := e.run("apply", "-digest", p.Digest, "edit.plan")
+	r := e.applies(p)
 	if r.status != status {
 		e.t.Fatalf("apply: exit %d, want %d", r.status, status)
-	}
-	for _, f := range p.Applications {
-		e.announced[f.Name] = e.announced[f.Name] || f.Outcome == document.Restored
 	}
 	var faults []string
 	if lab.WaitFor(e.ctx, 45*time.Second, "the forecast", func() (bool, error) {

@@ -3,103 +3,60 @@
 package scenario
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/schema"
 )
 
 // editedSwarm is a swarm of three managers and two workers, with the configuration that init writes.
 type editedSwarm struct {
 	*shop
-	random  *rand.Rand
-	image   []byte // of the applications
-	writer  *acknowledger
-	removed map[string]string // the node blocks that were removed, by their names
-	// backedUp are the writes that were acknowledged before the last backup. announced are the applications
-	// for which a plan has said that later writes are lost.
-	backedUp  map[string][]string
-	announced map[string]bool
-	foreseen  foreseenLoss
-}
-
-// nodeEdit is a change of node blocks, with the events on hosts that lead to it.
-type nodeEdit struct {
-	name string
-	run  func(*editedSwarm)
+	random   *rand.Rand
+	clones   string // the directory for them
+	image    []byte // of the applications
+	releases int    // how many were deployed
+	writer   *acknowledger
+	removed  map[string]string // the node blocks that were removed, by their names
+	// backedUp are the writes that were acknowledged before the last backup, and verified those before the last green result.
+	backedUp, verified map[string][]write
+	expected           expectations
+	foreseen           foreseenLoss
 }
 
 var (
-	editsOfLivingNodes = []nodeEdit{
-		{"a node is drained, and active again", (*editedSwarm).drains},
-		{"a label goes to another node", (*editedSwarm).relabels},
-		{"a worker's block is removed, and another is added", (*editedSwarm).retires},
-		{"a worker gets another address", (*editedSwarm).readdresses},
-		{"a worker and a manager swap their roles", (*editedSwarm).swapsRoles},
+	editsOfLivingNodes = []event{
+		nodeEdit("a label goes to another node", (*editedSwarm).relabels),
+		nodeEdit("a node is drained, and active again", (*editedSwarm).drains),
+		nodeEdit("a worker's block is removed, and another is added", (*editedSwarm).retires),
+		nodeEdit("a worker gets another address", (*editedSwarm).readdresses),
+		nodeEdit("a worker and a manager swap their roles", (*editedSwarm).swapsRoles),
 	}
-	editsOfDeadNodes = []nodeEdit{
-		{"a dead worker's successor is declared without replaces", func(e *editedSwarm) { e.replacesDead(false, "worker") }},
-		{"a dead worker's successor is declared", func(e *editedSwarm) { e.replacesDead(true, "worker") }},
-		{"a dead worker's block gets another address", (*editedSwarm).readdressesDead},
-		{"a dead manager's successor is declared", func(e *editedSwarm) { e.replacesDead(true, "manager") }},
-		{"two managers and a worker are dead", func(e *editedSwarm) { e.replacesDead(true, "manager", "manager", "worker") }},
+	editsOfDeadNodes = []event{
+		nodeEdit("a dead worker's successor is declared without replaces", func(e *editedSwarm) { e.replacesDead(false, "worker") }),
+		nodeEdit("a dead worker's successor is declared", func(e *editedSwarm) { e.replacesDead(true, "worker") }),
+		nodeEdit("a dead worker's block gets another address", (*editedSwarm).readdressesDead),
+		nodeEdit("a dead manager's successor is declared", func(e *editedSwarm) { e.replacesDead(true, "manager") }),
+		nodeEdit("two managers and a worker are dead", func(e *editedSwarm) { e.replacesDead(true, "manager", "manager", "worker") }),
 	}
 )
 
-// edits makes some edits of each list, which the seed draws. The swarm has three managers and the worker w1.
-func (s *swarm) edits(living, dead int) {
-	e := &editedSwarm{shop: &shop{swarm: s}, random: rand.New(rand.NewPCG(uint64(seed.Value()), 74)), announced: map[string]bool{}, removed: map[string]string{},
-		writer: &acknowledger{addresses: map[string]bool{}, acknowledged: map[string][]string{}}}
-	s.altered = true
-	worker, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "worker", Join: true})
-	must(s.t, err)
-	e.deploys(worker.Name)
-	ctx, stop := context.WithCancel(s.ctx)
-	var writing sync.WaitGroup
-	writing.Go(func() { e.writer.run(ctx) })
-	defer writing.Wait()
-	defer stop()
-	e.hasAllWrites()
-	e.does("init", "-name", s.lab.Name(), "-out", "written", "-from", "ssh://root@"+e.address("m1"), "-repository", "file://"+s.repository(), "-identity", e.identity())
-	e.adopts("written/cluster.rq.hcl")
-	e.edit(fmt.Sprintf("cluster %q {", s.lab.Name()), fmt.Sprintf("cluster %q {\n  prune_nodes = true", s.lab.Name()))
-	e.converges()
-	for _, edit := range e.drawn(living, dead) {
-		s.t.Logf("=== %s", edit.name)
-		edit.run(e)
+// nodeEdit returns the event that changes node blocks, and applies them until no plan has steps.
+func nodeEdit(name string, change func(*editedSwarm)) event {
+	return event{name, func(e *editedSwarm) {
+		change(e)
 		e.converges()
 		e.switchesOffUndeclared()
-		if e.hasAllWrites(); s.t.Failed() {
-			s.t.FailNow()
-		}
-	}
+	}}
 }
-
-// drawn returns edits in a random order. None comes twice before all of its list have come.
-func (e *editedSwarm) drawn(living, dead int) []nodeEdit {
-	some := func(list []nodeEdit, n int) (edits []nodeEdit) {
-		for len(edits) < n {
-			edits = append(edits, lists.Map(e.random.Perm(len(list)), func(i int) nodeEdit { return list[i] })...)
-		}
-		return edits[:n]
-	}
-	edits := slices.Concat(some(editsOfLivingNodes, living), some(editsOfDeadNodes, dead))
-	e.random.Shuffle(len(edits), func(i, j int) { edits[i], edits[j] = edits[j], edits[i] })
-	return edits
-}
-
-func (e *editedSwarm) oneOf(nodes []schema.Node) schema.Node { return nodes[e.random.IntN(len(nodes))] }
 
 // withData returns one of the nodes with a role that run an application with data, or any with that role.
 func (e *editedSwarm) withData(role string) schema.Node {
@@ -113,7 +70,7 @@ func (e *editedSwarm) withData(role string) schema.Node {
 	if len(busy) == 0 {
 		busy = e.blocks(role)
 	}
-	return e.oneOf(busy)
+	return pick(e, busy...)
 }
 
 // newHost boots a host, and returns it as a block like another one.
@@ -150,12 +107,13 @@ func (e *editedSwarm) drains() {
 	n := e.withData("")
 	e.sets(n.Name, "availability", cty.StringVal("drain"))
 	e.converges()
+	e.checksRules()
 	e.sets(n.Name, "availability", cty.StringVal("active"))
 }
 
 func (e *editedSwarm) relabels() {
 	from := lists.Find(e.blocks(""), func(n schema.Node) bool { return n.Labels["db"] != "" })
-	to := e.oneOf(lists.Filter(e.blocks(""), func(n schema.Node) bool { return n.Name != from.Name }))
+	to := pick(e, lists.Filter(e.blocks(""), func(n schema.Node) bool { return n.Name != from.Name })...)
 	labels := map[string]string{"db": "true"}
 	maps.Copy(labels, to.Labels)
 	delete(from.Labels, "db")
@@ -205,7 +163,7 @@ func (e *editedSwarm) replacesDead(withReplaces bool, roles ...string) {
 	for _, role := range roles {
 		n := e.withData(role)
 		for slices.ContainsFunc(dead, func(o schema.Node) bool { return o.Name == n.Name }) {
-			n = e.oneOf(e.blocks(role))
+			n = pick(e, e.blocks(role)...)
 		}
 		dead = append(dead, n)
 	}

@@ -37,5 +37,5 @@ func TestThreeManagers(t *testing.T) {
 			k.lost()
 		}
 	})
-	r.tell("nodes are edited", func(s *swarm) { s.edits(1, 1) }) // the last, since it adds hosts
+	r.tell("a month", func(s *swarm) { s.month(shortMonth) }) // the last, since it adds hosts
 }
