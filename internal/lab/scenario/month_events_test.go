@@ -54,10 +54,14 @@ func (e *editedSwarm) nodeOf(a journalApplication) schema.Node {
 }
 
 // updates starts an update of a service, and waits until it is completed or paused, as the test expects.
+// The swarm records no update of a service with 0 replicas.
 func (e *editedSwarm) updates(a journalApplication, options, state string) {
 	e.t.Helper()
 	e.releases++
 	e.onManager(fmt.Sprintf("docker service update --quiet --detach --no-resolve-image --env-add RELEASE=%d %s %s", e.releases, options, a.name))
+	if replicas, isScaled := e.expected.replicas[a.name]; isScaled && replicas == 0 {
+		return
+	}
 	e.succeeds(e.hostOf(e.blocks("manager")[0]), fmt.Sprintf("docker service inspect --format '{{.UpdateStatus.State}}' %s | grep -x %s", a.name, state))
 }
 
