@@ -114,6 +114,7 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 	unplanned := lists.Find(away, func(n *state.SwarmNode) bool { return !j.isHeldAsDeclared(n) })
 	if n := cmp.Or(unplanned, lists.Find(away, j.isHeldAsDeclared)); n != nil {
 		cause, remedy = j.awaited(n)
+		f.awaitsHeldNode = isHeld(n.Availability)
 	}
 	f.lacks(LacksNode, lacking, cause, remedy)
 	hasData := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return !m.ReadOnly && !m.Shared })

@@ -68,6 +68,9 @@ type Finding struct {
 	// IsFinal reports that no more waiting helps. Only a Watch knows that of one which does not run.
 	IsFinal bool
 
+	// awaitsHeldNode reports that its missing replicas wait for a node that is drained or paused, as declared or not.
+	awaitsHeldNode bool
+
 	strayText string   // of WithoutData, without its subject
 	runs      []string // the IDs of its running tasks, or the start of a container
 }

@@ -219,7 +219,7 @@ func (h *history) conclude(f *Finding, j *judge, now time.Time) {
 	if a := j.swarm.Application(f.Name); f.Node == "" {
 		isWithoutTask = isWithoutTask || len(a.Tasks) == 0
 		mayTakeTasks := func(n *state.SwarmNode) bool { return !isHeld(n.Availability) }
-		if f.State == GivenUp || f.State == Stopped || f.State == Waits || !slices.ContainsFunc(j.fitting(a), mayTakeTasks) {
+		if f.State == GivenUp || f.State == Stopped || f.awaitsHeldNode || !slices.ContainsFunc(j.fitting(a), mayTakeTasks) {
 			patience = steadyTime // a node that has just joined reports its hostname within moments
 		}
 	}

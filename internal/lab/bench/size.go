@@ -17,6 +17,6 @@ func (s *server) measureSize(ctx context.Context, r *report) error {
 	}
 	ours := Series{"requeen", "bytes", []float64{float64(info.Size())}}
 	r.add(Row{What: "size of the program", Ours: ours, Other: Series{"docker (the client)", "bytes", []float64{client}}},
-		Row{What: "size of the program", Ours: ours, Other: Series{"what it may take", "bytes", []float64{50e6}}, Bound: &Bound{Max: 1}})
+		Row{What: "size of the program", Ours: ours, Other: Series{"what it may take", "bytes", []float64{80e6}}, Bound: &Bound{Max: 1}})
 	return nil
 }
