@@ -17,18 +17,15 @@ const mostPlaces = 6
 // judgeData makes a finding that of a service without its data, if a run or the backups have those on another node.
 func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
 	stray := j.Strays[a.Name]
+	codes := lists.Map(stray.Sources, func(id string) string { return diag.DataShrunk + ":" + id })
 	if debt != nil && len(debt.Volumes) > 0 {
 		if own := j.awayFrom(a, debt.Volumes); len(own.Data) > 0 {
-			stray = own
+			stray, codes = own, append(codes, diag.ServicesDown+":"+debt.ID())
 		}
 	}
 	if f.Data = stray.Data; !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) }) {
 		return
 	}
-	if len(stray.Sources) == 0 {
-		stray.Sources = stray.Data
-	}
-	codes := lists.Map(stray.Sources, func(id string) string { return diag.DataShrunk + ":" + id })
 	f.State, f.strayText, f.Remedy, f.Lack = WithoutData, stray.Text, stray.Remedy, ""
 	f.GiveUp = "requeen apply -backup -approve=" + words.Argument(strings.Join(codes, ","))
 }

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -15,19 +16,38 @@ import (
 func Merge(record *state.Owed, more state.Owed) state.Owed {
 	record = cmp.Or(record, &state.Owed{})
 	all := state.Owed{Debts: slices.Clone(record.Debts), GivenUp: lists.Set(slices.Concat(record.GivenUp, more.GivenUp))}
+	for i, d := range all.Debts {
+		all.Debts[i].Fault = withoutFaultsOf(d.Fault, more.Restored)
+	}
 	for _, next := range more.Debts {
 		old := lists.Pointer(all.Debts, func(d *state.Debt) bool { return d.Name == next.Name && d.Node == next.Node })
 		switch {
 		case old == nil:
 			all.Debts = append(all.Debts, next)
 		case next.Action == state.DebtRestored && next.Run != "" && next.Run != old.Run:
-			*old = next
+			*old = joined(dataFaultOf(*old), next)
 		default:
 			*old = joined(*old, next)
 		}
 	}
 	slices.SortFunc(all.Debts, func(a, b state.Debt) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
 	return all
+}
+
+// dataFaultOf returns a debt that has only the faults in another one's data. No new restore ends those before it is done.
+func dataFaultOf(d state.Debt) state.Debt {
+	if !d.IsFaultOfData || d.Fault == "" {
+		return state.Debt{}
+	}
+	return state.Debt{Fault: d.Fault, IsFaultOfData: true}
+}
+
+// withoutFaultsOf removes the faults that name one of some parts.
+func withoutFaultsOf(faults string, parts []string) string {
+	return strings.Join(lists.Filter(strings.Split(faults, state.FaultSeparator), func(fault string) bool {
+		names := strings.FieldsFunc(fault, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,='"`, r) })
+		return !slices.ContainsFunc(names, func(name string) bool { return slices.Contains(parts, strings.TrimRight(name, ".:")) })
+	}), state.FaultSeparator)
 }
 
 // joined returns one debt for two of one workload.
@@ -40,7 +60,7 @@ func joined(old, next state.Debt) state.Debt {
 	if next.IsFaultOfData = next.IsFaultOfData || old.IsFaultOfData; strings.Contains(old.Fault, next.Fault) {
 		next.Fault, next.FaultRuns = old.Fault, old.FaultRuns
 	} else if !strings.Contains(next.Fault, old.Fault) {
-		next.Fault = old.Fault + "\n" + next.Fault
+		next.Fault = old.Fault + state.FaultSeparator + next.Fault
 	}
 	return next
 }

@@ -51,7 +51,7 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 	const never, ifStrict, always = "never", "if strict", "always"
 	tied := onlyOnW1
 	tied.Constraints = state.WithHome(nil, "w1")
-	stray := map[string]Stray{"db": {Text: "runs on m1 without volume.db.", Remedy: "send it back", Data: []string{"volume.db"}}}
+	stray := map[string]Stray{"db": {Text: "runs on m1 without volume.db.", Remedy: "send it back", Data: []string{"volume.db"}, Sources: []string{"volume.db"}}}
 	runs := state.Application{Replicas: 1, Tasks: []state.PlannedTask{running}, Mounts: []state.DataMount{{Type: state.MountVolume, Source: "db"}}}
 	for name, c := range map[string]struct {
 		service  state.Application
@@ -154,14 +154,18 @@ func TestADebtIsSettledOnlyOnceItIsKept(t *testing.T) {
 	}
 }
 
-func TestThePartsThatARestoreLacksStayOwedUntilAnotherRestore(t *testing.T) {
-	record := state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, Run: "first", Fault: "A dump is not restored.", IsFaultOfData: true}}}
-	failing := Failing(Judge(observed(), Expected{Owed: record}))
-	if len(failing) != 1 || failing[0].GiveUp != "requeen apply -approve=RQ451:restore" || len(Settle(record, Expected{Owed: record}, failing).Debts) != 1 {
-		t.Errorf("%+v", failing)
+func TestAPartThatARestoreLacksStaysOwedUntilItIsRestored(t *testing.T) {
+	record := state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, Run: "first", IsFaultOfData: true,
+		Fault: "volume.a is not restored." + state.FaultSeparator + "To restore it: requeen plan -only=volume.ab"}}}
+	for _, part := range []string{"volume.a", "volume.ab"} {
+		record = Merge(&record, state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, Run: part}}})
+		failing := Failing(Judge(observed(), Expected{Owed: record}))
+		if len(failing) != 1 || failing[0].GiveUp != "requeen apply -approve=RQ451:restore" || len(Settle(record, Expected{Owed: record}, failing).Debts) != 1 {
+			t.Errorf("before %s is restored: %+v", part, failing)
+		}
+		record = Merge(&record, state.Owed{Restored: []string{part}})
 	}
-	later := Merge(&record, state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, Run: "second"}}})
-	if failing := Failing(Judge(observed(), Expected{Owed: later})); len(failing) > 0 {
-		t.Errorf("after another restore: %+v", failing)
+	if failing := Failing(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
+		t.Errorf("after both restores: %+v", failing)
 	}
 }

@@ -226,7 +226,9 @@ func (h *history) conclude(f *Finding, j *judge, now time.Time) {
 	isStarting := len(h.running) > f.Running
 	h.unchanged = sinceWhen(h.unchanged, isWithoutTask && !isStarting && !f.IsInOtherHands, now)
 	if hasEndedOften := len(h.ended) > 1 && !isWithoutTask && f.Lack == ""; hasEndedOften && f.Node == "" && (f.State == Starting || f.State == Crashes) {
-		f.State, f.Cause = Crashes, "it ends again and again ("+cmp.Or(ending.FindString(f.Failure), "without an error")+")"
+		if f.State, f.Cause = Crashes, "it ends again and again"; ending.MatchString(f.Failure) {
+			f.Cause += " (" + ending.FindString(f.Failure) + ")"
+		}
 		if !j.swarm.Application(f.Name).IsUpdatePaused() {
 			f.Remedy = "To see why, on a manager: docker service logs " + f.Name
 		}

@@ -43,7 +43,7 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 	case len(goals) > 0 && len(p.Steps) == 0: // the plan has just named them
 		return terminal.ExitStatus(diag.ExitError)
 	case len(goals) > 0:
-		return notReached(goals)
+		return notReached(p)
 	case unjudged != nil:
 		return unjudged
 	}
@@ -70,11 +70,14 @@ func (s *Session) ConcludeUnattended(ctx context.Context) error {
 		Remedy: view.Ways(document.TroubleOf(strays[0]))}
 }
 
-func notReached(goals []plan.Unmet) error {
+func notReached(p *plan.Plan) error {
 	var all diag.Diagnostics
-	for _, u := range goals {
+	for _, u := range p.OpenGoals() {
 		if u.HCL != "" {
 			u.Remedy = "To see the node blocks that take the data along: requeen plan"
+		}
+		if waitedForSwarm := p.Recovery != nil && u.Code == diag.NotHealthy; waitedForSwarm {
+			u.Reason, u.Remedy = "It has waited for the recovery.", "To reach it now: requeen apply"
 		}
 		all = append(all, diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: StepsDoneBut + u.Goal, Detail: u.Reason, Remedy: u.Remedy})
 	}

@@ -81,7 +81,7 @@ func (s *Session) checkAccepted(ctx context.Context, source string) error {
 	var ids []string
 	for _, r := range s.cfg.Repositories {
 		held, isListed := s.sourcesIn(ctx, r)
-		if !isListed || slices.Contains(held, source) {
+		if !isListed || slices.ContainsFunc(held, func(id string) bool { return state.NamedBy([]string{source}, id) }) {
 			return nil
 		}
 		ids = append(ids, held...)

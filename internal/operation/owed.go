@@ -166,11 +166,6 @@ func (s *Session) adjusted(q judging, record state.Owed) state.Owed {
 		isExcluded := d.Node != "" && q.Restore == "" && state.NamedBy(q.Exclude, d.ID())
 		return !isExcluded && !slices.Contains(q.Approve, diag.ServicesDown+":"+d.ID())
 	})
-	for i, d := range owed.Debts {
-		owed.Debts[i].Volumes = lists.Filter(d.Volumes, func(v state.NodeVolume) bool {
-			return !slices.Contains(q.Approve, diag.DataShrunk+":"+state.DataVolume+"."+v.Volume)
-		})
-	}
 	return owed
 }
 

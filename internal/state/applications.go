@@ -98,7 +98,7 @@ type PlannedTask struct {
 	Image string `json:"image,omitempty"`
 	// Crashes counts the tasks before it in its slot that have failed in a row, each soon after its start.
 	Crashes int `json:"crashes,omitempty"`
-	// OutlastsAt is when it will have lived longer than each of those, by a manager's clock.
+	// OutlastsAt is when it will have lived longer than most of those, by a manager's clock.
 	OutlastsAt time.Time `json:"outlasts_at,omitzero"`
 }
 

@@ -13,6 +13,9 @@ type Owed struct {
 	Debts []Debt `json:"debts,omitempty"` // sorted by name and node
 	// GivenUp names the data, as -exclude does, without which approved plans have let services start.
 	GivenUp []string `json:"given_up,omitempty"`
+	// Restored are the IDs, volumes and paths of the parts that a run has just restored. That ends the earlier faults
+	// which name them. No label has it.
+	Restored []string `json:"-"`
 }
 
 // Debt is a service or a container that a run has changed, and that has not been as its plan said since.
@@ -54,6 +57,9 @@ type NodeVolume struct {
 	Volume string `json:"volume"` // its name for the engine
 	Node   string `json:"node"`   // the node's name in the configuration
 }
+
+// FaultSeparator stands between the faults of one debt.
+const FaultSeparator = "\n\n"
 
 // ID returns the name by which flags call the service or container.
 func (d Debt) ID() string {

@@ -73,19 +73,21 @@ func wasNeverHealthy(t swarm.Task) bool {
 	return strings.Contains(t.Status.Err, "unhealthy container") && t.Status.Timestamp.Sub(t.CreatedAt) < longestHealthCheck
 }
 
-// failedStarts counts the failed starts of a task's spec that came right before it, and returns when it outlasts them.
+// failedStarts counts the failed starts of a task's spec that came right before it, and returns when it outlasts the
+// usual one. The longest may be a healthy task that a stop of its engine has ended.
 func failedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Time) {
-	var longest time.Duration
+	var lives []time.Duration
 	for _, o := range earlier {
 		if !hasFailedAtStart(o) || !reflect.DeepEqual(o.Spec.ContainerSpec, t.Spec.ContainerSpec) {
 			break
 		}
-		n, longest = n+1, max(longest, o.Status.Timestamp.Sub(o.CreatedAt))
+		lives = append(lives, o.Status.Timestamp.Sub(o.CreatedAt))
 	}
-	if n == 0 {
+	if len(lives) == 0 {
 		return 0, time.Time{}
 	}
-	return n, t.CreatedAt.Add(longest)
+	slices.Sort(lives)
+	return len(lives), t.CreatedAt.Add(lives[(len(lives)-1)/2])
 }
 
 // shortSince returns since when a replica has had no task that stayed up, and zero if it has one. The swarm remembers
@@ -98,7 +100,7 @@ func shortSince(s *swarm.Service, history []swarm.Task) time.Time {
 	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) && !wasNeverHealthy(t) })
 	isLeftByGlobal := newest.Slot == 0 && newest.DesiredState == swarm.TaskStateShutdown && newest.Status.State != swarm.TaskStateFailed
 	switch {
-	case isLeftByGlobal, slices.ContainsFunc(earlier, isUp), isUp(newest) && (failed == 0 || len(earlier) == 0):
+	case isLeftByGlobal, slices.ContainsFunc(earlier, isUp), isUp(newest) && (len(earlier) == 0 || !hasFailedAtStart(earlier[0])):
 		return time.Time{}
 	case newest.DesiredState == swarm.TaskStateShutdown:
 		return newest.Status.Timestamp

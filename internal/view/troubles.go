@@ -40,6 +40,12 @@ func applyEnd(p *plan.Plan) string {
 	}
 	if failing := lists.Filter(p.Troubles, func(t document.Trouble) bool { return t.Fails }); len(failing) > 0 {
 		names := lists.Map(failing, func(t document.Trouble) string { return t.Name })
+		mayComeUp := func(t document.Trouble) bool {
+			return t.State == string(health.Starting) || t.State == string(health.Crashes)
+		}
+		if len(reasons) == 0 && lists.Count(failing, mayComeUp) == len(failing) {
+			return "apply will fail, unless " + words.Few(names, mostRows) + words.Plural(len(names), " comes up by itself.", " come up by themselves.")
+		}
 		reasons = append(reasons, "no step fixes "+words.Few(names, mostRows))
 	}
 	switch {

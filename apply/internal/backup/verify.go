@@ -338,6 +338,9 @@ func (t *task) markStrays(list []ports.StoredData) {
 		d.IsStray = slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 			return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(o plan.DataSource) bool { return o.IsStray && o.Kind == d.Kind && o.Name == d.Name })
 		})
-		d.IsStrayAccepted = d.IsStray && slices.Contains(t.Request.Approval.Codes, diag.DataShrunk+":"+d.ID())
+		d.IsStrayAccepted = d.IsStray && slices.ContainsFunc(t.Request.Approval.Codes, func(code string) bool {
+			source, isNamed := strings.CutPrefix(code, diag.DataShrunk+":")
+			return isNamed && state.NamedBy([]string{source}, d.ID())
+		})
 	}
 }

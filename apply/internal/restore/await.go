@@ -40,6 +40,7 @@ func (r *Room) AwaitServices(ctx context.Context, base *step.Task) (string, erro
 		return "", err
 	}
 	t.room.Services.Awaited = true
+	t.EndFaults(ctx, t.restoredParts())
 	wrong := t.wrongImages(ctx)
 	for i, f := range list {
 		if why := wrong[f.Name]; why != "" && f.Node == "" {
@@ -116,17 +117,28 @@ func (t *awaitTask) oweFault(ctx context.Context, d state.Debt) {
 	t.Owe(ctx, d)
 }
 
-// oweLacks records the parts that the plan does not restore, in place of those of an earlier restore. A service that
-// waits for a lost node is judged by itself.
+// oweLacks records the parts that the plan does not restore. A service that waits for a lost node is judged by itself.
 func (t *awaitTask) oweLacks(ctx context.Context) {
 	lacks := lists.Filter(t.Step.Await.Lacks, func(text string) bool {
 		return !slices.ContainsFunc(t.Plan.Applications, func(f plan.Forecast) bool { return strings.HasPrefix(text, f.Name+" "+f.Text) })
 	})
-	hadLacks := slices.ContainsFunc(cmp.Or(t.Seen.Swarm.Owed, &state.Owed{}).Debts, func(d state.Debt) bool { return d.Name == "" })
-	restoresParts := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return t.room.hasRestored(s) || s.Kind == plan.RestoreContainers })
-	if len(lacks) > 0 || hadLacks && restoresParts {
-		t.oweFault(ctx, state.Debt{Fault: strings.Join(lacks, "\n"), IsFaultOfData: true})
+	if len(lacks) > 0 {
+		t.oweFault(ctx, state.Debt{Fault: strings.Join(lacks, state.FaultSeparator), IsFaultOfData: true})
 	}
+}
+
+// restoredParts returns the IDs, volumes and paths of the parts that the run has restored.
+func (t *awaitTask) restoredParts() (parts []string) {
+	for _, s := range t.Plan.Steps {
+		if t.room.hasRestored(s) {
+			parts = append(parts, Source(s), cmp.Or(s.DataRestore.Volume, s.DataRestore.Path, Source(s)))
+		}
+		if s.Kind == plan.RestoreContainers {
+			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
+			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return state.ContainerPart + "." + c.Name })...)
+		}
+	}
+	return parts
 }
 
 // judge returns the findings of the newest observation on the services and containers that are waited for.

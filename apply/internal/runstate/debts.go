@@ -27,7 +27,20 @@ func (r *Run) Owe(ctx context.Context, debts ...state.Debt) {
 	if owed.Label() == "" || reflect.DeepEqual(&owed, r.Owed) {
 		return
 	}
-	if r.Owed = &owed; r.Request.RecordOwed == nil || r.Seen.Swarm == nil {
+	r.Owed = &owed
+	r.recordOwed(ctx, owed)
+}
+
+// EndFaults removes the faults that earlier runs have recorded for some parts, which this run has restored.
+func (r *Run) EndFaults(ctx context.Context, parts []string) {
+	hasFault := func(d state.Debt) bool { return d.Fault != "" }
+	if len(parts) > 0 && r.Seen.Swarm.Owed != nil && slices.ContainsFunc(r.Seen.Swarm.Owed.Debts, hasFault) {
+		r.recordOwed(ctx, state.Owed{Restored: parts})
+	}
+}
+
+func (r *Run) recordOwed(ctx context.Context, owed state.Owed) {
+	if r.Request.RecordOwed == nil || r.Seen.Swarm == nil {
 		return
 	}
 	if err := r.Request.RecordOwed(ctx, r.Seen, owed); err != nil && ctx.Err() == nil {
