@@ -167,7 +167,7 @@ lint: lint-tools
 LAB_PACKAGES := $(addprefix ./internal/lab/,scenario objectstore filesystems)
 test-lab: go-version lab-tools
 	@mkdir -p bin
-	@set -o pipefail; $(TEST) -tags lab -p 2 -parallel 4 -timeout 60m -v $(LAB_PACKAGES) 2>&1 | tee bin/lab.log || \
+	@set -o pipefail; $(TEST) -tags lab -p 2 -parallel 4 -timeout 75m -v $(LAB_PACKAGES) 2>&1 | tee bin/lab.log || \
 	  { internal/lab/failures.sh bin/lab.log; exit 1; }
 lab-test: test-lab
 

@@ -138,6 +138,7 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 	if c.Service == "" {
 		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Created, s.Labels), isTemporary, s.State == container.StateRestarting
 		c.Unhealthy, c.GuestOf = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)"), container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
+		c.IsStarting = youngStatus.MatchString(s.Status)
 		c.Crashed = s.State == container.StateExited && !stoppedStatus.MatchString(s.Status)
 		for _, p := range s.Ports {
 			if port := state.FixedPort(p.IP, p.PublicPort, p.Type); port != "" {
@@ -161,3 +162,6 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 	slices.SortFunc(c.Mounts, func(a, b state.DataMount) int { return cmp.Compare(a.Source, b.Source) })
 	return c
 }
+
+// youngStatus matches the status of a container that has been up for less than five seconds.
+var youngStatus = regexp.MustCompile(`^Up (Less than a second|[1-4] seconds?)\b`)

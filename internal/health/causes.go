@@ -17,7 +17,7 @@ var (
 	noNode   = regexp.MustCompile(`^no suitable node(?: \((.*)\))?`)
 	noImage  = regexp.MustCompile(`(?i)no such image|pull access denied|manifest unknown|failed to resolve reference`)
 	noSource = regexp.MustCompile(`bind source path does not exist|(failed to mount local volume|error while mounting volume).*no such file or directory`)
-	ending   = regexp.MustCompile(`non-zero exit \(\d+\)|unhealthy container`)
+	ending   = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)
 )
 
 const fromBackup = " If a backup has it: requeen plan -restore=latest -only=missing"
@@ -56,6 +56,8 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 		f.Cause = "it ends again and again (" + cmp.Or(ending.FindString(a.Failure), "with an error") + ")"
 		if !r.isCrashing {
 			f.Cause = "its last task has failed (" + ending.FindString(a.Failure) + ")"
+		} else if a.Failure == "" && a.Ran() {
+			f.Cause = "its last starts have failed, and its new task has not outlasted them yet"
 		}
 	case len(a.Tasks) == 0:
 		f.State, f.Cause, f.Remedy = Starting, "the swarm has no task for it", reasons

@@ -53,7 +53,7 @@ func (j *judge) owedContainer(debt *state.Debt) Finding {
 	case s.Started != "":
 		f.State, f.Remedy = Starting, logs
 	case s.IsUnknown:
-		f.State, f.Remedy = Starting, "To see how its host stands: requeen status"
+		f.State, f.Remedy = Starting, "To check again: requeen status"
 	case s == state.ContainerState{}:
 		f.Remedy = "Make it again. If a backup has it: requeen plan -restore=latest -only=" + words.Argument(debt.ID())
 	}
@@ -78,6 +78,8 @@ func (j *judge) containerState(debt *state.Debt) state.ContainerState {
 		return state.ContainerState{}
 	case c.Restarting:
 		return state.ContainerState{Restarts: true, Problem: "it ends again and again"}
+	case c.IsStarting:
+		return state.ContainerState{IsUnknown: true, Problem: "it has only just started"}
 	case c.Running:
 		return state.ContainerState{Started: cmp.Or(c.ID, c.Name), Unhealthy: c.Unhealthy, Problem: "its health check does not pass"}
 	case isStoppedForRestore:

@@ -65,6 +65,7 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 		"it has 0 replicas":         {state.Application{}, Expected{Owed: owing(state.Debt{Replicas: 1})}, Idle, false, never, ""},
 		"it has finished":           {state.Application{Replicas: 1, Finished: true, LastTaskAt: began}, Expected{Owed: owing(state.Debt{Since: began})}, Finished, false, never, ""},
 		"the run has ended it":      {state.Application{Replicas: 1, Finished: true, Completed: 1, RestartCondition: "on-failure", LastTaskAt: began.Add(-time.Hour)}, Expected{Owed: owing(state.Debt{Since: began})}, GivenUp, true, always, "docker service update --force db"},
+		"it ends at its restart":    {state.Application{Replicas: 1, Finished: true, Completed: 1, RestartCondition: "on-failure", LastTaskAt: began}, Expected{Owed: owing(state.Debt{MustStay: true})}, GivenUp, true, always, "its restart condition"},
 		"attempts are used up":      {state.Application{Replicas: 1, MaxAttempts: 3, ShortSince: began.Add(-Grace)}, Expected{}, GivenUp, false, ifStrict, "its 3 restart attempts"},
 		"it waits as declared":      {onlyOnW1, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{MayWait: true})}, Waits, false, never, "w1, which is drained"},
 		"the drain is reverted":     {onlyOnW1, Expected{Nodes: declaring(""), Owed: owing(state.Debt{MayWait: true})}, Short, true, always, `availability = "active" into the block of w1`},
@@ -167,5 +168,15 @@ func TestAPartThatARestoreLacksStaysOwedUntilItIsRestored(t *testing.T) {
 	}
 	if failing := Failing(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
 		t.Errorf("after both restores: %+v", failing)
+	}
+}
+
+func TestAnOwedContainerThatHasJustStartedDoesNotCount(t *testing.T) {
+	for _, isStarting := range []bool{false, true} {
+		st := observed()
+		st.Hosts[0].Storage = &state.Storage{Containers: []state.LocalContainer{{Name: "db", Running: true, IsStarting: isStarting}}}
+		if f := Judge(st, Expected{Owed: owing(state.Debt{Node: "m1"})})[0]; f.Fails() != isStarting {
+			t.Errorf("%+v", f)
+		}
 	}
 }

@@ -32,7 +32,7 @@ func (j *judge) service(a *state.Application) Finding {
 	f := Finding{Name: a.Name, State: Runs, GiveUp: j.giveUp(a), Failure: a.Failure}
 	debt := j.debts[f.ID()]
 	f.HasCrashed = a.IsToRun() && !a.CrashedAt.IsZero() && (!a.Ran() || j.now.Sub(a.CrashedAt) < crashSpan)
-	wasEndedByRun := debt != nil && !a.LastTaskAt.IsZero() && a.LastTaskAt.Before(debt.Since)
+	wasEndedByRun := debt != nil && (debt.MustStay || !a.LastTaskAt.IsZero() && a.LastTaskAt.Before(debt.Since))
 	switch cause, remedy := j.stoppedBy(a); {
 	case a.IsJob():
 		f.State = Finished

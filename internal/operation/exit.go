@@ -34,6 +34,11 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 	if IsInterruption(unjudged) && err == nil {
 		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked", Next: "to check them: requeen apply"}
 	}
+	for _, code := range opts.Approve {
+		if id, isForgiven := strings.CutPrefix(code, diag.ServicesDown+":"); isForgiven && unjudged == nil {
+			s.Printf("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
+		}
+	}
 	failing := health.Failing(j)
 	s.ownTroubles = lists.Filter(j, func(f health.Finding) bool { return f.Blame() == health.Itself && document.IsTrouble(f) })
 	s.showTroubles(failing)

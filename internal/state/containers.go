@@ -77,7 +77,7 @@ type ContainerState struct {
 	Completed bool   // it has ended well, and is not meant to start again
 	Restarts  bool   // it has ended, and the engine starts it again
 	Cycles    bool   // its last run has ended with status 0, and its restart policy starts the next
-	IsUnknown bool   // its engine did not answer
+	IsUnknown bool   // it can't be judged yet, or its engine did not answer
 	Problem   string // why it does not run, as a clause
 }
 

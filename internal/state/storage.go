@@ -67,6 +67,8 @@ type LocalContainer struct {
 	Restarting bool `json:"restarting,omitempty"` // it has ended, and the engine starts it again
 	Crashed    bool `json:"crashed,omitempty"`    // it has ended with an error, and not by a signal to stop
 	Unhealthy  bool `json:"unhealthy,omitempty"`  // its health check has not passed
+	// IsStarting reports that it has been up for less than five seconds. No file has it.
+	IsStarting bool `json:"-"`
 	// GuestOf is the ID or name of the container in whose network it runs.
 	GuestOf string `json:"guest_of,omitempty"`
 	// ProjectFiles are the paths from which Compose may have made it.

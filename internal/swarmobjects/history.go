@@ -32,6 +32,7 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 	if mayFinish(s) {
 		a.RestartCondition, a.Completed = string(s.Spec.TaskTemplate.RestartPolicy.Condition), WorkDone(tasks)
 	}
+	var sinceOfRunning time.Time // a replica that runs now may have had its failed starts long ago
 	for _, history := range slotHistories(tasks) {
 		for i, t := range history {
 			if planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID }); planned != nil {
@@ -39,10 +40,21 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 				planned.Crashes, planned.OutlastsAt = failedStarts(t, history[i+1:])
 			}
 		}
-		if since := shortSince(s, history); !since.IsZero() && (a.ShortSince.IsZero() || since.Before(a.ShortSince)) {
-			a.ShortSince = since
+		earliest := &a.ShortSince
+		if isUp(history[0]) {
+			earliest = &sinceOfRunning
+		}
+		if since := shortSince(s, history); !since.IsZero() && (earliest.IsZero() || since.Before(*earliest)) {
+			*earliest = since
 		}
 	}
+	if a.ShortSince.IsZero() && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.Crashes > 1 }) {
+		a.ShortSince = sinceOfRunning
+	}
+}
+
+func isUp(t swarm.Task) bool {
+	return t.DesiredState == swarm.TaskStateRunning && t.Status.State == swarm.TaskStateRunning
 }
 
 // slotHistories returns the tasks of each replica, the newest first. A global service has a replica on each node.
@@ -93,9 +105,6 @@ func failedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Ti
 // shortSince returns since when a replica has had no task that stayed up, and zero if it has one. The swarm remembers
 // only a few tasks. If all of those are failed starts, the replica counts as short since the service's last update.
 func shortSince(s *swarm.Service, history []swarm.Task) time.Time {
-	isUp := func(t swarm.Task) bool {
-		return t.DesiredState == swarm.TaskStateRunning && t.Status.State == swarm.TaskStateRunning
-	}
 	newest, earlier := history[0], history[1:]
 	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) && !wasNeverHealthy(t) })
 	isLeftByGlobal := newest.Slot == 0 && newest.DesiredState == swarm.TaskStateShutdown && newest.Status.State != swarm.TaskStateFailed

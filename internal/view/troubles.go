@@ -52,7 +52,7 @@ func applyEnd(p *plan.Plan) string {
 	case len(reasons) > 0:
 		return "apply will fail, because " + strings.Join(reasons, ", and ") + "."
 	case p.WillFail():
-		return "apply will fail, because not everything can be restored."
+		return "apply will fail, because not everything can come back."
 	case len(p.Troubles) > 0 || hasTrouble(p) && p.Recovery == nil:
 		return "apply will succeed if all goes as planned."
 	}

@@ -56,8 +56,13 @@ func (p *Plan) OpenGoals() []cluster.Unmet {
 
 // WillFail reports whether an apply of the plan ends with status 1, even if all its steps succeed.
 func (p *Plan) WillFail() bool {
-	lacksData := slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Await != nil && len(s.Await.Lacks) > 0 })
-	return lacksData || len(p.OpenGoals())+len(Tasks(p.Hazards, TaskMissing)) > 0 || AnyFails(p.Troubles)
+	waitsInVain := slices.ContainsFunc(p.Steps, func(s Step) bool {
+		isAwaitedDown := func(f Forecast) bool {
+			return (f.Outcome == Waits || f.Outcome == NoNode) && len(f.After) == 0 && slices.Contains(s.Await.Services, f.Name)
+		}
+		return s.Await != nil && (len(s.Await.Lacks) > 0 || slices.ContainsFunc(p.Applications, isAwaitedDown))
+	})
+	return waitsInVain || len(p.OpenGoals())+len(Tasks(p.Hazards, TaskMissing)) > 0 || AnyFails(p.Troubles)
 }
 
 // AnyFails reports whether an apply fails for one of some troubles.

@@ -66,6 +66,10 @@ func (r *Run) OweAhead(ctx context.Context, next plan.Step) {
 			debts = append(debts, r.ServiceDebts(s, before)...)
 		}
 	}
+	for i, d := range debts {
+		a := r.Seen.Swarm.Application(d.Name)
+		debts[i].MustStay = r.Plan.Recovery == nil && a != nil && a.Ran() && a.RestartCondition == "on-failure" && a.Completed == 0
+	}
 	r.Owe(ctx, debts...)
 }
 

@@ -222,7 +222,8 @@ func (s *swarm) runWith(env []string, args ...string) result {
 // has named as not reached. Many scenarios leave a lost node declared. The month judges by the exit status itself.
 func (r result) stepsStatus() int {
 	failures, unreached := strings.Count("\n"+r.stderr, "\nError: "), strings.Count(r.stderr, "Error: "+operation.StepsDoneBut)
-	if r.status == 1 && unreached > 0 && unreached == failures && !strings.Contains(r.stdout, "Not as planned:") && !strings.Contains(r.stderr, diag.ServiceWaits) {
+	isOfServices := strings.Contains(r.stdout, "Not as planned:") || strings.Contains(r.stderr, diag.ServiceWaits) || strings.Contains(r.stderr, diag.DataStayBehind)
+	if r.status == 1 && unreached > 0 && unreached == failures && !isOfServices {
 		return 0
 	}
 	return r.status
