@@ -64,8 +64,10 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 	default:
 		f.State, f.Cause, f.Remedy = Starting, "its task is still starting", reasons
 	}
-	if a.IsUpdatePaused() && f.State != Waits {
-		f.Cause = strings.TrimPrefix(f.Cause+", and the swarm has paused its update", ", and ")
+	if f.State == UpdateStuck {
+		f.Cause = "the swarm has paused its update"
+	} else if a.IsUpdatePaused() && f.State != Waits {
+		f.Cause += ", and the swarm has paused its update"
 	}
 	if a.Update == "paused" && (f.State != Waits && f.Lack != LacksNode || f.State == UpdateStuck) {
 		f.Remedy = "To return to the former release, on a manager: docker service rollback " + a.Name

@@ -189,7 +189,7 @@ func GivingUp(s State, command string) string {
 		return "To keep it there, with the data that it has there: " + command
 	case s == Differs:
 		return "Once that is fixed, or if it may stay so: " + command
-	case strings.HasPrefix(command, "docker "):
+	case strings.Fields(command)[0] == "docker":
 		return "To give it up, on a manager: " + command
 	}
 	return "To give it up: " + command
