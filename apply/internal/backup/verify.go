@@ -335,8 +335,9 @@ const oldCopyTime = 5 * time.Minute
 func (t *task) markStrays(list []ports.StoredData) {
 	for i := range list {
 		d := &list[i].Data
+		isStraySource := func(o plan.DataSource) bool { return o.IsStray && o.Kind == d.Kind && o.Name == d.Name }
 		d.IsStray = slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-			return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(o plan.DataSource) bool { return o.IsStray && o.Kind == d.Kind && o.Name == d.Name })
+			return s.Data != nil && slices.ContainsFunc(s.Data.Sources, isStraySource)
 		})
 		d.IsStrayAccepted = d.IsStray && slices.ContainsFunc(t.Request.Approval.Codes, func(code string) bool {
 			source, isNamed := strings.CutPrefix(code, diag.DataShrunk+":")

@@ -365,7 +365,9 @@ func (t *awaitTask) restartStuck(ctx context.Context, list []health.Finding) {
 // Unawaited returns the services that a restore into a living swarm starts, and for which no step waits. Older plans
 // have such services.
 func Unawaited(p *plan.Plan, resume plan.Step) []string {
-	if p.Recovery != nil || p.Rollback != nil || resume.Kind != plan.Resume || !resume.RestoresData() {
+	isLivingSwarm := p.Recovery == nil && p.Rollback == nil
+	resumesAfterRestore := resume.Kind == plan.Resume && resume.RestoresData()
+	if !isLivingSwarm || !resumesAfterRestore {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(resume.DataRestore.Services), func(name string) bool {

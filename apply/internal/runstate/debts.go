@@ -68,7 +68,8 @@ func (r *Run) OweAhead(ctx context.Context, next plan.Step) {
 	}
 	for i, d := range debts {
 		a := r.Seen.Swarm.Application(d.Name)
-		debts[i].MustStay = r.Plan.Recovery == nil && a != nil && a.Ran() && a.RestartCondition == "on-failure" && a.Completed == 0
+		hasRunWithoutFinishing := a != nil && a.Ran() && a.RestartCondition == "on-failure" && a.Completed == 0
+		debts[i].MustStay = r.Plan.Recovery == nil && hasRunWithoutFinishing
 	}
 	r.Owe(ctx, debts...)
 }
