@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/terminal"
@@ -65,7 +67,10 @@ func (s *Session) missingParts() error {
 
 // ConcludeUnattended ends a backup run that has done its steps. It fails only for a service that runs without its data.
 func (s *Session) ConcludeUnattended(ctx context.Context) error {
-	findings, _ := s.judgeApplications(ctx, judging{ApplyOptions: unattended}) // the backup is made, whether or not the swarm still answers
+	findings, err := s.judgeApplications(ctx, judging{ApplyOptions: unattended})
+	if err != nil && s.inventoried != nil { // the backup is made, and its plan's observation still shows where the services ran
+		findings = health.Judge(s.inventoried, forecast.Expected(cluster.Join(s.cfg, s.inventoried)))
+	}
 	strays := lists.Filter(findings, func(f health.Finding) bool { return f.Blame() == health.Data })
 	if len(strays) == 0 {
 		return nil

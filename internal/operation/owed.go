@@ -105,6 +105,9 @@ func (s *Session) judgeApplications(ctx context.Context, q judging) (findings []
 		}
 		return len(open) == 0, nil
 	})
+	if err != nil || st.Swarm == nil {
+		s.recordUnjudged(ctx)
+	}
 	switch {
 	case err != nil:
 		return nil, err
@@ -176,7 +179,33 @@ func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged
 	if settled(observed).Label() == observed.Label() {
 		return
 	}
-	if err := s.runWorld().ChangeOwed(ctx, st, settled); err != nil {
+	s.changeOwed(ctx, st, settled)
+}
+
+// recordUnjudged records the command's own debts if its end can't judge them.
+func (s *Session) recordUnjudged(ctx context.Context) {
+	if owed := s.promised().unrecorded; owed.Label() != "" && s.seen != nil && s.seen.Swarm != nil {
+		s.changeOwed(context.WithoutCancel(ctx), s.seen, func(record state.Owed) state.Owed { return health.Merge(&record, owed) })
+	}
+}
+
+// changeOwed writes the swarm's record. Debts that no later run would know of are tried for as long as an election takes.
+func (s *Session) changeOwed(ctx context.Context, st *state.State, change func(state.Owed) state.Owed) {
+	unrecorded, patience := change(state.Owed{}).Debts, time.Duration(0)
+	if len(unrecorded) > 0 && !s.interrupted {
+		patience = electionPatience
+	}
+	var err error
+	_ = health.Poll(ctx, realClock{}, time.Now().Add(patience), time.Second, func() (bool, error) {
+		err = s.runWorld().ChangeOwed(ctx, st, change)
+		return err == nil, nil
+	})
+	switch {
+	case err == nil:
+	case len(unrecorded) > 0:
+		_, _ = fmt.Fprintf(s.Err, "The swarm has not recorded that this run has changed %s (%s). No later apply fails for that. To check them yourself: requeen status\n",
+			words.Few(lists.Map(unrecorded, state.Debt.ID), 8), diag.Hide(err.Error()))
+	default:
 		_, _ = fmt.Fprintf(s.Err, "The swarm has not recorded which applications are as planned, so the next apply checks them again: %s\n", diag.Hide(err.Error()))
 	}
 }
