@@ -57,6 +57,7 @@ func swarmOf(cluster swarm.Swarm) state.Swarm {
 		Lock:           lock,
 		Restores:       state.RestoreRecords(cluster.Spec.Labels),
 		Owed:           state.ParseOwed(cluster.Spec.Labels[state.OwedLabel]),
+		Homes:          state.ParseHomes(cluster.Spec.Labels[state.HomesLabel]),
 		Move:           state.ParseMove(cluster.Spec.Labels[state.MoveLabel], cluster.Spec.Labels[state.EpochLabel]),
 
 		ID:           cluster.ID,

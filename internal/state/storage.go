@@ -18,6 +18,8 @@ type Storage struct {
 	Links map[string][]Link `json:"links,omitempty"`
 	// Parents are the directories above the Paths that are not root's, sorted by Path.
 	Parents []Parent `json:"parents,omitempty"`
+	// Copies are the services' volumes and directories that no container uses here, or whose home is another host; sorted by ID.
+	Copies []LocalCopy `json:"copies,omitempty"`
 	// Databases are the servers that run in its containers.
 	Databases []LocalDatabase `json:"databases,omitempty"`
 }

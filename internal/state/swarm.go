@@ -64,6 +64,8 @@ type Swarm struct {
 	Restores []RestoreRecord `json:"restores,omitempty"`
 	// Owed is what requeen still owes the applications, absent for nothing.
 	Owed *Owed `json:"owed,omitempty"`
+	// Homes are the recorded homes of the services' data, sorted by service and ID.
+	Homes []DataHome `json:"homes,omitempty"`
 	// Move is the record of the last cut-over, absent where there was none.
 	Move *Move `json:"move,omitempty"`
 	// VersionIndex is the highest object version seen: a lower bound of the

@@ -1,0 +1,111 @@
+package state
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/lists"
+)
+
+// HomesLabel is the label on the swarm's spec that has the homes of the services' data.
+const HomesLabel = "io.requeen.homes"
+
+// DataHome records on which hosts a volume or a directory of a service is live. Any other copy of that name is not.
+type DataHome struct {
+	Service string `json:"service"` // its name
+	ID      string `json:"id"`      // of the data, such as volume.pgdata
+	// Hosts has one host, or several where each replica has a copy of its own.
+	Hosts []HomeHost `json:"hosts"`
+	// Others have a copy that the service has worked with: a former home, or a host to which the swarm has moved the service.
+	// Such a copy is set aside once the service is at home.
+	Others []HomeHost `json:"others,omitempty"`
+	// Since is in the form of a restore's ID. Only a restore with a later ID changes the home.
+	Since string `json:"since,omitempty"`
+	// AcceptedAt is when a person has accepted the copy that the service ran with. No older backup is compared with it.
+	AcceptedAt time.Time `json:"accepted_at,omitzero"`
+}
+
+// HomeHost is a host as it was when it was last seen. Its node ID identifies it, or else its machine and its address together.
+type HomeHost struct {
+	Name     string `json:"name"`               // of its node block
+	NodeID   string `json:"node_id,omitempty"`  // absent before it has joined
+	Hostname string `json:"hostname,omitempty"` // in the swarm
+	Machine  string `json:"machine,omitempty"`  // see BackupData; hosts from one template may share it
+	Address  string `json:"address,omitempty"`  // of its node block
+}
+
+// homesLabel is the value of HomesLabel. It has each host once, because every change of the swarm's spec stores it again.
+type homesLabel struct {
+	Hosts []HomeHost     `json:"hosts"`
+	Data  []labelledHome `json:"data"`
+}
+
+// labelledHome is a DataHome with the indexes of its hosts.
+type labelledHome struct {
+	Service    string    `json:"service"`
+	ID         string    `json:"id"`
+	Hosts      []int     `json:"hosts"`
+	Others     []int     `json:"others,omitempty"`
+	Since      string    `json:"since,omitempty"`
+	AcceptedAt time.Time `json:"accepted_at,omitzero"`
+}
+
+// FormatHomes returns the value of HomesLabel, "" for no homes. Later releases only add fields, so it has no version.
+func FormatHomes(homes []DataHome) string {
+	if len(homes) == 0 {
+		return ""
+	}
+	var label homesLabel
+	index := func(h HomeHost) int {
+		label.Hosts = lists.AppendNew(label.Hosts, h)
+		return slices.Index(label.Hosts, h)
+	}
+	for _, h := range homes {
+		label.Data = append(label.Data, labelledHome{h.Service, h.ID, lists.Map(h.Hosts, index), lists.Map(h.Others, index), h.Since, h.AcceptedAt})
+	}
+	text, _ := json.Marshal(label) // of texts, numbers and times: it never fails
+	return string(text)
+}
+
+// ParseHomes returns the homes in a value of HomesLabel. It leaves out those that can't be read.
+func ParseHomes(value string) (homes []DataHome) {
+	var label homesLabel
+	if json.Unmarshal([]byte(value), &label) != nil {
+		return nil
+	}
+	hosts := func(indexes []int) (list []HomeHost) {
+		for _, i := range indexes {
+			if i >= 0 && i < len(label.Hosts) {
+				list = append(list, label.Hosts[i])
+			}
+		}
+		return list
+	}
+	for _, d := range label.Data {
+		if h := (DataHome{d.Service, d.ID, hosts(d.Hosts), hosts(d.Others), d.Since, d.AcceptedAt}); len(h.Hosts) > 0 {
+			homes = append(homes, h)
+		}
+	}
+	return homes
+}
+
+// LocalCopy is a host's copy of a service's volume or directory, where that may not be the only one.
+type LocalCopy struct {
+	ID      string `json:"id"`                 // such as volume.pgdata
+	IsEmpty bool   `json:"is_empty,omitempty"` // it has no entry
+	Bytes   int64  `json:"bytes,omitempty"`    // 0 where it was not measured
+	// ChangedAt is when a file in it was last written, by the host's clock. It is absent where that was not measured.
+	ChangedAt time.Time `json:"changed_at,omitzero"`
+}
+
+// Copy returns what was measured of a volume or directory, nil for nothing. s may be nil.
+func (s *Storage) Copy(id string) *LocalCopy {
+	if s == nil {
+		return nil
+	}
+	return lists.Pointer(s.Copies, func(c *LocalCopy) bool { return c.ID == id })
+}
+
+// LeftBehindNode stands for the node in the source's name under which a host records that it has set a copy aside.
+const LeftBehindNode = "left.behind"
