@@ -136,9 +136,7 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 	if err != nil {
 		return DataRestored{}, err
 	}
-	random := make([]byte, 8)
-	_, _ = rand.Read(random)
-	attempt := hex.EncodeToString(random)
+	attempt := newAttempt()
 	fill, compares := digit(r.Fill), h.canBuildTree(ctx, r)
 	before, after := r.meta()
 	said, asides, err := h.dataCommand(ctx, r, nil, "begin", attempt, fill, strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), before, after, digit(compares), digit(r.IsIncomplete))
@@ -170,6 +168,12 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 	}
 	said, asides, err = h.finishData(ctx, r, attempt, fill)
 	return DataRestored{Kept: said == "kept", Asides: asides}, err
+}
+
+func newAttempt() string {
+	random := make([]byte, 8)
+	_, _ = rand.Read(random)
+	return hex.EncodeToString(random)
 }
 
 // finishData puts what is unpacked into the place, once it is said to be unused.
@@ -271,7 +275,7 @@ func parseDataAsides(lines []string) []state.SetAside {
 	var list []state.SetAside
 	for _, line := range lines {
 		f := strings.Fields(line)
-		if len(f) != 6 {
+		if len(f) < 6 {
 			continue
 		}
 		dir, err := base64.StdEncoding.DecodeString(f[4])
@@ -280,7 +284,7 @@ func parseDataAsides(lines []string) []state.SetAside {
 			continue
 		}
 		list = append(list, state.SetAside{Path: string(dir), DataOf: string(place), ChangedAt: unixTime(f[0]),
-			Unfinished: f[1] != "1", Restore: f[2], Cluster: strings.TrimPrefix(f[3], "-")})
+			Unfinished: f[1] != "1", Restore: f[2], Cluster: strings.TrimPrefix(f[3], "-"), IsLeftBehind: slices.Contains(f[6:], "left")})
 	}
 	slices.SortFunc(list, func(a, b state.SetAside) int { return strings.Compare(a.Path, b.Path) })
 	return list

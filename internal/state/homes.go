@@ -3,6 +3,7 @@ package state
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -109,3 +110,9 @@ func (s *Storage) Copy(id string) *LocalCopy {
 
 // LeftBehindNode stands for the node in the source's name under which a host records that it has set a copy aside.
 const LeftBehindNode = "left.behind"
+
+// LeftBehindSource returns the ID under which a host records that it has set aside its copy of a source.
+func LeftBehindSource(id string) string {
+	kind, name, _ := strings.Cut(id, ".")
+	return kind + "." + SourceName(SourceSubject(name), LeftBehindNode)
+}

@@ -108,6 +108,8 @@ type SetAside struct {
 	Cluster string `json:"cluster,omitempty"` // of data: the cluster block's label
 	// Unfinished tells of data that the restore is not over on this host.
 	Unfinished bool `json:"unfinished,omitempty"`
+	// IsLeftBehind reports that the data are a copy which a service has left behind. Nothing was restored in their place.
+	IsLeftBehind bool `json:"is_left_behind,omitempty"`
 }
 
 // Service is the engine's systemd unit and its socket.

@@ -10,6 +10,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+const withoutCopyRemedy = "If you need none of it: requeen host cleanup -without-copy"
+
 // judgeData judges what a restore of data left beside their place. What was set aside
 // may hold writes that came after the backup, and no later backup has them: whether
 // they are missed, only who knows the application can tell.
@@ -19,6 +21,8 @@ func judgeData(a *Aside, cfg *schema.Config, st *state.State) {
 	switch {
 	case a.Cluster != "" && a.Cluster != cfg.Cluster.Name:
 		keep(fmt.Sprintf("it belongs to the cluster %q", a.Cluster), "With that cluster's configuration, run: requeen host cleanup")
+	case a.IsLeftBehind:
+		judgeLeftBehind(a, st)
 	case isAbandonedStage(a, st):
 		a.Superfluous, a.Why = true, "a restore fetched it, and ended before it replaced anything. The next restore of "+a.DataOf+" would use it"
 	case a.Unfinished:
@@ -32,7 +36,20 @@ func judgeData(a *Aside, cfg *schema.Config, st *state.State) {
 			of = "the database " + name
 		}
 		keep("it holds the data that the restore replaced or removed in "+of+", and may not be a full copy. Anything written after the last backup exists only here. Removing a volume also removes the data set aside for it",
-			"If you need none of it: requeen host cleanup -without-copy")
+			withoutCopyRemedy)
+	}
+}
+
+// judgeLeftBehind judges a copy that was set aside because its service has its data on another host.
+func judgeLeftBehind(a *Aside, st *state.State) {
+	switch {
+	case isAbandonedStage(a, st):
+		a.Superfluous, a.Why = true, "it is empty: requeen was interrupted before it set aside the copy in "+a.DataOf
+	case a.Unfinished:
+		a.Why, a.Remedy = "requeen was interrupted while it set aside the copy that a service has left behind in "+a.DataOf, "To finish that: requeen apply"
+	default:
+		a.Superseded, a.Remedy = true, withoutCopyRemedy
+		a.Why = "it is the copy that a service has left behind in " + a.DataOf + ", and may hold writes that no backup has. Removing a volume also removes the data set aside for it"
 	}
 }
 

@@ -27,7 +27,7 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 		case !all && f.isTraceOf(run):
 			return "run"
 		case !all && f.data != nil:
-			return "data " + f.Remedy
+			return fmt.Sprint("data ", f.data.IsLeftBehind, f.Remedy)
 		case !all && f.isOldChange:
 			return f.Code
 		}
@@ -73,21 +73,27 @@ func (f Finding) isTraceOf(run *state.Lock) bool {
 	return isRestoring || isRunning || f.lock != nil && f.lock.Run == run.Run
 }
 
-// setAsideText sums up the directories that restores have left for one reason.
+// setAsideText sums up the directories that were set aside for one reason.
 func setAsideText(group []Finding) string {
 	var bytes int64
 	for _, f := range group {
 		bytes += f.data.Bytes
 	}
+	a := group[0].data
 	text := "Restores set aside " + words.Count(len(group), "directory", "directories")
+	if a.IsLeftBehind {
+		text = "requeen set aside " + words.Count(len(group), "directory", "directories")
+	}
 	if isMeasured := !slices.ContainsFunc(group, func(f Finding) bool { return f.data.Bytes == 0 }); isMeasured {
 		text += " (" + words.RoundSize(bytes) + ")"
 	}
 	text += " on " + words.Few(lists.Set(lists.Map(group, func(f Finding) string { return f.Node })), mostNamed)
-	switch a := group[0].data; {
+	switch {
+	case a.Superseded && a.IsLeftBehind:
+		return text + " with data that services have left behind. They may hold writes that no backup has."
 	case a.Superseded:
 		return text + " that may be in no backup."
-	case a.Superfluous:
+	case a.Superfluous && !a.IsLeftBehind:
 		return text + " with data that they only fetched."
 	default:
 		return text + ": " + a.Why + "."

@@ -55,11 +55,12 @@ list_data_asides() {
 	for r in "$dir"/restores/*/; do
 		r=${r%/}
 		[ -f "$r/meta" ] || continue
-		place='' of='' inside=''
+		place='' of='' inside='' left=''
 		while IFS= read -r line; do
 			case $line in
 			place=/*) place=${line#place=} ;;
 			inside=1) inside=1 ;;
+			backup=left.behind) left=' left' ;;
 			cluster=*) of=${line#cluster=} ;;
 			esac
 		done <"$r/meta"
@@ -76,8 +77,8 @@ list_data_asides() {
 		[ -n "$inside" ] || case $bare in */"${r##*/}"/*) continue ;; esac
 		coded_place=$(printf %s "$place" | base64 -w 0)
 		if [ -n "$inside" ]; then inside_data "$r" "$place"; else beside_data "$place.requeen-${r##*/}"; fi | while IFS= read -r line; do
-			printf 'data_aside=%s %s %s %s %s %s\n' "${line%% *}" "$over" "${r##*/}" "${of:--}" \
-				"$(printf %s "${line#* }" | base64 -w 0)" "$coded_place"
+			printf 'data_aside=%s %s %s %s %s %s%s\n' "${line%% *}" "$over" "${r##*/}" "${of:--}" \
+				"$(printf %s "${line#* }" | base64 -w 0)" "$coded_place" "$left"
 		done &
 	done
 	wait

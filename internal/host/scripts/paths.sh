@@ -27,7 +27,7 @@ while IFS= read -r path; do
 	[ -z "$path" ] || (
 		if [ -d "$path" ] && cd -P -- "$path"; then
 			kind=directory real=$PWD
-			[ -n "$(find . -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit)" ] || kind=empty
+			[ -n "$(find . -mindepth 1 -maxdepth 1 ! -name lost+found ! -name '.requeen-*.volume.*' ! -name '.requeen-*.directory.*' -print -quit)" ] || kind=empty
 		elif [ -f "$path" ]; then
 			kind=file real=$(readlink -f -- "$path")
 		elif [ -e "$path" ]; then

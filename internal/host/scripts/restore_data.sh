@@ -9,6 +9,7 @@
 # or begin|unpack|finish ATTEMPT FILL, and of begin BYTES FILES META META: what is kept of
 # the restore, before the place and after it. With FILL 1 a place that holds anything is
 # left as it is. lay is finish without the swap; build, of restore_stage.sh, takes the place of unpack.
+# vacate ATTEMPT META META is begin and unpack for an empty tree: after finish, all that the place held is set aside.
 single=$1 volume=$2 witness=$3 apart=$4 helper=$5 left_out=$6
 shift 6
 dir=$1 id=$2 cluster=$3 token=$4 machine=$5
@@ -148,6 +149,10 @@ earlier() {
 		r=${r%/}
 		[ -f "$r/meta" ] && [ "${r##*/}" != "$id" ] && [ "$(meta "$r" place)" = "$place" ] && ! reached "$r" restored || continue
 		[ "$(meta "$r" inside)" = "$inside" ] || continue
+		if [ "$act" = vacate ] && [ "$(meta "$r" backup)" != left.behind ]; then # what a restore has fetched stays
+			! reached "$r" swapping || refuse 101 "the restore ${r##*/} was interrupted in $place, and has to be finished first"
+			continue
+		fi
 		old=$stem${r##*/}
 		if [ -n "$inside" ]; then
 			mine=$rec
@@ -165,11 +170,12 @@ earlier() {
 		else
 			rm -rf "$old.new" "$old".part.* "$r" || refuse 101 "what the cut restore ${r##*/} left beside $place can't be removed"
 		fi
+		[ "$act" != vacate ] || tell "$old"
 	done
 }
 
-tell() {
-	for d in "$aside" "$aside".[0-9]*; do
+tell() { # BASE
+	for d in "$1" "$1".[0-9]*; do
 		there "$d" && printf 'aside=%s\n' "$(printf '%s' "$d" | base64 | tr -d '\n')"
 	done
 	return 0
@@ -215,7 +221,7 @@ volume=$volume}"
 		distrust_links
 		if reached "$rec" restored; then
 			echo state=restored
-			tell
+			tell "$aside"
 			exit
 		elif reached "$rec" unpacked && { there "$new" || { reached "$rec" swapping && there "$place"; }; }; then
 			echo state=unpacked
@@ -230,7 +236,7 @@ volume=$volume}"
 		[ "$left" = "$part" ] || ! there "$left" || rm -rf "$left" || refuse 101 "what an earlier attempt left beside $place can't be removed"
 	done
 	earlier
-	if [ "$2" = 1 ] && filled; then
+	if { [ "$2" = 1 ] && filled; } || { [ "$act" = vacate ] && ! filled; }; then
 		[ -z "$fetched" ] || rm -rf "$part"
 		echo state=kept
 		exit
@@ -255,6 +261,21 @@ volume=$volume}"
 	[ -n "$fetched" ] || mkdir -m 700 "$part" "$part/data" || refuse 104 "$part can't be made"
 	read_failure
 	[ -f "$part/failure" ] || echo "$failure" >"$part/failure" || refuse 104 "$part can't be written"
+}
+
+vacate() { # ATTEMPT META META
+	if there "$place" && ! [ -d "$place" ]; then
+		echo state=kept
+		exit
+	fi
+	begin "$1" 0 0 0 "$2" "$3" 0 0
+	enter_part
+	said=$(directory_alone "$place" | unpack_here) || refuse 101 "the owner and mode of $place can't be copied: $(reason "$said")"
+}
+
+# Whoever owns a directory above may have put a link there since.
+enter_part() {
+	cd -P -- "$part/data" && [ "$(pwd -P)" = "$part/data" ] || refuse 101 "$part/data leads elsewhere than when it was made: somebody has put a link in place of a directory above it"
 }
 
 # restic makes the directory by its name, with its owner and mode. It takes the place of the one around it.
@@ -307,8 +328,7 @@ unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER FOLDERS]
 	[ -d "$aside.part.$1/data" ] || refuse 101 "$aside.part.$1 is gone: another attempt has begun"
 	case $(tar --version 2>/dev/null) in *'GNU tar'*) ;; *) refuse 105 "GNU tar is not installed: another does not keep extended attributes" ;; esac
 	part=$aside.part.$1
-	# Whoever owns a directory above may have put a link there since.
-	cd -P -- "$part/data" && [ "$(pwd -P)" = "$part/data" ] || refuse 101 "$part/data leads elsewhere than when it was made: somebody has put a link in place of a directory above it"
+	enter_part
 	read_failure
 	if said=$(if [ -n "$2" ]; then restore_here "$3" "$4" "$5"; elif [ "$act" = unpack-zstd ]; then unpack_zstd; else unpack_here; fi); then
 		sync_part "$failure" # now, so that the sync under the host's lock is short
@@ -383,7 +403,7 @@ finish() { # ATTEMPT FILL
 		record_excluded
 		exchange "$rec" "$place" "$aside"
 	fi
-	tell
+	tell "$aside"
 }
 
 # Whether the data are in place: a cut between the renames has left the new ones beside it.
@@ -469,6 +489,7 @@ drop) rm -rf "$aside.part.$8" ;; # of an attempt whose archive was not whole
 forget) forget ;;
 ready) ready "$8" "$9" "${10}" ;;
 begin) begin "$8" "$9" "${10}" "${11}" "${12}" "${13}" "${14}" "${15}" ;;
+vacate) vacate "$8" "$9" "${10}" ;;
 build) build_tree "$8" "$9" "${10}" "${11}" ;;
 lay)
 	guard_begun

@@ -122,10 +122,13 @@ clear_level_names() { # UNPACKED
 	done
 }
 
+directory_alone() { # DIRECTORY: prints an archive of its owner, mode and attributes
+	tar -C "$1" --create --file=- --format=posix --numeric-owner --acls --xattrs '--xattrs-include=*' --no-recursion . 2>/dev/null
+}
+
 copy_attributes() { # UNPACKED
 	has_level "$1" || return
-	said=$(tar -C "$1$level" --create --file=- --format=posix --numeric-owner --acls --xattrs '--xattrs-include=*' --no-recursion . 2>/dev/null |
-		(cd "$place$level" && unpack_here)) || refuse 101 "$place$level can't be given its owner and mode: $(reason "$said")"
+	said=$(directory_alone "$1$level" | (cd "$place$level" && unpack_here)) || refuse 101 "$place$level can't be given its owner and mode: $(reason "$said")"
 }
 
 remove_level() { # DIRECTORY: the level, and those above it, while they are empty
