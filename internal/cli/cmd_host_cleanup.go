@@ -15,9 +15,9 @@ once the recovery has finished, the swarm has a leader, and a newer backup has b
 test-decrypted. If it may have changes that were never backed up, requeen deletes it
 only with -without-copy.
 
-Old application data, set aside by data restores: it may exist nowhere else, so requeen
-deletes it only with -without-copy. A directory with files that your configuration
-excludes from backups always stays.
+Old application data, replaced by a restore or left behind by a service: it may exist
+nowhere else, so requeen deletes it only with -without-copy. A directory with files that
+your configuration excludes from backups always stays.
 
 Containers that protect anonymous volumes (requeen-RECOVERY-CONTAINER): requeen deletes
 only the containers, the volumes stay. Check them on that host, then use docker volume

@@ -28,6 +28,11 @@ type PathReport struct {
 
 // Paths reports what lies at each of the paths. One for which the host gives no answer before ctx ends has no Kind.
 func (h *Host) Paths(ctx context.Context, paths []string) PathReport {
+	return parsePaths(paths, h.linesUntil(ctx, ssh.Command{Script: scripts.Paths, Stdin: pathLines(paths), Root: true}))
+}
+
+// pathLines returns a line for each path, an empty one for a path that fits in no line.
+func pathLines(paths []string) *strings.Reader {
 	var input strings.Builder
 	for _, p := range paths {
 		if strings.ContainsAny(p, "\x00\n\r") {
@@ -35,7 +40,7 @@ func (h *Host) Paths(ctx context.Context, paths []string) PathReport {
 		}
 		input.WriteString(p + "\n")
 	}
-	return parsePaths(paths, h.linesUntil(ctx, ssh.Command{Script: scripts.Paths, Stdin: strings.NewReader(input.String()), Root: true}))
+	return strings.NewReader(input.String())
 }
 
 // parsePaths reads what paths.sh prints.

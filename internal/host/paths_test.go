@@ -15,7 +15,7 @@ import (
 
 func TestPathsScriptSaysWhatIsThere(t *testing.T) {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
-	for _, err := range []error{err, os.MkdirAll(dir+"/new disk/lost+found", 0o700), os.WriteFile(dir+"/a*", nil, 0o600),
+	for _, err := range []error{err, os.MkdirAll(dir+"/new disk/lost+found", 0o700), os.Mkdir(dir+"/new disk/.requeen-r1.volume.pg", 0o700), os.WriteFile(dir+"/a*", nil, 0o600),
 		os.Symlink("a*", dir+"/link"), os.Symlink("gone", dir+"/broken"), syscall.Mkfifo(dir+"/pipe", 0o600)} {
 		if err != nil {
 			t.Fatal(err)

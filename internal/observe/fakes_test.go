@@ -350,6 +350,10 @@ func (m *fakeMachine) ReadFiles(context.Context, []string) map[string][]byte {
 
 func (m *fakeMachine) Sizes(context.Context, []string, time.Duration) map[string]int64 { return nil }
 
+func (m *fakeMachine) MeasureCopies(context.Context, []string, time.Duration) []state.LocalCopy {
+	return nil
+}
+
 func (m *fakeMachine) RegistryLogin(context.Context, string) string { return "" }
 
 func (c *fakeClient) AskRegistry(context.Context, string, string) (state.RegistryAnswer, error) {

@@ -47,6 +47,7 @@ type machine interface {
 	// Paths reports what lies at the paths, and Sizes how much, as far as the host answers in time.
 	Paths(ctx context.Context, paths []string) host.PathReport
 	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
+	MeasureCopies(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	Servers(ctx context.Context) []state.LocalDatabase
 }

@@ -85,6 +85,7 @@ func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed
 	}
 	if swarm != nil {
 		askForIncomplete(ctx, m, r.engine, swarm, &storage)
+		storage.Copies = l.localCopies(ctx, m, swarm, &r.host)
 	}
 	if swarm != nil && l.o.SizeTime > 0 {
 		l.measure(ctx, m, &r.host, listed)

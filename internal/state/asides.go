@@ -2,7 +2,7 @@ package state
 
 import "github.com/requeen/requeen/internal/words"
 
-// WithAsideAdvice adds to the remedy for a lack of room how much restores have set aside on that host, if anything.
+// WithAsideAdvice adds to the remedy for a lack of room how much requeen has set aside on that host, if anything.
 func WithAsideAdvice(remedy string, asides []SetAside) string {
 	var bytes int64
 	bound := ""
@@ -20,5 +20,5 @@ func WithAsideAdvice(remedy string, asides []SetAside) string {
 	} else if bound == "" {
 		return remedy
 	}
-	return remedy + " Earlier restores have set " + amount + " aside there (to delete that: requeen host cleanup -without-copy)."
+	return remedy + " requeen has set " + amount + " aside there (to delete that: requeen host cleanup -without-copy)."
 }

@@ -1,6 +1,11 @@
 package state
 
-import "github.com/requeen/requeen/internal/lists"
+import (
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
+)
 
 // HostRestore is what a host remembers of a restore of one volume or directory.
 type HostRestore struct {
@@ -27,4 +32,11 @@ const (
 // Restore is what the host remembers of a restore's source, nil where it knows nothing.
 func (h *Host) Restore(id, source string) *HostRestore {
 	return lists.Pointer(h.DataRestores, func(r *HostRestore) bool { return r.ID == id+"."+SourceKey(source) })
+}
+
+// IsSettingAside reports whether the host has begun to set aside its left-behind copy of a source, and not finished.
+func (h *Host) IsSettingAside(source string) bool {
+	return slices.ContainsFunc(h.DataRestores, func(r HostRestore) bool {
+		return r.Phase != RestoreDone && strings.HasSuffix(r.ID, "."+SourceKey(LeftBehindSource(source)))
+	})
 }

@@ -18,13 +18,14 @@ var (
 	Surgery = Guard + Join("mounts") + surgery
 
 	// Observation.
-	Probe     = Join("first_line", "mounts", "list", "schedules", "logins", "access", "host_keys", "last_words", "failure", "restic_version", "probe")
-	Paths     = Join("paths")
-	Beside    = Guard + Join("beside")
-	Inside    = Guard + Join("inside")
-	Mounters  = Guard + Join("mounters")
-	Databases = Guard + Join("databases")
-	ReadLive  = Guard + Join("read_live")
+	Probe       = Join("first_line", "mounts", "list", "schedules", "logins", "access", "host_keys", "last_words", "failure", "restic_version", "probe")
+	Paths       = Join("paths")
+	Beside      = Guard + Join("beside")
+	Inside      = Guard + Join("inside")
+	Mounters    = Guard + Join("mounters")
+	Databases   = Guard + Join("databases")
+	ReadLive    = Guard + Join("read_live")
+	LocalCopies = Join("local_copies")
 
 	// The backup of a swarm.
 	Begin      = Guard + Join("begin")
