@@ -155,6 +155,7 @@ func (r *runner) finish(ctx context.Context) error {
 		return r.onFailure.first
 	}
 	r.services.RestartAfterRecovery(ctx)
+	r.services.TieToJoined(ctx)
 	if err := r.services.UntieFromNodes(ctx); err != nil {
 		return err
 	}
@@ -180,6 +181,7 @@ func (r *runner) adjustLocks(ctx context.Context, next plan.Step) error {
 		r.services.RestartAfterRecovery(ctx) // before the cluster's lock is given back, and before a command judges the swarm
 	}
 	r.Locks.RetakeLost(ctx, next)
+	r.services.TieToJoined(ctx)
 	r.Locks.ReleaseUnneeded(ctx, next)
 	return r.backups.TakeDeferredLock(ctx, next)
 }

@@ -86,7 +86,7 @@ func (c *Cluster) serviceObstacle(d *Source) Obstacle {
 			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("%s is a job, which can't be stopped and started again", name)}
 		case c.EntryOf(LoneNode(s)) != nil:
 			if n := c.EntryOf(s.RunsOn[0]); !n.TakesTasks() && !n.Down() {
-				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not start again on %s, which has its volume and takes no new tasks. The next plan backs it up once %[2]s takes tasks again. To see to that now, type on a manager: docker node update --availability active %[2]s", name, n.Hostname)}
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not start again on %s, which has its volume and takes no new tasks. The next plan backs it up once %[2]s takes tasks again. To see to that now, type on a manager: docker node update --availability active %s", name, n.Hostname, c.Entry(n))}
 			}
 		}
 	}

@@ -61,7 +61,9 @@ func (c *Client) startsAgain(ctx context.Context, s swarm.Service) error {
 		}
 		alone := !slices.ContainsFunc(tasks, func(o swarm.Task) bool { return o.NodeID != t.NodeID })
 		if s.Spec.Mode.Global != nil || alone && (writesOnNode(s) || !state.FitsElsewhere(taking, placedBy(&s.Spec), t.NodeID)) {
-			return fmt.Errorf("%s could not start again on %s, which takes no new tasks (to change that: docker node update --availability active %[2]s)", s.Spec.Name, nodes[at].Hostname)
+			seen := state.State{Swarm: &state.Swarm{Nodes: nodes}}
+			return fmt.Errorf("%s could not start again on %s, which takes no new tasks (to change that: docker node update --availability active %s)",
+				s.Spec.Name, nodes[at].Hostname, seen.NodeArgument(&nodes[at]))
 		}
 	}
 	return nil
@@ -115,7 +117,7 @@ func (c *Client) formerHome(ctx context.Context, s swarm.Service) (state.Home, e
 	if err != nil || slices.ContainsFunc(nodes, func(n state.SwarmNode) bool { return home.Is(&n) }) {
 		return home, err
 	}
-	if named := slices.DeleteFunc(nodes, func(n state.SwarmNode) bool { return n.Hostname != hostname }); len(named) == 1 {
+	if named := slices.DeleteFunc(nodes, func(n state.SwarmNode) bool { return !strings.EqualFold(n.Hostname, hostname) }); len(named) == 1 {
 		return state.HomeNamed(hostname), nil
 	}
 	return home, nil
@@ -141,7 +143,7 @@ func (c *Client) whereNow(ctx context.Context, home state.Home) (state.Home, err
 		return home, nil
 	}
 	for _, n := range nodes {
-		if n.ID != was.ID && n.Hostname == was.Hostname && !n.SameMachine(&was) {
+		if n.ID != was.ID && strings.EqualFold(n.Hostname, was.Hostname) && !n.SameMachine(&was) {
 			return home, nil // a clone of it
 		}
 	}
@@ -162,7 +164,7 @@ func (c *Client) usefulHome(ctx context.Context, spec *swarm.ServiceSpec, home s
 	at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return home.Is(&n) && !n.Down() })
 	if at < 0 { // it is still to join, and only its hostname is known
 		namesAnother := func(constraint string) bool { return strings.HasPrefix(strings.TrimSpace(constraint), "node.hostname") }
-		if home.Comes() && slices.ContainsFunc(state.Unfulfilled(&state.SwarmNode{Hostname: home.Hostname()}, own), namesAnother) {
+		if home.Hostname() != "" && slices.ContainsFunc(state.Unfulfilled(&state.SwarmNode{Hostname: home.Hostname()}, own), namesAnother) {
 			return "", nil
 		}
 		return home, nil

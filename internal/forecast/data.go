@@ -87,6 +87,9 @@ func (s *service) dataOf(t *task) *taskData {
 // tiedNode returns the node to which the service was tied before the changes, nil for none.
 func (s *service) tiedNode() *Node {
 	tie := state.HomeIn(s.Constraints)
+	if tie.Block() != "" {
+		return lists.Find(s.world.nodes, func(n *Node) bool { return !n.isNew && n.Declared != nil && n.Name == tie.Block() })
+	}
 	if tie != "" && !tie.Comes() {
 		return s.world.former(state.BackupNode{NodeID: string(tie), Hostname: state.HostnameIn(s.Constraints)})
 	}
@@ -210,6 +213,8 @@ func (w *World) has(n *Node, p place, home *Node) bool {
 		return true
 	case !home.isLost, d.Content(p.source()).IsVacant():
 		return false
+	case w.cluster.RejoinedAs(home.ID) == d:
+		return true
 	}
 	if c := w.newestCopy(p, home.ID); c != nil {
 		return c.isOn(d)

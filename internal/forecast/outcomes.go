@@ -173,12 +173,13 @@ func (r *Result) about(tasks []*task) {
 func (r *Result) whereData() string {
 	verb := words.Plural(len(r.Data), "is", "are")
 	hasLostName := func(n *Node) bool { return n.Declared == nil && r.service.world.cluster.Node(n.Name) != nil }
+	isAway := func(n *Node) bool { return n.isLost && r.service.world.cluster.RejoinedAs(n.ID) == nil }
 	switch {
 	case r.IsVolatile:
 		return words.Some(r.Data) + ", which " + words.Plural(len(r.Data), "ends", "end") + " with its container"
 	case len(r.Homes) == 1 && !r.Homes[0].isLost && hasLostName(r.Homes[0]):
 		return fmt.Sprintf("%s, which %s on the old host of %s", words.Some(r.Data), verb, r.Homes[0].Name)
-	case !slices.ContainsFunc(r.Homes, (*Node).IsLost):
+	case !slices.ContainsFunc(r.Homes, isAway):
 		return fmt.Sprintf("%s, which %s on %s", words.Some(r.Data), verb, words.Some(names(r.Homes)))
 	case r.Backup == "":
 		return fmt.Sprintf("%s, which %s on the lost node %s and in no backup", words.Some(r.Data), verb, words.Some(names(r.Homes)))
@@ -222,7 +223,7 @@ func (r *Result) strayed() bool {
 	}
 	r.Remedy = fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Copies, ",")))
 	if home := r.Homes[0]; len(r.Homes) == 1 && !home.isLost {
-		r.Remedy = health.WayBack(s.world.cluster.Observed.Swarm, s.Application, &home.SwarmNode, "on "+words.Some(names(r.Strays)))
+		r.Remedy = health.WayBack(s.world.cluster.Observed, s.Application, &home.SwarmNode, "on "+words.Some(names(r.Strays)))
 	}
 	return true
 }

@@ -99,7 +99,8 @@ func (s *service) unfulfilled(n *Node) []string {
 
 // fits reports whether a node fulfils all constraints of the service.
 func (s *service) fits(n *Node) bool {
-	return (s.tie == "" || s.tie.Is(&n.SwarmNode)) && len(s.unfulfilled(n)) == 0
+	isHome := s.tie.Is(&n.SwarmNode) || n.isNew && s.tie == state.HomeOfBlock(n.Name)
+	return (s.tie == "" || isHome) && len(s.unfulfilled(n)) == 0
 }
 
 // mayStay reports whether a task of the service keeps running on a node. A paused node keeps its tasks.

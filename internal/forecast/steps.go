@@ -78,7 +78,7 @@ func (w *World) join(s document.Step, n *Node) *Node {
 
 // addJoined adds a node with a new ID.
 func (w *World) addJoined(name, hostname, role string) *Node {
-	w.joined[name] = w.add(&Node{Name: name, Declared: w.cluster.Node(name), isNew: true,
+	w.joined[name] = w.add(&Node{Name: name, Declared: w.cluster.Node(name), isNew: true, comingHome: w.cluster.Observed.ComingHome(name, hostname),
 		SwarmNode: state.SwarmNode{ID: "(new ID of " + name + ")", Hostname: hostname, Role: role, Status: "ready"}})
 	return w.joined[name]
 }
@@ -178,7 +178,8 @@ func (w *World) adapt(a *document.Adaptation) {
 	var successions []state.Succession
 	for _, s := range a.Successors {
 		if n := w.named(s.Node); n != nil {
-			successions = append(successions, state.Succession{FormerID: s.FormerID, ID: n.ID, FormerHostname: s.FormerHostname, Hostname: n.Hostname})
+			successions = append(successions, state.Succession{FormerID: s.FormerID, ID: n.ID, FormerHostname: s.FormerHostname, Hostname: n.Hostname,
+				IsHostnameShared: w.cluster.Observed.IsHostnameShared(n.Hostname)})
 		}
 	}
 	for _, s := range w.services {

@@ -38,6 +38,8 @@ type Node struct {
 	isGone bool // it is not in the swarm
 	isLost bool // it was down or gone before any change
 	isNew  bool // it has another ID than any before
+
+	comingHome state.Home // of a new node
 }
 
 // IsLost reports whether the node was down or out of the swarm before any change.
@@ -52,7 +54,7 @@ func (n *Node) TakesTasks() bool { return !n.isGone && n.SwarmNode.TakesTasks() 
 // Home returns the value by which a service is tied to the node.
 func (n *Node) Home() state.Home {
 	if n.isNew {
-		return state.HomeNamed(n.Hostname)
+		return n.comingHome
 	}
 	return state.Home(n.ID)
 }
@@ -114,7 +116,7 @@ func Recovered(c *cluster.Cluster, r Recovery) *World {
 		if keepsDisk {
 			w.add(&n)
 		} else { // it may have the ID of a node whose disk is lost
-			n.isNew = true
+			n.isNew, n.comingHome = true, c.Observed.ComingHome(n.Name, n.Hostname)
 			arriving = append(arriving, &n)
 		}
 	}

@@ -120,6 +120,10 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 		cause, remedy = j.awaited(n)
 		f.awaitsHeldNode = isHeld(n.Availability)
 	}
+	if pins, now := j.stalePins(a); len(pins) > 0 {
+		cause, remedy = "no node that takes tasks fulfils "+words.List(pins), Repin(j.st, a.Name, pins, now)
+		away, f.awaitsHeldNode = nil, false
+	}
 	f.lacks(LacksNode, lacking, cause, remedy)
 	hasData := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return !m.ReadOnly && !m.Shared })
 	switch hasRun := slices.ContainsFunc(unplaced, func(t state.PlannedTask) bool { return t.FormerNodeID != "" }); {

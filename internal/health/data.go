@@ -78,20 +78,20 @@ func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) s
 	if a.Mode != state.ModeReplicated || len(homes) == 0 || slices.Contains(homes, nil) {
 		return "Let the nodes with its volumes take tasks, and then: requeen status"
 	}
-	hostnames := lists.Map(homes, func(n *state.SwarmNode) string { return n.Hostname })
-	if len(lists.Set(hostnames)) == 1 {
-		return WayBack(j.swarm, a, homes[0], "where it runs now")
+	entries := lists.Map(homes, j.st.NodeArgument)
+	if len(lists.Set(entries)) == 1 {
+		return WayBack(j.st, a, homes[0], "where it runs now")
 	}
 	able := lists.Filter(j.fitting(a), (*state.SwarmNode).TakesTasks)
-	each := "for node in " + strings.Join(lists.Set(lists.Map(able, func(n *state.SwarmNode) string { return n.Hostname })), " ") + "; do docker node update --availability %s $node; done"
+	each := "for node in " + strings.Join(lists.Set(lists.Map(able, j.st.NodeArgument)), " ") + "; do docker node update --availability %s $node; done"
 	return fmt.Sprintf("To start each task on the node with its volume, on a manager:\n$ docker service scale %s=0; n=0; for home in %s; do %s; docker node update --availability active $home; "+
-		"docker service scale -d %[1]s=$((n+=1)); sleep 3; done; %[4]s; docker service scale -d %[1]s=%[5]d", a.Name, strings.Join(hostnames, " "), fmt.Sprintf(each, "pause"), fmt.Sprintf(each, "active"), a.Replicas)
+		"docker service scale -d %[1]s=$((n+=1)); sleep 3; done; %[4]s; docker service scale -d %[1]s=%[5]d", a.Name, strings.Join(entries, " "), fmt.Sprintf(each, "pause"), fmt.Sprintf(each, "active"), a.Replicas)
 }
 
 // WayBack returns the remedy that ties a service to the node with its data. where says where its newer writes stay.
-func WayBack(swarm *state.Swarm, a *state.Application, home *state.SwarmNode, where string) string {
-	removals := lists.Map(state.Unfulfilled(home, state.OwnConstraints(a.Constraints)), func(c string) string { return " --constraint-rm " + words.Argument(c) })
-	return fmt.Sprintf("To send it back, which leaves its newer writes %s, on a manager: docker service update%s --constraint-add %s %s", where, strings.Join(removals, ""), swarm.Tie(home), a.Name)
+func WayBack(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
+	removals := constraintRemovals(state.Unfulfilled(home, state.OwnConstraints(a.Constraints)))
+	return fmt.Sprintf("To send it back, which leaves its newer writes %s, on a manager: docker service update%s --constraint-add %s %s", where, removals, st.Tie(home), a.Name)
 }
 
 // homesOfSlots returns the nodes with a service's volumes, in the order of its slots. One that takes no tasks is nil.

@@ -15,6 +15,8 @@ type Expected struct {
 	Nodes map[string]Node
 	// Strays are the services that run away from the data which the backups have of them, by name.
 	Strays map[string]Stray
+	// Homes are the living nodes that have the data of the services, by the services' names.
+	Homes map[string][]*state.SwarmNode
 	state.Owed
 	// ActiveRun is the digest of the plan of another run that is at work, "" for none.
 	ActiveRun string

@@ -105,6 +105,30 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 	}
 }
 
+func TestAPinToANodeThatNoLongerExistsHasACommand(t *testing.T) {
+	for name, c := range map[string]struct {
+		pin, want string
+		isHome    bool
+	}{
+		"its entry was removed":      {"node.id==gone", "--constraint-rm node.id==gone --constraint-add node.hostname==m1 db", true},
+		"it has a new hostname":      {"node.hostname==old", "--constraint-rm node.hostname==old --constraint-add node.hostname==m1 db", true},
+		"its home is not known":      {"node.id==gone", "--constraint-rm node.id==gone --constraint-add node.id==ID db", false},
+		"its host has joined again":  {"node.id==left", "--constraint-rm node.id==left --constraint-add node.id==anew db", false},
+		"another host is its double": {"node.id==w2", "Bring w2 back", false},
+	} {
+		st := observed(state.Application{Replicas: 1, Constraints: []string{c.pin}, Tasks: []state.PlannedTask{{Slot: 1}}})
+		st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: "left", Hostname: "w3", Addr: "10.0.0.3", Status: "down"},
+			state.SwarmNode{ID: "anew", Hostname: "w3", Addr: "10.0.0.3", Status: "ready"}, state.SwarmNode{ID: "double", Hostname: "w2", Addr: "10.0.0.4", Status: "ready"})
+		expected := Expected{Nodes: declaring("")}
+		if c.isHome {
+			expected.Homes = map[string][]*state.SwarmNode{"db": {&st.Swarm.Nodes[0]}}
+		}
+		if f := Judge(st, expected)[0]; !strings.Contains(strings.ReplaceAll(f.Remedy, "'", ""), c.want) {
+			t.Errorf("%s: %s %s", name, f.Text(), f.Remedy)
+		}
+	}
+}
+
 func TestAServiceThatARunHasStoppedIsOwed(t *testing.T) {
 	for remedy, stop := range map[string]func(*state.Swarm){
 		"To start it again: requeen apply": func(s *state.Swarm) { s.Services = []state.ServiceScale{{Name: "db", Scale: "1"}} },

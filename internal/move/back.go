@@ -77,8 +77,11 @@ func (c *cutOver) drainTargets(ctx context.Context, m *state.Move) error {
 	if !m.ReplacesNodes() {
 		return nil
 	}
-	targets, err := c.targetEntries(ctx, m)
-	for _, n := range targets {
+	st, err := c.during.Observe(ctx)
+	if err != nil {
+		return err
+	}
+	for _, n := range c.targetEntries(st, m) {
 		err = errors.Join(err, c.old.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
 	}
 	return err

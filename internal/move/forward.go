@@ -239,10 +239,11 @@ func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[str
 	if err := c.closeInterrupted(ctx, false); err != nil {
 		return nil, err
 	}
-	targets, err := c.targetEntries(ctx, m)
+	st, err := c.during.Observe(ctx)
 	if err != nil {
 		return nil, err
 	}
+	targets := c.targetEntries(st, m)
 	homes = map[string]string{}
 	for _, n := range m.Nodes {
 		if homes[n.Name] = targets[n.To].ID; homes[n.Name] == "" {
@@ -256,22 +257,18 @@ func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[str
 	if err != nil {
 		return nil, err
 	}
-	return homes, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return m.Placed(s.Constraints, targets) })
+	return homes, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return m.PlacedIn(st, s.Constraints, targets) })
 }
 
 // targetEntries returns the new nodes that are in the living swarm, by their names.
-func (c *cutOver) targetEntries(ctx context.Context, m *state.Move) (map[string]state.SwarmNode, error) {
-	st, err := c.during.Observe(ctx)
-	if err != nil {
-		return nil, err
-	}
+func (c *cutOver) targetEntries(st *state.State, m *state.Move) map[string]state.SwarmNode {
 	joined, entries := cluster.Join(c.during.Config(), st), map[string]state.SwarmNode{}
 	for _, name := range m.Targets() {
 		if n := joined.Node(name); n != nil && n.Entry != nil {
 			entries[name] = *n.Entry
 		}
 	}
-	return entries, nil
+	return entries
 }
 
 // RetireOld implements Sides.

@@ -3,6 +3,7 @@ package raftdir
 import (
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/moby/swarmkit/v2/manager/state/store"
@@ -252,7 +253,7 @@ func hostnameOf(tx store.Tx, nodeID string) string {
 	}
 	nodes, err := store.FindNodes(tx, store.All)
 	for _, n := range nodes {
-		if n.Description != nil && n.Description.Hostname == hostname {
+		if n.Description != nil && strings.EqualFold(n.Description.Hostname, hostname) {
 			same++
 		}
 	}

@@ -26,32 +26,45 @@ const ScaleConstraint = "node.id==io.requeen.quiesced"
 const homeMark = "node.id!=io.requeen.home."
 
 // Home names the node to which requeen ties a service: by its ID, or by its hostname while it is not in the
-// swarm, since it gets another ID when it joins. "" is none.
+// swarm, since it gets another ID when it joins. If other hosts have that hostname, by its node block. "" is none.
 type Home string
 
 // hostMark begins a placement constraint that every node fulfils, too. It names the hostname of a home that is told by its
 // ID: the node may have joined again under another one since.
 const hostMark = "node.id!=io.requeen.host."
 
-const byHostname = "hostname."
+const (
+	byHostname = "hostname."
+	byBlock    = "block."
+)
 
 // HomeNamed is the home on a node that is to join.
 func HomeNamed(hostname string) Home { return byHostname + Home(hostname) }
 
+// HomeOfBlock is the home on a host that is to join, and has no hostname of its own. No node fulfils its constraint:
+// the run replaces it once the host has an ID.
+func HomeOfBlock(name string) Home { return byBlock + Home(name) }
+
 // Is tells whether a node is the home.
-func (h Home) Is(n *SwarmNode) bool { return h == Home(n.ID) || h == HomeNamed(n.Hostname) }
+func (h Home) Is(n *SwarmNode) bool {
+	return h == Home(n.ID) || strings.EqualFold(string(h), string(HomeNamed(n.Hostname)))
+}
 
 // Hostname is the hostname of a home that is not in the swarm yet, "" of any other.
-func (h Home) Hostname() string {
-	name, _ := strings.CutPrefix(string(h), byHostname)
-	if !h.Comes() {
-		return ""
+func (h Home) Hostname() string { return h.after(byHostname) }
+
+// Block returns the name of the node block that a home names, "" for any other home.
+func (h Home) Block() string { return h.after(byBlock) }
+
+func (h Home) after(prefix string) string {
+	if name, found := strings.CutPrefix(string(h), prefix); found {
+		return name
 	}
-	return name
+	return ""
 }
 
 // Comes tells whether the home need not be in the swarm yet.
-func (h Home) Comes() bool { return strings.HasPrefix(string(h), byHostname) }
+func (h Home) Comes() bool { return strings.HasPrefix(string(h), byHostname) || h.Block() != "" }
 
 func (h Home) constraint() string {
 	if name, named := strings.CutPrefix(string(h), byHostname); named {

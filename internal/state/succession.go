@@ -9,6 +9,8 @@ import (
 type Succession struct {
 	FormerID, ID             string
 	FormerHostname, Hostname string
+	// IsHostnameShared reports that other hosts have Hostname too, so that constraints name the node by its ID.
+	IsHostnameShared bool
 }
 
 // WithSuccessors returns placement constraints that name the successors of lost nodes. The constraints by
@@ -27,25 +29,30 @@ func WithSuccessors(constraints []string, list []Succession) []string {
 
 func (s Succession) rewrite(constraint string) string {
 	key, operator, value := SplitConstraint(constraint)
-	for _, n := range []struct{ key, former, next string }{
-		{"node.id", s.FormerID, s.ID},
-		{"node.hostname", s.FormerHostname, s.Hostname},
-	} {
-		isChanged := n.former != "" && n.next != "" && !strings.EqualFold(n.former, n.next)
-		if isChanged && strings.EqualFold(key, n.key) && strings.EqualFold(value, n.former) {
-			return n.key + operator + n.next
-		}
+	isNewID := isRenamed(s.FormerID, s.ID)
+	isNewHostname := isRenamed(s.FormerHostname, s.Hostname)
+	pin, home := "node.hostname"+operator+s.Hostname, HomeNamed(s.Hostname)
+	if s.IsHostnameShared {
+		pin, home = "node.id"+operator+s.ID, Home(s.ID)
 	}
-	for _, mark := range []struct{ prefix, former, next string }{
-		{homeMark, s.FormerID, s.ID},
-		{homeMark + byHostname, s.FormerHostname, s.Hostname},
-		{hostMark, s.FormerHostname, s.Hostname},
-	} {
-		if mark.former != "" && mark.next != "" && constraint == mark.prefix+mark.former {
-			return mark.prefix + mark.next
-		}
+	canBeNamed := isNewHostname && home != ""
+	switch {
+	case isNewID && strings.EqualFold(key, "node.id") && strings.EqualFold(value, s.FormerID):
+		return "node.id" + operator + s.ID
+	case isNewID && constraint == homeMark+s.FormerID:
+		return homeMark + s.ID
+	case canBeNamed && strings.EqualFold(key, "node.hostname") && strings.EqualFold(value, s.FormerHostname):
+		return pin
+	case canBeNamed && strings.EqualFold(constraint, homeMark+string(HomeNamed(s.FormerHostname))):
+		return homeMark + string(home)
+	case isNewHostname && constraint == hostMark+s.FormerHostname:
+		return hostMark + s.Hostname
 	}
 	return constraint
+}
+
+func isRenamed(former, next string) bool {
+	return former != "" && next != "" && !strings.EqualFold(former, next)
 }
 
 // SplitConstraint returns the parts of a placement constraint; the operator is "" where it is none.

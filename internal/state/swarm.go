@@ -206,16 +206,6 @@ func Leader(nodes []SwarmNode) *SwarmNode {
 	return lists.Pointer(nodes, func(n *SwarmNode) bool { return n.Leader })
 }
 
-// Tie is a placement constraint that one node alone fulfils.
-func (s *Swarm) Tie(n *SwarmNode) string {
-	for _, o := range s.Nodes {
-		if o.ID != n.ID && o.Hostname == n.Hostname {
-			return "node.id==" + n.ID
-		}
-	}
-	return "node.hostname==" + n.Hostname
-}
-
 // CountManagers counts the nodes that vote, and those of them that the others reach.
 func CountManagers(nodes []SwarmNode) (reachable, managers int) {
 	for i := range nodes {

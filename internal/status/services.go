@@ -59,6 +59,6 @@ func (j *judge) isToldElsewhere(f health.Finding) bool {
 func (j *judge) untiedDatabases() {
 	for _, db := range forecast.Observed(j.cluster).UntiedDatabases() {
 		j.find(Note, diag.DataLeftBehind, "", fmt.Sprintf("Nothing ties the database %s to %s, which has its files. After a restart it may start empty on another node.", db.Service, db.Node.Name),
-			fmt.Sprintf("Write a constraint into the file that it is deployed from, or: docker service update --constraint-add %s %s", j.in.State.Swarm.Tie(&db.Node.SwarmNode), db.Service))
+			fmt.Sprintf("Write a constraint into the file that it is deployed from, or: docker service update --constraint-add %s %s", j.in.State.Tie(&db.Node.SwarmNode), db.Service))
 	}
 }

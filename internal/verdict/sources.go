@@ -227,7 +227,7 @@ func (j *judge) wayHome(n *cluster.Need, d *state.BackupData, home string) strin
 	case user.Tasks[0].NodeID == node.Entry.ID:
 		return user.Name + " is back on " + home + ". The next backup checks it: requeen backup run " + n.Block.Name
 	}
-	return health.WayBack(swarm, user, node.Entry, "on "+d.Node) + ". If it was on purpose: requeen apply -backup -approve=" + words.Argument(diag.DataShrunk+":"+d.ID())
+	return health.WayBack(j.Cluster.Observed, user, node.Entry, "on "+d.Node) + ". If it was on purpose: requeen apply -backup -approve=" + words.Argument(diag.DataShrunk+":"+d.ID())
 }
 
 // shrunkParts returns the owned paths that have lost their files, as -only takes them.

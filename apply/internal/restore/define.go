@@ -98,7 +98,7 @@ func adaptServices(ctx context.Context, t *task) error {
 }
 
 // successions returns the step's successors as the swarm lists them. One that has not joined is known by its
-// hostname alone.
+// hostname alone. If other hosts have that too, its services stay on no node until a later plan adapts them.
 func (t *task) successions() (list []state.Succession) {
 	for _, s := range t.Step.Adapt.Successors {
 		h := t.Seen.Host(s.Node)
@@ -109,6 +109,7 @@ func (t *task) successions() (list []state.Succession) {
 		if n := t.Listed(h.Engine.NodeID); n != nil {
 			next.ID, next.Hostname = n.ID, n.Hostname
 		}
+		next.IsHostnameShared = t.Seen.IsHostnameShared(next.Hostname)
 		list = append(list, next)
 	}
 	return list

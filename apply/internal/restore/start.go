@@ -250,7 +250,7 @@ func (t *task) restoredHomes(restore string) map[string]state.Home {
 	for _, b := range sources {
 		home := state.Home(b.host.Engine.NodeID)
 		if t.room.Services.HomeNode(home) == nil { // it joins once the swarm lives, and gets another ID then
-			home = state.HomeNamed(b.host.Hostname)
+			home = t.Seen.ComingHome(b.host.Name, b.host.Hostname)
 		}
 		if b.host.Hostname == "" && home.Comes() {
 			continue

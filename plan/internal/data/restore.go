@@ -217,7 +217,7 @@ func (p *Planner) findsNot(step int, d Restored) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: start,
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data: %s %s it away.", s.Name, d.Place.Node, words.List(away), words.Plural(len(away), "keeps", "keep"))})
 		case !to.TakesTasks() && !to.Down():
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + to.Hostname,
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + p.Cluster.Entry(to),
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name, d.Place.Node)})
 		case len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "" && state.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Node: d.Place.Node, Remedy: start,
@@ -231,13 +231,13 @@ func (p *Planner) findsNot(step int, d Restored) {
 func (p *Planner) LetStart(n *cluster.Node, away []string, service string, scaled bool) string {
 	on, text := n.Entry, "After the apply, let it start on "+n.Declared.Name+": "
 	if !on.TakesTasks() && !on.Down() {
-		text += "docker node update --availability active " + on.Hostname + ", then "
+		text += "docker node update --availability active " + p.Cluster.Entry(on) + ", then "
 	}
 	text += "docker service update"
 	for _, c := range away {
 		text += " --constraint-rm " + words.Argument(c)
 	}
-	text += " --constraint-add " + p.Cluster.Observed.Swarm.Tie(on)
+	text += " --constraint-add " + p.Cluster.Observed.Tie(on)
 	if scaled {
 		text += " --replicas 1"
 	}

@@ -112,10 +112,10 @@ func (p *Places) LiveTarget(b *state.Backup) *Target {
 			d.Nodes = append(d.Nodes, TargetNode{SwarmNode: n, Declared: p.Cluster.DeclaredAs(n.ID), LabelsKnown: true})
 		}
 	}
-	for _, f := range p.Cluster.FormerNodes(b, b.Opening.Content()) {
+	for _, f := range p.formerNodes(b) {
 		old, now := p.Cluster.EntryOf(f.NodeID), f.Successor.Entry
 		if isLost := old == nil || old.Lost() || old == now; isLost && now != nil && now.Ready() {
-			d.AddSuccessor(f, now.ID, now.Hostname)
+			d.AddSuccessor(p.Cluster.Observed, f, now.ID, now.Hostname)
 		}
 	}
 	return d
@@ -134,11 +134,11 @@ func (d *Target) AddUnseen(store *state.Store) {
 
 // AddSuccessor notes what is different of the node that stands for a former one. A hostname that a node
 // has now names that node.
-func (d *Target) AddSuccessor(f cluster.Former, id, hostname string) {
+func (d *Target) AddSuccessor(st *state.State, f cluster.Former, id, hostname string) {
 	s := state.Succession{FormerID: f.NodeID, ID: id}
 	isInUse := slices.ContainsFunc(d.Nodes, func(n TargetNode) bool { return n.Declared != nil && strings.EqualFold(n.Hostname, f.Hostname) })
 	if !isInUse && !strings.EqualFold(f.Hostname, hostname) {
-		s.FormerHostname, s.Hostname = f.Hostname, hostname
+		s.FormerHostname, s.Hostname, s.IsHostnameShared = f.Hostname, hostname, st.IsHostnameShared(hostname)
 	}
 	if s.FormerID != s.ID || s.FormerHostname != "" {
 		d.Successions = append(d.Successions, s)

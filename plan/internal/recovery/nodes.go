@@ -144,7 +144,7 @@ func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Ta
 	}
 	for _, f := range d.Formers {
 		if id := p.recoveredID(f.Successor, b); id != "" {
-			d.AddSuccessor(f, id, f.Successor.Host.Hostname)
+			d.AddSuccessor(p.Cluster.Observed, f, id, f.Successor.Host.Hostname)
 		}
 	}
 	return d

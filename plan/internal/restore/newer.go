@@ -306,7 +306,7 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 			if slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.IsDump() && d.Place.Dump.Service == o.Name }) {
 				list = &r.Objects.Servers
 			}
-			o.home = recoveredHome(*r, applicationOf(o.Spec))
+			o.home = recoveredHome(p.Cluster.Observed, *r, applicationOf(o.Spec))
 			list.Steps, list.Adapted = append(list.Steps, b.writer().create(o.Kind, []objectMade{o})), append(list.Adapted, o.Name)
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, b.Plan.Hazards...)
@@ -383,16 +383,23 @@ func (b *objectsBack) withhold(r *data.Restore) {
 	}
 }
 
-// recoveredHome returns the node with the data of a new service, "" where the swarm may choose. It names the node
-// by its hostname, because the node may get a new ID.
-func recoveredHome(r data.Restore, a *state.Application) string {
+// recoveredHome returns the node with the data of a new service, "" where the swarm may choose. The node
+// may get a new ID.
+func recoveredHome(st *state.State, r data.Restore, a *state.Application) string {
 	if a.Mode != state.ModeReplicated || len(a.Tasks) != 1 || len(r.To.Takers(a)) < 2 {
 		return ""
 	}
 	for _, n := range r.To.Takers(a) {
 		hasData := func(d data.Restored) bool { return d.Node == n.Declared && !d.Held.Shared && data.Uses(a, &d.Place) }
-		if n.ID == a.Tasks[0].NodeID || slices.ContainsFunc(r.List, hasData) {
+		isNamesake := func(o data.TargetNode) bool { return o.ID != n.ID && strings.EqualFold(o.Hostname, n.Hostname) }
+		switch {
+		case n.ID != a.Tasks[0].NodeID && !slices.ContainsFunc(r.List, hasData):
+		case !st.IsHostnameShared(n.Hostname) && !slices.ContainsFunc(r.To.Nodes, isNamesake):
 			return string(state.HomeNamed(n.Hostname))
+		case n.Declared != nil:
+			return string(state.HomeOfBlock(n.Declared.Declared.Name))
+		default: // no step makes it join again
+			return n.ID
 		}
 	}
 	return ""

@@ -69,7 +69,7 @@ func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, re
 	case n.Entry.Down():
 		return "is down", "Start Docker on " + d.Node + " first"
 	case !n.Entry.TakesTasks():
-		return "takes no tasks now", "Let it take tasks first: docker node update --availability active " + n.Entry.Hostname
+		return "takes no tasks now", "Let it take tasks first: docker node update --availability active " + b.Cluster.Entry(n.Entry)
 	}
 	return "", ""
 }
@@ -109,7 +109,7 @@ func (b objectWriter) untied(o objectMade) {
 			continue
 		}
 		if b.startsElsewhere(s, d) {
-			remedy := fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.Cluster.Observed.Swarm.Tie(n.Entry), s.Name)
+			remedy := fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.Cluster.Observed.Tie(n.Entry), s.Name)
 			if slices.ContainsFunc(volumes, func(o *cluster.Source) bool { return o.Node != d.Node }) {
 				remedy = "Don't tie it to one node: its volumes are on several. To see where its tasks run: docker service ps " + s.Name
 			}

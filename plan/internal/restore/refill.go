@@ -138,7 +138,7 @@ func (p *Refill) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target
 	}
 	for _, f := range p.Cluster.FormerNodes(b, nil) {
 		if old := p.Cluster.EntryOf(f.NodeID); slices.Contains(hosts, f.Successor) && f.Successor.Fresh() && (old == nil || old.Lost()) {
-			d.AddSuccessor(f, data.NewID(f.Successor), f.Successor.Host.Hostname)
+			d.AddSuccessor(p.Cluster.Observed, f, data.NewID(f.Successor), f.Successor.Host.Hostname)
 		}
 	}
 	return d

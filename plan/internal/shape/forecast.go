@@ -89,9 +89,11 @@ func (p *Planner) otherWay(r forecast.Result) string {
 func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	home := r.Homes[0]
 	heir := p.world.Successor(home)
-	switch {
+	switch pins := state.Pins(r.Service.Constraints); {
 	case heir == nil:
 		return fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, and write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
+	case r.Outcome == document.NoNode && heir.Entry != nil && len(state.Unfulfilled(heir.Entry, pins)) > 0:
+		return health.Repin(p.Cluster.Observed, r.Name, state.Unfulfilled(heir.Entry, pins), heir.Entry)
 	case r.Outcome == document.NoNode:
 		return fmt.Sprintf("Give %s, which takes the place of %s, the labels and the role that the service needs.", heir.Declared.Name, home.Name)
 	case r.Backup == "":
@@ -125,7 +127,7 @@ func (p *Planner) staysDown(r forecast.Result) {
 	}
 	u := cluster.Unmet{Code: diag.ServiceWaits, About: cluster.Goal{Value: "run " + r.Name}, Reason: r.Name + " " + r.Text, Remedy: p.otherWay(r), Fails: fails}
 	if r.Keeper != nil && !r.Keeper.Down() {
-		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s", r.Keeper.Name, r.Keeper.Hostname)
+		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s", r.Keeper.Name, p.Cluster.Entry(&r.Keeper.SwarmNode))
 		if r.Keeper.Declared != nil {
 			u.Remedy = health.Activation(r.Keeper.Name)
 		}

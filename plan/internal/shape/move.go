@@ -344,7 +344,7 @@ func (p *Mover) checkTaken(m *cluster.Move) {
 	}
 	name := target.Declared.Name
 	for _, s := range m.Services {
-		placed := m.Placed(s.Constraints, map[string]state.SwarmNode{name: *target.Entry})
+		placed := m.PlacedIn(p.Cluster.Observed, s.Constraints, map[string]state.SwarmNode{name: *target.Entry})
 		if unfulfilled := state.Unfulfilled(target.Entry, placed); len(unfulfilled) > 0 {
 			p.refuseMove(m, fmt.Sprintf("%s does not fulfil %s of the service %s", name, words.List(unfulfilled), s.Name), "Give the node that label or role, or remove the constraint.")
 		}

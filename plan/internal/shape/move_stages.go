@@ -241,7 +241,7 @@ func (s staging) destination() *data.Target {
 		}
 		isListed := slices.ContainsFunc(s.move.Services, func(o state.MovedService) bool { return o.Name == a.Name })
 		if s.move.Whole || isListed || s.move.ReplacesNodes() && slices.ContainsFunc(a.Tasks, isLeaving) {
-			a.Constraints, a.Tasks = s.move.Placed(state.OwnConstraints(a.Constraints), entries), nil
+			a.Constraints, a.Tasks = s.move.PlacedIn(s.Cluster.Observed, state.OwnConstraints(a.Constraints), entries), nil
 			d.Services = append(d.Services, a)
 		}
 	}

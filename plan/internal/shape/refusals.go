@@ -90,7 +90,7 @@ func (p *Planner) withoutEdit(r forecast.Result, home *forecast.Node) string {
 	case home.IsLost():
 		return words.Sentence(p.lostDataRemedy(r))
 	case r.Keeper != nil && r.Service.NoPlacement:
-		return fmt.Sprintf("Its spec has no placement, so requeen can't keep it for that node. Give it the constraint node.hostname==%s where it is deployed from.", r.Keeper.Hostname)
+		return fmt.Sprintf("Its spec has no placement, so requeen can't keep it for that node. Give it the constraint %s where it is deployed from.", p.Cluster.Observed.Tie(&r.Keeper.SwarmNode))
 	case slices.Contains(p.Cluster.Declared.Cluster.Rebalance, r.Name):
 		return "Take it out of cluster.rebalance."
 	case home.Declared != nil && !home.Declared.Entry.TakesTasks() && !r.IsLeftBehind:

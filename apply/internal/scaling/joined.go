@@ -1,0 +1,58 @@
+package scaling
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// TieToJoined ties the services that wait for a node block to the ID that its host has got. Where that fails they stay
+// on no node, and the next plan ties them.
+func (r *Services) TieToJoined(ctx context.Context) {
+	mayAct := r.Applications != nil && r.Seen.Swarm != nil && r.Locks.MayAct() == nil
+	if !mayAct || !r.mayAwaitBlock() || r.Observe(ctx) != nil || r.Seen.Swarm == nil {
+		return
+	}
+	for _, s := range r.Seen.Swarm.Services {
+		h := r.Seen.Host(s.Home.Block())
+		if h == nil {
+			continue
+		}
+		home := state.Home(h.Engine.NodeID)
+		if n := r.HomeNode(home); n == nil || !n.Ready() {
+			continue
+		}
+		t := r.task(plan.Step{Kind: plan.TieService, TimeoutSeconds: 60})
+		if _, err := t.AdaptService(ctx, "Changing the constraints of", s.Name, ports.Adaptation{Tie: &home}); err != nil {
+			r.Emit(ports.Event{Type: ports.Note, Text: s.Name + " has no node until the next plan ties it to " + h.Name + ": " + err.Error()})
+		}
+	}
+}
+
+// mayAwaitBlock reports whether a service was seen to wait for a node block, or the run may have made one wait.
+func (r *Services) mayAwaitBlock() bool {
+	homes := slices.Collect(maps.Values(r.Homes))
+	for _, s := range r.Seen.Swarm.Services {
+		homes = append(homes, s.Home)
+	}
+	if r.Plan.Recovery != nil {
+		for _, tie := range r.Plan.Recovery.Ties {
+			homes = append(homes, tie.Home)
+		}
+	}
+	for _, s := range r.Plan.Steps {
+		if s.Tie != nil {
+			homes = append(homes, s.Tie.Home)
+		}
+		if s.Objects != nil {
+			for _, o := range s.Objects.Objects {
+				homes = append(homes, state.Home(o.Home))
+			}
+		}
+	}
+	return slices.ContainsFunc(homes, func(h state.Home) bool { return h.Block() != "" })
+}

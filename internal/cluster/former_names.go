@@ -1,0 +1,83 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// FormerNames returns the IDs and hostnames that the declared hosts have had in the swarm, by the record of homes, by
+// all backups and by their old entries. Unlike FormerNodes it does not go by the names of node blocks, which may have
+// passed to other hosts since.
+func (c *Cluster) FormerNames() (list []Former) {
+	seen := map[[2]string]bool{}
+	add := func(id, hostname string, n *Node) {
+		if key := [2]string{id, hostname}; n != nil && id != "" && !seen[key] {
+			seen[key], list = true, append(list, Former{state.BackupNode{Name: n.Declared.Name, NodeID: id, Hostname: hostname}, n})
+		}
+	}
+	for _, h := range c.recordedHosts() {
+		add(h.NodeID, h.Hostname, c.sameHost(h))
+	}
+	for _, n := range c.Nodes {
+		for _, old := range c.OldEntries(n) {
+			if SameAddress(n.Declared.Address, old) {
+				add(old.ID, old.Hostname, n)
+			}
+		}
+	}
+	return list
+}
+
+// RejoinedAs returns the declared node whose host had a node ID, and is in the swarm under another one. It is nil for none.
+func (c *Cluster) RejoinedAs(nodeID string) *Node {
+	for _, h := range lists.Filter(c.recordedHosts(), func(h state.HomeHost) bool { return h.NodeID == nodeID }) {
+		if n := c.sameHost(h); n != nil && n.Entry != nil && n.Entry.ID != nodeID && n.Entry.Ready() {
+			return n
+		}
+	}
+	return nil
+}
+
+// recordedHosts returns each description of a host that the swarm's record or a backup has.
+func (c *Cluster) recordedHosts() (hosts []state.HomeHost) {
+	seen := map[state.HomeHost]bool{}
+	add := func(h state.HomeHost) {
+		if !seen[h] {
+			seen[h], hosts = true, append(hosts, h)
+		}
+	}
+	for _, home := range cmp.Or(c.Observed.Swarm, &state.Swarm{}).Homes {
+		for _, h := range slices.Concat(home.Hosts, home.Others) {
+			add(h)
+		}
+	}
+	for _, r := range c.Observed.Repositories {
+		for i := range r.Backups {
+			for _, n := range r.Backups[i].Nodes {
+				add(state.HomeHost{Name: n.Name, NodeID: n.NodeID, Hostname: n.Hostname, Machine: n.Setup.Machine, Address: n.Setup.Address})
+			}
+		}
+	}
+	return hosts
+}
+
+// sameHost returns the declared node that has a host's node ID, or else its machine and its address. It is nil for none.
+func (c *Cluster) sameHost(h state.HomeHost) *Node {
+	return cmp.Or(c.DeclaredAs(h.NodeID), lists.Find(c.Nodes, func(n *Node) bool {
+		return h.Machine != "" && h.Machine == state.MachineMark(n.Host.MachineID) && h.Address == n.Declared.Address
+	}))
+}
+
+// HasNamesake reports whether a former hostname is or was that of another host too. A constraint on it may mean either.
+func (c *Cluster) HasNamesake(f Former, formers []Former) bool {
+	isSame := func(hostname string) bool { return strings.EqualFold(hostname, f.Hostname) }
+	return slices.ContainsFunc(formers, func(o Former) bool { return o.Successor != f.Successor && isSame(o.Hostname) }) ||
+		slices.ContainsFunc(c.Observed.Swarm.Nodes, func(n state.SwarmNode) bool {
+			owner := c.DeclaredAs(n.ID)
+			return isSame(n.Hostname) && owner != f.Successor && (owner != nil || !n.Lost())
+		})
+}

@@ -1,0 +1,36 @@
+package data
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// formerNodes returns the nodes of a backup's time, and the earlier IDs and hostnames of hosts that a service still names.
+// A hostname that two hosts have had is left out.
+func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
+	list, earlier := p.Cluster.FormerNodes(b, b.Opening.Content()), p.Cluster.FormerNames()
+	all := slices.Concat(list, earlier)
+	for _, f := range earlier {
+		isListed := slices.ContainsFunc(list, func(o cluster.Former) bool { return o.NodeID == f.NodeID && o.Hostname == f.Hostname })
+		if !isListed && p.isStillNamed(f) {
+			list = append(list, f)
+		}
+	}
+	return lists.Map(list, func(f cluster.Former) cluster.Former {
+		if p.Cluster.HasNamesake(f, all) {
+			f.Hostname = ""
+		}
+		return f
+	})
+}
+
+// isStillNamed reports whether a placement constraint has a former ID or hostname.
+func (p *Places) isStillNamed(f cluster.Former) bool {
+	renamed := []state.Succession{{FormerID: f.NodeID, ID: NewID(f.Successor), FormerHostname: f.Hostname, Hostname: f.Successor.Host.Hostname}}
+	return slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+		return !slices.Equal(state.WithSuccessors(a.Constraints, renamed), a.Constraints)
+	})
+}
