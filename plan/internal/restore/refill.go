@@ -289,7 +289,8 @@ func (p *Refill) StartSteps() {
 		a := &to.Services[i]
 		isTaken := slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool { return slices.Contains(to.Arriving, n.Declared) })
 		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.IsAdrift(a)
-		if !isTaken && len(to.Arriving) > 0 || !isDown || !serves(before, a) {
+		getsNode := isTaken || len(to.Arriving) == 0 || data.Adaptation(a, to, nil) != ""
+		if !getsNode || !isDown || !serves(before, a) {
 			continue
 		}
 		after.Wait.Services = append(after.Wait.Services, a.Name)
