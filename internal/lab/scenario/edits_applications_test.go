@@ -35,15 +35,16 @@ type journalApplication struct {
 	isContainer             bool
 }
 
-var journalApplications = []journalApplication{
-	{name: "ledger", mount: "type=volume,source=ledger", constraint: "node.labels.db==true"},
-	{name: "uploads", mount: "type=bind,source=/srv/uploads", constraint: "node.hostname==w1"},
-	{name: "inbox", mount: "type=volume,source=inbox", constraint: "node.role==worker"},
-	{name: "accounts", mount: "type=volume,source=accounts", constraint: "node.role==manager"},
-	{name: "notes", mount: "type=volume,source=notes"},
-	{name: "photos", mount: "type=bind,source=/srv/photos"},
-	{name: "wiki", mount: "type=volume,source=wiki", isContainer: true},
-}
+var (
+	ledgerService  = journalApplication{name: "ledger", mount: "type=volume,source=ledger", constraint: "node.labels.db==true"}
+	uploadsService = journalApplication{name: "uploads", mount: "type=bind,source=/srv/uploads", constraint: "node.hostname==w1"}
+	inboxService   = journalApplication{name: "inbox", mount: "type=volume,source=inbox", constraint: "node.role==worker"}
+	// freeServices fit every node, and untiedServices more than one.
+	freeServices        = []journalApplication{{name: "notes", mount: "type=volume,source=notes"}, {name: "photos", mount: "type=bind,source=/srv/photos"}}
+	untiedServices      = append([]journalApplication{inboxService, {name: "accounts", mount: "type=volume,source=accounts", constraint: "node.role==manager"}}, freeServices...)
+	dataServices        = append([]journalApplication{ledgerService, uploadsService}, untiedServices...)
+	journalApplications = slices.Concat(dataServices, []journalApplication{{name: "wiki", mount: "type=volume,source=wiki", isContainer: true}})
+)
 
 var (
 	gateway               = journalApplication{name: "gateway", replicas: 1}
@@ -58,6 +59,14 @@ func (a journalApplication) port() string {
 
 // wanted returns on how many hosts it answers, unless it is scaled.
 func (a journalApplication) wanted() int { return max(a.replicas, 1) }
+
+// directory returns where a host has its data under the live name.
+func (a journalApplication) directory() string {
+	if path, isBind := strings.CutPrefix(a.mount, "type=bind,source="); isBind {
+		return path
+	}
+	return "/var/lib/docker/volumes/" + a.name + "/_data"
+}
 
 // isTied reports whether its own constraint fits only one node.
 func (a journalApplication) isTied() bool {

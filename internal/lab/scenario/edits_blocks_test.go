@@ -13,6 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -50,6 +51,22 @@ func (e *editedSwarm) unsets(node, attribute string) {
 	})
 }
 
+// enables sets an attribute of the cluster block to true.
+func (e *editedSwarm) enables(attribute string) {
+	e.rewrites(func(body *hclwrite.Body) {
+		body.FirstMatchingBlock("cluster", []string{e.lab.Name()}).Body().SetAttributeValue(attribute, cty.True)
+	})
+}
+
+// setsTakes writes what a node takes, and no attribute for nothing.
+func (e *editedSwarm) setsTakes(node string, names []string) {
+	if len(names) == 0 {
+		e.unsets(node, "takes")
+		return
+	}
+	e.sets(node, "takes", cty.ListVal(lists.Map(names, cty.StringVal)))
+}
+
 func (e *editedSwarm) removesBlock(node string) {
 	e.t.Logf("the block of %s is removed", node)
 	e.rewrites(func(body *hclwrite.Body) {
@@ -82,7 +99,12 @@ func (e *editedSwarm) blocks(role string) []schema.Node {
 	return nodes
 }
 
-// hostOf returns the lab's name for the host of a node block.
+// block returns a node block as it is now.
+func (e *editedSwarm) block(name string) schema.Node {
+	return lists.Find(e.blocks(""), func(n schema.Node) bool { return n.Name == name })
+}
+
+// hostOf returns the lab's name for the host of a node block, whatever its hostname is.
 func (e *editedSwarm) hostOf(n schema.Node) string {
 	hosts, err := e.lab.Nodes()
 	must(e.t, err)

@@ -18,7 +18,6 @@ import (
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
-	"github.com/zclconf/go-cty/cty"
 )
 
 // reviewedPlan is a plan file.
@@ -31,7 +30,8 @@ type reviewedPlan struct {
 // removal matches the sentences that ask to remove a node block.
 var removal = regexp.MustCompile(`Remove the block of ([\w-]+)(, unless| from| again)`)
 
-var restoreCommand = regexp.MustCompile(`requeen plan (-restore=.*)`)
+// restoreCommand matches the restore for a service whose home is lost.
+var restoreCommand = regexp.MustCompile(`(?:requeen plan|` + string(bringData) + `[^:]*: requeen apply) (-restore=.*)`)
 
 // converges applies the edited configuration, and types what requeen prints, until a plan has nothing to do.
 func (e *editedSwarm) converges() {
@@ -64,7 +64,7 @@ func (e *editedSwarm) convergesBy(cutOver func()) {
 		case left.Name != "": // a container is taken along as its remedy says
 			e.writesBlocks(e.removed[left.Before[0]])
 			taker := lists.Find(e.blocks(""), func(n schema.Node) bool { return n.Name != left.Before[0] })
-			e.sets(taker.Name, "takes", cty.ListVal(lists.Map(append(taker.Takes, left.Application), cty.StringVal)))
+			e.setsTakes(taker.Name, append(taker.Takes, left.Application))
 			afterMove = append(afterMove, left.Before[0])
 		case len(restores) > 0: // the swarm has started these services empty, before any edit
 			e.followsForecast(p, 1)
@@ -118,27 +118,40 @@ func (e *editedSwarm) cutsOver() {
 	}
 }
 
-// placement has the running tasks of each service, as "HOST TASK".
+// placement has the running tasks of each service, as "HOST TASK". HOST is the lab's name.
 type placement map[string][]string
 
+// tasksScript prints the name of each service and the address of each node after their IDs, and then the tasks.
+const tasksScript = `services=$(timeout 10 docker service ls -q) && nodes=$(timeout 10 docker node ls -q) &&
+	timeout 10 docker service inspect --format '{{.ID}} {{.Spec.Name}}' $services &&
+	timeout 10 docker node inspect --format '{{.ID}} {{if .ManagerStatus}}{{.ManagerStatus.Addr}}{{else}}{{.Status.Addr}}{{end}}' $nodes &&
+	timeout 10 docker service ps --no-resolve --filter desired-state=running --format '{{.Name}} {{.Node}} {{.ID}} {{.CurrentState}}' $services`
+
 func (e *editedSwarm) placement() (placement, error) {
-	const script = `timeout 10 docker service ps --filter desired-state=running --format '{{.Name}} {{.Node}} {{.ID}} {{.CurrentState}}' $(timeout 10 docker service ls -q)`
-	var err error
+	hosts, err := e.lab.Nodes()
+	must(e.t, err)
 	for _, n := range e.blocks("manager") {
 		var out string
-		if out, err = e.lab.Run(e.ctx, e.hostOf(n), script); err != nil {
-			continue
+		if out, err = e.lab.Run(e.ctx, e.hostOf(n), tasksScript); err == nil {
+			return parsePlacement(out, hosts), nil
 		}
-		tasks := placement{}
-		for line := range strings.Lines(out) {
-			if f := strings.Fields(line); len(f) > 3 && f[3] == "Running" {
-				service, _, _ := strings.Cut(f[0], ".")
-				tasks[service] = lists.Set(append(tasks[service], f[1]+" "+f[2]))
-			}
-		}
-		return tasks, nil
 	}
 	return nil, err
+}
+
+func parsePlacement(out string, hosts []lab.Node) placement {
+	tasks, names := placement{}, map[string]string{}
+	for line := range strings.Lines(out) {
+		switch f := strings.Fields(line); {
+		case len(f) == 2:
+			address, _, _ := strings.Cut(f[1], ":")
+			names[f[0]] = cmp.Or(lists.Find(hosts, func(h lab.Node) bool { return h.Address == address }).Name, f[1])
+		case len(f) > 3 && f[3] == "Running":
+			id, _, _ := strings.Cut(f[0], ".")
+			tasks[names[id]] = lists.Set(append(tasks[names[id]], cmp.Or(names[f[1]], f[1])+" "+f[2]))
+		}
+	}
+	return tasks
 }
 
 // followsForecast applies a plan by its digest, and requires that the services end as it has said.
@@ -176,7 +189,8 @@ func (e *editedSwarm) departures(p reviewedPlan, before, after placement) (fault
 		isElsewhere := func(task string) bool {
 			return !slices.ContainsFunc(f.After, func(name string) bool { return strings.HasPrefix(task, cmp.Or(hosts[name], name)+" ") })
 		}
-		if slices.ContainsFunc(after[f.Name], isElsewhere) || len(f.After) > 0 && len(after[f.Name]) == 0 {
+		isMissing := len(f.After) > 0 && len(after[f.Name]) == 0 && !e.expected.isIdle(f.Name)
+		if isMissing || slices.ContainsFunc(after[f.Name], isElsewhere) {
 			faults = append(faults, fmt.Sprintf("%s was to run on %v (%s), but has %v", f.Name, f.After, f.Outcome, after[f.Name]))
 		}
 	}

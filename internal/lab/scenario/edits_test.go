@@ -30,6 +30,7 @@ type editedSwarm struct {
 	backedUp, verified map[string][]write
 	expected           expectations
 	foreseen           foreseenLoss
+	deadIDs            map[string]string // of the nodes that have died last, by their names
 }
 
 var (
@@ -113,16 +114,26 @@ func (e *editedSwarm) drains() {
 
 func (e *editedSwarm) relabels() {
 	from := lists.Find(e.blocks(""), func(n schema.Node) bool { return n.Labels["db"] != "" })
-	to := pick(e, lists.Filter(e.blocks(""), func(n schema.Node) bool { return n.Name != from.Name })...)
-	labels := map[string]string{"db": "true"}
-	maps.Copy(labels, to.Labels)
-	delete(from.Labels, "db")
-	e.sets(from.Name, "labels", labelsValue(from.Labels))
-	e.sets(to.Name, "labels", labelsValue(labels))
+	e.setsLabel(from.Name, false)
+	e.setsLabel(e.otherThan(from).Name, true)
 }
 
-func (e *editedSwarm) retires() {
-	old := e.withData("worker")
+func (e *editedSwarm) otherThan(n schema.Node) schema.Node {
+	return pick(e, lists.Filter(e.blocks(""), func(other schema.Node) bool { return other.Name != n.Name })...)
+}
+
+// setsLabel gives a node block the label that ledger needs, or takes it away.
+func (e *editedSwarm) setsLabel(node string, isSet bool) {
+	labels := map[string]string{"db": "true"}
+	if maps.Copy(labels, e.block(node).Labels); !isSet {
+		delete(labels, "db")
+	}
+	e.sets(node, "labels", labelsValue(labels))
+}
+
+func (e *editedSwarm) retires() { e.retiresNode(e.withData("worker")) }
+
+func (e *editedSwarm) retiresNode(old schema.Node) {
 	e.declares(e.newHost(old))
 	e.removesBlock(old.Name)
 }
@@ -145,15 +156,16 @@ func (e *editedSwarm) dies(nodes ...schema.Node) {
 	p, _ := e.plans("-backup")
 	e.followsForecast(p, 0)
 	e.foresees(nodes[0], began)
+	e.deadIDs = map[string]string{}
 	for _, n := range nodes {
+		e.deadIDs[n.Name] = e.nodeID(n)
 		e.destroys(e.hostOf(n))
 	}
 }
 
 // awaitsDown waits until the swarm has noticed that a node is dead, and compares the result with its row.
 func (e *editedSwarm) awaitsDown(dead schema.Node) {
-	manager := lists.Find(e.blocks("manager"), func(n schema.Node) bool { return n.Name != dead.Name })
-	e.succeeds(e.hostOf(manager), fmt.Sprintf("timeout 10 docker node ls | grep -w %s | grep -w Down", e.hostOf(dead)))
+	e.awaitsAbsence(dead, e.deadIDs[dead.Name])
 	e.suffersAsForeseen(dead)
 }
 
@@ -173,12 +185,17 @@ func (e *editedSwarm) replacesDead(withReplaces bool, roles ...string) {
 		e.awaitsDown(dead[0])
 	}
 	for i, old := range dead {
-		e.declares(heirs[i])
-		if withReplaces {
-			e.sets(heirs[i].Name, "replaces", cty.ListVal([]cty.Value{cty.StringVal(old.Name)}))
-		}
-		e.removesBlock(old.Name)
+		e.declaresHeir(heirs[i], old, withReplaces)
 	}
+}
+
+// declaresHeir writes the block of a new host in place of that of a dead one.
+func (e *editedSwarm) declaresHeir(heir, dead schema.Node, withReplaces bool) {
+	e.declares(heir)
+	if withReplaces {
+		e.sets(heir.Name, "replaces", cty.ListVal([]cty.Value{cty.StringVal(dead.Name)}))
+	}
+	e.removesBlock(dead.Name)
 }
 
 func (e *editedSwarm) readdressesDead() {

@@ -4,8 +4,6 @@ package scenario
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
@@ -59,7 +57,7 @@ func (e *editedSwarm) updates(a journalApplication, options, state string) {
 	e.t.Helper()
 	e.releases++
 	e.onManager(fmt.Sprintf("docker service update --quiet --detach --no-resolve-image --env-add RELEASE=%d %s %s", e.releases, options, a.name))
-	if replicas, isScaled := e.expected.replicas[a.name]; isScaled && replicas == 0 {
+	if e.expected.isIdle(a.name) {
 		return
 	}
 	e.succeeds(e.hostOf(e.blocks("manager")[0]), fmt.Sprintf("docker service inspect --format '{{.UpdateStatus.State}}' %s | grep -x %s", a.name, state))
@@ -69,10 +67,8 @@ func (e *editedSwarm) updates(a journalApplication, options, state string) {
 func (e *editedSwarm) redeploys(a journalApplication) {
 	e.t.Helper()
 	options := fmt.Sprintf("--image %s --replicas %d --restart-condition any --update-order stop-first", goodImage, a.wanted())
-	for constraint := range strings.Lines(e.onManager("docker service inspect --format '{{range .Spec.TaskTemplate.Placement.Constraints}}{{println .}}{{end}}' " + a.name)) {
-		if constraint = strings.TrimSpace(constraint); constraint != a.constraint && !a.isTied() {
-			options += fmt.Sprintf(" --constraint-rm '%s'", constraint)
-		}
+	if !a.isTied() {
+		options += e.constraintRemovals(a)
 	}
 	e.updates(a, options, "completed")
 	e.expected.reset(a)
@@ -85,31 +81,39 @@ func (e *editedSwarm) deploysAgain() {
 	}
 }
 
-// deploysElsewhere pauses a service's node during a deployment, so that the swarm is certain to choose another.
-func (e *editedSwarm) deploysElsewhere() {
-	a := pick(e, lists.Filter(journalApplications, func(a journalApplication) bool { return !a.isContainer && !a.isTied() })...)
-	id := e.on(e.hostOf(e.nodeOf(a)), "docker info --format '{{.Swarm.NodeID}}'")
+func (e *editedSwarm) deploysElsewhere() { e.displaces(pick(e, untiedServices...)) }
+
+// displaces pauses a service's node during a deployment, so that the swarm is certain to choose another.
+func (e *editedSwarm) displaces(a journalApplication) {
+	e.t.Helper()
+	id := e.nodeID(e.nodeOf(a))
 	e.onManager("docker node update --availability pause " + id)
 	e.redeploys(a)
 	e.onManager("docker node update --availability active " + id)
+	e.requiresLack(a)
+}
+
+// requiresLack ends an event that has not parted a service from its data.
+func (e *editedSwarm) requiresLack(a journalApplication) {
+	e.t.Helper()
 	if !e.observe(a).lacksData() {
 		e.t.Fatalf("%s still has its data", a.name)
 	}
 }
 
-// losesNodeBriefly boots a host again once the swarm has started its services elsewhere.
-func (e *editedSwarm) losesNodeBriefly() {
-	n := e.withData("")
-	host, witness := e.hostOf(n), e.hostOf(lists.Find(e.blocks("manager"), func(m schema.Node) bool { return m.Name != n.Name }))
+func (e *editedSwarm) losesNodeBriefly() { e.interruptsPower(e.withData("")) }
+
+// interruptsPower boots a host again once the swarm has started its services elsewhere.
+func (e *editedSwarm) interruptsPower(n schema.Node) {
+	host, id := e.hostOf(n), e.nodeID(n)
 	e.t.Logf("%s loses its power", host)
 	e.writer.setHost(n.Address, false)
 	must(e.t, e.lab.Break(e.ctx, host, lab.Crash, lab.BreakOptions{}))
-	e.succeeds(witness, fmt.Sprintf("timeout 10 docker node ls | grep -w %s | grep -w Down", host))
+	e.awaitsAbsence(n, id)
 	e.awaitsAnswers(gateway)
-	e.succeeds(witness, fmt.Sprintf(`tasks=$(timeout 10 docker node ps --quiet --filter desired-state=running %s) && [ -z "$tasks" ]`, host))
 	must(e.t, e.lab.Heal(e.ctx, host))
 	e.writer.setHost(n.Address, true)
-	e.succeeds(witness, fmt.Sprintf("timeout 10 docker node ls | grep -w %s | grep -w Ready | grep -vw Unreachable", host))
+	e.awaitsPresence(n)
 	e.awaitsAnswers()
 }
 
@@ -136,12 +140,17 @@ func (e *editedSwarm) releasesStartFirst() {
 	e.redeploys(gateway)
 }
 
+func (e *editedSwarm) setsReplicas(a journalApplication, replicas int) {
+	e.t.Helper()
+	e.onManager(fmt.Sprintf("docker service scale --detach %s=%d", a.name, replicas))
+	e.expected.replicas[a.name] = replicas
+}
+
 // scales changes the replicas of a service without data, and changes them back.
 func (e *editedSwarm) scales() {
 	a := pick(e, statelessApplications...)
 	for _, replicas := range []int{pick(e, 0, 3), a.replicas} {
-		e.onManager(fmt.Sprintf("docker service scale --detach %s=%d", a.name, replicas))
-		e.expected.replicas[a.name] = replicas
+		e.setsReplicas(a, replicas)
 		e.expected.broken[a.name] = a == replicaPair && replicas > len(e.blocks("worker"))
 		e.awaitsAnswers()
 		if replicas != a.replicas {
@@ -247,22 +256,6 @@ func (e *editedSwarm) repeatsJob() {
 		p, _ := e.plans()
 		e.followsForecast(p, 0)
 		e.runsAgain(p)
-	}
-}
-
-// removesOldCopies deletes the data that services have left on other hosts, so that none returns to a stale copy.
-func (e *editedSwarm) removesOldCopies() {
-	scripts := map[string]string{}
-	for _, a := range lists.Filter(journalApplications, func(a journalApplication) bool { return !a.isContainer }) {
-		home := e.nodeOf(a)
-		for _, n := range slices.DeleteFunc(e.blocks(""), func(n schema.Node) bool { return n.Name == home.Name }) {
-			scripts[e.hostOf(n)] += fmt.Sprintf(`rm -f /srv/%[1]s/log
-				if [ -d /var/lib/docker/volumes/%[1]s ]; then docker ps -aq --filter volume=%[1]s | xargs -r docker rm -f; docker volume rm %[1]s || exit; fi
-				`, a.name)
-		}
-	}
-	for host, script := range scripts {
-		e.succeeds(host, script)
 	}
 }
 

@@ -19,10 +19,20 @@ type expectations struct {
 	restored map[string]bool // an approved plan has said that it gets the data of a backup
 	// sentBack has the address of the host on which a followed remedy has said to leave the newer writes.
 	sentBack map[string]string
+	// accepted has the address of the host whose copy was accepted. All writes but its newer ones are left behind.
+	accepted map[string]string
+	chosen   map[string]choice // what the team follows in place of the first remedy
 }
 
 func newExpectations() expectations {
-	return expectations{map[string]int{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]string{}}
+	return expectations{replicas: map[string]int{}, broken: map[string]bool{}, unwanted: map[string]bool{}, waiting: map[string]bool{},
+		restored: map[string]bool{}, sentBack: map[string]string{}, accepted: map[string]string{}, chosen: map[string]choice{}}
+}
+
+// isIdle reports whether a service was scaled to 0.
+func (x expectations) isIdle(name string) bool {
+	replicas, isScaled := x.replicas[name]
+	return isScaled && replicas == 0
 }
 
 // reset expects an application to run as it was first deployed.
@@ -43,7 +53,7 @@ func (x expectations) approve(p reviewedPlan) {
 // observation is what an application itself answers.
 type observation struct {
 	answers, wanted int // hosts
-	// lost and announced are the acknowledged writes that it lacks, without and with an announcement.
+	// lost and announced are the acknowledged writes that a replica lacks, without and with an announcement.
 	lost, announced []string
 }
 
@@ -63,22 +73,31 @@ func (e *editedSwarm) observe(a journalApplication) (o observation) {
 		return o
 	}
 	written := e.writer.sofar()[a.name]
-	text, address := e.writer.ask(e.ctx, a, "read", "log ")
-	if address == "" {
-		return o
+	var logs [][]string
+	for _, address := range e.writer.hosts() {
+		if text, ok := a.askAt(e.ctx, address, "read", "log "); ok {
+			logs = append(logs, strings.Fields(text))
+		}
 	}
-	o.answers = 1
-	log := strings.Fields(text)
-	for _, w := range lists.Filter(written, func(w write) bool { return !slices.Contains(log, w.number) }) {
-		isAfterBackup := e.expected.restored[a.name] && !slices.Contains(e.backedUp[a.name], w)
-		isLeftBehind := e.expected.sentBack[a.name] == w.address && !slices.Contains(e.verified[a.name], w)
-		if isAfterBackup || isLeftBehind {
+	o.answers = len(logs)
+	for _, w := range written {
+		switch {
+		case !slices.ContainsFunc(logs, func(log []string) bool { return !slices.Contains(log, w.number) }):
+		case e.isLossAnnounced(a, w):
 			o.announced = append(o.announced, w.number)
-		} else {
+		default:
 			o.lost = append(o.lost, w.number)
 		}
 	}
 	return o
+}
+
+// isLossAnnounced reports whether an approved plan or a followed remedy has said that a write is lost or left behind.
+func (e *editedSwarm) isLossAnnounced(a journalApplication, w write) bool {
+	isNewerOn := func(address string) bool { return w.address == address && !slices.Contains(e.verified[a.name], w) }
+	isAfterBackup := e.expected.restored[a.name] && !slices.Contains(e.backedUp[a.name], w)
+	accepted, isAccepted := e.expected.accepted[a.name]
+	return isAfterBackup || isNewerOn(e.expected.sentBack[a.name]) || isAccepted && !isNewerOn(accepted)
 }
 
 // lacksData reports whether an application runs without writes that it should have.
@@ -97,6 +116,7 @@ func (e *editedSwarm) acceptsLosses() {
 			delete(e.expected.waiting, a.name)
 			delete(e.expected.restored, a.name)
 			delete(e.expected.sentBack, a.name)
+			delete(e.expected.accepted, a.name)
 		}
 	}
 	e.verified = e.writer.sofar()

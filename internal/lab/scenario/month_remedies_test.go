@@ -3,9 +3,11 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,13 +18,25 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// choice is how the advice begins for a service that runs away from its home. The first choice needs no name.
+type choice string
+
+const (
+	bringData  choice = "To bring its data here"
+	acceptCopy choice = "To keep it there"
+)
+
+const requeenCommand = `requeen (?:plan|apply|abandon|backup run \w+)(?: -\S*[^\s.,;:)])*`
+
 var (
 	// remedyCommand matches what changes something: a command up to the end of its sentence, or a line of HCL.
 	remedyCommand = regexp.MustCompile(`(?m)(?::\s+|^\s+)(docker (?:service (?:update|rollback|scale|rm)|node update|start) .*?)(?:\. |\.?$)` +
-		`|(requeen (?:plan|apply|abandon|backup run \w+)(?: -\S*[^\s.,;:)])*)|(availability = "active")`)
+		`|(` + requeenCommand + `(?: && ` + requeenCommand + `)*)|(availability = "active")`)
 	restOfSentence = regexp.MustCompile(`^[^.,]*`)
 	findingMark    = regexp.MustCompile(`(?m)^ {0,2}([!?-]|Error:|Warning:) [^ ]`)
 	givingUp       = regexp.MustCompile(`^docker service (?:rm \S+|scale \S+=0)$`)
+	replicasFlag   = regexp.MustCompile(` --replicas (\d+)`)
+	newerWrites    = regexp.MustCompile(`.*newer writes(?: on ([\w-]+))?`)
 )
 
 // remedy is a printed command.
@@ -58,12 +72,17 @@ func findings(output string, marks ...string) (parts []string) {
 	return parts
 }
 
-// remediesIn returns the commands of a red result in their order.
-func remediesIn(r result) (remedies []remedy) {
+// remediesIn returns the commands of a red result in their order, but for those that tie a service in advance.
+func remediesIn(r result) []remedy {
 	if r.status == 0 {
 		return nil
 	}
-	for _, text := range slices.Concat(findings(r.stdout, "!", "?"), findings(r.stderr, "Error:")) {
+	return remediesOf(slices.DeleteFunc(slices.Concat(findings(r.stdout, "!", "?"), findings(r.stderr, "Error:")), untiedProblem.MatchString))
+}
+
+// remediesOf returns the commands of some findings in their order.
+func remediesOf(texts []string) (remedies []remedy) {
+	for _, text := range texts {
 		end := 0
 		for _, at := range remedyCommand.FindAllStringSubmatchIndex(text, -1) {
 			from, to := max(at[2], at[4], at[6]), max(at[3], at[5], at[7])
@@ -77,15 +96,16 @@ func remediesIn(r result) (remedies []remedy) {
 	return remedies
 }
 
-// followsRemedies types the first remedy that the red results print for each application. It gives up only those that are unwanted.
-// It reports whether there was any.
+// followsRemedies types the first remedy that the red results print for each application. It gives up only those that are unwanted,
+// and takes the team's choice where there is one. It reports whether there was any.
 func (e *editedSwarm) followsRemedies(applied, status result) bool {
 	e.t.Helper()
 	var typed, served []string
 	for _, r := range slices.Concat(remediesIn(applied), remediesIn(status)) {
 		isUnwanted := slices.ContainsFunc(r.about, func(name string) bool { return e.expected.unwanted[name] })
 		isFirst := slices.ContainsFunc(r.about, func(name string) bool { return !slices.Contains(served, name) }) || len(r.about)+len(typed) == 0
-		if !isFirst || isUnwanted != givingUp.MatchString(r.command) {
+		isChosen := !slices.ContainsFunc(r.about, func(name string) bool { return !strings.Contains(r.advice, string(e.expected.chosen[name])) })
+		if !isFirst || !isChosen || isUnwanted != givingUp.MatchString(r.command) {
 			continue
 		}
 		if served = append(served, r.about...); !slices.Contains(typed, r.command) {
@@ -99,13 +119,34 @@ func (e *editedSwarm) followsRemedies(applied, status result) bool {
 func (e *editedSwarm) follows(r remedy) {
 	e.t.Helper()
 	e.t.Logf("as printed for %v: %s", r.about, r.command)
-	switch words := strings.Fields(r.command); words[0] {
+	for _, a := range lists.Filter(allApplications, func(a journalApplication) bool { return slices.Contains(r.about, a.name) }) {
+		e.notesAnnouncement(a, r)
+		delete(e.expected.chosen, a.name)
+	}
+	switch strings.Fields(r.command)[0] {
 	case "docker":
 		e.typesDocker(r)
 	case "requeen":
-		e.typesRequeen(words[1], words[2:])
+		e.typesChain(r.command)
 	default:
 		e.sets(e.namedNode(r.advice+" "+r.rest).Name, "availability", cty.StringVal("active"))
+	}
+}
+
+// notesAnnouncement notes what a remedy says that it does to an application.
+func (e *editedSwarm) notesAnnouncement(a journalApplication, r remedy) {
+	_, address := e.writer.ask(e.ctx, a, "read", "log ")
+	if match := newerWrites.FindStringSubmatch(r.advice); match != nil {
+		e.expected.sentBack[a.name] = cmp.Or(e.block(match[1]).Address, address)
+	}
+	if strings.Contains(r.advice, string(acceptCopy)) {
+		e.expected.accepted[a.name] = address
+	}
+	if match := replicasFlag.FindStringSubmatch(r.command); match != nil {
+		e.expected.replicas[a.name], _ = strconv.Atoi(match[1]) // of digits
+	}
+	if givingUp.MatchString(r.command) {
+		e.expected.replicas[a.name] = 0
 	}
 }
 
@@ -125,14 +166,6 @@ func (e *editedSwarm) namedNode(text string) schema.Node {
 // typesDocker runs a command on a manager. One for a container runs on the node that the advice names.
 func (e *editedSwarm) typesDocker(r remedy) {
 	e.t.Helper()
-	for _, a := range lists.Filter(allApplications, func(a journalApplication) bool { return slices.Contains(r.about, a.name) }) {
-		if strings.Contains(r.advice, "newer writes") {
-			_, e.expected.sentBack[a.name] = e.writer.ask(e.ctx, a, "read", "log ")
-		}
-		if givingUp.MatchString(r.command) {
-			e.expected.replicas[a.name] = 0
-		}
-	}
 	n := e.blocks("manager")[0]
 	if strings.HasPrefix(r.command, "docker start ") {
 		n = e.namedNode(r.advice)
@@ -144,21 +177,38 @@ func (e *editedSwarm) typesDocker(r remedy) {
 	}
 }
 
+// typesChain runs commands of requeen that && joins, as a shell does.
+func (e *editedSwarm) typesChain(chain string) {
+	e.t.Helper()
+	commands := strings.Split(chain, " && ")
+	for i, command := range commands {
+		words := strings.Fields(command)
+		if r := e.typesRequeen(words[1], words[2:]); r.status != 0 && i+1 < len(commands) {
+			e.t.Errorf("rule 2: %s does not work as typed: %s exits %d", chain, command, r.status)
+			return
+		}
+	}
+}
+
 // typesRequeen runs a command, and approves what it asks. A plan is applied.
-func (e *editedSwarm) typesRequeen(command string, arguments []string) {
+func (e *editedSwarm) typesRequeen(command string, arguments []string) result {
 	e.t.Helper()
 	switch command {
 	case "plan":
 		p, _ := e.plans(arguments...)
-		e.applies(p)
+		return e.applies(p)
 	case "apply":
 		p, _ := e.plans(lists.Filter(arguments, func(flag string) bool { return !strings.HasPrefix(flag, "-approve") })...)
 		e.expected.approve(p)
 		approvals := lists.Map(apply.NeedsApproval(&p.Plan), func(code string) string { return "-approve=" + code })
-		e.run(slices.Concat([]string{command, "-auto-approve"}, arguments, approvals)...)
+		written := e.writer.sofar()
+		r := e.run(slices.Concat([]string{command, "-auto-approve"}, arguments, approvals)...)
+		if r.status == 0 && slices.Contains(arguments, "-backup") {
+			e.backedUp = written
+		}
+		return r
 	case "abandon":
-		e.run(append([]string{command, "-auto-approve"}, arguments...)...)
-	default:
-		e.run(append([]string{command}, arguments...)...)
+		return e.run(append([]string{command, "-auto-approve"}, arguments...)...)
 	}
+	return e.run(append([]string{command}, arguments...)...)
 }

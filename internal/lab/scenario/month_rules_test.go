@@ -33,7 +33,7 @@ func (e *editedSwarm) checksRules() (isGreen bool) {
 func (e *editedSwarm) checksRulesAfter(applied result, again func() result) (isGreen bool) {
 	e.t.Helper()
 	for followed := 0; ; followed++ {
-		status := e.run("status")
+		status := e.status()
 		e.greenIsRight(applied, status)
 		if applied.status == 0 && status.status == 0 {
 			e.acceptsLosses()
@@ -48,6 +48,18 @@ func (e *editedSwarm) checksRulesAfter(applied result, again func() result) (isG
 		}
 		applied = e.merges()
 	}
+}
+
+// status runs status. It counts as green if its only problems are services that can leave their data: the month needs
+// those, and checksTies has tested their remedy.
+func (e *editedSwarm) status() result {
+	e.t.Helper()
+	r := e.run("status")
+	problems := findings(r.stdout, "!", "?")
+	if r.status == 2 && len(problems) > 0 && lists.Count(problems, untiedProblem.MatchString) == len(problems) {
+		r.status = 0
+	}
+	return r
 }
 
 // merges is the job of a merge: it applies the plan of the configuration, with or without steps.
@@ -118,7 +130,7 @@ func (e *editedSwarm) staysRed(applied, status result, again func() result) (res
 			}
 			e.clone()
 		}
-		nextApplied, nextStatus := again(), e.run("status")
+		nextApplied, nextStatus := again(), e.status()
 		if applied.status != 0 && nextApplied.status == 0 || status.status != 0 && nextStatus.status == 0 {
 			e.t.Errorf("rule 3: apply exited %d and status %d, and once more they exit %d and %d", applied.status, status.status, nextApplied.status, nextStatus.status)
 			break

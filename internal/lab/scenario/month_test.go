@@ -4,7 +4,6 @@ package scenario
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -22,11 +21,11 @@ type event struct {
 }
 
 // monthLength is how many events a month takes from each list.
-type monthLength struct{ livingEdits, deadEdits, others int }
+type monthLength struct{ livingEdits, deadEdits, data, others int }
 
 var (
-	shortMonth = monthLength{1, 1, 3}
-	longMonth  = monthLength{len(editsOfLivingNodes), len(editsOfDeadNodes), len(otherEvents)}
+	shortMonth = monthLength{1, 1, 2, 2}
+	longMonth  = monthLength{len(editsOfLivingNodes), len(editsOfDeadNodes), len(dataEvents), len(otherEvents)}
 )
 
 // drawn returns a month's events in a random order. Successive seeds take successive parts of each list, so
@@ -38,13 +37,17 @@ func (l monthLength) drawn() []event {
 		}
 		return events
 	}
-	events := slices.Concat(some(editsOfLivingNodes, l.livingEdits), some(editsOfDeadNodes, l.deadEdits), some(otherEvents, l.others))
+	events := slices.Concat(some(editsOfLivingNodes, l.livingEdits), some(editsOfDeadNodes, l.deadEdits),
+		some(dataEvents, l.data), some(otherEvents, l.others))
 	rand.New(rand.NewPCG(uint64(seed.Value()), 0)).Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
 	return events
 }
 
 // month runs the drawn events as subtests, up to the first that does not end green. The swarm has three managers and the worker w1.
-func (s *swarm) month(length monthLength) {
+func (s *swarm) month(length monthLength) { s.monthAfter((*editedSwarm).initialises, length) }
+
+// monthAfter is a month whose configuration comes from begin.
+func (s *swarm) monthAfter(begin func(*editedSwarm), length monthLength) {
 	e := &editedSwarm{shop: &shop{swarm: s}, clones: s.t.TempDir(), removed: map[string]string{}, expected: newExpectations(), writer: newAcknowledger()}
 	s.altered = true
 	worker, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "worker", Join: true})
@@ -56,11 +59,10 @@ func (s *swarm) month(length monthLength) {
 	defer writing.Wait()
 	defer stop()
 	e.awaitsAnswers()
-	e.does("init", "-name", s.lab.Name(), "-out", "written", "-from", "ssh://root@"+e.address("m1"), "-repository", "file://"+s.repository(), "-identity", e.identity())
-	e.adopts("written/cluster.rq.hcl")
-	e.edit(fmt.Sprintf("cluster %q {", s.lab.Name()), fmt.Sprintf("cluster %q {\n  prune_nodes = true", s.lab.Name()))
 	e.backedUp = e.writer.sofar()
-	isGreen := e.checksRules()
+	begin(e)
+	e.checksTies()
+	isGreen := true
 	parent := s.t
 	defer func() { s.t = parent }()
 	for i, event := range length.drawn() {
@@ -70,10 +72,15 @@ func (s *swarm) month(length monthLength) {
 		parent.Run(event.name, func(t *testing.T) {
 			s.t, e.random = t, rand.New(rand.NewPCG(uint64(seed.Value()), uint64(1+i))) // -run changes no draw
 			isGreen = false
-			if event.run(e); e.checksRules() {
-				e.removesOldCopies()
-				isGreen = true
-			}
+			event.run(e)
+			isGreen = e.checksRules()
 		})
 	}
+}
+
+// initialises takes the configuration that init writes, and lets it remove nodes.
+func (e *editedSwarm) initialises() {
+	e.does("init", "-name", e.lab.Name(), "-out", "written", "-from", "ssh://root@"+e.address("m1"), "-repository", "file://"+e.repository(), "-identity", e.identity())
+	e.adopts("written/cluster.rq.hcl")
+	e.enables("prune_nodes")
 }

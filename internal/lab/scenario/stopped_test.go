@@ -45,13 +45,13 @@ func TestEveryNodeIsStopped(t *testing.T) {
 
 	// No backup ends the alarm, and no second try.
 	s.refuses([]string{lacksData}, "backup", "run", "state")
-	s.refuses([]string{lacksData, "-approve=RQ191:volume.db"}, "apply", "-auto-approve")
+	s.refuses([]string{lacksData, "-approve=RQ188:volume.db"}, "apply", "-auto-approve")
 	s.says(2, "status", "RQ188")
 
 	// Its owner keeps it there, and undoes the changes of the nodes.
 	s.on("m1", `docker service update -q --constraint-rm node.labels.db==1 --constraint-add node.hostname==m1 db &&
 		docker node update --label-rm db m1 && docker node update --availability active w1`)
-	s.does("apply", "-auto-approve", "-backup", "-approve=RQ191:volume.db")
+	s.does("apply", "-auto-approve", "-approve=RQ188:volume.db")
 	s.does("backup", "run", "state")
 	s.says(0, "status", "No problems found")
 }

@@ -4,6 +4,7 @@ package scenario
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -69,6 +70,7 @@ type swarm struct {
 	autolock bool
 	altered  bool // a node is not as it was, and only Reset puts it back
 	env      []string
+	program  string // runs in place of the one under test
 }
 
 // newSwarm makes a swarm and takes it away at the end of the test.
@@ -191,7 +193,7 @@ type result struct {
 func (r result) both() string { return r.stdout + r.stderr }
 
 func (s *swarm) command(env []string, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(s.ctx, program, args...)
+	cmd := exec.CommandContext(s.ctx, cmp.Or(s.program, program), args...)
 	cmd.Dir = s.dir
 	cmd.Env = append(append([]string{}, s.env...), env...)
 	return cmd
