@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/testing/seed"
 )
 
@@ -72,10 +73,10 @@ func TestDatabaseKinds(t *testing.T) {
 		step("moved", func() {
 			s.movesTo("w2")
 			s.answersAll()
-			// The databases began empty on w2. Until that is accepted, latest means their copies from w1.
-			s.prints(s.does("apply", "-auto-approve", "-backup"), "is suspect (RQ191)")
-			s.does("apply", "-auto-approve", "-backup",
-				"-approve=RQ191:volume.data_postgres,RQ191:volume.data_mariadb,RQ191:volume.data_mysql,RQ191:volume.data_mongodb")
+			// The databases began empty on w2. Until that is accepted, their home is w1.
+			s.prints(s.run("apply", "-auto-approve", "-backup"), "RQ188")
+			approvals := lists.Map(databaseKinds, func(k databaseKind) string { return "RQ188:volume.data_" + k.service })
+			s.does("apply", "-auto-approve", "-backup", "-approve="+strings.Join(approvals, ","))
 			s.comesBackWhole()
 		})
 		for i, k := range databaseKinds {
