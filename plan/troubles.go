@@ -40,7 +40,7 @@ func (p *planner) mayEnd(f health.Finding) bool {
 	return p.Plan.Move.IsCutOver() && f.State == health.Stopped || slices.ContainsFunc(p.Plan.Steps, isStarted) || slices.ContainsFunc(p.Plan.Applications, isChanged)
 }
 
-// findGivenUp adds the data that the flags leave out of a recovery or a change of nodes to those without which services
+// findGivenUp adds the data that the flags leave out of a recovery to those without which services
 // are to run. Flags of a restore into a living swarm only leave data as they are.
 func (p *planner) findGivenUp() {
 	given := p.Plan.GivenUp
@@ -50,7 +50,7 @@ func (p *planner) findGivenUp() {
 			given = append(given, lists.Filter(f.Data, func(id string) bool { return isExcluded || !p.WantsPart(id) })...)
 		}
 	}
-	if p.In.Restore == "" || p.Plan.Recovery != nil {
+	if p.Plan.Recovery != nil {
 		given = append(given, p.In.Exclude...)
 	}
 	p.Plan.GivenUp = lists.Set(given)

@@ -163,6 +163,11 @@ func (f *finder) binds(n *Node) (list []bind) {
 			}
 		}
 	}
+	for _, h := range f.Homes {
+		if h.Kind == state.DataDirectory && h.Node == n.Name && !h.IsGone {
+			add(h.Subject, serviceUser(f.services[h.Service]))
+		}
+	}
 	if n.storage() == nil {
 		return list
 	}

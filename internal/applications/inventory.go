@@ -38,6 +38,7 @@ type Input struct {
 	// Listed are the found sources of the newest backups. They stay listed while nobody can tell
 	// that they are not needed any more.
 	Listed []state.BackupData
+	Homes  []Home
 }
 
 // Source is a volume, a file, a directory or an image that applications use.
@@ -73,7 +74,10 @@ type Source struct {
 	OnlyInRegistry bool
 	// IsPruned reports that only backups have the image.
 	IsPruned bool
+	// IsLeftBehind reports that it is a copy of a service's data on a node that is not their home.
+	IsLeftBehind bool
 
+	isAtHome     bool
 	inUse        bool         // a running container mounts it
 	wanted       bool         // something uses it that is not labelled
 	isAccessory  bool         // it is stored only to make containers outside the swarm again
@@ -147,6 +151,8 @@ func Find(in Input) *Inventory {
 	inv.perTask = f.perTask()
 	f.images()
 	f.carryOver()
+	f.markHomes()
+	f.missingHomes()
 	f.prunedImages()
 	f.unfound()
 	f.knownDatabases()
@@ -229,7 +235,7 @@ func (f *finder) sorted() []*Source {
 		list = append(list, s)
 	}
 	slices.SortFunc(list, func(a, b *Source) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Node, b.Node), cmp.Compare(a.ImageID, b.ImageID))
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Node, b.Node), cmp.Compare(a.ImageID, b.ImageID), cmp.Compare(a.Unreadable, b.Unreadable))
 	})
 	return list
 }

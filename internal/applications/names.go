@@ -10,8 +10,8 @@ import (
 
 var kindOrder = map[string]int{state.DataVolume: 0, state.DataDirectory: 1, state.DataImage: 2}
 
-// named gives each source its name. Of the copies of one subject, the one that its application works with
-// has the plain name, so that the name follows a service that moves. Any other has its node in its name.
+// named gives each source its name. Of the copies of one subject, the one at the home of its
+// services has the plain name, or else the one in use. Any other has its node in its name.
 func (f *finder) named(list []*Source) []Source {
 	copies := map[sourceKey][]*Source{}
 	for _, s := range list {
@@ -58,8 +58,13 @@ func imageMark(s *Source, group []*Source) string {
 
 // mainCopy returns the copy that gets the plain name, nil where several are in use.
 func (f *finder) mainCopy(group []*Source) *Source {
-	inUse := slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return !s.inUse })
+	if slices.ContainsFunc(group, func(s *Source) bool { return s.isAtHome }) {
+		group = slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return s.IsLeftBehind })
+	}
+	inUse := slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return !s.inUse && !s.isAtHome })
 	switch {
+	case len(group) == 1 && group[0].IsLeftBehind:
+		return nil
 	case len(group) == 1 || group[0].Kind == state.DataImage:
 		return group[0]
 	case len(inUse) == 1:

@@ -91,7 +91,7 @@ Otherwise 0. The last line names services that are down for their own reasons.`,
 	a.verboseFlag(cmd)
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "without FILE: don't ask (does not approve destructive steps)")
 	cmd.Flags().StringVar(&opts.Digest, "digest", "", "run only the plan with this `DIGEST`, and approve all of its steps")
-	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "approve destructive steps by their `CODES`, separated by commas; RQ191:SOURCE accepts a suspect copy, RQ451:service.NAME or RQ451:container.NAME@NODE one that is not as planned, RQ189 vanished backups, and RQ106 a swarm that you emptied")
+	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "approve destructive steps by their `CODES`, separated by commas; RQ188:SOURCE accepts the copy that a service runs with, RQ191:SOURCE a suspect copy, RQ451:service.NAME or RQ451:container.NAME@NODE one that is not as planned, RQ189 vanished backups, and RQ106 a swarm that you emptied")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=apply-stream); needs FILE or -auto-approve")
 	a.questionsFlag(cmd)
 	a.completeNodes(cmd)

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+	"sync"
 
 	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -26,6 +28,8 @@ type Cluster struct {
 	Index     index
 
 	inventory *applications.Inventory // see Inventory
+	homes     *Homes                  // see Homes
+	backups   func() lineage.Selector // see NewestBackup
 	redirect  map[string]string       // see Redirect
 }
 
@@ -68,6 +72,7 @@ func JoinAs(cfg *schema.Config, st *state.State, id Identity) *Cluster {
 		c.Nodes = append(c.Nodes, own)
 	}
 	sort.SliceStable(c.Nodes, func(i, j int) bool { return c.Nodes[i].Declared.Name < c.Nodes[j].Declared.Name })
+	c.backups = sync.OnceValue(func() lineage.Selector { return c.Selector(c.UsedRepositories(), st.ObservedAt).WithPartial() })
 	c.match()
 	c.findDoubts()
 	c.indexed()

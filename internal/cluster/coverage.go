@@ -62,7 +62,7 @@ func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
 		if s.Last = s.Newest; s.Newest == nil || s.Newest != n.Newest {
 			s.Last, _ = newest(func(b *state.Backup, _ string) bool { return d.CopyIn(b) != nil }, d.ID())
 		}
-		s.Elsewhere = c.WorksElsewhere(d)
+		s.Elsewhere = cmp.Or(c.WorksElsewhere(d), c.homeElsewhere(d))
 		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
 		if s.Newest != nil && !s.Newest.HoldsWhole(d.ID()) {
 			s.Emptied, s.EmptiedIn = newest((*state.Backup).HoldsWhole, d.ID())
@@ -134,6 +134,8 @@ func (c *Cluster) DataDue(n *Need, now time.Time) {
 	for _, s := range n.Coverage {
 		d := n.Newest.Source(s.ID())
 		switch {
+		case c.IsNewlyAccepted(s.Source) && c.DataObstacle(s.Source).Code == "":
+			lacks = append(lacks, s.ID())
 		case d != nil && (!d.Missing || !d.Skipped || !s.Late && !d.Found):
 		case s.IsOptional && c.DataObstacle(s.Source).Code != "":
 		case d == nil || d.Found:

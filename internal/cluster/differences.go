@@ -238,7 +238,12 @@ func sameEndpoint(declared, have string) bool {
 
 // Entry is how docker's command names a node: its hostname where that is
 // unique, else its ID.
-func (c *Cluster) Entry(m *state.SwarmNode) string { return c.Observed.NodeArgument(m) }
+func (c *Cluster) Entry(m *state.SwarmNode) string {
+	if m.Hostname == "" || c.Index.hostnames[strings.ToLower(m.Hostname)] != 1 {
+		return m.ID
+	}
+	return words.Argument(m.Hostname)
+}
 
 // OnManager is a remedy that is a command.
 func OnManager(command string) string { return "On a manager: " + command }

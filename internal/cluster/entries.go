@@ -124,7 +124,7 @@ func (c *Cluster) EntryOf(id string) *state.SwarmNode { return c.Index.entries[i
 // Called names an entry in a sentence.
 func (c *Cluster) Called(m *state.SwarmNode, n *Node) string {
 	switch {
-	case n == nil && m.Hostname != "" && c.Node(m.Hostname) == nil && c.Index.hostnames[m.Hostname] == 1:
+	case n == nil && m.Hostname != "" && c.Node(m.Hostname) == nil && c.Index.hostnames[strings.ToLower(m.Hostname)] == 1:
 		return m.Hostname
 	case n == nil:
 		return strings.TrimSpace(m.Hostname + " (node " + m.ID[:min(8, len(m.ID))] + ")")

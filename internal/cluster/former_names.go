@@ -23,6 +23,9 @@ func (c *Cluster) FormerNames() (list []Former) {
 		add(h.NodeID, h.Hostname, c.sameHost(h))
 	}
 	for _, n := range c.Nodes {
+		if !slices.ContainsFunc(c.Index.lost, func(m *state.SwarmNode) bool { return SameAddress(n.Declared.Address, m) }) {
+			continue
+		}
 		for _, old := range c.OldEntries(n) {
 			if SameAddress(n.Declared.Address, old) {
 				add(old.ID, old.Hostname, n)

@@ -13,7 +13,7 @@ func (c *Cluster) Inventory() *applications.Inventory {
 	if c.inventory == nil {
 		in := applications.Input{Config: c.Declared, Nodes: c.inventoryNodes(), Listed: applications.Listed(c.Declared.Cluster.Name, c.Observed.OwnRepositories())}
 		if c.Usable() {
-			in.Swarm = c.Observed.Swarm
+			in.Swarm, in.Homes = c.Observed.Swarm, c.inventoryHomes()
 		}
 		c.inventory = applications.Find(in)
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sort"
+	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
@@ -243,6 +244,8 @@ type index struct {
 	ByPlace   map[string][]*state.SwarmNode // the same by address
 	places    map[string]bool               // addresses of declared nodes that may have one of these
 	rivals    map[string]bool               // IDs of entries that may be a node's that can't be told apart
+	// backedUpNames are those that backups have for the lost entries, by their IDs.
+	backedUpNames map[string][]string
 }
 
 // indexed fills the index.
@@ -267,7 +270,7 @@ func (c *Cluster) indexed() {
 		for i := range c.Observed.Swarm.Nodes {
 			m := &c.Observed.Swarm.Nodes[i]
 			x.entries[m.ID] = m
-			x.hostnames[m.Hostname]++
+			x.hostnames[strings.ToLower(m.Hostname)]++
 			if x.owners[m.ID] != nil {
 				continue
 			}
@@ -282,6 +285,7 @@ func (c *Cluster) indexed() {
 			}
 		}
 	}
+	x.backedUpNames = c.backedUpNames(x.lost)
 	c.Index = x
 }
 

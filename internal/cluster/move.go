@@ -100,10 +100,16 @@ func (c *Cluster) takenBy(target *Node) (names []string, successors map[string]s
 		}
 	}
 	for _, a := range c.Observed.Swarm.Applications {
-		for _, t := range a.Tasks {
+		nodes := lists.Map(a.Tasks, func(t state.PlannedTask) *Node { return c.DeclaredAs(t.LastNodeID()) })
+		for _, h := range c.Homes().OfService(a.Name) {
+			if !a.IsToRun() {
+				nodes = append(nodes, lists.Map(h.Hosts, c.NodeAt)...)
+			}
+		}
+		for _, n := range nodes {
 			if a.Mode == state.ModeReplicated {
-				add(a.Stack, c.DeclaredAs(t.LastNodeID()))
-				add(a.Name, c.DeclaredAs(t.LastNodeID()))
+				add(a.Stack, n)
+				add(a.Name, n)
 			}
 		}
 	}
@@ -147,7 +153,7 @@ func (c *Cluster) addMovedServices(m *Move) {
 		left := lists.Filter(m.Nodes, func(n state.MovedNode) bool { return slices.Contains(nodes, n.ID) })
 		data := lists.Filter(c.SourcesOf(m.Block), func(d *Source) bool {
 			isLeft := slices.ContainsFunc(left, func(n state.MovedNode) bool { return n.Name == d.Node })
-			return isLeft && d.Image == nil && !d.Shared && slices.Contains(d.Services, a.Name)
+			return isLeft && !d.IsLeftBehind() && d.Image == nil && !d.Shared && slices.Contains(d.Services, a.Name)
 		})
 		isAllThere := len(left) > 0 && len(left) == len(nodes) && a.Mode == state.ModeReplicated
 		mustStop := m.Whole || isAllThere || len(data) > 0 || len(m.Applications) > 0
@@ -192,7 +198,7 @@ func (c *Cluster) addMovedSources(m *Move) {
 		isOnShare := d.Shared && !m.Whole // every node of the swarm has it
 		isLeaving := successors[d.Node] != "" && m.concerns(slices.Concat(d.Applications, d.Services)...)
 		switch {
-		case !isLeaving || d.Image != nil || d.Dump != nil || isOnShare:
+		case !isLeaving || d.IsLeftBehind() || d.Image != nil || d.Dump != nil || isOnShare:
 		case c.DataObstacle(d).Code != "":
 			m.Behind = append(m.Behind, d.ID())
 		default:
@@ -218,7 +224,7 @@ func (c *Cluster) addMovedSources(m *Move) {
 	}
 	need := &Need{Block: *c.Declared.Backup(m.Block), Sources: c.SourcesOf(m.Block)}
 	for _, s := range c.Inventory().Sources {
-		isMeant := successors[s.Node] != "" && s.Kind != state.DataImage && !s.Shared && m.concerns(slices.Concat(c.ApplicationsOf(s), s.Services)...)
+		isMeant := successors[s.Node] != "" && !s.IsLeftBehind && s.Kind != state.DataImage && !s.Shared && m.concerns(slices.Concat(c.ApplicationsOf(s), s.Services)...)
 		if isMeant && c.takenAs(need, s) == "" {
 			m.Behind = append(m.Behind, s.ID())
 		}

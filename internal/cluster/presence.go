@@ -12,7 +12,7 @@ import (
 
 // PlaceOf returns a source of a backup where it belongs now, as a copy; ok is false where that is not known.
 // A block that has its name wins: that of its own backup block, else that of another. A found source belongs where
-// its application works with it now, else on the successor of the node that it was read on.
+// its services run in place of its home, else at that home, else on the successor of the node that it was read on.
 func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
 	if _, into := state.SplitRenamed(held.Name); into != "" {
 		return c.renamedPlace(held, into), true
@@ -36,7 +36,9 @@ func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source
 		return &Source{}, false
 	}
 	node, subject := "", held.Subject()
-	if found != nil && c.redirect == nil && found.origin.Unreadable == "" && !c.holdsCopyFor(b, held, found.Node) {
+	if away := c.awayFrom(held); away != nil && c.redirect == nil {
+		node = away.Declared.Name
+	} else if found != nil && c.redirect == nil && found.origin.Unreadable == "" && !c.holdsCopyFor(b, held, found.Node) {
 		if node = found.Node; found.IsAnonymous { // its container may have been made anew, with another volume
 			subject = found.Volume
 		}

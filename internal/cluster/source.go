@@ -62,7 +62,7 @@ func (s *Source) ID() string { return s.Kind + "." + s.Name }
 // CopyIn returns the copy that a backup holds of the source, also under an earlier name, or nil.
 func (s *Source) CopyIn(b *state.Backup) *state.BackupData {
 	mayBeRenamed := s.Found && s.Kind != state.DataImage // another image may have had its tag
-	return b.CopyOf(state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Found: mayBeRenamed})
+	return b.CopyOf(state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Found: mayBeRenamed, IsLeftBehind: s.IsLeftBehind()})
 }
 
 // SourcesOf returns the sources of a backup block: those that it declares, in their order, then those that it finds.

@@ -59,25 +59,36 @@ func (c *Cluster) FormerNodes(b *state.Backup, store *state.Store) (list []Forme
 	return list
 }
 
-// holdsCopyFor reports whether a backup has another copy of a source, which belongs on a node.
+// holdsCopyFor reports whether a backup has another live copy of a source, which belongs on a node.
 func (c *Cluster) holdsCopyFor(b *state.Backup, held state.BackupData, node string) bool {
 	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
 		isCopy := o.Kind == held.Kind && o.Name != held.Name && state.SourceSubject(o.Name) == state.SourceSubject(held.Name)
-		return isCopy && !o.Missing && c.Successor(o.Node, o.NodeID) == c.Node(node)
+		return isCopy && !o.Missing && !c.IsOldCopy(b, o) && c.Successor(o.Node, o.NodeID) == c.Node(node)
 	})
 }
 
-// wasBackedUpAs reports whether a backup of applications lists a node ID under a name that a node has or replaces.
+// wasBackedUpAs reports whether a backup of applications lists a lost entry under a name that a node has or replaces.
 func (c *Cluster) wasBackedUpAs(n *Node, nodeID string) bool {
-	var names []string
+	return slices.ContainsFunc(c.Index.backedUpNames[nodeID], func(name string) bool { return c.Successor(name, nodeID) == n })
+}
+
+// backedUpNames returns the names under which backups of applications list some entries, by their IDs.
+func (c *Cluster) backedUpNames(entries []*state.SwarmNode) map[string][]string {
+	names := map[string][]string{}
+	for _, m := range entries {
+		names[m.ID] = nil
+	}
 	for _, r := range c.Observed.Repositories {
 		for i := range r.Backups {
-			b := &r.Backups[i]
-			listed := lists.Pointer(b.Nodes, func(o *state.BackupNode) bool { return o.NodeID == nodeID })
-			if block := c.Declared.Backup(b.Backup); listed != nil && block != nil && block.Applications != nil {
-				names = lists.AppendNew(names, listed.Name)
+			if block := c.Declared.Backup(r.Backups[i].Backup); len(entries) == 0 || block == nil || block.Applications == nil {
+				continue
+			}
+			for _, listed := range r.Backups[i].Nodes {
+				if known, isWanted := names[listed.NodeID]; isWanted {
+					names[listed.NodeID] = lists.AppendNew(known, listed.Name)
+				}
 			}
 		}
 	}
-	return slices.ContainsFunc(names, func(name string) bool { return c.Successor(name, nodeID) == n })
+	return names
 }

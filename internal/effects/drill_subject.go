@@ -236,7 +236,7 @@ func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
 func (w DrillWorkload) sources(b *state.Backup) []state.BackupData {
 	return lists.Filter(b.Data, func(d state.BackupData) bool {
 		ranThere := slices.ContainsFunc(w.Tasks, func(t state.PlannedTask) bool { return t.NodeID == d.NodeID || t.NodeID == "" || d.NodeID == "" })
-		return w.uses(d) && (ranThere || len(w.Tasks) == 0 || !b.HoldsPerNode(d))
+		return w.uses(d) && !d.IsLeftBehind && (ranThere || len(w.Tasks) == 0 || !b.HoldsPerNode(d))
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -21,6 +20,11 @@ type place struct {
 
 // id returns the name by which flags call the place.
 func (p place) id() string { return p.kind + "." + state.SourceName(p.subject, "") }
+
+func placeNamed(id string) place {
+	kind, name, _ := strings.Cut(id, ".")
+	return place{kind: kind, subject: state.SourceSubject(name)}
+}
 
 func (p place) source() *cluster.Source {
 	if p.kind == state.DataVolume {
@@ -46,8 +50,11 @@ type restored struct {
 	step document.Step
 }
 
-func (r restored) holds(p place) bool {
-	return p.liesIn(r.step.DataRestore.Kind, cmp.Or(r.step.DataRestore.Volume, r.step.DataRestore.Path))
+// holds reports whether the step brings the data that a place had on a node. The copy of another node is not those.
+func (r restored) holds(p place, home *Node) bool {
+	_, from, isOneOfSeveral := strings.Cut(r.step.DataRestore.Name, "@")
+	isOfHome := !isOneOfSeveral || from == home.Name || home.Declared != nil && slices.Contains(home.Declared.Declared.Replaces, from)
+	return isOfHome && p.liesIn(r.step.DataRestore.Kind, cmp.Or(r.step.DataRestore.Volume, r.step.DataRestore.Path))
 }
 
 // isVolumeInUse reports whether it is the volume that a backup names without a node: the only one, or the one in use.
@@ -55,24 +62,27 @@ func (r restored) isVolumeInUse() bool {
 	return r.step.DataRestore.Kind == state.DataVolume && !strings.Contains(r.step.DataRestore.Name, "@")
 }
 
-// dataOf returns where the data of a task are: on the node that runs it, else on that to which it is tied, else on
-// that which ran it last, else on that from which the newest backup has them.
+// dataOf returns where the data of a task are: on the node that runs it, else on that to which it is tied, else at
+// their home. Data without a record are on the node that ran it last, else on that from which the newest backup has them.
 func (s *service) dataOf(t *task) *taskData {
 	if t.data != nil {
 		return t.data
 	}
 	t.data = &taskData{}
-	home := cmp.Or(t.was, s.tiedNode(), t.last)
+	home, isRecorded := cmp.Or(t.was, s.tiedNode()), false
+	if home == nil {
+		home, isRecorded = s.recordedHome(t)
+	}
+	if !isRecorded {
+		home = cmp.Or(home, t.last)
+	}
 	for _, p := range s.places(t.slot, &Node{}) {
-		if home != nil {
+		if home != nil || isRecorded {
 			break
 		}
 		if c := s.world.newestCopy(p, ""); c != nil {
-			home = s.world.former(state.BackupNode{Name: c.held.Node, NodeID: c.held.NodeID})
+			home = s.world.former(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID})
 		}
-	}
-	if home == nil {
-		home = s.soleHolder(t)
 	}
 	if home == nil {
 		return t.data
@@ -98,29 +108,12 @@ func (s *service) tiedNode() *Node {
 	return cmp.Or(lists.Find(named, (*Node).IsLost), lists.Find(named, (*Node).TakesTasks))
 }
 
-// soleHolder returns the only node that has one of the task's volumes, or nil.
-func (s *service) soleHolder(t *task) *Node {
-	holders := lists.Filter(s.world.nodes, func(n *Node) bool {
-		return n.storage() != nil && slices.ContainsFunc(s.places(t.slot, n), func(p place) bool { return p.kind == state.DataVolume && n.storage().Volume(p.subject) != nil })
-	})
-	if len(holders) != 1 {
-		return nil
-	}
-	return holders[0]
-}
-
-// places returns the mounts in which a task on a node has something to lose. A path that is only read is none:
-// the swarm starts no task on a node that lacks it.
+// places returns the mounts in which a task on a node has something to lose.
 func (s *service) places(slot int, n *Node) (list []place) {
 	for _, m := range s.Mounts {
-		p := place{kind: state.DataVolume, subject: state.FillTask(m.Source, state.PlannedTask{Slot: slot, NodeID: n.ID}, n.Hostname)}
-		if m.Type == state.MountBind {
-			p.kind = state.DataDirectory
-		}
-		isOfHost := m.Directory() != "" && !applications.IsData(m.Directory(), "")
-		isOnlyRead := m.Type == state.MountBind && m.ReadOnly
+		p := place{kind: m.Kind(), subject: state.FillTask(m.Source, state.PlannedTask{Slot: slot, NodeID: n.ID}, n.Hostname)}
 		isSpared := s.world.isSpared != nil && s.world.isSpared(m)
-		if m.Shared || isOfHost || isOnlyRead || isSpared || state.IsTemplate(p.subject) {
+		if !cluster.MayHoldData(m) || isSpared || state.IsTemplate(p.subject) {
 			continue
 		}
 		if s.world.holdsData(p, n) && !s.excludes(p, n) {
@@ -143,7 +136,7 @@ func (s *service) volatilePlaces(n *Node) (list []place) {
 		}
 		p := place{state.DataVolume, state.ServiceVolume{Service: s.Name, Target: target}.String(), true}
 		held, db := s.world.newestCopy(p, n.ID), c.AnonymousDatabaseOf(s.Name)
-		hasFiles := held != nil && held.held.Lasting != nil && held.held.Lasting.Files > 0
+		hasFiles := held != nil && held.Held.Lasting != nil && held.Held.Lasting.Files > 0
 		if (hasFiles || db != nil && db.Volume == source.Subject) && !source.Labelled && !s.excludes(p, n) {
 			list = append(list, p)
 		}
@@ -159,35 +152,16 @@ func (w *World) holdsData(p place, n *Node) bool {
 	storage := n.storage()
 	if storage == nil {
 		c := w.newestCopy(p, "")
-		return c == nil || !c.held.Shared
+		return c == nil || !c.Held.Shared
 	}
-	path := storage.Path(p.subject)
-	if v := storage.Volume(p.subject); p.kind == state.DataVolume && v != nil {
-		if v.Shared || v.Type == "tmpfs" || v.Device != "" && !applications.IsData(v.Device, "") {
-			return false
-		}
-		path = storage.Path(v.Device)
-	}
-	return path == nil || path.Server == "" && path.Kind != state.PathSpecial
+	return cluster.IsOnOwnDisk(storage, p.source())
 }
 
-// excludes reports whether the configuration or a label leaves a place out of the backups on purpose. The files of a
-// database that is dumped in their place are still its data.
+// excludes reports whether a place of a node is left out of the backups on purpose.
 func (s *service) excludes(p place, n *Node) bool {
-	c := s.world.cluster
-	source := applications.Source{Kind: p.kind, Name: state.SourceName(p.subject, ""), Subject: p.subject, Node: n.Name, Labelled: s.Excluded}
-	if storage := n.storage(); storage != nil && storage.Volume(p.subject) != nil {
-		source.Labelled = source.Labelled || storage.Volume(p.subject).Excluded
-	}
-	isExcluded := source.Labelled
-	for _, b := range c.Declared.Backups {
-		isLeftOut := b.Applications != nil && c.Inventory().IsLeftOut(source, b.Applications)
-		if source.DeclaredIn(b) != nil || b.TakesAllApplications() && !isLeftOut {
-			return false
-		}
-		isExcluded = isExcluded || isLeftOut
-	}
-	return isExcluded && !slices.ContainsFunc(c.Sources, func(d *cluster.Source) bool { return d.Dump != nil && d.Dump.Service == s.Name })
+	source := p.source()
+	source.Node = n.Name
+	return s.world.cluster.LeavesOut(s.Application, source, n.storage())
 }
 
 // lacking returns the places of a task whose data a node does not have.
@@ -209,7 +183,7 @@ func (w *World) has(n *Node, p place, home *Node) bool {
 		return false
 	case d == home.Declared && !home.isLost: // it has left and joined again
 		return true
-	case slices.ContainsFunc(w.restored, func(r restored) bool { return r.node == d.Declared.Name && r.holds(p) }):
+	case slices.ContainsFunc(w.restored, func(r restored) bool { return r.node == d.Declared.Name && r.holds(p, home) }):
 		return true
 	case !home.isLost, d.Content(p.source()).IsVacant():
 		return false
@@ -217,7 +191,7 @@ func (w *World) has(n *Node, p place, home *Node) bool {
 		return true
 	}
 	if c := w.newestCopy(p, home.ID); c != nil {
-		return c.isOn(d)
+		return isOn(c, d)
 	}
 	return w.Successor(home) == d && (!d.Fresh() || d.Content(p.source()) == cluster.ContentData) // no backup has anything better
 }
@@ -244,10 +218,15 @@ func (w *World) Holdings(n *Node) (ids []string) {
 			}
 		}
 	}
-	isThere := func(d state.BackupData) bool {
-		return d.NodeID == n.ID && d.Image == nil && d.Dump == nil && !d.Shared && !d.Missing
+	for _, h := range w.cluster.Homes() {
+		if slices.Contains(w.nodesAt(h.Hosts), n) {
+			ids = append(ids, h.ID)
+		}
 	}
-	if b := w.newestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isThere) }); b != nil {
+	isThere := func(d state.BackupData) bool {
+		return d.NodeID == n.ID && !d.IsLeftBehind && d.Image == nil && d.Dump == nil && !d.Shared && !d.Missing
+	}
+	if b := w.cluster.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isThere) }); b != nil {
 		ids = append(ids, lists.Map(lists.Filter(b.Data, isThere), state.BackupData.ID)...)
 	}
 	return lists.Set(ids)
@@ -301,29 +280,4 @@ func (s *service) hasLocalImage() bool {
 	return strings.HasPrefix(s.Image, "localhost/") || slices.ContainsFunc(s.nodesBefore(), func(n *Node) bool {
 		return n.storage() != nil && n.storage().Resolve(s.Image) != nil && len(n.storage().Resolve(s.Image).Digests) == 0
 	})
-}
-
-// Untied is a service with data on one node, which other nodes could run too.
-type Untied struct {
-	Service string
-	Node    *Node
-}
-
-// UntiedDatabases returns the services of databases that the swarm may start on a node without their files.
-func (w *World) UntiedDatabases() (list []Untied) {
-	for _, s := range w.services {
-		before := s.nodesBefore()
-		hasDatabase := func(source applications.Source) bool {
-			isOwn := func(db state.Database) bool { return db.Name == s.Name || db.Kind == state.SQLite }
-			return source.Node == before[0].Name && slices.Contains(source.Services, s.Name) && slices.ContainsFunc(source.Databases, isOwn)
-		}
-		if len(s.tasks) == 0 || len(before) != 1 || !slices.ContainsFunc(w.cluster.Inventory().Sources, hasDatabase) {
-			continue
-		}
-		fitsElsewhere := slices.ContainsFunc(w.nodes, func(n *Node) bool { return n != before[0] && !n.isLost && s.fits(n) })
-		if fitsElsewhere && len(s.places(s.tasks[0].slot, before[0])) > 0 && !slices.ContainsFunc(s.own, state.IsUnjudged) {
-			list = append(list, Untied{s.Name, before[0]})
-		}
-	}
-	return list
 }

@@ -25,14 +25,14 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 		w.changed(w.byID[id])
 		w.Restart(id)
 	}
-	for _, s := range lists.Filter(w.services, func(s *service) bool { return s.isRestarted }) {
+	for _, s := range lists.Filter(w.services, func(s *service) bool { return s.isRestarted && !s.isIdle }) {
 		r := s.result()
 		r.Strays = lists.Filter(r.Strays, func(n *Node) bool { return s.lack(n) == "" })
 		switch runs := slices.ContainsFunc(s.plannedTasks(), func(t state.PlannedTask) bool { return t.Running }); {
 		case !runs:
 			r.Outcome, r.After, r.Text = document.NoNode, nil, "stops."
 		case r.Outcome == document.WithoutData && len(r.Strays) > 0:
-			r.Text = "starts empty on " + oneOf(names(r.Strays)) + "."
+			r.startsWithoutData()
 		case r.Outcome.IsTrouble(), r.Outcome == document.Stops && len(r.Data) > 0:
 			r.Outcome, r.Text = document.Stops, "loses tasks."
 		default:
@@ -53,6 +53,18 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 		list = append(list, Result{Forecast: f})
 	}
 	return list
+}
+
+// startsWithoutData says with what a service starts on the nodes that lack its data.
+func (r *Result) startsWithoutData() {
+	r.OldCopies = names(lists.Filter(r.Strays, func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasOldCopy) }))
+	how := "empty"
+	if len(r.OldCopies) == len(r.Strays) {
+		how = "on old data"
+	} else if len(r.OldCopies) > 0 {
+		how = "empty or on old data"
+	}
+	r.Text = "starts " + how + " on " + oneOf(names(r.Strays)) + "."
 }
 
 // Swarm returns the swarm as it may be observed after the changes so far.
@@ -79,7 +91,7 @@ func (w *World) Swarm() *state.Swarm {
 		swarm.Nodes = append(swarm.Nodes, entry)
 	}
 	swarm.Applications = lists.Map(swarm.Applications, func(a state.Application) state.Application {
-		if s := w.service(a.Name); s != nil && (s.isRestarted || s.changedAt > 0) {
+		if s := w.service(a.Name); s != nil && !s.isIdle && (s.isRestarted || s.changedAt > 0) {
 			if a.Tasks, a.Constraints = s.plannedTasks(), s.own; !a.Ran() { // a tie goes once the service runs
 				a.Constraints = state.WithHome(s.own, s.tie)
 			}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -38,6 +37,7 @@ type Result struct {
 	Tie        state.Home // its tie in the end
 
 	service *service
+	ways    []string // all choices of a service without its data
 }
 
 // Unfulfilled returns the owner's constraints that keep the service from a node.
@@ -66,8 +66,10 @@ func (r Result) IsGivenUp() bool {
 	return r.Backup == "" && !slices.ContainsFunc(r.Homes, func(n *Node) bool { return !n.isLost || r.service.world.Successor(n) == nil })
 }
 
-// Results returns the forecast for each service that is to have tasks, sorted by name.
-func (w *World) Results() []Result { return lists.Map(w.services, (*service).result) }
+// Results returns the forecast for each service that is to have tasks or would lose its data, sorted by name.
+func (w *World) Results() []Result {
+	return lists.Filter(lists.Map(w.services, (*service).result), func(r Result) bool { return !r.service.isIdle || r.Outcome != "" })
+}
 
 // Changes returns the forecasts of the services and containers that the changes affect.
 func (w *World) Changes() []Result {
@@ -89,6 +91,10 @@ func (s *service) result() Result {
 	before, after, replicas := s.nodesBefore(), s.nodes(), s.replicas()
 	r := Result{Service: s.Application, Step: s.changedAt, Tie: s.tie, service: s,
 		Forecast: document.Forecast{Name: s.Name, Application: s.application(), Before: names(before), After: names(after)}}
+	if s.isIdle && s.definedBy == "" {
+		r.idle()
+		return r
+	}
 	r.IsChanged = s.isRestarted || !slices.Equal(before, after)
 	parted := lists.Filter(replicas, func(t *task) bool { return len(t.strays) > 0 })
 	restores := lists.Filter(s.restores(), func(o restored) bool {
@@ -107,7 +113,7 @@ func (s *service) result() Result {
 		r.down(replicas)
 	case len(restores) > 0:
 		r.restored(restores)
-	case r.strayed(), r.lacksTasks():
+	case r.isAway(), r.lacksTasks():
 	case r.IsChanged:
 		r.placed(before, after, replicas)
 	}
@@ -123,7 +129,7 @@ func (s *service) result() Result {
 // leavesForGood is IsLeftBehind. The data of a global service that selects no nodes are each node's own, and end with it.
 func (r *Result) leavesForGood() bool {
 	s := r.service
-	isOfEachNode := s.Mode == state.ModeGlobal && !s.selectsNodes() && len(r.After) > 0
+	isOfEachNode := s.Mode == state.ModeGlobal && !state.SelectsNodes(s.own) && len(r.After) > 0
 	isParted := r.Outcome == document.WithoutData && r.IsChanged
 	if isParted || r.Keeper != nil || isOfEachNode || s.world.isSpared != nil {
 		return false
@@ -155,8 +161,12 @@ func (r *Result) about(tasks []*task) {
 				continue
 			}
 			r.Data, r.Homes, r.IsVolatile = lists.AppendNew(r.Data, p.id()), lists.AppendNew(r.Homes, d.home), r.IsVolatile || p.isVolatile
-			if c := s.world.newestCopy(p, d.home.ID); c != nil {
-				r.Backup, r.Copies = max(r.Backup, c.backup.ID), lists.AppendNew(r.Copies, c.held.ID())
+			readOn := d.home.ID
+			if strings.HasPrefix(readOn, emptiedID) {
+				readOn = ""
+			}
+			if c := cmp.Or(s.world.newestCopy(p, readOn), s.world.formerCopy(p, d.home)); c != nil {
+				r.Backup, r.Copies = max(r.Backup, c.Backup.ID), lists.AppendNew(r.Copies, c.Held.ID())
 			}
 		}
 	}
@@ -177,6 +187,8 @@ func (r *Result) whereData() string {
 	switch {
 	case r.IsVolatile:
 		return words.Some(r.Data) + ", which " + words.Plural(len(r.Data), "ends", "end") + " with its container"
+	case len(r.Homes) == 1 && strings.HasPrefix(r.Homes[0].ID, emptiedID):
+		return fmt.Sprintf("%s, which %s removed from %s", words.Some(r.Data), words.Plural(len(r.Data), "was", "were"), r.Homes[0].Name)
 	case len(r.Homes) == 1 && !r.Homes[0].isLost && hasLostName(r.Homes[0]):
 		return fmt.Sprintf("%s, which %s on the old host of %s", words.Some(r.Data), verb, r.Homes[0].Name)
 	case !slices.ContainsFunc(r.Homes, isAway):
@@ -199,33 +211,6 @@ func (r *Result) parted(tasks []*task) {
 	}
 	r.Outcome, r.IsChanged, r.Strays = document.WithoutData, true, sorted(strays)
 	r.Text = fmt.Sprintf("may start on %s without %s.", oneOf(names(r.Strays)), r.whereData())
-}
-
-// strayed reports whether the service runs without its data already, and makes that the result.
-func (r *Result) strayed() bool {
-	s := r.service
-	for _, t := range s.tasks {
-		if s.world.isSpared != nil || !t.on[t.was] {
-			continue
-		}
-		if from, places := s.strayed(t); from != nil {
-			r.about([]*task{{data: &taskData{from, places}}})
-			r.Strays = lists.AppendNew(r.Strays, t.was)
-		}
-	}
-	if len(r.Strays) == 0 {
-		return false
-	}
-	r.Outcome, r.IsChanged, r.Keeper = document.WithoutData, false, nil
-	r.Text = fmt.Sprintf("runs on %s without %s.", words.Some(names(r.Strays)), r.whereData())
-	if s.IsRefused() && !slices.ContainsFunc(s.Tasks, func(t state.PlannedTask) bool { return t.Running }) {
-		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(names(r.Strays)), r.whereData())
-	}
-	r.Remedy = fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Copies, ",")))
-	if home := r.Homes[0]; len(r.Homes) == 1 && !home.isLost {
-		r.Remedy = health.WayBack(s.world.cluster.Observed, s.Application, &home.SwarmNode, "on "+words.Some(names(r.Strays)))
-	}
-	return true
 }
 
 // down is the result for a service that no node can run.
@@ -355,7 +340,7 @@ func sourceIDs(list []restored) []string {
 
 // LostContainers returns the containers that ran on lost nodes at the newest backup, as long as the swarm lists those nodes.
 func (w *World) LostContainers() (list []Result) {
-	b := cmp.Or(w.newestBackup(func(b *state.Backup) bool { return !b.IsPartial() }), &state.Backup{})
+	b := cmp.Or(w.cluster.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() }), &state.Backup{})
 	for _, c := range b.Containers {
 		home := w.byID[c.NodeID]
 		if home == nil || !home.isLost || home.isGone && home.Status == "" || !c.Running {

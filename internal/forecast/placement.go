@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// service is a service that is to have tasks, with the nodes on which they may run.
+// service is a service with the nodes on which its tasks may run.
 type service struct {
 	*state.Application
 	world *World
@@ -21,6 +21,7 @@ type service struct {
 	was, on map[*Node]bool
 
 	changedAt   int    // the ID of the last step that has ended or started a task
+	isIdle      bool   // it has 0 replicas, or has finished
 	isRestarted bool   // a task has ended
 	isFed       bool   // a dump is restored into it
 	isStopped   bool   // it has lost its tasks for good
@@ -41,16 +42,18 @@ type task struct {
 	data     *taskData // see dataOf
 }
 
-// addService adds a service, unless no change can start or end a task of it. scale may be nil.
+// addService adds a service, unless it has no data and no change can start or end a task of it. scale may be nil.
 func (w *World) addService(a *state.Application, constraints []string, scale *state.ServiceScale) {
 	s := &service{Application: a, world: w, own: state.OwnConstraints(constraints), tie: state.HomeIn(constraints)}
 	replicas, rests := a.Replicas, scale != nil && scale.Scale != "" && !scale.ScaledBack
 	if rests {
 		replicas, _, _ = state.ParseScale(scale.Scale)
 	}
+	s.isIdle = a.Finished || a.Mode != state.ModeGlobal && replicas == 0 && len(a.Tasks) == 0
 	switch {
-	case a.IsJob() || a.Finished:
+	case a.IsJob(), s.isIdle && len(s.homes()) == 0:
 		return
+	case s.isIdle:
 	case a.Mode == state.ModeGlobal:
 		s.was = map[*Node]bool{}
 		for _, t := range a.Tasks {
@@ -59,8 +62,6 @@ func (w *World) addService(a *state.Application, constraints []string, scale *st
 			}
 		}
 		s.on = maps.Clone(s.was)
-	case replicas == 0 && len(a.Tasks) == 0:
-		return
 	default:
 		s.addTasks(int(replicas), rests)
 	}
@@ -117,7 +118,7 @@ func (s *service) mayStart(t *task, n *Node) bool {
 
 // answer ends the tasks that a changed node can't keep, and lets the node have those that need one.
 func (s *service) answer(n *Node) {
-	if s.Mode == state.ModeGlobal {
+	if s.Mode == state.ModeGlobal && !s.isIdle {
 		s.answerGlobal(n)
 		return
 	}
@@ -212,15 +213,6 @@ func sorted(set map[*Node]bool) []*Node {
 	return slices.SortedFunc(maps.Keys(set), func(a, b *Node) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 }
 
-// selectsNodes reports whether the owner has chosen the nodes of the service, by a label or a name. The data of any
-// other global service are each node's own.
-func (s *service) selectsNodes() bool {
-	return slices.ContainsFunc(s.own, func(c string) bool {
-		key, operator, _ := state.SplitConstraint(c)
-		return operator == "==" && key != "node.role" && !strings.HasPrefix(key, "node.platform.")
-	})
-}
-
 // replicas returns the tasks of a replicated service. A global service has one for each node that it has left or lost:
 // the nodes that it has gained take the place of those.
 func (s *service) replicas() (list []*task) {
@@ -238,7 +230,7 @@ func (s *service) replicas() (list []*task) {
 			t.was = n
 		}
 		heirs := gained
-		if home := s.dataOf(t).home; home != nil && !s.selectsNodes() {
+		if home := s.dataOf(t).home; home != nil && !state.SelectsNodes(s.own) {
 			heirs = lists.Filter(gained, func(o *Node) bool { return o.Declared != nil && o.Declared == s.world.Successor(home) })
 		}
 		for _, heir := range heirs {

@@ -104,7 +104,7 @@ func (w *World) leave(s document.Step, n *Node) {
 		return
 	}
 	w.nameAsBackedUp(n)
-	b := w.newestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Containers) > 0 })
+	b := w.cluster.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Containers) > 0 })
 	for _, c := range cmp.Or(b, &state.Backup{}).Containers {
 		if c.NodeID == n.ID && c.Running {
 			w.addContainer(document.Forecast{Name: c.Name, Application: c.Application, Outcome: document.Unmanaged, Before: []string{n.Name}, After: []string{n.Name},
@@ -255,7 +255,7 @@ func (w *World) followContainers(s document.Step) {
 				f.Before = []string{s.Node}
 			}
 		}
-		if b := w.newestBackup(func(b *state.Backup) bool { return b.ID == c.Backup && b.Container(c.Source) != nil }); b != nil {
+		if b := w.cluster.NewestBackup(func(b *state.Backup) bool { return b.ID == c.Backup && b.Container(c.Source) != nil }); b != nil {
 			f.Application, mounts = b.Container(c.Source).Application, b.Container(c.Source).Mounts
 		}
 		switch {

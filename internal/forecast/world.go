@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -22,7 +21,6 @@ type World struct {
 	// loadsImages has the names of the nodes that get images from a backup.
 	loadsImages map[string]bool
 	step        int // the ID of the step that is being followed
-	backups     *lineage.Selector
 	// isSpared reports whether a recovery has a reason not to restore a mount. It is nil outside of recoveries.
 	isSpared func(m state.DataMount) bool
 }

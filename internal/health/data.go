@@ -14,20 +14,18 @@ import (
 // mostPlaces is how many volumes of a service a message names.
 const mostPlaces = 6
 
-// judgeData makes a finding that of a service without its data, if a run or the backups have those on another node.
+// judgeData makes a finding that of a service without its data, if their home or a run has those on another node.
 func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
 	stray := j.Strays[a.Name]
-	codes := lists.Map(stray.Sources, func(id string) string { return diag.DataShrunk + ":" + id })
-	if debt != nil && len(debt.Volumes) > 0 {
-		if own := j.awayFrom(a, debt.Volumes); len(own.Data) > 0 {
-			stray, codes = own, append(codes, diag.ServicesDown+":"+debt.ID())
-		}
+	if debt != nil && len(stray.Data) == 0 {
+		stray = j.awayFrom(a, debt.Volumes)
 	}
 	if f.Data = stray.Data; !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) }) {
 		return
 	}
-	f.State, f.strayText, f.Remedy, f.Lack = WithoutData, stray.Text, stray.Remedy, ""
-	f.GiveUp = "requeen apply -backup -approve=" + words.Argument(strings.Join(codes, ","))
+	f.State, f.strayText, f.Copies, f.Remedy, f.Lack = WithoutData, stray.Text, stray.Copies, stray.Remedy, ""
+	codes := lists.Map(f.Data, func(id string) string { return diag.DataLeftBehind + ":" + id })
+	f.GiveUp = "requeen apply -approve=" + words.Argument(strings.Join(codes, ","))
 }
 
 // mounted returns the volumes that the tasks of a service mount, with their nodes.
@@ -82,16 +80,53 @@ func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) s
 	if len(lists.Set(entries)) == 1 {
 		return WayBack(j.st, a, homes[0], "where it runs now")
 	}
-	able := lists.Filter(j.fitting(a), (*state.SwarmNode).TakesTasks)
+	var obstacles []string
+	for _, home := range homes {
+		obstacles = lists.AppendNew(obstacles, state.Unfulfilled(home, state.OwnConstraints(a.Constraints))...)
+	}
+	freed := *a
+	freed.Constraints = lists.Filter(a.Constraints, func(c string) bool { return !slices.Contains(obstacles, c) })
+	able, stop := lists.Filter(j.fitting(&freed), (*state.SwarmNode).TakesTasks), "docker service scale "+a.Name+"=0"
+	if len(obstacles) > 0 {
+		stop += "; docker service update -d" + constraintRemovals(obstacles) + " " + a.Name
+	}
 	each := "for node in " + strings.Join(lists.Set(lists.Map(able, j.st.NodeArgument)), " ") + "; do docker node update --availability %s $node; done"
-	return fmt.Sprintf("To start each task on the node with its volume, on a manager:\n$ docker service scale %s=0; n=0; for home in %s; do %s; docker node update --availability active $home; "+
-		"docker service scale -d %[1]s=$((n+=1)); sleep 3; done; %[4]s; docker service scale -d %[1]s=%[5]d", a.Name, strings.Join(entries, " "), fmt.Sprintf(each, "pause"), fmt.Sprintf(each, "active"), a.Replicas)
+	return fmt.Sprintf("To start each task on the node with its volume, on a manager:\n$ %[6]s; n=0; for home in %[2]s; do %[3]s; docker node update --availability active $home; "+
+		"docker service scale -d %[1]s=$((n+=1)); sleep 3; done; %[4]s; docker service scale -d %[1]s=%[5]d", a.Name, strings.Join(entries, " "), fmt.Sprintf(each, "pause"), fmt.Sprintf(each, "active"), a.Replicas, stop)
 }
 
 // WayBack returns the remedy that ties a service to the node with its data. where says where its newer writes stay.
 func WayBack(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
-	removals := constraintRemovals(state.Unfulfilled(home, state.OwnConstraints(a.Constraints)))
-	return fmt.Sprintf("To send it back, which leaves its newer writes %s, on a manager: docker service update%s --constraint-add %s %s", where, removals, st.Tie(home), a.Name)
+	return "To send it back, which leaves its newer writes " + where + ", on a manager: docker service update" + tying(st, a, home)
+}
+
+// WayToOneReplica is WayBack for a service that has one replica at its home, and others without the data.
+func WayToOneReplica(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
+	return "To keep the replica that has the data, which leaves the newer writes " + where + ", on a manager: docker service update --replicas 1" + tying(st, a, home)
+}
+
+// WayToStay returns the remedy that ties a service to the home to which the swarm has brought it back.
+func WayToStay(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
+	return "To tie it there, which leaves its newer writes " + where + ", on a manager: docker service update" + tying(st, a, home)
+}
+
+// WayToOtherCopy returns the remedy that sends a service to a node on which it has worked away from its home.
+func WayToOtherCopy(st *state.State, a *state.Application, n *state.SwarmNode, name string) string {
+	return "To start it on the copy of " + name + ", which you can then accept, on a manager: docker service update" + tying(st, a, n)
+}
+
+// tying returns the arguments of docker service update that tie a service to a node.
+func tying(st *state.State, a *state.Application, home *state.SwarmNode) string {
+	return constraintRemovals(state.Unfulfilled(home, state.OwnConstraints(a.Constraints))) + " --constraint-add " + st.Tie(home) + " " + a.Name
+}
+
+// WayToHomes returns how each replica of a service starts on the node with its volume. The volumes name their nodes by ID.
+func WayToHomes(st *state.State, a *state.Application, volumes []state.NodeVolume) string {
+	names := map[string]Node{}
+	for _, n := range st.Swarm.Nodes {
+		names[n.ID] = Node{Name: n.ID}
+	}
+	return newJudge(st, Expected{Nodes: names}).wayToVolumes(a, volumes)
 }
 
 // homesOfSlots returns the nodes with a service's volumes, in the order of its slots. One that takes no tasks is nil.

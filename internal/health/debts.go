@@ -69,9 +69,9 @@ func joined(old, next state.Debt) state.Debt {
 // Settle returns a record without the debts that the findings show as kept. judged is what the findings were made with:
 // whatever another run has added to the record since stays, and so do the debts of a run that is at work.
 func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
-	isOpen, lacked := map[string]bool{}, []string{}
+	isOpen := map[string]bool{}
 	for _, f := range findings {
-		isOpen[f.ID()], lacked = f.Debt != nil, append(lacked, f.Data...)
+		isOpen[f.ID()] = f.Debt != nil
 	}
 	left := state.Owed{Debts: lists.Filter(record.Debts, func(d state.Debt) bool {
 		wasJudged := slices.ContainsFunc(judged.Debts, func(o state.Debt) bool { return o.Name == d.Name && reflect.DeepEqual(o, d) })
@@ -82,11 +82,12 @@ func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
 			left.Debts[i].FaultRuns = lists.Find(findings, func(f Finding) bool { return f.ID() == d.ID() }).runs
 		}
 	}
-	// Data stay given up until a backup has the new ones. A service that has not started yet lacks none so far.
-	left.GivenUp = lists.Filter(record.GivenUp, func(given string) bool {
-		isLacked := slices.ContainsFunc(lacked, func(id string) bool { return state.NamedBy([]string{given}, id) })
-		return isLacked || !slices.Contains(judged.GivenUp, given) || judged.ActiveRun != "" || slices.ContainsFunc(findings, isYetToStart)
-	})
+	// Data stay given up only until their own services have started, and so have other homes.
+	left.GivenUp = lists.Filter(record.GivenUp, func(given string) bool { return !slices.Contains(judged.GivenUp, given) || judged.ActiveRun != "" })
+	for _, f := range lists.Filter(findings, isYetToStart) {
+		left.GivenUp = append(left.GivenUp, lists.Filter(judged.Data[f.Name], func(id string) bool { return state.NamedBy(record.GivenUp, id) })...)
+	}
+	left.GivenUp = lists.Set(left.GivenUp)
 	return left
 }
 

@@ -13,10 +13,12 @@ import (
 type Expected struct {
 	// Nodes are the declared nodes, by their IDs in the swarm. With nil, every node counts as declared as it is.
 	Nodes map[string]Node
-	// Strays are the services that run away from the data which the backups have of them, by name.
+	// Strays are the services that run away from the homes of their data, by name.
 	Strays map[string]Stray
 	// Homes are the living nodes that have the data of the services, by the services' names.
 	Homes map[string][]*state.SwarmNode
+	// Data are the IDs of those data, by the services' names.
+	Data map[string][]string
 	state.Owed
 	// ActiveRun is the digest of the plan of another run that is at work, "" for none.
 	ActiveRun string
@@ -36,8 +38,7 @@ type Stray struct {
 	Text   string // without its subject
 	Remedy string
 	Data   []string // their IDs
-	// Sources are their IDs in backups, which differ for a declared block or a part of a directory.
-	Sources []string
+	Copies string   // sentences on their sizes and last changes, here and at their home
 }
 
 // judge has one observation in which the swarm has answered.

@@ -51,7 +51,7 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 	const never, ifStrict, always = "never", "if strict", "always"
 	tied := onlyOnW1
 	tied.Constraints = state.WithHome(nil, "w1")
-	stray := map[string]Stray{"db": {Text: "runs on m1 without volume.db.", Remedy: "send it back", Data: []string{"volume.db"}, Sources: []string{"volume.db"}}}
+	stray := map[string]Stray{"db": {Text: "runs on m1 without volume.db.", Remedy: "send it back", Data: []string{"volume.db"}}}
 	runs := state.Application{Replicas: 1, Tasks: []state.PlannedTask{running}, Mounts: []state.DataMount{{Type: state.MountVolume, Source: "db"}}}
 	for name, c := range map[string]struct {
 		service  state.Application
@@ -84,7 +84,7 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 		"another is at work":        {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRun: "backup"}, Crashes, true, always, ""},
 		"its image is missing":      {state.Application{Replicas: 1, Image: "app:2", Failure: "No such image: app:2", Tasks: []state.PlannedTask{{Slot: 1, NodeID: "m1"}}}, Expected{}, Short, false, always, "the image app:2 is missing"},
 		"its update is paused":      {state.Application{Replicas: 1, Update: "paused", Tasks: []state.PlannedTask{running, {Slot: 1, NodeID: "m1", Crashes: 4}}}, Expected{}, UpdateStuck, false, never, "docker service rollback db"},
-		"it lacks its data":         {runs, Expected{Strays: stray}, WithoutData, true, always, "-approve=RQ191:volume.db"},
+		"it lacks its data":         {runs, Expected{Strays: stray}, WithoutData, true, always, "-approve=RQ188:volume.db"},
 		"they are given up":         {runs, Expected{Strays: stray, Owed: state.Owed{GivenUp: []string{"volume.db"}}}, Runs, false, never, ""},
 		"restored elsewhere":        {runs, Expected{Owed: owing(state.Debt{Volumes: []state.NodeVolume{{Volume: "db", Node: "w1"}}})}, WithoutData, true, always, "the volume db is on w1"},
 		"it differs":                {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t1"}})}, Differs, true, always, "-approve=RQ451:service.db"},
@@ -202,5 +202,14 @@ func TestAnOwedContainerThatHasJustStartedDoesNotCount(t *testing.T) {
 		if f := Judge(st, Expected{Owed: owing(state.Debt{Node: "m1"})})[0]; f.Fails() != isStarting {
 			t.Errorf("%+v", f)
 		}
+	}
+}
+
+func TestDataStayGivenUpOnlyUntilTheirOwnServiceStarts(t *testing.T) {
+	record := state.Owed{GivenUp: []string{"volume.*"}}
+	judged := Expected{Owed: record, Data: map[string][]string{"db": {"volume.db"}, "web": {"volume.uploads"}}}
+	findings := []Finding{{Name: "db", State: Short, Debt: &state.Debt{}}, {Name: "web", State: Runs, Running: 1}}
+	if left := Settle(record, judged, findings).GivenUp; len(left) != 1 || left[0] != "volume.db" {
+		t.Errorf("still given up are %v", left)
 	}
 }

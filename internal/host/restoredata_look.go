@@ -50,6 +50,7 @@ func parseDataRestores(lines []string) []state.HostRestore {
 			continue
 		}
 		r := state.HostRestore{ID: f[0], Phase: state.RestorePhase(f[1]), WasEmpty: f[2] == "empty", Place: f[4]}
+		r.IsPartial = f[2] == "-" || strings.HasPrefix(f[2], "left-") // the record of single files has no beginning
 		if f[3] != "-" {
 			r.Cluster = f[3]
 		}

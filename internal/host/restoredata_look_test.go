@@ -130,3 +130,11 @@ func TestADeadShareKeepsNoHostFromBeingLookedAt(t *testing.T) {
 		t.Errorf("%+v, %v", f.Host.DataRestores, err)
 	}
 }
+
+func TestOnlyAWholeCopyCountsAsRestored(t *testing.T) {
+	for beginning, isPartial := range map[string]bool{"empty": false, "filled": false, "left-filled": true, "-": true} {
+		if list := parseDataRestores([]string{"id restored " + beginning + " prod /srv/data"}); len(list) != 1 || list[0].IsPartial != isPartial {
+			t.Errorf("%s: %+v", beginning, list)
+		}
+	}
+}

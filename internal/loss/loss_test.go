@@ -106,6 +106,13 @@ func TestRows(t *testing.T) {
 			"w1 works cache starts empty on w2; shop stops up to 1 h a new host, then -restore\n",
 			"zone a no quorum wiki stops up to 1 h new hosts, force_new_cluster\n",
 			"all hosts gone cache, shop and wiki stop up to 1 h new hosts, restore\n"}},
+		"another node has an old copy": {func(w team) {
+			w.State.Host("w2").Storage.Volumes = []state.LocalVolume{{Name: "cache", Driver: "local"}}
+		}, "",
+			[]string{"w1 works cache starts on old data on w2; shop stops"}},
+		"the services of a stack differ": {func(w team) {
+			w.State.Swarm.Application("cache").Stack, w.State.Swarm.Application("shop").Stack = "store", "store"
+		}, "", []string{"w1 works cache starts empty on w2; shop stops", "all hosts gone store and wiki stop"}},
 		"recoveries are not allowed": {func(w team) { w.Config.Recovery = nil }, "", []string{
 			"zone a no quorum wiki stops up to 1 h refused by recovery.allow", "stop up to 1 h refused by recovery.allow", "m2 works wiki stops up to 1 h a new host\n"}},
 		"no identity is declared": {func(w team) { w.Config.Repositories[0].Identity = "" }, "", []string{"wiki stops up to 1 h refused RQ225", "force_new_cluster; fails with"}},

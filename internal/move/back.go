@@ -110,7 +110,10 @@ func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
 		c.trouble = errors.Join(c.trouble, c.run(ctx, document.StageExpel, m))
 	}
 	c.warnIfNotClosed(ctx, m)
-	return nil
+	if m.Whole {
+		return nil
+	}
+	return c.during.SettleHomes(ctx) // so that the restores on the new side never count
 }
 
 // beginReturn is called before the first effect of a return. An interrupt that has caused it does not end it.

@@ -109,14 +109,14 @@ func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []pl
 		}
 	}
 	if len(m.Applications) > 0 {
-		add(document.TaskOptional, fmt.Sprintf("Delete the old data on %s once you trust the move: %s.", old, words.Few(m.Sources, 8)))
+		add(document.TaskOptional, fmt.Sprintf("Delete the old data on %s once you trust the move (%s)", old, words.Few(m.Sources, 8)), "requeen host cleanup -without-copy")
 		if seen := newSide.Seen(); seen != nil && len(cluster.Differences(newSide.Config(), seen)) > 0 {
 			add(document.TaskRequired, "Make the changes of nodes that have waited for the move", "requeen apply")
 		}
 		return text, left
 	}
 	add(document.TaskRequired, fmt.Sprintf("Remove the block of %s from the configuration, and keep replaces. Where another block names %[1]s, write the new name. Then", old), "requeen apply")
-	add(document.TaskOptional, fmt.Sprintf("Switch %s off once you trust the move. Its data are untouched. What runs there outside Docker, such as cron jobs, has not moved.", old))
+	add(document.TaskOptional, fmt.Sprintf("Switch %s off once you trust the move. Its data are not deleted. What runs there outside Docker, such as cron jobs, has not moved.", old))
 	return text, left
 }
 

@@ -280,6 +280,11 @@ func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 	if err := c.closeInterrupted(ctx, m.Whole); err != nil {
 		return err
 	}
+	if !m.Whole { // the old swarm of a whole move keeps its data, for a return
+		if err := c.during.SettleHomes(ctx); err != nil {
+			return err
+		}
+	}
 	if len(m.Applications) > 0 {
 		return c.old.SetContainersAside(ctx, m)
 	}

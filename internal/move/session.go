@@ -48,6 +48,7 @@ type session interface {
 	RunStage(ctx context.Context, run operation.InterruptedRun, interrupt <-chan struct{}, stop func(context.Context) error) (result apply.Result, err error)
 	Seen() *state.State
 	SendMessages()
+	SettleHomes(ctx context.Context) error
 	Side(cfg *schema.Config) *operation.Session
 	Sink(p *plan.Plan) apply.Sink
 }

@@ -32,13 +32,21 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 		return err
 	}
 	goals := p.OpenGoals()
-	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: p.GivenUp, hasFailed: err != nil, needsSwarm: len(goals) == 0})
+	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: s.givenUp(), hasFailed: err != nil, needsSwarm: len(goals) == 0})
 	if IsInterruption(unjudged) && err == nil {
 		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked", Next: "to check them: requeen apply"}
+	}
+	if accepted := s.promised().accepted; len(accepted) > 0 && unjudged == nil {
+		s.Printf("Accepted (%s): the home of %s is where %s services run.\n", diag.DataLeftBehind, words.List(accepted), words.Plural(len(accepted), "its", "their"))
 	}
 	for _, code := range opts.Approve {
 		if id, isForgiven := strings.CutPrefix(code, diag.ServicesDown+":"); isForgiven && unjudged == nil {
 			s.Printf("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
+		}
+	}
+	if hasEndedWell := err == nil && unjudged == nil; hasEndedWell && s.promised().hasOldCopies {
+		if err := s.SettleHomes(ctx); err != nil {
+			s.Warn("Old copies of data are not set aside yet", err)
 		}
 	}
 	failing := health.Failing(j)
@@ -75,7 +83,7 @@ func (s *Session) ConcludeUnattended(ctx context.Context) error {
 	if len(strays) == 0 {
 		return nil
 	}
-	texts := lists.Map(strays, func(f health.Finding) string { return f.Name + " " + f.Text() })
+	texts := lists.Map(strays, func(f health.Finding) string { return strings.TrimSpace(f.Name + " " + f.Text() + " " + f.Copies) })
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataLeftBehind, Summary: withoutData(strays), Detail: strings.Join(texts, " "),
 		Remedy: view.Ways(document.TroubleOf(strays[0]))}
 }
@@ -120,7 +128,11 @@ func subjects(list []health.Finding) string {
 
 // showTroubles writes the findings that fail an apply, each with its ways out.
 func (s *Session) showTroubles(failing []health.Finding) {
-	troubles := lists.Map(health.Worst(failing), document.TroubleOf)
+	troubles := lists.Map(health.Worst(failing), func(f health.Finding) document.Trouble {
+		t := document.TroubleOf(f)
+		t.Text = strings.TrimSpace(t.Text + " " + f.Copies)
+		return t
+	})
 	if !s.JSON {
 		s.Screen(s.Out).FailingTroubles(troubles, s.Chdir)
 		return

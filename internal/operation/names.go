@@ -43,6 +43,10 @@ func (s *Session) CheckApprovals(ctx context.Context, approvals []string) error 
 			if err := s.checkForgiven(ctx, source); err != nil {
 				return err
 			}
+		case code == diag.DataLeftBehind:
+			if err := s.checkHasHome(ctx, source); err != nil {
+				return err
+			}
 		case code != diag.DataShrunk:
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched, Summary: fmt.Sprintf("There is no code %q", approval),
 				Detail: "Nothing was changed.", Remedy: "copy the codes for -approve from the plan: requeen plan"}

@@ -26,6 +26,10 @@ type promises struct {
 	unrecorded state.Owed // the swarm does not have these yet
 	awaited    []string   // the IDs of the workloads that a wait has seen stay up
 	hasRun     bool       // a step may have changed something since the plan's observation
+	// accepted are the data whose services keep the copies that they run with, by the approvals of the command.
+	accepted []string
+	// hasOldCopies reports that the judged homes name copies to set aside.
+	hasOldCopies bool
 }
 
 // promised returns those of the command, to which the sides of a move add.
@@ -150,8 +154,8 @@ func (s *Session) observeApplications(ctx context.Context, q judging, isFirst bo
 
 // expected returns what the applications of an observation are judged by.
 func (s *Session) expected(ctx context.Context, q judging, st *state.State) health.Expected {
-	expected := forecast.Expected(cluster.Join(s.cfg, st))
-	if expected.Owed = s.adjusted(q, expected.Owed); st.Swarm.Lock != nil && st.Swarm.Lock.Owner == Owner() {
+	expected := forecast.Expected(s.judged(q, st))
+	if st.Swarm.Lock != nil && st.Swarm.Lock.Owner == Owner() {
 		expected.ActiveRun = ""
 	}
 	declared := lists.Filter(expected.Debts, func(d state.Debt) bool { return s.cfg.Node(d.Node) != nil })
@@ -159,6 +163,11 @@ func (s *Session) expected(ctx context.Context, q judging, st *state.State) heal
 		return s.runWorld().ContainerStates(ctx, node, names)
 	})
 	return expected
+}
+
+// judged returns the cluster of an observation, with the debts and approvals of the command.
+func (s *Session) judged(q judging, st *state.State) *cluster.Cluster {
+	return cluster.Join(s.cfg, withOwed(st, s.adjusted(q, *cmp.Or(st.Swarm.Owed, &state.Owed{}))))
 }
 
 // adjusted returns the swarm's record with the command's own debts, and without those that its flags give up.
@@ -172,8 +181,17 @@ func (s *Session) adjusted(q judging, record state.Owed) state.Owed {
 	return owed
 }
 
-// settle leaves in the swarm's record what the findings show as still owed.
+// settle records the homes of the data, and leaves in the swarm's record what the findings show as still owed.
 func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged health.Expected, findings []health.Finding) {
+	c := s.judged(q, st)
+	s.promised().hasOldCopies = slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return len(h.Others) > 0 && len(h.Away) == 0 && !h.IsUndecided })
+	s.promised().accepted = lists.Filter(s.promised().accepted, func(id string) bool { // a task that does not run has no copy to accept
+		return !slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return h.ID == id && len(h.Away) > 0 })
+	})
+	if err := s.recordHomes(ctx, c); err != nil {
+		judged.GivenUp = nil // so they stay given up until a later run records their homes
+		_, _ = fmt.Fprintf(s.Err, "The swarm has not recorded where the services' data are, so the next run does: %s\n", diag.Hide(err.Error()))
+	}
 	settled := func(record state.Owed) state.Owed { return health.Settle(s.adjusted(q, record), judged, findings) }
 	observed := *cmp.Or(st.Swarm.Owed, &state.Owed{})
 	if settled(observed).Label() == observed.Label() {

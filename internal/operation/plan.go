@@ -321,7 +321,7 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 	helpers, lacks := helpersFor(st)
 	w.Move.Ahead, w.Move.CutOver = true, w.CutOver
 	in := plan.Input{
-		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Create: w.Create, Made: w.made, Quick: w.Quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
+		Config: s.cfg, State: withAccepted(st, s.promised().accepted), Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Create: w.Create, Made: w.made, Quick: w.Quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
 		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.Schedules, Here: s.hereAnd(st, now),
 		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.Move, AsOf: s.AsOf,
 	}

@@ -41,7 +41,7 @@ type Outcome struct {
 func (s *Session) Outcome() Outcome {
 	s.storages.mu.Lock()
 	defer s.storages.mu.Unlock()
-	return Outcome{s.cfg, s.Now(), s.seen, s.inventoried, s.made, s.leftOut, slices.Clone(s.storages.findings)}
+	return Outcome{s.cfg, s.Now(), s.seen, withAccepted(s.inventoried, s.givenUp()), s.made, s.leftOut, slices.Clone(s.storages.findings)}
 }
 
 func (s *Session) verdictWith(made []state.Backup, leftOut map[string][]apply.LeftOut) Judgement {

@@ -184,6 +184,14 @@ func (a *Application) UsesPath(path string) bool {
 	})
 }
 
+// Kind returns the kind of data that a mount is: DataVolume or DataDirectory.
+func (m DataMount) Kind() string {
+	if m.Type == MountBind {
+		return DataDirectory
+	}
+	return DataVolume
+}
+
 // Directory returns the path of the host behind a mount, "" where there is none.
 func (m DataMount) Directory() string {
 	if m.Type == MountBind {

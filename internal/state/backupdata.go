@@ -91,10 +91,12 @@ type BackupData struct {
 	AcceptedAt time.Time `json:"accepted_at,omitzero"`
 	// Crashing are the services and containers whose database ran on it and can't start.
 	Crashing []string `json:"crashing,omitempty"`
-	// IsStray reports of a new copy that its service runs without the data that it had on another node. No file has it.
-	IsStray bool `json:"-"`
-	// IsStrayAccepted reports that a person has accepted that. No file has it.
-	IsStrayAccepted bool `json:"-"`
+	// IsLeftBehind reports that it is a copy of a service's data on a node that is not their home. Only its own name restores it.
+	IsLeftBehind bool `json:"is_left_behind,omitempty"`
+	// AwayOn is the node on which its service ran at that time, without these data.
+	AwayOn string `json:"away_on,omitempty"`
+	// IsAccepted reports of a new copy that a person has given up the earlier ones for it. No file has it.
+	IsAccepted bool `json:"-"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`
 	// Lasting measures its files without logs and caches. It is absent where they were not measured.
@@ -196,7 +198,7 @@ func (b *Backup) CopyOf(d BackupData) *BackupData {
 	for i := range b.Data {
 		o := &b.Data[i]
 		isSame := o.Kind == d.Kind && o.Node == d.Node && SourceSubject(o.Name) == SourceSubject(d.Name)
-		if isSame && o.Found && d.Found && !o.Missing {
+		if isSame && o.Found && d.Found && !o.Missing && (!o.IsLeftBehind || d.IsLeftBehind) {
 			return o
 		}
 	}
@@ -221,10 +223,10 @@ func (b *Backup) HoldsAsWell(id string, as *Backup) bool {
 // HoldsWhole reports whether a backup has a trusted copy of a source that is not empty.
 func (b *Backup) HoldsWhole(id string) bool { return b.HoldsAny(id) && b.Grade(id).IsTrusted() }
 
-// HoldsPerNode reports whether a backup has copies of a found source from several nodes.
+// HoldsPerNode reports whether a backup has live copies of a found source from several nodes.
 func (b *Backup) HoldsPerNode(d BackupData) bool {
 	for _, o := range b.Data {
-		if o.Found && o.Kind == d.Kind && o.Name != d.Name && SourceSubject(o.Name) == SourceSubject(d.Name) {
+		if o.Found && !o.IsLeftBehind && o.Kind == d.Kind && o.Name != d.Name && SourceSubject(o.Name) == SourceSubject(d.Name) {
 			return d.Found
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // HomesLabel is the label on the swarm's spec that has the homes of the services' data.
@@ -16,15 +17,20 @@ const HomesLabel = "io.requeen.homes"
 type DataHome struct {
 	Service string `json:"service"` // its name
 	ID      string `json:"id"`      // of the data, such as volume.pgdata
-	// Hosts has one host, or several where each replica has a copy of its own.
+	// Hosts has one host, or several where each replica has a copy of its own. It has none once the data are given up,
+	// until the service runs again.
 	Hosts []HomeHost `json:"hosts"`
+	// Spares are the homes of replicas that the service has no more. They are homes again once it is scaled up.
+	Spares []HomeHost `json:"spares,omitempty"`
 	// Others have a copy that the service has worked with: a former home, or a host to which the swarm has moved the service.
-	// Such a copy is set aside once the service is at home.
+	// Such a copy is set aside once the service is at home, and that is decided.
 	Others []HomeHost `json:"others,omitempty"`
 	// Since is in the form of a restore's ID. Only a restore with a later ID changes the home.
 	Since string `json:"since,omitempty"`
-	// AcceptedAt is when a person has accepted the copy that the service ran with. No older backup is compared with it.
-	AcceptedAt time.Time `json:"accepted_at,omitzero"`
+	// IsUndecided reports that the service has run away from its home, and that nobody has said since which copy counts.
+	IsUndecided bool `json:"is_undecided,omitempty"`
+	// IsAccepted reports that a person has given up the data of the former home. No backup of those is compared with these.
+	IsAccepted bool `json:"is_accepted,omitempty"`
 }
 
 // HomeHost is a host as it was when it was last seen. Its node ID identifies it, or else its machine and its address together.
@@ -44,12 +50,14 @@ type homesLabel struct {
 
 // labelledHome is a DataHome with the indexes of its hosts.
 type labelledHome struct {
-	Service    string    `json:"service"`
-	ID         string    `json:"id"`
-	Hosts      []int     `json:"hosts"`
-	Others     []int     `json:"others,omitempty"`
-	Since      string    `json:"since,omitempty"`
-	AcceptedAt time.Time `json:"accepted_at,omitzero"`
+	Service     string `json:"service"`
+	ID          string `json:"id"`
+	Hosts       []int  `json:"hosts"`
+	Spares      []int  `json:"spares,omitempty"`
+	Others      []int  `json:"others,omitempty"`
+	Since       string `json:"since,omitempty"`
+	IsUndecided bool   `json:"is_undecided,omitempty"`
+	IsAccepted  bool   `json:"is_accepted,omitempty"`
 }
 
 // FormatHomes returns the value of HomesLabel, "" for no homes. Later releases only add fields, so it has no version.
@@ -63,13 +71,13 @@ func FormatHomes(homes []DataHome) string {
 		return slices.Index(label.Hosts, h)
 	}
 	for _, h := range homes {
-		label.Data = append(label.Data, labelledHome{h.Service, h.ID, lists.Map(h.Hosts, index), lists.Map(h.Others, index), h.Since, h.AcceptedAt})
+		label.Data = append(label.Data, labelledHome{h.Service, h.ID, lists.Map(h.Hosts, index), lists.Map(h.Spares, index), lists.Map(h.Others, index), h.Since, h.IsUndecided, h.IsAccepted})
 	}
 	text, _ := json.Marshal(label) // of texts, numbers and times: it never fails
 	return string(text)
 }
 
-// ParseHomes returns the homes in a value of HomesLabel. It leaves out those that can't be read.
+// ParseHomes returns the homes in a value of HomesLabel. It returns none for a value that can't be read.
 func ParseHomes(value string) (homes []DataHome) {
 	var label homesLabel
 	if json.Unmarshal([]byte(value), &label) != nil {
@@ -84,9 +92,7 @@ func ParseHomes(value string) (homes []DataHome) {
 		return list
 	}
 	for _, d := range label.Data {
-		if h := (DataHome{d.Service, d.ID, hosts(d.Hosts), hosts(d.Others), d.Since, d.AcceptedAt}); len(h.Hosts) > 0 {
-			homes = append(homes, h)
-		}
+		homes = append(homes, DataHome{d.Service, d.ID, hosts(d.Hosts), hosts(d.Spares), hosts(d.Others), d.Since, d.IsUndecided, d.IsAccepted})
 	}
 	return homes
 }
@@ -110,6 +116,14 @@ func (s *Storage) Copy(id string) *LocalCopy {
 
 // LeftBehindNode stands for the node in the source's name under which a host records that it has set a copy aside.
 const LeftBehindNode = "left.behind"
+
+// Words returns the size and the last change of a copy that was measured, as a clause without its subject.
+func (c LocalCopy) Words() string {
+	if c.IsEmpty {
+		return "is empty"
+	}
+	return "has " + words.Size(c.Bytes) + ", and was last changed at " + words.Time(c.ChangedAt)
+}
 
 // LeftBehindSource returns the ID under which a host records that it has set aside its copy of a source.
 func LeftBehindSource(id string) string {

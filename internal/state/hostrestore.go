@@ -16,6 +16,8 @@ type HostRestore struct {
 	Phase   RestorePhase `json:"phase"`
 	// WasEmpty tells that the place held nothing when the restore began.
 	WasEmpty bool `json:"was_empty,omitempty"`
+	// IsPartial reports that it has brought no whole copy: it has put single files back, or only set an old copy aside.
+	IsPartial bool `json:"is_partial,omitempty"`
 }
 
 // RestorePhase is the last thing that a restore of data has finished on a host.

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -11,17 +12,16 @@ import (
 // IsHostnameShared reports whether two hosts have a hostname, in the swarm or before they join it. Hosts from one template do,
 // and the swarm ignores case. A node that is down counts only if its host may still be there.
 func (st *State) IsHostnameShared(hostname string) bool {
-	var nodes []SwarmNode
-	if st.Swarm != nil {
-		nodes = lists.Filter(st.Swarm.Nodes, func(n SwarmNode) bool { return !n.Lost() || st.isUnobserved(&n) })
-	}
-	hostnames := lists.Map(nodes, func(n SwarmNode) string { return n.Hostname })
+	swarm := cmp.Or(st.Swarm, &Swarm{})
+	isThere := func(n *SwarmNode) bool { return !n.Lost() || st.isUnobserved(n) }
+	count := lists.Count(swarm.Nodes, func(n SwarmNode) bool { return strings.EqualFold(n.Hostname, hostname) && isThere(&n) })
 	for i := range st.Hosts {
-		if h := &st.Hosts[i]; !slices.ContainsFunc(nodes, func(n SwarmNode) bool { return h.IsNode(n.ID) }) {
-			hostnames = append(hostnames, h.Hostname)
+		h := &st.Hosts[i]
+		if strings.EqualFold(h.Hostname, hostname) && !slices.ContainsFunc(swarm.Nodes, func(n SwarmNode) bool { return h.IsNode(n.ID) && isThere(&n) }) {
+			count++
 		}
 	}
-	return hostname != "" && lists.Count(hostnames, func(name string) bool { return strings.EqualFold(name, hostname) }) > 1
+	return hostname != "" && count > 1
 }
 
 // isUnobserved reports whether a node has the address of a declared host that did not answer.

@@ -57,3 +57,12 @@ func fulfils(n *SwarmNode, constraint string) (is, judged bool) {
 	}
 	return strings.EqualFold(value, strings.TrimSpace(want)) == equal, true
 }
+
+// SelectsNodes reports whether the owner has chosen the nodes of a service, by a label or a name. The data of any
+// other global service are each node's own.
+func SelectsNodes(constraints []string) bool {
+	return slices.ContainsFunc(OwnConstraints(constraints), func(c string) bool {
+		key, operator, _ := SplitConstraint(c)
+		return operator == "==" && key != "node.role" && !strings.HasPrefix(key, "node.platform.")
+	})
+}

@@ -97,7 +97,7 @@ func (b *Backup) RestoreArguments(id string) []string {
 	named := strings.Split(id, ",")
 	for _, other := range b.Data {
 		isNamesake := slices.ContainsFunc(named, func(id string) bool { return strings.HasPrefix(other.ID(), id+"@") })
-		if isNamesake && !slices.Contains(named, other.ID()) {
+		if isNamesake && !other.IsLeftBehind && !slices.Contains(named, other.ID()) {
 			arguments = append(arguments, "-exclude="+other.ID())
 		}
 	}

@@ -20,7 +20,7 @@ func shop(in *status.Input) {
 	w1 := host(in, "w1")
 	w1.Storage.Volumes = []state.LocalVolume{{Name: "db", Driver: "local", Bytes: 700 << 20}}
 	w1.Storage.Images = []state.LocalImage{{ID: "sha256:aa", Tags: []string{"db:1"}}}
-	in.State.Swarm.Applications = []state.Application{{Name: "db", Mode: state.ModeReplicated, Replicas: 1, Image: "db:1",
+	in.State.Swarm.Applications = []state.Application{{Name: "db", Mode: state.ModeReplicated, Replicas: 1, Image: "db:1", Constraints: []string{"node.hostname==w1"},
 		Mounts: []state.DataMount{{Type: state.MountVolume, Source: "db"}}, Tasks: []state.PlannedTask{{Slot: 1, NodeID: w1.NodeID(), Running: true}}}}
 }
 
@@ -51,13 +51,12 @@ func fails(reason string) func(*status.Input) {
 
 // strays has the swarm start db on m2, with a new volume.
 func strays(in *status.Input) {
+	untied(in)
 	newest(in).Data[0].NodeID, in.State.Swarm.Applications[0].Tasks[0].NodeID = host(in, "w1").NodeID(), host(in, "m2").NodeID()
 	host(in, "m2").Storage.Volumes = []state.LocalVolume{{Name: "db", Driver: "local"}}
 }
 
-func isDatabase(in *status.Input) {
-	newest(in).Data[0].Databases = []state.Database{{Kind: state.SQLite, Name: "db"}}
-}
+func untied(in *status.Input) { in.State.Swarm.Applications[0].Constraints = nil }
 
 func crashesForLong(in *status.Input) {
 	db := &in.State.Swarm.Applications[0]
@@ -102,8 +101,12 @@ func TestApplications(t *testing.T) {
 			db := &in.State.Swarm.Applications[0]
 			db.Tasks[0].Running, db.Failure = false, "No such image: db:1"
 		}}, status.Attention, diag.DataLeftBehind, "db can't start on m2, which also lacks volume.db"},
-		"nothing ties a database":     {changes{protect, backUp, isDatabase}, status.Fine, diag.DataLeftBehind, "Nothing ties the database db to w1"},
-		"a database is tied":          {changes{protect, backUp, isDatabase, func(in *status.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.hostname==w1"} }}, status.Fine, "", ""},
+		"nothing ties it": {changes{protect, backUp, untied}, status.Fine, diag.DataLeftBehind, "db can leave its data: nothing ties it to w1"},
+		"nothing ties it, with strict_status": {changes{protect, backUp, untied, func(in *status.Input) { in.Config.Cluster.StrictStatus = true }},
+			status.Attention, diag.DataLeftBehind, "docker service update --constraint-add node.hostname==w1 db"},
+		"another node has an old copy": {changes{protect, backUp, func(in *status.Input) {
+			host(in, "m2").Storage = &state.Storage{Volumes: []state.LocalVolume{{Name: "db", Driver: "local"}}, Copies: []state.LocalCopy{{ID: "volume.db", Bytes: 2048, ChangedAt: in.Now}}}
+		}}, status.Fine, "", "m2 has an old copy of volume.db. The data of db are on w1. The copy has 2.0 KiB"},
 		"its program fails":           {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
 		"scaled to 0 since":           {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", "db has 0 replicas"},
 		"it has crashed for long":     {changes{protect, backUp, crashesForLong}, status.Fine, diag.ServiceWontRun, "docker service logs db"},

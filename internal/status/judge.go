@@ -49,7 +49,8 @@ func Judge(in Input) (*Report, error) {
 	j.protection()
 	j.applications()
 	j.services()
-	j.untiedDatabases()
+	j.untiedServices()
+	j.oldCopies()
 	for _, w := range j.cluster.StartFirstWarnings() {
 		j.find(Note, w.Code, "", w.Text, w.Remedy)
 	}

@@ -23,8 +23,8 @@ func (j *judge) protection() {
 		if f.IsNotice {
 			severity = Note
 		}
-		// The findings on the backup block and on the sources in no backup say the same, with the plan's remedy or the sizes.
-		if f.Kind != verdict.Overdue && f.Kind != verdict.New && f.Kind != verdict.Untaken {
+		// The findings on the backup block, on the sources in no backup and on the services say the same, with their remedies or sizes.
+		if !slices.Contains([]verdict.Kind{verdict.Overdue, verdict.New, verdict.Untaken, verdict.Away}, f.Kind) {
 			j.add(Finding{Severity: severity, Code: f.Code, Node: f.Node, Text: f.Text() + ".", Remedy: f.Remedy(), because: f.Because})
 		}
 	}

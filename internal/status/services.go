@@ -37,7 +37,7 @@ func (j *judge) services() {
 			continue
 		}
 		ways := lists.Filter([]string{t.Remedy, health.GivingUp(f.State, t.GiveUp)}, func(way string) bool { return way != "" })
-		j.find(severity, t.Code, "", f.Subject()+" "+t.Text, strings.Join(ways, "\n"))
+		j.find(severity, t.Code, "", strings.TrimSpace(f.Subject()+" "+t.Text+" "+f.Copies), strings.Join(ways, "\n"))
 	}
 	if idle := lists.Filter(findings, func(f health.Finding) bool { return f.State == health.Idle }); len(idle) > 0 {
 		j.find(Note, "", "", fmt.Sprintf("%s %s 0 replicas.", words.Few(lists.Map(idle, health.Finding.Subject), mostNamed), words.Plural(len(idle), "has", "have")), "")
@@ -53,12 +53,4 @@ func (j *judge) services() {
 func (j *judge) isToldElsewhere(f health.Finding) bool {
 	isItsGoal := func(u plan.Unmet) bool { return u.Code == diag.ServiceWaits && u.About.Value == "run "+f.Name }
 	return slices.ContainsFunc(j.plan.Unmet, isItsGoal)
-}
-
-// untiedDatabases notes the databases that nothing ties to their nodes.
-func (j *judge) untiedDatabases() {
-	for _, db := range forecast.Observed(j.cluster).UntiedDatabases() {
-		j.find(Note, diag.DataLeftBehind, "", fmt.Sprintf("Nothing ties the database %s to %s, which has its files. After a restart it may start empty on another node.", db.Service, db.Node.Name),
-			fmt.Sprintf("Write a constraint into the file that it is deployed from, or: docker service update --constraint-add %s %s", j.in.State.Tie(&db.Node.SwarmNode), db.Service))
-	}
 }

@@ -38,7 +38,7 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 	for _, was := range l.newest.Data {
 		good, d := l.copies[was.ID()], lists.Pointer(copies, func(d *state.BackupData) bool { return d.ID() == was.ID() })
 		isReplaced := slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Replaces == was.ID() })
-		if len(good) == 0 || isReplaced || !hasLastingData(good[0].BackupData) {
+		if len(good) == 0 || isReplaced || was.IsLeftBehind || d != nil && d.IsAccepted || !hasLastingData(good[0].BackupData) {
 			continue
 		}
 		switch last := l.all[was.ID()][0]; {

@@ -23,6 +23,7 @@ const (
 	Homeless   Kind = "homeless"   // a database's files are in no source
 	Unchecked  Kind = "unchecked"  // the node can't be read now
 	Suspect    Kind = "suspect"    // the copy does not continue the last good one
+	Away       Kind = "away"       // a service runs without its data
 	Damaged    Kind = "damaged"    // the repository has lost a part of the copy
 	NewDamage  Kind = "damage"     // only the run that finds it has this flaw; the repository and the node follow
 	OldDamage  Kind = "old damage" // earlier backups have damaged sources

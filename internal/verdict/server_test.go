@@ -60,6 +60,7 @@ type server struct {
 	history      verdict.History
 	room         *state.Room
 	drawn        int
+	homes        []state.DataHome
 }
 
 func newServer(t *testing.T) *server {
@@ -139,6 +140,7 @@ func (s *server) addWorkers(st *state.State) {
 func (s *server) observe() *state.State {
 	st := s.parsed()
 	s.addWorkers(st)
+	st.Swarm.Homes = s.homes
 	st.ObservedAt, st.Repositories[0].Backups, st.Repositories[0].Room = s.now, slices.Clone(s.backups), s.room
 	for i := range st.Hosts {
 		st.Hosts[i].Storage, st.Hosts[i].SwarmDir.CertificateExpiry = &state.Storage{}, s.now.AddDate(0, 2, 0)
@@ -191,7 +193,8 @@ func (s *server) plan(in plan.Input) *plan.Plan {
 
 // read returns the copy of a source that a plan names.
 func (s *server) read(id string, source plan.DataSource) state.BackupData {
-	d := state.BackupData{Kind: source.Kind, Name: source.Name, Node: source.Node, Machine: source.Node, Found: true, Application: source.Application, Missing: source.LeftOut != ""}
+	d := state.BackupData{Kind: source.Kind, Name: source.Name, Node: source.Node, Machine: source.Node, Found: true, Application: source.Application, Missing: source.LeftOut != "",
+		IsLeftBehind: source.IsLeftBehind, AwayOn: source.AwayOn}
 	if d.Missing {
 		return d
 	}
@@ -247,6 +250,7 @@ func (s *server) backUpIn(block string, quick ...string) bool {
 	b.Changes = verdict.DataChanges(b.Data, block, earlier, s.now)
 	verdict.NoteApplications(&b, s.observe().Swarm.Applications, true, earlier)
 	b.Omitted = &state.BackupOmissions{NotChecked: p.NotChecked}
+	s.homes = cluster.Join(s.cfg, s.observe()).Homes().Record()
 	s.backups, s.accepted = append([]state.Backup{b}, s.backups...), nil
 	return true
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -167,9 +166,6 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		if loss == d && j.isRestoredSince(d) { // a second restore would replace the newer writes
 			f.remedy = "It has been restored since. The next backup checks it: requeen backup run " + n.Block.Name
 		}
-		if loss == d && d.Replaces == d.ID() && before.BackupData != nil && before.Node != d.Node {
-			f.remedy = cmp.Or(j.wayHome(n, d, before.Node), f.remedy)
-		}
 		if names := LostTableNames(loss, before.BackupData); loss.HasLostRows() && len(names) > 0 {
 			f.cause += " (" + words.Few(names, mostNamed) + ")"
 		} else if loss.HasLostRows() {
@@ -210,24 +206,6 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		add(Flaw{Kind: Torn, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id}, cause: sourcesMark + " may have been written to while it was read, so its copy may not start",
 			remedy: "The output of that run says why. If it happens again, give the source a block with quiesce. Then: requeen apply -backup"})
 	}
-}
-
-// wayHome returns the remedy for a copy whose service had left a node that still has its data, "" if that node is gone.
-func (j *judge) wayHome(n *cluster.Need, d *state.BackupData, home string) string {
-	node, swarm := j.Cluster.Node(home), j.Cluster.Observed.Swarm
-	if swarm == nil || node == nil || node.Entry == nil || node.Entry.Down() || j.isRestoredSince(d) {
-		return ""
-	}
-	user := lists.Pointer(swarm.Applications, func(a *state.Application) bool {
-		return len(a.Tasks) == 1 && a.Mode == state.ModeReplicated && (a.MountsVolume(d.Subject()) || a.UsesPath(d.Subject()))
-	})
-	switch {
-	case user == nil:
-		return ""
-	case user.Tasks[0].NodeID == node.Entry.ID:
-		return user.Name + " is back on " + home + ". The next backup checks it: requeen backup run " + n.Block.Name
-	}
-	return health.WayBack(j.Cluster.Observed, user, node.Entry, "on "+d.Node) + ". If it was on purpose: requeen apply -backup -approve=" + words.Argument(diag.DataShrunk+":"+d.ID())
 }
 
 // shrunkParts returns the owned paths that have lost their files, as -only takes them.

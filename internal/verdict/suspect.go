@@ -33,10 +33,11 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		}
 		last := h.last(d.ID(), func(*state.BackupData) bool { return true })
 		crashing := h.crashingDatabase(d, cmp.Or(last, &state.BackupData{}))
-		if d.Missing || d.Kind == state.DataImage {
+		if d.Missing || d.Kind == state.DataImage || d.IsLeftBehind {
 			continue
 		}
-		if d.IsStrayAccepted {
+		if d.IsAccepted && h.newest != nil {
+			d.AcceptedAt = h.newest.TakenAt.Add(time.Second)
 			continue
 		}
 		if was := h.unaccepted[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {
@@ -47,17 +48,10 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 			continue
 		}
 		if last == nil {
-			if d.IsStray {
-				markMoved(d, "another node")
-			}
 			continue
 		}
 		if gone := h.goneDatabase(last, d, copies); gone != nil {
 			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
-			continue
-		}
-		if wasAccepted := accepted(d.ID()) && last.Node == d.Node; d.IsStray && !wasAccepted {
-			markMoved(d, last.Node)
 			continue
 		}
 		if d.MayShrink {
@@ -66,17 +60,8 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		if h.markLoss(d); crashing != nil && !d.HasLostRows() {
 			d.Suspect = "holds " + crashing.Words() + ", which can't start"
 		}
-		was, now := sizesOf(last, d)
-		isSmaller := now.Bytes < was.Bytes/10*9 || d.Bytes < last.Bytes/10*9
-		if hasMoved(last, d) && isSmaller {
-			markMoved(d, last.Node)
-		}
 	}
 	return marked
-}
-
-func markMoved(d *state.BackupData, from string) {
-	d.Suspect, d.Replaces = fmt.Sprintf("is now on %s, without the data that it had on %s", d.Node, from), d.ID()
 }
 
 // history holds the copies in a block's backups, by source.
@@ -274,13 +259,6 @@ func marksOf(d *state.BackupData, server state.Database) (marks []string) {
 		}
 	}
 	return marks
-}
-
-// hasMoved reports whether a source was read on another node than before, and nothing shows that its data came along.
-func hasMoved(last, d *state.BackupData) bool {
-	isOfNode := d.Found && !d.Shared && d.Dump == nil
-	hasSameDatabase := slices.ContainsFunc(d.Instances, func(o state.Instance) bool { return slices.Contains(last.Instances, o) })
-	return isOfNode && d.Node != last.Node && !d.SamePlace(last) && !hasSameDatabase
 }
 
 // sizesOf returns the sizes of two copies in one measure: without logs and caches where both were measured so.

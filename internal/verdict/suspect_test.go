@@ -58,16 +58,14 @@ func TestMarkSuspect(t *testing.T) {
 		"a new data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17"))},
 			copyWith(2*mib, instance("./17", "a"), instance("./18", "b"), server("./18")), "holds a new PostgreSQL of db"},
 		"a renamed data directory":                 {copies{copyWith(mib, instance("./17", "a"), server("./17"))}, copyWith(mib, instance("./pg", "a"), server("./pg")), ""},
-		"moved without its data":                   {copies{copyWith(9000)}, copyWith(1024, onW1), "is now on w1, without the data that it had on m1"},
 		"a database is gone from many uploads":     {copies{copyWith(9*mib, instance("./db", "a"), server("./db"))}, copyWith(8*mib, lasting(9, 8*mib, "a")), "no longer holds its PostgreSQL"},
 		"a wiped database in a volume called logs": {copies{copyWith(9*mib, instance(".", "a"), server("."))}, copyWith(0, lasting(0, 0, "a"), func(d *state.BackupData) { d.MayShrink = true }), "no longer holds"},
 		"an unused data directory is removed":      {copies{copyWith(9*mib, instance("./old", "a"))}, copyWith(8*mib, lasting(9, 8*mib, "a")), ""},
 		"back on the old data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17")), copyWith(mib, instance("./17", "a"), instance("./18", "b"), server("./18"), replaced)},
 			copyWith(mib, instance("./17", "a"), instance("./18", "b"), server("./17")), ""},
-		"uploads beside a large file":   {copies{copyWith(mib, lasting(502, 325*mib, "a"))}, copyWith(mib, lasting(21, 301*mib, "a")), "from 502 files"},
-		"packed files":                  {copies{copyWith(mib, lasting(3000, mib, "a"))}, copyWith(mib, lasting(9, mib, "a")), ""},
-		"a queue moves without its log": {copies{copyWith(9*mib, lasting(2, 88, "a"))}, copyWith(2048, lasting(2, 88, "a"), onW1), "is now on w1"},
-		"moved with its data":           {copies{copyWith(9000)}, copyWith(9000, onW1), ""},
+		"uploads beside a large file": {copies{copyWith(mib, lasting(502, 325*mib, "a"))}, copyWith(mib, lasting(21, 301*mib, "a")), "from 502 files"},
+		"packed files":                {copies{copyWith(mib, lasting(3000, mib, "a"))}, copyWith(mib, lasting(9, mib, "a")), ""},
+		"moved with its data":         {copies{copyWith(9000)}, copyWith(9000, onW1), ""},
 	} {
 		var earlier []state.Backup
 		for night, d := range c.earlier {
@@ -92,25 +90,18 @@ func TestADatabaseFromAnotherSourceIsNoRuin(t *testing.T) {
 	}
 }
 
-func TestNoBackupEndsTheAlarmForAServiceWithoutItsData(t *testing.T) {
-	good := state.BackupData{Kind: state.DataVolume, Name: "db", Node: "w1", NodeID: "w1", Found: true, Bytes: 100}
-	stray := good
-	stray.Node, stray.NodeID, stray.Bytes, stray.IsStray = "m1", "m1", 200, true
-	named := stray
-	named.IsStrayAccepted = true
-	earlier := []state.Backup{{Backup: "all", Data: []state.BackupData{good}}}
-	for name, c := range map[string]struct {
-		copy                 state.BackupData
-		earlier              []state.Backup
-		acceptsAll, isMarked bool
-	}{
-		"it is larger than the good copy": {stray, earlier, false, true},
-		"it is the block's first":         {stray, nil, false, true},
-		"an approval names no source":     {stray, earlier, true, true},
-		"an approval names it":            {named, earlier, true, false},
-	} {
-		if d := MarkSuspect([]state.BackupData{c.copy}, "all", c.earlier, func(string) bool { return c.acceptsAll })[0]; d.IsSuspect() != c.isMarked {
-			t.Errorf("%s: %q", name, d.Suspect)
-		}
+func TestOnlyTheCopiesOfOneHomeAreCompared(t *testing.T) {
+	large := state.BackupData{Kind: state.DataVolume, Name: "db", Node: "w1", Found: true, Bytes: 9 << 20}
+	small := large
+	small.Node, small.Bytes = "m1", 200
+	accepted, left := small, small
+	accepted.IsAccepted, left.IsLeftBehind = true, true
+	earlier := []state.Backup{{Backup: "all", Data: []state.BackupData{large}}}
+	marked := MarkSuspect([]state.BackupData{small, accepted, left}, "all", earlier, func(string) bool { return false })
+	if !marked[0].IsSuspect() || marked[1].IsSuspect() || marked[2].IsSuspect() {
+		t.Errorf("suspect are %q, %q and %q", marked[0].Suspect, marked[1].Suspect, marked[2].Suspect)
+	}
+	if !marked[1].AcceptedAt.After(earlier[0].TakenAt) {
+		t.Error("later backups would be compared with the data that were given up")
 	}
 }

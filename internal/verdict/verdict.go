@@ -96,6 +96,7 @@ func Judge(in Input) Report {
 		j.block(n, protections)
 	}
 	j.untaken(protections)
+	j.away()
 	j.drills()
 	return j.report()
 }

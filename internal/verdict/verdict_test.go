@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // shopAndBlog returns a server with a database on w1 and files on m1, after its first night.
@@ -54,8 +55,29 @@ func TestATroubleIsRepeatedLessOftenAndItsEndIsReported(t *testing.T) {
 	s.expect(s.night(), "shop is protected again\nSolved: w1 can't be reached (ssh timed out).")
 }
 
-// The plain name of a volume follows its service, and the copy on the dead node is then called volume.shop_data@w1.
-func TestTheLastGoodBackupHasAVolumeUnderItsEarlierName(t *testing.T) {
+func TestAServiceAwayFromItsHomeCausesOneMessage(t *testing.T) {
+	s, shop, _ := shopAndBlog(t)
+	shop.node, shop.volumes["m2"] = "m2", s.start(shop)
+	s.expect(s.night(), "shop is at risk: shop_main runs on m2 without volume.shop_data, which is on w1")
+	if news := s.runAfter(time.Hour); news.IsDue || news.IsWhole() {
+		t.Errorf("after the next backup a message is due: %t; the flaws are %+v", news.IsDue, news.Flaws)
+	}
+}
+
+func TestTheHomesLastGoodCopyOutlastsTheRetention(t *testing.T) {
+	s, shop, _ := shopAndBlog(t)
+	good := s.backups[0].ID
+	s.isOff["w1"], shop.node, shop.volumes["m2"] = true, "m2", s.start(shop)
+	s.cfg.Backups[0].Keep = &schema.Keep{Last: 1}
+	for range 45 {
+		s.night()
+	}
+	if !slices.ContainsFunc(s.backups, func(b state.Backup) bool { return b.ID == good }) || s.backups[0].Holds("volume.shop_data") || !s.backups[0].Holds("volume.shop_data@m2") {
+		t.Errorf("of %d backups the newest has %+v", len(s.backups), s.backups[0].Data)
+	}
+}
+
+func TestTheLastGoodBackupOfAServiceThatIsAwayHasItsHomesCopy(t *testing.T) {
 	s, shop, _ := shopAndBlog(t)
 	s.isOff["w1"], shop.node, shop.volumes["m2"] = true, "m2", s.start(shop)
 	for _, age := range []string{"24 h", "48 h"} {

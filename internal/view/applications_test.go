@@ -36,7 +36,7 @@ func stacks(count int) func(*schema.Config, *state.State) {
 		for i := range count {
 			name := fmt.Sprintf("app%03d", i)
 			w1.Storage.Volumes = append(w1.Storage.Volumes, state.LocalVolume{Name: name + "_data", Driver: "local", Bytes: int64(i+1) << 20})
-			st.Swarm.Applications = append(st.Swarm.Applications, state.Application{Name: name, Mode: state.ModeReplicated, Replicas: 1, Image: "app:1",
+			st.Swarm.Applications = append(st.Swarm.Applications, state.Application{Name: name, Mode: state.ModeReplicated, Replicas: 1, Image: "app:1", Constraints: []string{"node.hostname==w1"},
 				Mounts: []state.DataMount{{Type: state.MountVolume, Source: name + "_data"}}, Tasks: []state.PlannedTask{{Slot: 1, NodeID: w1.NodeID(), Running: i < count-1}}})
 		}
 		st.Swarm.Applications[count-1].Failure = "No such image: app:1"

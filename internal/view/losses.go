@@ -65,30 +65,45 @@ func lostWords(group []document.Loss) string {
 	return text
 }
 
-// sufferers names the applications by what happens to them.
+// sufferers names the applications by what happens to them, and the services of one whose services differ.
 func sufferers(group []document.Loss) string {
 	var all []plan.Forecast
 	for _, l := range group {
 		all = append(all, l.Applications...)
 	}
+	slices.SortStableFunc(all, func(a, b plan.Forecast) int {
+		return slices.Index(document.Outcomes, a.Outcome) - slices.Index(document.Outcomes, b.Outcome)
+	})
 	var parts []string
-	verbs := map[document.Outcome][2]string{document.WithoutData: {"starts empty", "start empty"}, document.NoNode: {"stops", "stop"}, document.Stops: {"loses tasks", "lose tasks"},
-		document.Waits: {"stays down", "stay down"}}
-	for _, outcome := range document.Outcomes {
-		alike := lists.Filter(all, func(f plan.Forecast) bool { return f.Outcome == outcome })
-		names := lists.Set(lists.Map(alike, func(f plan.Forecast) string { return f.Application }))
-		if len(names) == 0 {
-			continue
-		}
-		text := words.Some(names) + " " + words.Plural(len(names), verbs[outcome][0], verbs[outcome][1])
+	for _, alike := range words.Alike(all, func(f plan.Forecast) string { return lossVerbs(f)[0] }) {
+		verbs := lossVerbs(alike[0])
+		names := lists.Set(lists.Map(alike, func(f plan.Forecast) string {
+			if differs := func(o plan.Forecast) bool { return o.Application == f.Application && lossVerbs(o) != verbs }; slices.ContainsFunc(all, differs) {
+				return f.Name
+			}
+			return f.Application
+		}))
+		text := words.Some(names) + " " + words.Plural(len(names), verbs[0], verbs[1])
 		if len(alike) < len(names)*len(group) { // each node has others
 			text = "some of " + text
-		} else if outcome == document.WithoutData && len(alike) == 1 && len(alike[0].After) == 1 {
+		} else if alike[0].Outcome == document.WithoutData && len(alike) == 1 && len(alike[0].After) == 1 {
 			text += " on " + alike[0].After[0]
 		}
 		parts = append(parts, text)
 	}
 	return cmp.Or(strings.Join(parts, "; "), "run on")
+}
+
+// lossVerbs returns what a loss does to a service, in the singular and the plural.
+func lossVerbs(f plan.Forecast) [2]string {
+	switch {
+	case len(f.OldCopies) > 0 && len(f.OldCopies) >= len(f.After):
+		return [2]string{"starts on old data", "start on old data"}
+	case len(f.OldCopies) > 0:
+		return [2]string{"starts empty or on old data", "start empty or on old data"}
+	}
+	return map[document.Outcome][2]string{document.WithoutData: {"starts empty", "start empty"}, document.NoNode: {"stops", "stop"}, document.Stops: {"loses tasks", "lose tasks"},
+		document.Waits: {"stays down", "stay down"}}[f.Outcome]
 }
 
 func lostDataWords(group []document.Loss, now time.Time) string {

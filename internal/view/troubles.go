@@ -92,7 +92,7 @@ func (s Screen) troubleList(troubles []document.Trouble, dir string, isShort boo
 		}
 		s.hanging("  ", plain(mark+e.names+": "+e.text))
 		if e.remedy != "" {
-			s.paragraph("      ", diag.Hide(strings.ReplaceAll(e.remedy, ": requeen ", ": "+Typed(dir, ""))))
+			s.paragraph("      ", diag.Hide(strings.NewReplacer(": requeen ", ": "+Typed(dir, ""), "; requeen ", "; "+Typed(dir, "")).Replace(e.remedy)))
 		}
 	}
 }

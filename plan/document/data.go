@@ -90,8 +90,12 @@ type DataSource struct {
 	MayShrinkFiles []string `json:"may_shrink_files,omitempty"`
 	// Crashing are its services and containers that are to run, and have ended with an error.
 	Crashing []string `json:"crashing,omitempty"`
-	// IsStray reports that its service runs here without the data that it had on another node.
-	IsStray bool `json:"is_stray,omitempty"`
+	// IsLeftBehind reports that it is a copy of a service's data on a node that is not their home.
+	IsLeftBehind bool `json:"is_left_behind,omitempty"`
+	// AwayOn is the node on which its service runs without these data.
+	AwayOn string `json:"away_on,omitempty"`
+	// IsAccepted reports that a person has given up the copy that the newest backup has, for this one.
+	IsAccepted bool `json:"is_accepted,omitempty"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`
 

@@ -48,6 +48,8 @@ type Forecast struct {
 	Remedy string `json:"remedy,omitempty"` // the other way, where the outcome is a trouble
 	// Unjudged are the rules that requeen can't judge, and that may keep it from a node of After.
 	Unjudged []string `json:"unjudged,omitempty"`
+	// OldCopies are, of a loss, the nodes of After that have an old copy of its data.
+	OldCopies []string `json:"old_copies,omitempty"`
 	// Refused reports that the configuration would lead to this outcome, and that the plan has no step for it.
 	Refused bool `json:"refused,omitempty"`
 }

@@ -153,7 +153,7 @@ func (t *task) storeRequest(st state.HostRun) ports.StoreRequest {
 		req.Services = t.Seen.Swarm.Applications
 	}
 	req.TaskImages = slices.DeleteFunc(slices.Clone(req.TaskImages), func(i state.TaskImage) bool { return t.isReplacedImage(i.ID, req.Data) })
-	t.markStrays(req.Data)
+	t.markAccepted(req.Data)
 	req.Accepted = lists.Filter(lists.Map(req.Data, func(d ports.StoredData) string { return d.Data.ID() }), t.Request.Approval.Accepts)
 	h := t.Seen.Host(t.Step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine
@@ -330,18 +330,11 @@ func (t *task) leftOut(b state.Backup) []ports.LeftOut {
 // run is stored.
 const oldCopyTime = 5 * time.Minute
 
-// markStrays marks the copies that the plan has found in use by a service without its data. Only an approval that
-// names such a source accepts it at once.
-func (t *task) markStrays(list []ports.StoredData) {
+// markAccepted marks the copies for which a person has given up the earlier ones.
+func (t *task) markAccepted(list []ports.StoredData) {
 	for i := range list {
 		d := &list[i].Data
-		isStraySource := func(o plan.DataSource) bool { return o.IsStray && o.Kind == d.Kind && o.Name == d.Name }
-		d.IsStray = slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-			return s.Data != nil && slices.ContainsFunc(s.Data.Sources, isStraySource)
-		})
-		d.IsStrayAccepted = d.IsStray && slices.ContainsFunc(t.Request.Approval.Codes, func(code string) bool {
-			source, isNamed := strings.CutPrefix(code, diag.DataShrunk+":")
-			return isNamed && state.NamedBy([]string{source}, d.ID())
-		})
+		isAccepted := func(o plan.DataSource) bool { return o.IsAccepted && o.ID() == d.ID() }
+		d.IsAccepted = slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Data != nil && slices.ContainsFunc(s.Data.Sources, isAccepted) })
 	}
 }

@@ -317,7 +317,8 @@ func (t *Task) reportStrays(ctx context.Context, complain func(text string) erro
 			continue
 		}
 		node := cmp.Or(lists.Find(t.Seen.Hosts, func(h state.Host) bool { return h.IsNode(home.ID) }).Name, home.Hostname)
-		volumes := lists.Map(s.OwnVolumes, func(volume string) state.NodeVolume {
+		isOfAllSlots := func(volume string) bool { return s.Replicas <= 1 || !strings.Contains(volume, ".Task.Slot") }
+		volumes := lists.Map(lists.Filter(s.OwnVolumes, isOfAllSlots), func(volume string) state.NodeVolume {
 			return state.NodeVolume{Volume: state.FillTask(volume, state.PlannedTask{Slot: 1, NodeID: home.ID}, home.Hostname), Node: node}
 		})
 		debts = append(debts, state.Debt{Name: name, Action: state.DebtRestarted, Replicas: 1, Volumes: volumes})

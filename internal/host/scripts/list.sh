@@ -71,7 +71,7 @@ list_data_asides() {
 			[ "$phase" = restored ] && over=1 ended=$text
 			[ "$phase" = begun ] && was=${text:--}
 		done <"$r/status"
-		printf 'data_restore=%s %s %s %s %s\n' "${r##*/}" "$last" "$was" "${of:--}" "$place"
+		printf 'data_restore=%s %s %s %s %s\n' "${r##*/}" "$last" "${left:+left-}$was" "${of:--}" "$place"
 		[ "$ended" != alone ] || continue # the helper has filled an empty place
 		[ -n "$bare" ] || bare=/$(bare_restores)
 		[ -n "$inside" ] || case $bare in */"${r##*/}"/*) continue ;; esac

@@ -31,7 +31,7 @@ const requeenCommand = `requeen (?:plan|apply|abandon|backup run \w+)(?: -\S*[^\
 var (
 	// remedyCommand matches what changes something: a command up to the end of its sentence, or a line of HCL.
 	remedyCommand = regexp.MustCompile(`(?m)(?::\s+|^\s+)(docker (?:service (?:update|rollback|scale|rm)|node update|start) .*?)(?:\. |\.?$)` +
-		`|(` + requeenCommand + `(?: && ` + requeenCommand + `)*)|(availability = "active")`)
+		`|(` + requeenCommand + `(?:; ` + requeenCommand + `)*)|(availability = "active")`)
 	restOfSentence = regexp.MustCompile(`^[^.,]*`)
 	findingMark    = regexp.MustCompile(`(?m)^ {0,2}([!?-]|Error:|Warning:) [^ ]`)
 	givingUp       = regexp.MustCompile(`^docker service (?:rm \S+|scale \S+=0)$`)
@@ -177,16 +177,12 @@ func (e *editedSwarm) typesDocker(r remedy) {
 	}
 }
 
-// typesChain runs commands of requeen that && joins, as a shell does.
+// typesChain runs commands of requeen that semicolons join, as a shell does.
 func (e *editedSwarm) typesChain(chain string) {
 	e.t.Helper()
-	commands := strings.Split(chain, " && ")
-	for i, command := range commands {
+	for command := range strings.SplitSeq(chain, "; ") {
 		words := strings.Fields(command)
-		if r := e.typesRequeen(words[1], words[2:]); r.status != 0 && i+1 < len(commands) {
-			e.t.Errorf("rule 2: %s does not work as typed: %s exits %d", chain, command, r.status)
-			return
-		}
+		e.typesRequeen(words[1], words[2:])
 	}
 }
 
@@ -203,7 +199,7 @@ func (e *editedSwarm) typesRequeen(command string, arguments []string) result {
 		approvals := lists.Map(apply.NeedsApproval(&p.Plan), func(code string) string { return "-approve=" + code })
 		written := e.writer.sofar()
 		r := e.run(slices.Concat([]string{command, "-auto-approve"}, arguments, approvals)...)
-		if r.status == 0 && slices.Contains(arguments, "-backup") {
+		if slices.Contains(arguments, "-backup") && strings.Contains(r.stdout, "Backup") {
 			e.backedUp = written
 		}
 		return r

@@ -97,7 +97,7 @@ func (s watchedServer) losesItsDatabase() {
 		--constraint-rm "$(docker service inspect -f '{{index .Spec.TaskTemplate.Placement.Constraints 0}}' data_postgres)"`)
 	rowsAre("0")
 	s.prints(s.run("status"), "RQ188", "data_postgres runs on "+s.worker+" without volume.data_postgres, which is on m1")
-	s.night(1, 0, "data is at risk: volume.data_postgres holds a new PostgreSQL of data_postgres, not the one that was backed up on m1")
+	s.night(1, 0, "data is at risk: data_postgres runs on "+s.worker+" without volume.data_postgres, which is on m1")
 	if r := s.run("status"); r.status != 2 || !strings.Contains(r.stdout, "at risk") {
 		s.t.Errorf("status ends with %d:\n%s", r.status, r.both())
 	}

@@ -93,8 +93,12 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Image: d.Image,
 		Found: d.Found, Anonymous: d.IsAnonymous, File: d.File, Shared: d.Shared, Bytes: d.Bytes, Layout: d.Layout,
 		Consistency: d.Consistency, PauseSeconds: draft.Seconds(d.Pause), Quiesce: slices.Clone(d.Quiesce),
-		MayShrink: d.Shrinking.IsWhole, MayShrinkFiles: slices.Clone(d.Shrinking.Files), Crashing: p.Cluster.CrashingUsers(d), IsStray: p.IsStray(d), Unused: p.Cluster.IsUnused(d),
+		MayShrink: d.Shrinking.IsWhole, MayShrinkFiles: slices.Clone(d.Shrinking.Files), Crashing: p.Cluster.CrashingUsers(d), Unused: p.Cluster.IsUnused(d),
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: draft.Seconds(d.Timeout), Continue: d.IsOptional}
+	s.IsLeftBehind, s.IsAccepted = d.IsLeftBehind(), p.Cluster.IsNewlyAccepted(d)
+	if away := p.Cluster.AwayOn(d.ID()); away != nil {
+		s.AwayOn = away.Declared.Name
+	}
 	if len(d.Applications) > 0 {
 		s.Application, s.OtherApplications = d.Applications[0], append([]string(nil), d.Applications[1:]...)
 	}

@@ -41,11 +41,12 @@ func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 	return held.Node
 }
 
-// IsRedundant reports whether a source is the dump of a server whose own files come back too, or the host's own
-// directory, and is not named.
+// IsRedundant reports whether a source is the dump of a server whose own files come back too, the host's own
+// directory or an old copy, and is not named.
 func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || p.Cluster.IsPending(held.ID()) {
-		return isOnlyTheHosts(b, held) && !slices.Contains(p.In.Only, held.ID())
+		isOld := p.Cluster.IsOldCopy(b, held) && !p.Cluster.IsPending(held.ID())
+		return (isOnlyTheHosts(b, held) || isOld) && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		hasDatabase := !d.Missing && isCopied(held.Dump, d.Databases)

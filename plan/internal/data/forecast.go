@@ -34,6 +34,10 @@ func (p *Planner) Forecast(r Restore) (awaited, lacks []string) {
 		result := lists.Find(results, func(o forecast.Result) bool { return o.Name == a.Name })
 		f := p.serviceForecast(r, a, result)
 		p.Plan.Services = append(p.Plan.Services, f)
+		if result.Outcome == document.WithoutData && result.IsGivenUp() {
+			isHeld := func(d *state.BackupData) bool { return !d.IsLeftBehind }
+			p.Plan.GivenUp = append(p.Plan.GivenUp, lists.Filter(result.Data, func(id string) bool { return p.Cluster.NewestCopy(id, isHeld) == nil })...)
+		}
 		isOfLostManager := p.Plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.Homes, r.isLostManager)
 		switch {
 		case isOfLostManager && result.Outcome.IsTrouble():

@@ -87,6 +87,11 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	p.gradeHazards(id, r, d.Held)
 	p.lackHazards(r, d.Held)
 	p.readElsewhere(r.From, d.Held)
+	if away := d.Held.ID() + "@" + d.Held.AwayOn; b.Holds(away) {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReadElsewhere,
+			Text:   fmt.Sprintf("At backup %s, the service of %s ran on %s without these data. What it wrote there is not restored.", b.ID, d.Held.ID(), d.Held.AwayOn),
+			Remedy: fmt.Sprintf("To see those files: requeen backup files %s %s", b.ID, words.Argument(away))})
+	}
 	if r.Purpose != Recovery && !back {
 		p.findsNot(id, d)
 	}

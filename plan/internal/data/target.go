@@ -215,9 +215,9 @@ func (p *Places) IsAdrift(a *state.Application) bool {
 	})
 }
 
-// WorkedWith reports whether a service had a task on the node on which its data were read.
+// WorkedWith reports whether a service had a task on the node on which its data were read, or was away from there.
 func WorkedWith(a *state.Application, d *cluster.Source, held state.BackupData) bool {
-	return Uses(a, d) && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || t.NodeID == held.NodeID })
+	return Uses(a, d) && !held.IsLeftBehind && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || held.AwayOn != "" || t.NodeID == held.NodeID })
 }
 
 // AdaptStep plans that services name the successors of lost nodes, the images that were loaded and the volumes that

@@ -90,7 +90,7 @@ func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
 func (p *comparer) keptMounts(r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount) (kept []document.KeptMount) {
 	n := p.Cluster.Node(place.Node)
 	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
-	hasData := !held.Missing && mayHaveFiles && !held.MayShrink && !held.Unused
+	hasData := !held.Missing && mayHaveFiles && !held.MayShrink && !held.Unused && !held.IsLeftBehind
 	isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
 	if n == nil || n.Host.Storage == nil || !hasData || isRestored || held.Inside != nil || state.NamedBy(p.In.Exclude, held.ID()) {
 		return nil

@@ -25,7 +25,7 @@ func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
 	own, users := r.From.Backup, p.recoveredUsers(r)
 	named, lacks := map[string]bool{}, map[[4]string]bool{}
 	isLacking := func(b *state.Backup, held state.BackupData) bool {
-		if held.Image != nil || held.Missing || held.Empty() || named[held.ID()] {
+		if held.Image != nil || held.Missing || held.Empty() || held.IsLeftBehind || named[held.ID()] {
 			return false
 		}
 		key := [4]string{b.Backup, held.ID(), held.Node, held.Machine} // most backups repeat the sources of others
@@ -80,7 +80,8 @@ type otherSource struct {
 func (s otherSource) isWanted() bool {
 	id := s.held.ID()
 	isForgotten := slices.ContainsFunc(s.Cluster.Declared.Backups, func(b schema.Backup) bool {
-		return b.Name == s.holder.Backup && b.Keep != nil && state.NamedBy(b.Keep.Forget, id)
+		isExcluded := s.held.Found && b.Applications != nil && state.NamedBy(b.Applications.Exclude, id)
+		return b.Name == s.holder.Backup && (isExcluded || b.Keep != nil && state.NamedBy(b.Keep.Forget, id))
 	})
 	return s.WantsPart(id) && !isForgotten && !s.places.IsNeedless(s.held) && !s.places.IsRedundant(s.own, s.held, s.WantsPart)
 }

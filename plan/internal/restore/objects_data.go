@@ -39,7 +39,7 @@ func (b *objectsBack) services() (list []*state.Application) {
 // needs reports whether a service mounts a source. Of copies from several nodes it needs those that it worked with.
 func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
 	d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
-	if held.Dump != nil {
+	if held.Dump != nil || b.Cluster.IsOldCopy(b.from.Backup, held) {
 		return false
 	}
 	if len(a.Tasks) > 0 && b.from.Backup.HoldsPerNode(held) {

@@ -22,7 +22,7 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 	a := applicationOf(s)
 	for _, held := range b.from.Backup.Data {
 		d, placed := b.Cluster.PlaceOf(b.from.Backup, held)
-		if !placed || !d.Found || held.Shared || b.from.Backup.HoldsPerNode(held) {
+		if !placed || !d.Found || held.Shared || held.IsLeftBehind || b.from.Backup.HoldsPerNode(held) {
 			continue
 		}
 		if holders := b.holdersFor(a, held); len(holders) > 0 {

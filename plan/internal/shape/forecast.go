@@ -41,7 +41,7 @@ func (p *Planner) Forecast() {
 		case changesNodes:
 			p.Plan.Untouched++
 		}
-		if r.Outcome == document.WithoutData && p.judgesPlacement() && p.isWaived(r) {
+		if (r.Outcome.IsTrouble() || r.IsLeftBehind) && p.judgesPlacement() && p.isWaived(r) {
 			p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
 		}
 		if p.judgesPlacement() && !isRefused {

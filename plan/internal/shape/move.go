@@ -171,8 +171,10 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets()}
 	p.Plan.Expires, p.Plan.Applications = p.Plan.PlannedAt.Add(document.Expiry), forecast.Move(p.Cluster, m, p.In.Move.Arriving)
 	joins, starts, retires := "", fmt.Sprintf("Restores what has changed on %s, and starts the applications there", next), "Makes a backup"
+	oldData := "The services' old data on " + old + " are set aside, not deleted"
 	switch {
 	case m.Whole:
+		oldData = "The data on " + old + " stay as they are"
 		starts = fmt.Sprintf("Recovers the swarm on %s, and transfers only what has changed since the copy", next)
 		retires = fmt.Sprintf("Removes the schedule from %s. Makes the first backup of %s, and installs the schedule there", old, next)
 	case m.ReplacesNodes():
@@ -190,7 +192,7 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 		}
 		p.moveStep(document.StartNew, m.Targets(), document.Interrupts, "%s. Data that are in their way there are moved aside. Waits for all that ran before. %s", starts, failure)
 	}
-	p.moveStep(document.RetireOld, m.Origins(), document.Safe, "%s. The data on %s stay as they are", retires, old)
+	p.moveStep(document.RetireOld, m.Origins(), document.Safe, "%s. %s", retires, oldData)
 }
 
 func stoppedWords(m *state.Move) string {
@@ -254,8 +256,8 @@ func (p *Mover) checkMove(m *cluster.Move) {
 		}
 	}
 	for _, r := range forecast.Observed(p.Cluster).Results() {
-		if r.Outcome == document.WithoutData && m.Stops(r.Name) && slices.Contains(m.Targets(), r.Homes[0].Name) {
-			p.refuseMove(m, r.Name+" "+r.Text+" The move would replace those data.", r.Remedy)
+		if r.Outcome == document.WithoutData && (m.Stops(r.Name) || slices.Contains(m.Origins(), r.Homes[0].Name) && len(m.Applications) == 0) {
+			p.refuseMove(m, r.Name+" "+r.Text+" Decide first which copy is to count.", "To see the choices: requeen status")
 		}
 	}
 	if len(m.Applications) > 0 {
@@ -326,7 +328,8 @@ func (p *Mover) compareTargets(m *cluster.Move) {
 				continue
 			}
 			s.HasData = true
-			if h.Storage != nil && h.Storage.Volume(d.Volume) != nil && !d.Shared {
+			isEmpty := cmp.Or(h.Storage.Copy(state.DataVolume+"."+state.SourceName(d.Volume, "")), &state.LocalCopy{}).IsEmpty
+			if h.Storage != nil && h.Storage.Volume(d.Volume) != nil && !d.Shared && !isEmpty {
 				p.Hazard(diag.VolumeInTheWay, 0, "", "%s has a volume %s already. Its files are moved aside", h.Name, d.Volume)
 			}
 		}

@@ -1,0 +1,137 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// serviceData is a volume or a directory of a service, with the hosts of the tasks that mount it.
+type serviceData struct {
+	service           *state.Application
+	id                string
+	assigned, running []state.HomeHost
+	lastNodeIDs       []string // of its tasks that have no living node
+}
+
+// PlaceNamed returns the place of some data by their ID, on no node.
+func PlaceNamed(id string) *Source {
+	kind, name, _ := strings.Cut(id, ".")
+	return foundAt(kind, name, state.SourceSubject(name), "")
+}
+
+// isMountedBy reports whether a mount of a service is the very volume or directory.
+func (s *Source) isMountedBy(a *state.Application) bool {
+	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
+		return m.Kind() == s.Kind && state.SourceMatches(m.Source, cmp.Or(s.Volume, s.Path))
+	})
+}
+
+// MayHoldData reports whether a service may have something of its own to lose in a mount. A path that is only read
+// has nothing: the swarm starts no task on a node that lacks it.
+func MayHoldData(m state.DataMount) bool {
+	isOfHost := m.Directory() != "" && !applications.IsData(m.Directory(), "")
+	isOnlyRead := m.Type == state.MountBind && m.ReadOnly
+	return !m.Shared && !isOfHost && !isOnlyRead
+}
+
+// dataOf returns the data of a service that have a home. Those of a job, and those that each node has of its own, have none.
+func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
+	if a.IsJob() || a.Mode == state.ModeGlobal && !state.SelectsNodes(a.Constraints) {
+		return nil
+	}
+	for _, m := range lists.Filter(a.Mounts, MayHoldData) {
+		for _, subject := range f.subjectsOf(a, m) {
+			d := serviceData{service: a, id: m.Kind() + "." + state.SourceName(subject, "")}
+			for _, t := range a.Tasks {
+				if state.FillTask(m.Source, state.PlannedTask{Slot: t.Slot}, "") == subject {
+					f.addTask(&d, t)
+				}
+			}
+			if !slices.ContainsFunc(list, func(o serviceData) bool { return o.id == d.id }) {
+				list = append(list, d)
+			}
+		}
+	}
+	return list
+}
+
+// subjectsOf returns the volumes or paths of a mount. One for each slot also has those of slots without a task.
+func (f *homeFinder) subjectsOf(a *state.Application, m state.DataMount) (subjects []string) {
+	switch {
+	case !state.IsTemplate(m.Source):
+		return []string{m.Source}
+	case a.Mode == state.ModeGlobal || state.IsTemplate(state.FillTask(m.Source, state.PlannedTask{Slot: 1}, "")):
+		return nil
+	}
+	subjects = lists.Map(a.Tasks, func(t state.PlannedTask) string { return state.FillTask(m.Source, state.PlannedTask{Slot: t.Slot}, "") })
+	for _, h := range f.recorded.OfService(a.Name) {
+		subjects = append(subjects, state.SourceSubject(PlaceNamed(h.ID).Name))
+	}
+	for _, n := range f.Nodes {
+		subjects = append(subjects, lists.Map(cmp.Or(n.Host.Storage, &state.Storage{}).Volumes, func(v state.LocalVolume) string { return v.Name })...)
+	}
+	return lists.Set(lists.Filter(subjects, func(subject string) bool { return state.SourceMatches(m.Source, subject) }))
+}
+
+func (f *homeFinder) addTask(d *serviceData, t state.PlannedTask) {
+	if entry := f.EntryOf(t.NodeID); entry == nil || entry.Down() {
+		if t.LastNodeID() != "" {
+			d.lastNodeIDs = lists.AppendNew(d.lastNodeIDs, t.LastNodeID())
+		}
+		return
+	}
+	host := f.hostWithID(t.NodeID)
+	if d.assigned = lists.AppendNew(d.assigned, host); t.Running {
+		d.running = lists.AppendNew(d.running, host)
+	}
+}
+
+// isShared reports whether a node is seen to have no files of its own in some data. n may be nil.
+func (f *homeFinder) isShared(d serviceData, n *Node) bool {
+	return n != nil && n.Host.Storage != nil && !IsOnOwnDisk(n.Host.Storage, PlaceNamed(d.id))
+}
+
+// isExcluded reports whether a host's copy of some data is left out of the backups on purpose.
+func (f *homeFinder) isExcluded(d serviceData, host state.HomeHost) bool {
+	place := PlaceNamed(d.id)
+	place.Node = host.Name
+	return f.LeavesOut(d.service, place, cmp.Or(f.NodeAt(host), &Node{}).Host.Storage)
+}
+
+// IsOnOwnDisk reports whether a place may have files that no other node sees.
+func IsOnOwnDisk(storage *state.Storage, place *Source) bool {
+	path := storage.Path(place.Path)
+	if v := storage.Volume(place.Volume); v != nil {
+		if v.Shared || v.Type == "tmpfs" || v.Device != "" && !applications.IsData(v.Device, "") {
+			return false
+		}
+		path = storage.Path(v.Device)
+	}
+	return path == nil || path.Server == "" && path.Kind != state.PathSpecial
+}
+
+// LeavesOut reports whether the configuration or a label leaves a service's place out of the backups on purpose. The files
+// of a database that is dumped in their place are still its data. storage is that of the place's node, or nil.
+func (c *Cluster) LeavesOut(a *state.Application, place *Source, storage *state.Storage) bool {
+	subject := cmp.Or(place.Volume, place.Path)
+	source := applications.Source{Kind: place.Kind, Name: state.SourceName(subject, ""), Subject: subject, Node: place.Node, Labelled: a.Excluded}
+	if storage != nil && storage.Volume(subject) != nil {
+		source.Labelled = source.Labelled || storage.Volume(subject).Excluded
+	}
+	isExcluded, rules := source.Labelled, applications.Find(applications.Input{Config: c.Declared})
+	for _, b := range c.Declared.Backups {
+		isLeftOut := b.Applications != nil && rules.IsLeftOut(source, b.Applications)
+		isDumped := slices.ContainsFunc(b.Data, func(d schema.Data) bool { return d.Dump != nil && d.Dump.Service == a.Name })
+		if isDumped || source.DeclaredIn(b) != nil || b.TakesAllApplications() && !isLeftOut {
+			return false
+		}
+		isExcluded = isExcluded || isLeftOut
+	}
+	return isExcluded
+}

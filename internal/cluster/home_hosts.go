@@ -1,0 +1,98 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// hostOf returns a declared node as a home records it.
+func hostOf(n *Node) state.HomeHost {
+	return state.HomeHost{Name: n.Declared.Name, NodeID: n.NodeID(), Hostname: n.Host.Hostname, Machine: state.MachineMark(n.Host.MachineID), Address: n.Declared.Address}
+}
+
+// hostWithID returns the host of an entry of the swarm. Where that was not observed, the record has the rest.
+func (f *homeFinder) hostWithID(id string) state.HomeHost {
+	if n := f.DeclaredAs(id); n != nil && n.Host.IsNode(id) {
+		return hostOf(n)
+	}
+	host := state.HomeHost{NodeID: id}
+	for _, h := range f.recorded {
+		if at := slices.IndexFunc(h.Hosts, func(o state.HomeHost) bool { return o.NodeID == id }); at >= 0 {
+			host = h.Hosts[at]
+			break
+		}
+	}
+	if entry := f.EntryOf(id); entry != nil {
+		host.Hostname = entry.Hostname
+	}
+	if n := f.DeclaredAs(id); n != nil {
+		host.Name = n.Declared.Name
+	}
+	host.Name = cmp.Or(host.Name, host.Hostname)
+	return host
+}
+
+// current returns recorded hosts as they are now. One that is not found stays as it was.
+func (f *homeFinder) current(id string, hosts []state.HomeHost) (list []state.HomeHost) {
+	for _, host := range hosts {
+		entry := f.EntryOf(host.NodeID)
+		n := lists.Find(f.Nodes, func(n *Node) bool { return n.Host.IsNode(host.NodeID) })
+		switch {
+		case n != nil:
+			host = hostOf(n)
+		case entry != nil && !entry.Down():
+			host = f.hostWithID(entry.ID)
+		default:
+			if n = f.sameMachine(host); n != nil && !n.Content(PlaceNamed(id)).IsVacant() {
+				formerID := host.NodeID
+				host = hostOf(n)
+				host.NodeID = cmp.Or(host.NodeID, formerID)
+			}
+		}
+		list = lists.AppendNew(list, host)
+	}
+	return list
+}
+
+// sameMachine returns the declared node that is a host under another node ID, or under none. Hosts from one template share
+// their machine ID, so the address has to be the same. The block's name serves only where no other host has that ID.
+func (f *homeFinder) sameMachine(host state.HomeHost) *Node {
+	alike := lists.Filter(f.Nodes, func(n *Node) bool { return host.Machine != "" && state.MachineMark(n.Host.MachineID) == host.Machine })
+	hasTwin := len(alike) > 1 || slices.ContainsFunc(f.recorded, func(h Home) bool {
+		return slices.ContainsFunc(h.Hosts, func(o state.HomeHost) bool { return o.Machine == host.Machine && o.Name != host.Name })
+	})
+	return lists.Find(alike, func(n *Node) bool {
+		hasAddress := host.Address != "" && Canonical(n.Declared.Address) == Canonical(host.Address)
+		return hasAddress || !hasTwin && n.Declared.Name == host.Name
+	})
+}
+
+// NodeAt returns the declared node that a host of Homes is, nil for none. Its host may be out of reach.
+func (c *Cluster) NodeAt(host state.HomeHost) *Node {
+	n := c.Node(host.Name)
+	switch {
+	case n == nil:
+		return nil
+	case n.Host.IsNode(host.NodeID), n.Host.Looked != state.Present && n.Entry != nil && n.Entry.ID == host.NodeID:
+		return n
+	}
+	isOutOfSwarm := n.Host.Looked == state.Present && n.NodeID() == "" && state.MachineMark(n.Host.MachineID) == host.Machine
+	if isOutOfSwarm && n.Declared.Address == host.Address {
+		return n
+	}
+	return nil
+}
+
+// isGone reports whether a host is no longer declared, and is no working node of the swarm.
+func (c *Cluster) isGone(host state.HomeHost) bool {
+	entry := c.EntryOf(host.NodeID)
+	return c.NodeAt(host) == nil && (entry == nil || entry.Down())
+}
+
+// HasNoCopy reports whether the node is seen to have no files in a volume or directory.
+func (n *Node) HasNoCopy(id string) bool {
+	return n.Content(PlaceNamed(id)).IsVacant() || cmp.Or(n.Host.Storage.Copy(id), &state.LocalCopy{}).IsEmpty
+}

@@ -1,0 +1,219 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Home is the home of a service's volume or directory, as it stands in an observation.
+type Home struct {
+	state.DataHome
+	// Away are the hosts that have a task of the service, and are no home.
+	Away []state.HomeHost
+}
+
+// Homes are sorted by service and ID.
+type Homes []Home
+
+// Of returns the home of a service's data, nil for none.
+func (all Homes) Of(service, id string) *Home {
+	if at, found := slices.BinarySearchFunc(all, Home{DataHome: state.DataHome{Service: service, ID: id}}, byServiceAndID); found {
+		return &all[at]
+	}
+	return nil
+}
+
+// OfService returns the homes of all data of a service.
+func (all Homes) OfService(service string) Homes {
+	return lists.Filter(all, func(h Home) bool { return h.Service == service })
+}
+
+// Record returns the homes as the swarm's label has them.
+func (all Homes) Record() []state.DataHome {
+	return lists.Map(all, func(h Home) state.DataHome { return h.DataHome })
+}
+
+func byServiceAndID(a, b Home) int {
+	return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.ID, b.ID))
+}
+
+// Homes returns where the data of the services are live: the swarm's record, with the restores and approvals since it was
+// written, and a first record for data that have none. It is empty unless the swarm answers.
+func (c *Cluster) Homes() Homes {
+	if c.homes == nil {
+		c.homes = new(c.findHomes())
+	}
+	return *c.homes
+}
+
+func (c *Cluster) findHomes() (all Homes) {
+	if !c.Usable() {
+		return nil
+	}
+	recorded := Homes(lists.Map(c.Observed.Swarm.Homes, func(d state.DataHome) Home { return Home{DataHome: d} }))
+	slices.SortFunc(recorded, byServiceAndID)
+	f := &homeFinder{Cluster: c, recorded: recorded}
+	for i := range c.Observed.Swarm.Applications {
+		a := &c.Observed.Swarm.Applications[i]
+		for _, d := range f.dataOf(a) {
+			if h, hasHome := f.home(d); hasHome {
+				all = append(all, h)
+			}
+		}
+	}
+	for _, h := range recorded { // a stack that is removed and deployed again finds its home
+		if h.Hosts = f.current(h.ID, h.Hosts); c.Application(h.Service) == nil && f.awaitsService(h, all) {
+			all = append(all, h)
+		}
+	}
+	slices.SortFunc(all, byServiceAndID)
+	return all
+}
+
+// homeFinder resolves the homes of one observation.
+type homeFinder struct {
+	*Cluster
+	recorded Homes
+}
+
+// awaitsService reports whether the home of a removed service still has data that no other service has taken over.
+func (f *homeFinder) awaitsService(h Home, others Homes) bool {
+	isKept := func(host state.HomeHost) bool {
+		return f.NodeAt(host) != nil && !f.NodeAt(host).Content(PlaceNamed(h.ID)).IsVacant()
+	}
+	return slices.ContainsFunc(h.Hosts, isKept) && !slices.ContainsFunc(others, func(o Home) bool { return o.ID == h.ID })
+}
+
+// home returns the home of some data, and reports whether they have one.
+func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
+	if recorded := f.recorded.Of(d.service.Name, d.id); recorded != nil {
+		h.DataHome = recorded.DataHome
+	} else if h.DataHome = f.firstRecord(d); len(h.Hosts) == 0 {
+		return h, false
+	}
+	h.Hosts, h.Spares, h.Others = f.current(d.id, h.Hosts), f.current(d.id, h.Spares), f.current(d.id, h.Others)
+	isShared := func(host state.HomeHost) bool { return f.isShared(d, f.NodeAt(host)) }
+	isExcluded := func(host state.HomeHost) bool { return f.isExcluded(d, host) }
+	if slices.ContainsFunc(slices.Concat(h.Hosts, d.assigned), isShared) || len(h.Hosts) > 0 && len(lists.Filter(h.Hosts, isExcluded)) == len(h.Hosts) {
+		return h, false
+	}
+	f.followRestores(&h, d)
+	isGivenUp := state.NamedBy(cmp.Or(f.Observed.Swarm.Owed, &state.Owed{}).GivenUp, d.id)
+	f.followTasks(&h, d, isGivenUp)
+	if len(h.Hosts) > 0 {
+		h.Away = without(d.assigned, h.Hosts)
+	}
+	strays := without(d.running, h.Hosts)
+	h.Others = lists.Filter(without(lists.AppendNew(h.Others, strays...), h.Hosts), func(host state.HomeHost) bool {
+		return slices.Contains(h.Away, host) || f.NodeAt(host) != nil && !f.NodeAt(host).HasNoCopy(d.id)
+	})
+	h.Spares = lists.Filter(without(h.Spares, slices.Concat(h.Hosts, h.Others)), func(host state.HomeHost) bool { return f.NodeAt(host) != nil })
+	stillFits := func(host state.HomeHost) bool {
+		entry := f.EntryOf(host.NodeID)
+		return entry != nil && len(state.Unfulfilled(entry, state.OwnConstraints(d.service.Constraints))) == 0
+	}
+	isSentBack := len(h.Away) == 0 && (len(h.Hosts) != 1 || !slices.ContainsFunc(h.Others, stillFits))
+	h.IsUndecided = (h.IsUndecided || len(strays) > 0) && len(h.Others) > 0 && !isSentBack && !isGivenUp
+	return h, true
+}
+
+// followTasks makes the hosts of running tasks the home where that loses nothing, or where a person has given the data up.
+func (f *homeFinder) followTasks(h *Home, d serviceData, isGivenUp bool) {
+	away, unused := without(d.running, h.Hosts), without(h.Hosts, d.assigned)
+	hasCopyEach := len(h.Hosts) > 1 || d.service.Mode == state.ModeGlobal
+	allRun := len(d.running) > 0 && !slices.ContainsFunc(d.service.Tasks, func(t state.PlannedTask) bool { return !t.Running })
+	isScaledDown := len(away) == 0 && allRun && d.service.Replicas == uint64(len(d.service.Tasks)) && len(d.service.Tasks) < len(h.Hosts)
+	hasHeld := func(host state.HomeHost) bool { // the data of one service stay together
+		return slices.ContainsFunc(f.dataOf(d.service), func(o serviceData) bool { return slices.Equal(o.assigned, d.assigned) && !f.hasNeverHeld(o, host) })
+	}
+	switch {
+	case len(h.Hosts) == 0, len(unused) == 0 && (hasCopyEach || len(away) > 0 && len(without(away, h.Spares)) == 0):
+		h.Hosts = append(h.Hosts, away...)
+	case isScaledDown:
+		h.Hosts, h.Spares = without(h.Hosts, unused), lists.AppendNew(h.Spares, unused...)
+	case isGivenUp:
+		losers := lists.Filter(unused, func(host state.HomeHost) bool { return f.isGone(host) || len(away) > 0 && (allRun || !hasCopyEach) })
+		h.IsAccepted = h.IsAccepted || len(away)+len(losers) > 0
+		h.replace(losers, away...)
+	case len(away) > 0 && len(unused) == len(h.Hosts) && !slices.ContainsFunc(h.Hosts, hasHeld):
+		h.Hosts = away
+	case len(away) > 0:
+		for i, host := range h.Hosts { // the volume that a returning task gets there is not the one that was removed
+			if n, place := f.NodeAt(host), PlaceNamed(d.id); n != nil && place.Volume != "" && slices.Contains(unused, host) && n.Content(place) == ContentMissing {
+				h.Hosts[i] = state.HomeHost{Name: host.Name}
+			}
+		}
+	}
+}
+
+// hasNeverHeld reports whether a host's copy is empty, and no backup shows that it had files.
+func (f *homeFinder) hasNeverHeld(d serviceData, host state.HomeHost) bool {
+	n := f.NodeAt(host)
+	isEmpty := n != nil && cmp.Or(n.Host.Storage.Copy(d.id), &state.LocalCopy{}).IsEmpty
+	return isEmpty && f.NewestCopy(d.id, func(held *state.BackupData) bool { return !held.Empty() && !held.IsLeftBehind }) == nil
+}
+
+// replace makes some hosts a home in place of others.
+func (h *Home) replace(losers []state.HomeHost, winners ...state.HomeHost) {
+	h.Hosts, h.Others = lists.AppendNew(without(h.Hosts, losers), winners...), lists.AppendNew(h.Others, losers...)
+}
+
+func without(hosts, others []state.HomeHost) []state.HomeHost {
+	return lists.Filter(hosts, func(h state.HomeHost) bool { return !slices.Contains(others, h) })
+}
+
+// hostsOf returns the homes and the other hosts of all services that use some data. Removed services don't count.
+func (c *Cluster) hostsOf(id string) (homes, away []state.HomeHost) {
+	for _, h := range c.Homes() {
+		if h.ID == id && c.Application(h.Service) != nil {
+			homes, away = lists.AppendNew(homes, h.Hosts...), lists.AppendNew(away, h.Away...)
+		}
+	}
+	return homes, away
+}
+
+// AwayOn returns the one node on which the services of some data run in place of their one home, nil for none.
+func (c *Cluster) AwayOn(id string) *Node {
+	homes, away := c.hostsOf(id)
+	if len(homes) != 1 || len(away) != 1 {
+		return nil
+	}
+	isAtHome := func(h Home) bool {
+		isThere := func(t state.PlannedTask) bool { return t.NodeID != "" && t.NodeID == homes[0].NodeID && t.Running }
+		return h.ID == id && c.Application(h.Service) != nil && slices.ContainsFunc(c.Application(h.Service).Tasks, isThere)
+	}
+	if slices.ContainsFunc(c.Homes(), isAtHome) {
+		return nil
+	}
+	return c.NodeAt(away[0])
+}
+
+// awayFrom is AwayOn for the data of which a backup's source is the home's copy.
+func (c *Cluster) awayFrom(held state.BackupData) *Node {
+	id := held.Kind + "." + state.SourceName(state.SourceSubject(held.Name), "")
+	away := c.AwayOn(id)
+	if away == nil || held.ID() == id {
+		return away
+	}
+	if homes, _ := c.hostsOf(id); held.IsLeftBehind || held.Node != homes[0].Name {
+		return nil
+	}
+	return away
+}
+
+// IsOldCopy reports whether a backup's source is a copy that its services had left behind. Older releases have not marked
+// those: a further copy of data that have one home is one.
+func (c *Cluster) IsOldCopy(b *state.Backup, held state.BackupData) bool {
+	if held.IsLeftBehind || !b.IsLeftOver(held) || len(held.Containers) > 0 {
+		return held.IsLeftBehind
+	}
+	id := held.Kind + "." + state.SourceName(held.Subject(), "")
+	homes, _ := c.hostsOf(id)
+	hasNoHome := func(a state.Application) bool {
+		return !a.IsJob() && PlaceNamed(id).isMountedBy(&a) && c.Homes().Of(a.Name, id) == nil
+	}
+	return len(homes) == 1 && cmp.Or(b.Source(id), &state.BackupData{}).Found && !slices.ContainsFunc(c.Observed.Swarm.Applications, hasNoHome)
+}

@@ -1,0 +1,289 @@
+package shape_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+func (w *team) cluster() *cluster.Cluster {
+	in := w.input()
+	return cluster.Join(in.Config, in.State)
+}
+
+// record writes the homes into the swarm's label, as the end of a run does.
+func (w *team) record() {
+	w.st.Swarm.Homes = state.ParseHomes(state.FormatHomes(w.cluster().Homes().Record()))
+}
+
+// redeploy starts the only service on other nodes. Its former copies stay.
+func (w *team) redeploy(mounted string, nodes ...string) *swarm.ServiceSpec {
+	name := w.services[0].Spec.Name
+	w.services, w.tasks = nil, nil
+	for _, h := range lists.Filter(w.st.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
+		h.Storage.Containers = nil
+	}
+	return w.deploy(name, mounted, nil, nodes...)
+}
+
+// restored notes a finished restore of the volume keys on a host.
+func (w *team) restored(node, source string) {
+	h := w.st.Host(node)
+	h.DataRestores = append(h.DataRestores, state.HostRestore{ID: plantest.ObservedAt.Format(state.IDTime) + "-aaaaaa." + state.SourceKey(source),
+		Place: "/var/lib/docker/volumes/keys/_data", Phase: state.RestoreDone})
+}
+
+// getsID gives the worker of the first task another node ID.
+func (w *team) getsID(node, id string) {
+	entry := *plantest.Member(w.st, node)
+	plantest.Member(w.st, node).Status, entry.ID = "down", id
+	w.st.Swarm.Nodes = append(w.st.Swarm.Nodes, entry)
+	w.st.Host(node).Engine.NodeID, w.st.Host(node).SwarmDir.NodeID = id, id
+	w.tasks[0].NodeID = id
+}
+
+func recordedOnW1(t *testing.T) *team {
+	t.Helper()
+	w := newTeam(t)
+	w.deploy("redis", "keys", nil, "w1")
+	w.backUp()
+	w.record()
+	return w
+}
+
+func hostNames(hosts []state.HomeHost) string {
+	return strings.Join(lists.Map(hosts, func(h state.HomeHost) string { return h.Name }), ",")
+}
+
+func TestOnlyARestoreOrAnApprovalChangesAHome(t *testing.T) {
+	strays := func(w *team) { w.redeploy("keys", "w2") }
+	givesUp := func(w *team) { w.st.Swarm.Owed = &state.Owed{GivenUp: []string{"volume.keys"}} }
+	for name, c := range map[string]struct {
+		change     func(*team)
+		home, away string
+	}{
+		"nothing happens":                 {func(*team) {}, "w1", ""},
+		"the swarm moves the service":     {strays, "w1", "w2"},
+		"a backup has the other copy":     {func(w *team) { strays(w); w.st.Host("w1").Storage.Volumes = nil; w.backUp(); w.record() }, "w1", "w2"},
+		"the home is dead":                {func(w *team) { w.kill("w1"); strays(w); w.record() }, "w1", "w2"},
+		"the data are given up":           {func(w *team) { strays(w); givesUp(w) }, "w2", ""},
+		"given up while it is at home":    {givesUp, "w1", ""},
+		"given up while the home is down": {func(w *team) { w.kill("w1"); givesUp(w) }, "w1", ""},
+		"a restore":                       {func(w *team) { strays(w); w.restored("w2", "volume.keys") }, "w2", ""},
+		"a restore of the other copy":     {func(w *team) { w.restored("w2", "volume.keys@w2") }, "w1", ""},
+		"single files are put back": {func(w *team) {
+			strays(w)
+			w.restored("w2", "volume.keys")
+			w.st.Host("w2").DataRestores[0].IsPartial = true
+		}, "w1", "w2"},
+		"a move has returned": {func(w *team) {
+			w.restored("w2", "volume.keys")
+			w.st.Swarm.Move = &state.Move{ID: "m", Phase: state.MoveReturning}
+			w.record()
+			w.st.Swarm.Move = nil
+		}, "w1", ""},
+		"a second replica": {func(w *team) { w.redeploy("keys", "w1", "w2") }, "w1", "w2"},
+		"0 replicas":       {func(w *team) { w.redeploy("keys"); w.record() }, "w1", ""},
+		"its stack is removed and deployed again": {func(w *team) { w.services, w.tasks = nil, nil; w.record(); w.deploy("cache", "keys", nil, "w2") }, "w1", "w2"},
+		"the other copy is excluded": {func(w *team) {
+			w.config = strings.Replace(w.config, "applications {}", `applications { exclude = ["volume.keys@w2"] }`, 1)
+			strays(w)
+		}, "w1", "w2"},
+		"the volume is removed meanwhile": {func(w *team) {
+			strays(w)
+			w.st.Host("w1").Storage.Volumes = nil
+			w.record()
+			w.redeploy("keys", "w1")
+		}, "w1", "w1"},
+		"an accepted replica goes again": {func(w *team) {
+			w.redeploy("keys", "w1", "w2")
+			givesUp(w)
+			w.record()
+			w.st.Swarm.Owed = nil
+			w.redeploy("keys", "w1")
+			w.record()
+			strays(w)
+		}, "w1", "w2"},
+		"an accepted replica goes and comes again": {func(w *team) {
+			w.redeploy("keys", "w1", "w2")
+			givesUp(w)
+			w.record()
+			w.st.Swarm.Owed = nil
+			w.redeploy("keys", "w1")
+			w.record()
+			w.redeploy("keys", "w1", "w2")
+		}, "w1,w2", ""},
+		"a rejoin":       {func(w *team) { w.getsID("w1", "second") }, "w1", ""},
+		"a new hostname": {func(w *team) { w.st.Host("w1").Hostname, plantest.Member(w.st, "w1").Hostname = "full", "full" }, "w1", ""},
+		"a twin from one template": {func(w *team) {
+			w.st.Host("w2").MachineID = w.st.Host("w1").MachineID
+			w.kill("w1")
+			w.remove("w1")
+			strays(w)
+		}, "w1", "w2"},
+		"a new host under the same name":      {func(w *team) { w.getsID("w1", "second"); w.st.Host("w1").MachineID = "another" }, "w1", "w1"},
+		"no record, and the backup disagrees": {func(w *team) { w.st.Swarm.Homes = nil; strays(w) }, "w1", "w2"},
+		"no record, and no backup":            {func(w *team) { w.st.Swarm.Homes = nil; plantest.Keep(w.st); strays(w) }, "w2", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := recordedOnW1(t)
+			c.change(w)
+			homes := w.cluster().Homes()
+			if len(homes) != 1 || hostNames(homes[0].Hosts) != c.home || hostNames(homes[0].Away) != c.away {
+				t.Fatalf("want the home %q and the service away on %q: %+v", c.home, c.away, homes)
+			}
+			isAway := func(t document.Trouble) bool { return t.Code == diag.DataLeftBehind && t.Fails }
+			if p := w.plan(); slices.ContainsFunc(p.Troubles, isAway) != (c.away != "") {
+				t.Errorf("the plan has the troubles %+v", p.Troubles)
+			}
+		})
+	}
+}
+
+func plannedSources(p *plan.Plan) (list []string) {
+	for _, s := range lists.Filter(p.Steps, func(s plan.Step) bool { return s.Data != nil }) {
+		for _, d := range s.Data.Sources {
+			marks := map[bool]string{d.IsLeftBehind: " left", d.AwayOn != "": " away", d.IsAccepted: " accepted"}
+			list = append(list, d.ID()+" on "+d.Node+marks[true])
+		}
+	}
+	return lists.Set(list)
+}
+
+func TestTheHomesCopyKeepsItsNameInBackups(t *testing.T) {
+	w := recordedOnW1(t)
+	w.redeploy("keys", "w2")
+	if got := strings.Join(plannedSources(w.plan()), "; "); got != "volume.keys on w1 away; volume.keys@w2 on w2 left" {
+		t.Errorf("while it is away: %s", got)
+	}
+	w.st.Swarm.Owed = &state.Owed{GivenUp: []string{"volume.keys"}}
+	w.record()
+	w.st.Swarm.Owed = nil
+	if got := strings.Join(plannedSources(w.plan()), "; "); got != "volume.keys on w2 accepted; volume.keys@w1 on w1 left" {
+		t.Errorf("once that is accepted: %s", got)
+	}
+	if old := w.cluster().OldCopies(); len(old) != 1 || old[0].Node.Declared.Name != "w1" || !old[0].HasLost {
+		t.Errorf("the old copies are %+v", old)
+	}
+}
+
+func TestNoCopyIsSetAsideThatMayStillCount(t *testing.T) {
+	for name, change := range map[string]func(*team){
+		"the service is away":                func(w *team) { w.redeploy("keys", "w2") },
+		"the home has lost its volume":       func(w *team) { w.st.Host("w1").Storage.Volumes = nil },
+		"the home is dead":                   func(w *team) { w.kill("w1") },
+		"another service has its home there": func(w *team) { w.deploy("other", "keys", nil, "w2") },
+		"a stopped container mounts it": func(w *team) {
+			w.st.Host("w2").Storage.Containers = []state.LocalContainer{{Name: "job", Mounts: []state.DataMount{{Type: state.MountVolume, Source: "keys"}}}}
+		},
+		"no run has seen the service there": func(w *team) { w.st.Swarm.Homes[0].Others = nil },
+	} {
+		w := recordedOnW1(t)
+		w.redeploy("keys", "w2")
+		w.record()
+		spec := w.redeploy("keys", "w1")
+		hasLost := func(old cluster.OldCopy) bool { return old.HasLost }
+		if slices.ContainsFunc(w.cluster().OldCopies(), hasLost) || !document.AnyFails(w.plan().Troubles) {
+			t.Fatal("the swarm has ended the alarm, and nobody has decided")
+		}
+		spec.TaskTemplate.Placement.Constraints = []string{"node.hostname==w1"}
+		if !slices.ContainsFunc(w.cluster().OldCopies(), hasLost) {
+			t.Fatal("the copy on w2 stays after the service has gone back")
+		}
+		if change(w); slices.ContainsFunc(w.cluster().OldCopies(), hasLost) {
+			t.Errorf("%s: %+v", name, w.cluster().OldCopies())
+		}
+	}
+}
+
+// withOldCopy gives w2 and the backup an old copy, which no release has marked.
+func withOldCopy(w *team) {
+	w.st.Host("w2").Storage.Volumes = []state.LocalVolume{{Name: "keys", Driver: "local"}}
+	b := plantest.WithFound(w.st, time.Hour, "volume.keys w1", "volume.keys@w2 w2")
+	plantest.Keep(w.st, b)
+}
+
+func restoredSources(p *plan.Plan) string {
+	steps := lists.Filter(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
+	return strings.Join(lists.Map(steps, func(s plan.Step) string { return s.DataRestore.Name + " on " + s.Node }), "; ")
+}
+
+func TestAnOldCopyIsNotRestored(t *testing.T) {
+	w := recordedOnW1(t)
+	withOldCopy(w)
+	for _, node := range []string{"w1", "w2"} {
+		w.kill(node)
+		w.remove(node)
+	}
+	w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w2"]`)
+	w.boot("w4", "w4", "10.0.0.24", "worker", `replaces = ["w1"]`)
+	if p := w.plan(); restoredSources(p) != "keys on w4" || outcomesOf(p) != "redis restored w4" {
+		t.Errorf("two dead workers: %s; %s; %+v", restoredSources(p), outcomesOf(p), p.Unmet)
+	}
+}
+
+func TestARestoreGoesWhereTheServiceRuns(t *testing.T) {
+	w := recordedOnW1(t)
+	withOldCopy(w)
+	w.redeploy("keys", "w2")
+	in := w.input()
+	in.Restore, in.Only = "latest", []string{"volume.keys"}
+	if p := w.build(in); restoredSources(p) != "keys on w2" {
+		t.Errorf("the plan restores %q; %+v", restoredSources(p), p.Unmet)
+	}
+}
+
+func TestAServiceAtZeroReplicasKeepsItsNode(t *testing.T) {
+	w := recordedOnW1(t)
+	w.redeploy("keys")
+	if p := w.plan(); len(p.Applications)+len(p.Unmet) > 0 {
+		t.Fatalf("without a change: %+v; %+v", p.Applications, p.Unmet)
+	}
+	w.remove("w1")
+	refused := w.plan()
+	if shapeSteps(refused) != "" || unmetCodes(refused) != diag.DataStayBehind {
+		t.Fatalf("it is not refused: %s; %+v", plantest.StepsOf(refused), refused.Unmet)
+	}
+	w.exclude = []string{"volume.keys"}
+	if p := w.plan(); shapeSteps(p) == "" || !slices.Contains(p.GivenUp, "volume.keys") {
+		t.Errorf("without the data: %s; given up are %v", plantest.StepsOf(p), p.GivenUp)
+	}
+	w.exclude = nil
+	w.write(refused.Unmet[0].HCL)
+	if p := w.plan(); p.Move == nil || len(p.Unmet) > 0 {
+		t.Errorf("with\n%s\nthe plan is no copy ahead: %s; %+v", refused.Unmet[0].HCL, plantest.StepsOf(p), p.Unmet)
+	}
+}
+
+func TestNoReplicaIsSentAwayFromItsOwnVolume(t *testing.T) {
+	w := newTeam(t)
+	w.deploy("kv", "part-{{.Task.Slot}}", nil, "w1", "w2")
+	w.st.Host("w1").Storage.Volumes[0].Name, w.st.Host("w2").Storage.Volumes[0].Name = "part-1", "part-2"
+	w.record()
+	w.redeploy("part-{{.Task.Slot}}", "w2", "w2").TaskTemplate.Placement.Constraints = []string{"node.hostname==w2"}
+	if p := w.plan(); len(p.Troubles) != 1 || !strings.Contains(p.Troubles[0].Remedy, "--constraint-rm node.hostname==w2 kv; n=0; for home in w1 w2;") {
+		t.Errorf("the troubles are %+v", p.Troubles)
+	}
+}
+
+func TestARebootOfTheOtherNodeDecidesNothing(t *testing.T) {
+	w := recordedOnW1(t)
+	w.redeploy("keys", "w2")
+	w.record()
+	w.redeploy("keys", "w1").TaskTemplate.Placement.Constraints = []string{"node.role==worker"}
+	w.kill("w2")
+	if p := w.plan(); !document.AnyFails(p.Troubles) {
+		t.Errorf("the troubles are %+v", p.Troubles)
+	}
+}
