@@ -61,6 +61,7 @@ type server struct {
 	room         *state.Room
 	drawn        int
 	homes        []state.DataHome
+	givenUp      []string // data whose new home is accepted, until a backup records that
 }
 
 func newServer(t *testing.T) *server {
@@ -140,7 +141,9 @@ func (s *server) addWorkers(st *state.State) {
 func (s *server) observe() *state.State {
 	st := s.parsed()
 	s.addWorkers(st)
-	st.Swarm.Homes = s.homes
+	if st.Swarm.Homes = s.homes; len(s.givenUp) > 0 {
+		st.Swarm.Owed = &state.Owed{GivenUp: s.givenUp}
+	}
 	st.ObservedAt, st.Repositories[0].Backups, st.Repositories[0].Room = s.now, slices.Clone(s.backups), s.room
 	for i := range st.Hosts {
 		st.Hosts[i].Storage, st.Hosts[i].SwarmDir.CertificateExpiry = &state.Storage{}, s.now.AddDate(0, 2, 0)
@@ -193,8 +196,12 @@ func (s *server) plan(in plan.Input) *plan.Plan {
 
 // read returns the copy of a source that a plan names.
 func (s *server) read(id string, source plan.DataSource) state.BackupData {
-	d := state.BackupData{Kind: source.Kind, Name: source.Name, Node: source.Node, Machine: source.Node, Found: true, Application: source.Application, Missing: source.LeftOut != "",
-		IsLeftBehind: source.IsLeftBehind, AwayOn: source.AwayOn}
+	machine := source.Node
+	if host := lists.Pointer(s.observe().Hosts, func(h *state.Host) bool { return h.Name == source.Node }); host != nil && host.MachineID != "" {
+		machine = state.MachineMark(host.MachineID)
+	}
+	d := state.BackupData{Kind: source.Kind, Name: source.Name, Node: source.Node, Machine: machine, Found: true, Application: source.Application, Missing: source.LeftOut != "",
+		IsLeftBehind: source.IsLeftBehind, AwayOn: source.AwayOn, IsAccepted: source.IsAccepted}
 	if d.Missing {
 		return d
 	}
@@ -250,7 +257,7 @@ func (s *server) backUpIn(block string, quick ...string) bool {
 	b.Changes = verdict.DataChanges(b.Data, block, earlier, s.now)
 	verdict.NoteApplications(&b, s.observe().Swarm.Applications, true, earlier)
 	b.Omitted = &state.BackupOmissions{NotChecked: p.NotChecked}
-	s.homes = cluster.Join(s.cfg, s.observe()).Homes().Record()
+	s.homes, s.givenUp = cluster.Join(s.cfg, s.observe()).Homes().Record(), nil
 	s.backups, s.accepted = append([]state.Backup{b}, s.backups...), nil
 	return true
 }

@@ -37,6 +37,7 @@ type harm struct {
 	// intact is the volume before a loss, and lastGood the backup that has it. Both are empty where nothing is lost.
 	intact   *volume
 	lastGood string
+	isAway   bool // the service runs away from the home of its data
 }
 
 type event struct {
@@ -74,7 +75,13 @@ var harmless = []event{
 		}
 		return a != nil
 	}},
-	{"a task moves with its data", func(y *year, a *application) bool { return y.move(a, a.data()) }},
+	{"a task moves with its data, and the new home is accepted", func(y *year, a *application) bool {
+		hasMoved := y.move(a, a.data())
+		if hasMoved {
+			y.givenUp = append(y.givenUp, a.source())
+		}
+		return hasMoved
+	}},
 	{"a new node without tasks", func(y *year, _ *application) bool { return y.join() != "" }},
 }
 
@@ -107,7 +114,8 @@ var harmful = []event{
 		if before.bytes < 10<<10 || !y.move(a, y.start(a)) {
 			return false
 		}
-		y.lose(a).intact = &before
+		h := y.lose(a)
+		h.intact, h.isAway = &before, true
 		return true
 	}},
 	{"data on a node that nobody declared", func(y *year, _ *application) bool {
@@ -128,7 +136,9 @@ var harmful = []event{
 		}
 		y.isOff[a.node] = true
 		for _, o := range there {
-			y.harm(o)
+			if o.node == a.node { // an old copy is no reason for an alarm
+				y.harm(o)
+			}
 		}
 		return true
 	}},
@@ -201,6 +211,12 @@ func (y *year) cure(a *application) {
 	case h.intact != nil && (a.data().crashes || y.random.IntN(2) == 0):
 		y.counts["restore"]++
 		a.volumes[a.node] = h.intact
+		if h.isAway {
+			y.moveHome(a)
+		}
+	case h.isAway:
+		y.counts["an accepted home"]++
+		a.data().isIntact, y.givenUp = true, append(y.givenUp, a.source())
 	case h.intact != nil:
 		y.counts["approval"]++
 		a.data().isIntact, y.accepted = true, append(y.accepted, a.source())
@@ -214,6 +230,14 @@ func (y *year) cure(a *application) {
 	}
 	delete(y.harms, a)
 	y.isCured = true
+}
+
+// moveHome makes the node of an application's task the home of its data, as a restore does.
+func (y *year) moveHome(a *application) {
+	home := lists.Pointer(y.homes, func(d *state.DataHome) bool { return d.ID == a.source() })
+	isInUse := func(host state.HomeHost) bool { return host.Name == a.node }
+	home.Hosts, home.Others = lists.Filter(home.Others, isInUse), home.Hosts
+	home.IsAccepted, home.IsUndecided = false, false
 }
 
 // day lets data grow, and draws a cure and an event. It returns the event's name.
@@ -311,7 +335,14 @@ func (y *year) checkCopies(r verdict.Report) {
 // checkLatest checks that the copy from before a loss stays, and that latest means it.
 func (y *year) checkLatest(a *application, h *harm, good *state.Backup) {
 	p := y.plan(plan.Input{Restore: "latest", Only: []string{a.source()}})
-	if good.ID != h.lastGood || !strings.Contains(fmt.Sprintf("%+v", p.Hazards), "Uses backup "+h.lastGood) {
+	choice := "Uses backup "
+	if h.isAway && y.stored[good.ID+a.source()] == *h.intact { // each night backs up the home's copy again
+		h.lastGood = good.ID
+		if good.ID == y.backups[0].ID {
+			choice = "At backup "
+		}
+	}
+	if good.ID != h.lastGood || !strings.Contains(fmt.Sprintf("%+v", p.Hazards), choice+h.lastGood) {
 		y.t.Fatalf("%s was last good in %s; the verdict has %s, and latest: %+v %+v", a.name, h.lastGood, good.ID, p.Hazards, p.Unmet)
 	}
 	if y.now.Sub(good.TakenAt).Hours() > 8*24 {
