@@ -41,7 +41,8 @@ func (f *finder) markHomes() {
 			return len(f.tasksOn(a, n)) > 0
 		}
 		s.IsLeftBehind = !s.isAtHome && len(s.Containers) == 0 && !slices.ContainsFunc(s.Services, isUserWithoutHome)
-		if s.IsLeftBehind && !s.inUse && (!isObserved || n.hasNoFiles(s)) {
+		isAbandoned := s.IsLeftBehind && !s.inUse
+		if isAbandoned && (!isObserved || n.hasNoFiles(s)) {
 			delete(f.sources, key)
 		}
 	}

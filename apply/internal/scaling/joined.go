@@ -14,7 +14,10 @@ import (
 // on no node, and the next plan ties them.
 func (r *Services) TieToJoined(ctx context.Context) {
 	mayAct := r.Applications != nil && r.Seen.Swarm != nil && r.Locks.MayAct() == nil
-	if !mayAct || !r.mayAwaitBlock() || r.Observe(ctx) != nil || r.Seen.Swarm == nil {
+	if !mayAct || !r.mayAwaitBlock() {
+		return
+	}
+	if err := r.Observe(ctx); err != nil || r.Seen.Swarm == nil {
 		return
 	}
 	for _, s := range r.Seen.Swarm.Services {
