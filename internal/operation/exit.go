@@ -75,9 +75,13 @@ func (s *Session) missingParts() error {
 
 // ConcludeUnattended ends a backup run that has done its steps. It fails only for a service that runs without its data.
 func (s *Session) ConcludeUnattended(ctx context.Context) error {
+	planned := cmp.Or(s.inventoried, s.seen)
 	findings, err := s.judgeApplications(ctx, judging{ApplyOptions: unattended})
-	if err != nil && s.inventoried != nil { // the backup is made, and its plan's observation still shows where the services ran
-		findings = health.Judge(s.inventoried, forecast.Expected(cluster.Join(s.cfg, s.inventoried)))
+	if err != nil && (planned == nil || planned.Swarm == nil) {
+		return err
+	}
+	if err != nil { // the backup is made, and its plan's observation still shows where the services ran
+		findings = health.Judge(planned, forecast.Expected(cluster.Join(s.cfg, planned)))
 	}
 	strays := lists.Filter(findings, func(f health.Finding) bool { return f.Blame() == health.Data })
 	if len(strays) == 0 {
