@@ -129,6 +129,7 @@ const (
 	SharedPart            = "RQ281"
 	RollbackUnfinished    = "RQ282"
 	KeptForData           = "RQ185"
+	OldCopySetAside       = "RQ156"
 	FilesReplaced         = "RQ181"
 	FileMountedAlone      = "RQ182"
 	OlderHoldsData        = "RQ186"
@@ -413,6 +414,7 @@ var codes = []Code{
 	{FileMountedAlone, Hazard, "A container keeps the current file", "A file that is mounted alone stays the same for a running container, whatever takes its name on the host.", "Start the container again after the restore."},
 	{FilesUnfit, Refusal, "The files can't be put back", "The backup lacks a path that -files names, or the volume or directory can't take single files now. Nothing was changed.", "To see which backups hold a file, and under which path: requeen backup find NAME"},
 	{DatabaseFiles, Refusal, "Single files of a database are not put back", "A database's files fit only with each other, and it must not run while they are replaced.", "Restore the whole volume or directory: leave out -files. To get a file onto this machine: requeen backup files"},
+	{OldCopySetAside, Notice, "An old copy of data is set aside", "The service is at the home of its data, and another node still has a copy under the same name. At the end of the apply that copy gets another name, so that no task starts on it.", "Nothing is deleted. To see where the copy is afterwards: requeen host cleanup"},
 	{KeptForData, Notice, "An old backup is kept for its data", "Your keep rules no longer cover this backup, but it is the newest with this volume or directory.", "Fix what prevents newer backups of this data. If you no longer need the data, name it in keep { forget }."},
 	{ReadElsewhere, Notice, "Another backup has the data of another node", "Each node has its own volume of a name. The copy that is restored was read on one node. An older or newer one was read on another node, where the service may have worked.", "To use that one instead, name its ID in -restore."},
 	{DataLeftBehind, Hazard, "A service may start without its data", "A local volume stays on its host, which requeen records as its home. If the swarm starts the service on another node, the service finds an empty volume or an old copy there. While it runs so, every apply and scheduled run fails.", "If a step of the plan does that, approve it only to start empty. Otherwise send the service back, bring its data to it, or accept the copy that it has. To see these choices: requeen status"},
