@@ -161,9 +161,24 @@ func (r *Result) choices() (ways []string) {
 	}
 	ways = []string{health.WayBack(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
 	if canBeBrought {
-		ways = append(ways, "To bring its data here, which sets its newer writes aside: requeen apply -backup; requeen apply -restore=latest -only="+words.Argument(strings.Join(r.Data, ",")))
+		ways = append(ways, r.wayToBring())
 	}
 	return ways
+}
+
+// wayToBring returns the next command that brings the data to a service that is away. The restore is printed only once a
+// backup has the last writes at their home.
+func (r *Result) wayToBring() string {
+	w, home := r.service.world, r.Homes[0]
+	isBackedUp := func(id string) bool {
+		c := w.newestCopy(placeNamed(id), home.ID)
+		changedAt := cmp.Or(home.storage().Copy(id), &state.LocalCopy{}).ChangedAt
+		return c != nil && c.Backup.ID == r.Backup && c.Held.AwayOn != "" && !changedAt.After(c.Backup.TakenAt)
+	}
+	if lists.Count(r.Data, isBackedUp) < len(r.Data) {
+		return "To bring its data here, back them up first. That run prints the restore: requeen apply -backup"
+	}
+	return fmt.Sprintf("To bring its data here, which sets its newer writes aside: requeen apply -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Data, ",")))
 }
 
 // homeVolumes returns the volumes of a service with the IDs of the nodes that are their homes.

@@ -31,7 +31,7 @@ const requeenCommand = `requeen (?:plan|apply|abandon|backup run \w+)(?: -\S*[^\
 var (
 	// remedyCommand matches what changes something: a command up to the end of its sentence, or a line of HCL.
 	remedyCommand = regexp.MustCompile(`(?m)(?::\s+|^\s+)(docker (?:service (?:update|rollback|scale|rm)|node update|start) .*?)(?:\. |\.?$)` +
-		`|(` + requeenCommand + `(?:; ` + requeenCommand + `)*)|(availability = "active")`)
+		`|(` + requeenCommand + `)|(availability = "active")`)
 	restOfSentence = regexp.MustCompile(`^[^.,]*`)
 	findingMark    = regexp.MustCompile(`(?m)^ {0,2}([!?-]|Error:|Warning:) [^ ]`)
 	givingUp       = regexp.MustCompile(`^docker service (?:rm \S+|scale \S+=0)$`)
@@ -121,13 +121,16 @@ func (e *editedSwarm) follows(r remedy) {
 	e.t.Logf("as printed for %v: %s", r.about, r.command)
 	for _, a := range lists.Filter(allApplications, func(a journalApplication) bool { return slices.Contains(r.about, a.name) }) {
 		e.notesAnnouncement(a, r)
-		delete(e.expected.chosen, a.name)
+		if isFirstHalf := strings.HasSuffix(r.command, " -backup"); !isFirstHalf {
+			delete(e.expected.chosen, a.name)
+		}
 	}
 	switch strings.Fields(r.command)[0] {
 	case "docker":
 		e.typesDocker(r)
 	case "requeen":
-		e.typesChain(r.command)
+		words := strings.Fields(r.command)
+		e.typesRequeen(words[1], words[2:])
 	default:
 		e.sets(e.namedNode(r.advice+" "+r.rest).Name, "availability", cty.StringVal("active"))
 	}
@@ -174,15 +177,6 @@ func (e *editedSwarm) typesDocker(r remedy) {
 	defer cancel()
 	if _, err := e.lab.Run(ctx, e.hostOf(n), r.command); err != nil {
 		e.t.Errorf("rule 2: %s does not work as typed: %v", r.command, err)
-	}
-}
-
-// typesChain runs commands of requeen that semicolons join, as a shell does.
-func (e *editedSwarm) typesChain(chain string) {
-	e.t.Helper()
-	for command := range strings.SplitSeq(chain, "; ") {
-		words := strings.Fields(command)
-		e.typesRequeen(words[1], words[2:])
 	}
 }
 

@@ -1,6 +1,7 @@
 package shape_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -201,6 +202,9 @@ func TestNoCopyIsSetAsideThatMayStillCount(t *testing.T) {
 		if !slices.ContainsFunc(w.cluster().OldCopies(), hasLost) {
 			t.Fatal("the copy on w2 stays after the service has gone back")
 		}
+		if !slices.ContainsFunc(w.plan().Hazards, func(h plan.Hazard) bool { return h.Code == diag.OldCopySetAside && h.Node == "w2" }) {
+			t.Fatal("the plan does not say that the copy on w2 is set aside")
+		}
 		if change(w); slices.ContainsFunc(w.cluster().OldCopies(), hasLost) {
 			t.Errorf("%s: %+v", name, w.cluster().OldCopies())
 		}
@@ -285,5 +289,22 @@ func TestARebootOfTheOtherNodeDecidesNothing(t *testing.T) {
 	w.kill("w2")
 	if p := w.plan(); !document.AnyFails(p.Troubles) {
 		t.Errorf("the troubles are %+v", p.Troubles)
+	}
+}
+
+func TestDataAreBroughtOnlyFromABackupWithTheirLastWrites(t *testing.T) {
+	w := recordedOnW1(t)
+	w.redeploy("keys", "w2")
+	printsRestore := func() bool { return strings.Contains(fmt.Sprint(w.plan().Troubles), "-restore=") }
+	if printsRestore() {
+		t.Error("the backup is from before the service has left")
+	}
+	b := plantest.WithFound(w.st, time.Hour, "volume.keys w1", "volume.keys@w2 w2")
+	b.Data[0].AwayOn, b.Data[1].IsLeftBehind = "w2", true
+	if plantest.Keep(w.st, b); !printsRestore() {
+		t.Errorf("no restore in %v", w.plan().Troubles)
+	}
+	if w.st.Host("w1").Storage.Copies = []state.LocalCopy{{ID: "volume.keys", ChangedAt: plantest.ObservedAt}}; printsRestore() {
+		t.Error("the home has been written to since the backup")
 	}
 }
