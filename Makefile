@@ -206,7 +206,7 @@ torture-enumerations:
 # TestEveryTestHasATarget checks that. Some need micromamba, for programs of conda-forge.
 SCENARIOS := $(filter-out TestMain,$(shell grep -Eho '^func Test\w*' internal/lab/scenario/*_test.go | cut -c6-))
 # The longest begin first, so that none runs alone at the end.
-LONGEST := TestLongMonth TestRecoveryOn28 TestRealPrograms TestRecoveryOn20 TestThreeManagers TestRoundTrip TestScheduleProves \
+LONGEST := TestLongMonth TestMonthOn29 TestRecoveryOn28 TestRealPrograms TestRecoveryOn20 TestThreeManagers TestRoundTrip TestScheduleProves \
   TestApplicationsOn29 TestRecoveryWithOthers TestStalledSwarm rest TestPlainOn20 TestTeam TestInterruptedJobs TestPlainOn28 TestRecoveryOn29
 torture-labs: $(addprefix torture-,$(filter rest $(SCENARIOS),$(LONGEST)) $(SCENARIOS))
 torture-Test%: $(if $(RQ_TORTURE_BUILT),,torture-programs)

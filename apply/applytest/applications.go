@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -41,7 +42,7 @@ func (w *World) placed(a *App, nodes []state.SwarmNode) *host {
 	var first *host
 	for _, h := range w.hosts {
 		at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return n.ID == h.nodeID && n.Ready() })
-		if at < 0 || len(state.Unfulfilled(&nodes[at], a.constraints())) > 0 {
+		if at < 0 || len(placement.Unfulfilled(&nodes[at], a.constraints())) > 0 {
 			continue
 		}
 		if w.Images != nil && !nodes[at].TakesTasks() {
@@ -163,7 +164,7 @@ func (p *Process) SendHelper(context.Context, string) error { return nil }
 // AdaptService changes the constraints and the image of a service.
 func (p *Process) AdaptService(_ context.Context, change ports.Adaptation) (changes []string, err error) {
 	err = p.application("AdaptService", change.Shape, true, func(a *App) error {
-		if next := state.WithSuccessors(a.constraints(), change.Successors); !slices.Equal(next, a.constraints()) {
+		if next := placement.WithSuccessors(a.constraints(), change.Successors); !slices.Equal(next, a.constraints()) {
 			a.Constraint, changes = next[0], append(changes, "other constraints")
 		}
 		if change.Tie != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -196,7 +197,7 @@ func (f *finder) tasksOn(a *state.Application, n *Node) []state.PlannedTask {
 		return slices.DeleteFunc(placed, func(t state.PlannedTask) bool { return t.NodeID != n.ID })
 	}
 	at := slices.IndexFunc(f.Swarm.Nodes, func(e state.SwarmNode) bool { return e.ID == n.ID })
-	if at < 0 || len(state.Unfulfilled(&f.Swarm.Nodes[at], state.OwnConstraints(a.Constraints))) > 0 {
+	if at < 0 || len(placement.Unfulfilled(&f.Swarm.Nodes[at], state.OwnConstraints(a.Constraints))) > 0 {
 		return nil
 	}
 	return []state.PlannedTask{{Slot: 1, NodeID: n.ID}}

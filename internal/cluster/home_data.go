@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -42,7 +43,7 @@ func MayHoldData(m state.DataMount) bool {
 
 // dataOf returns the data of a service that have a home. Those of a job, and those that each node has of its own, have none.
 func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
-	if a.IsJob() || a.Mode == state.ModeGlobal && !state.SelectsNodes(a.Constraints) {
+	if a.IsJob() || a.Mode == state.ModeGlobal && !placement.SelectsNodes(a.Constraints) {
 		return nil
 	}
 	for _, m := range lists.Filter(a.Mounts, MayHoldData) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -113,7 +114,7 @@ func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
 	h.Spares = lists.Filter(without(h.Spares, slices.Concat(h.Hosts, h.Others)), func(host state.HomeHost) bool { return f.NodeAt(host) != nil })
 	stillFits := func(host state.HomeHost) bool {
 		entry := f.EntryOf(host.NodeID)
-		return entry != nil && len(state.Unfulfilled(entry, state.OwnConstraints(d.service.Constraints))) == 0
+		return entry != nil && len(placement.Unfulfilled(entry, state.OwnConstraints(d.service.Constraints))) == 0
 	}
 	isSentBack := len(h.Away) == 0 && (len(h.Hosts) != 1 || !slices.ContainsFunc(h.Others, stillFits))
 	h.IsUndecided = (h.IsUndecided || len(strays) > 0) && len(h.Others) > 0 && !isSentBack && !isGivenUp

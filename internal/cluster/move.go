@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -180,7 +181,7 @@ func (c *Cluster) addMovedServices(m *Move) {
 		for _, name := range m.Targets() {
 			elsewhere[name] = state.SwarmNode{ID: "another", Hostname: "another"}
 		}
-		if namesOldNode := !slices.Equal(m.Placed(s.Constraints, elsewhere), s.Constraints); s.Scale != "" || namesOldNode {
+		if namesOldNode := !slices.Equal(placement.AfterMove(&m.Move, &state.State{}, s.Constraints, elsewhere), s.Constraints); s.Scale != "" || namesOldNode {
 			m.Services = append(m.Services, s)
 		}
 	}

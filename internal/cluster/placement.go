@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -54,7 +55,7 @@ func UsersOf(sw *state.Swarm, names []string, volume string, home, from state.Ho
 // constraints is there.
 func tiedElsewhere(sw *state.Swarm, s *state.ServiceScale, home state.Home) bool {
 	at := slices.IndexFunc(sw.Nodes, func(n state.SwarmNode) bool { return home.Is(&n) })
-	return at >= 0 && len(state.Unfulfilled(&sw.Nodes[at], s.Constraints)) > 0 && slices.ContainsFunc(sw.Nodes, func(n state.SwarmNode) bool {
-		return n.Ready() && len(state.Unfulfilled(&n, s.Constraints)) == 0
+	return at >= 0 && len(placement.Unfulfilled(&sw.Nodes[at], s.Constraints)) > 0 && slices.ContainsFunc(sw.Nodes, func(n state.SwarmNode) bool {
+		return n.Ready() && len(placement.Unfulfilled(&n, s.Constraints)) == 0
 	})
 }

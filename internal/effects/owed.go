@@ -31,6 +31,24 @@ func (w *World) ReplaceHomes(ctx context.Context, seen *state.State, homes []sta
 
 // changeLabel changes a label of the observed swarm, through any of its managers.
 func (w *World) changeLabel(ctx context.Context, seen *state.State, label string, change func(value string) string) error {
+	return w.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error {
+		return c.ChangeLabel(ctx, label, func(value string) (string, bool) {
+			next := change(value)
+			return next, next != value
+		})
+	})
+}
+
+// ForceTasks replaces all tasks of a service in an observed swarm.
+func (w *World) ForceTasks(ctx context.Context, seen *state.State, service string) error {
+	return w.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error {
+		_, err := c.AdaptService(ctx, service, engine.Adaptation{Restart: true})
+		return err
+	})
+}
+
+// callObserved calls a manager of an observed swarm.
+func (w *World) callObserved(ctx context.Context, seen *state.State, call func(context.Context, *engine.Client) error) error {
 	swarm := ports.Shape{SwarmID: seen.Swarm.ID, Through: []ports.Manager{{Name: seen.Swarm.SeenFrom}}}
 	for _, h := range seen.Hosts {
 		if h.Engine.ControlAvailable && h.Name != seen.Swarm.SeenFrom {
@@ -39,10 +57,5 @@ func (w *World) changeLabel(ctx context.Context, seen *state.State, label string
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return Side{w, swarm}.call(ctx, func(ctx context.Context, c *engine.Client) error {
-		return c.ChangeLabel(ctx, label, func(value string) (string, bool) {
-			next := change(value)
-			return next, next != value
-		})
-	})
+	return Side{w, swarm}.call(ctx, call)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -26,6 +27,11 @@ type Adaptation struct {
 
 // AdaptService changes a service in one update. changes are what its owner would see of that.
 func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (changes []string, err error) {
+	if mayResumeUpdate := a.Restart || a.Tie != nil && *a.Tie != ""; mayResumeUpdate {
+		if err := c.refuseHalfUpdated(ctx, name); err != nil {
+			return nil, err
+		}
+	}
 	err = c.rescale(ctx, "adapt a service", name, func(spec *swarm.ServiceSpec) error {
 		was := placedBy(spec)
 		changes = a.place(spec)
@@ -74,7 +80,7 @@ func (a Adaptation) place(spec *swarm.ServiceSpec) (changes []string) {
 			kept, changes = slices.DeleteFunc(kept, func(c string) bool { return c == constraint }), append(changes, "no constraint "+constraint)
 		}
 	}
-	next := state.WithSuccessors(kept, a.Successors)
+	next := placement.WithSuccessors(kept, a.Successors)
 	for _, constraint := range state.OwnConstraints(next) {
 		if !slices.Contains(was, constraint) {
 			changes = append(changes, "the constraint "+constraint)

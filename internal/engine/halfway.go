@@ -3,10 +3,11 @@ package engine
 import (
 	"context"
 	"fmt"
-	"reflect"
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
+
+	"github.com/requeen/requeen/internal/swarmobjects"
 )
 
 // underWay is ErrUpdating while the swarm brings a new release to the service's tasks. Where the
@@ -45,7 +46,7 @@ func (c *Client) stoppedHalfway(ctx context.Context, s swarm.Service) error {
 		return err
 	}
 	for _, t := range tasks {
-		if t.Status.State == swarm.TaskStateRunning && !sameButPlacement(t.Spec, s.Spec.TaskTemplate) {
+		if t.Status.State == swarm.TaskStateRunning && !swarmobjects.SameButPlacement(t.Spec, s.Spec.TaskTemplate) {
 			return &Error{Call: what, Cause: fmt.Errorf("the swarm has stopped the update of %[1]s (%[2]s), and tasks of before run on, which would end for good. "+
 				"Go back with docker service rollback %[1]s, or update it to what works", s.Spec.Name, oneLine(s.UpdateStatus.Message))}
 		}
@@ -53,17 +54,17 @@ func (c *Client) stoppedHalfway(ctx context.Context, s swarm.Service) error {
 	return nil
 }
 
+// refuseHalfUpdated is stoppedHalfway for a service whose update may be under way.
+func (c *Client) refuseHalfUpdated(ctx context.Context, name string) error {
+	found, err := c.service(ctx, "inspect a service", name)
+	if err != nil || !halted(found) {
+		return err
+	}
+	return c.stoppedHalfway(ctx, found)
+}
+
 // halted tells whether the swarm has stopped the service's last update.
 func halted(s swarm.Service) bool {
 	u := s.UpdateStatus
 	return u != nil && (u.State == swarm.UpdateStatePaused || u.State == swarm.UpdateStateRollbackPaused)
-}
-
-// sameButPlacement compares what tasks are made of. A task stays where it is when no more than
-// the placement of others has changed. An engine tells the runtime of a service, and none of its
-// tasks.
-func sameButPlacement(a, b swarm.TaskSpec) bool {
-	a.Placement, b.Placement = nil, nil
-	a.Runtime, b.Runtime = "", ""
-	return reflect.DeepEqual(a, b)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
@@ -33,7 +34,7 @@ func (c *Client) homeOf(ctx context.Context, s swarm.Service) (state.Home, error
 	// A later update that changes anything else of the tasks, if only the login to a registry, starts those anew
 	// that were made with another constraint. So a service that can be nowhere else is left alone.
 	nodes, err := c.Nodes(ctx)
-	if err != nil || !state.FitsElsewhere(nodes, s.Spec.TaskTemplate.Placement.Constraints, tasks[0].NodeID) {
+	if err != nil || !placement.FitsElsewhere(nodes, s.Spec.TaskTemplate.Placement.Constraints, tasks[0].NodeID) {
 		return "", err
 	}
 	return state.Home(tasks[0].NodeID), nil
@@ -60,7 +61,7 @@ func (c *Client) startsAgain(ctx context.Context, s swarm.Service) error {
 			continue
 		}
 		alone := !slices.ContainsFunc(tasks, func(o swarm.Task) bool { return o.NodeID != t.NodeID })
-		if s.Spec.Mode.Global != nil || alone && (writesOnNode(s) || !state.FitsElsewhere(taking, placedBy(&s.Spec), t.NodeID)) {
+		if s.Spec.Mode.Global != nil || alone && (writesOnNode(s) || !placement.FitsElsewhere(taking, placedBy(&s.Spec), t.NodeID)) {
 			seen := state.State{Swarm: &state.Swarm{Nodes: nodes}}
 			return fmt.Errorf("%s could not start again on %s, which takes no new tasks (to change that: docker node update --availability active %s)",
 				s.Spec.Name, nodes[at].Hostname, seen.NodeArgument(&nodes[at]))
@@ -163,13 +164,13 @@ func (c *Client) usefulHome(ctx context.Context, spec *swarm.ServiceSpec, home s
 	}
 	at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return home.Is(&n) && !n.Down() })
 	if at < 0 { // it is still to join, and only its hostname is known
-		namesAnother := func(constraint string) bool { return strings.HasPrefix(strings.TrimSpace(constraint), "node.hostname") }
-		if home.Hostname() != "" && slices.ContainsFunc(state.Unfulfilled(&state.SwarmNode{Hostname: home.Hostname()}, own), namesAnother) {
+		namesAnother := func(constraint string) bool { return placement.Parse(constraint).Key == "node.hostname" }
+		if home.Hostname() != "" && slices.ContainsFunc(placement.Unfulfilled(&state.SwarmNode{Hostname: home.Hostname()}, own), namesAnother) {
 			return "", nil
 		}
 		return home, nil
 	}
-	if len(state.Unfulfilled(&nodes[at], own)) > 0 || !state.FitsElsewhere(nodes, own, nodes[at].ID) {
+	if len(placement.Unfulfilled(&nodes[at], own)) > 0 || !placement.FitsElsewhere(nodes, own, nodes[at].ID) {
 		return "", nil
 	}
 	return home, nil
@@ -201,7 +202,7 @@ func (c *Client) keepHome(ctx context.Context, spec, now *swarm.ServiceSpec) err
 	}
 	nodes, err := c.Nodes(ctx)
 	if err != nil || slices.ContainsFunc(nodes, func(n state.SwarmNode) bool {
-		return home.Is(&n) && len(state.Unfulfilled(&n, placedBy(spec))) > 0
+		return home.Is(&n) && len(placement.Unfulfilled(&n, placedBy(spec))) > 0
 	}) {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/swarmobjects"
 )
 
 // Info is the engine's account of itself. It answers on managers without a
@@ -35,6 +36,7 @@ func engineOf(info system.Info) state.Engine {
 		SwarmError:       oneLine(info.Swarm.Error),
 		LiveRestore:      info.LiveRestoreEnabled,
 		Containers:       info.ContainersRunning,
+		Description:      swarmobjects.EngineDescription(&info),
 	}
 	e.ContainerdImages = slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
 	e.AddressPools = strings.Join(lists.Map(info.DefaultAddressPools, func(p system.NetworkAddressPool) string {

@@ -81,7 +81,7 @@ func (c *Client) addNodes(ctx context.Context, s *state.Swarm, ca swarm.TLSInfo)
 		return err
 	}
 	for _, n := range nodes {
-		node := nodeOf(n)
+		node := NodeOf(n)
 		node.OldCertificate = s.RootRotating && !slices.Equal(n.Description.TLSInfo.CertIssuerPublicKey, ca.CertIssuerPublicKey)
 		s.Nodes = append(s.Nodes, node)
 		seen(s, n.Version)
@@ -91,7 +91,8 @@ func (c *Client) addNodes(ctx context.Context, s *state.Swarm, ca swarm.TLSInfo)
 	return nil
 }
 
-func nodeOf(n swarm.Node) state.SwarmNode {
+// NodeOf returns an entry of the swarm's list of nodes.
+func NodeOf(n swarm.Node) state.SwarmNode {
 	node := state.SwarmNode{
 		ID:            n.ID,
 		Hostname:      n.Description.Hostname,
@@ -100,6 +101,7 @@ func nodeOf(n swarm.Node) state.SwarmNode {
 		Status:        string(n.Status.State),
 		Addr:          n.Status.Addr,
 		EngineVersion: n.Description.Engine.EngineVersion,
+		Description:   swarmobjects.NodeDescription(n.Description),
 	}
 	if !n.UpdatedAt.IsZero() {
 		node.ChangedAt = n.UpdatedAt.UTC()

@@ -68,7 +68,9 @@ func (s *service) dataOf(t *task) *taskData {
 	if t.data != nil {
 		return t.data
 	}
-	t.data = &taskData{}
+	if t.data = (&taskData{}); s.IsJob() {
+		return t.data
+	}
 	home, isRecorded := cmp.Or(t.was, s.tiedNode()), false
 	if home == nil {
 		home, isRecorded = s.recordedHome(t)
@@ -266,18 +268,34 @@ func (s *service) lack(n *Node) string {
 			return m.Source
 		}
 	}
-	if storage.Resolve(s.Image) == nil && s.hasLocalImage() {
-		return "its image"
+	if isLocal, mayBeLocal := s.imageOrigin(); (isLocal || mayBeLocal) && storage.Resolve(s.Image) == nil {
+		return lacksImage
 	}
 	return ""
 }
 
-// hasLocalImage reports whether no registry can have the service's image: a node has it, and has neither pulled nor pushed it.
-func (s *service) hasLocalImage() bool {
-	if s.Image == "" || state.IsPinned(s.Image) {
-		return false
+const lacksImage = "its image"
+
+// mayPull reports whether a node lacks only the service's image, and a registry may have that.
+func (s *service) mayPull(n *Node) bool {
+	isLocal, _ := s.imageOrigin()
+	return !isLocal && s.lack(n) == lacksImage
+}
+
+// imageOrigin reports whether no registry can have the service's image: a node has it, and has neither pulled nor pushed it.
+// containerd's store does not show that, because each of its images has a digest.
+func (s *service) imageOrigin() (isLocal, mayBeLocal bool) {
+	if s.Image == "" || state.IsPinned(s.Image) || s.world.cluster.Observed.Registries[s.Image].Has == state.Present {
+		return false, false
 	}
-	return strings.HasPrefix(s.Image, "localhost/") || slices.ContainsFunc(s.nodesBefore(), func(n *Node) bool {
-		return n.storage() != nil && n.storage().Resolve(s.Image) != nil && len(n.storage().Resolve(s.Image).Digests) == 0
-	})
+	isLocal = strings.HasPrefix(s.Image, "localhost/")
+	for _, t := range s.all() {
+		if t.was == nil || t.was.storage() == nil {
+			continue
+		}
+		if image := t.was.storage().Resolve(s.Image); image != nil {
+			isLocal, mayBeLocal = isLocal || len(image.Digests) == 0, mayBeLocal || t.was.Declared.Host.Engine.ContainerdImages
+		}
+	}
+	return isLocal, mayBeLocal
 }

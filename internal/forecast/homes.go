@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -196,7 +197,7 @@ func (r *Result) idle() {
 	s := r.service
 	for _, h := range s.homes() {
 		for _, n := range s.world.nodesAt(h.Hosts) {
-			didFit := !n.isLost && len(state.Unfulfilled(s.world.cluster.EntryOf(n.ID), s.own)) == 0
+			didFit := !n.isLost && len(placement.Unfulfilled(s.world.cluster.EntryOf(n.ID), s.own)) == 0
 			if isLeft := !n.isLost && n.isGone && !s.world.hasRejoined(n) || didFit && !n.isGone && len(s.unfulfilled(n)) > 0; isLeft {
 				r.about([]*task{{data: &taskData{n, []place{placeNamed(h.ID)}}}})
 			}
@@ -224,10 +225,12 @@ func (w *World) UntiedServices() (list []Untied) {
 		}
 		isAway := slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 || h.IsUndecided })
 		isOtherTaker := func(n *Node) bool {
-			return !slices.Contains(u.Homes, n) && !n.isLost && len(s.unfulfilled(n)) == 0 && !strings.HasPrefix(s.lack(n), "/")
+			if slices.Contains(u.Homes, n) || n.isLost || len(s.unfulfilled(n)) > 0 || slices.ContainsFunc(s.own, n.isUnjudged) {
+				return false
+			}
+			return s.filters().Unsuited(n.filtered()) == nil && !strings.HasPrefix(s.lack(n), "/")
 		}
-		isJudged := s.Mode == state.ModeReplicated && !slices.ContainsFunc(s.own, state.IsUnjudged)
-		if len(u.Homes) > 0 && isJudged && !isAway && !slices.ContainsFunc(u.Homes, (*Node).IsLost) && slices.ContainsFunc(w.nodes, isOtherTaker) {
+		if len(u.Homes) > 0 && s.Mode == state.ModeReplicated && !isAway && !slices.ContainsFunc(u.Homes, (*Node).IsLost) && slices.ContainsFunc(w.nodes, isOtherTaker) {
 			list = append(list, u)
 		}
 	}

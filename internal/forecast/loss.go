@@ -13,6 +13,7 @@ import (
 // Lose lets nodes die at once, and returns the results of the services and containers that suffer from it. A swarm
 // without a quorum starts no task.
 func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
+	w.isLoss = true
 	isLostNow := func(n *Node) bool { return slices.Contains(ids, n.ID) }
 	for _, n := range w.nodes {
 		if isLostNow(n) {
@@ -23,16 +24,20 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 	}
 	for _, id := range ids {
 		w.changed(w.byID[id])
-		w.Restart(id)
+		w.restart(w.byID[id])
 	}
 	for _, s := range lists.Filter(w.services, func(s *service) bool { return s.isRestarted && !s.isIdle }) {
 		r := s.result()
-		r.Strays = lists.Filter(r.Strays, func(n *Node) bool { return s.lack(n) == "" })
+		r.Strays = lists.Filter(r.Strays, func(n *Node) bool { return s.lack(n) == "" || s.mayPull(n) })
 		switch runs := slices.ContainsFunc(s.plannedTasks(), func(t state.PlannedTask) bool { return t.Running }); {
-		case !runs:
+		case r.Outcome == document.MayNotRun:
+			r.Text = r.standing() + "."
+		case !runs, s.IsJob() && r.Outcome == document.Stops, r.Replicas != nil && r.Replicas.Most == 0:
 			r.Outcome, r.After, r.Text = document.NoNode, nil, "stops."
 		case r.Outcome == document.WithoutData && len(r.Strays) > 0:
 			r.startsWithoutData()
+		case r.Outcome == document.NoNode && r.Replicas != nil:
+			r.Outcome, r.Text = document.Stops, r.standing()+"."
 		case r.Outcome.IsTrouble(), r.Outcome == document.Stops && len(r.Data) > 0:
 			r.Outcome, r.Text = document.Stops, "loses tasks."
 		default:
@@ -91,7 +96,7 @@ func (w *World) Swarm() *state.Swarm {
 		swarm.Nodes = append(swarm.Nodes, entry)
 	}
 	swarm.Applications = lists.Map(swarm.Applications, func(a state.Application) state.Application {
-		if s := w.service(a.Name); s != nil && !s.isIdle && (s.isRestarted || s.changedAt > 0) {
+		if s := w.service(a.Name); s != nil && !s.isIdle && !s.IsJob() && (s.isRestarted || s.changedAt > 0) {
 			if a.Tasks, a.Constraints = s.plannedTasks(), s.own; !a.Ran() { // a tie goes once the service runs
 				a.Constraints = state.WithHome(s.own, s.tie)
 			}
@@ -111,17 +116,17 @@ func (n *Node) observedID() string {
 
 // plannedTasks puts each task on one of the nodes that may run it, if possible on one with its data.
 func (s *service) plannedTasks() (list []state.PlannedTask) {
-	for _, n := range sorted(s.on) {
+	for _, n := range nodesOf(s.nodeTasks) {
 		list = append(list, state.PlannedTask{NodeID: n.observedID(), Running: true})
 	}
 	for i, t := range s.tasks {
-		able := lists.Filter(sorted(t.on), func(n *Node) bool { return n == t.was || s.lack(n) == "" })
+		able := lists.Filter(sorted(t.on), func(n *Node) bool { return n == t.was || s.lack(n) == "" || s.mayPull(n) })
 		if withData := lists.Filter(able, func(n *Node) bool { return !slices.Contains(t.strays, n) }); len(withData) > 0 {
 			able = withData
 		}
 		planned := state.PlannedTask{Slot: t.slot, FormerNodeID: cmp.Or(t.last, &Node{}).ID}
 		if len(able) > 0 {
-			planned = state.PlannedTask{Slot: t.slot, NodeID: able[i%len(able)].observedID(), Running: true}
+			planned = state.PlannedTask{Slot: t.slot, NodeID: able[i%len(able)].observedID(), Running: true, Restart: t.limit}
 		}
 		list = append(list, planned)
 	}

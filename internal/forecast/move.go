@@ -64,8 +64,8 @@ func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
 		if old == nil || declared == nil {
 			continue
 		}
-		hostname := lists.Find(arriving, func(h state.Host) bool { return h.Name == m.To }).Hostname
-		n := w.addJoined(m.To, cmp.Or(hostname, m.To), declared.Role)
+		host := lists.Find(arriving, func(h state.Host) bool { return h.Name == m.To })
+		n := w.addJoined(m.To, cmp.Or(host.Hostname, m.To), declared.Role, host.Engine.Description)
 		if n.Labels, n.Availability = old.Labels, cmp.Or(declared.Availability, m.Availability); declared.Labels != nil {
 			n.Labels = declared.Labels
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -68,7 +69,7 @@ func (r Result) IsGivenUp() bool {
 
 // Results returns the forecast for each service that is to have tasks or would lose its data, sorted by name.
 func (w *World) Results() []Result {
-	return lists.Filter(lists.Map(w.services, (*service).result), func(r Result) bool { return !r.service.isIdle || r.Outcome != "" })
+	return lists.Filter(lists.Map(w.services, (*service).result), func(r Result) bool { return !r.service.isIdle && !r.Service.IsJob() || r.Outcome != "" })
 }
 
 // Changes returns the forecasts of the services and containers that the changes affect.
@@ -91,8 +92,14 @@ func (s *service) result() Result {
 	before, after, replicas := s.nodesBefore(), s.nodes(), s.replicas()
 	r := Result{Service: s.Application, Step: s.changedAt, Tie: s.tie, service: s,
 		Forecast: document.Forecast{Name: s.Name, Application: s.application(), Before: names(before), After: names(after)}}
-	if s.isIdle && s.definedBy == "" {
-		r.idle()
+	switch {
+	case s.IsJob():
+		r.job()
+		return r
+	case s.isIdle && s.definedBy == "":
+		if r.idle(); r.Outcome == "" && len(after) > 0 {
+			r.Outcome, r.IsChanged, r.Text = document.Starts, true, fmt.Sprintf("has finished, and runs once on %s.", words.Some(r.After))
+		}
 		return r
 	}
 	r.IsChanged = s.isRestarted || !slices.Equal(before, after)
@@ -113,12 +120,18 @@ func (s *service) result() Result {
 		r.down(replicas)
 	case len(restores) > 0:
 		r.restored(restores)
-	case r.isAway(), r.lacksTasks():
+	case r.isAway(), r.lacksReplicas(replicas):
 	case r.IsChanged:
 		r.placed(before, after, replicas)
 	}
 	if gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) }); len(gained) > 0 {
 		r.Unjudged = s.unjudged(gained)
+	}
+	if r.IsChanged && s.isUpdating() {
+		r.Unjudged = append(r.Unjudged, "its update that is under way")
+	}
+	if r.IsForced = s.isForced && r.Outcome != ""; r.IsForced {
+		r.Text += " If its restart policy starts no next task, requeen replaces all its tasks."
 	}
 	if r.IsLeftBehind = r.leavesForGood(); r.IsLeftBehind {
 		r.IsChanged = true
@@ -129,7 +142,7 @@ func (s *service) result() Result {
 // leavesForGood is IsLeftBehind. The data of a global service that selects no nodes are each node's own, and end with it.
 func (r *Result) leavesForGood() bool {
 	s := r.service
-	isOfEachNode := s.Mode == state.ModeGlobal && !state.SelectsNodes(s.own) && len(r.After) > 0
+	isOfEachNode := s.Mode == state.ModeGlobal && !placement.SelectsNodes(s.own) && len(r.After) > 0
 	isParted := r.Outcome == document.WithoutData && r.IsChanged
 	if isParted || r.Keeper != nil || isOfEachNode || s.world.isSpared != nil {
 		return false
@@ -139,7 +152,7 @@ func (r *Result) leavesForGood() bool {
 		if n.isLost {
 			return false
 		}
-		didFit := len(state.Unfulfilled(s.world.cluster.EntryOf(n.ID), s.own)) == 0
+		didFit := len(placement.Unfulfilled(s.world.cluster.EntryOf(n.ID), s.own)) == 0
 		return n.isGone && !s.world.hasRejoined(n) || didFit && len(s.unfulfilled(n)) > 0 || r.IsVolatile && r.IsChanged
 	})
 }
@@ -217,17 +230,23 @@ func (r *Result) parted(tasks []*task) {
 func (r *Result) down(tasks []*task) {
 	s := r.service
 	r.about(tasks)
-	r.Outcome, r.Text = document.NoNode, "has no node, because no node takes tasks."
-	if len(s.own) > 0 {
-		r.Text = fmt.Sprintf("has no node, because no node that takes tasks fulfils %s.", words.List(s.own))
-	}
+	wanted := s.wanted()
+	r.Outcome, r.Text = document.NoNode, fmt.Sprintf("has no node, because %s.", s.withoutNode(wanted))
 	if s.Mode == state.ModeGlobal {
 		r.Keeper = lists.Find(r.Homes, func(n *Node) bool { return !n.isGone && s.fits(n) && !r.IsVolatile })
 	}
-	isStuck := slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(nil, n) })
+	isStuck := slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(&task{}, n) })
+	isGivenUp := len(wanted) > 0 && !slices.ContainsFunc(wanted, func(t *task) bool { return !t.isGivenUp })
 	switch {
+	case isGivenUp && (r.IsChanged || !isStuck && r.Keeper != nil && !r.Keeper.Down()):
+		r.Text, r.Remedy = fmt.Sprintf("is down, because %s.", policyWords(wanted[0])), s.wayToRun(wanted)
+	case isGivenUp && isStuck:
+		r.Outcome, r.Text, r.Data, r.Homes = "", "", nil, nil
+		r.idle()
 	case isStuck: // it is between two tasks, or lacks something that is not known here
 		r.Outcome, r.Text = "", ""
+	case r.Keeper != nil && s.isWantedOn(r.Keeper): // a filter refuses it there
+		r.Text += " It needs " + r.whereData() + "."
 	case r.Keeper != nil && !r.Keeper.Down():
 		r.Outcome = document.Waits
 		r.Text = fmt.Sprintf("is down until %s is active again, because it needs %s there.", r.Keeper.Name, words.Some(r.Data))
@@ -236,25 +255,6 @@ func (r *Result) down(tasks []*task) {
 	case len(r.Data) > 0:
 		r.Text += " It needs " + r.whereData() + "."
 	}
-}
-
-// lacksTasks reports whether no node can run some of a service's replicas, and makes that the result. More replicas than
-// nodes are often on purpose, so one that has not run counts only if it has data.
-func (r *Result) lacksTasks() bool {
-	s := r.service
-	unplaced := lists.Filter(s.tasks, func(t *task) bool {
-		fitsNone := len(t.on) == 0 && !slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(t, n) })
-		return fitsNone && (t.was != nil || t.last != nil && s.dataOf(t).home != nil)
-	})
-	if len(unplaced) == 0 {
-		return false
-	}
-	r.about(unplaced)
-	r.Outcome, r.Text = document.NoNode, fmt.Sprintf("has no node for %d of its %d tasks, and runs on %s.", len(unplaced), len(s.tasks), words.Some(r.After))
-	if len(r.Data) > 0 {
-		r.Text += " It needs " + r.whereData() + "."
-	}
-	return true
 }
 
 // restored is the result for a service that gets data from a backup.
@@ -300,13 +300,11 @@ func (r *Result) placed(before, after []*Node, replicas []*task) {
 	default:
 		r.Outcome, r.Text = document.Starts, fmt.Sprintf("starts on %s.", s.onNodes(names(gained)))
 	}
-	unable := lists.Filter(gained, func(n *Node) bool { return s.lack(n) != "" })
-	if len(unable) == 0 {
-		return
+	if c := r.Replicas; c != nil && c.Least < c.Wanted {
+		r.Text += " It " + r.standing() + "."
 	}
-	lacks := fmt.Sprintf("%s %s %s.", words.Some(names(unable)), words.Plural(len(unable), "lacks", "lack"), s.lack(unable[0]))
-	if r.Text += " But " + lacks; len(unable) == len(after) {
-		r.Outcome, r.After, r.Text = document.NoNode, nil, "has no node, because "+lacks
+	if unable := lists.Filter(gained, func(n *Node) bool { return s.lack(n) != "" && !s.mayPull(n) }); len(unable) > 0 {
+		r.Text += " But " + s.lackWords(unable) + "."
 	}
 }
 

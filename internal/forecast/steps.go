@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -19,7 +20,9 @@ func (w *World) Follow(steps []document.Step) *World {
 		w.followServices(s)
 		w.followRestore(s)
 		w.followContainers(s)
+		w.offerVacancies()
 	}
+	w.forceGivenUp()
 	return w
 }
 
@@ -54,7 +57,7 @@ func (w *World) followNode(s document.Step) {
 	case s.Kind.StartsEngine() && n.Down():
 		n.Status = "ready"
 	case s.Kind == document.Stop:
-		w.Restart(n.ID)
+		w.restart(n)
 		return
 	default:
 		return
@@ -69,7 +72,7 @@ func (w *World) join(s document.Step, n *Node) *Node {
 		return n
 	}
 	d := w.cluster.Node(s.Node)
-	n = w.addJoined(s.Node, d.Host.Hostname, d.Declared.Role)
+	n = w.addJoined(s.Node, d.Host.Hostname, d.Declared.Role, d.Host.Engine.Description)
 	if s.Join != nil && !s.OfRecovery() {
 		n.Availability = s.Join.Availability
 	}
@@ -77,9 +80,9 @@ func (w *World) join(s document.Step, n *Node) *Node {
 }
 
 // addJoined adds a node with a new ID.
-func (w *World) addJoined(name, hostname, role string) *Node {
+func (w *World) addJoined(name, hostname, role string, described *state.NodeDescription) *Node {
 	w.joined[name] = w.add(&Node{Name: name, Declared: w.cluster.Node(name), isNew: true, comingHome: w.cluster.Observed.ComingHome(name, hostname),
-		SwarmNode: state.SwarmNode{ID: "(new ID of " + name + ")", Hostname: hostname, Role: role, Status: "ready"}})
+		SwarmNode: state.SwarmNode{ID: "(new ID of " + name + ")", Hostname: hostname, Role: role, Status: "ready", Description: described}})
 	return w.joined[name]
 }
 
@@ -116,20 +119,24 @@ func (w *World) leave(s document.Step, n *Node) {
 
 // Restart ends all tasks and containers of a node, as a stop of its engine does.
 func (w *World) Restart(nodeID string) *World {
-	n := w.byID[nodeID]
-	if n == nil {
-		return w
+	if n := w.byID[nodeID]; n != nil {
+		w.restart(n)
+		w.forceGivenUp()
 	}
+	return w
+}
+
+func (w *World) restart(n *Node) {
 	for _, s := range w.services {
 		s.restartOn(n)
 	}
+	w.offerVacancies()
 	for _, c := range cmp.Or(n.storage(), &state.Storage{}).Containers {
 		if c.IsStandalone() && c.Running {
 			w.addContainer(document.Forecast{Name: c.Name, Application: c.Application(), Outcome: document.Restarts, Before: []string{n.Name}, After: []string{n.Name},
 				Text: "restarts on " + n.Name + "."})
 		}
 	}
-	return w
 }
 
 // followServices follows a step that changes services.
@@ -145,12 +152,10 @@ func (w *World) followServices(step document.Step) {
 	switch {
 	case step.Tie != nil:
 		each([]string{step.Tie.Service}, func(s *service) { s.retie(step.Tie.Home) })
+	case step.Kind == document.AwaitServices:
+		w.forceGivenUp()
 	case step.Kind == document.Rebalance:
-		each([]string{step.Service}, func(s *service) {
-			for _, n := range s.nodes() {
-				s.restartOn(n)
-			}
-		})
+		each([]string{step.Service}, func(s *service) { s.force(true) })
 	case step.Kind == document.Quiesce && step.RestoresData():
 		each(step.DataRestore.Services, restart)
 	case step.Kind == document.Quiesce:
@@ -162,7 +167,7 @@ func (w *World) followServices(step document.Step) {
 	case step.Adapt != nil:
 		w.adapt(step.Adapt)
 		each(step.Adapt.Stopped, func(s *service) { s.isStopped = true })
-	case step.Objects != nil && step.Objects.Kind == "service" && step.Kind != document.AwaitServices:
+	case step.Objects != nil && step.Objects.Kind == "service":
 		for _, o := range step.Objects.Objects {
 			name := cmp.Or(o.As, o.Name)
 			if w.service(name) == nil {
@@ -183,11 +188,14 @@ func (w *World) adapt(a *document.Adaptation) {
 		}
 	}
 	for _, s := range w.services {
-		constraints := state.WithSuccessors(state.WithHome(s.own, s.tie), successions)
+		constraints := placement.WithSuccessors(state.WithHome(s.own, s.tie), successions)
 		if slices.Equal(constraints, state.WithHome(s.own, s.tie)) {
 			continue
 		}
 		s.own, s.tie = state.OwnConstraints(constraints), state.HomeIn(constraints)
+		for _, t := range lists.Filter(s.tasks, s.isMisplaced) {
+			s.replace(t)
+		}
 		for _, n := range w.nodes {
 			s.answer(n)
 		}
@@ -297,16 +305,18 @@ func (w *World) recover(steps []document.Step, ties []document.Tie) {
 		}
 		for _, n := range w.nodes {
 			if s.Mode == state.ModeGlobal {
-				s.answerGlobal(n)
+				s.answer(n)
 			}
 		}
 		for _, t := range s.tasks {
 			isRestarted := func(step document.Step) bool {
 				return step.Kind.HoldsEngine() && t.was != nil && step.Node == t.was.Name
 			}
-			if len(t.on) == 0 || !t.isLoose && slices.ContainsFunc(steps, isRestarted) {
-				s.replace(t)
+			if len(t.on) == 0 && !t.isGivenUp || !t.isLoose && slices.ContainsFunc(steps, isRestarted) {
+				s.end(t, t.limit.IsReached(), false)
 			}
 		}
 	}
+	w.offerVacancies()
+	w.forceGivenUp()
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -21,6 +22,12 @@ type World struct {
 	// loadsImages has the names of the nodes that get images from a backup.
 	loadsImages map[string]bool
 	step        int // the ID of the step that is being followed
+	// competitors are the services whose tasks take room, and vacancies the nodes that such tasks have left in this step.
+	competitors []*service
+	vacancies   []*Node
+	// isLoss reports that no run of requeen makes the changes, and so none starts a service again.
+	isLoss             bool
+	isOlderObservation bool
 	// isSpared reports whether a recovery has a reason not to restore a mount. It is nil outside of recoveries.
 	isSpared func(m state.DataMount) bool
 }
@@ -38,6 +45,8 @@ type Node struct {
 	isNew  bool // it has another ID than any before
 
 	comingHome state.Home // of a new node
+	holders    []holder   // ran on it before the changes
+	described  *placement.Node
 }
 
 // IsLost reports whether the node was down or out of the swarm before any change.
@@ -72,6 +81,7 @@ func Observed(c *cluster.Cluster) *World {
 		return w
 	}
 	swarm := c.Observed.Swarm
+	w.isOlderObservation = !slices.ContainsFunc(swarm.Nodes, func(n state.SwarmNode) bool { return n.Description != nil })
 	for _, entry := range swarm.Nodes {
 		n := &Node{SwarmNode: entry, Declared: c.DeclaredAs(entry.ID), isLost: entry.Down()}
 		if n.Name = cmp.Or(entry.Hostname, entry.ID); n.Declared != nil {
@@ -109,7 +119,7 @@ func Recovered(c *cluster.Cluster, r Recovery) *World {
 	for _, n := range r.Nodes {
 		keepsDisk := n.Declared == nil || n.Declared.Host.IsNode(n.ID)
 		if n.Name = n.Hostname; n.Declared != nil {
-			n.Name = n.Declared.Declared.Name
+			n.Name, n.Description = n.Declared.Declared.Name, cmp.Or(n.Description, n.Declared.Host.Engine.Description)
 		}
 		if keepsDisk {
 			w.add(&n)
@@ -176,6 +186,8 @@ func (w *World) changed(n *Node) {
 	for _, s := range w.services {
 		s.answer(n)
 	}
+	w.enforceReservations(n)
+	w.offerVacancies()
 }
 
 func (w *World) service(name string) *service {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -101,7 +102,7 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 	case slices.ContainsFunc(away, j.isHeldAsDeclared):
 		away = lists.Filter(away, j.isHeldAsDeclared)
 	}
-	unmet := a.UnmetConstraints(lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }))
+	unmet := placement.Unmet(lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }), a.Constraints)
 	cause, remedy := "no node that takes tasks fulfils "+words.List(unmet), "Give a node the labels or the role that it needs, and then: requeen apply"
 	lacking := strings.Join(unmet, ", ")
 	switch {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -82,7 +83,7 @@ func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) s
 	}
 	var obstacles []string
 	for _, home := range homes {
-		obstacles = lists.AppendNew(obstacles, state.Unfulfilled(home, state.OwnConstraints(a.Constraints))...)
+		obstacles = lists.AppendNew(obstacles, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints))...)
 	}
 	freed := *a
 	freed.Constraints = lists.Filter(a.Constraints, func(c string) bool { return !slices.Contains(obstacles, c) })
@@ -117,7 +118,7 @@ func WayToOtherCopy(st *state.State, a *state.Application, n *state.SwarmNode, n
 
 // tying returns the arguments of docker service update that tie a service to a node.
 func tying(st *state.State, a *state.Application, home *state.SwarmNode) string {
-	return constraintRemovals(state.Unfulfilled(home, state.OwnConstraints(a.Constraints))) + " --constraint-add " + st.Tie(home) + " " + a.Name
+	return constraintRemovals(placement.Unfulfilled(home, state.OwnConstraints(a.Constraints))) + " --constraint-add " + st.Tie(home) + " " + a.Name
 }
 
 // WayToHomes returns how each replica of a service starts on the node with its volume. The volumes name their nodes by ID.

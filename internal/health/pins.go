@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -12,16 +13,16 @@ import (
 // stalePins returns the constraints of a service that ask for a node which no longer exists: the swarm has no such
 // entry, or its host has joined again. now is the node to name instead, nil where it is not known.
 func (j *judge) stalePins(a *state.Application) (pins []string, now *state.SwarmNode) {
-	for _, pin := range state.Pins(a.Constraints) {
+	for _, pin := range placement.Pins(a.Constraints) {
 		var rejoined *state.SwarmNode
 		exists := slices.ContainsFunc(j.swarm.Nodes, func(n state.SwarmNode) bool {
-			if len(state.Unfulfilled(&n, []string{pin})) > 0 {
+			if len(placement.Unfulfilled(&n, []string{pin})) > 0 {
 				return false
 			}
 			rejoined = j.rejoined(a, &n)
 			return rejoined == nil
 		})
-		_, _, name := state.SplitConstraint(pin)
+		name := placement.Parse(pin).Value
 		mayJoin := slices.ContainsFunc(j.st.Hosts, func(h state.Host) bool { return h.NodeID() == "" && strings.EqualFold(h.Hostname, name) })
 		if !exists && !mayJoin {
 			pins, now = append(pins, pin), rejoined

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -14,11 +15,17 @@ const (
 	// steadyTime is how long a task has to run until a Watch counts it. A restored swarm lists the tasks of the
 	// backup's time as running until their nodes report, and a program that can't start ends at once.
 	steadyTime = 4 * time.Second
-	// failedStarts is from how many in a row a running task has to outlast them.
-	failedStarts = 3
+	// FailedStarts is from how many in a row a running task has to outlast them.
+	FailedStarts = 3
 	// crashSpan is how long after a crash a running task may still be one of a series of failed starts.
 	crashSpan = 2 * time.Minute
 )
+
+// replica is a slot, or the node of a global service's task.
+type replica struct {
+	slot int
+	node string
+}
 
 // replicas are the counts behind a finding.
 type replicas struct {
@@ -98,16 +105,16 @@ func (j *judge) waitsForRestore(a *state.Application) bool {
 
 // count counts the replicas of a service that is to run.
 func (j *judge) count(a *state.Application, wasEndedByRun, isOwed bool) (r replicas) {
-	slots := map[state.PlannedTask]bool{} // whether a task of it runs
+	slots := map[replica]bool{} // whether a task of it runs
 	for _, t := range a.Tasks {
-		slot, n := state.PlannedTask{Slot: t.Slot}, j.nodes[t.NodeID]
+		slot, n := replica{slot: t.Slot}, j.nodes[t.NodeID]
 		isOnLostNode := t.NodeID != "" && (n == nil || n.Down())
 		if t.Slot == 0 {
-			if slot.NodeID = t.NodeID; isOnLostNode && a.Mode == state.ModeGlobal {
+			if slot.node = t.NodeID; isOnLostNode && a.Mode == state.ModeGlobal {
 				continue
 			}
 		}
-		isRetry := t.Crashes >= failedStarts && (!t.Running || j.now.Before(t.OutlastsAt.Add(steadyTime)))
+		isRetry := t.Crashes >= FailedStarts && (!t.Running || j.now.Before(t.OutlastsAt.Add(steadyTime)))
 		r.isCrashing = r.isCrashing || isRetry
 		slots[slot] = slots[slot] || t.Running && !isOnLostNode && !isRetry && j.hasStayedUp(serviceID(a.Name), t.ID)
 		if isOnLostNode {
@@ -117,7 +124,7 @@ func (j *judge) count(a *state.Application, wasEndedByRun, isOwed bool) (r repli
 			r.unplaced = append(r.unplaced, t)
 		}
 	}
-	r.unplaced = lists.Filter(r.unplaced, func(t state.PlannedTask) bool { return !slots[state.PlannedTask{Slot: t.Slot}] })
+	r.unplaced = lists.Filter(r.unplaced, func(t state.PlannedTask) bool { return !slots[replica{slot: t.Slot}] })
 	for _, runs := range slots {
 		if runs {
 			r.running++
@@ -140,16 +147,20 @@ func (j *judge) count(a *state.Application, wasEndedByRun, isOwed bool) (r repli
 
 // globalReplicas returns how many nodes are to have a task of a global service, which has some planned tasks.
 func (j *judge) globalReplicas(a *state.Application, planned int) int {
-	if slices.ContainsFunc(a.Constraints, state.IsUnjudged) {
+	fitting := j.fitting(a)
+	isUnjudged := func(n *state.SwarmNode) bool {
+		return slices.ContainsFunc(a.Constraints, func(c string) bool { return placement.IsUnjudged(n, c) })
+	}
+	if slices.ContainsFunc(fitting, isUnjudged) {
 		return planned
 	}
-	return lists.Count(j.fitting(a), func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
+	return lists.Count(fitting, func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
 }
 
 // fitting returns the nodes that fulfil a service's constraints, also those that take no tasks.
 func (j *judge) fitting(a *state.Application) (list []*state.SwarmNode) {
 	for i := range j.swarm.Nodes {
-		if n := &j.swarm.Nodes[i]; len(state.Unfulfilled(n, a.Constraints)) == 0 {
+		if n := &j.swarm.Nodes[i]; len(placement.Unfulfilled(n, a.Constraints)) == 0 {
 			list = append(list, n)
 		}
 	}

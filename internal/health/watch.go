@@ -72,6 +72,7 @@ type history struct {
 
 	isTrusted    bool // the tasks of the next observation have stayed up already
 	wasRestarted bool
+	wasForced    bool
 	wasSteady    bool // a container has counted as running
 	cycles       bool // a container ends well and starts again, which is its way to run
 }
@@ -246,6 +247,17 @@ func (w *Watch) NeedsRestart(name string, now time.Time) bool {
 		return false
 	}
 	h.wasRestarted, h.unchanged = true, time.Time{}
+	return true
+}
+
+// NeedsForce reports, once, that the swarm has given up a service which is owed its replicas. An unfinished update would
+// go on with the replaced tasks, so its service is left alone.
+func (w *Watch) NeedsForce(st *state.State, f Finding) bool {
+	h, a := w.history(f.ID()), st.Swarm.Application(f.Name)
+	if h.wasForced || f.Node != "" || f.State != GivenUp || f.Debt == nil || len(a.EndedTasks) == 0 || a.Update != "" {
+		return false
+	}
+	*h = history{wasForced: true}
 	return true
 }
 

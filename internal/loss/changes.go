@@ -90,7 +90,7 @@ func (s *survey) after(p *plan.Plan) *survey {
 // isWorse reports whether a loss costs more than another in any respect. The age of a backup is none.
 func isWorse(l, than document.Loss) bool {
 	fates := []document.SwarmFate{document.SwarmNoQuorum, document.SwarmGone}
-	harms := []document.Outcome{document.Stops, document.NoNode, document.WithoutData}
+	harms := []document.Outcome{document.MayNotRun, document.Stops, document.NoNode, document.WithoutData}
 	suffersMore := func(f document.Forecast) bool {
 		other := lists.Find(than.Applications, func(o document.Forecast) bool { return o.Name == f.Name })
 		return slices.Index(harms, f.Outcome) > slices.Index(harms, other.Outcome)

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -257,7 +258,7 @@ func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[str
 	if err != nil {
 		return nil, err
 	}
-	return homes, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return m.PlacedIn(st, s.Constraints, targets) })
+	return homes, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return placement.AfterMove(m, st, s.Constraints, targets) })
 }
 
 // targetEntries returns the new nodes that are in the living swarm, by their names.

@@ -6,9 +6,9 @@ import (
 	"encoding/hex"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
 	"github.com/requeen/requeen/schema"
@@ -23,7 +23,7 @@ func Recorded(seen *state.State) *state.State {
 	st.Hosts = slices.Clone(seen.Hosts)
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
-		h.Volumes = slices.Clone(h.Volumes)
+		h.Volumes, h.Engine.Description = slices.Clone(h.Volumes), shownDescription(h.Engine.Description)
 		for k := range h.Volumes {
 			v := &h.Volumes[k]
 			v.Labels = ShownLabels(v.Labels)
@@ -37,6 +37,7 @@ func Recorded(seen *state.State) *state.State {
 	swarm.Nodes = slices.Clone(swarm.Nodes)
 	for i := range swarm.Nodes {
 		n := &swarm.Nodes[i]
+		n.Description = shownDescription(n.Description)
 		hidden := map[string]string{}
 		for key, value := range n.Labels {
 			if secretLabel(key, value) {
@@ -50,6 +51,16 @@ func Recorded(seen *state.State) *state.State {
 	}
 	st.Swarm = &swarm
 	return &st
+}
+
+// shownDescription hides the passwords and keys in the labels of an engine. d may be nil.
+func shownDescription(d *state.NodeDescription) *state.NodeDescription {
+	if d == nil {
+		return nil
+	}
+	shown := *d
+	shown.EngineLabels = ShownLabels(d.EngineLabels)
+	return &shown
 }
 
 func secretLabel(key, value string) bool {
@@ -89,10 +100,9 @@ func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 	for _, a := range seen.Applications {
 		constraints = append(constraints, a.Constraints...)
 	}
-	for _, c := range constraints {
-		key, _, value := state.SplitConstraint(c)
-		if key, of := strings.CutPrefix(key, "node.labels."); of {
-			values[key] = append(values[key], value)
+	for _, text := range constraints {
+		if c := placement.Parse(text); c.Label() != "" {
+			values[c.Label()] = append(values[c.Label()], c.Value)
 		}
 	}
 	swarm, d := *seen, digests{}

@@ -25,6 +25,7 @@ import (
 type promises struct {
 	unrecorded state.Owed // the swarm does not have these yet
 	awaited    []string   // the IDs of the workloads that a wait has seen stay up
+	mayForce   []string   // the services that requeen starts again if the swarm gives them up
 	hasRun     bool       // a step may have changed something since the plan's observation
 	// accepted are the data whose services keep the copies that they run with, by the approvals of the command.
 	accepted []string
@@ -61,7 +62,12 @@ func (s *Session) owe(owed state.Owed) {
 }
 
 // noteRun keeps what the end of the command needs of a run.
-func (s *Session) noteRun(result apply.Result) {
+func (s *Session) noteRun(p *plan.Plan, result apply.Result) {
+	for _, f := range p.Applications {
+		if p.MayForce(f.Name) && !slices.Contains(result.Forced, f.Name) {
+			s.promised().mayForce = append(s.promised().mayForce, f.Name)
+		}
+	}
 	s.promised().awaited, s.promised().hasRun = append(s.promised().awaited, result.Awaited...), true
 }
 
@@ -100,7 +106,9 @@ func (s *Session) judgeApplications(ctx context.Context, q judging) (findings []
 			findings = health.Judge(st, expected)
 			return true, nil
 		}
-		findings = watch.Judge(st, expected, time.Now())
+		if findings = watch.Judge(st, expected, time.Now()); s.forceGivenUp(ctx, st, &watch, findings) {
+			return false, nil
+		}
 		isOfOthers := func(f health.Finding) bool { return f.IsInOtherHands && !q.unattended }
 		open := lists.Filter(findings, func(f health.Finding) bool { return isOfOthers(f) || !health.AreSteady([]health.Finding{f}) })
 		if text := subjects(open); len(open) > 0 && text != shown && time.Since(began) > 10*time.Second {
@@ -127,6 +135,21 @@ func (s *Session) judgeApplications(ctx context.Context, q judging) (findings []
 		findings[i].IsInOtherHands = findings[i].IsInOtherHands && !waits // it was waited for in vain
 	}
 	return findings, nil
+}
+
+// forceGivenUp replaces the tasks of the services that the swarm has given up after a step, and reports whether there were any.
+func (s *Session) forceGivenUp(ctx context.Context, st *state.State, watch *health.Watch, findings []health.Finding) (found bool) {
+	for _, f := range findings {
+		if f.IsInOtherHands || !slices.Contains(s.promised().mayForce, f.Name) || !watch.NeedsForce(st, f) {
+			continue
+		}
+		found = true
+		_, _ = fmt.Fprintf(s.Err, "The swarm has given up %s, so its tasks are replaced.\n", f.Name)
+		if err := s.runWorld().ForceTasks(ctx, st, f.Name); err != nil {
+			s.Warn("The tasks of "+f.Name+" can't be replaced", err)
+		}
+	}
+	return found
 }
 
 // observeApplications observes the swarm, and the hosts' data once. The plan's own observation serves as the first where

@@ -78,7 +78,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	}
 	world := s.runWorld()
 	result, err := apply.Start(WithProbesFor(ctx, p), s.portsOf(world, p), request)
-	s.noteRun(result)
+	s.noteRun(p, result)
 	if len(result.Backups) > 0 {
 		s.RecordCensus(ctx, slices.Contains(opts.Approve, diag.BackupsVanished))
 	}

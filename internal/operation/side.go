@@ -106,7 +106,7 @@ func (s *Session) RunStage(ctx context.Context, run InterruptedRun, interrupt <-
 	request.StopForMove = stop
 	err = s.InTurn(ctx, func() (err error) {
 		result, err = apply.Start(ctx, s.ports(run.Plan), request)
-		s.noteRun(result)
+		s.noteRun(run.Plan, result)
 		return err
 	})
 	return result, err

@@ -36,6 +36,12 @@ type Application struct {
 	Constraints []string      `json:"constraints,omitempty"` // on its placement
 	Mounts      []DataMount   `json:"mounts,omitempty"`      // named volumes and paths of the host
 	Tasks       []PlannedTask `json:"tasks,omitempty"`       // that are to run, sorted by slot and node
+	// EndedTasks are the last tasks of the replicas that its restart policy leaves without one, sorted by slot and node.
+	EndedTasks []PlannedTask `json:"ended_tasks,omitempty"`
+	// JobTasks are the tasks of a job's last run that are under way or complete, sorted by slot and node.
+	JobTasks []PlannedTask `json:"job_tasks,omitempty"`
+	// Demands are those of its next task.
+	Demands Demands `json:"demands,omitzero"`
 	// ClusterVolumes are the names, or the groups, of the volumes that it mounts from CSI plugins.
 	ClusterVolumes []string `json:"-"`
 	// Ports are those that it publishes on every node, as 8080/tcp.
@@ -94,6 +100,16 @@ type PlannedTask struct {
 	FormerNodeID string `json:"former_node_id,omitempty"`
 	// Outdated reports that an unfinished update has left the task with a former spec.
 	Outdated bool `json:"outdated,omitempty"`
+	// Reserved are the resources that it holds, if it is outdated.
+	Reserved Resources `json:"reserved,omitzero"`
+	// IsPending reports that it is made for a node which does not suit it yet.
+	IsPending bool `json:"is_pending,omitempty"`
+	// MayBeForgotten reports that its service has been updated while it had no node. The scheduler then tries it no more.
+	MayBeForgotten bool `json:"may_be_forgotten,omitempty"`
+	// IsComplete reports that it has ended with status 0.
+	IsComplete bool `json:"is_complete,omitempty"`
+	// Restart is absent if the swarm always makes a next task in its place.
+	Restart RestartLimit `json:"restart,omitzero"`
 	// Image is the reference in its spec, if the service has another one by now.
 	Image string `json:"image,omitempty"`
 	// Crashes counts the tasks before it in its slot that have failed in a row, each soon after its start.
@@ -160,6 +176,11 @@ func (a *Application) StaysFinished() bool { return a.Finished && a.Mode == Mode
 
 // IsUpdatePaused reports whether the swarm has stopped the service's update or its rollback, as it does when new tasks fail.
 func (a *Application) IsUpdatePaused() bool { return strings.HasSuffix(a.Update, "paused") }
+
+// IsHalfUpdated reports whether tasks of a former spec run on while the update is paused. Any change of the service ends them.
+func (a *Application) IsHalfUpdated() bool {
+	return a.IsUpdatePaused() && slices.ContainsFunc(a.Tasks, func(t PlannedTask) bool { return t.Outdated && t.Running })
+}
 
 // IsUnplaced reports whether the swarm finds no node for the service.
 func (a *Application) IsUnplaced() bool { return strings.HasPrefix(a.Failure, "no suitable node") }

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"slices"
 	"strings"
 	"testing"
 )
@@ -41,22 +40,6 @@ func TestPatternsAndTemplates(t *testing.T) {
 	source := FillService(`{{index .Service.Labels "a.b"}}-{{.Service.Name}}-{{.Task.Slot}}`, "id", "db", map[string]string{"a.b": "shop"})
 	if got := FillTask(source, PlannedTask{NodeID: "n1"}, "w1"); got != "shop-db-n1" {
 		t.Errorf("a global task mounts %q", got)
-	}
-}
-
-func TestSuccessorsAreAppliedOnce(t *testing.T) {
-	list := []Succession{{FormerID: "old", ID: "new", FormerHostname: "a", Hostname: "b"}, {FormerHostname: "b", Hostname: "c"}, {FormerID: "waits"}}
-	was := []string{"node.hostname == A", "node.hostname!=b", "node.id==old", "node.id==waits", "node.labels.host==a", "node.hostname==ab"}
-	want := []string{"node.hostname==b", "node.hostname!=c", "node.id==new", "node.id==waits", "node.labels.host==a", "node.hostname==ab"}
-	if got := WithSuccessors(was, list); !slices.Equal(got, want) || was[2] != "node.id==old" {
-		t.Errorf("got %q of %q", got, was)
-	}
-}
-
-func TestAConstraintOnAKeptNodeStaysAsItIsWritten(t *testing.T) {
-	was := []string{"node.id == same", "node.hostname == Host"}
-	if got := WithSuccessors(was, []Succession{{FormerID: "same", ID: "same", FormerHostname: "host", Hostname: "host"}}); !slices.Equal(got, was) {
-		t.Errorf("got %q", got)
 	}
 }
 

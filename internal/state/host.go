@@ -170,6 +170,8 @@ type Engine struct {
 	ContainerdImages bool `json:"containerd_images,omitempty"`
 	// AddressPools are the elements of default-address-pools, as daemon.json has them.
 	AddressPools string `json:"address_pools,omitempty"`
+	// Description is absent in an observation by an older release.
+	Description *NodeDescription `json:"description,omitempty"`
 }
 
 // InSwarm reports whether the engine takes part in a swarm, or tries to.

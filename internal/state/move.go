@@ -160,20 +160,3 @@ func (m *Move) StoredSources() []string {
 func (m *Move) Stopped() []MovedService {
 	return lists.Filter(m.Services, func(s MovedService) bool { return s.Scale != "" })
 }
-
-// Placed is PlacedIn where each new node has a hostname of its own.
-func (m *Move) Placed(constraints []string, targets map[string]SwarmNode) []string {
-	return m.PlacedIn(&State{}, constraints, targets)
-}
-
-// PlacedIn returns the constraints of a service on the new side. targets has the new nodes by their names.
-func (m *Move) PlacedIn(st *State, constraints []string, targets map[string]SwarmNode) []string {
-	if len(m.Applications) > 0 {
-		target := targets[m.Nodes[0].To]
-		return append(slices.DeleteFunc(slices.Clone(constraints), NamesNode), st.Tie(&target))
-	}
-	return WithSuccessors(constraints, lists.Map(m.Nodes, func(n MovedNode) Succession {
-		to := targets[n.To]
-		return Succession{FormerID: n.ID, ID: to.ID, FormerHostname: n.Hostname, Hostname: to.Hostname, IsHostnameShared: st.IsHostnameShared(to.Hostname)}
-	}))
-}

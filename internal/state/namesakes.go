@@ -69,14 +69,3 @@ func (st *State) ComingHome(block, hostname string) Home {
 	}
 	return HomeNamed(hostname)
 }
-
-// NamesNode reports whether a placement constraint is on a node's ID or hostname.
-func NamesNode(constraint string) bool {
-	key, _, _ := SplitConstraint(constraint)
-	return strings.EqualFold(key, "node.id") || strings.EqualFold(key, "node.hostname")
-}
-
-// Pins returns the owner's placement constraints that ask for one node by its ID or hostname.
-func Pins(constraints []string) []string {
-	return lists.Filter(OwnConstraints(constraints), func(c string) bool { return NamesNode(c) && strings.Contains(c, "==") })
-}

@@ -154,6 +154,8 @@ type SwarmNode struct {
 	// HiddenLabels are digests of the labels that hold a password or a key, whose values no file tells.
 	HiddenLabels map[string]string `json:"hidden_labels,omitempty"`
 	RunningTasks int               `json:"running_tasks"`
+	// Description is absent in an observation by an older release.
+	Description *NodeDescription `json:"description,omitempty"`
 	// OldCertificate: the swarm's CA is being rotated, and the node's certificate is not from the new one yet.
 	OldCertificate bool `json:"old_certificate,omitempty"`
 	// ChangedAt is when the entry was last changed, by a manager's clock: a node that

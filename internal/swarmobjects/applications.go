@@ -35,6 +35,8 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 		if a.Finished {
 			a.LastTaskAt = slices.MaxFunc(byService[services[i].ID], func(x, y swarm.Task) int { return x.CreatedAt.Compare(y.CreatedAt) }).CreatedAt
 		}
+		a.Demands = demandsOf(&services[i].Spec.TaskTemplate, byService[services[i].ID])
+		a.Reserves = !a.Demands.Reserved.IsZero()
 		addHistory(&a, &services[i], byService[services[i].ID])
 		a.Ended = !a.Finished && hasEnded(&a, byService[services[i].ID])
 		addFormerImages(&a, byService[services[i].ID])
@@ -106,9 +108,6 @@ func application(s *swarm.Service) state.Application {
 		a.Constraints, a.MaxPerNode = slices.Clone(p.Constraints), p.MaxReplicas
 	}
 	a.NoPlacement = s.Spec.TaskTemplate.Placement == nil
-	if r := s.Spec.TaskTemplate.Resources; r != nil && r.Reservations != nil {
-		a.Reserves = r.Reservations.MemoryBytes > 0 || r.Reservations.NanoCPUs > 0 || len(r.Reservations.GenericResources) > 0
-	}
 	a.Ports, a.HostPorts = publishedPorts(s.Spec.EndpointSpec)
 	c := s.Spec.TaskTemplate.ContainerSpec
 	if c == nil {
@@ -175,12 +174,11 @@ func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.T
 			failed = t
 		}
 		if t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady {
-			list = append(list, state.PlannedTask{ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning, FormerNodeID: formerNode(t, tasks)})
+			list = append(list, state.PlannedTask{ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning,
+				IsPending: isPending(t), FormerNodeID: formerNode(t, tasks)})
 		}
 	}
-	slices.SortFunc(list, func(a, b state.PlannedTask) int {
-		return cmp.Or(a.Slot-b.Slot, cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.ID, b.ID))
-	})
+	slices.SortFunc(list, bySlot)
 	allRun := len(list) > 0 && !slices.ContainsFunc(list, func(t state.PlannedTask) bool { return !t.Running })
 	if allRun {
 		return list, nil
@@ -206,13 +204,9 @@ func formerNode(of *swarm.Task, tasks []swarm.Task) string {
 // WorkDone counts the tasks that came to a good end by themselves, and that the service's restart
 // condition leaves so: in the place of any other the swarm has put a new one.
 func WorkDone(tasks []swarm.Task) (n uint64) {
-	type place struct {
-		slot int
-		node string // of a global service, whose tasks have no slots
-	}
-	newest := map[place]swarm.Task{}
+	newest := map[replica]swarm.Task{}
 	for _, t := range tasks {
-		at := place{slot: t.Slot}
+		at := replica{slot: t.Slot}
 		if t.Slot == 0 {
 			at.node = t.NodeID
 		}

@@ -27,8 +27,10 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 		a.MaxAttempts = *p.MaxAttempts
 	}
 	if a.IsJob() {
+		a.JobTasks = jobTasks(s, tasks)
 		return
 	}
+	addRestarts(a, s, tasks)
 	if mayFinish(s) {
 		a.RestartCondition, a.Completed = string(s.Spec.TaskTemplate.RestartPolicy.Condition), WorkDone(tasks)
 	}
@@ -36,7 +38,9 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 	for _, history := range slotHistories(tasks) {
 		for i, t := range history {
 			if planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID }); planned != nil {
-				planned.Outdated = a.Update != "" && !reflect.DeepEqual(t.Spec.ContainerSpec, s.Spec.TaskTemplate.ContainerSpec)
+				if planned.Outdated = a.Update != "" && !SameButPlacement(t.Spec, s.Spec.TaskTemplate); planned.Outdated {
+					planned.Reserved = reservedBy(specOf(&t, s))
+				}
 				planned.Crashes, planned.OutlastsAt = failedStarts(t, history[i+1:])
 			}
 		}
@@ -57,13 +61,19 @@ func isUp(t swarm.Task) bool {
 	return t.DesiredState == swarm.TaskStateRunning && t.Status.State == swarm.TaskStateRunning
 }
 
+// replica is a slot, or the node of a global service's task.
+type replica struct {
+	slot int
+	node string
+}
+
 // slotHistories returns the tasks of each replica, the newest first. A global service has a replica on each node.
-func slotHistories(tasks []swarm.Task) map[state.PlannedTask][]swarm.Task {
-	slots := map[state.PlannedTask][]swarm.Task{}
+func slotHistories(tasks []swarm.Task) map[replica][]swarm.Task {
+	slots := map[replica][]swarm.Task{}
 	for _, t := range tasks {
-		slot := state.PlannedTask{Slot: t.Slot}
+		slot := replica{slot: t.Slot}
 		if t.Slot == 0 {
-			slot.NodeID = t.NodeID
+			slot.node = t.NodeID
 		}
 		if t.DesiredState != swarm.TaskStateRemove {
 			slots[slot] = append(slots[slot], t)

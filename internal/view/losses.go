@@ -101,9 +101,17 @@ func lossVerbs(f plan.Forecast) [2]string {
 		return [2]string{"starts on old data", "start on old data"}
 	case len(f.OldCopies) > 0:
 		return [2]string{"starts empty or on old data", "start empty or on old data"}
+	case f.Outcome == document.Stops && f.Replicas != nil && f.Replicas.Least > 0:
+		return [2]string{"keeps " + keptReplicas(f), "keep " + keptReplicas(f)}
+	case f.Outcome == document.MayNotRun && f.Replicas != nil && f.Replicas.Least > 0:
+		return [2]string{"may keep only " + keptReplicas(f), "may keep only " + keptReplicas(f)}
 	}
 	return map[document.Outcome][2]string{document.WithoutData: {"starts empty", "start empty"}, document.NoNode: {"stops", "stop"}, document.Stops: {"loses tasks", "lose tasks"},
-		document.Waits: {"stays down", "stay down"}}[f.Outcome]
+		document.Waits: {"stays down", "stay down"}, document.MayNotRun: {"may stop", "may stop"}}[f.Outcome]
+}
+
+func keptReplicas(f plan.Forecast) string {
+	return fmt.Sprintf("%d of %d", f.Replicas.Least, f.Replicas.Wanted)
 }
 
 func lostDataWords(group []document.Loss, now time.Time) string {

@@ -12,9 +12,9 @@ type Outcome string
 // The outcomes, the worst first. A plan lists no service or container that it leaves untouched.
 const (
 	WithoutData Outcome = "without_data" // it starts or runs on a node that lacks its data
-	NoNode      Outcome = "no_node"      // no node can run it
+	NoNode      Outcome = "no_node"      // it is down or lacks replicas: no node can run them, or the swarm has given them up
 	Waits       Outcome = "waits"        // it is down until the node with its data takes tasks
-	MayNotRun   Outcome = "may_not_run"  // a recovery does not bring its image, or a path that it reads
+	MayNotRun   Outcome = "may_not_run"  // it may be down or lack replicas, for want of room, an image or a working release
 	Unmanaged   Outcome = "unmanaged"    // a container stays on a host that leaves the swarm
 	Restored    Outcome = "restored"     // it runs with the data or the definition of a backup
 	Moves       Outcome = "moves"        // it goes to another node, and its data go along
@@ -48,10 +48,26 @@ type Forecast struct {
 	Remedy string `json:"remedy,omitempty"` // the other way, where the outcome is a trouble
 	// Unjudged are the rules that requeen can't judge, and that may keep it from a node of After.
 	Unjudged []string `json:"unjudged,omitempty"`
+	// Replicas may be absent if it has all its replicas afterwards, or none.
+	Replicas *Replicas `json:"replicas,omitempty"`
+	// IsForced reports that requeen replaces all its tasks if its restart policy leaves it without one.
+	IsForced bool `json:"is_forced,omitempty"`
 	// OldCopies are, of a loss, the nodes of After that have an old copy of its data.
 	OldCopies []string `json:"old_copies,omitempty"`
 	// Refused reports that the configuration would lead to this outcome, and that the plan has no step for it.
 	Refused bool `json:"refused,omitempty"`
+}
+
+// MayForce reports whether the plan says that requeen replaces the tasks of a service if the swarm gives it up.
+func (p *Plan) MayForce(service string) bool {
+	return slices.ContainsFunc(p.Applications, func(f Forecast) bool { return f.Name == service && f.IsForced && !f.Refused })
+}
+
+// Replicas says how many of a service's replicas run.
+type Replicas struct {
+	Wanted int `json:"wanted"` // by its spec
+	Least  int `json:"least"`  // are sure to run
+	Most   int `json:"most"`   // may run
 }
 
 // Tie keeps a service on the node with its data, by a placement constraint. The constraint goes once the service runs there.

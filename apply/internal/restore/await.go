@@ -69,8 +69,8 @@ func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, er
 		}
 		t.owe(ctx)
 		list = t.judge(ctx)
-		t.restartStuck(ctx, list)
-		if t.Seen.Swarm != nil && health.AreSteady(list) && !t.replaceDetachedTasks(ctx, list) {
+		hasRestarted := t.restartStuck(ctx, list)
+		if t.Seen.Swarm != nil && !hasRestarted && health.AreSteady(list) && !t.replaceDetachedTasks(ctx, list) {
 			return true, nil
 		}
 		if text := diag.Hide(health.Progress(list)); text != shown || text != health.Tally(list) { // a log shows only some progress
@@ -350,16 +350,22 @@ func (t *awaitTask) recheck(ctx context.Context) error {
 		Detail: strings.Join(complaintTexts(lists.Map(down, complaintOf)), "\n"), Remedy: diag.Remedy(diag.ServicesDown)}
 }
 
-// restartStuck replaces the tasks that stay pending although a node fits.
-func (t *awaitTask) restartStuck(ctx context.Context, list []health.Finding) {
-	for _, f := range list {
-		if t.room.Applications == nil || f.Node != "" || !t.watch.NeedsRestart(f.Name, t.Clock.Now()) {
+// restartStuck replaces the tasks that stay pending although a node fits, and those that the swarm has given up as the plan
+// has said. It reports whether there were any.
+func (t *awaitTask) restartStuck(ctx context.Context, list []health.Finding) (found bool) {
+	for _, f := range lists.Filter(list, func(f health.Finding) bool { return f.Node == "" && t.room.Applications != nil }) {
+		if t.Plan.MayForce(f.Name) && t.watch.NeedsForce(t.Seen, f) {
+			t.Result.Forced = append(t.Result.Forced, f.Name)
+			t.Note(t.Step, "the swarm has given up %s, so its tasks are replaced", f.Name)
+		} else if !t.watch.NeedsRestart(f.Name, t.Clock.Now()) {
 			continue
 		}
+		found = true
 		if _, err := t.room.Services.For(t.Task).AdaptService(ctx, "Replacing the tasks of", f.Name, ports.Adaptation{Restart: true}); err != nil {
-			t.Note(t.Step, "the pending tasks of %s can't be replaced: %s", f.Name, runerr.OneText(err))
+			t.Note(t.Step, "the tasks of %s can't be replaced: %s", f.Name, runerr.OneText(err))
 		}
 	}
+	return found
 }
 
 // Unawaited returns the services that a restore into a living swarm starts, and for which no step waits. Older plans

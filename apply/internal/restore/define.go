@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -83,7 +84,7 @@ func adaptServices(ctx context.Context, t *task) error {
 			change.FormerImage, change.Image = a.Image, image.Pin
 		}
 		keepsSpec := change.Image == "" && len(change.Volumes)+len(change.Dropped) == 0 && !change.Stop
-		if keepsSpec && slices.Equal(state.WithSuccessors(a.Constraints, successions), a.Constraints) {
+		if keepsSpec && slices.Equal(placement.WithSuccessors(a.Constraints, successions), a.Constraints) {
 			continue
 		}
 		changes, err := t.services.AdaptService(ctx, "Changing", a.Name, change)

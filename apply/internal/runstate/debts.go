@@ -68,7 +68,7 @@ func (r *Run) OweAhead(ctx context.Context, next plan.Step) {
 	}
 	for i, d := range debts {
 		a := r.Seen.Swarm.Application(d.Name)
-		hasRunWithoutFinishing := a != nil && a.Ran() && a.RestartCondition == "on-failure" && a.Completed == 0
+		hasRunWithoutFinishing := a != nil && a.Ran() && (a.RestartCondition == "on-failure" || r.Plan.MayForce(d.Name)) && a.Completed == 0
 		debts[i].MustStay = r.Plan.Recovery == nil && hasRunWithoutFinishing
 	}
 	r.Owe(ctx, debts...)
@@ -85,9 +85,16 @@ func (r *Run) forecastDebts(f plan.Forecast, before []health.Finding) []state.De
 	switch {
 	case f.Container || f.Refused || now.Running == 0 || r.Plan.Recovery != nil: // their waits name what comes back
 		return nil
+	case f.Outcome == document.Restarts && f.IsForced && f.Replicas != nil:
+		debt.Replicas = max(debt.Replicas, f.Replicas.Least)
 	case f.Outcome == document.Restarts:
+	case f.Outcome == document.MayNotRun:
+		debt.MayWait = isDrained
 	case isDrained && (f.Outcome == document.Waits || f.Outcome == document.NoNode):
 		debt.Action, debt.MayWait = state.DebtStopped, true
+	case f.Outcome == document.NoNode && f.Replicas != nil && f.Replicas.Least > 0:
+		debt.Replicas = min(debt.Replicas, f.Replicas.Least)
+	case f.Outcome == document.WithoutData && f.IsForced:
 	default:
 		return nil
 	}

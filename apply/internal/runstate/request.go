@@ -120,6 +120,8 @@ type Result struct {
 
 	// Awaited are the IDs of the services and containers that its waits have seen stay up.
 	Awaited []string
+	// Forced are the services whose tasks its waits have replaced, because the swarm had given them up.
+	Forced []string
 
 	recheck func(context.Context) error // see CheckStillRunning
 }

@@ -15,9 +15,9 @@ import (
 
 // otherEvents are what happens outside requeen, and second steps. The seed 0, which is CI's, takes the first ones.
 var otherEvents = []event{
-	{"a drain is reverted", (*editedSwarm).revertsDrain},
+	{"a drain meets restart policies, a port and a paused update", (*editedSwarm).drainsLimited},
 	{"a deployment starts a service without its data", (*editedSwarm).deploysElsewhere},
-	{"a drain stops a service that does not restart", (*editedSwarm).drainsWithoutRestart},
+	{"a drain is reverted", (*editedSwarm).revertsDrain},
 	{"a node is away", (*editedSwarm).losesNodeBriefly},
 	{"a bad release stops a service", (*editedSwarm).releasesStopFirst},
 	{"a drain is killed", (*editedSwarm).killsDrain},
@@ -185,11 +185,6 @@ func (e *editedSwarm) drainsUnder(a journalApplication) {
 	e.checksRules()
 	e.redeploys(a)
 	e.sets(n.Name, "availability", cty.StringVal("active"))
-}
-
-func (e *editedSwarm) drainsWithoutRestart() {
-	e.updates(gateway, "--restart-condition none", "completed")
-	e.drainsUnder(gateway)
 }
 
 func (e *editedSwarm) drainsPausedUpdate() {

@@ -21,6 +21,11 @@ func TestShortMonth(t *testing.T) { newMonthSwarm(t, "ms").month(shortMonth) }
 // TestLongMonth has each edit and each event, in the order that the seed draws.
 func TestLongMonth(t *testing.T) { newMonthSwarm(t, "ml").month(longMonth) }
 
+// TestMonthOn29 is a short month on Docker 29, with containerd's image store.
+func TestMonthOn29(t *testing.T) {
+	newSwarm(t, lab.Options{Name: fmt.Sprint("mn", seed.Value()), Suite: "moby", Managers: 3, Workers: 1}).month(shortMonth)
+}
+
 // lastRelease is the commit of a release that has no record of homes, and leaves a moved volume under its name.
 const lastRelease = "67d48fe8"
 

@@ -54,13 +54,18 @@ func Observed(managers int) *state.State {
 		name, address := fmt.Sprintf("m%d", i), fmt.Sprintf("10.0.0.1%d", i)
 		st.Hosts = append(st.Hosts, Host(name, address, "manager"))
 		swarm.Nodes = append(swarm.Nodes, state.SwarmNode{ID: IDOf(name), Hostname: name, Role: "manager", Availability: "active",
-			Status: "ready", Addr: address, ManagerAddr: address + ":2377", Reachability: "reachable", Leader: i == 1, EngineVersion: "28.5.2"})
+			Status: "ready", Addr: address, ManagerAddr: address + ":2377", Reachability: "reachable", Leader: i == 1, EngineVersion: "28.5.2", Description: Description()})
 	}
 	st.Hosts = append(st.Hosts, Host("w1", "10.0.0.21", "worker"))
 	swarm.Nodes = append(swarm.Nodes, state.SwarmNode{ID: IDOf("w1"), Hostname: "w1", Role: "worker", Availability: "active",
-		Status: "ready", Addr: "10.0.0.21", EngineVersion: "28.5.2", RunningTasks: 7})
+		Status: "ready", Addr: "10.0.0.21", EngineVersion: "28.5.2", RunningTasks: 7, Description: Description()})
 	st.Swarm = swarm
 	return st
+}
+
+// Description is that of an ordinary node.
+func Description() *state.NodeDescription {
+	return &state.NodeDescription{OS: "linux", Architecture: "x86_64", Resources: state.Resources{NanoCPUs: 4e9, MemoryBytes: 8 << 30}}
 }
 
 func IDOf(name string) string { return "node" + name + "00000000000000000000" }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -31,6 +32,6 @@ func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
 func (p *Places) isStillNamed(f cluster.Former) bool {
 	renamed := []state.Succession{{FormerID: f.NodeID, ID: NewID(f.Successor), FormerHostname: f.Hostname, Hostname: f.Successor.Host.Hostname}}
 	return slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
-		return !slices.Equal(state.WithSuccessors(a.Constraints, renamed), a.Constraints)
+		return !slices.Equal(placement.WithSuccessors(a.Constraints, renamed), a.Constraints)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -205,7 +206,7 @@ func (p *Planner) findsNot(step int, d Restored) {
 		return
 	}
 	for _, s := range users {
-		away, elsewhere := state.Unfulfilled(to, s.Constraints), len(s.RunsOn) > 0 && !slices.Contains(s.RunsOn, to.ID)
+		away, elsewhere := placement.Unfulfilled(to, s.Constraints), len(s.RunsOn) > 0 && !slices.Contains(s.RunsOn, to.ID)
 		start := p.LetStart(d.Node, away, s.Name, len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "")
 		switch {
 		case elsewhere:
@@ -224,7 +225,7 @@ func (p *Planner) findsNot(step int, d Restored) {
 		case !to.TakesTasks() && !to.Down():
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + p.Cluster.Entry(to),
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name, d.Place.Node)})
-		case len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "" && state.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
+		case len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "" && placement.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Node: d.Place.Node, Remedy: start,
 				Text: fmt.Sprintf("%s is scaled to 0, and stays so. When you start it, the swarm may choose another node than %s, and it begins there without its data.", s.Name, d.Place.Node)})
 		}

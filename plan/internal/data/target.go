@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -148,7 +149,7 @@ func (d *Target) AddSuccessor(st *state.State, f cluster.Former, id, hostname st
 
 // constraints returns the placement constraints of a service's owner, as they are once it is adapted.
 func (d *Target) constraints(a *state.Application) []string {
-	return state.WithSuccessors(d.keptConstraints(a), d.Successions)
+	return placement.WithSuccessors(d.keptConstraints(a), d.Successions)
 }
 
 func (d *Target) keptConstraints(a *state.Application) []string {
@@ -164,8 +165,8 @@ func (d *Target) Takers(a *state.Application) (list []TargetNode) {
 // unfulfilled returns the constraints that keep a service from a node, as its spec has them now.
 func (d *Target) unfulfilled(a *state.Application, n TargetNode) []string {
 	return lists.Filter(d.keptConstraints(a), func(c string) bool {
-		isJudged := n.LabelsKnown || !strings.HasPrefix(strings.TrimSpace(c), "node.labels.")
-		return isJudged && len(state.Unfulfilled(&n.SwarmNode, state.WithSuccessors([]string{c}, d.Successions))) > 0
+		isJudged := n.LabelsKnown || placement.Parse(c).Label() == ""
+		return isJudged && len(placement.Unfulfilled(&n.SwarmNode, placement.WithSuccessors([]string{c}, d.Successions))) > 0
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -223,7 +224,7 @@ func (b *objectsBack) isAdaptation(path string, now, held state.Spec) bool {
 		return state.IsPinned(image) && now.Fields["image"].Value == state.LocalTag(image)
 	}
 	sorted := func(list []string) string { return strings.Join(slices.Sorted(slices.Values(list)), ",") }
-	return path == "constraints" && len(b.to.Successions) > 0 && sorted(now.Constraints) == sorted(state.WithSuccessors(held.Constraints, b.to.Successions))
+	return path == "constraints" && len(b.to.Successions) > 0 && sorted(now.Constraints) == sorted(placement.WithSuccessors(held.Constraints, b.to.Successions))
 }
 
 // lacksDump reports whether a dump's service is made by the plan, and would start without its data. It refuses

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -79,7 +80,7 @@ func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, re
 func (b *objectsBack) startsElsewhere(s state.Spec, d *cluster.Source) bool {
 	n := b.Cluster.Node(d.Node)
 	return n != nil && !state.AnySourceMatches(s.Shared, d.Volume) && s.Fields["mode"].Value != state.ModeGlobal && slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
-		return o.Kind == "node" && b.Cluster.DeclaredAs(o.ID) != n && len(state.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
+		return o.Kind == "node" && b.Cluster.DeclaredAs(o.ID) != n && len(placement.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
 	})
 }
 
@@ -99,7 +100,7 @@ func (b objectWriter) untied(o objectMade) {
 		if o.home != "" || n == nil || n.Entry == nil || state.AnySourceMatches(s.Shared, d.Volume) {
 			continue
 		}
-		if away := state.Unfulfilled(n.Entry, b.constraints(s)); len(away) > 0 {
+		if away := placement.Unfulfilled(n.Entry, b.constraints(s)); len(away) > 0 {
 			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // else it may have one of its own
 			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
 				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
@@ -122,7 +123,7 @@ func (b objectWriter) untied(o objectMade) {
 
 // constraints returns the placement constraints of a service as they are once it is adapted.
 func (b *objectsBack) constraints(s state.Spec) []string {
-	return state.WithSuccessors(s.Constraints, b.to.Successions)
+	return placement.WithSuccessors(s.Constraints, b.to.Successions)
 }
 
 // takers are the nodes that take tasks of a service.
@@ -131,7 +132,7 @@ func (b *objectsBack) takers(s state.Spec) (ids []string) {
 		if n.Kind != "node" {
 			continue
 		}
-		if node := b.nodeOf(n); node.TakesTasks() && len(state.Unfulfilled(node, b.constraints(s))) == 0 {
+		if node := b.nodeOf(n); node.TakesTasks() && len(placement.Unfulfilled(node, b.constraints(s))) == 0 {
 			ids = append(ids, n.ID)
 		}
 	}
@@ -142,7 +143,7 @@ func (b *objectsBack) takers(s state.Spec) (ids []string) {
 func (b objectChoice) placed() {
 	meets := func(constraint string) bool {
 		return slices.ContainsFunc(b.parts.Live, func(n state.Spec) bool {
-			return n.Kind == "node" && len(state.Unfulfilled(b.nodeOf(n), []string{constraint})) == 0
+			return n.Kind == "node" && len(placement.Unfulfilled(b.nodeOf(n), []string{constraint})) == 0
 		})
 	}
 	// The services that one constraint keeps from every node, and those that all of theirs do.
@@ -174,13 +175,10 @@ each:
 
 // meansAnotherID tells of a constraint on the ID of a node that has joined again under another one since the backup.
 func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
-	key, id, only := strings.Cut(constraint, "==")
-	if !only {
-		key, id, _ = strings.Cut(constraint, "!=")
-	}
-	id = strings.TrimSpace(id)
+	c := placement.Parse(constraint)
+	id := c.Value
 	at := slices.IndexFunc(b.parts.Held, func(n state.Spec) bool { return n.Kind == "node" && n.ID == id })
-	if strings.TrimSpace(key) != "node.id" || at < 0 {
+	if c.Key != "node.id" || at < 0 {
 		return false
 	}
 	var now []state.Spec // the nodes that have its name and work
@@ -192,12 +190,12 @@ func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
 	if len(now) != 1 || now[0].ID == id {
 		return false
 	}
-	text, sign := "may start on "+now[0].Name, "!="
-	if only {
-		text, sign = "will not start", "=="
+	text := "may start on " + now[0].Name
+	if c.IsEqual {
+		text = "will not start"
 	}
 	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Text: fmt.Sprintf("Service %s %s: its constraint %s means %s, which has another ID since it joined again.", s.Name, text, constraint, now[0].Name),
-		Remedy: fmt.Sprintf("Once the service is there: docker service update --constraint-rm '%s' --constraint-add 'node.id%s%s' %s", constraint, sign, now[0].ID, s.Name)})
+		Remedy: fmt.Sprintf("Once the service is there: docker service update --constraint-rm '%s' --constraint-add 'node.id%s%s' %s", constraint, c.Operator(), now[0].ID, s.Name)})
 	return true
 }
 

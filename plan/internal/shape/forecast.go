@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -89,11 +90,11 @@ func (p *Planner) otherWay(r forecast.Result) string {
 func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	home := r.Homes[0]
 	heir := p.world.Successor(home)
-	switch pins := state.Pins(r.Service.Constraints); {
+	switch pins := placement.Pins(r.Service.Constraints); {
 	case heir == nil:
 		return fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, and write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
-	case r.Outcome == document.NoNode && heir.Entry != nil && len(state.Unfulfilled(heir.Entry, pins)) > 0:
-		return health.Repin(p.Cluster.Observed, r.Name, state.Unfulfilled(heir.Entry, pins), heir.Entry)
+	case r.Outcome == document.NoNode && heir.Entry != nil && len(placement.Unfulfilled(heir.Entry, pins)) > 0:
+		return health.Repin(p.Cluster.Observed, r.Name, placement.Unfulfilled(heir.Entry, pins), heir.Entry)
 	case r.Outcome == document.NoNode:
 		return fmt.Sprintf("Give %s, which takes the place of %s, the labels and the role that the service needs.", heir.Declared.Name, home.Name)
 	case r.Backup == "":
@@ -175,7 +176,7 @@ func (p *Planner) Restrain() (next Restraints, isNew bool) {
 	awaitsReplaces := func(r forecast.Result) bool { return r.IsOrphaned() && !p.isWaived(r) && p.joiningHeir(r) != nil }
 	for _, r := range p.results {
 		_, wasTried := p.restraints.ties[r.Name]
-		canBeTied := !wasTried && r.Keeper != nil && !r.Keeper.Down() && !r.Service.NoPlacement
+		canBeTied := !wasTried && r.Keeper != nil && !r.Keeper.Down() && !r.Service.NoPlacement && !r.Service.IsHalfUpdated()
 		isParted := r.Outcome == document.WithoutData && r.IsChanged
 		mayStrayLater := r.Outcome == document.Waits && r.IsChanged && r.FitsElsewhere()
 		switch {
@@ -304,7 +305,7 @@ func (s *shaping) awaitServices() {
 			return step.Await != nil && slices.Contains(step.Await.Services, r.Name)
 		})
 		wasBroken := len(r.Before) > 0 && s.Finding(r.Name).Running == 0
-		isStarted := isByShape && !keepsRunning && !isAwaited && !wasBroken
+		isStarted := isByShape && !keepsRunning && !isAwaited && !wasBroken && !r.Service.IsJob() && !r.Service.Finished
 		if len(r.After) > 0 && r.Outcome != document.NoNode && (r.Tie != "" || isStarted) {
 			names = append(names, r.Name)
 		}

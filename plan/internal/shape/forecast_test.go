@@ -159,10 +159,37 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 		"a rule that can't be judged is named": {
 			edit: func(w *team) {
 				w.deploy("web", "", []string{"engine.labels.disk==ssd"}, "w1")
+				for i := range w.st.Swarm.Nodes {
+					w.st.Swarm.Nodes[i].Description = nil
+				}
 				w.backUp()
 				drains(w, "w1")
 			},
-			steps: "update-node w1, await-services m1", outcomes: "web restarts m1,m2,m3,w2", says: "engine.labels.disk==ssd"},
+			steps: "update-node w1, await-services m1", outcomes: "web restarts m1,m2,m3,w2", says: "engine.labels.disk==ssd the platforms, plugins and restart policies"},
+		"no other node has the reserved memory": {
+			edit: func(w *team) {
+				w.deploy("web", "", []string{"node.role==manager"}, "m1", "m2", "m3").TaskTemplate.Resources = &swarm.ResourceRequirements{Reservations: &swarm.Resources{MemoryBytes: 5 << 30}}
+				w.backUp()
+				drains(w, "m2")
+			},
+			steps: "update-node m2", outcomes: "web no_node m1,m3", says: "has 2 of 3 replicas, because the swarm finds no suitable node (insufficient resources on 2 nodes)"},
+		"a tie would resume a paused update": {
+			edit: func(w *team) {
+				cacheOnW1(w)
+				w.tasks[0].Spec = swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: "redis:former"}}
+				w.services[0].UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStatePaused}
+				drains(w, "w1")
+			},
+			outcomes: "redis refused", unmet: diag.DataStayBehind, says: "docker service rollback redis"},
+		"containerd's store does not show where an image is from": {
+			edit: func(w *team) {
+				w.deploy("web", "", nil, "w1").TaskTemplate.ContainerSpec.Image = "web:1"
+				w.st.Host("w1").Engine.ContainerdImages = true
+				w.st.Host("w1").Storage.Images = []state.LocalImage{{ID: "sha256:1", Tags: []string{"web:1"}, Digests: []string{"web@sha256:1"}}}
+				w.backUp()
+				drains(w, "w1")
+			},
+			steps: "update-node w1, await-services m1", outcomes: "web may_not_run m1,m2,m3,w2", says: "no registry is known to have it"},
 		"no other node has the image": {
 			edit: func(w *team) {
 				w.deploy("web", "", nil, "w1").TaskTemplate.ContainerSpec.Image = "localhost/web:1"

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -347,8 +348,8 @@ func (p *Mover) checkTaken(m *cluster.Move) {
 	}
 	name := target.Declared.Name
 	for _, s := range m.Services {
-		placed := m.PlacedIn(p.Cluster.Observed, s.Constraints, map[string]state.SwarmNode{name: *target.Entry})
-		if unfulfilled := state.Unfulfilled(target.Entry, placed); len(unfulfilled) > 0 {
+		placed := placement.AfterMove(&m.Move, p.Cluster.Observed, s.Constraints, map[string]state.SwarmNode{name: *target.Entry})
+		if unfulfilled := placement.Unfulfilled(target.Entry, placed); len(unfulfilled) > 0 {
 			p.refuseMove(m, fmt.Sprintf("%s does not fulfil %s of the service %s", name, words.List(unfulfilled), s.Name), "Give the node that label or role, or remove the constraint.")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -241,7 +242,7 @@ func (s staging) destination() *data.Target {
 		}
 		isListed := slices.ContainsFunc(s.move.Services, func(o state.MovedService) bool { return o.Name == a.Name })
 		if s.move.Whole || isListed || s.move.ReplacesNodes() && slices.ContainsFunc(a.Tasks, isLeaving) {
-			a.Constraints, a.Tasks = s.move.PlacedIn(s.Cluster.Observed, state.OwnConstraints(a.Constraints), entries), nil
+			a.Constraints, a.Tasks = placement.AfterMove(s.move, s.Cluster.Observed, state.OwnConstraints(a.Constraints), entries), nil
 			d.Services = append(d.Services, a)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -51,7 +52,7 @@ func (p *Planner) refusals(parted []forecast.Result) (list []cluster.Unmet) {
 		edits, isEdited := living, false
 		if home.IsLost() {
 			edits, isEdited = lost, lost.succeed(r, home)
-		} else {
+		} else if !r.Service.IsHalfUpdated() {
 			isEdited = living.move(r, home)
 		}
 		if !isEdited {
@@ -89,6 +90,8 @@ func (p *Planner) withoutEdit(r forecast.Result, home *forecast.Node) string {
 		return words.Sentence(r.Remedy)
 	case home.IsLost():
 		return words.Sentence(p.lostDataRemedy(r))
+	case r.Service.IsHalfUpdated():
+		return "The swarm has paused its update, and a constraint by requeen would resume that. Deploy a release that works, or return to the former one: docker service rollback " + r.Name + "."
 	case r.Keeper != nil && r.Service.NoPlacement:
 		return fmt.Sprintf("Its spec has no placement, so requeen can't keep it for that node. Give it the constraint %s where it is deployed from.", p.Cluster.Observed.Tie(&r.Keeper.SwarmNode))
 	case slices.Contains(p.Cluster.Declared.Cluster.Rebalance, r.Name):
@@ -259,13 +262,11 @@ func (e *blockEdits) takerOf(r forecast.Result, home *forecast.Node) (best *clus
 // A move rewrites the constraints that name a node.
 func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string, fits bool) {
 	labels = map[string]string{}
-	for _, c := range r.Unfulfilled(&forecast.Node{SwarmNode: state.SwarmNode{Role: n.Declared.Role, Labels: labelsOf(n)}}) {
-		key, operator, value := state.SplitConstraint(c)
-		label, isLabel := strings.CutPrefix(key, "node.labels.")
-		switch {
-		case key == "node.id" || key == "node.hostname":
-		case isLabel && operator == "==":
-			labels[label] = value
+	for _, text := range r.Unfulfilled(&forecast.Node{SwarmNode: state.SwarmNode{Role: n.Declared.Role, Labels: labelsOf(n), Description: n.Host.Engine.Description}}) {
+		switch c := placement.Parse(text); {
+		case c.NamesNode():
+		case c.Label() != "" && c.IsEqual:
+			labels[c.Label()] = c.Value
 		default:
 			return nil, false
 		}
