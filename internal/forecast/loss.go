@@ -13,7 +13,7 @@ import (
 // Lose lets nodes die at once, and returns the results of the services and containers that suffer from it. A swarm
 // without a quorum starts no task.
 func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
-	w.isLoss = true
+	w.forcesNone = true
 	isLostNow := func(n *Node) bool { return slices.Contains(ids, n.ID) }
 	for _, n := range w.nodes {
 		if isLostNow(n) {

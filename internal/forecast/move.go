@@ -49,6 +49,7 @@ func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []docu
 		list = append(list, f)
 	}
 	if len(m.Applications) == 0 && !m.Whole {
+		w.forcesNone = true
 		w.replaceNodes(m.Nodes, arriving)
 		list = append(list, lists.Map(w.Changes(), func(r Result) document.Forecast { return r.Forecast })...)
 	}

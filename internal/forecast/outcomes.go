@@ -93,7 +93,7 @@ func (s *service) result() Result {
 	r := Result{Service: s.Application, Step: s.changedAt, Tie: s.tie, service: s,
 		Forecast: document.Forecast{Name: s.Name, Application: s.application(), Before: names(before), After: names(after)}}
 	switch {
-	case s.IsJob():
+	case s.IsJob() && s.definedBy == "":
 		r.job()
 		return r
 	case s.isIdle && s.definedBy == "":
@@ -240,8 +240,8 @@ func (r *Result) down(tasks []*task) {
 	switch {
 	case isGivenUp && (r.IsChanged || !isStuck && r.Keeper != nil && !r.Keeper.Down()):
 		r.Text, r.Remedy = fmt.Sprintf("is down, because %s.", policyWords(wanted[0])), s.wayToRun(wanted)
-	case isGivenUp && isStuck:
-		r.Outcome, r.Text, r.Data, r.Homes = "", "", nil, nil
+	case isGivenUp && isStuck && !slices.ContainsFunc(r.Homes, (*Node).IsLost): // it keeps its home as at 0 replicas
+		*r = Result{Forecast: document.Forecast{Name: r.Name, Application: r.Application}, Service: r.Service, Step: r.Step, Tie: r.Tie, service: s}
 		r.idle()
 	case isStuck: // it is between two tasks, or lacks something that is not known here
 		r.Outcome, r.Text = "", ""

@@ -354,11 +354,8 @@ func (s *service) replicas() (list []*task) {
 // unjudged returns the rules by which the swarm may keep the service from nodes that seem to fit.
 func (s *service) unjudged(nodes []*Node) (rules []string) {
 	rules = lists.Filter(s.own, func(c string) bool { return slices.ContainsFunc(nodes, func(n *Node) bool { return n.isUnjudged(c) }) })
-	if slices.ContainsFunc(nodes, func(n *Node) bool { return n.Description == nil }) {
-		rules = append(rules, s.filters().Unjudged()...)
-	}
-	if s.Demands.HasClusterVolumes {
-		rules = append(rules, "which nodes its cluster volumes reach")
+	for _, n := range nodes {
+		rules = lists.AppendNew(rules, s.filters().Unjudged(n.filtered())...)
 	}
 	if s.world.isOlderObservation {
 		rules = append(rules, "the platforms, plugins and restart policies, which an older release has not observed")

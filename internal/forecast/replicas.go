@@ -117,11 +117,12 @@ func (s *service) cause(tasks []*task) string {
 	loose := lists.Filter(tasks, func(t *task) bool { return t.isLoose })
 	nodes := nodesOf(loose)
 	unable := lists.Filter(nodes, func(n *Node) bool { return s.lack(n) != "" })
+	isBroken := s.hasBrokenRelease() && (len(nodes) > 0 || len(loose) == 0)
 	isLast := func(t *task) bool { return t.isGivenUp || t.isUnsure }
 	switch {
-	case len(nodes) > 0 && s.hasBrokenRelease() && s.IsUpdatePaused():
+	case isBroken && s.IsUpdatePaused():
 		return "its next task gets the release at which its update has paused"
-	case len(nodes) > 0 && s.hasBrokenRelease():
+	case isBroken:
 		return "its last starts have failed"
 	case slices.ContainsFunc(loose, func(t *task) bool { return isLast(t) && (t.was != nil || t.isNew) }), len(loose) > 0 && lists.Count(loose, isLast) == len(loose):
 		return policyWords(lists.Find(loose, isLast))
@@ -183,7 +184,7 @@ func (s *service) wayToRun(tasks []*task) string {
 	switch {
 	case s.hasBrokenRelease() && s.Update == "paused":
 		return "To return to the former release first, on a manager: docker service rollback " + s.Name
-	case slices.ContainsFunc(tasks, func(t *task) bool { return t.isGivenUp }):
+	case !s.isForced && s.Update == "" && slices.ContainsFunc(tasks, func(t *task) bool { return t.isGivenUp || t.isUnsure }):
 		return "To start it again afterwards, on a manager: docker service update --force " + s.Name
 	}
 	return ""

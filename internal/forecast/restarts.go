@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/health"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -57,7 +58,7 @@ func (s *service) end(t *task, mayBeLast, isSure bool) {
 		s.replace(t)
 		t.isUnsure = mayBeLast || wasUnsure
 	}
-	if isForceable := !s.IsJob() && s.Update == "" && !s.world.isLoss; mayBeLast && isForceable {
+	if mayBeLast && s.isForceable(t) {
 		s.isForced, s.awaitsForce = true, true
 	}
 	if s.isJobDue = s.Mode == "global-job"; s.isJobDue {
@@ -65,6 +66,13 @@ func (s *service) end(t *task, mayBeLast, isSure bool) {
 			s.reconcileJob(n)
 		}
 	}
+}
+
+// isForceable reports whether requeen may replace all tasks of the service for the sake of one. That would resume an
+// unfinished update, and could part the other tasks from their data.
+func (s *service) isForceable(ended *task) bool {
+	hasDataElsewhere := func(t *task) bool { return !t.isLoose && t.was != ended.last && len(s.dataOf(t).places) > 0 }
+	return !s.IsJob() && s.Update == "" && !s.world.forcesNone && !slices.ContainsFunc(s.all(), hasDataElsewhere)
 }
 
 // reconcileJob lets a global job run on a node that has no task of it, and leave a drained one. The swarm does so only
@@ -102,6 +110,13 @@ func (s *service) force(isSure bool) {
 			t.isUnsure, t.isGivenUp, t.mayHaveMoved = t.isGivenUp || mayBeLeft && mayStall, false, true
 			s.place(t)
 		}
+	}
+}
+
+// forceIfRestored lets requeen start a service that the swarm has given up with its lost node, once its data are back.
+func (s *service) forceIfRestored() {
+	if t := lists.Find(s.tasks, func(t *task) bool { return t.isGivenUp }); t != nil && len(s.restores()) > 0 && s.isForceable(t) {
+		s.isForced, s.awaitsForce, s.changedAt = true, true, s.world.step
 	}
 }
 

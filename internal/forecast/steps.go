@@ -152,7 +152,8 @@ func (w *World) followServices(step document.Step) {
 	switch {
 	case step.Tie != nil:
 		each([]string{step.Tie.Service}, func(s *service) { s.retie(step.Tie.Home) })
-	case step.Kind == document.AwaitServices:
+	case step.Await != nil:
+		each(step.Await.Services, (*service).forceIfRestored)
 		w.forceGivenUp()
 	case step.Kind == document.Rebalance:
 		each([]string{step.Service}, func(s *service) { s.force(true) })

@@ -25,8 +25,8 @@ type World struct {
 	// competitors are the services whose tasks take room, and vacancies the nodes that such tasks have left in this step.
 	competitors []*service
 	vacancies   []*Node
-	// isLoss reports that no run of requeen makes the changes, and so none starts a service again.
-	isLoss             bool
+	// forcesNone reports that requeen starts no service again that the swarm gives up: after a loss, and in a cut-over.
+	forcesNone         bool
 	isOlderObservation bool
 	// isSpared reports whether a recovery has a reason not to restore a mount. It is nil outside of recoveries.
 	isSpared func(m state.DataMount) bool

@@ -254,7 +254,10 @@ func (w *Watch) NeedsRestart(name string, now time.Time) bool {
 // go on with the replaced tasks, so its service is left alone.
 func (w *Watch) NeedsForce(st *state.State, f Finding) bool {
 	h, a := w.history(f.ID()), st.Swarm.Application(f.Name)
-	if h.wasForced || f.Node != "" || f.State != GivenUp || f.Debt == nil || len(a.EndedTasks) == 0 || a.Update != "" {
+	if h.wasForced || f.Node != "" || f.State != GivenUp || f.Debt == nil || a.Update != "" {
+		return false
+	}
+	if wasEndedByStep := func(t state.PlannedTask) bool { return !t.IsComplete || f.Debt.MustStay }; !slices.ContainsFunc(a.EndedTasks, wasEndedByStep) {
 		return false
 	}
 	*h = history{wasForced: true}

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -31,8 +32,9 @@ func NodeOf(d *state.NodeDescription) *Node {
 	if d == nil {
 		return n
 	}
-	engine := &api.EngineDescription{}
+	var engine *api.EngineDescription // without one, the filter asks for no plugin
 	for kind, names := range d.Plugins {
+		engine = cmp.Or(engine, &api.EngineDescription{})
 		engine.Plugins = append(engine.Plugins, lists.Map(names, func(name string) api.PluginDescription { return api.PluginDescription{Type: kind, Name: name} })...)
 	}
 	n.info.Description = &api.NodeDescription{Platform: &api.Platform{OS: d.OS, Architecture: d.Architecture}, Engine: engine}
@@ -148,16 +150,19 @@ func (t *Task) Measures() (list []func(Load) int64) {
 	return list
 }
 
-// Unjudged returns the rules of the task that can't be judged for a node without a description.
-func (t *Task) Unjudged() (rules []string) {
-	if t.service.Reserves {
+// Unjudged returns the rules of the task that can't be judged for a node.
+func (t *Task) Unjudged(n *Node) (rules []string) {
+	if t.service.Reserves && n.description == nil {
 		rules = append(rules, "its reserved memory and processors")
 	}
-	if len(t.service.Demands.Platforms) > 0 {
+	if len(t.service.Demands.Platforms) > 0 && n.description == nil {
 		rules = append(rules, "its image's platforms")
 	}
-	if len(t.service.Demands.Plugins) > 0 {
+	if len(t.service.Demands.Plugins) > 0 && (n.description == nil || len(n.description.Plugins) == 0) {
 		rules = append(rules, "its plugins")
+	}
+	if t.service.Demands.HasClusterVolumes {
+		rules = append(rules, "which nodes its cluster volumes reach")
 	}
 	return rules
 }

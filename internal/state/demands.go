@@ -15,7 +15,8 @@ type NodeDescription struct {
 	Architecture string            `json:"architecture"` // as the engine names it, such as x86_64
 	Resources    Resources         `json:"resources"`    // all that it has, reserved or not
 	EngineLabels map[string]string `json:"engine_labels,omitempty"`
-	// Plugins are the sorted names of its drivers, by their kinds: Volume, Network and Log.
+	// Plugins are the sorted names of its drivers, by their kinds: Volume, Network and Log. They are known only of a
+	// node that is in the swarm.
 	Plugins map[string][]string `json:"plugins,omitempty"`
 }
 

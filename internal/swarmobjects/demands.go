@@ -29,7 +29,8 @@ func NodeDescription(d swarm.NodeDescription) *state.NodeDescription {
 	return described
 }
 
-// EngineDescription returns the description that an engine will report when it joins a swarm.
+// EngineDescription returns the description that an engine will report when it joins a swarm. It has no plugins, since
+// docker info lists only some.
 func EngineDescription(info *system.Info) *state.NodeDescription {
 	d := swarm.NodeDescription{Platform: swarm.Platform{OS: info.OSType, Architecture: info.Architecture}, Engine: swarm.EngineDescription{Labels: map[string]string{}},
 		Resources: swarm.Resources{NanoCPUs: int64(info.NCPU) * 1e9, MemoryBytes: info.MemTotal, GenericResources: info.GenericResources}}
@@ -37,10 +38,6 @@ func EngineDescription(info *system.Info) *state.NodeDescription {
 		if key, value, hasValue := strings.Cut(label, "="); hasValue {
 			d.Engine.Labels[key] = value
 		}
-	}
-	plugins := map[string][]string{state.VolumePlugin: info.Plugins.Volume, state.NetworkPlugin: info.Plugins.Network, state.LogPlugin: info.Plugins.Log}
-	for kind, names := range plugins {
-		d.Engine.Plugins = append(d.Engine.Plugins, lists.Map(names, func(name string) swarm.PluginDescription { return swarm.PluginDescription{Type: kind, Name: name} })...)
 	}
 	return NodeDescription(d)
 }

@@ -66,9 +66,10 @@ func (r *Run) OweAhead(ctx context.Context, next plan.Step) {
 			debts = append(debts, r.ServiceDebts(s, before)...)
 		}
 	}
+	stopsEngine := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Stop }) // a task may end with status 0 then
 	for i, d := range debts {
 		a := r.Seen.Swarm.Application(d.Name)
-		hasRunWithoutFinishing := a != nil && a.Ran() && (a.RestartCondition == "on-failure" || r.Plan.MayForce(d.Name)) && a.Completed == 0
+		hasRunWithoutFinishing := a != nil && a.Ran() && (a.RestartCondition == "on-failure" || stopsEngine && r.Plan.MayForce(d.Name)) && a.Completed == 0
 		debts[i].MustStay = r.Plan.Recovery == nil && hasRunWithoutFinishing
 	}
 	r.Owe(ctx, debts...)

@@ -248,6 +248,15 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 				w.remove("w1")
 				w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`, "labels = {}")
 			}, steps: "restore-volume w3, join w3, remove-node w3", outcomes: "shop_db no_node", unmet: diag.ServiceWaits},
+		"the swarm has given up the service of a dead worker": {
+			edit: func(w *team) {
+				cacheOnW1(w)
+				w.services[0].Spec.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
+				w.kill("w1")
+				w.tasks = w.tasks[:1]
+				w.remove("w1")
+				w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`)
+			}, steps: "tie m1, restore-volume w3, join w3, remove-node w3, await-services m1", outcomes: "redis restored w3"},
 		"no backup has the data of a dead worker": {
 			edit: func(w *team) {
 				w.backUp()
