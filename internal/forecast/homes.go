@@ -230,7 +230,7 @@ func (w *World) UntiedServices() (list []Untied) {
 			}
 			return s.filters().Unsuited(n.filtered()) == nil && !strings.HasPrefix(s.lack(n), "/")
 		}
-		if len(u.Homes) > 0 && s.Mode == state.ModeReplicated && !isAway && !slices.ContainsFunc(u.Homes, (*Node).IsLost) && slices.ContainsFunc(w.nodes, isOtherTaker) {
+		if len(u.Homes) > 0 && s.Mode == state.ModeReplicated && s.tie == "" && !isAway && !slices.ContainsFunc(u.Homes, (*Node).IsLost) && slices.ContainsFunc(w.nodes, isOtherTaker) {
 			list = append(list, u)
 		}
 	}

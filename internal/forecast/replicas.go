@@ -94,6 +94,9 @@ func (r *Result) lacksReplicas(replicas []*task) bool {
 	if len(r.Data) > 0 && r.Outcome == document.NoNode {
 		r.Text += " It needs " + r.whereData() + "."
 	}
+	if s.hasBrokenRelease() && s.Ran() && s.isRestarted {
+		r.Text += " If it loses a replica that runs now, the apply fails."
+	}
 	r.Remedy = s.wayToRun(wanted)
 	return true
 }

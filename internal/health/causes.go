@@ -16,6 +16,7 @@ import (
 // The engines' reasons for a task that does not run. A reason may repeat anything of the spec, so only these words are passed on.
 var (
 	noNode   = regexp.MustCompile(`^no suitable node(?: \((.*)\))?`)
+	unsuited = regexp.MustCompile(`insufficient resources|host-mode port|max replicas|unsupported platform|missing plugin`)
 	noImage  = regexp.MustCompile(`(?i)no such image|pull access denied|manifest unknown|failed to resolve reference`)
 	noSource = regexp.MustCompile(`bind source path does not exist|(failed to mount local volume|error while mounting volume).*no such file or directory`)
 	ending   = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)

@@ -152,7 +152,8 @@ func (h *history) addService(j *judge, a *state.Application, now time.Time) {
 	}
 	isPending := len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != "" })
 	mayStart := slices.ContainsFunc(j.fitting(a), func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
-	h.stuck = sinceWhen(h.stuck, isPending && mayStart, now)
+	isStillTried := unsuited.MatchString(a.Failure) && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.MayBeForgotten })
+	h.stuck = sinceWhen(h.stuck, isPending && mayStart && !isStillTried, now)
 }
 
 func (h *history) addContainer(s state.ContainerState, now time.Time) {

@@ -75,9 +75,17 @@ func effectsOf(p *plan.Plan) (list []effect) {
 // forecastCounts counts the services and containers by outcome, "" where the plan has no forecast.
 func forecastCounts(p *plan.Plan) string {
 	var parts []string
+	isShort := func(f plan.Forecast) bool {
+		return f.Outcome == document.NoNode && f.Replicas != nil && f.Replicas.Most > 0
+	}
 	for _, outcome := range document.Outcomes {
-		if n := lists.Count(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome == outcome && !f.Refused }); n > 0 {
+		all := lists.Filter(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome == outcome && !f.Refused })
+		short := lists.Count(all, isShort)
+		if n := len(all) - short; n > 0 {
 			parts = append(parts, words.Count(n, outcomeWords[outcome][0], outcomeWords[outcome][1]))
+		}
+		if short > 0 {
+			parts = append(parts, words.Count(short, "lacks replicas", "lack replicas"))
 		}
 	}
 	if n := lists.Count(forecastsOf(p), func(f plan.Forecast) bool { return f.Refused }); n > 0 {
