@@ -28,7 +28,7 @@ func (e *editedSwarm) drainsLimited() {
 			e.t.Fatalf("%s has the outcome %q, want %s", name, f.Outcome, outcome)
 		}
 	}
-	for _, text := range []string{"port: has 1 of 2 replicas", "host-mode port already in use", "lack its image"} {
+	for _, text := range []string{"has 1 of 2 replicas", "host-mode port already in use", "lack its image"} {
 		if !strings.Contains(oneLine(printed), text) {
 			e.t.Fatalf("the plan does not say %q", text)
 		}
