@@ -240,9 +240,12 @@ func (r *Result) down(tasks []*task) {
 	switch {
 	case isGivenUp && (r.IsChanged || !isStuck && r.Keeper != nil && !r.Keeper.Down()):
 		r.Text, r.Remedy = fmt.Sprintf("is down, because %s.", policyWords(wanted[0])), s.wayToRun(wanted)
-	case isGivenUp && isStuck && !slices.ContainsFunc(r.Homes, (*Node).IsLost): // it keeps its home as at 0 replicas
-		*r = Result{Forecast: document.Forecast{Name: r.Name, Application: r.Application}, Service: r.Service, Step: r.Step, Tie: r.Tie, service: s}
-		r.idle()
+	case isGivenUp && isStuck: // it keeps its homes as at 0 replicas
+		idle := Result{Forecast: document.Forecast{Name: r.Name, Application: r.Application}, Service: r.Service, Step: r.Step, Tie: r.Tie, service: s}
+		r.Outcome, r.Text = "", ""
+		if idle.idle(); idle.Outcome != "" || !slices.ContainsFunc(r.Homes, (*Node).IsLost) {
+			*r = idle
+		}
 	case isStuck: // it is between two tasks, or lacks something that is not known here
 		r.Outcome, r.Text = "", ""
 	case r.Keeper != nil && s.isWantedOn(r.Keeper): // a filter refuses it there

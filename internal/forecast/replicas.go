@@ -184,10 +184,13 @@ func (s *service) withoutNode(loose []*task) string {
 
 // wayToRun returns how a service gets the replicas that its spec or its restart policy keeps from running, "" for other causes.
 func (s *service) wayToRun(tasks []*task) string {
+	hasEnded := !s.isForced && s.Update == "" && slices.ContainsFunc(tasks, func(t *task) bool { return t.isGivenUp || t.isUnsure })
 	switch {
+	case hasEnded && len(s.homes()) > 0: // new tasks could start on any node that fits
+		return "To start it again afterwards, tie it to the nodes with its data, and then on a manager: docker service update --force " + s.Name
 	case s.hasBrokenRelease() && s.Update == "paused":
 		return "To return to the former release first, on a manager: docker service rollback " + s.Name
-	case !s.isForced && s.Update == "" && slices.ContainsFunc(tasks, func(t *task) bool { return t.isGivenUp || t.isUnsure }):
+	case hasEnded:
 		return "To start it again afterwards, on a manager: docker service update --force " + s.Name
 	}
 	return ""

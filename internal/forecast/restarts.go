@@ -69,10 +69,10 @@ func (s *service) end(t *task, mayBeLast, isSure bool) {
 }
 
 // isForceable reports whether requeen may replace all tasks of the service for the sake of one. That would resume an
-// unfinished update, and could part the other tasks from their data.
+// unfinished update, run completed replicas again, and could part the other tasks from their data.
 func (s *service) isForceable(ended *task) bool {
 	hasDataElsewhere := func(t *task) bool { return !t.isLoose && t.was != ended.last && len(s.dataOf(t).places) > 0 }
-	return !s.IsJob() && s.Update == "" && !s.world.forcesNone && !slices.ContainsFunc(s.all(), hasDataElsewhere)
+	return !s.IsJob() && s.Update == "" && s.Completed == 0 && !s.world.forcesNone && !slices.ContainsFunc(s.all(), hasDataElsewhere)
 }
 
 // reconcileJob lets a global job run on a node that has no task of it, and leave a drained one. The swarm does so only

@@ -53,10 +53,11 @@ func (p *Planner) choose(n *cluster.Need) (choice, *cluster.Unmet) {
 	if len(fit) == 0 {
 		return choice{}, p.nobody(n, others, codes)
 	}
-	strays := map[*cluster.Voter]int{}
+	harmed := map[*cluster.Voter]int{}
 	for _, v := range fit {
 		if !live {
-			strays[v] = len(p.strays(v))
+			strays, down := p.harmedByStop(v)
+			harmed[v] = len(strays) + len(down)
 		}
 	}
 	sort.SliceStable(fit, func(i, j int) bool {
@@ -66,7 +67,7 @@ func (p *Planner) choose(n *cluster.Need) (choice, *cluster.Unmet) {
 		if live && fit[i].Leader != fit[j].Leader {
 			return fit[j].Leader
 		}
-		if a, b := strays[fit[i]], strays[fit[j]]; fit[i].Node.Back == fit[j].Node.Back && a != b {
+		if a, b := harmed[fit[i]], harmed[fit[j]]; fit[i].Node.Back == fit[j].Node.Back && a != b {
 			return a < b
 		}
 		return preferred(fit[i], fit[j])
@@ -78,12 +79,17 @@ func (p *Planner) choose(n *cluster.Need) (choice, *cluster.Unmet) {
 	return choice{fit[0], whyThis(fit, others, len(p.Cluster.Voters))}, nil
 }
 
-// copyLiveIfNeeded leaves the chosen manager running where its stop could part a service from its data.
+// copyLiveIfNeeded leaves the chosen manager running where its stop could part a service from its data, or end a task for good.
 func (p *Planner) copyLiveIfNeeded(n *cluster.Need, c *choice) {
-	if names := p.strays(c.voter); len(names) > 0 {
-		n.Block.Consistency = schema.ConsistencyLive
-		c.reason += fmt.Sprintf(". It is not stopped, because %s could then start without %s data", words.Some(names), words.Plural(len(names), "its", "their"))
+	switch strays, down := p.harmedByStop(c.voter); {
+	case len(strays) > 0:
+		c.reason += fmt.Sprintf(". It is not stopped, because %s could then start without %s data", words.Some(strays), words.Plural(len(strays), "its", "their"))
+	case len(down) > 0:
+		c.reason += fmt.Sprintf(". It is not stopped, because a task of %s might not start again", words.Some(down))
+	default:
+		return
 	}
+	n.Block.Consistency = schema.ConsistencyLive
 }
 
 // refuses tells whether no backup could be made of a manager lately.
@@ -318,12 +324,16 @@ func (p *Planner) noHelper(v *cluster.Voter) cluster.Obstacle {
 	return cluster.Obstacle{Code: diag.HelperMissing, Text: p.hosts.HelperNeed(v.Node)}
 }
 
-// strays returns the services that the swarm may start without their data while a manager's engine is down.
-func (p *Planner) strays(v *cluster.Voter) (names []string) {
+// harmedByStop returns the services that the swarm may start without their data while a manager's engine is down, and those
+// that may have fewer replicas afterwards.
+func (p *Planner) harmedByStop(v *cluster.Voter) (strays, down []string) {
 	for _, r := range forecast.Observed(p.Cluster).Restart(v.ID).Changes() {
+		runsThere := slices.ContainsFunc(r.Service.Tasks, func(t state.PlannedTask) bool { return t.Running && t.NodeID == v.ID })
 		if r.Outcome == document.WithoutData {
-			names = append(names, r.Name)
+			strays = append(strays, r.Name)
+		} else if runsThere && r.Outcome.IsTrouble() && v.Entry != nil && v.Entry.TakesTasks() {
+			down = append(down, r.Name)
 		}
 	}
-	return names
+	return strays, down
 }
