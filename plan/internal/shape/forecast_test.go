@@ -256,7 +256,7 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 				w.tasks = w.tasks[:1]
 				w.remove("w1")
 				w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`)
-			}, steps: "tie m1, restore-volume w3, join w3, remove-node w3, await-services m1", outcomes: "redis restored w3"},
+			}, steps: "restore-volume w3, tie m1, join w3, remove-node w3, await-services m1, await-services m1", outcomes: "redis restored w3"},
 		"no backup has the data of a dead worker": {
 			edit: func(w *team) {
 				w.backUp()
