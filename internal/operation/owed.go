@@ -104,7 +104,7 @@ func (s *Session) judgeApplications(ctx context.Context, q judging) (findings []
 		}
 		if expected = s.expected(ctx, q, st); !waits {
 			findings = health.Judge(st, expected)
-			return true, nil
+			return s.interrupted || !s.forceGivenUp(ctx, st, &watch, findings), nil
 		}
 		if findings = watch.Judge(st, expected, time.Now()); s.forceGivenUp(ctx, st, &watch, findings) {
 			return false, nil
