@@ -63,6 +63,7 @@ func build(in Input, restraints shape.Restraints) (*planner, error) {
 		return nil, err
 	}
 	p.shape.Forecast()
+	p.restores.Data.PlanMembers()
 	p.describe()
 	return p, p.check()
 }

@@ -67,6 +67,10 @@ type DataRequest struct {
 	// IsAhead is set in the backup that a move copies ahead. Where a database is copied by its own tool, its files are
 	// stored too, as they are: once it is stopped, the last backup and its restore need only their changes.
 	IsAhead bool
+	// Member is set where the source may be a member of a store, and has its service and its label.
+	Member *state.Membership
+	// Rendezvous may be nil. The members of a store are then paused each on its own.
+	Rendezvous Rendezvous `json:"-"`
 }
 
 // DataTogether is a Data that can read several sources of one node at once.

@@ -12,7 +12,7 @@ const MongoDB = "mongodb"
 var mongoDBScript string
 
 var mongoDB = Kind{
-	Name: MongoDB, Title: "MongoDB", Script: mongoDBScript,
+	Name: MongoDB, Title: "MongoDB", Script: mongoDBScript, HasMembers: true,
 	Server: Server{
 		Processes: []string{"mongod"},
 		Lock:      "WiredTiger.lock",

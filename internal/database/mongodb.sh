@@ -37,3 +37,15 @@ count() { # LIMIT
 		}
 		print("end");'
 }
+
+# This question needs no login.
+member() {
+	needs mongosh mongo
+	HOME=/dev/null "$tool" --quiet --norc admin --eval '
+		var said = db.runCommand({isMaster: 1}), role = said.ismaster ? "primary" : said.arbiterOnly ? "peer" : "secondary";
+		var fault = !said.ismaster && !said.secondary && !said.arbiterOnly ? "it is neither primary nor secondary" : said.primary ? "" : "its replica set has no primary";
+		var written = said.lastWrite ? Math.floor(said.lastWrite.lastWriteDate.getTime() / 1000) : 0;
+		var hosts = [].concat(said.hosts || [], said.passives || [], said.arbiters || []).sort();
+		var isAlone = said.ismaster && hosts.length < 2 && !said.hidden;
+		print(isAlone ? "alone" : ["member", role, said.setName ? encodeURIComponent(said.setName + hosts) : "-", written, fault].join(" "));'
+}

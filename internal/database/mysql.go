@@ -17,7 +17,7 @@ const (
 var mySQLScript string
 
 var mySQL = Kind{
-	Name: MySQL, Title: "MySQL", Script: mySQLScript,
+	Name: MySQL, Title: "MySQL", Script: mySQLScript, HasMembers: true,
 	Server:    innoDBServer(false),
 	Tool:      Tool{Method: ByClone, Words: "by its clone plugin", Parts: []string{"ibdata1", "mysql.ibd"}, UsesScratch: true},
 	HasDump:   true,
@@ -25,7 +25,7 @@ var mySQL = Kind{
 }
 
 var mariaDB = Kind{
-	Name: MariaDB, Title: "MariaDB", Script: mySQLScript,
+	Name: MariaDB, Title: "MariaDB", Script: mySQLScript, HasMembers: true,
 	Server:  innoDBServer(true),
 	Tool:    Tool{Method: ByMariaDBBackup, Words: "by mariadb-backup", Parts: []string{"ibdata1", "mysql/*.frm"}, UsesScratch: true},
 	HasDump: true, DumpAlias: MySQL,

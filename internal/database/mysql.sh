@@ -251,3 +251,21 @@ count() { # LIMIT [DIRECTORY]
 		from $tables and instr($name, '\`') + instr($name, '\\\\') = 0 order by table_rows desc" | "$@" --force
 	echo end
 }
+
+# Of Galera the answer shows the cluster. Of other replication it shows only that there is some.
+member() {
+	unset MYSQL_HOST MARIADB_HOST
+	mysql_login
+	galera() { mysql_ask "show global status like 'wsrep_$1'" | while read -r _ text; do printf %s "$text"; done; }
+	cluster=$(galera cluster_state_uuid)
+	if [ -n "$cluster" ]; then
+		[ "$(galera ready) $(galera cluster_status)" = 'ON Primary' ] || fault='it is not in the primary component of its cluster'
+		echo member peer "$cluster" "$(galera last_committed)" "$fault"
+	elif said=$("$cli" --user="$user" --vertical --execute='show replica status' 2>/dev/null || "$cli" --user="$user" --vertical --execute='show slave status') && [ -n "$said" ]; then
+		case $said in *IO_Running:\ Yes*SQL_Running:\ Yes*) echo member secondary - 0 ;; *) echo member secondary - 0 it does not replicate ;; esac
+	elif [ -n "$(mysql_ask "select id from information_schema.processlist where command like 'Binlog Dump%'")" ]; then
+		echo member primary - 0
+	else
+		echo alone
+	fi
+}

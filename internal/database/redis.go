@@ -22,7 +22,7 @@ var redis, valkey = redisKind(Redis, "Redis", "keydb-server"), redisKind(Valkey,
 
 func redisKind(name, title string, forks ...string) Kind {
 	return Kind{
-		Name: name, Title: title, Script: redisScript, IsCache: true,
+		Name: name, Title: title, Script: redisScript, IsCache: true, HasMembers: true,
 		Server: Server{Processes: append(forks, name+"-server"), Log: "*.aof", NeedsAddress: true,
 			OtherRole: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
 		Snapshot: Snapshot{

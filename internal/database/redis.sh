@@ -97,3 +97,16 @@ count() { # ADDRESS…
 	done
 	echo end
 }
+
+# The ID of the replication is the same on a master and its replicas, and on no other server.
+member() { # ADDRESS…
+	redis_login "$@"
+	said=$(ask info | tr -d '\r')
+	field() { printf '%s\n' "$said" | while IFS=: read -r name text; do [ "$name" != "$1" ] || printf %s "$text"; done; }
+	case $(field cluster_enabled)/$(field role)/$(field master_link_status) in
+	1/*) ask cluster info | grep -q cluster_state:ok && echo member peer cluster 0 || echo member peer cluster 0 its cluster is down ;;
+	*/master/) echo member primary "$(field master_replid)" "$(field master_repl_offset)" ;;
+	*/up) echo member secondary "$(field master_replid)" "$(field master_repl_offset)" ;;
+	*) echo member secondary - "$(field master_repl_offset)" it does not follow its master ;;
+	esac
+}

@@ -20,6 +20,9 @@ type Kind struct {
 	// IsCache reports that most servers are meant to start empty, so one without a volume is no hazard.
 	IsCache bool
 
+	// HasMembers reports that servers may be members of one store, and that Script defines member.
+	HasMembers bool
+
 	// Script defines shell functions for the kind's container. It follows common.sh, which lists them.
 	Script string
 	// A kind has a Tool, a Snapshot or neither. With neither it is paused while its files are copied.

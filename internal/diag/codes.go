@@ -129,6 +129,8 @@ const (
 	SharedPart            = "RQ281"
 	RollbackUnfinished    = "RQ282"
 	KeptForData           = "RQ185"
+	ReplicaErased         = "RQ154"
+	OldMemberReturns      = "RQ155"
 	OldCopySetAside       = "RQ156"
 	FilesReplaced         = "RQ181"
 	FileMountedAlone      = "RQ182"
@@ -414,6 +416,8 @@ var codes = []Code{
 	{FileMountedAlone, Hazard, "A container keeps the current file", "A file that is mounted alone stays the same for a running container, whatever takes its name on the host.", "Start the container again after the restore."},
 	{FilesUnfit, Refusal, "The files can't be put back", "The backup lacks a path that -files names, or the volume or directory can't take single files now. Nothing was changed.", "To see which backups hold a file, and under which path: requeen backup find NAME"},
 	{DatabaseFiles, Refusal, "Single files of a database are not put back", "A database's files fit only with each other, and it must not run while they are replaced.", "Restore the whole volume or directory: leave out -files. To get a file onto this machine: requeen backup files"},
+	{ReplicaErased, Destructive, "An old master could erase its replica", "A replica of Redis or Valkey drops its keys for those of its master, however old. An old or empty member is to return, and a living member follows no living master, or can't be asked.", "Make the living replica the master in the stack's file, and deploy that. If no swarm answers, copy the replica's volume first. Then approve this code."},
+	{OldMemberReturns, Destructive, "An old member returns to its store", "A store such as etcd or Redis has members on several nodes. One of them gets the data of a backup, or none, while the others have newer data. It may catch up, refuse to start, or take the others back.", "Read in the store's manual how a member is replaced, and then approve this code. If these servers are not one store, give their services the label io.requeen.store=none, and make a backup."},
 	{OldCopySetAside, Notice, "An old copy of data is set aside", "The service is at the home of its data, and another node still has a copy under the same name. At the end of the apply that copy gets another name, so that no task starts on it.", "Nothing is deleted. To see where the copy is afterwards: requeen host cleanup"},
 	{KeptForData, Notice, "An old backup is kept for its data", "Your keep rules no longer cover this backup, but it is the newest with this volume or directory.", "Fix what prevents newer backups of this data. If you no longer need the data, name it in keep { forget }."},
 	{ReadElsewhere, Notice, "Another backup has the data of another node", "Each node has its own volume of a name. The copy that is restored was read on one node. An older or newer one was read on another node, where the service may have worked.", "To use that one instead, name its ID in -restore."},

@@ -86,7 +86,8 @@ func (d *drillRun) checked() string {
 			owner = " of " + name
 		}
 		for db, c := range d.compared {
-			if db.application == name {
+			store := d.subject.Backup.ReplicatedStoreOf(db.source)
+			if isCountedOnce := store == nil || !store.IsShown() || store[0].ID() == db.source; db.application == name && isCountedOnce {
 				counts["table"], counts["key"] = counts["table"]+c.Tables, counts["key"]+c.Keys
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -18,4 +19,11 @@ func (w *World) RefillStandby(ctx context.Context, d ports.DataRestore, name str
 // CheckStandby implements ports.StandbyKeeper.
 func (w *World) CheckStandby(ctx context.Context, node, name string) error {
 	return w.sources.CheckStandby(ctx, node, name)
+}
+
+var _ ports.MemberAsker = (*World)(nil)
+
+// AskMember implements ports.MemberAsker.
+func (w *World) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
+	return w.sources.AskMember(ctx, node, m)
 }

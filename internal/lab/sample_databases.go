@@ -27,6 +27,10 @@ var (
 	usualStack string
 	//go:embed sample/store_images.sh
 	storeImagesScript string
+	//go:embed sample/member_images.sh
+	memberImagesScript string
+	//go:embed sample/member_images_conda.sh
+	condaMemberImagesScript string
 )
 
 // DatabasesSecret is the name of the secret with the databases' password.
@@ -82,6 +86,36 @@ func (l *Lab) ImportStores(ctx context.Context, node string, progress Progress) 
 		return err
 	}
 	return errors.Join(st.importImages(ctx, images, node), st.clearForSample(ctx))
+}
+
+// ImportMembers gives a node images of etcd and Redis, each with its client.
+func (l *Lab) ImportMembers(ctx context.Context, node string, progress Progress) error {
+	st, err := loadState(l.dir)
+	if err != nil {
+		return err
+	}
+	images, err := builtImages(ctx, memberImagesScript, "etcd-server etcd-client redis-server", serial(progress))
+	if err != nil {
+		return err
+	}
+	return st.importImages(ctx, images, node)
+}
+
+// ImportReplicaSet gives a node an image of MongoDB, whose program /ask runs Python with a client. It needs micromamba.
+func (l *Lab) ImportReplicaSet(ctx context.Context, node string, progress Progress) error {
+	st, err := loadState(l.dir)
+	if err != nil {
+		return err
+	}
+	conda, err := condaPrograms(ctx, map[string]string{"mongodb": condaPackages["mongodb"]})
+	if err != nil {
+		return err
+	}
+	images, err := builtImages(ctx, "conda="+conda+"\n"+condaMemberImagesScript, "tzdata", serial(progress))
+	if err != nil {
+		return err
+	}
+	return st.importImages(ctx, images, node)
 }
 
 // condaPackages are those of each database that Debian lacks.

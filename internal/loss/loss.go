@@ -5,6 +5,7 @@ package loss
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"net/url"
@@ -123,12 +124,32 @@ func (s *survey) lose(kind document.LossKind, name string, nodes ...state.SwarmN
 	}
 	l.results = l.world.Lose(l.ids, l.Swarm == document.SwarmWorks)
 	l.Applications = forecast.Sorted(lists.Map(l.results, func(r forecast.Result) document.Forecast { return r.Forecast }))
-	s.noteData(&l.Loss)
+	s.noteData(&l.Loss, s.noteMembers(&l.Loss))
 	return l
 }
 
+// noteMembers marks the services whose stores keep members on other nodes, and returns the IDs of their lost data.
+func (s *survey) noteMembers(l *document.Loss) (replicated []string) {
+	b := s.cluster.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Data) > 0 })
+	for _, store := range lists.Filter(cmp.Or(b, &state.Backup{}).ReplicatedStores(), state.ReplicatedStore.IsShown) {
+		staying := state.ReplicatedStore(lists.Filter(store, func(d *state.BackupData) bool {
+			n := s.cluster.Successor(d.Node, d.NodeID)
+			return n != nil && n.Entry != nil && !n.Entry.Down() && !slices.Contains(l.Nodes, n.Declared.Name)
+		}))
+		for _, d := range lists.Filter(store, func(d *state.BackupData) bool { return len(staying) > 0 && !staying.Has(d.ID()) }) {
+			f := lists.Pointer(l.Applications, func(f *document.Forecast) bool { return f.Name == d.AsMember().Service })
+			if f == nil || f.Outcome == document.WithoutData { // an empty member may take the others along
+				continue
+			}
+			f.Members, replicated = &document.Replicas{Wanted: store.Size(), Least: staying.Size(), Most: staying.Size()}, append(replicated, d.ID())
+			f.Text = fmt.Sprintf("is a member of %s, which loses %d of %d members.", store.Words(), store.Size()-staying.Size(), store.Size())
+		}
+	}
+	return replicated
+}
+
 // noteData notes how far the data of the lost nodes go back. The swarm's own state counts if no manager is left.
-func (s *survey) noteData(l *document.Loss) {
+func (s *survey) noteData(l *document.Loss, replicated []string) {
 	sources, needs := s.sources, s.needs
 	if st := s.withoutRepositories(l.Nodes); slices.ContainsFunc(st.Repositories, func(r state.Repository) bool { return r.Problem == lostWithHost }) {
 		without := newSurvey(plan.Input{Config: s.in.Config, State: st, Now: s.in.Now}, "")
@@ -140,7 +161,7 @@ func (s *survey) noteData(l *document.Loss) {
 	}
 	for _, p := range sources {
 		switch {
-		case !slices.Contains(l.Nodes, p.Node) || p.Shared || p.Kind == state.DataImage:
+		case !slices.Contains(l.Nodes, p.Node) || p.Shared || p.Kind == state.DataImage || slices.Contains(replicated, p.ID()):
 		case slices.Contains(s.dropped, p.ID()), p.Newest == nil && !p.LeftOut:
 			l.Unsaved = append(l.Unsaved, p.ID())
 		case p.Newest != nil:

@@ -88,6 +88,9 @@ func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, 
 	if p.Move.IsCutOver() {
 		return s.extensions().Moves.RunCutOver(ctx, opts, p, digest, typed)
 	}
+	if err := s.protectLivingMembers(ctx, opts, p, digest, typed); err != nil {
+		return err
+	}
 	if err := s.backUpBeforeRollback(ctx, opts, p, digest, typed); err != nil {
 		return err
 	}

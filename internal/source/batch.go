@@ -46,7 +46,9 @@ type batch struct {
 	servers         func() (host.Databases, error) // asks once
 	progress        func(ports.StoreProgress)
 	items           []*item
-	foundDamage     bool // in the restic repository, so nothing was stored
+	rendezvous      ports.Rendezvous // nil unless it is the node's first batch
+	lastHold        int              // the number of the last pause that the helper was to hold
+	foundDamage     bool             // in the restic repository, so nothing was stored
 
 	over    chan struct{} // closed when the volumes need not stay mounted
 	holding sync.WaitGroup
@@ -154,6 +156,7 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 			b.items = append(b.items, it.beside)
 		}
 	}
+	stores := b.announceStores()
 	count := func(it *item) { b.recordContents(ctx, &it.out, it.place.path, it.databases) }
 	streams := lists.Filter(b.good(), func(it *item) bool { return !it.isTree })
 	var counting sync.WaitGroup // beside restic, and over before any pause
@@ -162,7 +165,7 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	if counting.Wait(); err != nil {
 		return nil, err
 	}
-	b.settle(ctx)
+	b.settle(ctx, b.settleStores(ctx, stores))
 	parallel.Each(b.trees(), sourcesAtOnce, count)
 	c = &restic.Composition{Host: b.node, Time: b.doors.Now().UTC()}
 	if c.Copies, err = b.readChanges(ctx); err != nil {

@@ -3,6 +3,7 @@ package source
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -17,16 +18,16 @@ import (
 // storeIncremental returns a result for each request. If the node's restic repository turns out to be damaged, all
 // sources are read once more, into a new one.
 func (r *Reader) storeIncremental(ctx context.Context, list []ports.DataRequest, progress func(ports.StoreProgress)) []ports.DataResult {
-	items, foundDamage := r.storeBatches(ctx, list, progress)
+	items, foundDamage := r.storeBatches(ctx, list, list[0].Rendezvous, progress)
 	if foundDamage {
-		items, _ = r.storeBatches(ctx, list, progress)
+		items, _ = r.storeBatches(ctx, list, nil, progress)
 	}
 	return lists.Map(items, func(it *item) ports.DataResult { return ports.DataResult{Stored: it.out, Err: it.err} })
 }
 
 // storeBatches returns an item for each request. A volume that is mounted only while a container uses it takes
 // a connection to the engine all the while, and may hang. So its moment gets a batch of its own.
-func (r *Reader) storeBatches(ctx context.Context, list []ports.DataRequest, progress func(ports.StoreProgress)) (items []*item, foundDamage bool) {
+func (r *Reader) storeBatches(ctx context.Context, list []ports.DataRequest, rendezvous ports.Rendezvous, progress func(ports.StoreProgress)) (items []*item, foundDamage bool) {
 	items = lists.Map(list, func(req ports.DataRequest) *item {
 		name := repository.Folder(req.Source)
 		return &item{req: req, out: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
@@ -41,10 +42,14 @@ func (r *Reader) storeBatches(ctx context.Context, list []ports.DataRequest, pro
 	}
 	var bytes int64
 	batches := words.Alike(readable, func(it *item) string { return strconv.Itoa(batchOf[it.req.Moment]) })
+	slices.SortStableFunc(batches, func(a, b []*item) int { return batchOf[a[0].req.Moment] - batchOf[b[0].req.Moment] })
 	for i, some := range batches {
 		first := some[0].req
 		b := &batch{Reader: r, node: first.Source.Node, machineID: first.Host.MachineID, items: some, progress: progress, over: make(chan struct{}),
 			bytes: bytes, isLast: i == len(batches)-1}
+		if i == 0 {
+			b.rendezvous = rendezvous
+		}
 		err := b.store(ctx, first)
 		bytes, foundDamage = b.bytes, foundDamage || b.foundDamage
 		for _, it := range some {

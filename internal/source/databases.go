@@ -69,6 +69,7 @@ func causeOf(err error) string {
 func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (out ports.StoredData, err error) {
 	var held stores
 	var began time.Time
+	var markers []string
 	tries := 0
 	find := func() ([]foundDatabase, bool, error) {
 		found, err := r.searchPlace(ctx, req.Source, place)
@@ -76,6 +77,7 @@ func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, 
 			return nil, false, err
 		}
 		list, isIdle, err := r.databasesOf(ctx, req, place, found)
+		markers = found.Markers
 		if held, began = storesOf(found, list, req.Source.Exclude), cmp.Or(began, found.At); err == nil {
 			list, err = r.withBusyStores(ctx, req, place, list, held, began)
 		}
@@ -91,6 +93,7 @@ func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, 
 		}
 		if err == nil {
 			r.recordContents(ctx, &out, place.path, list)
+			out.Data.Member = r.memberOf(ctx, req, list, markers)
 		}
 		return err
 	})

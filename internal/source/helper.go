@@ -34,6 +34,8 @@ type request struct {
 	Settle  *settleRequest
 	Pause   *pauseRequest
 	Changes []string // the folders whose changes are wanted; restic is to read their copies
+	// AwaitHold is answered once the pause with that Hold has begun. EndHold lets that pause end.
+	AwaitHold, EndHold int
 }
 
 type observeRequest struct {
@@ -56,11 +58,12 @@ type settleRequest struct {
 }
 
 // pauseRequest is a settleRequest during a pause. The helper begins and ends the pause, so no pause waits for the
-// network or for requeen's machine.
+// network or for requeen's machine, but for one with a Hold, up to holdLimit.
 type pauseRequest struct {
 	Settle                  settleRequest
 	Node, MachineID, Socket string
 	Containers              []string // their IDs
+	Hold                    int
 }
 
 // pauseOutcome is what came of a pause. After an error the containers were not paused all the while.
@@ -68,6 +71,7 @@ type pauseOutcome struct {
 	Took      time.Duration
 	Error     string
 	IsAtLimit bool
+	WasHeld   bool // until its EndHold
 }
 
 func (p pauseOutcome) failure() error {

@@ -39,7 +39,8 @@ type hostHelper struct {
 
 	mu      sync.Mutex
 	trees   map[string]*hostTree // by folder
-	streams map[string]string    // the path of each one's file or pieces, by folder
+	holds   map[int]hold
+	streams map[string]string // the path of each one's file or pieces, by folder
 }
 
 type hostTree struct {
@@ -58,7 +59,7 @@ func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reade
 		return 1
 	}
 	defer remove()
-	h := &hostHelper{doors: doors, dir: dir, trees: map[string]*hostTree{}, streams: map[string]string{}}
+	h := &hostHelper{doors: doors, dir: dir, trees: map[string]*hostTree{}, streams: map[string]string{}, holds: map[int]hold{}}
 	defer h.pausing.Lock() // the containers run again before the helper ends
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -144,6 +145,14 @@ func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error
 		a.Trees = h.settle(ctx, *q.Settle)
 	case q.Pause != nil:
 		a.Trees, a.Pause, err = h.settlePaused(ctx, *q.Pause)
+	case q.AwaitHold != 0:
+		select {
+		case <-h.hold(q.AwaitHold).begun:
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	case q.EndHold != 0:
+		close(h.hold(q.EndHold).ended)
 	case q.Changes != nil:
 		for _, folder := range q.Changes {
 			t := h.tree(folder)
@@ -315,7 +324,10 @@ func (h *hostHelper) settlePaused(ctx context.Context, q pauseRequest) (trees []
 	own, _ := pool.Host(q.Node) // the pool's only one
 	var began time.Time
 	err = own.WhilePaused(ctx, q.MachineID, q.Containers, q.Settle.Limit, func() {
-		began = time.Now()
+		if began = time.Now(); q.Hold != 0 {
+			close(h.hold(q.Hold).begun)
+			defer func() { p.WasHeld = h.hold(q.Hold).awaitEnd(ctx, began) }()
+		}
 		trees = h.settle(ctx, q.Settle)
 		isMoving := func(a treeAnswer) bool { return !a.IsStill && !a.hasFailed() }
 		if !q.Settle.IsPaused && slices.ContainsFunc(trees, isMoving) { // a writer runs on, so only a further comparison shows a quiet instant

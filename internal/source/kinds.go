@@ -138,7 +138,7 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		return find() // its container may be gone since the batch has begun
 	}
 	return b.byMethods(ctx, b.node, &it.out, findAnew, func(list []foundDatabase, isIdle bool) error {
-		it.databases = list
+		it.databases, it.out.Data.Member = list, b.memberOf(ctx, it.req, list, seen.Markers)
 		if !slices.ContainsFunc(list, foundDatabase.IsByTool) {
 			it.hasDatabase = it.out.Data.HasLogInContainer || slices.ContainsFunc(list, func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() })
 			it.mayHaveDatabase = isIdle || len(it.stores.dirs) > 0

@@ -31,11 +31,14 @@ func (it *item) limit() time.Duration {
 	return it.req.Pause
 }
 
-// settle brings the trees to their moments: one after the other, so that no pause waits for another.
-func (b *batch) settle(ctx context.Context) {
+// settle brings the trees to their moments, but for those that are settled: one after the other, so that no pause waits for another.
+func (b *batch) settle(ctx context.Context, settled []*item) {
 	moments := map[int][]*item{}
 	var live []*item
 	for _, it := range b.trees() {
+		if slices.Contains(settled, it) {
+			continue
+		}
 		if it.limit() > 0 {
 			moments[it.req.Moment] = append(moments[it.req.Moment], it)
 		} else {
@@ -61,6 +64,9 @@ type moment struct {
 	items  []*item           // without those that have failed, or can't be of that moment
 	moving []*item           // those that the last step has found changed
 	names  map[string]string // of the writers, by their IDs
+	// hold is the number of a pause that lasts until all members of a store are paused, and wasHeld reports that it did.
+	hold    int
+	wasHeld bool
 }
 
 func (m *moment) limit() time.Duration {
@@ -190,7 +196,8 @@ func (m *moment) writers(ctx context.Context, onlyBusy bool) (containers, spared
 func (m *moment) pause(ctx context.Context, containers []string, aside settleRequest) error {
 	socket, err := m.doors.EngineSocket(ctx, m.node)
 	if err == nil {
-		a, failed := m.helper.call(ctx, request{Pause: &pauseRequest{m.forItems(aside), m.node, m.machineID, socket, containers}})
+		a, failed := m.helper.call(ctx, request{Pause: &pauseRequest{m.forItems(aside), m.node, m.machineID, socket, containers, m.hold}})
+		m.wasHeld = a.Pause.WasHeld
 		for _, it := range m.items {
 			if len(containers) > 0 && a.Pause.Took > 0 {
 				it.out.Paused, it.out.PausedContainers = a.Pause.Took, lists.Map(containers, func(id string) string { return m.names[id] })

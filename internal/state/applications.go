@@ -54,6 +54,8 @@ type Application struct {
 	Reserves bool `json:"reserves,omitempty"`
 	// NoPlacement reports that its spec has no placement. requeen can give it no constraint then.
 	NoPlacement bool `json:"no_placement,omitempty"`
+	// Store is the value of its label io.requeen.store.
+	Store string `json:"store,omitempty"`
 	// MayShrink is the value of its label io.requeen.may_shrink.
 	MayShrink string `json:"may_shrink,omitempty"`
 	// Finished reports that its tasks have completed, and its restart condition starts no others. In a raft log,

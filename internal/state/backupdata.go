@@ -140,6 +140,8 @@ type BackupData struct {
 
 	// Databases are those that ran on it.
 	Databases []Database `json:"databases,omitempty"`
+	// Member is set where it may belong to a store with members on several nodes.
+	Member *Membership `json:"member,omitempty"`
 	// HasLogInContainer reports that it is a SQLite file that is mounted alone, and that its container's log was read with it.
 	HasLogInContainer bool `json:"log_in_container,omitempty"`
 	// Contents are the tables of those databases, or of a dump, as far as they could be counted.

@@ -11,10 +11,10 @@ const (
 
 // NodeDescription has the facts of an engine by which the swarm places tasks.
 type NodeDescription struct {
-	OS           string            `json:"os"`           // such as linux
-	Architecture string            `json:"architecture"` // as the engine names it, such as x86_64
-	Resources    Resources         `json:"resources"`    // all that it has, reserved or not
-	EngineLabels map[string]string `json:"engine_labels,omitempty"`
+	OS           string            `json:"os"`                      // such as linux
+	Architecture string            `json:"architecture"`            // as the engine names it, such as x86_64
+	Resources    Resources         `json:"resources"`               // all that it has, reserved or not
+	EngineLabels map[string]string `json:"engine_labels,omitempty"` // from its daemon.json
 	// Plugins are the sorted names of its drivers, by their kinds: Volume, Network and Log. They are known only of a
 	// node that is in the swarm.
 	Plugins map[string][]string `json:"plugins,omitempty"`

@@ -84,7 +84,7 @@ func (d BackupData) Narrowed(name string, in Inside) BackupData {
 	inner.Name, inner.Path, inner.Inside, inner.Found = name, SourceSubject(name), &in, true
 	inner.Kind, inner.Volume = DataDirectory, ""
 	inner.File, inner.Files, inner.Bytes, inner.Allocated = in.File, in.Files, in.Bytes, 0
-	inner.Owned, inner.Containers, inner.Databases, inner.Instances, inner.Contents = nil, nil, nil, nil, nil
+	inner.Owned, inner.Containers, inner.Databases, inner.Instances, inner.Contents, inner.Member = nil, nil, nil, nil, nil, nil
 	if d.Layout != nil {
 		inner.Layout = new(*d.Layout)
 		inner.Layout.Real = path.Join(d.Layout.Real, in.Path)

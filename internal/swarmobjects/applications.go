@@ -114,6 +114,7 @@ func application(s *swarm.Service) state.Application {
 		return a
 	}
 	a.Image, a.Excluded = c.Image, a.Excluded || state.OptsOut(c.Labels) // a stack's labels: without deploy:
+	a.Store = cmp.Or(s.Spec.Labels[state.StoreLabel], c.Labels[state.StoreLabel])
 	a.MayShrink = cmp.Or(s.Spec.Labels[state.MayShrinkLabel], c.Labels[state.MayShrinkLabel])
 	for _, m := range c.Mounts {
 		source := MountSource(s, m)

@@ -19,6 +19,7 @@ var outcomeWords = map[document.Outcome][2]string{
 	document.MayNotRun:   {"may not run", "may not run"},
 	document.Unmanaged:   {"stays outside the swarm", "stay outside the swarm"},
 	document.Restored:    {"is restored", "are restored"},
+	document.Affected:    {"is affected", "are affected"},
 	document.Moves:       {"moves", "move"},
 	document.Stops:       {"loses tasks", "lose tasks"},
 	document.Restarts:    {"restarts", "restart"},

@@ -97,6 +97,9 @@ func sufferers(group []document.Loss) string {
 // lossVerbs returns what a loss does to a service, in the singular and the plural.
 func lossVerbs(f plan.Forecast) [2]string {
 	switch {
+	case f.Members != nil:
+		count := fmt.Sprintf("%d of %d members", f.Members.Wanted-f.Members.Least, f.Members.Wanted)
+		return [2]string{"loses " + count, "lose " + count}
 	case len(f.OldCopies) > 0 && len(f.OldCopies) >= len(f.After):
 		return [2]string{"starts on old data", "start on old data"}
 	case len(f.OldCopies) > 0:

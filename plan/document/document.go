@@ -68,6 +68,8 @@ type Plan struct {
 	LaterSchedules []LaterSchedule `json:"later_schedules,omitempty"`
 	// AsOf is the value of -as-of with which the steps read the repositories. Backups and schedules follow without it.
 	AsOf string `json:"as_of,omitempty"`
+	// Stores are the stores on several nodes of which members get the data of a backup.
+	Stores []StoreReturn `json:"stores,omitempty"`
 	// Rollback is set where the plan takes applications back to a backup.
 	Rollback *Rollback `json:"rollback,omitempty"`
 	// Dependencies has, for each restored application, the others whose restored data it depends on. They fail together.

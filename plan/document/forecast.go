@@ -17,6 +17,7 @@ const (
 	MayNotRun   Outcome = "may_not_run"  // it may be down or lack replicas, for want of room, an image or a working release
 	Unmanaged   Outcome = "unmanaged"    // a container stays on a host that leaves the swarm
 	Restored    Outcome = "restored"     // it runs with the data or the definition of a backup
+	Affected    Outcome = "affected"     // it runs on, and an older member returns to its store
 	Moves       Outcome = "moves"        // it goes to another node, and its data go along
 	Stops       Outcome = "stops"        // it loses tasks, and gets no others for them
 	Restarts    Outcome = "restarts"     // it has its data afterwards, or has none to lose
@@ -24,7 +25,7 @@ const (
 )
 
 // Outcomes are all outcomes, the worst first.
-var Outcomes = []Outcome{WithoutData, NoNode, Waits, MayNotRun, Unmanaged, Restored, Moves, Stops, Restarts, Starts}
+var Outcomes = []Outcome{WithoutData, NoNode, Waits, MayNotRun, Unmanaged, Restored, Affected, Moves, Stops, Restarts, Starts}
 
 // IsTrouble reports whether the service or container may be down afterwards, or lacks its data.
 func (o Outcome) IsTrouble() bool {
@@ -50,6 +51,8 @@ type Forecast struct {
 	Unjudged []string `json:"unjudged,omitempty"`
 	// Replicas may be absent if it has all its replicas afterwards, or none.
 	Replicas *Replicas `json:"replicas,omitempty"`
+	// Members is set, of a loss, if its store keeps members on other nodes. Wanted counts all, and Least those that stay.
+	Members *Replicas `json:"members,omitempty"`
 	// IsForced reports that requeen replaces all its tasks if its restart policy leaves it without one.
 	IsForced bool `json:"is_forced,omitempty"`
 	// OldCopies are, of a loss, the nodes of After that have an old copy of its data.

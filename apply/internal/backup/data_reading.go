@@ -17,7 +17,6 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -94,28 +93,45 @@ type reading struct {
 }
 
 func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
-	if len(nodes) == 1 {
-		for _, list := range nodes {
-			r.node(ctx, list)
-		}
-		return
-	}
-	r.sideBySide = true
+	r.sideBySide = len(nodes) > 1
 	atOnce := plan.DataNodesAtOnce
-	if operator, is := r.t.room.Data.(ports.Operator); is {
+	if operator, is := r.t.room.Data.(ports.Operator); is && r.sideBySide {
 		atOnce = max(atOnce, operator.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s plan.DataSource) bool { return !s.Incremental })))
 	}
-	parallel.Each(slices.Sorted(maps.Keys(nodes)), atOnce, func(name string) { r.node(ctx, nodes[name]) })
+	names, meetings := slices.Sorted(maps.Keys(nodes)), &rendezvous{id: r.t.Clock.Now().UTC().Format(state.IDTime), changed: make(chan struct{})}
+	parties := lists.Map(names, func(name string) *party { return meetings.join(r.storePrefixes(nodes[name])) })
+	slots := make(chan struct{}, atOnce)
+	var reading sync.WaitGroup
+	for i, name := range names {
+		slots <- struct{}{}
+		parties[i].freeSlot = sync.OnceFunc(func() { <-slots })
+		read := func() {
+			defer parties[i].freeSlot()
+			defer parties[i].leave()
+			r.node(ctx, nodes[name], parties[i])
+		}
+		if r.sideBySide {
+			reading.Go(read)
+		} else {
+			read()
+		}
+	}
+	reading.Wait()
 }
 
-func (r *reading) node(ctx context.Context, list []plan.DataSource) {
+func (r *reading) node(ctx context.Context, list []plan.DataSource, own *party) {
 	mounts := r.mountsOf(ctx, list)
 	defer mounts()
 	for _, group := range batches(list) {
 		if ctx.Err() != nil {
 			return
 		}
-		results := r.read(ctx, group)
+		stopsServices := slices.ContainsFunc(group, func(s plan.DataSource) bool { return len(s.Quiesce) > 0 })
+		if !group[0].Incremental || stopsServices { // the helper alone can hold a pause, and no stopped service waits for other nodes
+			own.leave()
+		}
+		results := r.read(ctx, group, own)
+		own.leave()
 		r.notePauses(results)
 		for i, result := range results {
 			d := &result.Stored.Data
@@ -131,7 +147,7 @@ func (r *reading) request(s plan.DataSource) ports.DataRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return ports.DataRequest{ID: r.t.Sequence.ID, Repository: r.t.Step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.Host(s.Node),
-		IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
+		Member: r.candidate(s), IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
 }
 
 // progress tells how far the reading has come, at most once a second, and ends it where

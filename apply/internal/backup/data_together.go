@@ -64,7 +64,7 @@ func batches(list []plan.DataSource) (all [][]plan.DataSource) {
 
 // read reads the sources of a batch. Where the limit is that of the whole reading,
 // each adds its own to it.
-func (r *reading) read(ctx context.Context, group []plan.DataSource) (results []ports.DataResult) {
+func (r *reading) read(ctx context.Context, group []plan.DataSource, others ports.Rendezvous) (results []ports.DataResult) {
 	momentOf := map[string]int{}
 	for number, moment := range moments(group) {
 		for _, s := range moment {
@@ -75,7 +75,7 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource) (results []
 	var limit time.Duration
 	for _, s := range group {
 		req, own := r.request(s), time.Duration(s.TimeoutSeconds)*time.Second
-		req.Moment = momentOf[s.ID()]
+		req.Moment, req.Rendezvous = momentOf[s.ID()], others
 		if requests = append(requests, req); countsOnlyStalls(group[0]) {
 			limit = max(limit, own)
 		} else {

@@ -56,7 +56,7 @@ func (r *Room) AwaitServices(ctx context.Context, base *step.Task) (string, erro
 	if err := t.rejoinStandbys(ctx, list); err != nil {
 		return "", err
 	}
-	return health.Tally(list), nil
+	return health.Tally(list), t.judgeStores(ctx, list)
 }
 
 // awaitRunning observes until all run, no more waiting helps, or the step's time is over.

@@ -1,0 +1,148 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// slotsStack has etcd's members as the slots of one service. The member whose volume has the file late starts last.
+const slotsStack = `version: "3.8"
+services:
+  etcd:
+    image: localhost/etcd:1
+    hostname: "e{{.Task.Slot}}"
+    dns: 127.0.0.1
+    stop_grace_period: 3s
+    command:
+      - sh
+      - -c
+      - >-
+        [ ! -e /data/late ] || sleep 8; n=$$(hostname); exec etcd --name $$n --data-dir /data/etcd --election-timeout 5000
+        --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://$$n:2379 --listen-peer-urls http://0.0.0.0:2380
+        --initial-advertise-peer-urls http://$$n:2380 --initial-cluster e1=http://e1:2380,e2=http://e2:2380,e3=http://e3:2380
+    volumes: ["data:/data"]
+    deploy: {replicas: 3, endpoint_mode: dnsrr, restart_policy: {delay: 1s}, placement: {max_replicas_per_node: 1}}
+volumes:
+  data: {name: "slots_{{.Task.Slot}}"}`
+
+// sentinelService watches the master east from each node, and finds the replicas through that.
+const sentinelService = `docker service create --quiet --detach --no-resolve-image --dns 127.0.0.1 --mode global --name cache_sentinel --network cache_default ` +
+	`--label com.docker.stack.namespace=cache localhost/redis:1 sh -c 'printf "%s\n" "sentinel resolve-hostnames yes" "sentinel monitor cache east 6379 2" ` +
+	`"sentinel down-after-milliseconds cache 5000" >/tmp/conf; exec redis-server /tmp/conf --sentinel'`
+
+// TestMembersAsSlots rolls etcd back, and loses all its hosts.
+func TestMembersAsSlots(t *testing.T) {
+	s := newMembers(t, "slots")
+	s.on("m1", "docker stack deploy --resolve-image never -c - slots 2>&1 <<'END'\n"+slotsStack+"\nEND")
+	serves := func(key string) {
+		for _, node := range memberNodes {
+			s.succeeds(node, inMember("slots_etcd", "etcdctl put probe 1")+" && "+inMember("slots_etcd", "etcdctl get "+key)+" | grep -x "+key)
+		}
+	}
+	s.succeeds("m1", inMember("slots_etcd", "sh -c 'touch /data/late && etcdctl put first 1'"))
+	serves("first")
+	s.initialisesMembers()
+	s.backsUpUnderLoad("slots_etcd")
+	s.restoresSlots("-restore=latest", "-only=application.slots")
+	serves("first")
+
+	s.replacesHosts(memberNodes...)
+	s.restoresSlots()
+	serves("first")
+}
+
+var slotsRemedy = regexp.MustCompile(`docker service scale slots_etcd=0; .*`)
+
+// restoresSlots applies a restore. The swarm may start a slot on another node than its volume's. The run must then
+// exit 1, and print a command that sends each slot to its volume.
+func (s members) restoresSlots(flags ...string) {
+	r := s.run(append([]string{"apply", "-auto-approve", "-approve=RQ135"}, flags...)...)
+	if r.status == 0 {
+		s.prints(r, "3 members of etcd of slots serve")
+		return
+	}
+	remedy := slotsRemedy.FindString(r.stdout)
+	if r.status != 1 || remedy == "" {
+		s.t.Fatalf("apply exits %d without a remedy:\n%s", r.status, r.both())
+	}
+	s.on("m1", remedy)
+}
+
+// replacesHosts gives some nodes empty disks.
+func (s members) replacesHosts(nodes ...string) {
+	for _, node := range nodes {
+		must(s.t, s.lab.Break(s.ctx, node, lab.Destroy, lab.BreakOptions{}))
+	}
+	if len(nodes) < len(memberNodes) {
+		s.succeeds("m1", "docker node ls | grep -q Down")
+	}
+	must(s.t, os.RemoveAll(s.journal))
+	s.atOnce(nodes, func(node string) error { return s.lab.Heal(s.ctx, node) })
+}
+
+// TestMembersWithSentinel replaces the host of a master after Sentinel has promoted its replica.
+func TestMembersWithSentinel(t *testing.T) {
+	s := newMembers(t, "sentinel")
+	s.deploysRedis("east")
+	s.writesKeys(1, 100)
+	s.on("m1", sentinelService)
+	for _, node := range memberNodes {
+		s.succeeds(node, inMember("cache_sentinel", "redis-cli -p 26379 info sentinel")+" | grep 'slaves=1,sentinels=3'")
+	}
+	s.initialisesMembers()
+	s.does("apply", "-auto-approve")
+	s.writesKeys(101, 1000)
+	s.replacesHosts("w2")
+	s.succeeds("w1", inMember("cache_west", "redis-cli role")+" | grep -x master")
+
+	r := s.run("apply", "-auto-approve", "-approve=RQ155")
+	s.hasKeys("w1", "cache_west", 1000)
+	role := s.on("w2", inMember("cache_east", "redis-cli role")+" | head -n 1")
+	if follows := role == "slave"; follows != (r.status == 0) || !follows && !strings.Contains(oneLine(r.both()), "one of several primaries") {
+		t.Errorf("apply exits %d, and the old member is a %s", r.status, role)
+	}
+}
+
+// TestMembersOfMongoDB replaces the host of a replica set's primary, and rolls the set back. Its image has no client that
+// requeen knows, so each run has to say that it has not checked the members.
+func TestMembersOfMongoDB(t *testing.T) {
+	s := newMembers(t, "replicaset")
+	var services [][]any
+	for i, node := range memberNodes {
+		must(t, s.lab.ImportReplicaSet(s.ctx, node, func(line string) { t.Log(line) }))
+		services = append(services, []any{fmt.Sprint("db", i+1), "mongodb", "mongod --dbpath /data --replSet rs --bind_ip_all --wiredTigerCacheSizeGB 0.25", node})
+	}
+	s.deploys("set", services)
+	ask := func(member int, script string) string {
+		return inMember(fmt.Sprint("set_db", member), "/ask '"+script+"'")
+	}
+	writes := func(member, rows int) {
+		s.succeeds(memberNodes[member-1], ask(member, fmt.Sprintf(`pymongo.MongoClient("db%d", replicaSet="rs", w="majority").shop.rows.insert_many([{} for _ in range(%d)])`, member, rows)))
+	}
+	have := func(rows int) {
+		for i, node := range memberNodes {
+			s.succeeds(node, ask(i+1, "print(own.shop.rows.count_documents({}))")+fmt.Sprint(" | grep -x ", rows))
+		}
+	}
+	s.succeeds("w2", ask(3, `own.admin.command("replSetInitiate", {"_id": "rs", "members": [{"_id": n, "host": "db%d" % n, "priority": n} for n in (1, 2, 3)]})`))
+	writes(3, 100)
+	have(100)
+	s.initialisesMembers()
+	s.does("apply", "-auto-approve")
+	first := s.backups()[0].ID
+	writes(3, 900)
+	s.replacesHosts("w2")
+	s.prints(s.does("apply", "-auto-approve", "-approve=RQ155"), "First a backup of set_db1 and set_db2", "it is not checked whether the members of MongoDB of set serve")
+	have(1000)
+	s.applies(0, "-restore="+first, "-only=application.set")
+	have(100)
+	writes(1, 1)
+	have(101)
+}

@@ -1,0 +1,135 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// StoreLabel on services names the store of which their data are members. With the value NoStore they are members of none.
+const (
+	StoreLabel = "io.requeen.store"
+	NoStore    = "none"
+)
+
+// Membership says how a source's data belong to a store that has members on several nodes, or may have.
+type Membership struct {
+	// Kind is such as redis or etcd. It is absent for a store that only its label names.
+	Kind    string `json:"kind,omitempty"`
+	Service string `json:"service"`         // that runs it
+	Label   string `json:"label,omitempty"` // the value of that service's label io.requeen.store
+	// Role is primary, secondary or peer. It is absent where the member could not be asked, or did not serve.
+	Role string `json:"role,omitempty"`
+	// Group is the same for the members of one store. It is absent where the member has not shown it.
+	Group string `json:"group,omitempty"`
+	// Position grows with each write of the store.
+	Position int64 `json:"position,omitempty"`
+	// IsAlone reports that the server is not set up to have peers.
+	IsAlone bool `json:"is_alone,omitempty"`
+	// Moment is the same for the members that were paused together. It is absent for one that was not.
+	Moment string `json:"moment,omitempty"`
+}
+
+// StoreKey returns a text that all members of a store share, and the members of unrelated stores may. It is "" for no store.
+func (m *Membership) StoreKey(application string) string {
+	switch {
+	case m == nil || m.Label == NoStore || m.Label == "" && m.IsAlone:
+		return ""
+	case m.Label != "":
+		return "/" + m.Label
+	}
+	return application + "/" + m.Kind
+}
+
+// AsMember returns how a source belongs to a store, nil for not at all. An older release has noted only its databases.
+func (d *BackupData) AsMember() *Membership {
+	if d.Member != nil || d.Missing || d.IsLeftBehind {
+		return d.Member
+	}
+	for _, db := range d.Databases {
+		if database.Named(db.Kind).HasMembers && len(d.Containers) == 0 {
+			return &Membership{Kind: db.Kind, Service: db.Name}
+		}
+	}
+	return nil
+}
+
+// ReplicatedStore is the sources of a backup that are members of one store, on several nodes.
+type ReplicatedStore []*BackupData
+
+// ReplicatedStores returns the stores of a backup. Servers that name different groups are in different stores, unless a label joins them.
+func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
+	var members []*BackupData
+	key := func(d *BackupData) string { return d.AsMember().StoreKey(d.Application) }
+	for i := range b.Data {
+		if d := &b.Data[i]; key(d) != "" && !d.IsLeftBehind && !d.Missing {
+			members = append(members, d)
+		}
+	}
+	for _, alike := range words.Alike(members, key) {
+		isOpen := func(d *BackupData) bool { return d.AsMember().Group == "" || d.AsMember().Label != "" }
+		groups := [][]*BackupData{alike}
+		if !slices.ContainsFunc(alike, isOpen) {
+			groups = words.Alike(alike, func(d *BackupData) string { return d.AsMember().Group })
+		}
+		for _, store := range groups {
+			if len(ReplicatedStore(store).Nodes()) > 1 {
+				list = append(list, store)
+			}
+		}
+	}
+	return list
+}
+
+// ReplicatedStoreOf returns the store of which a source is a member, nil for none.
+func (b *Backup) ReplicatedStoreOf(id string) ReplicatedStore {
+	return lists.Find(b.ReplicatedStores(), func(s ReplicatedStore) bool { return s.Has(id) })
+}
+
+// Has reports whether a source is a member.
+func (s ReplicatedStore) Has(id string) bool {
+	return slices.ContainsFunc(s, func(d *BackupData) bool { return d.ID() == id })
+}
+
+// IsShown reports whether a label or the members' answers have shown that they are one store. Otherwise they only may be.
+func (s ReplicatedStore) IsShown() bool {
+	groups := lists.Set(lists.Map(s, func(d *BackupData) string { return d.AsMember().Group }))
+	return len(groups) == 1 && groups[0] != "" ||
+		slices.ContainsFunc(s, func(d *BackupData) bool { return d.AsMember().Label != "" || d.AsMember().Role == database.Secondary })
+}
+
+// IsApart reports whether the members that were copied as files were not all paused together.
+func (s ReplicatedStore) IsApart() bool {
+	asFiles := lists.Filter(s, func(d *BackupData) bool {
+		return !slices.ContainsFunc(d.Databases, func(db Database) bool { return db.IsByTool() || db.Method == BySnapshot || db.Method == ByNothing })
+	})
+	moments := lists.Set(lists.Map(asFiles, func(d *BackupData) string { return d.AsMember().Moment }))
+	return len(asFiles) > 1 && (len(moments) > 1 || moments[0] == "")
+}
+
+// Nodes returns the names of the members' nodes.
+func (s ReplicatedStore) Nodes() []string {
+	return lists.Set(lists.Map(s, func(d *BackupData) string { return d.Node }))
+}
+
+// Size returns how many members there are. One may have several sources.
+func (s ReplicatedStore) Size() int {
+	return len(lists.Set(lists.Map(s, func(d *BackupData) string { return d.AsMember().Service + "@" + d.Node })))
+}
+
+// Kind returns the kind of the store, "" for one that only its label names.
+func (s ReplicatedStore) Kind() string {
+	return cmp.Or(lists.Map(s, func(d *BackupData) string { return d.AsMember().Kind })...)
+}
+
+// Words returns the store as a message names it: Redis of shop.
+func (s ReplicatedStore) Words() string {
+	if label := s[0].AsMember().Label; label != "" {
+		return "the store " + label
+	}
+	return strings.TrimSuffix(cmp.Or(database.Named(s.Kind()).Title, s.Kind())+" of "+s[0].Application, " of ")
+}

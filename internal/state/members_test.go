@@ -1,0 +1,49 @@
+package state
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lists"
+)
+
+func TestWhichDataAreOneStore(t *testing.T) {
+	redis := func(role, group string) *Membership { return &Membership{Kind: "redis", Role: role, Group: group} }
+	for name, c := range map[string]struct {
+		members []*Membership
+		want    string
+	}{
+		"a master and its replica, beside a cache": {[]*Membership{redis("primary", "a"), redis("primary", "b"), redis("secondary", "a")}, "n0 n2 shown"},
+		"two unrelated servers":                    {[]*Membership{redis("primary", "a"), redis("primary", "b")}, ""},
+		"two that are set up alone":                {[]*Membership{{Kind: "mariadb", IsAlone: true}, {Kind: "mariadb", IsAlone: true}}, ""},
+		"one that gave no answer":                  {[]*Membership{redis("primary", "a"), redis("", "")}, "n0 n1"},
+		"two kinds":                                {[]*Membership{{Kind: "etcd"}, {Kind: "NATS"}}, ""},
+		"a label joins them":                       {[]*Membership{{Label: "events"}, {Label: "events", IsAlone: true}}, "n0 n1 shown"},
+		"a label parts them":                       {[]*Membership{{Kind: "etcd"}, {Kind: "etcd", Label: NoStore}}, ""},
+		"a backup by an older release":             {[]*Membership{nil, nil}, "n0 n1"},
+	} {
+		var b Backup
+		for i, m := range c.members {
+			node := fmt.Sprint("n", i)
+			b.Data = append(b.Data, BackupData{Kind: DataVolume, Name: node, Node: node, Application: "shop", Member: m, Databases: []Database{{Kind: "redis", Name: node}}})
+		}
+		have := lists.Map(b.ReplicatedStores(), func(s ReplicatedStore) string {
+			if s.IsShown() {
+				return strings.Join(s.Nodes(), " ") + " shown"
+			}
+			return strings.Join(s.Nodes(), " ")
+		})
+		if strings.Join(have, "; ") != c.want {
+			t.Errorf("%s: the stores are %q, want %q", name, have, c.want)
+		}
+	}
+}
+
+func TestMembersOfTwoPausesAreApart(t *testing.T) {
+	for moments, want := range map[[2]string]bool{{"a", "a"}: false, {"a", "b"}: true, {"a", ""}: true, {"", ""}: true} {
+		if s := (ReplicatedStore{{Member: &Membership{Moment: moments[0]}}, {Member: &Membership{Moment: moments[1]}}}); s.IsApart() != want {
+			t.Errorf("%q: want %v", moments, want)
+		}
+	}
+}

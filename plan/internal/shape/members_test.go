@@ -1,0 +1,51 @@
+package shape_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// replacedMember has two Redis servers of one stack, and an empty host in place of that of the first. groups are their answers.
+func replacedMember(t *testing.T, groups ...string) *team {
+	t.Helper()
+	w := newTeam(t)
+	w.label("w1", "db")
+	w.deploy("cache_east", "east", byLabel, "w1")
+	w.deploy("cache_west", "west", []string{"node.hostname==w2"}, "w2")
+	w.backUp()
+	for i, service := range []string{"cache_east", "cache_west"} {
+		d := &w.st.Repositories[0].Backups[0].Data[i]
+		d.Application, d.Member = "cache", &state.Membership{Kind: "redis", Service: service, Group: groups[i]}
+	}
+	w.kill("w1")
+	w.remove("w1")
+	w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`)
+	return w
+}
+
+func TestAnOldMemberNeedsAnApproval(t *testing.T) {
+	for name, edit := range map[string]func(*team){
+		"it is restored":             func(*team) {},
+		"it is left empty":           func(w *team) { w.exclude = []string{"volume.east"} },
+		"the living one has stopped": func(w *team) { w.st.Host("w2").Storage.Containers = nil },
+	} {
+		w := replacedMember(t, "a", "a")
+		edit(w)
+		p := w.plan()
+		if !slices.Contains(apply.NeedsApproval(p), diag.OldMemberReturns) || !strings.Contains(outcomesOf(p), "cache_west "+string(document.Affected)) {
+			t.Fatalf("%s: the plan needs %v, and says %s", name, apply.NeedsApproval(p), outcomesOf(p))
+		}
+		if s := p.Stores[0]; s.BackupBlock == "" || len(s.Living) != 1 || s.Living[0].Node != "w2" {
+			t.Errorf("%s: the living member is not backed up first: %+v", name, s)
+		}
+	}
+	if p := replacedMember(t, "a", "b").plan(); len(p.Stores)+len(apply.NeedsApproval(p)) > 0 {
+		t.Errorf("two unrelated servers are one store: %+v", p.Stores)
+	}
+}
