@@ -77,10 +77,13 @@ func (s *Session) missingParts() error {
 func (s *Session) ConcludeUnattended(ctx context.Context) error {
 	planned := cmp.Or(s.inventoried, s.seen)
 	findings, err := s.judgeApplications(ctx, judging{ApplyOptions: unattended})
-	if err != nil && (planned == nil || planned.Swarm == nil) {
+	switch {
+	case err == nil:
+	case planned == nil:
 		return err
-	}
-	if err != nil { // the backup is made, and its plan's observation still shows where the services ran
+	case planned.Swarm == nil: // a backup that is young enough is enough, whether the swarm answers or not
+		return nil
+	default: // the backup is made, and its plan's observation still shows where the services ran
 		findings = health.Judge(planned, forecast.Expected(cluster.Join(s.cfg, planned)))
 	}
 	strays := lists.Filter(findings, func(f health.Finding) bool { return f.Blame() == health.Data })
