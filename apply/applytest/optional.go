@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -140,6 +141,11 @@ func (p *Process) LiveMounts(context.Context, string, string, func(state.LiveMou
 // RefillStandby is ports.StandbyKeeper's. No server of the world is a standby, so the call is only a point of its hook.
 func (p *Process) RefillStandby(_ context.Context, d ports.DataRestore, _ string) error {
 	return p.atHost("RefillStandby", d.Shape, noEffectOnHost)
+}
+
+// AskMember is ports.MemberAsker's. No container of the world has a store's client.
+func (p *Process) AskMember(context.Context, string, state.Membership) (database.Standing, error) {
+	return database.Standing{}, ports.ErrNotAskable
 }
 
 // CheckStandby is ports.StandbyKeeper's.
