@@ -83,7 +83,7 @@ func (s *service) newTask(p state.PlannedTask, n *Node) *task {
 	t := &task{slot: p.Slot, was: n, on: map[*Node]bool{}, isLoose: n == nil, isCrowded: n == nil, reserved: s.Demands.Reserved,
 		restarts: restarts{limit: p.Restart, isOutdated: p.Outdated}}
 	if p.Outdated {
-		t.reserved = p.Reserved
+		t.reserved = *cmp.Or(p.Reserved, &state.Resources{})
 	}
 	if n != nil {
 		t.on[n] = true

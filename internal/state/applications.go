@@ -103,7 +103,7 @@ type PlannedTask struct {
 	// Outdated reports that an unfinished update has left the task with a former spec.
 	Outdated bool `json:"outdated,omitempty"`
 	// Reserved are the resources that it holds, if it is outdated.
-	Reserved Resources `json:"reserved,omitzero"`
+	Reserved *Resources `json:"reserved,omitempty"`
 	// IsPending reports that it is made for a node which does not suit it yet.
 	IsPending bool `json:"is_pending,omitempty"`
 	// MayBeForgotten reports that its service has been updated while it had no node. The scheduler then tries it no more.

@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/lists"
@@ -131,5 +130,9 @@ func (s ReplicatedStore) Words() string {
 	if label := s[0].AsMember().Label; label != "" {
 		return "the store " + label
 	}
-	return strings.TrimSuffix(cmp.Or(database.Named(s.Kind()).Title, s.Kind())+" of "+s[0].Application, " of ")
+	title := cmp.Or(database.Named(s.Kind()).Title, s.Kind())
+	if s[0].Application == "" {
+		return title
+	}
+	return title + " of " + s[0].Application
 }

@@ -38,8 +38,9 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 	for _, history := range slotHistories(tasks) {
 		for i, t := range history {
 			if planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID }); planned != nil {
-				if planned.Outdated = a.Update != "" && !SameButPlacement(t.Spec, s.Spec.TaskTemplate); planned.Outdated {
-					planned.Reserved = reservedBy(specOf(&t, s))
+				planned.Outdated = a.Update != "" && !SameButPlacement(t.Spec, s.Spec.TaskTemplate)
+				if reserved := reservedBy(specOf(&t, s)); planned.Outdated && !reserved.IsZero() {
+					planned.Reserved = &reserved
 				}
 				planned.Crashes, planned.OutlastsAt = failedStarts(t, history[i+1:])
 			}
