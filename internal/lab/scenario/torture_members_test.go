@@ -63,7 +63,7 @@ var slotsRemedy = regexp.MustCompile(`docker service scale slots_etcd=0; .*`)
 // restoresSlots applies a restore. The swarm may start a slot on another node than its volume's. The run must then
 // exit 1, and print a command that sends each slot to its volume.
 func (s members) restoresSlots(flags ...string) {
-	r := s.run(append([]string{"apply", "-auto-approve", "-approve=RQ135"}, flags...)...)
+	r := s.run(append([]string{"apply", "-auto-approve", "-approve=RQ125,RQ135"}, flags...)...)
 	if r.status == 0 {
 		s.prints(r, "3 members of etcd of slots serve")
 		return
