@@ -32,7 +32,7 @@ func newRunner(p Ports, req Request) *runner {
 	shared := &step.Shared{Run: run, Locks: locks.New(run, p)}
 	r := &runner{rooms: &rooms{Shared: shared, ports: p}, kinds: step.Table{}}
 	r.onFailure = &failurePolicy{rooms: r.rooms, runStep: r.runStep}
-	r.services = &scaling.Services{Shared: shared, Data: p.Data, Applications: p.Applications, ImageHolders: p.ImageHolders, Homes: map[string]state.Home{}}
+	r.services = &scaling.Services{Shared: shared, Data: p.Data, Applications: p.Applications, ImageHolders: p.ImageHolders, Homes: map[string]state.Home{}, SlotHomes: map[string][]state.Home{}}
 
 	r.backups = &backup.Room{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data, Applications: p.Applications}
 	r.restores = &restore.Room{Shared: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,

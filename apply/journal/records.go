@@ -56,6 +56,8 @@ type Record struct {
 
 	// Of complain: the service or container that does not run.
 	Down Workload `json:"down,omitzero"`
+	// Of complain: the service or container that runs, and does not serve as a member of its store.
+	Member string `json:"member,omitempty"`
 	// Of outcome: the step has restored nothing, because its place holds data.
 	Kept bool `json:"kept,omitempty"`
 

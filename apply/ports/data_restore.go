@@ -27,7 +27,9 @@ type DataRestore struct {
 	// StopsLater are those of the services that Withhold only records. Another call scales them to 0, after their clients.
 	StopsLater []string
 	// Homes are the nodes on which services start once their volumes are back, by the services' names.
-	Homes      map[string]state.Home
+	Homes map[string]state.Home
+	// SlotHomes are those of the services that have tasks on several nodes, in the order of the slots.
+	SlotHomes  map[string][]state.Home
 	Repository string
 	Backup     string // the ID of the backup
 
@@ -206,7 +208,7 @@ type CopiedAhead struct {
 type StandbyKeeper interface {
 	// RefillStandby replaces the data of the standby that runs on d's source by those of its primary, and makes its slot.
 	RefillStandby(ctx context.Context, d DataRestore, name string) error
-	// CheckStandby returns why a standby on a node does not follow its primary.
+	// CheckStandby returns why a standby on a node does not follow its primary. A run asks a MemberAsker instead.
 	CheckStandby(ctx context.Context, node, name string) error
 }
 

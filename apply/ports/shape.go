@@ -38,6 +38,8 @@ type Shape struct {
 	// Scale is what this run has seen recorded of the service when it took its tasks away, "" if it
 	// has not: a value of state.ScaleLabel.
 	Scale string
+	// Slots are the nodes on which the service's slots start again, in their order.
+	Slots []state.Home
 	// DataOn are the swarm's IDs of the nodes on which data of the service are read: what
 	// its tasks there do counts also while the swarm sees such a node as down.
 	DataOn []string

@@ -32,9 +32,11 @@ type Standing struct {
 	Position int64
 	// Fault says in a clause why the member does not serve, "" if it does.
 	Fault string
+	// IsFinal reports that the member has been waited for already, so that its Fault stands.
+	IsFinal bool
 }
 
-// MemberCommand asks a server whose kind has HasMembers for its Standing.
+// MemberCommand asks a server whose kind has HasMembers for its Standing. PostgreSQL has StandbyCommand for that.
 func (k Kind) MemberCommand() []string { return k.command("member") }
 
 // MemberCommand asks a server for its Standing.
@@ -88,3 +90,10 @@ func JoinsEmpty(kind string) bool { return kind == Etcd || kind == MongoDB || ki
 
 // FollowsAnyPrimary reports whether the secondaries of a kind of store drop their data for those of an older primary.
 func FollowsAnyPrimary(kind string) bool { return kind == Redis || kind == Valkey }
+
+// IsRefilled reports whether a restore fills the secondaries of a kind of store from their primary. Their own copies need
+// not be of its moment then.
+func IsRefilled(kind string) bool { return kind == PostgreSQL }
+
+// NeedsItsPrimary reports whether a kind of store brings no means to replace a lost primary.
+func NeedsItsPrimary(kind string) bool { return kind == PostgreSQL || kind == MySQL || kind == MariaDB }

@@ -23,18 +23,19 @@ const Slots = "its replication slots"
 // Unreachable is the output of a StandbyCommand that has failed because no network leads to the primary.
 const Unreachable = "unreachable\n"
 
-// StandbyCommand fails unless the PostgreSQL of a data directory follows its primary, or is no standby. With refills
-// it replaces a standby's data by the primary's instead, and makes its slot. It runs as the server's user.
+// StandbyCommand prints the Standing of the PostgreSQL of a data directory. It fails for a standby that does not follow its
+// primary within a minute. With refills it replaces a standby's data by the primary's instead, and makes its slot. It runs
+// as the server's user.
 func StandbyCommand(directory string, refills bool) []string {
 	kind := postgreSQL
 	if kind.Script += standbyScript; refills {
 		return kind.command("refill", directory)
 	}
-	return kind.command("follows", directory)
+	return kind.command("member", directory)
 }
 
 var postgreSQL = Kind{
-	Name: PostgreSQL, Title: "PostgreSQL", Script: postgreSQLScript,
+	Name: PostgreSQL, Title: "PostgreSQL", Script: postgreSQLScript, HasMembers: true,
 	Server: Server{
 		Processes: []string{"postgres", "postmaster", ".postgres-wrapp"}, // the last is Nix's, as in Supabase
 		Entries:   []string{"PG_VERSION", "base", "pg_wal", "pg_tblspc"},

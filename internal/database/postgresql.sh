@@ -44,10 +44,16 @@ unlogged_tables() {
 	done
 }
 
+# A standby of a version before 12 has no role here.
+postgres_role() {
+	if [ -e standby.signal ]; then echo secondary; elif ! [ -e recovery.conf ]; then echo primary; fi
+}
+
 # The files show what there is. Only the libraries and the names of tables take a login.
 survey() { # DIRECTORY
 	cd "$1" || exit
 	links .
+	echo "role $(postgres_role)"
 	for slot in pg_replslot/*; do
 		case ${slot#*/} in '*' | requeen_*) ;; *) echo "slot ${slot#*/}" ;; esac
 	done

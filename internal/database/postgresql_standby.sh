@@ -74,9 +74,10 @@ replays() {
 	[ "$(ask "select now = primary_at or now < primary_at and (now > '$before' or current_setting('recovery_min_apply_delay') <> '0')
 		from (select pg_lsn '$now' as now, pg_lsn '${position%%|*}' as primary_at) positions")" = t ] || fail "its data are not the primary's"
 }
-follows() { # DIRECTORY
-	standby_login "$1"
-	patiently replays
+member() { # DIRECTORY
+	(standby_login "$1" && patiently replays) && cd "$1" || exit
+	role=$(postgres_role)
+	[ -z "$role" ] || echo member "$role" - 0
 }
 
 # The server may be its container's first process, so it must not end. Its workers are stopped while the files are

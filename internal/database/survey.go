@@ -17,6 +17,7 @@ type Survey struct {
 	Lacks     []Lack
 	Links     []Link // in its data directory, which its Tool skips
 	Libraries string // that it has loaded at its start
+	Role      string // Primary or Secondary, "" where its files do not show that
 }
 
 // Lack is an Omission that applies to a server. Names is empty where they could not be found out.
@@ -38,7 +39,7 @@ func (k Kind) ParseSurvey(output, method string) (s Survey) {
 		word, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		values[word] = append(values[word], value)
 	}
-	s.Libraries = strings.Join(values["libraries"], ",")
+	s.Libraries, s.Role = strings.Join(values["libraries"], ","), strings.Join(values["role"], "")
 	for _, o := range k.Omissions {
 		if names := values[o.Word]; names != nil && (!o.IsOfTool || method == k.Tool.Method) {
 			s.Lacks = append(s.Lacks, Lack{Words: o.Words, Names: slices.DeleteFunc(names, func(name string) bool { return name == "" })})

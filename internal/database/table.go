@@ -20,7 +20,7 @@ type Kind struct {
 	// IsCache reports that most servers are meant to start empty, so one without a volume is no hazard.
 	IsCache bool
 
-	// HasMembers reports that servers may be members of one store, and that Script defines member.
+	// HasMembers reports that servers may be members of one store, and can be asked for their Standing.
 	HasMembers bool
 
 	// Script defines shell functions for the kind's container. It follows common.sh, which lists them.

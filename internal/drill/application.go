@@ -212,6 +212,7 @@ func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) 
 // session returns a session that reaches only the sandbox, and sees only the application's part of one backup.
 func (d *drillRun) session() *operation.Session {
 	b := d.subject.Backup
+	b.Data = d.withoutPartialStores()
 	b.Only, b.Epoch, b.ParentEpoch, b.Suspect, b.Checked, b.Kind = nil, "", "", nil, nil, state.KindRegular
 	images := lists.Map(d.subject.Workloads, func(w effects.DrillWorkload) string { return w.Image })
 	return d.outer.Isolated(sandboxConfig(d.outer.Config(), b, d.Repository, d.proof.Node), d.sandbox.Pool(), &b, images)
@@ -260,7 +261,7 @@ func (d *drillRun) sink(p *plan.Plan) apply.Sink {
 		case e.Type == apply.StepDone && (kind == plan.LoadImage || kind == plan.RestoreVolume):
 			source := p.Steps[e.Step-1].DataRestore
 			d.progress("  restored %s.%s", source.Kind, source.Name)
-		case e.Type == apply.StepDone && kind == plan.AwaitServices:
+		case (e.Type == apply.StepDone || e.Type == apply.Note) && kind == plan.AwaitServices:
 			d.progress("  %s", e.Text)
 		case e.Type != apply.StepProgress || e.At.Sub(shown) < 10*time.Second:
 			return

@@ -92,6 +92,8 @@ func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
 	switch names := lists.Map(down, func(w effects.DrillWorkload) string { return w.Name }); {
 	case told.Code == diag.ServicesDown && len(down) > 0:
 		found = failureOf(words.Some(names)+words.Plural(len(names), " does", " do")+" not start", down...)
+	case hasFinished && len(notBack.Members) > 0:
+		found = d.unserved(notBack.Members)
 	case told.Code == diag.NoRoom:
 		found = notJudged("%s has too little room", d.proof.Node)
 	case isDamage(err):

@@ -46,7 +46,12 @@ func releaseAll(ctx context.Context, c *engine.Client, d ports.DataRestore, serv
 		return err
 	}
 	restores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
-	return eachService(services, func(name string) error { return c.ReleaseService(ctx, name, scales[name], d.Homes[name], restores...) })
+	return eachService(services, func(name string) error {
+		if err := c.PlaceSlots(ctx, name, scales[name], d.SlotHomes[name], restores...); err != nil {
+			return err
+		}
+		return c.ReleaseService(ctx, name, scales[name], d.Homes[name], restores...)
+	})
 }
 
 // Release gives the services that wait for this restore their scale back, and forgets the
@@ -116,7 +121,7 @@ func (w *World) ResumeService(ctx context.Context, s ports.Shape) error {
 			}
 			return search(ctx, mounts)
 		}
-		return errors.Join(c.NameServices(ctx, []string{s.Service}), c.ResumeService(ctx, s.Service, s.Scale))
+		return errors.Join(c.NameServices(ctx, []string{s.Service}), c.PlaceSlots(ctx, s.Service, s.Scale, s.Slots), c.ResumeService(ctx, s.Service, s.Scale))
 	}))
 }
 

@@ -72,7 +72,7 @@ func rest(spec *swarm.ServiceSpec, recorded string) (scale string, err error) {
 		if labelled && have == 0 {
 			return recorded, errUnchanged
 		}
-		if scale = recorded; scale == "" || have > 0 { // somebody gave it a scale since
+		if scale = recorded; scale == "" || !lacksScale(spec) { // somebody gave it a scale since
 			scale = state.ScaleValue(have)
 		}
 		none := uint64(0)
@@ -156,7 +156,7 @@ func (c *Client) resume(ctx context.Context, name, scale string, home state.Home
 	began := false
 	err = c.updateService(ctx, scalingBack, name, func(found swarm.Service) (swarm.ServiceSpec, error) {
 		spec := found.Spec
-		if had := cmp.Or(recordedScale(found), scale); had != "" && had != state.ScaleValue(0) && resting(&spec) {
+		if had := cmp.Or(recordedScale(found), scale); had != "" && had != state.ScaleValue(0) && lacksScale(&spec) {
 			if spec.Labels == nil {
 				spec.Labels = map[string]string{}
 			}
@@ -190,7 +190,7 @@ func (c *Client) resume(ctx context.Context, name, scale string, home state.Home
 
 func scaleBack(spec *swarm.ServiceSpec) error {
 	value, recorded := spec.Labels[state.ScaleLabel]
-	if !recorded || !resting(spec) {
+	if !recorded || !lacksScale(spec) {
 		return errUnchanged
 	}
 	replicas, _, ok := state.ParseScale(value)
@@ -201,7 +201,7 @@ func scaleBack(spec *swarm.ServiceSpec) error {
 		m.Replicas = &replicas
 	}
 	if p := spec.TaskTemplate.Placement; p != nil {
-		p.Constraints = slices.DeleteFunc(slices.Clone(p.Constraints), func(s string) bool { return s == state.ScaleConstraint })
+		p.Constraints = slices.DeleteFunc(slices.Clone(p.Constraints), func(s string) bool { return s == state.ScaleConstraint || state.IsSlotConstraint(s) })
 		if spec.Labels[state.NoPlacementLabel] != "" && len(p.Constraints) == 0 {
 			spec.TaskTemplate.Placement = nil
 		}

@@ -260,9 +260,6 @@ func (r *Result) down(tasks []*task) {
 	}
 }
 
-// LaterWritesAreLost follows the first sentence on a service that is restored.
-const LaterWritesAreLost = " Later writes are lost."
-
 // restored is the result for a service that gets data from a backup.
 func (r *Result) restored(list []restored) {
 	r.Outcome, r.IsChanged, r.Data = document.Restored, true, sourceIDs(list)
@@ -273,7 +270,7 @@ func (r *Result) restored(list []restored) {
 	if len(r.After) == 0 { // the plan makes the service
 		r.After = lists.Set(lists.Map(list, func(o restored) string { return o.node }))
 	}
-	r.Text = fmt.Sprintf("runs on %s with %s%s.", r.service.onNodes(r.After), words.Some(r.Data), when) + LaterWritesAreLost
+	r.Text = fmt.Sprintf("runs on %s with %s%s. Later writes are lost.", r.service.onNodes(r.After), words.Some(r.Data), when)
 	if occupied := lists.Filter(list, restored.mayKeepPlace); len(occupied) > 0 {
 		r.Text += fmt.Sprintf(" If %s holds data already, it runs with those instead.", strings.Join(sourceIDs(occupied), " or "))
 	}

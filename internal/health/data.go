@@ -73,7 +73,7 @@ func isSameMount(a *state.Application, one, other string) bool {
 // wayToVolumes returns how each replica of a service starts on the node with its volume. The swarm has no constraint
 // for a single task, so the replicas start one by one while only their own node takes tasks.
 func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) string {
-	homes := j.homesOfSlots(a, volumes)
+	homes := j.homesOfSlots(a, volumes, int(a.Replicas))
 	if a.Mode != state.ModeReplicated || len(homes) == 0 || slices.Contains(homes, nil) {
 		return "Let the nodes with its volumes take tasks, and then: requeen status"
 	}
@@ -130,12 +130,26 @@ func WayToHomes(st *state.State, a *state.Application, volumes []state.NodeVolum
 	return newJudge(st, Expected{Nodes: names}).wayToVolumes(a, volumes)
 }
 
+// SlotHomes returns the nodes with a service's volumes, in the order of its slots, up to the first that takes no tasks.
+func SlotHomes(st *state.State, a *state.Application, volumes []state.NodeVolume) (homes []state.Home) {
+	own := lists.Filter(volumes, func(v state.NodeVolume) bool { return a.MountsVolume(v.Volume) })
+	if len(own) == 0 {
+		return nil
+	}
+	for _, n := range newJudge(st, Expected{}).homesOfSlots(a, own, len(own)) {
+		if n == nil {
+			break
+		}
+		homes = append(homes, state.Home(n.ID))
+	}
+	return homes
+}
+
 // homesOfSlots returns the nodes with a service's volumes, in the order of its slots. One that takes no tasks is nil.
-func (j *judge) homesOfSlots(a *state.Application, volumes []state.NodeVolume) (homes []*state.SwarmNode) {
-	bySlot := func(m state.DataMount) bool { return strings.Contains(m.Source, ".Task.Slot") }
-	mounts := slices.Concat(lists.Filter(a.Mounts, bySlot), a.Mounts)
+func (j *judge) homesOfSlots(a *state.Application, volumes []state.NodeVolume, slots int) (homes []*state.SwarmNode) {
+	mounts := slices.Concat(lists.Filter(a.Mounts, state.DataMount.IsPerSlot), a.Mounts)
 	left := slices.Clone(volumes)
-	for slot := 1; slot <= int(a.Replicas); slot++ {
+	for slot := 1; slot <= slots; slot++ {
 		at := -1
 		for i := 0; i < len(mounts) && at < 0; i++ {
 			at = slices.IndexFunc(left, func(v state.NodeVolume) bool {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
@@ -136,7 +137,12 @@ func (s *survey) noteMembers(l *document.Loss) (replicated []string) {
 			n := s.cluster.Successor(d.Node, d.NodeID)
 			return n != nil && n.Entry != nil && !n.Entry.Down() && !slices.Contains(l.Nodes, n.Declared.Name)
 		}))
-		for _, d := range lists.Filter(store, func(d *state.BackupData) bool { return len(staying) > 0 && !staying.Has(d.ID()) }) {
+		lost := lists.Filter(store, func(d *state.BackupData) bool { return !staying.Has(d.ID()) })
+		losesPrimary := slices.ContainsFunc(lost, func(d *state.BackupData) bool { return d.AsMember().Role == database.Primary })
+		if len(staying) == 0 || losesPrimary && database.NeedsItsPrimary(store.Kind()) {
+			continue
+		}
+		for _, d := range lost {
 			f := lists.Pointer(l.Applications, func(f *document.Forecast) bool { return f.Name == d.AsMember().Service })
 			if f == nil || f.Outcome == document.WithoutData { // an empty member may take the others along
 				continue

@@ -58,7 +58,7 @@ func (s *Session) refuseOldPrimary(ctx context.Context, r document.StoreReturn) 
 	back := words.List(document.MemberServices(r.Returning))
 	for i, m := range r.Living {
 		isItsPrimary := func(o database.Standing) bool { return o.Role == database.Primary && o.Group == standings[i].Group }
-		cause := fmt.Sprintf("%s follows no living master of %s. It would follow %s, and drop all newer keys.", m.Member.Service, r.Store, back)
+		cause := fmt.Sprintf("%s is a replica in %s. It would follow the old data of %s, and drop all newer keys.", m.Member.Service, r.Store, back)
 		switch {
 		case errs[i] != nil:
 			cause = fmt.Sprintf("It is not known whether %s would follow %s, and drop all newer keys: %s.", m.Member.Service, back, words.Clause(diag.Hide(errs[i].Error())))
@@ -87,7 +87,7 @@ func (s *Session) backUpLivingMembers(ctx context.Context, stores []document.Sto
 	if err != nil {
 		return err
 	}
-	s.Printf("\nFirst a backup of %s, which have the newest data.\n", who)
+	s.Printf("\nFirst a backup of %s, with the newest data.\n", who)
 	made, err := s.runUndoBackup(ctx, backup, block)
 	switch {
 	case errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled) || made == nil && IsWait(err):

@@ -20,16 +20,18 @@ const memberPatience = 20 * time.Second
 
 // memberOf returns how a source with some databases and markers of stores may be a member of a store, nil for not at all.
 func (r *Reader) memberOf(ctx context.Context, req ports.DataRequest, list []foundDatabase, markers []string) *state.Membership {
-	if req.Member == nil {
-		return nil
-	}
-	m := *req.Member
-	if db := lists.Find(list, func(db foundDatabase) bool { return database.Named(db.Kind).HasMembers }); db.Kind != "" {
+	m := *cmp.Or(req.Member, &state.Membership{})
+	db := lists.Find(list, func(db foundDatabase) bool { return database.Named(db.Kind).HasMembers })
+	if db.Kind != "" {
 		m.Kind, m.Service = db.Kind, db.Name
 	} else {
 		m.Kind = database.ReplicatedKind(lists.Filter(markers, func(file string) bool { return !host.IsExcluded(file, req.Source.Exclude) }))
 	}
-	if m.Kind == "" && m.Label == "" {
+	if db.Kind == state.PostgreSQL { // its files show its role and its group, wherever its peers are
+		m.Role = db.survey.Role
+		return &m
+	}
+	if req.Member == nil || m.Kind == "" && m.Label == "" {
 		return nil
 	}
 	if standing, err := r.AskMember(ctx, req.Source.Node, m); err == nil {
@@ -42,16 +44,22 @@ func (r *Reader) memberOf(ctx context.Context, req ports.DataRequest, list []fou
 
 // AskMember asks the member of a store on a node for its standing, by the store's own client in the member's container.
 func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
-	ctx, cancel := context.WithTimeout(ctx, memberPatience)
-	defer cancel()
 	h, err := r.doors.Host(node)
 	if err != nil {
 		return database.Standing{}, err
 	}
+	if m.Kind == state.PostgreSQL {
+		server, _, err := r.serverOf(ctx, h, m)
+		if err != nil {
+			return database.Standing{}, err
+		}
+		return r.askPostgreSQL(ctx, h, server)
+	}
+	ctx, cancel := context.WithTimeout(ctx, memberPatience)
+	defer cancel()
 	var output strings.Builder
 	e := engine.Exec{Stdout: &output}
 	switch kind := database.Named(m.Kind); {
-	case h.Target().Sandbox != nil: // members that know each other by their addresses don't meet there
 	case m.Kind == database.Etcd:
 		e.Args, e.Env = database.EtcdCommand()
 		if _, err := r.InService(ctx, node, m.Service, e); err != nil {
@@ -84,7 +92,7 @@ func (r *Reader) serverOf(ctx context.Context, h *host.Host, m state.Membership)
 			started, err = c.Started(ctx, server.Container)
 			return err
 		}))
-		if started.Service == m.Service {
+		if cmp.Or(started.Service, started.Name) == m.Service {
 			return server, started, nil
 		}
 	}

@@ -3,12 +3,14 @@ package source
 import (
 	"cmp"
 	"context"
+	"io"
 	"strings"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -23,7 +25,8 @@ func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name 
 		servers, err := r.awaitServers(ctx, req, place, name)
 		for _, db := range servers {
 			if !db.server.Spread {
-				err = cmp.Or(err, r.inStandby(ctx, req.Source.Node, db.server, true))
+				_, unfilled := r.inDatabase(ctx, req.Source.Node, db.server, engine.Exec{Args: database.StandbyCommand(db.server.Directory, true), Stdout: io.Discard})
+				err = cmp.Or(err, unfilled)
 			}
 		}
 		return err
@@ -49,32 +52,15 @@ func (r *Reader) awaitServers(ctx context.Context, req ports.DataRequest, place 
 	return nil, ports.ErrNoServer
 }
 
-// CheckStandby returns why the PostgreSQL of a service or container does not follow its primary, if it is a standby on that node.
-func (r *Reader) CheckStandby(ctx context.Context, node, name string) error {
-	h, err := r.doors.Host(node)
-	if err != nil {
-		return err
-	}
-	found, err := h.Databases(ctx, "")
-	for _, server := range lists.Filter(found.Servers, func(s state.LocalDatabase) bool { return s.Kind == state.PostgreSQL }) {
-		var started engine.Started
-		err = cmp.Or(err, r.doors.OnEngine(ctx, node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
-			started, err = c.Started(ctx, server.Container)
-			return err
-		}))
-		if cmp.Or(started.Service, started.Name) == name {
-			err = cmp.Or(err, r.inStandby(ctx, node, server, false))
-		}
-	}
-	return err
-}
-
-// inStandby runs a database.StandbyCommand. In a drill, a primary at an address outside the sandbox is no failure.
-func (r *Reader) inStandby(ctx context.Context, node string, server state.LocalDatabase, refills bool) error {
+// askPostgreSQL returns the standing of a server. In a drill, a standby whose primary is outside the sandbox can't be asked.
+func (r *Reader) askPostgreSQL(ctx context.Context, h *host.Host, server state.LocalDatabase) (database.Standing, error) {
 	var output strings.Builder
-	_, err := r.inDatabase(ctx, node, server, engine.Exec{Args: database.StandbyCommand(server.Directory, refills), Stdout: &output})
-	if h, unknown := r.doors.Host(node); unknown == nil && h.Target().Sandbox != nil && output.String() == database.Unreachable {
-		return nil
+	_, err := r.inDatabase(ctx, h.Target().Name, server, engine.Exec{Args: database.StandbyCommand(server.Directory, false), Stdout: &output})
+	switch {
+	case err == nil:
+		return database.ParseStanding(output.String())
+	case h.Target().Sandbox != nil && output.String() == database.Unreachable:
+		return database.Standing{}, ports.ErrNotAskable
 	}
-	return err
+	return database.Standing{Role: database.Secondary, IsFinal: true, Fault: "it does not follow its primary (" + causeOf(err) + ")"}, nil
 }

@@ -40,24 +40,31 @@ func (m *Membership) StoreKey(application string) string {
 		return ""
 	case m.Label != "":
 		return "/" + m.Label
+	case database.IsRefilled(m.Kind) && m.Group == "":
+		return ""
+	case database.IsRefilled(m.Kind): // a standby may be in another application
+		return "//" + m.Group
 	}
 	return application + "/" + m.Kind
 }
 
 // AsMember returns how a source belongs to a store, nil for not at all. An older release has noted only its databases.
 func (d *BackupData) AsMember() *Membership {
-	if d.Member != nil || d.Missing || d.IsLeftBehind {
+	db := lists.Find(d.Databases, func(db Database) bool { return database.Named(db.Kind).HasMembers })
+	if d.Missing || d.IsLeftBehind || db.Kind == "" {
 		return d.Member
 	}
-	for _, db := range d.Databases {
-		if database.Named(db.Kind).HasMembers && len(d.Containers) == 0 {
-			return &Membership{Kind: db.Kind, Service: db.Name}
-		}
+	m := *cmp.Or(d.Member, &Membership{Kind: db.Kind, Service: db.Name})
+	switch {
+	case db.Kind == PostgreSQL: // a standby has the identifier of its primary
+		m.Group = lists.Find(d.Instances, func(i Instance) bool { return i.Kind == db.Kind && i.Directory == db.Directory }).Mark
+	case d.Member == nil && len(d.Containers) > 0:
+		return nil
 	}
-	return nil
+	return &m
 }
 
-// ReplicatedStore is the sources of a backup that are members of one store, on several nodes.
+// ReplicatedStore is the sources of a backup that are members of one store.
 type ReplicatedStore []*BackupData
 
 // ReplicatedStores returns the stores of a backup. Servers that name different groups are in different stores, unless a label joins them.
@@ -76,12 +83,23 @@ func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 			groups = words.Alike(alike, func(d *BackupData) string { return d.AsMember().Group })
 		}
 		for _, store := range groups {
-			if len(ReplicatedStore(store).Nodes()) > 1 {
+			if ReplicatedStore(store).hasPeers() {
 				list = append(list, store)
 			}
 		}
 	}
 	return list
+}
+
+// hasPeers reports whether servers that are alike may share their data. Those that all take writes of their own are clones.
+func (s ReplicatedStore) hasPeers() bool {
+	areClones := !slices.ContainsFunc(s, func(d *BackupData) bool { return d.AsMember().Role != database.Primary || d.AsMember().Label != "" })
+	return !areClones && (len(s.Nodes()) > 1 || s.Size() > 1 && s.hasOneGroup())
+}
+
+func (s ReplicatedStore) hasOneGroup() bool {
+	groups := lists.Set(lists.Map(s, func(d *BackupData) string { return d.AsMember().Group }))
+	return len(groups) == 1 && groups[0] != ""
 }
 
 // ReplicatedStoreOf returns the store of which a source is a member, nil for none.
@@ -96,9 +114,10 @@ func (s ReplicatedStore) Has(id string) bool {
 
 // IsShown reports whether a label or the members' answers have shown that they are one store. Otherwise they only may be.
 func (s ReplicatedStore) IsShown() bool {
-	groups := lists.Set(lists.Map(s, func(d *BackupData) string { return d.AsMember().Group }))
-	return len(groups) == 1 && groups[0] != "" ||
-		slices.ContainsFunc(s, func(d *BackupData) bool { return d.AsMember().Label != "" || d.AsMember().Role == database.Secondary })
+	return slices.ContainsFunc(s, func(d *BackupData) bool {
+		m := d.AsMember()
+		return m.Label != "" || m.Role == database.Secondary || m.Role != "" && s.hasOneGroup()
+	})
 }
 
 // IsApart reports whether the members that were copied as files were not all paused together.
@@ -107,7 +126,7 @@ func (s ReplicatedStore) IsApart() bool {
 		return !slices.ContainsFunc(d.Databases, func(db Database) bool { return db.IsByTool() || db.Method == BySnapshot || db.Method == ByNothing })
 	})
 	moments := lists.Set(lists.Map(asFiles, func(d *BackupData) string { return d.AsMember().Moment }))
-	return len(asFiles) > 1 && (len(moments) > 1 || moments[0] == "")
+	return len(asFiles) > 1 && !database.IsRefilled(s.Kind()) && (len(moments) > 1 || moments[0] == "")
 }
 
 // Nodes returns the names of the members' nodes.
@@ -135,4 +154,9 @@ func (s ReplicatedStore) Words() string {
 		return title
 	}
 	return title + " of " + s[0].Application
+}
+
+// IsRefilled reports whether a restore fills the member from its primary, whatever its own copy holds.
+func (m *Membership) IsRefilled() bool {
+	return database.IsRefilled(m.Kind) && m.Role == database.Secondary
 }

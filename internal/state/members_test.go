@@ -40,6 +40,32 @@ func TestWhichDataAreOneStore(t *testing.T) {
 	}
 }
 
+func TestAStandbyIsAMemberWhereverItRuns(t *testing.T) {
+	for name, c := range map[string]struct {
+		roles, marks     [2]string
+		isStore, isShown bool
+	}{
+		"a standby":                    {[2]string{"primary", "secondary"}, [2]string{"a", "a"}, true, true},
+		"a clone":                      {[2]string{"primary", "primary"}, [2]string{"a", "a"}, false, false},
+		"the standby of another":       {[2]string{"primary", "secondary"}, [2]string{"a", "b"}, false, false},
+		"a backup by an older release": {marks: [2]string{"a", "a"}, isStore: true},
+		"no identifiers":               {},
+	} {
+		var b Backup
+		for i, role := range c.roles {
+			name := fmt.Sprint("db", i)
+			b.Data = append(b.Data, BackupData{Kind: DataVolume, Name: name, Node: "m1", Application: name,
+				Databases: []Database{{Kind: PostgreSQL, Name: name}}, Instances: []Instance{{Kind: PostgreSQL, Mark: c.marks[i]}}})
+			if role != "" {
+				b.Data[i].Member = &Membership{Kind: PostgreSQL, Service: name, Role: role}
+			}
+		}
+		if s := b.ReplicatedStoreOf("volume.db0"); (s != nil) != c.isStore || s.IsShown() != c.isShown || s.IsApart() {
+			t.Errorf("%s: the store has %d members; shown: %t", name, s.Size(), s.IsShown())
+		}
+	}
+}
+
 func TestMembersOfTwoPausesAreApart(t *testing.T) {
 	for moments, want := range map[[2]string]bool{{"a", "a"}: false, {"a", "b"}: true, {"a", ""}: true, {"", ""}: true} {
 		if s := (ReplicatedStore{{Member: &Membership{Moment: moments[0]}}, {Member: &Membership{Moment: moments[1]}}}); s.IsApart() != want {

@@ -100,7 +100,23 @@ func WithHome(constraints []string, home Home) []string {
 
 // OwnConstraints returns the placement constraints of a service without those that requeen has added.
 func OwnConstraints(constraints []string) []string {
-	return slices.DeleteFunc(WithHome(constraints, ""), func(c string) bool { return c == ScaleConstraint })
+	return slices.DeleteFunc(WithHome(constraints, ""), func(c string) bool { return c == ScaleConstraint || IsSlotConstraint(c) })
+}
+
+// slotMark begins the constraints that keep a service from nodes while its slots start one by one. Swarm ignores the case
+// of a key, so the capitals show that these are not the owner's.
+const slotMark = "Node.Id!="
+
+// IsSlotConstraint reports whether WithoutNodes has added a constraint.
+func IsSlotConstraint(constraint string) bool { return strings.HasPrefix(constraint, slotMark) }
+
+// WithoutNodes returns constraints that also exclude the nodes with some IDs. It adds one even for no node.
+func WithoutNodes(constraints, ids []string) []string {
+	list := append(slices.Clone(constraints), slotMark+"io.requeen.slots")
+	for _, id := range ids {
+		list = append(list, slotMark+id)
+	}
+	return list
 }
 
 // WithHomeAt is WithHome for a node whose hostname no other node has; "" is not known.
@@ -138,3 +154,6 @@ func ParseScale(value string) (replicas uint64, global, ok bool) {
 	n, err := strconv.ParseUint(value, 10, 64)
 	return n, false, err == nil
 }
+
+// IsPerSlot reports whether each slot of a service has its own source for a mount.
+func (m DataMount) IsPerSlot() bool { return strings.Contains(m.Source, ".Task.Slot") }

@@ -53,9 +53,6 @@ func (r *Room) AwaitServices(ctx context.Context, base *step.Task) (string, erro
 	if err := t.complainOfServices(ctx, list); err != nil {
 		return "", err
 	}
-	if err := t.rejoinStandbys(ctx, list); err != nil {
-		return "", err
-	}
 	return health.Tally(list), t.judgeStores(ctx, list)
 }
 
@@ -290,7 +287,8 @@ func sentenceOrCommand(text string) string {
 // NotBackError is the cause of a RunError after a restore has done all its steps.
 type NotBackError struct {
 	error
-	Down []journal.Workload // empty if only data are missing
+	Down    []journal.Workload // empty if only data are missing
+	Members []string           // that run, and do not serve in their stores
 }
 
 // ServicesNotBack is the error of a restore after which not everything runs, or not all data are back.
@@ -313,7 +311,11 @@ func (r *Room) ServicesNotBack() error {
 	}
 	subjects := lists.Map(complaints, func(c journal.Record) journal.Workload { return c.Down })
 	down := lists.Filter(subjects, func(w journal.Workload) bool { return w.Name != "" })
-	if len(down) == 0 {
+	members := lists.Filter(lists.Map(complaints, func(c journal.Record) string { return c.Member }), func(name string) bool { return name != "" })
+	if len(members) == len(complaints) {
+		d.Summary += ", but not all members of a store serve"
+		d.Remedy = "Fix what the message names. Later runs fail until you restore that member, or accept it as it is"
+	} else if len(down) == 0 {
 		d.Summary += ", but not all data are back"
 		d.Remedy = "Restore the data as the message says, unless you can do without them"
 	} else if tally == "" {
@@ -325,7 +327,7 @@ func (r *Room) ServicesNotBack() error {
 	if len(r.Plan.FirstBackups) > 0 {
 		d.Remedy += ". When all is back, make the first backup: requeen apply"
 	}
-	return &runerr.RunError{Step: len(r.Plan.Steps) + 1, Err: &NotBackError{errors.New(strings.Join(texts, " ")), down}, Diag: d}
+	return &runerr.RunError{Step: len(r.Plan.Steps) + 1, Err: &NotBackError{errors.New(strings.Join(texts, " ")), down, members}, Diag: d}
 }
 
 // recheck is Result.CheckStillRunning.

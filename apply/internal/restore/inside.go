@@ -1,18 +1,13 @@
 package restore
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
-	"github.com/requeen/requeen/apply/internal/scaling"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/health"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
@@ -113,96 +108,6 @@ func mountFault(m state.LiveMount, node string, before []placeAtBackup) string {
 			subject, node, m.Target, before[0].Owner, m.HostOwner, before[0].Owner+m.UserOffset, words.Argument(m.Path))
 	}
 	return ""
-}
-
-// replica is a server that shares its database with a restored one.
-type replica struct {
-	state.Replica
-	backup   *state.Backup
-	restored *plan.Step // nil where the run has not restored its own source
-	failure  error
-}
-
-// rejoinStandbys makes the PostgreSQL standbys of restored servers follow their primaries, or complains. The copies
-// of a pair are of two moments, so a restored standby is filled from its primary. Any other may have the newest data,
-// and is only checked.
-func (t *awaitTask) rejoinStandbys(ctx context.Context, findings []health.Finding) error {
-	keeper, can := t.room.Recoverer.(ports.StandbyKeeper)
-	if !can {
-		return nil
-	}
-	list := t.replicasOf(findings)
-	for i, r := range list {
-		if r.restored == nil {
-			continue
-		}
-		if err := t.Locks.MayAct(); err != nil {
-			return err
-		}
-		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of PostgreSQL from their primaries"})
-		list[i].failure = keeper.RefillStandby(ctx, t.room.task(*r.restored).dataRestore(), r.Name)
-	}
-	for _, r := range list {
-		if !errors.Is(r.failure, ports.ErrNoServer) { // one that could not be filled may follow by itself
-			unfilled := r.failure
-			r.failure = errors.Join(scaling.EachNode(t.EngineNodes(), func(_ int, node string) error { return keeper.CheckStandby(ctx, node, r.Name) })...)
-			if r.failure != nil {
-				r.failure = cmp.Or(unfilled, r.failure)
-			}
-		}
-		if r.failure == nil {
-			continue
-		}
-		remedy := "To set its data aside, and fill it from the primary"
-		if r.restored != nil {
-			remedy = "Once that is fixed"
-		}
-		command := strings.Join(lists.Map(r.backup.RestoreArguments(r.Source), words.Argument), " ")
-		text := "PostgreSQL of " + r.Name + " does not follow its primary: " + words.Clause(runerr.OneText(r.failure)) + ". " + remedy + ": requeen " + command
-		standby := lists.Find(findings, func(f health.Finding) bool { return f.Name == r.Name })
-		t.oweFault(ctx, state.Debt{Name: r.Name, Node: standby.Node, Fault: text, IsFaultOfData: true})
-		if err := errors.Join(ctx.Err(), t.Complain(text)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// replicasOf returns the replicas of the restored servers among the findings, but for groups of which one does not run.
-func (t *awaitTask) replicasOf(findings []health.Finding) (list []replica) {
-	for _, s := range t.Plan.Steps {
-		if !t.room.hasRestored(s) {
-			continue
-		}
-		held, b := t.room.heldSource(s.DataRestore.Backup, Source(s)), t.listedBackup(s.DataRestore.Backup)
-		group := b.Replicas(held)
-		watched := lists.Filter(findings, func(w health.Finding) bool {
-			return slices.ContainsFunc(group, func(r state.Replica) bool { return r.Name == w.Name })
-		})
-		if len(watched) == 0 || slices.ContainsFunc(watched, func(w health.Finding) bool { return w.Debt != nil }) {
-			continue
-		}
-		for _, member := range group {
-			at := slices.IndexFunc(list, func(r replica) bool { return r.Replica == member })
-			if at < 0 {
-				at, list = len(list), append(list, replica{Replica: member, backup: b})
-			}
-			isWatched := slices.ContainsFunc(watched, func(w health.Finding) bool { return w.Name == member.Name })
-			isJustRestored := member.Source == held.ID() && !t.Journal.Outcomes[s.ID].Skipped
-			if isJustRestored && isWatched && !t.restoresOlder(group, s) {
-				list[at].restored = &s
-			}
-		}
-	}
-	return list
-}
-
-// restoresOlder reports whether a server of a group comes from an older backup than a step's. The step's copy has newer rows then.
-func (t *awaitTask) restoresOlder(group []state.Replica, step plan.Step) bool {
-	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		isOlder := s.Kind == plan.RestoreVolume && s.DataRestore.Backup < step.DataRestore.Backup
-		return isOlder && slices.ContainsFunc(group, func(r state.Replica) bool { return r.Source == Source(s) })
-	})
 }
 
 // listedBackup returns a backup of any repository, or an empty one.

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
@@ -16,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -25,11 +28,21 @@ type askedMember struct {
 	node             string
 	standing         database.Standing
 	err              error
+	unfilled         error // why it was not filled from its primary
 }
 
 // isUnchecked reports whether the member has given no answer, and gave none at the backup either.
 func (m askedMember) isUnchecked() bool {
-	return m.err != nil && (m.Role == "" || errors.Is(m.err, ports.ErrNotAskable))
+	isNeverAnswered := m.Role == "" && m.unfilled == nil
+	return m.err != nil && (isNeverAnswered || errors.Is(m.err, ports.ErrNotAskable))
+}
+
+// isDetached reports whether a former secondary is no longer set up to follow another member.
+func (m askedMember) isDetached() bool { return m.Role == database.Secondary && m.standing.IsAlone }
+
+// isFinal reports whether no more waiting helps the member.
+func (m askedMember) isFinal() bool {
+	return m.standing.IsFinal || m.isDetached() || m.err != nil && errors.Is(m.unfilled, ports.ErrNoServer)
 }
 
 // judgeStores waits until each member of the stores that the run has restored belongs and serves, or complains. It
@@ -41,39 +54,81 @@ func (t *awaitTask) judgeStores(ctx context.Context, findings []health.Finding) 
 		if !canAsk || len(own) == 0 || len(health.Failing(own)) > 0 {
 			continue
 		}
-		var members []askedMember
-		var faults []state.Debt
-		err := health.Poll(ctx, t.Clock, t.Deadline, time.Second, func() (bool, error) {
-			if members = t.askMembers(ctx, asker, s); t.StopAsked() {
-				return false, runerr.ErrInterrupted
-			}
-			if faults = storeFaults(s, members); len(faults) > 0 {
-				t.Emit(ports.Event{Type: ports.StepProgress, Text: "waiting for the members of " + s.Store})
-				return false, errors.Join(t.Locks.MayAct(), t.ObserveSwarm(ctx))
-			}
-			return true, nil
-		})
-		if err != nil {
+		if err := t.judgeStore(ctx, asker, s); err != nil {
 			return err
-		}
-		if unchecked := lists.Filter(members, askedMember.isUnchecked); len(unchecked) > 0 {
-			t.Note(t.Step, "it is not checked whether the members of %s serve: %s", s.Store, diag.Hide(runerr.OneText(unchecked[0].err)))
-		} else if len(faults) == 0 {
-			t.Note(t.Step, "%s of %s %s", words.Count(len(members), "member", "members"), s.Store, words.Plural(len(members), "serves", "serve"))
-		}
-		for _, d := range append(faults, t.lostWrites(s, members)...) {
-			d.IsFaultOfData = true
-			t.oweFault(ctx, d)
-			if err := t.Complain(diag.Hide(d.Fault)); err != nil {
-				return err
-			}
 		}
 	}
 	return nil
 }
 
-// askMembers asks each running task of a store's services.
-func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s document.StoreReturn) (list []askedMember) {
+func (t *awaitTask) judgeStore(ctx context.Context, asker ports.MemberAsker, s document.StoreReturn) error {
+	unfilled, err := t.refillMembers(ctx, s)
+	if err != nil {
+		return err
+	}
+	var members []askedMember
+	var faults []state.Debt
+	err = health.Poll(ctx, t.Clock, t.Deadline, time.Second, func() (bool, error) {
+		if members = t.askMembers(ctx, asker, s, unfilled); t.StopAsked() {
+			return false, runerr.ErrInterrupted
+		}
+		if faults = t.storeFaults(s, members); len(faults) > 0 && !slices.ContainsFunc(members, askedMember.isFinal) {
+			t.Emit(ports.Event{Type: ports.StepProgress, Text: "waiting for the members of " + s.Store})
+			return false, errors.Join(t.Locks.MayAct(), t.ObserveSwarm(ctx))
+		}
+		return true, ctx.Err()
+	})
+	if err != nil {
+		return err
+	}
+	if unchecked := lists.Filter(members, askedMember.isUnchecked); len(unchecked) > 0 {
+		t.Note(t.Step, "it is not checked whether the members of %s serve: %s", s.Store, diag.Hide(runerr.OneText(unchecked[0].err)))
+	} else if serving := lists.Count(members, func(m askedMember) bool { return !m.standing.IsAlone }); len(faults) == 0 && serving > 0 {
+		t.Note(t.Step, "%s of %s %s", words.Count(serving, "member", "members"), s.Store, words.Plural(serving, "serves", "serve"))
+	}
+	for _, d := range append(faults, t.lostWrites(s, members)...) {
+		d.IsFaultOfData = true
+		t.oweFault(ctx, d)
+		if err := t.Record(journal.Record{Type: journal.Complain, Text: diag.Hide(d.Fault), Member: d.Name}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refillMembers fills the secondaries that the run has just restored from their primary, where their kind of store allows
+// that. It returns the failures by service. A secondary that is not restored, or has a newer copy than another member, may
+// have the newest data, and stays as it is.
+func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (map[string]error, error) {
+	keeper, canRefill := t.room.Recoverer.(ports.StandbyKeeper)
+	if !canRefill || !database.IsRefilled(s.Kind) {
+		return nil, nil
+	}
+	memberOf := func(step plan.Step) document.StoreMember {
+		return lists.Find(s.Returning, func(m document.StoreMember) bool { return step.Kind == plan.RestoreVolume && m.Source == Source(step) })
+	}
+	steps, unfilled := lists.Filter(t.Plan.Steps, func(step plan.Step) bool { return memberOf(step).Source != "" }), map[string]error{}
+	for _, step := range steps {
+		m := memberOf(step).Member
+		hasNewerCopy := slices.ContainsFunc(steps, func(o plan.Step) bool {
+			return o.DataRestore.Backup < step.DataRestore.Backup && memberOf(o).Member.Role != database.Secondary
+		})
+		isJustRestored := t.room.hasRestored(step) && !t.Journal.Outcomes[step.ID].Skipped
+		isAwaited := slices.ContainsFunc(t.debts, func(d state.Debt) bool { return d.Name == m.Service })
+		if !isJustRestored || !isAwaited || hasNewerCopy {
+			continue
+		}
+		if err := t.Locks.MayAct(); err != nil {
+			return nil, err
+		}
+		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of " + s.Store + " from their primary"})
+		unfilled[m.Service] = keeper.RefillStandby(ctx, t.room.task(step).dataRestore(), m.Service)
+	}
+	return unfilled, nil
+}
+
+// askMembers asks each running task of a store's services, and its containers outside the swarm.
+func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s document.StoreReturn, unfilled map[string]error) (list []askedMember) {
 	all := slices.Concat(s.Returning, s.Living)
 	for _, service := range document.MemberServices(all) {
 		own := lists.Filter(all, func(m document.StoreMember) bool { return m.Member.Service == service })
@@ -81,13 +136,19 @@ func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s d
 		for _, h := range t.Seen.Hosts {
 			at := slices.IndexFunc(own, func(m document.StoreMember) bool { return m.Node == h.Name })
 			runsThere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool { return task.Running && h.IsNode(task.NodeID) })
-			if runsThere || at >= 0 && a.IsToRun() && !a.Ran() {
-				list = append(list, askedMember{Membership: own[max(at, 0)].Member, node: h.Name})
+			isContainer, isBetweenTasks := a.Name == "" && t.wasContainer(s, own[0]), a.IsToRun() && !a.Ran()
+			if runsThere || at >= 0 && (isContainer || isBetweenTasks) {
+				list = append(list, askedMember{Membership: own[max(at, 0)].Member, node: h.Name, unfilled: unfilled[service]})
 			}
 		}
 	}
 	parallel.Indexes(len(list), parallel.All, func(i int) { list[i].standing, list[i].err = asker.AskMember(ctx, list[i].node, list[i].Membership) })
 	return list
+}
+
+// wasContainer reports whether a member ran outside the swarm when its backup was made.
+func (t *awaitTask) wasContainer(s document.StoreReturn, m document.StoreMember) bool {
+	return slices.ContainsFunc(t.listedBackup(s.Backup).Containers, func(c state.BackupContainer) bool { return c.Name == m.Member.Service })
 }
 
 // application returns a service as it was last observed, or an empty one.
@@ -99,23 +160,31 @@ func (t *awaitTask) application(name string) *state.Application {
 }
 
 // storeFaults returns why members do not belong to their store, or do not serve.
-func storeFaults(s document.StoreReturn, members []askedMember) (faults []state.Debt) {
+func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (faults []state.Debt) {
 	hadSecondary := slices.ContainsFunc(members, func(m askedMember) bool { return m.Role == database.Secondary })
-	primaries := lists.Count(members, func(m askedMember) bool { return m.err == nil && m.standing.Role == database.Primary })
+	expectsSecondary := len(members) > 1 && !slices.ContainsFunc(members, askedMember.isDetached)
+	primaries := lists.Count(members, func(m askedMember) bool { return m.standing.Role == database.Primary && !m.standing.IsAlone })
 	hasFurtherPrimary := hadSecondary && primaries > max(lists.Count(members, func(m askedMember) bool { return m.Role == database.Primary }), 1)
 	for _, m := range members {
 		isOfOtherGroup := func(o askedMember) bool {
 			return m.Group != "" && o.Group == m.Group && o.standing.Group != "" && m.standing.Group != "" && o.standing.Group != m.standing.Group
 		}
+		hadPeers := m.Group != "" || expectsSecondary && m.Role == database.Primary && !m.IsAlone // a secondary may still take an old connection for alive
 		why := m.standing.Fault
 		switch {
 		case m.isUnchecked():
 			continue
+		case m.unfilled != nil && (m.err != nil || why != ""):
+			why = "it can't be filled from its primary (" + runerr.OneText(m.unfilled) + ")"
 		case m.err != nil:
 			why = "it does not answer (" + runerr.OneText(m.err) + ")"
 		case why != "":
-		case m.standing.IsAlone && m.Group != "":
+		case m.isDetached():
+			why = "it has no replication settings"
+		case m.standing.IsAlone && hadPeers:
 			why = "it runs without its peers"
+		case m.standing.IsAlone:
+			continue
 		case hasFurtherPrimary && m.standing.Role == database.Primary:
 			why = "it is one of several primaries"
 		case slices.ContainsFunc(members, isOfOtherGroup):
@@ -123,14 +192,28 @@ func storeFaults(s document.StoreReturn, members []askedMember) (faults []state.
 		default:
 			continue
 		}
-		remedy := "Remove it from the store, and add it again empty, as the store's manual says"
-		if !database.JoinsEmpty(s.Kind) {
-			remedy = "To see why: docker service logs " + m.Service
+		d := state.Debt{Name: m.Service, Fault: fmt.Sprintf("Member %s on %s does not serve in %s, with %s: %s. %s",
+			m.Service, m.node, s.Store, words.List(sourcesOf(s, m.Service)), words.Clause(why), t.memberRemedy(s, m))}
+		if t.application(m.Service).Name == "" {
+			d.Node = m.node
 		}
-		faults = append(faults, state.Debt{Name: m.Service, Fault: fmt.Sprintf("%s on %s does not serve as a member of %s, with %s: %s. %s",
-			m.Service, m.node, s.Store, words.List(sourcesOf(s, m.Service)), why, remedy)})
+		faults = append(faults, d)
 	}
 	return faults
+}
+
+// memberRemedy returns the way to bring a member back into its store.
+func (t *awaitTask) memberRemedy(s document.StoreReturn, m askedMember) string {
+	switch {
+	case database.JoinsEmpty(s.Kind):
+		return "Remove it from the store, and add it again empty, as the store's manual says"
+	case database.NeedsItsPrimary(s.Kind) && !database.IsRefilled(s.Kind):
+		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
+	case database.IsRefilled(s.Kind) && m.standing.Role != database.Primary:
+		arguments := t.listedBackup(s.Backup).RestoreArguments(strings.Join(sourcesOf(s, m.Service), ","))
+		return "To set its data aside, and fill it from the primary: requeen " + strings.Join(lists.Map(arguments, words.Argument), " ")
+	}
+	return "To see why: docker service logs " + m.Service
 }
 
 func sourcesOf(s document.StoreReturn, service string) []string {
@@ -146,7 +229,7 @@ func (t *awaitTask) lostWrites(s document.StoreReturn, members []askedMember) (f
 		if b == nil || now.err != nil || now.standing.Role == "" || now.standing.Position >= saved.Member.Position {
 			continue
 		}
-		faults = append(faults, state.Debt{Name: now.Service, Fault: fmt.Sprintf("%s on %s has lost writes to an older member of %s. Backup %s has them. Stop the older member, and then: requeen plan -restore=%[4]s -only=%s",
+		faults = append(faults, state.Debt{Name: now.Service, Fault: fmt.Sprintf("Member %s on %s has lost writes to an older member of %s. Backup %s has them. Stop the older member, and then: requeen plan -restore=%[4]s -only=%s",
 			now.Service, now.node, s.Store, b.ID, words.Argument(saved.ID()))})
 	}
 	return faults

@@ -24,7 +24,7 @@ func releaseServices(ctx context.Context, t *task) error {
 	if err := t.startStopped(ctx); err != nil {
 		return err
 	}
-	t.room.Services.Homes = t.restoredHomes(t.Step.DataRestore.ID)
+	t.sendToData()
 	if starter, can := t.room.Recoverer.(ports.EarlyStarter); can && len(t.stayStopped()) > 0 {
 		return t.releaseOthers(ctx, starter)
 	}
@@ -186,7 +186,7 @@ func (t *task) startEarly(ctx context.Context) error {
 	if len(services) == 0 {
 		return nil
 	}
-	t.room.Services.Homes = t.restoredHomes(t.Step.DataRestore.ID)
+	t.sendToData()
 	err := t.dataTell(ctx, "Starting "+words.Some(services), func(ctx context.Context, d ports.DataRestore) error {
 		d.Services = services
 		return starter.ReleaseEarly(ctx, d, sources)
@@ -235,6 +235,12 @@ func (t *task) restoreStanding() (s restoring.Standing, directories []ports.Data
 		}
 	}
 	return s, directories
+}
+
+// sendToData lets the services that start next do so on the nodes with their data.
+func (t *task) sendToData() {
+	t.room.Services.Homes = t.restoredHomes(t.Step.DataRestore.ID)
+	t.room.Services.SendSlotsToVolumes()
 }
 
 // restoredHomes are the nodes on which services start once their data are back, by their names, as the

@@ -106,7 +106,7 @@ func (r *Room) Guard(ctx context.Context, t *step.Task) error {
 func (t *task) dataRestore() ports.DataRestore {
 	r := t.Step.DataRestore
 	record := t.room.Failures().Record(t.Plan, r.ID)
-	return ports.DataRestore{Shape: t.Shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Services: r.Services, Homes: t.room.Services.Homes, Repository: t.Step.Repository, Backup: r.Backup,
+	return ports.DataRestore{Shape: t.Shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Services: r.Services, Homes: t.room.Services.Homes, SlotHomes: t.room.Services.SlotHomes, Repository: t.Step.Repository, Backup: r.Backup,
 		Kind: r.Kind, Name: r.Name, Volume: r.Volume, Path: r.Path, Inside: r.Inside, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace,
 		Replacing: t.replaces, Incomplete: t.allowIncomplete, Dump: r.Dump, Gone: r.Gone, Routes: r.Routes, Stopping: t.containersToStop()}
 }

@@ -140,7 +140,7 @@ const startPatience = 3 * time.Minute
 // feedDump lets a database's service run if it waits for this restore, and feeds its dump to it.
 func (t *task) feedDump(ctx context.Context, report func(ports.StoreProgress)) (ports.DataRestored, error) {
 	service := t.Step.DataRestore.Dump.Service
-	t.room.Services.Homes = t.restoredHomes(t.Step.DataRestore.ID)
+	t.sendToData()
 	if err := t.dataTell(ctx, "Starting "+service, t.room.Recoverer.Release); err != nil {
 		return ports.DataRestored{}, err
 	}

@@ -32,10 +32,11 @@ type Services struct {
 
 	// Each node has volumes of its own. A service that was brought to rest is tied to the node that has its data
 	// (state.HomeIn) until its tasks run there again.
-	Homes    map[string]state.Home   // the nodes with their volumes, on which they are to start again
-	Tied     []string                // they have their scale back, and nobody has waited for their tasks
-	Awaited  bool                    // a step has waited for all services
-	Complain func(text string) error // of the resume step of a restore into a living swarm, which fails for a service away from its data
+	Homes     map[string]state.Home   // the nodes with their volumes, on which they are to start again
+	SlotHomes map[string][]state.Home // the same for each slot of a service, in their order
+	Tied      []string                // they have their scale back, and nobody has waited for their tasks
+	Awaited   bool                    // a step has waited for all services
+	Complain  func(text string) error // of the resume step of a restore into a living swarm, which fails for a service away from its data
 
 	scaledBack []string // a dead run had left them without tasks
 	recovered  bool     // those of a recovered swarm have their scale back
@@ -55,7 +56,8 @@ func (r *Services) task(s plan.Step) *Task { return r.For(r.NewTask(s)) }
 
 // ServiceShape is what a port is told of a service.
 func (t *Task) ServiceShape(name string) ports.Shape {
-	s := ports.Shape{Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Token: t.Locks.HighestLock(), Through: t.Through(), Engines: t.EngineNodes(), Service: name, Scale: t.Journal.Rested[name]}
+	s := ports.Shape{Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Token: t.Locks.HighestLock(), Through: t.Through(), Engines: t.EngineNodes(), Service: name, Scale: t.Journal.Rested[name],
+		Slots: t.all.SlotHomes[name]}
 	if t.Step.Data == nil { // the data are restored, and are on its own nodes
 		return s
 	}

@@ -16,6 +16,7 @@ import (
 
 // PrepareStop keeps the anonymous volumes and the images of services, which a prune could remove while they have no task.
 func (t *Task) PrepareStop(ctx context.Context, services []string) error {
+	t.all.rememberSlots(services)
 	err := t.keepVolumes(ctx, services)
 	if err == nil {
 		t.holdImages(ctx, services)

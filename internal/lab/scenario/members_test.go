@@ -41,6 +41,7 @@ func TestMembers(t *testing.T) {
 	s.prints(s.does("status", "-if-lost"), "kv loses 1 of 3 members", "cache_west loses 1 of 2 members", "cache_other stops")
 	s.prints(s.applies(0, "-restore=latest", "-only=application.kv"), "3 members of etcd of kv serve")
 	s.etcdServes()
+	s.prints(s.does("backup", "drill", "latest", "-only=application.cache"), "2 members of Redis of cache serve", "cache is proved: 100 keys")
 	s.replacesHostOfMaster()
 }
 

@@ -75,7 +75,7 @@ func TestDatabasesComeBackServing(t *testing.T) {
 	}
 
 	// The standby has a row that the restored primary lacks. Only the printed command may replace it.
-	h.prints(h.applies(1, "-restore="+id, "-only=volume.pair_primary"), "PostgreSQL of pair_standby does not follow its primary",
+	h.prints(h.applies(1, "-restore="+id, "-only=volume.pair_primary"), "First a backup of pair_standby", "pair_standby on m1 does not serve in PostgreSQL of pair", "it does not follow its primary",
 		"requeen apply -restore="+id+" -only=volume.pair_standby")
 	h.applies(0, "-restore="+id, "-only=volume.pair_standby")
 	h.addsANote("2")

@@ -33,9 +33,6 @@ func TestEachTaskMeetsItsVolume(t *testing.T) {
 	s.adopts("written/cluster.rq.hcl")
 	s.applies(0)
 
-	r := s.applies(1, "-restore=latest", "-only=application.shard")
-	s.prints(r, "Service shard runs on", "without its data")
-	_, command, _ := strings.Cut(r.both(), "on a manager:")
-	s.on("m1", strings.SplitN(strings.TrimSpace(command), "\n", 2)[0])
+	s.applies(0, "-restore=latest", "-only=application.shard")
 	s.eventually(time.Minute, "each task to have its volume", func() (bool, error) { return seen() == born, nil })
 }

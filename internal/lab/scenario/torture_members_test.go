@@ -5,11 +5,12 @@ package scenario
 import (
 	"fmt"
 	"os"
-	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // slotsStack has etcd's members as the slots of one service. The member whose volume has the file late starts last.
@@ -37,7 +38,7 @@ const sentinelService = `docker service create --quiet --detach --no-resolve-ima
 	`--label com.docker.stack.namespace=cache localhost/redis:1 sh -c 'printf "%s\n" "sentinel resolve-hostnames yes" "sentinel monitor cache east 6379 2" ` +
 	`"sentinel down-after-milliseconds cache 5000" >/tmp/conf; exec redis-server /tmp/conf --sentinel'`
 
-// TestMembersAsSlots rolls etcd back, and loses all its hosts.
+// TestMembersAsSlots rolls etcd back, and loses the host of its leader and then all hosts.
 func TestMembersAsSlots(t *testing.T) {
 	s := newMembers(t, "slots")
 	s.on("m1", "docker stack deploy --resolve-image never -c - slots 2>&1 <<'END'\n"+slotsStack+"\nEND")
@@ -50,29 +51,44 @@ func TestMembersAsSlots(t *testing.T) {
 	serves("first")
 	s.initialisesMembers()
 	s.backsUpUnderLoad("slots_etcd")
-	s.restoresSlots("-restore=latest", "-only=application.slots")
-	serves("first")
+	for range 2 {
+		s.restoresSlots("-restore=latest", "-only=application.slots")
+		serves("first")
+	}
+	if left := s.on("m1", "docker service inspect -f '{{.Spec.TaskTemplate.Placement.Constraints}} {{.Spec.Labels}}' slots_etcd"); strings.Contains(left, "requeen") {
+		t.Errorf("the service keeps %s", left)
+	}
+	s.prints(s.run("backup", "drill", "latest", "-only=application.slots"), "a drill starts 1 of 3")
+
+	s.replacesHostOfLeader()
 
 	s.replacesHosts(memberNodes...)
 	s.restoresSlots()
 	serves("first")
 }
 
-var slotsRemedy = regexp.MustCompile(`docker service scale slots_etcd=0; .*`)
+// replacesHostOfLeader loses w2 while a writer runs. Afterwards each member has all acknowledged writes.
+func (s members) replacesHostOfLeader() {
+	s.t.Helper()
+	id := s.on("w2", inMember("slots_etcd", "etcdctl endpoint status")+" | cut -d , -f 2")
+	s.succeeds("w2", inMember("slots_etcd", "etcdctl --endpoints=e1:2379,e2:2379,e3:2379 move-leader "+id))
+	const writer = `sh -c 'n=0; until [ -e /tmp/stop ]; do etcdctl put w$((n += 1)) v >/dev/null 2>&1 && echo w$n >>/tmp/written; sleep 0.2; done'`
+	s.on("m1", strings.Replace(inMember("slots_etcd", writer), "exec", "exec -d", 1))
+	s.replacesHosts("w2")
+	s.restoresSlots()
+	written := strings.Fields(s.on("m1", inMember("slots_etcd", "sh -c 'touch /tmp/stop; cat /tmp/written'")))
+	for _, node := range memberNodes {
+		keys := strings.Fields(s.on(node, inMember("slots_etcd", "etcdctl get --prefix --keys-only w")))
+		if lost := lists.Filter(written, func(key string) bool { return !slices.Contains(keys, key) }); len(lost) > 0 || len(written) == 0 {
+			s.t.Errorf("of %d writes the member on %s lacks %v", len(written), node, lost)
+		}
+	}
+}
 
-// restoresSlots applies a restore. The swarm may start a slot on another node than its volume's. The run must then
-// exit 1, and print a command that sends each slot to its volume.
+// restoresSlots applies a restore, after which each slot has to serve.
 func (s members) restoresSlots(flags ...string) {
-	r := s.run(append([]string{"apply", "-auto-approve", "-approve=RQ125,RQ135"}, flags...)...)
-	if r.status == 0 {
-		s.prints(r, "3 members of etcd of slots serve")
-		return
-	}
-	remedy := slotsRemedy.FindString(r.stdout)
-	if r.status != 1 || remedy == "" {
-		s.t.Fatalf("apply exits %d without a remedy:\n%s", r.status, r.both())
-	}
-	s.on("m1", remedy)
+	s.t.Helper()
+	s.prints(s.does(append([]string{"apply", "-auto-approve", "-approve=RQ125,RQ135,RQ155"}, flags...)...), "3 members of etcd of slots serve")
 }
 
 // replacesHosts gives some nodes empty disks.

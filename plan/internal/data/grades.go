@@ -26,9 +26,9 @@ func DatabaseNames(list []state.Database) string {
 // lackHazards names what the databases of a restored source come back without. On a destructive step the hazard
 // would need an approval of its own, so it is of no step.
 func (p *Planner) lackHazards(r Restore, held state.BackupData) {
-	replicas := p.Places.Holder(r.From, held.Earlier).Backup.Replicas(held)
-	fillsStandbys := len(replicas) > 0 && !slices.ContainsFunc(replicas, func(o state.Replica) bool {
-		return !slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.ID() == o.Source })
+	store := p.refilledStore(r, held)
+	fillsStandbys := len(store) > 0 && !slices.ContainsFunc(store, func(member *state.BackupData) bool {
+		return !slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.ID() == member.ID() })
 	})
 	for _, db := range held.Databases {
 		if db.Lacks == database.Slots && fillsStandbys {
@@ -41,9 +41,17 @@ func (p *Planner) lackHazards(r Restore, held state.BackupData) {
 	}
 }
 
+// refilledStore returns the store of a source if a restore fills its secondaries from their primary, and else nil.
+func (p *Planner) refilledStore(r Restore, held state.BackupData) state.ReplicatedStore {
+	if m := held.AsMember(); m == nil || !database.IsRefilled(m.Kind) {
+		return nil
+	}
+	return p.Places.Holder(r.From, held.Earlier).Backup.ReplicatedStoreOf(held.ID())
+}
+
 // standbyWords returns a sentence on the standbys of a restore, "" where no restored server has a replica.
 func (p *Planner) standbyWords(r Restore) string {
-	if !slices.ContainsFunc(r.List, func(d Restored) bool { return len(p.Places.Holder(r.From, d.Held.Earlier).Backup.Replicas(d.Held)) > 0 }) {
+	if !slices.ContainsFunc(r.List, func(d Restored) bool { return p.refilledStore(r, d.Held) != nil }) {
 		return ""
 	}
 	return " Then fills each restored PostgreSQL standby from its primary, makes its slot, and checks that all standbys follow."

@@ -25,9 +25,9 @@ type returning struct {
 }
 
 // PlanMembers writes into the plan which members of stores return, and what that means for those that live. A move brings
-// current data, so it has none.
+// current data, so its members are only judged.
 func (p *Planner) PlanMembers() {
-	if isStage := p.Plan.Move != nil && p.Plan.Move.Stage != ""; isStage || len(p.Plan.Steps) == 0 {
+	if len(p.Plan.Steps) == 0 {
 		return
 	}
 	all := p.returningSources()
@@ -43,18 +43,40 @@ func (p *Planner) PlanMembers() {
 		p.Plan.Stores = append(p.Plan.Stores, s)
 		if len(s.Living) > 0 {
 			p.oldMemberHazard(s, back)
-			p.forecastMembers(s)
+			p.forecastMembers(s, back[0].backup)
 		}
-		p.momentHazard(store, back)
+		if p.replicationHazard(store, back); !p.isMoveStage() {
+			p.momentHazard(store, back)
+		}
 	}
+}
+
+func (p *Planner) isMoveStage() bool { return p.Plan.Move != nil && p.Plan.Move.Stage != "" }
+
+// begunSources returns the sources that an interrupted restore has brought back, and whose services have not started since.
+func (p *Planner) begunSources() (list []returning) {
+	for _, r := range p.Cluster.PendingRestores() {
+		isContinued := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.DataRestore != nil && s.DataRestore.ID == r.ID })
+		for _, n := range lists.Filter(p.Cluster.Nodes, func(*cluster.Node) bool { return isContinued }) {
+			for _, id := range r.Sources {
+				b, h := p.listedBackup(cmp.Or(r.Borrowed[id], r.Backup)), n.Host.Restore(r.ID, id)
+				if b != nil && h != nil && h.Phase == state.RestoreDone {
+					list = append(list, returning{backup: b, id: id, node: n.Declared.Name})
+				}
+			}
+		}
+	}
+	return list
 }
 
 // returningSources returns the sources whose places get the data of a backup, or stay empty.
 func (p *Planner) returningSources() (list []returning) {
+	list = p.begunSources()
 	for _, s := range lists.Filter(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume && s.DataRestore.Dump == nil }) {
 		r := s.DataRestore
 		isKept := !r.Replace && !r.Gone && p.Cluster.Node(s.Node).Content(&cluster.Source{Kind: r.Kind, Volume: r.Volume, Path: r.Path}) == cluster.ContentData
-		if b := p.listedBackup(r.Backup); b != nil && !isKept {
+		isListed := slices.ContainsFunc(list, func(o returning) bool { return o.id == r.Kind+"."+r.Name })
+		if b := p.listedBackup(r.Backup); b != nil && !isKept && !isListed {
 			list = append(list, returning{backup: b, id: r.Kind + "." + r.Name, node: s.Node})
 		}
 	}
@@ -118,12 +140,15 @@ func (p *Planner) keepsData(d *state.BackupData) bool {
 func (p *Planner) storeReturn(store state.ReplicatedStore, back []returning) document.StoreReturn {
 	b := back[0].backup
 	s := document.StoreReturn{Store: store.Words(), Kind: store.Kind(), Application: store[0].Application, Backup: b.ID}
+	mayAffectLiving := !p.isMoveStage() && slices.ContainsFunc(store, func(d *state.BackupData) bool {
+		return !d.AsMember().IsRefilled() && slices.ContainsFunc(back, func(r returning) bool { return r.id == d.ID() })
+	})
 	for _, d := range store {
 		m := document.StoreMember{Member: *d.AsMember(), Source: d.ID(), Node: d.Node, Application: d.Application}
 		if r := lists.Find(back, func(r returning) bool { return r.id == d.ID() }); r.id != "" {
 			m.Node = r.node
 			s.Returning = append(s.Returning, m)
-		} else if p.keepsData(d) {
+		} else if mayAffectLiving && p.keepsData(d) {
 			m.Node = p.Cluster.Successor(d.Node, d.NodeID).Declared.Name
 			s.Living = append(s.Living, m)
 		}
@@ -150,30 +175,41 @@ func (p *Planner) oldMemberHazard(s document.StoreReturn, back []returning) {
 	}
 	empty := "requeen plan -exclude=" + words.Argument(strings.Join(lists.Map(back, func(r returning) string { return r.id }), ","))
 	remedy := "To leave it empty instead: " + empty
+	isAskedFor := p.In.Restore != "" && p.Plan.Recovery == nil
 	switch {
 	case database.FollowsAnyPrimary(s.Kind):
 		remedy = "Replicas drop their keys for those of their master. So the run refuses to begin unless a living member is the master by then (" + diag.ReplicaErased + ")."
 	case back[0].isEmpty:
 		remedy = diag.Remedy(diag.OldMemberReturns)
+	case database.NeedsItsPrimary(s.Kind):
+		remedy = "Replicas can't follow an older primary, and the run then fails. To keep their newer rows, promote one of them instead."
+	case isAskedFor:
+		remedy = ""
 	case database.JoinsEmpty(s.Kind):
 		remedy = "The store's own way is to remove the member, and to add it again empty. For that: " + empty
+	}
+	if isAskedFor {
+		remedy = strings.TrimSpace(fmt.Sprintf("%s To take the whole store back instead: requeen plan -restore=%s -only=application.%s", remedy, s.Backup, s.Application))
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns, Text: text, Remedy: remedy})
 }
 
 // forecastMembers names the living members as affected. The writes that a returning one lacks are not lost.
-func (p *Planner) forecastMembers(s document.StoreReturn) {
+func (p *Planner) forecastMembers(s document.StoreReturn, from *state.Backup) {
 	who := words.List(document.MemberServices(s.Returning))
-	for i := range p.Plan.Applications {
-		if f := &p.Plan.Applications[i]; slices.Contains(document.MemberServices(s.Returning), f.Name) {
-			f.Text = strings.Replace(f.Text, forecast.LaterWritesAreLost, " Only the living members of its store have the later writes.", 1)
+	for i, f := range p.Plan.Applications {
+		if f.Outcome == document.Restored && slices.Contains(document.MemberServices(s.Returning), f.Name) {
+			p.Plan.Applications[i].Text = fmt.Sprintf("runs on %s with %s as of %s. Only the living members of its store have the later writes.",
+				words.Some(f.After), words.Some(f.Data), words.Time(from.FirstRead()))
 		}
 	}
 	for _, m := range s.Living {
 		if slices.ContainsFunc(p.Plan.Applications, func(f document.Forecast) bool { return f.Name == m.Member.Service }) {
 			continue
 		}
-		p.Plan.Untouched = max(p.Plan.Untouched-1, 0)
+		if p.Cluster.Application(m.Member.Service) != nil {
+			p.Plan.Untouched = max(p.Plan.Untouched-1, 0)
+		}
 		p.Plan.Applications = append(p.Plan.Applications, document.Forecast{Name: m.Member.Service, Application: cmp.Or(m.Application, m.Member.Service),
 			Outcome: document.Affected, Before: []string{m.Node}, After: []string{m.Node}, Data: []string{m.Source},
 			Text: fmt.Sprintf("runs on, and is in one store with %s, whose data are older.", who)})
@@ -181,16 +217,45 @@ func (p *Planner) forecastMembers(s document.StoreReturn) {
 	p.Plan.Applications = forecast.Sorted(p.Plan.Applications)
 }
 
-// momentHazard warns of members that return together, with copies of different moments.
+// momentHazard asks before members return together with copies of different backups, and warns of other moments in one.
 func (p *Planner) momentHazard(store state.ReplicatedStore, back []returning) {
 	restored := lists.Filter(back, func(r returning) bool { return !r.isEmpty })
-	backups := lists.Set(lists.Map(restored, func(r returning) string { return r.backup.ID }))
-	switch {
-	case len(backups) > 1:
+	if len(restored) == 0 {
+		return
+	}
+	newest := slices.Max(lists.Map(restored, func(r returning) string { return r.backup.ID }))
+	older := lists.Filter(restored, func(r returning) bool { return r.backup.ID < newest && !memberIn(store, r).IsRefilled() })
+	isOldPrimary := func(r returning) bool {
+		return (r.isEmpty || r.backup.ID < newest) && memberIn(store, r).Role != database.Secondary
+	}
+	if database.FollowsAnyPrimary(store.Kind()) && slices.ContainsFunc(back, isOldPrimary) {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReplicaErased,
+			Text:   fmt.Sprintf("A master of %s returns older or emptier than its replicas. They would drop their keys of backup %s for its own.", store.Words(), newest),
+			Remedy: "Backup " + newest + " keeps those keys. To get them, make a replica the master afterwards, and restore that."})
+	}
+	if ids := lists.Map(older, func(r returning) string { return r.id }); len(older) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns,
-			Text:   fmt.Sprintf("The members of %s come from different backups (%s). One may then stay out of the store.", store.Words(), words.List(backups)),
-			Remedy: "To take all from one backup, name that in -restore."})
-	case len(restored) > 1 && store.IsApart():
+			Text: fmt.Sprintf("The members of %s would come from different backups: %s from %s, and the others from %s. One may then stay out of the store.",
+				store.Words(), words.List(ids), older[0].backup.ID, newest),
+			Remedy: fmt.Sprintf("To take all from one backup, add -restore=%s. To leave the older ones empty: -exclude=%s", older[0].backup.ID, words.Argument(strings.Join(ids, ",")))})
+	} else if len(restored) > 1 && store.IsApart() {
 		p.Hazard(diag.ServiceWontRun, 0, "", "The copies of the members of %s are not of one moment. One may then stay out of the store", store.Words())
 	}
+}
+
+// replicationHazard warns of the replicas whose copies lack their replication settings.
+func (p *Planner) replicationHazard(store state.ReplicatedStore, back []returning) {
+	for _, d := range store {
+		isRestored := slices.ContainsFunc(back, func(r returning) bool { return r.id == d.ID() && !r.isEmpty })
+		lacksSettings := slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Kind == database.MariaDB && db.IsByTool() })
+		if m := d.AsMember(); isRestored && lacksSettings && m.Role == database.Secondary {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "Fill it from the primary, and set its replication up again.",
+				Text: m.Service + " comes back without its replication settings. The run fails unless its start sets them."}.AsTask(document.TaskRequired))
+		}
+	}
+}
+
+// memberIn returns how a source that returns belongs to its store.
+func memberIn(store state.ReplicatedStore, r returning) *state.Membership {
+	return lists.Find(store, func(d *state.BackupData) bool { return d.ID() == r.id }).AsMember()
 }

@@ -49,3 +49,23 @@ func TestAnOldMemberNeedsAnApproval(t *testing.T) {
 		t.Errorf("two unrelated servers are one store: %+v", p.Stores)
 	}
 }
+
+// withRoles makes the two servers of replacedMember a primary and its secondary. lost is the role of the one that returns.
+func withRoles(t *testing.T, kind, lost, living string) *team {
+	t.Helper()
+	w := replacedMember(t, "a", "a")
+	for i, role := range []string{lost, living} {
+		m := w.st.Repositories[0].Backups[0].Data[i].Member
+		m.Kind, m.Role = kind, role
+	}
+	return w
+}
+
+func TestOnlyAnOldPrimaryOfPostgreSQLNeedsAnApproval(t *testing.T) {
+	if p := withRoles(t, state.PostgreSQL, "primary", "secondary").plan(); !slices.Contains(apply.NeedsApproval(p), diag.OldMemberReturns) {
+		t.Errorf("an old primary needs only %v", apply.NeedsApproval(p))
+	}
+	if p := withRoles(t, state.PostgreSQL, "secondary", "primary").plan(); len(p.Stores) != 1 || len(apply.NeedsApproval(p)) > 0 {
+		t.Errorf("a standby needs %v, and the run judges %+v", apply.NeedsApproval(p), p.Stores)
+	}
+}

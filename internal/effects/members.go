@@ -2,6 +2,7 @@ package effects
 
 import (
 	"context"
+	"errors"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/database"
@@ -18,7 +19,11 @@ func (w *World) RefillStandby(ctx context.Context, d ports.DataRestore, name str
 
 // CheckStandby implements ports.StandbyKeeper.
 func (w *World) CheckStandby(ctx context.Context, node, name string) error {
-	return w.sources.CheckStandby(ctx, node, name)
+	standing, err := w.AskMember(ctx, node, state.Membership{Kind: state.PostgreSQL, Service: name})
+	if standing.Fault != "" {
+		return errors.New(standing.Fault)
+	}
+	return err
 }
 
 var _ ports.MemberAsker = (*World)(nil)

@@ -1,0 +1,43 @@
+package scaling
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/health"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// rememberSlots notes the nodes of the slots of services that are about to be stopped.
+func (r *Services) rememberSlots(services []string) {
+	if r.Seen.Swarm == nil {
+		return
+	}
+	for _, a := range r.Seen.Swarm.Applications {
+		tasks := lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Slot > 0 && t.NodeID != "" })
+		if len(tasks) > 1 && slices.Contains(services, a.Name) {
+			slices.SortFunc(tasks, func(x, y state.PlannedTask) int { return x.Slot - y.Slot })
+			r.SlotHomes[a.Name] = lists.Map(tasks, func(t state.PlannedTask) state.Home { return state.Home(t.NodeID) })
+		}
+	}
+}
+
+// SendSlotsToVolumes lets the slots of services start on the nodes where the plan expects their volumes.
+func (r *Services) SendSlotsToVolumes() {
+	var volumes []state.NodeVolume
+	for _, s := range lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.Await != nil }) {
+		volumes = lists.AppendNew(volumes, lists.Map(s.Await.Volumes, func(v plan.VolumeAt) state.NodeVolume { return state.NodeVolume(v) })...)
+	}
+	if r.Seen.Swarm == nil || len(volumes) < 2 {
+		return
+	}
+	for i := range r.Seen.Swarm.Applications {
+		a := &r.Seen.Swarm.Applications[i]
+		homes := health.SlotHomes(r.Seen, a, volumes)
+		isKnownOrder := !slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot) && slices.Equal(lists.Set(homes), lists.Set(r.SlotHomes[a.Name]))
+		if len(homes) > 1 && !isKnownOrder {
+			r.SlotHomes[a.Name] = homes
+		}
+	}
+}
