@@ -199,7 +199,8 @@ func takeAway(spec *api.ServiceSpec) (end api.TaskState, scaled bool) {
 		if m.Replicated == nil {
 			return 0, false
 		}
-		if !recorded || m.Replicated.Replicas > 0 { // somebody gave it a scale since
+		isPlacingSlots := spec.Task.Placement != nil && slices.ContainsFunc(spec.Task.Placement.Constraints, state.IsSlotConstraint)
+		if !recorded || m.Replicated.Replicas > 0 && !isPlacingSlots { // somebody gave it a scale since
 			labels[state.ScaleLabel] = state.ScaleValue(m.Replicated.Replicas)
 		}
 		m.Replicated.Replicas = 0

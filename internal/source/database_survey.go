@@ -26,7 +26,7 @@ func (r *Reader) survey(ctx context.Context, node string, db *foundDatabase) err
 		return err
 	}
 	db.survey = kind.ParseSurvey(output.String(), db.Method)
-	db.Lacks, db.Libraries = db.survey.Words(), db.survey.Libraries
+	db.Lacks, db.Libraries, db.Role = db.survey.Words(), db.survey.Libraries, db.survey.Role
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -20,18 +21,16 @@ const memberPatience = 20 * time.Second
 
 // memberOf returns how a source with some databases and markers of stores may be a member of a store, nil for not at all.
 func (r *Reader) memberOf(ctx context.Context, req ports.DataRequest, list []foundDatabase, markers []string) *state.Membership {
-	m := *cmp.Or(req.Member, &state.Membership{})
-	db := lists.Find(list, func(db foundDatabase) bool { return database.Named(db.Kind).HasMembers })
-	if db.Kind != "" {
+	if req.Member == nil {
+		return nil
+	}
+	m := *req.Member
+	if db := lists.Find(list, func(db foundDatabase) bool { return db.IsAskedAtBackup() }); db.Kind != "" {
 		m.Kind, m.Service = db.Kind, db.Name
 	} else {
 		m.Kind = database.ReplicatedKind(lists.Filter(markers, func(file string) bool { return !host.IsExcluded(file, req.Source.Exclude) }))
 	}
-	if db.Kind == state.PostgreSQL { // its files show its role and its group, wherever its peers are
-		m.Role = db.survey.Role
-		return &m
-	}
-	if req.Member == nil || m.Kind == "" && m.Label == "" {
+	if m.Kind == "" && m.Label == "" {
 		return nil
 	}
 	if standing, err := r.AskMember(ctx, req.Source.Node, m); err == nil {
@@ -78,7 +77,11 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 		if _, err := r.inDatabase(ctx, node, server, e); err != nil {
 			return database.Standing{}, err
 		}
-		return database.ParseStanding(output.String())
+		standing, err := database.ParseStanding(output.String())
+		if lacksSettings := standing.IsAlone && m.Role == database.Secondary; lacksSettings && h.Target().Sandbox != nil {
+			return database.Standing{}, fmt.Errorf("%w in a drill: the copy of %s has no replication settings", ports.ErrNotAskable, m.Service)
+		}
+		return standing, err
 	}
 	return database.Standing{}, ports.ErrNotAskable
 }

@@ -63,6 +63,8 @@ type Database struct {
 	Method string `json:"method"` // the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, without-log (of a SQLite file that is mounted alone), nothing (of a cache that stores no data), pause or none
 	// Lacks is what a backup's copy does not have, in words, such as "its replication slots". That is no flaw.
 	Lacks string `json:"lacks,omitempty"`
+	// Role is primary or secondary, of a PostgreSQL in a backup.
+	Role string `json:"role,omitempty"`
 
 	// Of a server in a backup, for a drill to start it.
 

@@ -48,20 +48,36 @@ func (m *Membership) StoreKey(application string) string {
 	return application + "/" + m.Kind
 }
 
-// AsMember returns how a source belongs to a store, nil for not at all. An older release has noted only its databases.
-func (d *BackupData) AsMember() *Membership {
-	db := lists.Find(d.Databases, func(db Database) bool { return database.Named(db.Kind).HasMembers })
-	if d.Missing || d.IsLeftBehind || db.Kind == "" {
-		return d.Member
-	}
-	m := *cmp.Or(d.Member, &Membership{Kind: db.Kind, Service: db.Name})
-	switch {
-	case db.Kind == PostgreSQL: // a standby has the identifier of its primary
-		m.Group = lists.Find(d.Instances, func(i Instance) bool { return i.Kind == db.Kind && i.Directory == db.Directory }).Mark
-	case d.Member == nil && len(d.Containers) > 0:
+// IsAskedAtBackup reports whether a backup asks a server for its peers. The files of PostgreSQL show those.
+func (d Database) IsAskedAtBackup() bool {
+	return database.Named(d.Kind).HasMembers && d.Kind != PostgreSQL
+}
+
+// memberships returns how the servers of a source belong to stores. An older release has noted only its databases.
+func (d *BackupData) memberships() (list []*Membership) {
+	if d.Missing || d.IsLeftBehind {
 		return nil
 	}
-	return &m
+	noted := cmp.Or(d.Member, &Membership{})
+	for _, db := range lists.Filter(d.Databases, func(db Database) bool { return db.Kind == PostgreSQL }) {
+		own := lists.Find(d.Instances, func(i Instance) bool { return i.Kind == db.Kind && i.Directory == db.Directory }) // a standby has its primary's
+		list = append(list, &Membership{Kind: db.Kind, Service: db.Name, Label: noted.Label, Role: db.Role, Group: own.Mark})
+	}
+	switch db := lists.Find(d.Databases, Database.IsAskedAtBackup); {
+	case d.Member != nil && (d.Member.Kind != "" || len(list) == 0):
+		return slices.Insert(list, 0, d.Member)
+	case d.Member == nil && db.Kind != "" && len(d.Containers) == 0:
+		return slices.Insert(list, 0, &Membership{Kind: db.Kind, Service: db.Name})
+	}
+	return list
+}
+
+// AsMember returns how a source belongs to a store, nil for not at all. A source in a ReplicatedStore has that store's membership.
+func (d *BackupData) AsMember() *Membership {
+	if d.Member != nil && d.Member.Kind != "" {
+		return d.Member
+	}
+	return cmp.Or(d.memberships()...)
 }
 
 // ReplicatedStore is the sources of a backup that are members of one store.
@@ -72,8 +88,11 @@ func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 	var members []*BackupData
 	key := func(d *BackupData) string { return d.AsMember().StoreKey(d.Application) }
 	for i := range b.Data {
-		if d := &b.Data[i]; key(d) != "" && !d.IsLeftBehind && !d.Missing {
-			members = append(members, d)
+		for _, m := range b.Data[i].memberships() {
+			d := b.Data[i]
+			if d.Member = m; key(&d) != "" {
+				members = append(members, &d)
+			}
 		}
 	}
 	for _, alike := range words.Alike(members, key) {
@@ -83,12 +102,26 @@ func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 			groups = words.Alike(alike, func(d *BackupData) string { return d.AsMember().Group })
 		}
 		for _, store := range groups {
-			if ReplicatedStore(store).hasPeers() {
+			if store := ReplicatedStore(store).withoutClones(); store.hasPeers() {
 				list = append(list, store)
 			}
 		}
 	}
 	return list
+}
+
+// withoutClones leaves out the primaries of other applications, where one application has a primary and a secondary.
+func (s ReplicatedStore) withoutClones() ReplicatedStore {
+	isBesideSecondary := func(d *BackupData) bool {
+		return slices.ContainsFunc(s, func(o *BackupData) bool {
+			return o.Application == d.Application && o.AsMember().Role == database.Secondary
+		})
+	}
+	isPrimary := func(d *BackupData) bool { return d.AsMember().Role == database.Primary && d.AsMember().Label == "" }
+	if !slices.ContainsFunc(s, func(d *BackupData) bool { return isPrimary(d) && isBesideSecondary(d) }) {
+		return s
+	}
+	return lists.Filter(s, func(d *BackupData) bool { return !isPrimary(d) || isBesideSecondary(d) })
 }
 
 // hasPeers reports whether servers that are alike may share their data. Those that all take writes of their own are clones.
@@ -105,6 +138,11 @@ func (s ReplicatedStore) hasOneGroup() bool {
 // ReplicatedStoreOf returns the store of which a source is a member, nil for none.
 func (b *Backup) ReplicatedStoreOf(id string) ReplicatedStore {
 	return lists.Find(b.ReplicatedStores(), func(s ReplicatedStore) bool { return s.Has(id) })
+}
+
+// ReplicatedStoresOf returns all stores of which a source has members. A directory may hold several servers.
+func (b *Backup) ReplicatedStoresOf(id string) []ReplicatedStore {
+	return lists.Filter(b.ReplicatedStores(), func(s ReplicatedStore) bool { return s.Has(id) })
 }
 
 // Has reports whether a source is a member.

@@ -55,14 +55,24 @@ func TestAStandbyIsAMemberWhereverItRuns(t *testing.T) {
 		for i, role := range c.roles {
 			name := fmt.Sprint("db", i)
 			b.Data = append(b.Data, BackupData{Kind: DataVolume, Name: name, Node: "m1", Application: name,
-				Databases: []Database{{Kind: PostgreSQL, Name: name}}, Instances: []Instance{{Kind: PostgreSQL, Mark: c.marks[i]}}})
-			if role != "" {
-				b.Data[i].Member = &Membership{Kind: PostgreSQL, Service: name, Role: role}
-			}
+				Databases: []Database{{Kind: PostgreSQL, Name: name, Role: role}}, Instances: []Instance{{Kind: PostgreSQL, Mark: c.marks[i]}}})
 		}
 		if s := b.ReplicatedStoreOf("volume.db0"); (s != nil) != c.isStore || s.IsShown() != c.isShown || s.IsApart() {
 			t.Errorf("%s: the store has %d members; shown: %t", name, s.Size(), s.IsShown())
 		}
+	}
+}
+
+func TestADirectoryHasMembersOfSeveralStores(t *testing.T) {
+	source := func(application, node, role string) BackupData {
+		return BackupData{Kind: DataDirectory, Name: application + "@" + node, Node: node, Application: application,
+			Member:    &Membership{Kind: "redis", Service: "cache", Role: role, Group: application},
+			Databases: []Database{{Kind: PostgreSQL, Name: application + node, Role: role}}, Instances: []Instance{{Kind: PostgreSQL, Mark: "a"}}}
+	}
+	b := Backup{Data: []BackupData{source("shop", "w1", "primary"), source("shop", "w2", "secondary"), source("staging", "w3", "primary")}}
+	have := lists.Map(b.ReplicatedStores(), func(s ReplicatedStore) string { return fmt.Sprint(s.Words(), s.Nodes()) })
+	if want := "[Redis of shop[w1 w2] PostgreSQL of shop[w1 w2]]"; fmt.Sprint(have) != want {
+		t.Errorf("the stores are %v, want %s", have, want)
 	}
 }
 

@@ -24,11 +24,12 @@ func (o *Objects) Awake() *Objects {
 			continue
 		}
 		replicas, _, ok := state.ParseScale(value)
-		if m := spec.Mode.Replicated; ok && m != nil && (m.Replicas == nil || *m.Replicas == 0) {
+		isPlacingSlots := p != nil && slices.ContainsFunc(p.Constraints, state.IsSlotConstraint)
+		if m := spec.Mode.Replicated; ok && m != nil && (m.Replicas == nil || *m.Replicas == 0 || isPlacingSlots) {
 			m.Replicas = &replicas
 		}
 		if p != nil {
-			p.Constraints = slices.DeleteFunc(state.WithHome(p.Constraints, ""), func(c string) bool { return c == state.ScaleConstraint })
+			p.Constraints = state.OwnConstraints(p.Constraints)
 			if spec.Labels[state.NoPlacementLabel] != "" && len(p.Constraints) == 0 {
 				spec.TaskTemplate.Placement = nil
 			}

@@ -1,6 +1,7 @@
 package document
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -11,14 +12,21 @@ import (
 type StoreReturn struct {
 	Store       string `json:"store"`                 // in words, such as Redis of shop
 	Kind        string `json:"kind,omitempty"`        // such as redis; absent for a store that only its label names
-	Application string `json:"application,omitempty"` // of its first member
+	Application string `json:"application,omitempty"` // of the first member that returns
 	Backup      string `json:"backup"`                // the ID of the backup that shows its members
 	// Returning are the members that get older data, or none.
 	Returning []StoreMember `json:"returning"`
 	// Living are the members that run on with their own data.
 	Living []StoreMember `json:"living,omitempty"`
+	// Unaffected are the living members that the returning ones can't change. The run only asks them.
+	Unaffected []StoreMember `json:"unaffected,omitempty"`
 	// BackupBlock is the block by which the living members are backed up before the first step. It is absent where they are not.
 	BackupBlock string `json:"backup_block,omitempty"`
+}
+
+// Members returns all members that the run asks.
+func (s StoreReturn) Members() []StoreMember {
+	return slices.Concat(s.Returning, s.Living, s.Unaffected)
 }
 
 // StoreMember is a member as its backup describes it, with its data.

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ import (
 type askedMember struct {
 	state.Membership // as at the backup
 	node             string
+	sources          []string // of its data on that node
+	isReturning      bool
 	standing         database.Standing
 	err              error
 	unfilled         error // why it was not filled from its primary
@@ -40,9 +43,13 @@ func (m askedMember) isUnchecked() bool {
 // isDetached reports whether a former secondary is no longer set up to follow another member.
 func (m askedMember) isDetached() bool { return m.Role == database.Secondary && m.standing.IsAlone }
 
+// detachedPatience is how long the start of a secondary may take to set its replication up.
+const detachedPatience = time.Minute
+
 // isFinal reports whether no more waiting helps the member.
-func (m askedMember) isFinal() bool {
-	return m.standing.IsFinal || m.isDetached() || m.err != nil && errors.Is(m.unfilled, ports.ErrNoServer)
+func (m askedMember) isFinal(waited time.Duration) bool {
+	hasNoServer := m.err != nil && errors.Is(m.unfilled, ports.ErrNoServer)
+	return m.standing.IsFinal || hasNoServer || m.isDetached() && waited > detachedPatience
 }
 
 // judgeStores waits until each member of the stores that the run has restored belongs and serves, or complains. It
@@ -68,11 +75,13 @@ func (t *awaitTask) judgeStore(ctx context.Context, asker ports.MemberAsker, s d
 	}
 	var members []askedMember
 	var faults []state.Debt
+	began := t.Clock.Now()
+	isFinal := func(m askedMember) bool { return m.isFinal(t.Clock.Now().Sub(began)) }
 	err = health.Poll(ctx, t.Clock, t.Deadline, time.Second, func() (bool, error) {
 		if members = t.askMembers(ctx, asker, s, unfilled); t.StopAsked() {
 			return false, runerr.ErrInterrupted
 		}
-		if faults = t.storeFaults(s, members); len(faults) > 0 && !slices.ContainsFunc(members, askedMember.isFinal) {
+		if faults = t.storeFaults(s, members); len(faults) > 0 && !slices.ContainsFunc(members, isFinal) {
 			t.Emit(ports.Event{Type: ports.StepProgress, Text: "waiting for the members of " + s.Store})
 			return false, errors.Join(t.Locks.MayAct(), t.ObserveSwarm(ctx))
 		}
@@ -97,24 +106,27 @@ func (t *awaitTask) judgeStore(ctx context.Context, asker ports.MemberAsker, s d
 }
 
 // refillMembers fills the secondaries that the run has just restored from their primary, where their kind of store allows
-// that. It returns the failures by service. A secondary that is not restored, or has a newer copy than another member, may
+// that. It returns the failures. A secondary that is not restored, or has a newer copy than another member, may
 // have the newest data, and stays as it is.
-func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (map[string]error, error) {
+func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (map[memberAt]error, error) {
 	keeper, canRefill := t.room.Recoverer.(ports.StandbyKeeper)
 	if !canRefill || !database.IsRefilled(s.Kind) {
 		return nil, nil
 	}
-	memberOf := func(step plan.Step) document.StoreMember {
-		return lists.Find(s.Returning, func(m document.StoreMember) bool { return step.Kind == plan.RestoreVolume && m.Source == Source(step) })
+	stepOf := func(m document.StoreMember) plan.Step {
+		none := plan.Step{DataRestore: &plan.DataRestore{Backup: s.Backup}} // an earlier run has restored it, or it stays empty
+		return lists.Find(append(slices.Clone(t.Plan.Steps), none), func(step plan.Step) bool {
+			return step.ID == 0 || step.Kind == plan.RestoreVolume && Source(step) == m.Source
+		})
 	}
-	steps, unfilled := lists.Filter(t.Plan.Steps, func(step plan.Step) bool { return memberOf(step).Source != "" }), map[string]error{}
-	for _, step := range steps {
-		m := memberOf(step).Member
-		hasNewerCopy := slices.ContainsFunc(steps, func(o plan.Step) bool {
-			return o.DataRestore.Backup < step.DataRestore.Backup && memberOf(o).Member.Role != database.Secondary
+	unfilled := map[memberAt]error{}
+	for _, m := range s.Returning {
+		step := stepOf(m)
+		hasNewerCopy := slices.ContainsFunc(s.Returning, func(o document.StoreMember) bool {
+			return stepOf(o).DataRestore.Backup < step.DataRestore.Backup && o.Member.Role != database.Secondary
 		})
 		isJustRestored := t.room.hasRestored(step) && !t.Journal.Outcomes[step.ID].Skipped
-		isAwaited := slices.ContainsFunc(t.debts, func(d state.Debt) bool { return d.Name == m.Service })
+		isAwaited := slices.ContainsFunc(t.debts, func(d state.Debt) bool { return d.Name == m.Member.Service })
 		if !isJustRestored || !isAwaited || hasNewerCopy {
 			continue
 		}
@@ -122,14 +134,17 @@ func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (
 			return nil, err
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of " + s.Store + " from their primary"})
-		unfilled[m.Service] = keeper.RefillStandby(ctx, t.room.task(step).dataRestore(), m.Service)
+		unfilled[memberAt{m.Member.Service, m.Node}] = keeper.RefillStandby(ctx, t.room.task(step).dataRestore(), m.Member.Service)
 	}
 	return unfilled, nil
 }
 
+// memberAt names a member by its service and its node.
+type memberAt struct{ service, node string }
+
 // askMembers asks each running task of a store's services, and its containers outside the swarm.
-func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s document.StoreReturn, unfilled map[string]error) (list []askedMember) {
-	all := slices.Concat(s.Returning, s.Living)
+func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s document.StoreReturn, unfilled map[memberAt]error) (list []askedMember) {
+	all := s.Members()
 	for _, service := range document.MemberServices(all) {
 		own := lists.Filter(all, func(m document.StoreMember) bool { return m.Member.Service == service })
 		a := t.application(service)
@@ -138,7 +153,8 @@ func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s d
 			runsThere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool { return task.Running && h.IsNode(task.NodeID) })
 			isContainer, isBetweenTasks := a.Name == "" && t.wasContainer(s, own[0]), a.IsToRun() && !a.Ran()
 			if runsThere || at >= 0 && (isContainer || isBetweenTasks) {
-				list = append(list, askedMember{Membership: own[max(at, 0)].Member, node: h.Name, unfilled: unfilled[service]})
+				list = append(list, askedMember{Membership: own[max(at, 0)].Member, node: h.Name, unfilled: unfilled[memberAt{service, h.Name}],
+					sources: sourcesOn(own, h.Name), isReturning: len(sourcesOn(s.Returning, h.Name)) > 0 && slices.Contains(document.MemberServices(s.Returning), service)})
 			}
 		}
 	}
@@ -162,7 +178,9 @@ func (t *awaitTask) application(name string) *state.Application {
 // storeFaults returns why members do not belong to their store, or do not serve.
 func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (faults []state.Debt) {
 	hadSecondary := slices.ContainsFunc(members, func(m askedMember) bool { return m.Role == database.Secondary })
-	expectsSecondary := len(members) > 1 && !slices.ContainsFunc(members, askedMember.isDetached)
+	expectsSecondary := slices.ContainsFunc(members, func(m askedMember) bool { return m.Role != database.Primary && !m.isDetached() && !m.isUnchecked() })
+	lacksPrimary := slices.ContainsFunc(members, func(m askedMember) bool { return m.Role == database.Primary }) &&
+		!slices.ContainsFunc(members, func(m askedMember) bool { return m.standing.Role != database.Secondary })
 	primaries := lists.Count(members, func(m askedMember) bool { return m.standing.Role == database.Primary && !m.standing.IsAlone })
 	hasFurtherPrimary := hadSecondary && primaries > max(lists.Count(members, func(m askedMember) bool { return m.Role == database.Primary }), 1)
 	for _, m := range members {
@@ -187,13 +205,15 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (
 			continue
 		case hasFurtherPrimary && m.standing.Role == database.Primary:
 			why = "it is one of several primaries"
-		case slices.ContainsFunc(members, isOfOtherGroup):
+		case m.isReturning && lacksPrimary:
+			why = "no member is the primary"
+		case m.isReturning && slices.ContainsFunc(members, isOfOtherGroup):
 			why = "it is in another cluster than other members"
 		default:
 			continue
 		}
 		d := state.Debt{Name: m.Service, Fault: fmt.Sprintf("Member %s on %s does not serve in %s, with %s: %s. %s",
-			m.Service, m.node, s.Store, words.List(sourcesOf(s, m.Service)), words.Clause(why), t.memberRemedy(s, m))}
+			m.Service, m.node, s.Store, cmp.Or(words.List(m.sources), "no data of its own"), words.Clause(why), t.memberRemedy(s, m))}
 		if t.application(m.Service).Name == "" {
 			d.Node = m.node
 		}
@@ -206,19 +226,18 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (
 func (t *awaitTask) memberRemedy(s document.StoreReturn, m askedMember) string {
 	switch {
 	case database.JoinsEmpty(s.Kind):
-		return "Remove it from the store, and add it again empty, as the store's manual says"
+		return "Stop it, remove it from the store, and add it again empty, as the store's manual says"
 	case database.NeedsItsPrimary(s.Kind) && !database.IsRefilled(s.Kind):
 		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
-	case database.IsRefilled(s.Kind) && m.standing.Role != database.Primary:
-		arguments := t.listedBackup(s.Backup).RestoreArguments(strings.Join(sourcesOf(s, m.Service), ","))
+	case database.IsRefilled(s.Kind) && m.standing.Fault != "" && len(m.sources) > 0:
+		arguments := t.listedBackup(s.Backup).RestoreArguments(strings.Join(m.sources, ","))
 		return "To set its data aside, and fill it from the primary: requeen " + strings.Join(lists.Map(arguments, words.Argument), " ")
 	}
 	return "To see why: docker service logs " + m.Service
 }
 
-func sourcesOf(s document.StoreReturn, service string) []string {
-	own := lists.Filter(slices.Concat(s.Returning, s.Living), func(m document.StoreMember) bool { return m.Member.Service == service })
-	return lists.Map(own, func(m document.StoreMember) string { return m.Source })
+func sourcesOn(members []document.StoreMember, node string) []string {
+	return lists.Map(lists.Filter(members, func(m document.StoreMember) bool { return m.Node == node }), func(m document.StoreMember) string { return m.Source })
 }
 
 // lostWrites returns the faults of the living members that are behind their place in the backup which came first.

@@ -16,9 +16,15 @@ func (r *Services) rememberSlots(services []string) {
 	}
 	for _, a := range r.Seen.Swarm.Applications {
 		tasks := lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Slot > 0 && t.NodeID != "" })
-		if len(tasks) > 1 && slices.Contains(services, a.Name) {
-			slices.SortFunc(tasks, func(x, y state.PlannedTask) int { return x.Slot - y.Slot })
-			r.SlotHomes[a.Name] = lists.Map(tasks, func(t state.PlannedTask) state.Home { return state.Home(t.NodeID) })
+		slices.SortFunc(tasks, func(x, y state.PlannedTask) int { return x.Slot - y.Slot })
+		var homes []state.Home
+		for _, task := range tasks {
+			if task.Slot == len(homes)+1 { // the slots behind a gap would start under other numbers
+				homes = append(homes, state.Home(task.NodeID))
+			}
+		}
+		if len(homes) > 1 && slices.Contains(services, a.Name) {
+			r.SlotHomes[a.Name] = homes
 		}
 	}
 }

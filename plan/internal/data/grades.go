@@ -43,10 +43,11 @@ func (p *Planner) lackHazards(r Restore, held state.BackupData) {
 
 // refilledStore returns the store of a source if a restore fills its secondaries from their primary, and else nil.
 func (p *Planner) refilledStore(r Restore, held state.BackupData) state.ReplicatedStore {
-	if m := held.AsMember(); m == nil || !database.IsRefilled(m.Kind) {
+	if !slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.IsRefilled(db.Kind) }) {
 		return nil
 	}
-	return p.Places.Holder(r.From, held.Earlier).Backup.ReplicatedStoreOf(held.ID())
+	stores := p.Places.Holder(r.From, held.Earlier).Backup.ReplicatedStoresOf(held.ID())
+	return lists.Find(stores, func(s state.ReplicatedStore) bool { return database.IsRefilled(s.Kind()) })
 }
 
 // standbyWords returns a sentence on the standbys of a restore, "" where no restored server has a replica.

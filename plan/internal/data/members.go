@@ -33,21 +33,25 @@ func (p *Planner) PlanMembers() {
 	all := p.returningSources()
 	var seen []string
 	for _, first := range all {
-		store := p.storeOf(first)
-		if store == nil || slices.Contains(seen, first.id) {
-			continue
+		for _, store := range p.storesOf(first) {
+			keys := lists.Map(store, func(d *state.BackupData) string { return d.ID() + " " + d.AsMember().Service })
+			if !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(seen, key) }) {
+				seen = append(seen, keys...)
+				p.planStore(store, lists.Filter(all, func(r returning) bool { return store.Has(r.id) }))
+			}
 		}
-		back := lists.Filter(all, func(r returning) bool { return store.Has(r.id) })
-		seen = append(seen, lists.Map(back, func(r returning) string { return r.id })...)
-		s := p.storeReturn(store, back)
-		p.Plan.Stores = append(p.Plan.Stores, s)
-		if len(s.Living) > 0 {
-			p.oldMemberHazard(s, back)
-			p.forecastMembers(s, back[0].backup)
-		}
-		if p.replicationHazard(store, back); !p.isMoveStage() {
-			p.momentHazard(store, back)
-		}
+	}
+}
+
+func (p *Planner) planStore(store state.ReplicatedStore, back []returning) {
+	s := p.storeReturn(store, back)
+	p.Plan.Stores = append(p.Plan.Stores, s)
+	if len(s.Living) > 0 {
+		p.oldMemberHazard(s, back)
+		p.forecastMembers(s, back[0].backup)
+	}
+	if p.replicationHazard(store, back); !p.isMoveStage() {
+		p.momentHazard(store, back)
 	}
 }
 
@@ -107,24 +111,32 @@ func (p *Planner) listedBackup(id string) *state.Backup {
 	return nil
 }
 
-// storeOf returns the store of a source, with the members that only a newer backup shows. It is nil for none.
-func (p *Planner) storeOf(r returning) state.ReplicatedStore {
-	store := r.backup.ReplicatedStoreOf(r.id)
+// storesOf returns the stores of a source, with the members that only a newer backup shows.
+func (p *Planner) storesOf(r returning) []state.ReplicatedStore {
+	own := r.backup.Source(r.id)
+	if own == nil || own.AsMember() == nil {
+		return nil
+	}
+	stores := r.backup.ReplicatedStoresOf(r.id)
 	newer := p.Cluster.NewestBackup(func(b *state.Backup) bool { return b.ID > r.backup.ID && b.ReplicatedStoreOf(r.id) != nil })
-	if own := r.backup.Source(r.id); newer == nil || own == nil || own.AsMember() == nil {
-		return store
-	} else if store == nil {
-		store = state.ReplicatedStore{own}
-	}
-	for _, d := range newer.ReplicatedStoreOf(r.id) {
-		isKnown := slices.ContainsFunc(store, func(o *state.BackupData) bool {
-			return o.ID() == d.ID() || o.AsMember().Service == d.AsMember().Service && p.Cluster.Successor(o.Node, o.NodeID) == p.Cluster.Successor(d.Node, d.NodeID)
-		})
-		if !isKnown {
-			store = append(store, d)
+	for _, later := range cmp.Or(newer, &state.Backup{}).ReplicatedStoresOf(r.id) {
+		at := slices.IndexFunc(stores, func(s state.ReplicatedStore) bool { return s.Kind() == later.Kind() })
+		if at < 0 && own.AsMember().Kind != later.Kind() {
+			continue
+		} else if at < 0 {
+			at, stores = len(stores), append(stores, state.ReplicatedStore{own})
 		}
+		stores[at] = append(stores[at], lists.Filter(later, func(d *state.BackupData) bool { return !p.hasMember(stores[at], d) })...)
 	}
-	return store
+	return stores
+}
+
+// hasMember reports whether a store has a member of another backup, whose node may have been replaced since.
+func (p *Planner) hasMember(store state.ReplicatedStore, d *state.BackupData) bool {
+	return slices.ContainsFunc(store, func(o *state.BackupData) bool {
+		isOnSameNode := p.Cluster.Successor(o.Node, o.NodeID) == p.Cluster.Successor(d.Node, d.NodeID)
+		return o.ID() == d.ID() || o.AsMember().Service == d.AsMember().Service && isOnSameNode
+	})
 }
 
 // keepsData reports whether the node of a member still has data of it, whether or not the member runs now.
@@ -139,18 +151,27 @@ func (p *Planner) keepsData(d *state.BackupData) bool {
 
 func (p *Planner) storeReturn(store state.ReplicatedStore, back []returning) document.StoreReturn {
 	b := back[0].backup
-	s := document.StoreReturn{Store: store.Words(), Kind: store.Kind(), Application: store[0].Application, Backup: b.ID}
-	mayAffectLiving := !p.isMoveStage() && slices.ContainsFunc(store, func(d *state.BackupData) bool {
-		return !d.AsMember().IsRefilled() && slices.ContainsFunc(back, func(r returning) bool { return r.id == d.ID() })
-	})
+	s := document.StoreReturn{Store: store.Words(), Kind: store.Kind(), Backup: b.ID}
+	isBack := func(d *state.BackupData) bool {
+		return slices.ContainsFunc(back, func(r returning) bool { return r.id == d.ID() })
+	}
+	s.Application = lists.Find(store, isBack).Application
+	mayAffect := func(living *state.BackupData) bool { // without answers, a server of another application is rather a clone
+		return slices.ContainsFunc(store, func(d *state.BackupData) bool {
+			return isBack(d) && !d.AsMember().IsRefilled() && (store.IsShown() || d.Application == living.Application)
+		})
+	}
 	for _, d := range store {
 		m := document.StoreMember{Member: *d.AsMember(), Source: d.ID(), Node: d.Node, Application: d.Application}
 		if r := lists.Find(back, func(r returning) bool { return r.id == d.ID() }); r.id != "" {
 			m.Node = r.node
 			s.Returning = append(s.Returning, m)
-		} else if mayAffectLiving && p.keepsData(d) {
-			m.Node = p.Cluster.Successor(d.Node, d.NodeID).Declared.Name
+		} else if p.isMoveStage() || !p.keepsData(d) {
+			continue
+		} else if m.Node = p.Cluster.Successor(d.Node, d.NodeID).Declared.Name; mayAffect(d) {
 			s.Living = append(s.Living, m)
+		} else {
+			s.Unaffected = append(s.Unaffected, m)
 		}
 	}
 	if block := p.Cluster.Declared.Backup(b.Backup); len(s.Living) > 0 && block != nil && p.Cluster.Usable() && !p.In.SkipBackup {

@@ -65,7 +65,7 @@ func TestOnlyAnOldPrimaryOfPostgreSQLNeedsAnApproval(t *testing.T) {
 	if p := withRoles(t, state.PostgreSQL, "primary", "secondary").plan(); !slices.Contains(apply.NeedsApproval(p), diag.OldMemberReturns) {
 		t.Errorf("an old primary needs only %v", apply.NeedsApproval(p))
 	}
-	if p := withRoles(t, state.PostgreSQL, "secondary", "primary").plan(); len(p.Stores) != 1 || len(apply.NeedsApproval(p)) > 0 {
+	if p := withRoles(t, state.PostgreSQL, "secondary", "primary").plan(); len(p.Stores) != 1 || len(p.Stores[0].Unaffected) != 1 || len(apply.NeedsApproval(p)) > 0 {
 		t.Errorf("a standby needs %v, and the run judges %+v", apply.NeedsApproval(p), p.Stores)
 	}
 }
