@@ -96,4 +96,7 @@ func FollowsAnyPrimary(kind string) bool { return kind == Redis || kind == Valke
 func IsRefilled(kind string) bool { return kind == PostgreSQL }
 
 // NeedsItsPrimary reports whether a kind of store brings no means to replace a lost primary.
-func NeedsItsPrimary(kind string) bool { return kind == PostgreSQL || kind == MySQL || kind == MariaDB }
+func NeedsItsPrimary(kind string) bool { return kind == PostgreSQL || FollowsBlindly(kind) }
+
+// FollowsBlindly reports whether the secondaries of a kind of store may go on with an older primary, and keep their own newer rows.
+func FollowsBlindly(kind string) bool { return kind == MySQL || kind == MariaDB }

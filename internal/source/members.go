@@ -52,7 +52,7 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 		if err != nil {
 			return database.Standing{}, err
 		}
-		return r.askPostgreSQL(ctx, h, server)
+		return r.askPostgreSQL(ctx, h, server, m.Role)
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberPatience)
 	defer cancel()

@@ -52,8 +52,9 @@ func (r *Reader) awaitServers(ctx context.Context, req ports.DataRequest, place 
 	return nil, ports.ErrNoServer
 }
 
-// askPostgreSQL returns the standing of a server. In a drill, a standby whose primary is outside the sandbox can't be asked.
-func (r *Reader) askPostgreSQL(ctx context.Context, h *host.Host, server state.LocalDatabase) (database.Standing, error) {
+// askPostgreSQL returns the standing of a server that had a role at its backup.
+// In a drill, a standby whose primary is outside the sandbox can't be asked.
+func (r *Reader) askPostgreSQL(ctx context.Context, h *host.Host, server state.LocalDatabase, role string) (database.Standing, error) {
 	var output strings.Builder
 	_, err := r.inDatabase(ctx, h.Target().Name, server, engine.Exec{Args: database.StandbyCommand(server.Directory, false), Stdout: &output})
 	switch {
@@ -61,6 +62,8 @@ func (r *Reader) askPostgreSQL(ctx context.Context, h *host.Host, server state.L
 		return database.ParseStanding(output.String())
 	case h.Target().Sandbox != nil && output.String() == database.Unreachable:
 		return database.Standing{}, ports.ErrNotAskable
+	case role == database.Primary: // it may answer the next time
+		return database.Standing{}, err
 	}
 	return database.Standing{Role: database.Secondary, IsFinal: true, Fault: "it does not follow its primary (" + causeOf(err) + ")"}, nil
 }

@@ -102,26 +102,29 @@ func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 			groups = words.Alike(alike, func(d *BackupData) string { return d.AsMember().Group })
 		}
 		for _, store := range groups {
-			if store := ReplicatedStore(store).withoutClones(); store.hasPeers() {
-				list = append(list, store)
-			}
+			list = append(list, lists.Filter(ReplicatedStore(store).apartFromClones(), ReplicatedStore.hasPeers)...)
 		}
 	}
 	return list
 }
 
-// withoutClones leaves out the primaries of other applications, where one application has a primary and a secondary.
-func (s ReplicatedStore) withoutClones() ReplicatedStore {
-	isBesideSecondary := func(d *BackupData) bool {
-		return slices.ContainsFunc(s, func(o *BackupData) bool {
-			return o.Application == d.Application && o.AsMember().Role == database.Secondary
+// apartFromClones divides servers that are alike. An application with a primary and a secondary is a store, which shares
+// no other application's primary. The secondaries of applications without a primary count to each such store.
+func (s ReplicatedStore) apartFromClones() (stores []ReplicatedStore) {
+	has := func(application, role string) bool {
+		return slices.ContainsFunc(s, func(d *BackupData) bool {
+			return d.Application == application && d.AsMember().Role == role && d.AsMember().Label == ""
 		})
 	}
-	isPrimary := func(d *BackupData) bool { return d.AsMember().Role == database.Primary && d.AsMember().Label == "" }
-	if !slices.ContainsFunc(s, func(d *BackupData) bool { return isPrimary(d) && isBesideSecondary(d) }) {
-		return s
+	for _, application := range lists.Set(lists.Map(s, func(d *BackupData) string { return d.Application })) {
+		if has(application, database.Primary) && has(application, database.Secondary) {
+			stores = append(stores, lists.Filter(s, func(d *BackupData) bool { return d.Application == application || !has(d.Application, database.Primary) }))
+		}
 	}
-	return lists.Filter(s, func(d *BackupData) bool { return !isPrimary(d) || isBesideSecondary(d) })
+	if stores == nil {
+		return []ReplicatedStore{s}
+	}
+	return stores
 }
 
 // hasPeers reports whether servers that are alike may share their data. Those that all take writes of their own are clones.

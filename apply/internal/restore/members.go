@@ -159,6 +159,12 @@ func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s d
 		}
 	}
 	parallel.Indexes(len(list), parallel.All, func(i int) { list[i].standing, list[i].err = asker.AskMember(ctx, list[i].node, list[i].Membership) })
+	hasOldPrimary := slices.ContainsFunc(list, func(m askedMember) bool { return m.isReturning && m.standing.Role == database.Primary })
+	for i, m := range list {
+		if hasOldPrimary && !m.isReturning && m.standing.Role == database.Secondary && database.FollowsBlindly(s.Kind) {
+			list[i].standing.Fault, list[i].standing.IsFinal = "it may have rows that its restored primary lacks", true
+		}
+	}
 	return list
 }
 
@@ -227,7 +233,7 @@ func (t *awaitTask) memberRemedy(s document.StoreReturn, m askedMember) string {
 	switch {
 	case database.JoinsEmpty(s.Kind):
 		return "Stop it, remove it from the store, and add it again empty, as the store's manual says"
-	case database.NeedsItsPrimary(s.Kind) && !database.IsRefilled(s.Kind):
+	case database.FollowsBlindly(s.Kind):
 		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
 	case database.IsRefilled(s.Kind) && m.standing.Fault != "" && len(m.sources) > 0:
 		arguments := t.listedBackup(s.Backup).RestoreArguments(strings.Join(m.sources, ","))

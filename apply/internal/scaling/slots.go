@@ -18,8 +18,9 @@ func (r *Services) rememberSlots(services []string) {
 		tasks := lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Slot > 0 && t.NodeID != "" })
 		slices.SortFunc(tasks, func(x, y state.PlannedTask) int { return x.Slot - y.Slot })
 		var homes []state.Home
+		hasVolumePerSlot := slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot)
 		for _, task := range tasks {
-			if task.Slot == len(homes)+1 { // the slots behind a gap would start under other numbers
+			if task.Slot == len(homes)+1 || !hasVolumePerSlot { // the slots behind a gap start under other numbers
 				homes = append(homes, state.Home(task.NodeID))
 			}
 		}

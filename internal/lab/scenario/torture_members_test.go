@@ -162,3 +162,45 @@ func TestMembersOfMongoDB(t *testing.T) {
 	writes(1, 1)
 	have(101)
 }
+
+// replicatedStack has a MariaDB on w2, and a server on w1 that can be its replica.
+const replicatedStack = `version: "3.8"
+x-server: &server
+  image: localhost/mariadb:1
+  dns: 127.0.0.1
+  command: [sh, -c, 'echo secret >$$MARIADB_ROOT_PASSWORD_FILE; printf "[mysqld]\nserver-id=$$ID\nlog-bin=bin\nrelay-log=relay\n" >/etc/my.cnf; exec /start']
+services:
+  primary:
+    <<: *server
+    environment: {ID: 1, MARIADB_ROOT_PASSWORD_FILE: /tmp/password}
+    volumes: ["primary:/var/lib/mysql"]
+    deploy: {endpoint_mode: dnsrr, placement: {constraints: [node.hostname==w2]}}
+  replica:
+    <<: *server
+    environment: {ID: 2, MARIADB_ROOT_PASSWORD_FILE: /tmp/password}
+    volumes: ["replica:/var/lib/mysql"]
+    deploy: {endpoint_mode: dnsrr, placement: {constraints: [node.hostname==w1]}}
+volumes: {primary: {}, replica: {}}`
+
+// TestMembersOfMariaDB restores a primary beside its newer replica, which connects to it again.
+func TestMembersOfMariaDB(t *testing.T) {
+	s := newMembers(t, "binlog")
+	s.atOnce([]string{"w1", "w2"}, func(node string) error { return s.lab.ImportDatabaseImages(s.ctx, node) })
+	s.on("m1", "docker stack deploy --resolve-image never -c - db 2>&1 <<'END'\n"+replicatedStack+"\nEND")
+	sql := func(service, text string) string {
+		return inMember(service, `/usr/bin/mariadb -psecret -Ne "`+text+`"`)
+	}
+	addsRow := func(rows string) {
+		s.on("w2", sql("db_primary", "insert into shop.b values ()"))
+		s.succeeds("w1", sql("db_replica", "select count(*) from shop.b")+" | grep -x "+rows)
+	}
+	s.succeeds("w2", sql("db_primary", "grant replication slave on *.* to copier identified by 'secret'; reset master"))
+	s.succeeds("w1", sql("db_replica", "change master to master_host='primary', master_user='copier', master_password='secret'; start slave"))
+	addsRow("1")
+	s.initialisesMembers()
+	s.does("apply", "-auto-approve")
+	addsRow("2")
+	s.prints(s.does("backup", "drill", "latest", "-only=application.db"), "the copy of db_replica has no replication settings")
+	s.prints(s.applies(1, "-restore=latest", "-only=volume.db_primary"), "First a backup of db_replica", "does not serve in MariaDB of db", "set their replication up again")
+	s.succeeds("w1", sql("db_replica", "select count(*) from shop.b")+" | grep -x 2")
+}
