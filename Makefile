@@ -2,18 +2,10 @@
 SHELL   := /bin/bash
 GO      ?= go
 VERSION ?=
-LDFLAGS := -s -w -funcalign=4 $(if $(VERSION),-X main.version=$(VERSION))
+LDFLAGS := -s -w $(if $(VERSION),-X main.version=$(VERSION))
 # Left out are gRPC's pages for debugging, for which the linker keeps every method of the
 # program: a quarter of its size. go install works without the tag, too.
 TAGS    := grpcnotrace
-# Only the core of the standard library and the packages through which the data pass are built with inlined functions,
-# which keeps the program under its bound.
-GCFLAGS := $(patsubst %,-gcflags=%/...=-l,github.com go.etcd.io google.golang.org go.opentelemetry.io go.uber.org gocloud.dev gopkg.in \
-    cloud.google.com golang.org/x/net golang.org/x/oauth2 golang.org/x/text k8s.io \
-    debug text log mime database net/http encoding/gob encoding/xml encoding/asn1 crypto/x509 runtime/pprof \
-    golang.org/x/crypto/ssh golang.org/x/crypto/pkcs12 golang.org/x/crypto/ocsp golang.org/x/term net/mail net/smtp compress/bzip2 encoding/csv) \
-  $(patsubst %,-gcflags=github.com/%/...=,klauspost mikelolasagasti pkg/sftp \
-    $(addprefix requeen/requeen/internal/,helper repository/restic repository/archive))
 BIN     := bin/requeen
 PREFIX  ?= /usr/local
 # The hosts' architectures, for which make install builds the program too. HOSTS= leaves that out.
@@ -27,7 +19,7 @@ FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(P
 
 .PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-tools enumerations test-lab lab-test torture torture-parts torture-programs torture-alone torture-labs torture-quick torture-scripts torture-browser torture-enumerations torture-rest browser-test bench fmt clean go-version tools lab-tools qemu chromium
 
-BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
+BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)'
 build: go-version
 	$(BUILD) -o $(BIN) ./cmd/requeen
 
@@ -37,7 +29,7 @@ helpers: go-version
 
 # What people install, in dist/: see internal/packaging/build.sh.
 package: go-version
-	@internal/packaging/build.sh '$(TAGS)' '$(LDFLAGS)' $(GCFLAGS)
+	@internal/packaging/build.sh '$(TAGS)' '$(LDFLAGS)'
 
 man: build
 	$(BIN) man -out bin/man

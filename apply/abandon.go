@@ -247,6 +247,20 @@ func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
 	return ctx.Err()
 }
 
+// forgetFetchedInVain removes the data of a recovery that has failed before its first effect. Nobody continues such a run,
+// or gives it up.
+func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
+	run, isFailure := errors.AsType[*RunError](err)
+	hasBegunNothing := !r.Journal.EverActed || isFailure && runerr.TraitsOf(run).Untouched
+	if err == nil || r.Plan.Recovery == nil || !hasBegunNothing || !r.restores.FreeLinks() || r.Observe(ctx) != nil {
+		return
+	}
+	left := LeftOnHosts{Cluster: r.Plan.Cluster, Recovery: r.Plan.Recovery.ID, Token: r.Locks.HighestLock()}
+	for _, h := range r.Seen.Hosts {
+		left.forgetFetched(ctx, r.ports, h)
+	}
+}
+
 // forgetFetched removes the data that the recovery has fetched ahead onto a host, with the volumes that it has made for
 // them. Data that stay are in nobody's way.
 func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Host) {

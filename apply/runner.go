@@ -54,7 +54,9 @@ func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
 // run is the course of a run. The first phase that fails ends it.
 func (r *runner) run(ctx context.Context) error {
 	defer r.restores.StopTransfers()
-	return inOrder(ctx, r.check, r.lock, r.ready, r.runSteps, r.finish)
+	err := inOrder(ctx, r.check, r.lock, r.ready, r.runSteps, r.finish)
+	r.forgetFetchedInVain(ctx, err)
+	return err
 }
 
 func inOrder(ctx context.Context, phases ...func(context.Context) error) error {

@@ -87,17 +87,20 @@ const (
 const hasDigest = `has_digest() { [ "$(openssl dgst -sha256 -r <"$1" 2>/dev/null)" = "$2 *stdin" ] || [ "$(sha256sum <"$1")" = "$2  -" ]; }
 `
 
+// checkedMark defines mark, which prints what shows that the file $f has been compared with $sum today, and not changed since.
+const checkedMark = `mark() { echo "$sum $(date +%F) $(stat -c '%i %s %z' "$f")"; }
+`
+
 // helperLook succeeds if the binary is there. It reads the file once a day, and after any change of it.
-const helperLook = hasDigest + `dir=$1 sum=$2 name=$3
+const helperLook = hasDigest + checkedMark + `dir=$1 sum=$2 name=$3
 f=$dir/$name-$(printf %.12s "$sum")
-mark() { echo "$sum $(date +%F) $(stat -c '%i %s %z' "$f")"; }
 [ -x "$f" ] && read -r checked 2>/dev/null <"$dir/.checked-$name" && [ "$checked" = "$(mark)" ] && exit
 [ -x "$f" ] && has_digest "$f" "$sum" || { command -v zstd; exit 114; }
 touch "$f" && { mark 2>/dev/null >"$dir/.checked-$name" || :; }`
 
 // helperPut installs a binary from standard input, and removes those of other
 // versions that no run or schedule names and nobody has asked for in a week.
-const helperPut = hasDigest + `set -eu
+const helperPut = hasDigest + checkedMark + `set -eu
 umask 077
 dir=$1 sum=$2 name=$3 check=$4 unpack=$5
 mkdir -p "$dir"; chmod 700 "$dir"
@@ -111,6 +114,7 @@ sh -c "$check" sh "$tmp" >/dev/null || exit 115
 sync "$tmp"
 mv -f "$tmp" "$f"
 sync "$dir"
+mark 2>/dev/null >"$dir/.checked-$name" || :
 now=$(date +%s)
 for old in "$dir/$name"-????????????; do
 	[ -f "$old" ] && [ "$old" != "$f" ] || continue

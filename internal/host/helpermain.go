@@ -11,10 +11,12 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/helper/fill"
+	"github.com/requeen/requeen/internal/helper/packs"
 	"github.com/requeen/requeen/internal/helper/putback"
 	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/host/ssh"
@@ -32,6 +34,7 @@ const (
 // unix socket, "fill" serves a fill.Request, "put-back" a putback.Request,
 // "count DIR FILE…" counts the rows of SQLite files, "dial-port PORT" relays to a local TCP port,
 // "stage STAGE PLACE", "excluded …" and "unshare ASIDE PLACE" are those of package staging,
+// "packs RESTIC ARGUMENT…" runs restic on the repository at standard input and output,
 // "widen-pipes" enlarges the pipes on standard input and output for the next command,
 // "unlock --socket PATH [--timeout 60s]" reads the unlock key from
 // standard input and unlocks the engine. It gives the exit status: 0 done (also
@@ -58,6 +61,8 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 		return helperSays(excludedMain(args[1:], stdout))
 	case "fill":
 		return helperSays(fill.Serve(stdin, stdout))
+	case "packs":
+		return packsMain(args[1:], stdin, stdout)
 	case "put-back":
 		return helperSays(putback.Serve(stdin, stdout))
 	case "stage", "unshare":
@@ -76,6 +81,22 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 		return unlockMain(args[1:], stdin)
 	}
 	return helperSays(fmt.Errorf("%q is not a command of the helper", args[0]))
+}
+
+// packsMain adds nothing to the words of a restic that has failed: their last line is the cause.
+func packsMain(args []string, stdin io.Reader, stdout io.Writer) int {
+	if len(args) == 0 {
+		return helperSays(errors.New("packs needs a program"))
+	}
+	ssh.WidenPipe(os.Stdin)
+	err := packs.Run(context.Background(), struct {
+		io.Reader
+		io.Writer
+	}{stdin, stdout}, os.Stderr, args[0], args[1:]...)
+	if exit, hasRun := errors.AsType[*exec.ExitError](err); hasRun && exit.Exited() {
+		return exit.ExitCode()
+	}
+	return helperSays(err)
 }
 
 func helperSays(err error) int {

@@ -81,6 +81,7 @@ func (h *Host) restoreSnapshot(ctx context.Context, r DataRestore, attempt, fold
 	if err != nil {
 		return err
 	}
+	r.helper = h.presentHelper(ctx)
 	return r.Snapshot.Serve(ctx, func(ctx context.Context, link ResticLink) error {
 		c := link.attach(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID, folder, folders))
 		c.IsBulk = true

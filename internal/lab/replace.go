@@ -57,3 +57,15 @@ func (l *Lab) LimitLink(ctx context.Context, node string, bits int) error {
 	_, err = run(ctx, "nsenter", "--net="+st.switchFile(), "sh", "-c", "tc qdisc replace dev "+node+" "+limit)
 	return err
 }
+
+// LimitOperatorLink lets this machine send to the lab, and receive from it, at most so many bits a second. 0 ends the limit.
+func (l *Lab) LimitOperatorLink(ctx context.Context, bits int) error {
+	return l.locked(ctx, func(st *state) error {
+		queue := "pfifo"
+		if bits > 0 {
+			queue = fmt.Sprintf("tbf rate %d burst 64k latency 100ms", bits)
+		}
+		_, err := run(ctx, "sh", "-c", "tc qdisc replace dev "+operatorIf(st.Name)+" root "+queue)
+		return errors.Join(err, st.inSwitch(ctx, "tc qdisc replace dev "+switchIf+" root "+queue))
+	})
+}

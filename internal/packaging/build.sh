@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.."
 umask 022 # packages take over the modes of files
 nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 cyclonedx=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
-tags=$1 ldflags=$2 gcflags=("${@:3}")
+tags=$1 ldflags=$2
 work=dist/build share=dist/build/share
 
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
@@ -20,7 +20,7 @@ hosts="amd64 arm64" # every package and archive has a program for these
 
 build() { # SYSTEM ARCHITECTURE
 	[ ! -e "$work/$1-$2/requeen" ] || return 0
-	GOOS=$1 GOARCH=$2 go build -trimpath -buildvcs=true -tags "$tags" "${gcflags[@]}" -ldflags "$ldflags" -o "$work/$1-$2/requeen" ./cmd/requeen
+	GOOS=$1 GOARCH=$2 go build -trimpath -buildvcs=true -tags "$tags" -ldflags "$ldflags" -o "$work/$1-$2/requeen" ./cmd/requeen
 }
 
 build linux "$(go env GOHOSTARCH)"

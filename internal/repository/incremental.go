@@ -2,6 +2,7 @@ package repository
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -275,19 +276,28 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 		return err
 	}
 	var failed error // of the host
-	_, err = r.restic(o.Snapshot.Repository, password).Serve(ctx, restic.Access{Snapshots: []string{o.Snapshot.ID}, Reads: reads},
-		func(ctx context.Context, password string, conn io.ReadWriter) error {
-			failed = run(ctx, password, conn)
-			return failed
-		})
-	if err == failed { //nolint:errorlint // the very error: the storage has not failed
+	serve := func(mayUseLinks bool) (restic.Added, error) {
+		return r.restic(o.Snapshot.Repository, password).Serve(ctx, restic.Access{Snapshots: []string{o.Snapshot.ID}, Reads: reads, MayUseLinks: mayUseLinks},
+			func(ctx context.Context, password string, conn io.ReadWriter) error {
+				err := run(ctx, password, conn)
+				failed = cmp.Or(failed, err)
+				return err
+			})
+	}
+	served, err := serve(true)
+	if err != nil && served.HasLinks && ctx.Err() == nil { // a proxy between the host and the storage may have sent other bytes
+		if _, again := serve(false); again == nil || errors.Is(again, restic.ErrDamaged) {
+			err = again
+		}
+	}
+	if err == nil || err == failed { //nolint:errorlint // the very error: the storage has not failed
 		return err
 	}
 	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, r.noteUnreadable(ctx, o.Snapshot.Repository, err))
 }
 
 // ShareSnapshot is ServeSnapshot for a host that reads from the storage itself, with all rights of its credentials.
-func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, run restic.Remote) error {
+func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, written func(int64), run restic.Remote) error {
 	b, o, err := r.object(ctx, id, name)
 	if err != nil {
 		return err
@@ -296,7 +306,7 @@ func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, run res
 	if err != nil {
 		return err
 	}
-	return r.restic(o.Snapshot.Repository, password).Share(ctx, run)
+	return r.restic(o.Snapshot.Repository, password).Share(ctx, written, run)
 }
 
 // openSnapshot returns the data that restic holds for an object, as a tar archive.

@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// A recovery mostly waits until its swarm is back: for probes of the old managers, and for joins. Meanwhile the new
+// A recovery mostly waits until its swarm is back: for its state, for probes of the old managers, and for joins. Meanwhile the new
 // hosts fetch their data. These only lie beside empty places, until the steps that follow the probes put them there.
 
 // SendHelpers sends the helper to the nodes whose data a recovery restores, while the swarm comes up.
@@ -58,8 +58,7 @@ func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
 		return
 	}
 	steps := r.Plan.Steps[next.ID-1:]
-	isUnprepared := slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Prepare }) // a run that fails there leaves nothing
-	if isUnprepared || len(volumeSteps(steps)) == 0 {
+	if len(volumeSteps(steps)) == 0 {
 		return
 	}
 	awaitsManager := slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join.Role == state.RoleManager })

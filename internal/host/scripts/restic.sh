@@ -28,6 +28,15 @@ restic_reaches() {
 		refuse 101 "with direct = true this host has to reach the storage itself, and its restic does not: $(printf '%.400s' "${said:-no answer}" | tr '\n' ' ')"
 }
 
+# report_written prints each second how many bytes a process has written, or 0 where the kernel does not count them.
+report_written() { # PID
+	while [ -d "/proc/$1" ]; do
+		{ read -r _ && read -r _ written; } <"/proc/$1/io" || written=${written:-0}
+		echo "$written"
+		sleep 1
+	done
+}
+
 # It ends with requeen, whose lock is all that keeps others from pruning. A backup sees all snapshots, and must pick no parent.
 run_directly() ( # ARGUMENT…
 	case "$*" in *' --parent='* | 'restore '*) ;; *) set -- "$@" --force ;; esac
@@ -35,6 +44,7 @@ run_directly() ( # ARGUMENT…
 	exec 5<&0
 	RESTIC_PROGRESS_FPS=1 "$restic" ${RQ_RESTIC_OPTION:+"--option=$RQ_RESTIC_OPTION"} --cache-dir="$restic_cache" --cleanup-cache "$@" <&5 3<&- 4>&- &
 	running=$!
+	[ "$1" != restore ] || { report_written "$running" >&4 2>/dev/null 3<&- 5<&- & } # it ends a moment after restic
 	{ read -r _ <&3; kill -KILL "$running"; } >/dev/null 2>&1 4>&- 5<&- &
 	wait "$running"
 	status=$?
@@ -46,6 +56,10 @@ run_directly() ( # ARGUMENT…
 run_restic() { # ARGUMENT…; once in a session
 	if [ -n "$restic_direct" ]; then
 		run_directly "$@"
+		return
+	fi
+	if [ "$1" = restore ] && [ -n "$helper" ]; then # it can fetch packs by signed links
+		"$helper" host-helper packs "$restic" --cache-dir="$restic_cache" --cleanup-cache "$@" <&3 >&4 3<&- 4>&-
 		return
 	fi
 	RESTIC_PROGRESS_FPS=1 "$restic" --option=rclone.program=sh --option=rclone.args=-c ${restic_connections:+"--option=rclone.connections=$restic_connections"} \

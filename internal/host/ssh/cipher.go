@@ -26,6 +26,9 @@ func (p *Pool) readDefaultCiphers() []string {
 
 // cipherArgs returns the arguments that put fastCipher first, unless ssh's configuration chooses the host's ciphers.
 func (h *Host) cipherArgs(ctx context.Context) []string {
+	if !hasAES {
+		return nil
+	}
 	defaults := h.pool.defaultCiphers()
 	at := slices.Index(defaults, fastCipher)
 	if at < 0 || !slices.Equal(h.pool.ciphers(ctx, h.ownArgs()...), defaults) {

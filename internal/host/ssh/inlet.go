@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// bulkInput is the size from which an input gets a wide pipe. A user may have only 64 of those.
+	// bulkInput is the size from which an input or an output gets a wide pipe. A user may have only 64 of those.
 	bulkInput = 4 << 20
 	// BulkWrite is the largest piece in which such an input is passed on.
 	BulkWrite = 256 << 10

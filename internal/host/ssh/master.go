@@ -188,10 +188,7 @@ func (h *Host) begin(ctx context.Context, patience time.Duration) (_ *master, er
 		done: make(chan struct{}),
 	}
 	_ = os.Remove(m.path)
-	args := h.masterArgs(m.path, patience)
-	if hasAES {
-		args = append(h.cipherArgs(ctx), args...)
-	}
+	args := append(h.cipherArgs(ctx), h.masterArgs(m.path, patience)...)
 	m.cmd = exec.Command(h.pool.o.Program, args...)
 	detach(m.cmd)
 	m.cmd.Stderr = m.log

@@ -42,12 +42,16 @@ func (o *outlet) pass(to io.Writer) {
 	defer close(o.done)
 	defer o.from.Close()
 	buf := make([]byte, pipeSize)
-	for {
+	for passed := 0; ; {
+		if passed >= bulkInput && len(buf) < BulkWrite {
+			WidenPipe(o.from)
+			buf = make([]byte, BulkWrite)
+		}
 		if o.over.Load() {
 			_ = o.from.SetReadDeadline(time.Now().Add(HeldFor))
 		}
 		n, err := o.from.Read(buf)
-		if n > 0 {
+		if passed = min(passed+n, bulkInput); n > 0 {
 			if _, failed := to.Write(buf[:n]); failed != nil {
 				o.err = failed
 				return

@@ -212,6 +212,8 @@ func (h *Host) command(ctx context.Context, m *master, c Command) *exec.Cmd {
 	args := h.ownArgs()
 	if m != nil {
 		args = h.sessionArgs(m.path)
+	} else if c.IsBulk {
+		args = append(h.cipherArgs(ctx), args...)
 	}
 	return exec.CommandContext(ctx, h.pool.o.Program, append(args, line)...)
 }

@@ -7,7 +7,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/requeen/requeen/internal/words"
@@ -32,9 +34,11 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 		return nil, err
 	}
 	o.Program = cmp.Or(o.Program, "ssh")
-	s := &Subsystem{host: newHost(&Pool{o: o}, t, 0), log: newReadyLog(new(atomic.Bool)), done: make(chan struct{})}
+	pool := &Pool{o: o}
+	pool.defaultCiphers = pool.readDefaultCiphers
+	s := &Subsystem{host: newHost(pool, t, 0), log: newReadyLog(new(atomic.Bool)), done: make(chan struct{})}
 	args := s.host.connectionArgs(o.ConnectTimeout, "ControlMaster=no", "ControlPath=none", "LogLevel=DEBUG1")
-	s.cmd = exec.Command(o.Program, append(append([]string{"-s"}, args...), name)...)
+	s.cmd = exec.Command(o.Program, slices.Concat([]string{"-s"}, s.host.cipherArgs(context.Background()), args, []string{name})...)
 	detach(s.cmd)
 	s.cmd.WaitDelay = time.Second // a ProxyCommand may outlive ssh and hold stderr
 	out, outW, err := os.Pipe()
@@ -44,6 +48,10 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 	defer outW.Close()
 	s.Out, s.out, s.cmd.Stdout, s.cmd.Stderr = out, out, outW, s.log
 	if s.In, err = s.cmd.StdinPipe(); err == nil {
+		WidenPipe(out)
+		if in, isFile := s.In.(syscall.Conn); isFile {
+			WidenPipe(in)
+		}
 		err = s.cmd.Start()
 	}
 	if err != nil {

@@ -4,7 +4,7 @@
 // What is compared is measured in one run, on the same manager or on the
 // same nodes, and is judged by the ratios of each round, not by times of
 // different days. Results are kept beside it: results.json has every single
-// value, docs/reference/performance.md is rendered from that alone.
+// value, and results.md and docs/reference/performance.md are rendered from that.
 //
 // # What this program must not do
 //

@@ -18,8 +18,11 @@ type Machine struct {
 }
 
 func (m Machine) String() string {
-	return fmt.Sprintf("%d cores (%s), %d GB of memory, Linux %s, load before %.1f",
-		m.Cores, m.Processor, (m.Memory+1<<29)>>30, m.Kernel, m.Load)
+	return fmt.Sprintf("%s, Linux %s, load before %.1f", m.words(), m.Kernel, m.Load)
+}
+
+func (m Machine) words() string {
+	return fmt.Sprintf("%d cores (%s) and %d GB of memory", m.Cores, m.Processor, (m.Memory+1<<29)>>30)
 }
 
 // thisMachine reads what can be known from /proc.

@@ -24,6 +24,7 @@ type bench struct {
 	logs      string // directory
 	steps     int    // that have a log
 	only      string // sections with commas between them, or empty for all
+	storage   string // the only kind in large-data, or empty for all
 	amounts   amounts
 	quick     bool
 	number    int   // of rounds
@@ -36,8 +37,8 @@ type bench struct {
 
 // amounts are the sizes that flags can change.
 type amounts struct {
-	server, rollback int64 // bytes
-	sources, files   int
+	server, rollback, large int64 // bytes
+	sources, files          int
 }
 
 func main() {
@@ -56,6 +57,8 @@ func main() {
 	flag.IntVar(&b.amounts.sources, "server-sources", 60, "`N` volumes and directories on the ordinary server")
 	flag.IntVar(&b.amounts.files, "files", 200_000, "`N` files in "+sectionManyFiles)
 	flag.Int64Var(&b.amounts.rollback, "rollback-bytes", smallApplication, "`N` bytes of files in "+sectionRollback+" and "+sectionMove)
+	flag.Int64Var(&b.amounts.large, "large-bytes", largeDataBytes, "`N` bytes of files in "+sectionLargeData+" and "+sectionGrowth)
+	flag.StringVar(&b.storage, "storage", "", "measure "+sectionLargeData+" only with this `KIND`, sftp or bucket; for -quick")
 	flag.StringVar(&b.restic, "restic", "", "a `PROGRAM` of restic 0.17 or later for schedules and "+sectionRollback+"; without it one is built")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -127,7 +130,7 @@ func (b *bench) failed(section string, err error) error {
 }
 
 func (b *bench) wants(section string) bool {
-	return b.only == "" || slices.Contains(strings.Split(b.only, ","), section)
+	return b.only == "" && section != sectionGrowth || slices.Contains(strings.Split(b.only, ","), section)
 }
 
 // rounds is how often something is measured.

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-const intro = `# What requeen costs
+const intro = `# The benchmark's report
 
 <!-- Rendered from internal/lab/bench/results.json; don't edit. -->
 
@@ -17,24 +17,29 @@ value divided by the other's in the same round: its median, then its range.
 
 const method = "\n## Method\n\n" +
 	"Both sides are measured in one run, and all hosts share one virtual machine. Its times vary, and each section names its machine, so go by the ratios.\n" +
-	"`make bench` measures everything, as root on an idle Debian 12 machine. It fails if a median ratio breaks its bound; an aim is not enforced.\n" +
+	"`make bench` measures all but `growth`, as root on an idle Debian 12 machine. It fails if a median ratio breaks its bound; an aim is not enforced.\n" +
 	"`go run ./internal/lab/bench -only hourly` measures one section; commas separate several. `-help` lists the sizes that can be changed.\n" +
-	"The steps leave their output and their `RQ_LOG` in `bin/bench-logs`. [results.json](../../internal/lab/bench/results.json) has every value.\n"
+	"The steps leave their output and their `RQ_LOG` in `bin/bench-logs`. [results.json](results.json) has every value.\n"
 
 // about has the heading of each section, and says how it is measured.
 var about = map[string]struct{ title, method string }{
 	sectionServerBackups: {"Backups of an ordinary server", "The server of `requeen lab server` is one manager with 20 stacks and 20 images on two bases. Five stacks have a database:\n" +
 		"three PostgreSQL, a MariaDB and a Redis. `requeen apply -backup` runs with the configuration of `requeen init`, on the host or through ssh.\n" +
-		"[The script](../../internal/lab/bench/server.sh) runs on the host: the databases' own tools, one `docker save`, and one run of restic.\n" +
+		"[The script](server.sh) runs on the host: the databases' own tools, one `docker save`, and one run of restic.\n" +
 		"Each of the three has its own repository in one S3 server on the same machine.\n\n" +
 		"A first backup finds an empty repository, and no cache of requeen or restic. The kernel's page cache is left alone. Processor time is that of\n" +
 		"the whole machine, with Docker and the S3 server. Before a next backup every hundredth file and row is rewritten.\n" +
 		"Each of requeen's backups has to list a good copy of every source."},
 	sectionServerRecovery: {"Recovery of an ordinary server", "The host loses every disk, and boots with its old name at a new address. The clock runs from the first command until each\n" +
 		"application has counted all of its files and rows. Their checksums must then be those of before.\n" +
-		"[On the host](../how-to/new-hosts.md#run-it-on-the-new-host) requeen runs `backup get -config` and `apply`; through ssh, `plan` and `apply`.\n" +
+		"[On the host](../../../docs/how-to/new-hosts.md#run-it-on-the-new-host) requeen runs `backup get -config` and `apply`; through ssh, `plan` and `apply`.\n" +
 		"Installing the programs and the new cluster's first backup are not counted. The script restores the data and images, and then the swarm as\n" +
 		"Docker's guide says, but without `docker-state.json` and `state.json`, which have the old address."},
+	sectionLargeData: {"Large data", "One manager has a volume with 4,000 files that don't compress. A host outside the swarm has the repositories, behind sshd or an S3 server.\n" +
+		"requeen has the configuration of `requeen init`. \"restic\" is [the script](server.sh) on the manager. Each round begins with empty repositories.\n" +
+		"A recovery goes to an empty host at a new address, and ends when the service runs. Processor time is that of requeen with its ssh and restic.\n" +
+		"That of a recovery includes the new cluster's first backup. A next backup includes the day's read-back of a share of the repository."},
+	sectionGrowth: {"Growth", "The server and the bucket of [the large data](#large-data), recovered once with each size. It needs 42 GB of disk."},
 	sectionIncremental: {"One large volume", "One volume of mixed data, with `incremental = true` and a `file://` repository. Before each backup 1 % of the\n" +
 		"bytes are overwritten: every hundredth small file, and a part of one large file of each kind. requeen's figures are those of\n" +
 		"a whole `apply` through ssh, which also plans and backs up the swarm. By hand, restic runs on the host and writes to the same\n" +
@@ -81,7 +86,7 @@ var about = map[string]struct{ title, method string }{
 
 const tableHead = "| what | requeen | compared with | ratio | n | bound |\n|---|---|---|---|---|---|\n"
 
-// text is docs/reference/performance.md: the figures, then the method of each section.
+// text is results.md: the figures, then the method of each section.
 func (r *Results) text() string {
 	var b strings.Builder
 	b.WriteString(intro + tableHead)

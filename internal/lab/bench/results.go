@@ -111,7 +111,10 @@ func load(dir string) (Results, error) {
 	return r, nil
 }
 
-// save writes results.json, and the page that is made of it.
+// reportFile has every row, beside jsonFile.
+const reportFile = "results.md"
+
+// save writes results.json, and the report and the page that are made of it.
 func (r *Results) save(dir, page string) error {
 	data, err := json.MarshalIndent(r, "", " ")
 	if err != nil {
@@ -120,7 +123,11 @@ func (r *Results) save(dir, page string) error {
 	if err := os.WriteFile(filepath.Join(dir, jsonFile), append(data, '\n'), 0o644); err != nil {
 		return err
 	}
-	return os.WriteFile(page, []byte(r.text()), 0o644)
+	text, err := r.page()
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(page, []byte(text), 0o644), os.WriteFile(filepath.Join(dir, reportFile), []byte(r.text()), 0o644))
 }
 
 // aimAt returns an aim if the data have the size for which it was set, and else nil.

@@ -87,10 +87,12 @@ func TestMissingSectionIsShown(t *testing.T) {
 }
 
 func TestKeyFiguresReplaceTheTable(t *testing.T) {
-	row := func(what, other string) Row { return compared(what, "s", []float64{12}, other, []float64{20}, nil) }
-	r := Results{Sections: []Section{{Rows: []Row{row("pause in a backup", theScript), row("pause in a backup", "the aim"), row("no key figure", theScript)}}}}
-	have := r.withKeyFigures(readmeHead + "| old | 1 s | |\n| older | 2 s | |\n\n| another table |\n")
-	if have != readmeHead+"| pause in a backup | 12.00 s | the script: 20.00 s |\n\n| another table |\n" {
+	row := func(other string) Row {
+		return compared("pause in a backup", "s", []float64{0.1234}, other, []float64{123.4}, nil)
+	}
+	r := Results{Sections: []Section{{Name: sectionManyFiles, Rows: []Row{row(theScript), row("the aim")}}}}
+	have := r.withKeyFigures(figuresHead + "| old | 1 s | |\n\n| another table |\n")
+	if !strings.Contains(have, " | 0.12 s | the script: 120 s |\n") || strings.Contains(have, "| old") || !strings.HasSuffix(have, "|\n\n| another table |\n") {
 		t.Errorf("the README has\n%s", have)
 	}
 }
@@ -137,13 +139,18 @@ func TestResultsAreWhole(t *testing.T) {
 	}
 	const file = "../../../docs/reference/performance.md"
 	if *update {
-		if err := os.WriteFile(file, []byte(r.text()), 0o644); err != nil {
+		if err := r.save(".", file); err != nil {
 			t.Fatal(err)
 		}
 	}
-	page, err := os.ReadFile(file)
-	if err != nil || string(page) != r.text() {
-		t.Errorf("docs/reference/performance.md is not what %s holds: go test ./internal/lab/bench -run TestResultsAreWhole -update (%v)", jsonFile, err)
+	page, err := r.page()
+	if err != nil || strings.Contains(page, notMeasured) {
+		t.Errorf("the page lacks a figure (%v):\n%s", err, page)
+	}
+	for file, want := range map[string]string{file: page, reportFile: r.text()} {
+		if have, err := os.ReadFile(file); err != nil || string(have) != want {
+			t.Errorf("%s is not what %s holds: go test ./internal/lab/bench -update (%v)", file, jsonFile, err)
+		}
 	}
 	if again, err := json.Marshal(r); err != nil || strings.Contains(string(again), "null") {
 		t.Errorf("results that are not whole: %s %v", again, err)
@@ -163,9 +170,7 @@ func TestReadmeFigures(t *testing.T) {
 	if err != nil || r.withKeyFigures(string(page)) != string(page) {
 		t.Errorf("the figures in README.md are not those of %s: go test ./internal/lab/bench -update (%v)", jsonFile, err)
 	}
-	for _, start := range keyFigures {
-		if !strings.Contains(string(page), "\n| "+start) {
-			t.Errorf("README.md lacks the figure %q", start)
-		}
+	if !strings.Contains(string(page), figuresHead) {
+		t.Error("README.md lacks the table of figures")
 	}
 }

@@ -13,6 +13,8 @@ const (
 	sectionServerBackups  = "server-backups"
 	sectionServerRecovery = "server-recovery"
 	sectionDownloads      = "downloads"
+	sectionLargeData      = "large-data"
+	sectionGrowth         = "growth" // it needs 42 GB of disk, and runs only if -only names it
 	sectionIncremental    = "incremental"
 	sectionApplications   = "applications"
 	sectionHourly         = "hourly"
@@ -44,6 +46,8 @@ var groups = []group{
 		{sectionServerRecovery, (*server).measureRecovery},
 		{sectionDownloads, (*server).measureDownloads},
 	}},
+	{lab.Options{Name: "bnlarge", Managers: 1}, []part{{sectionLargeData, (*server).measureLargeData}}},
+	{lab.Options{Name: "bngrow", Managers: 1}, []part{{sectionGrowth, (*server).measureGrowth}}},
 	{lab.Options{Name: "bninc", Managers: 1}, []part{{sectionIncremental, (*server).measureVolume}}},
 	{lab.Options{Name: "bnshop", Managers: 3}, []part{{sectionApplications, (*server).measureShop}}},
 	{lab.Options{Name: "bnhour", Managers: 1}, []part{{sectionHourly, (*server).measureHours}, {sectionSize, (*server).measureSize}}},

@@ -140,8 +140,13 @@ func (s *server) byScript(ctx context.Context, functions string) error {
 			databases = append(databases, a.Name+"_db:"+a.Database)
 		}
 	}
-	return s.script(ctx, s.dir, fmt.Sprintf("on m1 sh <<'SCRIPT'\nexport %s RESTIC_REPOSITORY=s3:http://%s/%s/script DATABASES='%s'\n%s%s\nSCRIPT",
-		strings.Join(bucketEnv, " "), s.bucket.address, bucketName, strings.Join(databases, " "), serverScript, functions))
+	return s.runScript(ctx, "s3:http://"+s.bucket.address+"/"+bucketName+"/script", databases, functions)
+}
+
+// runScript is byScript with any repository of restic's.
+func (s *swarm) runScript(ctx context.Context, repository string, databases []string, functions string) error {
+	return s.script(ctx, s.dir, fmt.Sprintf("on m1 sh <<'SCRIPT'\nexport %s RESTIC_REPOSITORY=%s DATABASES='%s'\n%s%s\nSCRIPT",
+		strings.Join(bucketEnv, " "), repository, strings.Join(databases, " "), serverScript, functions))
 }
 
 // serverShape returns the server of the size that the flags ask for.

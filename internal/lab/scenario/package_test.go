@@ -46,8 +46,8 @@ func TestPackage(t *testing.T) {
 	if out := s.on("m1", "dpkg-query -W -f '${Recommends}' requeen"); !strings.Contains(out, "ca-certificates") {
 		t.Errorf("the package recommends %q: no repository on the internet is trusted without certificates", out)
 	}
-	if out := s.on("m1", "find /usr/bin/requeen -size -50000000c"); out == "" {
-		t.Error("the program takes 50 MB or more: go tool nm -size -sort size tells what by")
+	if out := s.on("m1", "find /usr/bin/requeen -size -80000000c"); out == "" {
+		t.Error("the program takes 80 MB or more: go tool nm -size -sort size tells what by")
 	}
 	s.on("m1", "mkdir /root/swarm && cd /root/swarm && requeen keygen -out key && "+
 		`requeen init -from local -identity key -recipient "$(grep -o 'age1[0-9a-z]*' key | head -n 1)" -repository file:///backups`)

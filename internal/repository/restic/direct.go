@@ -31,19 +31,37 @@ func (r Repository) Direct(ctx context.Context, run Remote) (Added, error) {
 			return Added{}, err
 		}
 	}
-	if err := r.runWith(ctx, settings, run); err != nil {
+	if err := r.runWith(ctx, settings, io.Discard, run); err != nil {
 		return Added{}, err
 	}
 	return r.addedSince(ctx, before)
 }
 
-// Share lets the restic that run starts read from the storage itself.
-func (r Repository) Share(ctx context.Context, run Remote) error {
+// Share lets the restic that run starts read from the storage itself. written gets the bytes that it has written so far.
+func (r Repository) Share(ctx context.Context, written func(int64), run Remote) error {
 	settings, err := r.settings(ctx)
 	if err != nil {
 		return err
 	}
-	return r.runWith(ctx, settings, run)
+	return r.runWith(ctx, settings, &countLines{report: written}, run)
+}
+
+// countLines reports the number of each line that is written to it.
+type countLines struct {
+	report func(int64)
+	number int64
+}
+
+func (c *countLines) Write(p []byte) (int, error) {
+	for _, b := range p {
+		if b == '\n' {
+			c.report(c.number)
+			c.number = 0
+		} else if b >= '0' && b <= '9' {
+			c.number = 10*c.number + int64(b-'0')
+		}
+	}
+	return len(p), nil
 }
 
 func (r Repository) settings(ctx context.Context) (map[string]string, error) {
@@ -54,13 +72,13 @@ func (r Repository) settings(ctx context.Context) (map[string]string, error) {
 	return storage.ResticSettings(ctx, strings.TrimSuffix(r.Prefix, "/"))
 }
 
-func (r Repository) runWith(ctx context.Context, settings map[string]string, run Remote) error {
+func (r Repository) runWith(ctx context.Context, settings map[string]string, said io.Writer, run Remote) error {
 	silent, end := net.Pipe() // the host ends its restic when this does
 	defer func() { _ = end.Close() }()
 	return run(ctx, login(r.Password, settings), struct {
 		io.Reader
 		io.Writer
-	}{silent, io.Discard})
+	}{silent, said})
 }
 
 // login returns the password and the settings as one line. Its words are NAME=VALUE, for printf %b.

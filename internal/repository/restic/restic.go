@@ -40,6 +40,7 @@ type Access struct {
 	Snapshots   []string // those that it sees, beside the ones that it adds
 	MayAdd      bool
 	MayRemove   bool
+	MayUseLinks bool              // it may fetch packs from the storage by signed links
 	IsOneOfMany bool              // other hosts send at the same time, so its packs arrive on the disk
 	Reads       func(bytes int64) // is told how much was read so far; may be nil
 }
@@ -48,6 +49,7 @@ type Access struct {
 type Added struct {
 	Snapshots []string
 	Bytes     int64
+	HasLinks  bool // it has got signed links
 }
 
 // ErrDamaged marks a repository that lacks a file, or has one with other bytes than its name says.

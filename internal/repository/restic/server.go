@@ -23,6 +23,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/crypto/poly1305" //nolint:staticcheck // each key is used for one file
+
+	"github.com/requeen/requeen/internal/helper/packs"
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
@@ -95,6 +98,8 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case subtle.ConstantTimeCompare([]byte(secret), []byte(s.secret)) != 1 || r.Context().Err() != nil:
 		w.WriteHeader(http.StatusForbidden)
+	case r.URL.Path == packs.FetchedPath && s.access.MayUseLinks:
+		s.countFetched(r)
 	case parts == nil:
 		w.WriteHeader(http.StatusNotFound)
 	case parts[2] == locksDir:
@@ -172,6 +177,9 @@ func (s *server) send(w http.ResponseWriter, r *http.Request, dir, id string) er
 	if end, err := strconv.ParseInt(last, 10, 64); err == nil {
 		length = max(end-offset+1, 1)
 	}
+	if s.sendLink(w, r, dir, id, length) {
+		return nil
+	}
 	name := strings.TrimPrefix(s.key(dir, id), s.Prefix)
 	in, size, err := s.openRange(r.Context(), s.Prefix+name, offset, length)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -245,13 +253,15 @@ func (s *server) add(ctx context.Context, dir, id string, body io.Reader, size i
 }
 
 // put stores a file and reads it back. Its name has to be its digest, so no file can be replaced by other bytes.
+// The bytes that come back are compared by a MAC with a key of their own, which takes a sixth of the time of a second SHA-256.
 func (r Repository) put(ctx context.Context, dir, id string, body io.Reader) (int64, error) {
 	out, err := r.Store.Create(ctx, r.key(dir, id))
 	if err != nil {
 		return 0, err
 	}
-	sum := sha256.New()
-	size, err := io.CopyBuffer(io.MultiWriter(out, sum), body, make([]byte, copyBuffer))
+	key := [32]byte(random(32))
+	sum, sent, stored := sha256.New(), poly1305.New(&key), poly1305.New(&key)
+	size, err := io.CopyBuffer(io.MultiWriter(out, sum, sent), body, make([]byte, copyBuffer))
 	if err == nil && hex.EncodeToString(sum.Sum(nil)) != id {
 		err = fmt.Errorf("%s/%s has arrived with other bytes than its name says", dir, id)
 	}
@@ -262,11 +272,17 @@ func (r Repository) put(ctx context.Context, dir, id string, body io.Reader) (in
 	if err := out.Commit(); err != nil {
 		return 0, err
 	}
-	return size, r.compare(ctx, dir, id)
+	return size, r.readInto(ctx, dir, id, stored, func() bool { return stored.Verify(sent.Sum(nil)) })
 }
 
 // compare reads a file, and compares its digest with its name. It needs no password.
 func (r Repository) compare(ctx context.Context, dir, id string) error {
+	sum := sha256.New()
+	return r.readInto(ctx, dir, id, sum, func() bool { return hex.EncodeToString(sum.Sum(nil)) == id })
+}
+
+// readInto writes a file to a digest, and returns ErrDamaged unless that is as expected then.
+func (r Repository) readInto(ctx context.Context, dir, id string, digest io.Writer, isAsExpected func() bool) error {
 	in, err := r.Store.Open(ctx, r.key(dir, id))
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s/%s is missing", ErrDamaged, dir, id)
@@ -275,11 +291,10 @@ func (r Repository) compare(ctx context.Context, dir, id string) error {
 		return err
 	}
 	defer func() { _ = in.Close() }()
-	sum := sha256.New()
-	if _, err := io.CopyBuffer(sum, struct{ io.Reader }{in}, make([]byte, copyBuffer)); err != nil {
+	if _, err := io.CopyBuffer(digest, struct{ io.Reader }{in}, make([]byte, copyBuffer)); err != nil {
 		return err
 	}
-	if hex.EncodeToString(sum.Sum(nil)) != id {
+	if !isAsExpected() {
 		return fmt.Errorf("%w: %s/%s has other bytes than were stored", ErrDamaged, dir, id)
 	}
 	return nil

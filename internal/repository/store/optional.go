@@ -103,3 +103,9 @@ func PutChecked(ctx context.Context, s Store, key string, content []byte, sum [s
 	call.End(err)
 	return err
 }
+
+// Signer is a Store that can let others read single objects for a while, without its credentials.
+type Signer interface {
+	// SignedLink returns the address at which an object can be fetched until life has passed, or errors.ErrUnsupported.
+	SignedLink(ctx context.Context, key string, life time.Duration) (string, error)
+}

@@ -75,7 +75,7 @@ func TestFetchingKeepsTheManagersLinksFree(t *testing.T) {
 				after[f[0]] = f[1]
 			}
 			lastManager := lists.Filter(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join.Role == state.RoleManager })[1]
-			want := map[string]string{"w1": "prepare " + p.Recovery.Node, "m2": "join " + lastManager.Node}
+			want := map[string]string{"w1": "", "m2": "join " + lastManager.Node}
 			if workerWaits {
 				want["w1"] = want["m2"]
 			}
@@ -103,6 +103,27 @@ func TestGivingARecoveryUpRemovesTheFetchedData(t *testing.T) {
 		}
 		if err := apply.GiveUp(t.Context(), s.w.Process().Ports(), q); err != nil || hasFetched() {
 			t.Errorf("giving up has ended with %v, and fetched data are left: %t", err, hasFetched())
+		}
+	})
+}
+
+func TestAStateThatCannotBePreparedLeavesNoFetchedData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, p := lostWithData(t)
+		process, hadFetched := s.w.Process(), false
+		hasFetched := func() bool { return len(s.w.State().Host("w1").DataRestores) > 0 }
+		s.w.Hook = func(c applytest.Call) error {
+			if c.Port != "Prepare" {
+				return nil
+			}
+			return errors.New("the unlock key is wrong")
+		}
+		process.OnEvent = func(apply.Event) {
+			synctest.Wait() // for the transfers
+			hadFetched = hadFetched || hasFetched()
+		}
+		if _, err := apply.Start(t.Context(), process.Ports(), runtest.Approved(p, t.TempDir())); err == nil || !hadFetched || hasFetched() {
+			t.Errorf("the run has ended with %v. It had fetched data: %t, and has left them: %t", err, hadFetched, hasFetched())
 		}
 	})
 }

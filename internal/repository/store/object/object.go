@@ -59,6 +59,8 @@ type Store struct {
 	GivesAll func(*blob.Reader) bool
 	// ListVersions returns the versions below a prefix, the newest of each key first; nil where none can be read.
 	ListVersions func(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([]store.Version, error)
+	// SignsLinks reports that the bucket's SignedURL works.
+	SignsLinks bool
 	// Restic is ResticSettings for a directory of the bucket.
 	Restic func(ctx context.Context, dir string) (map[string]string, error)
 

@@ -1,6 +1,12 @@
 package object
 
-import "context"
+import (
+	"context"
+	"errors"
+	"time"
+
+	"gocloud.dev/blob"
+)
 
 // ResticSettings makes a Store a store.Shared.
 func (s *Store) ResticSettings(ctx context.Context, dir string) (map[string]string, error) {
@@ -9,4 +15,16 @@ func (s *Store) ResticSettings(ctx context.Context, dir string) (map[string]stri
 		return nil, s.Service.Explain(err)
 	}
 	return settings, nil
+}
+
+// SignedLink makes a Store a store.Signer.
+func (s *Store) SignedLink(ctx context.Context, key string, life time.Duration) (string, error) {
+	if !s.SignsLinks {
+		return "", errors.ErrUnsupported
+	}
+	bucket, err := s.opened(ctx)
+	if err != nil {
+		return "", err
+	}
+	return bucket.SignedURL(ctx, s.Prefix+key, &blob.SignedURLOptions{Expiry: life})
 }

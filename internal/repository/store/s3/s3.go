@@ -72,7 +72,7 @@ func Open(o store.Options) store.Store {
 	}
 	return &object.Store{
 		Service: object.Service{Bucket: "bucket " + p.Name, Login: s3Login, Gentle: true, Answered: s3Answer, IsOutOfParts: s3OutOfParts},
-		Place:   p, Dial: dial, Before: s3Listing, Writing: s3Upload, GivesAll: givesAll, ListVersions: listVersions,
+		Place:   p, Dial: dial, Before: s3Listing, Writing: s3Upload, GivesAll: givesAll, ListVersions: listVersions, SignsLinks: true,
 		MaxParts: func(ctx context.Context, b *blob.Bucket, key string) int64 {
 			begin := &s3.CreateMultipartUploadInput{Bucket: &p.Name, Key: &key, ServerSideEncryption: options.EncryptionType}
 			if options.KMSEncryptionID != "" {
