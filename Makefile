@@ -101,7 +101,7 @@ SLOW_PACKAGES = $(sort $(dir $(SLOW_FILES)))
 ONLY_SLOW = -tags slow -run '$(call tests_in,$(SLOW_FILES))'
 # The slow tests of these packages start processes by the thousand, and run before the labs. Those of
 # the others only compute, and run beside the labs, which mostly wait.
-SCRIPTED := ./internal/host/% ./internal/cli/%
+SCRIPTED := ./internal/world/host/% ./internal/cli/%
 
 # The tests sync thousands of small files, which is quick in memory. TMPDIR names another place.
 MEMORY = $(shell [ -w /dev/shm ] && ! grep -q ' /dev/shm .*noexec' /proc/mounts && \
@@ -209,7 +209,7 @@ torture-rest:
 	$(PART) RQ_TORTURE=1 $(TEST) -v -timeout 2h -tags $(ALL_TAGS) -p 1 -run '$(call tests_in,$(LAB_FILES))' -skip TestPageInChromium $(sort $(dir $(LAB_FILES)))
 
 # The page of requeen ui in Debian's Chromium.
-BROWSER_TEST = $(TEST) -tags torture -run 'TestPageInChromium' ./internal/backups
+BROWSER_TEST = $(TEST) -tags torture -run 'TestPageInChromium' ./internal/command/backup
 browser-test: go-version tools chromium
 	$(BROWSER_TEST)
 chromium:

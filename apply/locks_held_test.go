@@ -18,7 +18,7 @@ const (
 	// silentFor is how long an engine is asked that is without a leader, and a host that is off
 	// (callTimeout of package effects).
 	silentFor = 8 * time.Second
-	// hostWaits is how long a host waits until its order is confirmed (confirm in internal/host/scripts/guard.sh).
+	// hostWaits is how long a host waits until its order is confirmed (confirm in internal/world/host/scripts/guard.sh).
 	hostWaits = 20 * time.Second
 )
 

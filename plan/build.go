@@ -112,7 +112,7 @@ func kindOf(d *draft.Draft) planKind {
 // own phases (phases.go) can end a plan early.
 //
 // A new kind of step is written by a phase of its room: see phases.go in internal/backup, internal/recovery,
-// internal/shape, internal/restore or internal/schedule. A new phase gets a line in one of the lists below. The kind
+// internal/shape, internal/restore or internal/command/schedule. A new phase gets a line in one of the lists below. The kind
 // itself is declared in document/kinds.go, and runs in apply's room of the same name; internal/README.md has the recipe.
 type phase func()
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/simulation"
 )
 

@@ -3,8 +3,8 @@ package plan
 import (
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/backup"
 	"github.com/requeen/requeen/plan/internal/draft"

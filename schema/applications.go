@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 )
 
 // The images that an applications block stores.

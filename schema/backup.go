@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 var swarmSpec = &blockSpec{

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 )
 
 const oneALine = "Write one attribute a line; a block with several attributes goes over several lines."

@@ -3,7 +3,7 @@ package schema
 import (
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 )
 
 // Kinds of data that a backup takes beside the swarm.

@@ -3,8 +3,8 @@ package schema
 import (
 	"strings"
 
-	"github.com/requeen/requeen/internal/database"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // The kinds of databases for which requeen has the commands of a dump.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // minDrills is the least time between two drills.

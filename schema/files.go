@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/requeen/requeen/internal/savedtext"
+	"github.com/requeen/requeen/internal/base/savedtext"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/savedtext"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/savedtext"
 )
 
 // IsSource tells by its name whether a file is one that Format is for: a

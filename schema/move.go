@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // A node that replaces a declared one is the target of a move. Load returns the configuration as it holds before the

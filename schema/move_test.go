@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 func TestViewsOfAMove(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/savedtext"
+	"github.com/requeen/requeen/internal/base/savedtext"
 )
 
 // ourBlock begins a block that only a configuration of this program has.

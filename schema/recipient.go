@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/recipients"
+	"github.com/requeen/requeen/internal/repository/recipients"
 )
 
 // recipientError is a light look at a recipient, so that a mistyped one is told

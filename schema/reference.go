@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // Reference is the language's reference page, as Markdown, made from the same

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // nodeAttributes are the attributes that name one node.

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"github.com/requeen/requeen/internal/recipients"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/repository/recipients"
 )
 
 var repositorySpec = &blockSpec{

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/repourl"
+	"github.com/requeen/requeen/internal/repository/repourl"
 )
 
 // Location returns the repository's URL in a form that is equal for two blocks that store in the same place.

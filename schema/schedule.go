@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // MinEvery is the least that Schedule.Every may be.

@@ -3,7 +3,7 @@ package schema
 import (
 	"fmt"
 
-	"github.com/requeen/requeen/internal/recipients"
+	"github.com/requeen/requeen/internal/repository/recipients"
 )
 
 // checkScheduledCopies tells of copies that a schedule's runs can't make: what is to be

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // attrSpec is one attribute's row of the one table that the decoder, the

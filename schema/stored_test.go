@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/schema"
 )
 

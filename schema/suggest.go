@@ -5,7 +5,7 @@ import (
 
 	"github.com/agext/levenshtein"
 
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // suggest is the remedy for a name that is not known.

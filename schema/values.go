@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/savedtext"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/savedtext"
 )
 
 const envPrefix = "RQ_VAR_"

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/placement"
+	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 )
 

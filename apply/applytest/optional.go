@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/database"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 

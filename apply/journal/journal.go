@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/base/atomicfile"
 )
 
 // The files of a journal directory.

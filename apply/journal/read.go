@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 )
 
 // Earlier is what the journal of another run says.

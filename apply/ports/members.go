@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/state"
 )
 

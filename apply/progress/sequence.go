@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/requeen/requeen/apply/journal"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/plan"
 )
 

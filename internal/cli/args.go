@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // normalizeArgs turns -name into --name, so that both forms work for every

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/docs"
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 )
 
 // What several of the words below stand for.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )

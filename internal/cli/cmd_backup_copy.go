@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"github.com/requeen/requeen/internal/backups"
+	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/spf13/cobra"
 )
 
 func newBackupCopyCommand(a *app) *cobra.Command {
-	var opts backups.CopyOptions
+	var opts backup.CopyOptions
 	cmd := &cobra.Command{
 		Use:   "copy -to REPOSITORY ID|latest",
 		Short: "Copy a backup to another repository",

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"github.com/requeen/requeen/internal/drill"
+	"github.com/requeen/requeen/internal/command/drill"
 	"github.com/spf13/cobra"
 )
 

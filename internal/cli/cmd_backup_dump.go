@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"github.com/requeen/requeen/internal/backups"
+	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/spf13/cobra"
 )
 
 func newBackupDumpCommand(a *app) *cobra.Command {
-	var opts backups.DumpOptions
+	var opts backup.DumpOptions
 	cmd := &cobra.Command{
 		Use:   "dump ID|latest [DATABASE]",
 		Short: "Write a database of a backup to a file",

@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"github.com/requeen/requeen/internal/backups"
+	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/spf13/cobra"
 )
 
 func newBackupFindCommand(a *app) *cobra.Command {
-	var opts backups.FindOptions
+	var opts backup.FindOptions
 	cmd := &cobra.Command{
 		Use:   "find NAME",
 		Short: "Find a file in all backups",

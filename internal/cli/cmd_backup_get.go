@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/backups"
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/requeen/requeen/schema"
 )
 
 func newBackupGetCommand(a *app) *cobra.Command {
-	var opts backups.GetOptions
+	var opts backup.GetOptions
 	var config bool
 	var hosts []string
 	cmd := &cobra.Command{
@@ -69,7 +69,7 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	return cmd
 }
 
-func (a *app) checkGet(opts backups.GetOptions, config bool) error {
+func (a *app) checkGet(opts backup.GetOptions, config bool) error {
 	refuse := func(summary, detail, remedy string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 	}

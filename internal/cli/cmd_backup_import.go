@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"github.com/requeen/requeen/internal/backups"
+	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/spf13/cobra"
 )
 
 func newBackupImportCommand(a *app) *cobra.Command {
-	var opts backups.ImportOptions
+	var opts backup.ImportOptions
 	cmd := &cobra.Command{
 		Use:   "import FILE|DIR|-",
 		Short: "Import a backup that was not made by requeen",

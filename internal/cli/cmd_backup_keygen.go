@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository/encryption"
-	"github.com/requeen/requeen/internal/terminal"
 )
 
 func newBackupKeygenCommand(a *app) *cobra.Command {

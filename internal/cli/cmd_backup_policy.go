@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/bucketpolicy"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repourl"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/repository/bucketpolicy"
+	"github.com/requeen/requeen/internal/repository/repourl"
 )
 
 func newBackupPolicyCommand(a *app) *cobra.Command {

@@ -3,12 +3,12 @@ package cli
 import (
 	"strings"
 
-	"github.com/requeen/requeen/internal/backups"
+	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/spf13/cobra"
 )
 
 func newBackupRowsCommand(a *app) *cobra.Command {
-	var opts backups.FindOptions
+	var opts backup.FindOptions
 	cmd := &cobra.Command{
 		Use:   "rows [TABLE]",
 		Short: "Show when a table lost its rows",

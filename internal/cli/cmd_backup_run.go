@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"github.com/requeen/requeen/internal/schedule"
+	"github.com/requeen/requeen/internal/command/schedule"
 	"github.com/spf13/cobra"
 )
 

@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"github.com/requeen/requeen/internal/backups"
+	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/spf13/cobra"
 )
 
 func newBackupShowCommand(a *app) *cobra.Command {
-	var opts backups.ShowOptions
+	var opts backup.ShowOptions
 	cmd := &cobra.Command{
 		Use:   "show ID|latest",
 		Short: "Show what a backup contains",

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/schema"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/docs"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 func newExplainCommand(a *app) *cobra.Command {

@@ -15,9 +15,9 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/atomicfile"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/schema"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/operation"
-	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/plan"
 )
 

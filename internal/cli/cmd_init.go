@@ -12,17 +12,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/adopt"
-	"github.com/requeen/requeen/internal/atomicfile"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/observe"
-	"github.com/requeen/requeen/internal/recipients"
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/savedtext"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/initialize"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/repository/encryption"
-	"github.com/requeen/requeen/internal/repourl"
-	"github.com/requeen/requeen/internal/savedtext"
-	"github.com/requeen/requeen/internal/status"
-	"github.com/requeen/requeen/internal/terminal"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/repository/recipients"
+	"github.com/requeen/requeen/internal/repository/repourl"
+	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -121,7 +121,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 		return made.Diagnostics
 	}
 	text, err := initText(made, schema.SourceOptions{Comments: made.Comments, Header: initHeader(in, f),
-		UnlockKeyVariable: adopt.UnlockKeyVariable, NotifyVariable: f.notify, HeartbeatVariable: f.heartbeat})
+		UnlockKeyVariable: initialize.UnlockKeyVariable, NotifyVariable: f.notify, HeartbeatVariable: f.heartbeat})
 	if err != nil {
 		return err
 	}
@@ -147,8 +147,8 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 }
 
 // adoptWithRepository makes the configuration, and tries its repository if one is named.
-func (a *app) adoptWithRepository(ctx context.Context, in adopt.Input, hasNewKey bool) adopt.Adopted {
-	made := adopt.Config(in)
+func (a *app) adoptWithRepository(ctx context.Context, in initialize.Input, hasNewKey bool) initialize.Adopted {
+	made := initialize.Config(in)
 	if in.Repository == "" || made.Diagnostics.HasErrors() {
 		return made
 	}
@@ -159,7 +159,7 @@ func (a *app) adoptWithRepository(ctx context.Context, in adopt.Input, hasNewKey
 	for _, r := range a.backups.CheckRepositories(ctx, made.Config) {
 		mayBeUnmounted := r.FirstUse != nil && r.FirstUse.Root
 		in.IsUnused = r.Backups == 0 && (in.IsUnused || r.Usable && !mayBeUnmounted)
-		made = adopt.Config(in)
+		made = initialize.Config(in)
 		made.Diagnostics = append(made.Diagnostics, asWarnings(r.Diagnostics())...)
 		if r.Backups > 0 && hasNewKey {
 			made.Diagnostics = append(made.Diagnostics, diag.Diagnostic{Severity: diag.Warning, Summary: "The repository has backups that the new identity does not open",
@@ -238,7 +238,7 @@ func roomFor(dir string) error {
 		Remedy: "use another directory: -out DIR"}
 }
 
-func initHeader(in adopt.Input, f initFlags) string {
+func initHeader(in initialize.Input, f initFlags) string {
 	if in.ForRecovery {
 		return "The configuration of a swarm that needs a recovery, written by requeen init -from " + f.from + ".\n" +
 			"Once the swarm works, run requeen init again in another directory to set up backups."
@@ -249,7 +249,7 @@ func initHeader(in adopt.Input, f initFlags) string {
 // initText writes the configuration and reads it again: what does not come
 // back the same is a mistake of this program, and not left to be found in a
 // plan.
-func initText(made adopt.Adopted, o schema.SourceOptions) ([]byte, error) {
+func initText(made initialize.Adopted, o schema.SourceOptions) ([]byte, error) {
 	text, err := schema.Source(made.Config, o)
 	if err != nil {
 		return nil, fmt.Errorf("writing the configuration: %w", err)
@@ -276,7 +276,7 @@ func initText(made adopt.Adopted, o schema.SourceOptions) ([]byte, error) {
 			Detail: "It would have the mistakes above. Nothing was written.",
 			Remedy: "correct them in the swarm or in the flags, then run init again"})
 	}
-	if a, b := adopt.Comparable(&checked), adopt.Comparable(read); a != b {
+	if a, b := initialize.Comparable(&checked), initialize.Comparable(read); a != b {
 		return nil, fmt.Errorf("this is a mistake in requeen: the new configuration does not read as it was written, so nothing was saved\nwritten: %s\nread:    %s", a, b)
 	}
 	return text, nil
@@ -293,7 +293,7 @@ func writeNew(dir string, text []byte) error {
 	return nil
 }
 
-func (a *app) saidInit(ctx context.Context, made adopt.Adopted, in adopt.Input, f initFlags, used *status.Applications) {
+func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initialize.Input, f initFlags, used *status.Applications) {
 	managers := 0
 	for _, n := range made.Config.Nodes {
 		if n.Role == schema.RoleManager {
@@ -336,8 +336,8 @@ func (a *app) saidInit(ctx context.Context, made adopt.Adopted, in adopt.Input, 
 	if len(made.Config.Repositories) > 0 && (f.repository == "" || len(f.recipients) == 0) {
 		next("complete the repository block in %s", path)
 	}
-	if made.Config.Cluster.UnlockKey.Set() && os.Getenv(adopt.UnlockKeyVariable) == "" {
-		next("export %s=SWMKEY-1-…    # the swarm is auto-locked: this is its unlock key", adopt.UnlockKeyVariable)
+	if made.Config.Cluster.UnlockKey.Set() && os.Getenv(initialize.UnlockKeyVariable) == "" {
+		next("export %s=SWMKEY-1-…    # the swarm is auto-locked: this is its unlock key", initialize.UnlockKeyVariable)
 	}
 	if in.ForRecovery {
 		// A saved plan, because each planning may wait two minutes for an election.

@@ -5,10 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/atomicfile"
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/output/terminal"
 	filestore "github.com/requeen/requeen/internal/repository/store/file"
-	"github.com/requeen/requeen/internal/terminal"
 )
 
 func newKeygenCommand(a *app) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/docs"
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 )
 
 // newManCommand is `requeen man`: the manual, made from the commands' help and the guides.

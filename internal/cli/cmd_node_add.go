@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/adopt"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/schedule"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/initialize"
+	"github.com/requeen/requeen/internal/command/schedule"
+	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/terminal"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -131,13 +131,13 @@ func (a *app) chooseNodes(cfg *schema.Config, undeclared []*state.SwarmNode, nam
 }
 
 // adoptNode logs in to a node, and makes its block.
-func (a *app) adoptNode(ctx context.Context, cfg *schema.Config, n state.SwarmNode, target schema.Target) (adopt.Adopted, error) {
-	name, login := adopt.Name(cfg, n), adopt.Login(cfg, n)
+func (a *app) adoptNode(ctx context.Context, cfg *schema.Config, n state.SwarmNode, target schema.Target) (initialize.Adopted, error) {
+	name, login := initialize.Name(cfg, n), initialize.Login(cfg, n)
 	if target.Host != "" {
 		login.SSH, login.Become = target, ""
 	}
-	refuse := func(code, why, remedy string) (adopt.Adopted, error) {
-		return adopt.Adopted{}, diag.Diagnostic{Severity: diag.Error, Code: code, Summary: "Can't add " + name, Detail: words.Sentence(why) + " Nothing was changed.",
+	refuse := func(code, why, remedy string) (initialize.Adopted, error) {
+		return initialize.Adopted{}, diag.Diagnostic{Severity: diag.Error, Code: code, Summary: "Can't add " + name, Detail: words.Sentence(why) + " Nothing was changed.",
 			Remedy: strings.TrimSpace(remedy + " To use another address or user: requeen node add " + n.Hostname + " -ssh USER@HOST")}
 	}
 	if login.SSH.Host == "" {
@@ -145,16 +145,16 @@ func (a *app) adoptNode(ctx context.Context, cfg *schema.Config, n state.SwarmNo
 	}
 	st, login, err := a.observeFrom(ctx, cfg.Cluster.Name, login)
 	if err != nil {
-		return adopt.Adopted{}, err
+		return initialize.Adopted{}, err
 	}
 	h := st.Host(fromNode)
 	if p := cmp.Or(h.Problem, h.SwarmDir.Problem, h.Engine.Problem); p != nil {
 		where := login.SSH.String() + ": "
 		return refuse(p.Code, "At "+where+strings.TrimPrefix(p.Text, where), words.Sentence(p.Remedy))
 	}
-	if adopt.NodeID(h) != n.ID {
+	if initialize.NodeID(h) != n.ID {
 		return refuse("", login.SSH.String()+" is another machine than node "+n.ID, "")
 	}
-	made := adopt.Node(name, n, *h, login)
+	made := initialize.Node(name, n, *h, login)
 	return made, made.Diagnostics.Err()
 }

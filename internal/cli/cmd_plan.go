@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/command/operation"
 )
 
 const planHelp = `Checks the hosts, the swarm and the repositories, and prints the steps that would

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/operation"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation"
 )
 
 // The formats of show.

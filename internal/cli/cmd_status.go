@@ -5,12 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/monitor"
-	"github.com/requeen/requeen/internal/status"
+	statuscommand "github.com/requeen/requeen/internal/command/status"
+	"github.com/requeen/requeen/internal/report/status"
 )
 
 func newStatusCommand(a *app) *cobra.Command {
-	opts := monitor.StatusOptions{Thresholds: status.Defaults()}
+	opts := statuscommand.StatusOptions{Thresholds: status.Defaults()}
 	var diskFree int64 // MiB
 	cmd := &cobra.Command{
 		Use:   "status",

@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"github.com/requeen/requeen/internal/backups"
+	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/spf13/cobra"
 )
 
 func newUICommand(a *app) *cobra.Command {
-	var opts backups.UIOptions
+	var opts backup.UIOptions
 	cmd := &cobra.Command{
 		Use:   "ui",
 		Short: "Open a page with the applications, their backups and their files",

@@ -8,14 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/backups"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/notify"
-	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/backup"
+	"github.com/requeen/requeen/internal/command/notify"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/status"
-	"github.com/requeen/requeen/internal/terminal"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -40,7 +40,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 			if cfg != nil {
 				ds = append(ds, notify.CheckNotify(cfg, diag.Error)...)
 			}
-			var found []backups.RepositoryCheck
+			var found []backup.RepositoryCheck
 			if look && !ds.HasErrors() {
 				ctx, stop := terminal.Interruptible(cmd.Context())
 				defer stop()
@@ -76,7 +76,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 
 // sayRepositories tells what was found of each repository; the error is that some can't be
 // used.
-func (a *app) sayRepositories(found []backups.RepositoryCheck) error {
+func (a *app) sayRepositories(found []backup.RepositoryCheck) error {
 	var broken diag.Diagnostics
 	for _, r := range found {
 		ds := r.Diagnostics()
@@ -107,7 +107,7 @@ func safetyFromHere(name string, s state.Safety) string {
 	return status.SafetyLine(name, s, ", if the server has this machine's key")
 }
 
-func (a *app) validateJSON(ds diag.Diagnostics, found []backups.RepositoryCheck) error {
+func (a *app) validateJSON(ds diag.Diagnostics, found []backup.RepositoryCheck) error {
 	out := struct {
 		FormatVersion int              `json:"format_version"`
 		Valid         bool             `json:"valid"`
@@ -115,7 +115,7 @@ func (a *app) validateJSON(ds diag.Diagnostics, found []backups.RepositoryCheck)
 		Warnings      int              `json:"warning_count"`
 		Diagnostics   diag.Diagnostics `json:"diagnostics"`
 		// Repositories are there with -repository.
-		Repositories []backups.RepositoryCheck `json:"repositories,omitempty"`
+		Repositories []backup.RepositoryCheck `json:"repositories,omitempty"`
 	}{FormatVersion: 1, Valid: !ds.HasErrors(), Diagnostics: diag.Diagnostics{}, Repositories: found}
 	for _, d := range ds {
 		if d.Severity == diag.Error {
@@ -131,7 +131,7 @@ func (a *app) validateJSON(ds diag.Diagnostics, found []backups.RepositoryCheck)
 	if err := enc.Encode(out); err != nil {
 		return err
 	}
-	if !out.Valid || slices.ContainsFunc(found, func(r backups.RepositoryCheck) bool { return !r.Usable }) {
+	if !out.Valid || slices.ContainsFunc(found, func(r backup.RepositoryCheck) bool { return !r.Usable }) {
 		return terminal.ExitStatus(diag.ExitError)
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/repository/encryption"
 )
 

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/adopt"
-	"github.com/requeen/requeen/internal/backups"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/backup"
+	"github.com/requeen/requeen/internal/command/initialize"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -24,23 +24,23 @@ const genericName = "swarm"
 const nameLookupTime = time.Minute
 
 // nameCluster chooses the name of a cluster for which there is no -name.
-func (a *app) nameCluster(ctx context.Context, in *adopt.Input) {
+func (a *app) nameCluster(ctx context.Context, in *initialize.Input) {
 	ctx, cancel := context.WithTimeout(ctx, nameLookupTime)
 	defer cancel()
-	stored, _ := backups.StoredClusters(ctx, cmp.Or(in.Repository, adopt.DefaultRepository), "") // adoptWithRepository reports a failure
-	in.Name, in.IsUnused = clusterName(*in, adopt.Config(*in).Config.Cluster.ID, stored)
+	stored, _ := backup.StoredClusters(ctx, cmp.Or(in.Repository, initialize.DefaultRepository), "") // adoptWithRepository reports a failure
+	in.Name, in.IsUnused = clusterName(*in, initialize.Config(*in).Config.Cluster.ID, stored)
 	if !in.IsUnused {
 		return
 	}
 	_, _ = fmt.Fprintf(a.Err, "The cluster gets the new name %s. To choose one, or to continue earlier backups: -name NAME\n", in.Name)
 	if len(stored) > 0 {
-		_, _ = fmt.Fprintf(a.Err, "The repository also holds %s.\n", words.Few(lists.Map(stored, backups.StoredCluster.String), 5))
+		_, _ = fmt.Fprintf(a.Err, "The repository also holds %s.\n", words.Few(lists.Map(stored, backup.StoredCluster.String), 5))
 	}
 }
 
 // clusterName returns the name that the swarm's backups or its schedule have, or else a new one. A new name has a
 // random part: rented servers share hostnames, and retention must meet no backups on a disk that is mounted later.
-func clusterName(in adopt.Input, swarmID string, stored []backups.StoredCluster) (name string, isNew bool) {
+func clusterName(in initialize.Input, swarmID string, stored []backup.StoredCluster) (name string, isNew bool) {
 	for _, c := range stored {
 		if swarmID != "" && c.Newest.SwarmID == swarmID {
 			return c.Name, false
@@ -48,7 +48,7 @@ func clusterName(in adopt.Input, swarmID string, stored []backups.StoredCluster)
 	}
 	for _, id := range slices.Sorted(maps.Keys(in.Hosts)) {
 		for _, s := range in.Hosts[id].Schedules {
-			if !slices.ContainsFunc(stored, func(c backups.StoredCluster) bool { return c.Name == s.Cluster && c.Newest.ID != "" }) {
+			if !slices.ContainsFunc(stored, func(c backup.StoredCluster) bool { return c.Name == s.Cluster && c.Newest.ID != "" }) {
 				return s.Cluster, false
 			}
 		}

@@ -5,19 +5,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/adopt"
-	"github.com/requeen/requeen/internal/backups"
+	"github.com/requeen/requeen/internal/command/backup"
+	"github.com/requeen/requeen/internal/command/initialize"
 	"github.com/requeen/requeen/internal/state"
 )
 
 func TestClusterName(t *testing.T) {
-	backupsOf := func(id string) []backups.StoredCluster {
-		return []backups.StoredCluster{{Name: "swarm", Newest: state.Backup{ID: "b", SwarmID: id}}}
+	backupsOf := func(id string) []backup.StoredCluster {
+		return []backup.StoredCluster{{Name: "swarm", Newest: state.Backup{ID: "b", SwarmID: id}}}
 	}
 	scheduled := state.Host{Hostname: "vps", Schedules: []state.HostSchedule{{Cluster: "swarm"}}}
 	for title, c := range map[string]struct {
 		host               state.Host
-		stored             []backups.StoredCluster
+		stored             []backup.StoredCluster
 		forRecovery, isNew bool
 		want               string
 	}{
@@ -29,7 +29,7 @@ func TestClusterName(t *testing.T) {
 		"another swarm has its name": {host: scheduled, stored: backupsOf("other"), want: `vps-\w{4}`, isNew: true},
 		"a recovery from the disks":  {forRecovery: true, want: "swarm"},
 	} {
-		name, isNew := clusterName(adopt.Input{FromID: "n", Hosts: map[string]state.Host{"n": c.host}, ForRecovery: c.forRecovery}, "own", c.stored)
+		name, isNew := clusterName(initialize.Input{FromID: "n", Hosts: map[string]state.Host{"n": c.host}, ForRecovery: c.forRecovery}, "own", c.stored)
 		if !regexp.MustCompile("^"+c.want+"$").MatchString(name) || isNew != c.isNew {
 			t.Errorf("%s: %q, new: %t", title, name, isNew)
 		}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/adopt"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/initialize"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -83,7 +83,7 @@ func (f nightFlags) checkVariables() error {
 }
 
 // complete adds the flags to what the survey has found.
-func (f nightFlags) complete(in *adopt.Input, schedule *schema.Schedule) error {
+func (f nightFlags) complete(in *initialize.Input, schedule *schema.Schedule) error {
 	if in.ForRecovery && f != (nightFlags{}) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The swarm needs a recovery before it can have a schedule or notifications",
 			Detail: "No swarm answers on the manager of -from. Nothing was written.", Remedy: "run requeen init without -schedule, -notify and -heartbeat"}

@@ -9,42 +9,42 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/adopt"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/command/initialize"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/schema"
 )
 
 // survey observes the manager of -from, and then every node that its swarm or its disk names. Another
 // manager may answer for the swarm or have a further log, and name more nodes.
-func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (adopt.Input, error) {
+func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (initialize.Input, error) {
 	st, from, err := a.observeFrom(ctx, f.name, from)
 	if err != nil {
-		return adopt.Input{}, err
+		return initialize.Input{}, err
 	}
 	first := st.Host(fromNode)
-	in := adopt.Input{Name: f.name, From: from, FromID: adopt.NodeID(first), Repository: f.repository, Recipients: f.recipients, Restic: st.Restic,
-		Hosts: map[string]state.Host{adopt.NodeID(first): *first}}
+	in := initialize.Input{Name: f.name, From: from, FromID: initialize.NodeID(first), Repository: f.repository, Recipients: f.recipients, Restic: st.Restic,
+		Hosts: map[string]state.Host{initialize.NodeID(first): *first}}
 	switch {
 	case st.Swarm != nil:
 		in.Swarm = *st.Swarm
-	case adopt.HasManagerState(first):
+	case initialize.HasManagerState(first):
 		in.ForRecovery, in.FromDisks = true, true
 		fmt.Fprintf(a.Err, "No swarm answers on %s, so requeen reads the nodes from its disk.\n", f.from)
 	default:
-		return adopt.Input{}, noSwarm(f.from, first, st.SwarmProblem)
+		return initialize.Input{}, noSwarm(f.from, first, st.SwarmProblem)
 	}
 	if f.identity != "" {
 		if in.Identity, err = filepath.Abs(f.identity); err != nil {
-			return adopt.Input{}, err
+			return initialize.Input{}, err
 		}
 	}
 	for {
-		guess := adopt.Config(in)
+		guess := initialize.Config(in)
 		nodes := slices.DeleteFunc(slices.Clone(guess.Config.Nodes), func(n schema.Node) bool {
 			_, isObserved := in.Hosts[guess.IDs[n.Name]]
 			return isObserved
@@ -55,7 +55,7 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 		fmt.Fprintf(a.Err, "%s is in a swarm of %d nodes. Checking %s …\n", f.from, len(guess.Config.Nodes), words.Count(len(nodes), "other node", "other nodes"))
 		others, err := a.look(ctx, f.name, nodes, observe.Options{})
 		if err != nil {
-			return adopt.Input{}, err
+			return initialize.Input{}, err
 		}
 		in.Add(others, guess.IDs)
 	}
@@ -91,7 +91,7 @@ func lacksRoot(h *state.Host) bool {
 // look observes nodes that no configuration declares yet.
 func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node, o observe.Options) (*state.State, error) {
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: cluster}, Nodes: nodes}
-	if key := os.Getenv(adopt.UnlockKeyVariable); key != "" {
+	if key := os.Getenv(initialize.UnlockKeyVariable); key != "" {
 		cfg.Cluster.UnlockKey = schema.NewSecret(key)
 	}
 	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER"), Restic: os.Getenv("RQ_RESTIC")})

@@ -15,21 +15,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/internal/backups"
-	"github.com/requeen/requeen/internal/cleanup"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/drill"
-	"github.com/requeen/requeen/internal/effects"
-	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/monitor"
-	"github.com/requeen/requeen/internal/move"
-	"github.com/requeen/requeen/internal/notify"
-	"github.com/requeen/requeen/internal/operation"
-	"github.com/requeen/requeen/internal/privatedir"
-	"github.com/requeen/requeen/internal/runlog"
-	"github.com/requeen/requeen/internal/schedule"
-	"github.com/requeen/requeen/internal/terminal"
-	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/runlog"
+	"github.com/requeen/requeen/internal/command/backup"
+	"github.com/requeen/requeen/internal/command/cleanup"
+	"github.com/requeen/requeen/internal/command/drill"
+	"github.com/requeen/requeen/internal/command/move"
+	"github.com/requeen/requeen/internal/command/notify"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/schedule"
+	statuscommand "github.com/requeen/requeen/internal/command/status"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
 // Main runs the process's command line and exits. linkedVersion is the version that the linker set, if any.
@@ -54,10 +54,10 @@ func Main(linkedVersion string) {
 type app struct {
 	operation.Session
 
-	backups  *backups.Commands
+	backups  *backup.Commands
 	cleanup  *cleanup.Cleaner
 	drill    *drill.Driller
-	monitor  *monitor.Monitor
+	monitor  *statuscommand.Monitor
 	notifier *notify.Notifier
 	schedule *schedule.Runner
 }
@@ -66,7 +66,7 @@ func newApp(in io.Reader, out, errOut io.Writer) *app {
 	a := new(app)
 	a.Options = operation.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut}, Now: time.Now, Version: version, Extend: a.extend}
 	s := &a.Session
-	a.backups, a.cleanup, a.drill, a.monitor, a.notifier = backups.New(s), cleanup.New(s), drill.New(s), monitor.New(s), notify.New(s)
+	a.backups, a.cleanup, a.drill, a.monitor, a.notifier = backup.New(s), cleanup.New(s), drill.New(s), statuscommand.New(s), notify.New(s)
 	a.schedule = schedule.New(s, a.notifier)
 	return a
 }

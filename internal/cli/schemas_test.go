@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/loss"
-	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/output/view/schemas"
+	"github.com/requeen/requeen/internal/report/loss"
+	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state/statefile"
-	"github.com/requeen/requeen/internal/status"
-	"github.com/requeen/requeen/internal/view"
-	"github.com/requeen/requeen/internal/view/schemas"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -27,7 +27,7 @@ func TestSchemasAreFresh(t *testing.T) {
 	texts, isPacked := map[string]string{}, true
 	for _, name := range schemas.Names() {
 		texts[name] = schemaText(t, name)
-		golden(t, "../../internal/view/schemas/"+name+".schema.json", texts[name])
+		golden(t, "../../internal/output/view/schemas/"+name+".schema.json", texts[name])
 		packed, _ := schemas.Get(name)
 		isPacked = isPacked && packed == texts[name]
 	}
@@ -39,7 +39,7 @@ func TestSchemasAreFresh(t *testing.T) {
 	}
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	if err := errors.Join(json.NewEncoder(w).Encode(texts), w.Close(), os.WriteFile("../../internal/view/schemas/packed.json.gz", packed.Bytes(), 0o644)); err != nil {
+	if err := errors.Join(json.NewEncoder(w).Encode(texts), w.Close(), os.WriteFile("../../internal/output/view/schemas/packed.json.gz", packed.Bytes(), 0o644)); err != nil {
 		t.Fatal(err)
 	}
 }

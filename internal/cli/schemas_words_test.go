@@ -61,7 +61,7 @@ func jsonFields(t reflect.Type) []jsonField {
 func readWords(t *testing.T) *sourceWords {
 	t.Helper()
 	w := &sourceWords{types: map[string]string{}, fields: map[string]string{}, constants: map[string][]constant{}}
-	for _, dir := range []string{"plan", "plan/document", "internal/cluster", "internal/retention", "apply/ports", "internal/state", "internal/state/statefile", "internal/view", "internal/diag", "internal/specdiff", "internal/status", "internal/health", "internal/verdict", "internal/operation", "internal/loss"} {
+	for _, dir := range []string{"plan", "plan/document", "internal/cluster", "internal/rules/retention", "apply/ports", "internal/state", "internal/state/statefile", "internal/output/view", "internal/base/diag", "internal/rules/specdiff", "internal/report/status", "internal/rules/health", "internal/rules/verdict", "internal/command/operation", "internal/report/loss"} {
 		pkgs, err := parser.ParseDir(token.NewFileSet(), "../../"+dir, func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
@@ -191,7 +191,7 @@ func (w *sourceWords) enumeration(name string) string {
 // plainWords says nothing of Go's, and cites no rule of its own source.
 func plainWords(text string) string {
 	text = strings.NewReplacer("what is nil or empty stays", "what is absent stays", "nil stays", "what is absent stays",
-		": the zero value is Unknown", ": empty where it is not known", "what internal/raftdir read", "what was read").Replace(text)
+		": the zero value is Unknown", ": empty where it is not known", "what internal/world/raftdir read", "what was read").Replace(text)
 	return safetyRule.ReplaceAllString(text, "")
 }
 

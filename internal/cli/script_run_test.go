@@ -6,8 +6,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/requeen/requeen/internal/notify/notifytest"
-	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
+	"github.com/requeen/requeen/internal/command/notify/notifytest"
+	"github.com/requeen/requeen/internal/world/raftdir/raftdirtest"
 )
 
 // TestScripts runs the command line as a person types it; the hosts of these

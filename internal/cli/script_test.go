@@ -14,14 +14,14 @@ import (
 	"filippo.io/age"
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/requeen/requeen/internal/privatedir"
-	"github.com/requeen/requeen/internal/raftdir"
-	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/forgetest"
+	"github.com/requeen/requeen/internal/world/privatedir"
+	"github.com/requeen/requeen/internal/world/raftdir"
+	"github.com/requeen/requeen/internal/world/raftdir/raftdirtest"
 )
 
 func TestMain(m *testing.M) {

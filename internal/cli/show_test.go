@@ -36,7 +36,7 @@ func TestNoColor(t *testing.T) {
 
 // The picture is for the eyes: what decides or runs a plan must not read it.
 func TestNothingRunsByThePicture(t *testing.T) {
-	for _, dir := range []string{"apply", "internal/effects", "internal/status"} {
+	for _, dir := range []string{"apply", "internal/world/effects", "internal/report/status"} {
 		files, err := filepath.Glob(filepath.Join(repositoryRoot, dir, "*.go"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %v", dir, err)

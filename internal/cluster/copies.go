@@ -5,9 +5,9 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 )
 
 // place finds which of a block's repositories can be used. A new backup is stored in

@@ -7,10 +7,10 @@ import (
 	"sort"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster/lineage"
-	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/requeen/requeen/internal/applications"
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 )
 

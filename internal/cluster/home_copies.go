@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/requeen/requeen/internal/applications"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 

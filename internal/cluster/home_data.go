@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/applications"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/placement"
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/placement"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 

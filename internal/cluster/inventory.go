@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/state"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )

@@ -3,7 +3,7 @@ package cluster
 import (
 	"slices"
 
-	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )

@@ -3,7 +3,7 @@ package cluster
 import (
 	"slices"
 
-	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/state"
 )
 

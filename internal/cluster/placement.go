@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/requeen/requeen/internal/placement"
+	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/requeen/requeen/internal/applications"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )

@@ -25,5 +25,5 @@
 // file or process of the machine. It never edits the machine's package
 // sources. The only change to the machine is the installation of packages that
 // it first names, and only when asked to. It imports nothing of this module
-// but internal/diag, so that a fault of the product can't hide in its test bed.
+// but internal/base/diag, so that a fault of the product can't hide in its test bed.
 package lab

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"

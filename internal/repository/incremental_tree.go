@@ -7,9 +7,9 @@ import (
 	"io"
 	"io/fs"
 
-	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/helper/staging"
 )
 
 // Tree returns the files of a source that restic has stored. Nothing is read until they are asked for.

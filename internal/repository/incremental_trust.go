@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/repository/restic"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/repository/repoerr"
-	"github.com/requeen/requeen/internal/repourl"
+	"github.com/requeen/requeen/internal/repository/repourl"
 )
 
 func TestURLs(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/recipients"
 	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/recipients"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 

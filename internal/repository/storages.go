@@ -4,15 +4,15 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/repourl"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/store/azure"
 	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/gcs"
 	"github.com/requeen/requeen/internal/repository/store/s3"
 	"github.com/requeen/requeen/internal/repository/store/sftp"
-	"github.com/requeen/requeen/internal/repourl"
 )
 
 // storages open a store by the scheme of its URL. Nothing else in this package knows their kinds.

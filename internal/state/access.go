@@ -3,7 +3,7 @@ package state
 import (
 	"fmt"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // Access is what a host has for the ssh logins of schedules with authorize.

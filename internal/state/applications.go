@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // BackupLabel with the value "false" on a service, a container or a volume leaves it out of what

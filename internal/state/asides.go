@@ -1,6 +1,6 @@
 package state
 
-import "github.com/requeen/requeen/internal/words"
+import "github.com/requeen/requeen/internal/base/words"
 
 // WithAsideAdvice adds to the remedy for a lack of room how much requeen has set aside on that host, if anything.
 func WithAsideAdvice(remedy string, asides []SetAside) string {

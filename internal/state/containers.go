@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // ContainerPart is the kind by which flags and patterns name a container outside the swarm: container.traefik.

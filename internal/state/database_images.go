@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"regexp"
 
-	"github.com/requeen/requeen/internal/database"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // ImageOf returns the reference of the image that a service or container ran, "" where the backup does not say.

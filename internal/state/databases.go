@@ -3,7 +3,7 @@ package state
 import (
 	"strings"
 
-	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/application/database"
 )
 
 // Two kinds of databases. Package database has all kinds, and a new one needs no name here.

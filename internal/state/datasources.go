@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // The modes of a service whose tasks are to stay, in the engine's words.

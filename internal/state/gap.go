@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // Gap is an unusually long time between two backups. Either none was made, or the clock jumped ahead.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // HomesLabel is the label on the swarm's spec that has the homes of the services' data.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // HostRestore is what a host remembers of a restore of one volume or directory.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/requeen/requeen/internal/database"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // StoreLabel on services names the store of which their data are members. With the value NoStore they are members of none.

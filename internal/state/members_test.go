@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 func TestWhichDataAreOneStore(t *testing.T) {

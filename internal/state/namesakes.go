@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // IsHostnameShared reports whether two hosts have a hostname, in the swarm or before they join it. Hosts from one template do,

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // applicationPrefix stands before the name of an application in -only, in include, and in Backup.Only.

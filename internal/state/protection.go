@@ -3,7 +3,7 @@ package state
 import (
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // Protection is what the configuration says about the safety of one backup block. It holds no secret.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // OldestRestic is the first version of restic that requeen works with.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // HostSchedule is what requeen has put on a host so that a timer makes a backup there.

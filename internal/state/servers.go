@@ -3,8 +3,8 @@ package state
 import (
 	"slices"
 
-	"github.com/requeen/requeen/internal/database"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // A database server that is stopped exits with status 0, like a service that has done its work. Only the backups know

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // State is all that was observed in one look.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // IsSuspect reports whether a copy does not continue the last good one: it has lost data, or holds another

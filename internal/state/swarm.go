@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // EpochLabel is the label on the swarm's spec that names its epoch: every

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/requeen/requeen/internal/database"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 const (

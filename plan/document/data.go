@@ -3,8 +3,8 @@ package document
 import (
 	"time"
 
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 )
 
 // DataWork is what a step on the applications' data is about: of volumes and

@@ -3,7 +3,7 @@ package document
 import (
 	"slices"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // The steps of a drill. Its plan is never saved, so Kinds and the published schemas lack them.

@@ -1,6 +1,6 @@
 package document
 
-import "github.com/requeen/requeen/internal/lists"
+import "github.com/requeen/requeen/internal/base/lists"
 
 // ServiceImage says how a restored service gets the image that it ran when the backup was made.
 type ServiceImage struct {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/retention"
+	"github.com/requeen/requeen/internal/rules/retention"
 )
 
 // Prune is what a prune step removes, and what of the same block stays.

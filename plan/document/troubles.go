@@ -3,11 +3,11 @@ package document
 import (
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/health"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/rules/health"
 )
 
 // Trouble is a service, or a container outside the swarm, that is not as it should be.

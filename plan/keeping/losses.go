@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/requeen/requeen/internal/retention"
+	"github.com/requeen/requeen/internal/rules/retention"
 	"github.com/requeen/requeen/internal/state"
 )
 

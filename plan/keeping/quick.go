@@ -3,11 +3,11 @@ package keeping
 import (
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
-	"github.com/requeen/requeen/internal/retention"
+	"github.com/requeen/requeen/internal/rules/retention"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 )
 
 // judgeQuick judges a block's quick backups. The keep rules do not see them, so they push no other backup out.

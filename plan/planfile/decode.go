@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/plan"
 )
 

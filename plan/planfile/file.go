@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/plan"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/meter"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/plan"
 )
 

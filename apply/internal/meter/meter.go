@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // UnknownSize is the size of a part of which nothing is known beforehand.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/restoring"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )

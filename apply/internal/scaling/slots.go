@@ -3,8 +3,8 @@ package scaling
 import (
 	"slices"
 
-	"github.com/requeen/requeen/internal/health"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"text/template"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // figure is a row for users: the first of a section that begins with some words.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
 func does(t *testing.T, name string, args ...string) {

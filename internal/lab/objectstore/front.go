@@ -21,7 +21,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	"github.com/requeen/requeen/internal/bucketpolicy"
+	"github.com/requeen/requeen/internal/repository/bucketpolicy"
 )
 
 // Front makes a gateway answer as a provider does. It signs each request again, and checks no signature.

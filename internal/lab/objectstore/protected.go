@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/bucketpolicy"
+	"github.com/requeen/requeen/internal/repository/bucketpolicy"
 )
 
 // Key is a user's credentials.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/bucketpolicy"
-	"github.com/requeen/requeen/internal/status"
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/repository/bucketpolicy"
 )
 
 // expectSafety probes a repository with a key. A transient result ends with a question mark.

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/store/object"
+	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
 )
 
 // TestBucketIsEmptiedInAPrune has somebody empty a bucket in the middle of a prune:

@@ -11,12 +11,12 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
-	"github.com/requeen/requeen/internal/effects"
-	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/schema"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/loss"
+	"github.com/requeen/requeen/internal/report/loss"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"

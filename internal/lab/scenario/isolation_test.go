@@ -19,9 +19,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
 // meddler is an application that, at each start, writes to its mounts and calls its database and a receiver by their

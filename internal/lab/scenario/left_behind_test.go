@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/effects"
-	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/schema"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/raftdir"
 )
 
 // copiesEveryManager has a backup of each manager, made while it runs and booted on the worker.

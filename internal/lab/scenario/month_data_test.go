@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/schema"
 )
 

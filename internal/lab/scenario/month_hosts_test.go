@@ -5,8 +5,8 @@ package scenario
 import (
 	"fmt"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/schema"
 )
 

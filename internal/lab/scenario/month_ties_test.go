@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // untiedProblem matches the problem of status for a service that can leave its data.

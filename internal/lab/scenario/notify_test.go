@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/command/notify/notifytest"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/notify/notifytest"
 )
 
 const notifiedSchedule = `

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/raftdir"
+	"github.com/requeen/requeen/internal/world/raftdir"
 )
 
 // harm is one thing that makes a backup unusable, and how it is put right.

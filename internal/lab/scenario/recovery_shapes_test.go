@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/lab"
 )
 

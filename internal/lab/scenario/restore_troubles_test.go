@@ -5,7 +5,7 @@ package scenario
 import (
 	"testing"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/lab"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/bucketpolicy"
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/lab/objectstore"
+	"github.com/requeen/requeen/internal/repository/bucketpolicy"
 )
 
 // TestScheduleSafety shows that status has the result of the schedule's own key, and that a worse one is one message.

@@ -17,12 +17,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/operation"
-	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/testing/forgetest"
 	"github.com/requeen/requeen/internal/testing/seed"
+	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
 // program is the requeen under test, built once with the test hooks of the tag

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/lists"
 )
 
 // slotsScript starts three replicas on m1 and one on w1, which is not how the swarm spreads four. Each writes its slot into its volume, unless an earlier task has.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/lists"
 )
 
 // slotsStack has etcd's members as the slots of one service. The member whose volume has the file late starts last.

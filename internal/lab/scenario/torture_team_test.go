@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/lists"
 )
 
 // team is a copy of examples/github-actions, whose workflow changes the swarm prod. All that it knows is in

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/testing/seed"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/requeen/requeen/internal/notify/notifytest"
+	"github.com/requeen/requeen/internal/command/notify/notifytest"
 )
 
 // discardBackups removes the backups in a cluster's directory, and leaves the notes that backup remove would.

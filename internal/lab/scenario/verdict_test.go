@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/command/notify/notifytest"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/notify/notifytest"
 )
 
 // watchedServer has PostgreSQL and a blog, the configuration that init writes, and a receiver of its messages.

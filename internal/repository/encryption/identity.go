@@ -17,9 +17,9 @@ import (
 	"filippo.io/age/agessh"
 	"golang.org/x/crypto/ssh"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/repository/repoerr"
-	"github.com/requeen/requeen/internal/savedtext"
 )
 
 const identityLimit = 1 << 20

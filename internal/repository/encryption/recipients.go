@@ -12,8 +12,8 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/recipients"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/repository/recipients"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/repository/repoerr"
-	"github.com/requeen/requeen/internal/savedtext"
 	"github.com/requeen/requeen/internal/state"
 )
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/process"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/process"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"

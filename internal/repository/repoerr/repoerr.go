@@ -8,8 +8,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // The kinds of errors, for errors.Is. What is returned is an *Error that wraps

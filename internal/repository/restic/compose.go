@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/helper/changes"
+	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
 // Folder is a directory at the top of a composed snapshot. Those of one name become one directory.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
+	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
 func must(t *testing.T, err error) {

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/requeen/requeen/internal/helper/packs"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/world/helper/packs"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/helper/packs"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
+	"github.com/requeen/requeen/internal/world/helper/packs"
 )
 
 // signingStore has links to a web server, and counts the bytes that are read from the store itself.

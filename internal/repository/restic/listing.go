@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // ErrNoDirectory reports that a backup, which can be read, lacks a directory.

@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/requeen/requeen/internal/helper/changes"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
 // node is a file or a directory in a tree, as JSON. One of restic's keeps all that any version has written.

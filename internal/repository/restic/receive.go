@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/requeen/requeen/internal/helper/changes"
+	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
 // A pack that goes to a bucket is held in memory, and on a slow link it takes long to arrive. So where many hosts

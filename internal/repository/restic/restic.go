@@ -22,9 +22,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/requeen/requeen/internal/helper/changes"
-	"github.com/requeen/requeen/internal/process"
+	"github.com/requeen/requeen/internal/base/process"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
 // Repository is a restic repository in a store.

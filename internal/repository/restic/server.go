@@ -25,8 +25,8 @@ import (
 
 	"golang.org/x/crypto/poly1305" //nolint:staticcheck // each key is used for one file
 
-	"github.com/requeen/requeen/internal/helper/packs"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/world/helper/packs"
 )
 
 // The directories of a restic repository, and its one file beside them.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/requeen/requeen/internal/helper/changes"
-	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/world/helper/changes"
+	"github.com/requeen/requeen/internal/world/helper/staging"
 )
 
 // Tree is a source's directory in a snapshot, as a staging.Source.

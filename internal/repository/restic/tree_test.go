@@ -17,10 +17,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/testing/seed"
+	"github.com/requeen/requeen/internal/world/helper/staging"
 )
 
 // copied is a source, its repository, and a copy that builds keep up with it.

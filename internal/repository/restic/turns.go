@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/requeen/requeen/internal/process"
+	"github.com/requeen/requeen/internal/base/process"
 )
 
 // ChecksAtOnce returns how many repositories restic checks side by side: one for each GB that is free, up to three.

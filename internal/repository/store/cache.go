@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/requeen/requeen/internal/runlog"
+	"github.com/requeen/requeen/internal/base/runlog"
 )
 
 // logged is a store whose calls stand in the log.

@@ -9,8 +9,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/savedtext"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/state"
 )
 

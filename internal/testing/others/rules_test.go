@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/plan"
 )
 

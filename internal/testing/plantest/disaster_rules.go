@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 )
 

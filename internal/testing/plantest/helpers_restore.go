@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )

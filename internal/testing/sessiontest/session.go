@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/testing/fixture"
 	"github.com/requeen/requeen/schema"
 )

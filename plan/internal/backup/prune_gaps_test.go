@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )

@@ -3,9 +3,9 @@ package data
 import (
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/placement"
+	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 

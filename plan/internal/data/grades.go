@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster/lineage"
-	"github.com/requeen/requeen/internal/database"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/verdict"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 )
 

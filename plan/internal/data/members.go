@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/database"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/forecast"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 )
 

@@ -1,9 +1,9 @@
 package draft
 
 import (
-	"github.com/requeen/requeen/internal/forecast"
-	"github.com/requeen/requeen/internal/health"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/forecast"
+	"github.com/requeen/requeen/internal/rules/health"
 )
 
 // Findings returns the judgement on the services and containers before the first step.

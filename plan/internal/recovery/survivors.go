@@ -8,11 +8,11 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
-	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 )
 

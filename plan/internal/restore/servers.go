@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/lineage"
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/specdiff"
+	"github.com/requeen/requeen/internal/rules/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"

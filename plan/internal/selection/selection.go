@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/application/panels"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/panels"
 	"github.com/requeen/requeen/internal/state"
 )
 

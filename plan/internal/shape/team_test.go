@@ -12,12 +12,12 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
-	"github.com/requeen/requeen/internal/engine"
-	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 )
 

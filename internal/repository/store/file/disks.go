@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // disks are what this machine says of the disks and shares that belong to it.

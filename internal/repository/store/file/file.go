@@ -17,11 +17,11 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 )
 
 const (

@@ -12,12 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 )
 
 // A directory without backups may be a new repository, or the mount point of a disk that

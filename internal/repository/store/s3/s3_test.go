@@ -21,12 +21,12 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/repourl"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/store/object"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
-	"github.com/requeen/requeen/internal/repourl"
 )
 
 // s3Store returns a store at an S3 server whose answers are the test's.

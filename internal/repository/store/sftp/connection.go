@@ -9,8 +9,8 @@ import (
 
 	"github.com/pkg/sftp"
 
-	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
 // limits are how long a server is waited for. Tests shorten them.

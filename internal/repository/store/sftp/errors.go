@@ -16,9 +16,9 @@ import (
 
 	"github.com/pkg/sftp"
 
-	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository/repoerr"
-	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
 // The protocol's statuses. Those above 8 are of later versions, and some servers send them all the same.

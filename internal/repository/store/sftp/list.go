@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/store"
 )

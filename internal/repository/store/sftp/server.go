@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/repository/wait"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
 // address is how a server is reached.

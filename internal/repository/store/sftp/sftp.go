@@ -14,10 +14,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
 const (

@@ -1,0 +1,369 @@
+package applications
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// volumes finds the volumes of a node that a service names or a container mounts.
+func (f *finder) volumes(n *Node) {
+	storage := n.storage()
+	use := func(v *state.LocalVolume, u user) {
+		isData := v.Type != "tmpfs" && (v.Device == "" || IsData(v.Device, n.dataRoot()))
+		if !isData {
+			return
+		}
+		s := f.source(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
+		s.Shared, s.Bytes, s.Labelled, s.device = v.Shared, v.Bytes, v.Excluded, v.Device
+		s.shrinkLabels.own = v.MayShrink
+		s.Unreadable = n.holdsEngine(v.Device)
+		if p := storage.Path(v.Device); p != nil {
+			s.locate(n, p)
+		}
+		s.usedBy(u)
+	}
+	mounted := func(m state.DataMount, u user) {
+		switch name := n.volumeIn(m); {
+		case name == "":
+		case state.IsTemplate(name):
+			for i := range storage.Volumes {
+				if state.SourceMatches(name, storage.Volumes[i].Name) {
+					use(&storage.Volumes[i], u)
+				}
+			}
+		case storage.Volume(name) != nil:
+			use(storage.Volume(name), u)
+		}
+	}
+	owned := func(m state.DataMount, owner string, u user) {
+		mounted(m, u)
+		if s := f.sources[sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}]; s != nil {
+			s.Owner = cmp.Or(s.Owner, owner+":"+m.AnonymousAt)
+		}
+	}
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		for _, m := range a.Mounts {
+			if !isPerTask(m) {
+				mounted(m, serviceUser(a))
+			}
+		}
+	}
+	for i := range storage.Containers {
+		c := &storage.Containers[i]
+		for _, m := range c.Mounts {
+			switch {
+			case m.AnonymousAt != "" && c.Service == "":
+				owned(m, c.Name, f.maker(c))
+			case m.AnonymousAt != "":
+				if f.hasOwnAnonymous(c, m) {
+					owned(m, c.Service, f.containerUser(c))
+				} else if a := f.services[c.Service]; a != nil && a.MountsVolume(m.Source) { // as after a move that was given up
+					mounted(m, f.containerUser(c))
+				}
+			case !f.isOfOneTask(c, m):
+				mounted(m, f.containerUser(c))
+			}
+		}
+	}
+	f.absentContainers(n, state.DataVolume, func(name string, u user) { mounted(state.DataMount{Type: state.MountVolume, Source: name}, u) })
+}
+
+// absentContainers calls use for the sources that the newest backups list with containers outside the swarm
+// which a node does not have now, as after docker compose down. No later container gets their anonymous volumes.
+func (f *finder) absentContainers(n *Node, kind string, use func(subject string, u user)) {
+	for _, d := range f.Listed {
+		if mayBeHere := d.Node == n.Name || f.node(d.Node) == nil; d.Kind != kind || !mayBeHere || d.Anonymous != "" {
+			continue
+		}
+		for _, name := range d.Containers {
+			if !slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return c.Name == name }) {
+				use(state.SourceSubject(d.Name), user{container: name})
+			}
+		}
+	}
+}
+
+// isPerTask reports whether each task gets a source of its own, which no later task sees.
+func isPerTask(m state.DataMount) bool {
+	return strings.Contains(m.Source, ".Task.ID") || strings.Contains(m.Source, ".Task.Name")
+}
+
+// isOfOneTask is isPerTask for the mount of a container. That includes an ended task's mount which its service no longer has.
+func (f *finder) isOfOneTask(c *state.LocalContainer, m state.DataMount) bool {
+	a := f.services[c.Service]
+	if a == nil {
+		return false
+	}
+	matches := func(perTask bool) bool {
+		return slices.ContainsFunc(a.Mounts, func(o state.DataMount) bool {
+			return isPerTask(o) == perTask && state.SourceMatches(o.Source, m.Source)
+		})
+	}
+	return (matches(true) || !c.Running) && !matches(false)
+}
+
+func (n *Node) dataRoot() string {
+	if n.Host == nil {
+		return ""
+	}
+	return n.Host.Engine.DataRoot
+}
+
+// holdsEngine says why a directory above the engine's data root is not read, "" for any other. A restore
+// would move the engine's files aside.
+func (n *Node) holdsEngine(dir string) string {
+	if dir == "" || !state.Within(n.dataRoot(), dir) {
+		return ""
+	}
+	return "it holds the engine's own directory " + n.dataRoot() + ", so give the data in it directory blocks and exclude it"
+}
+
+// volumeIn returns the name of the volume that a mount leads to on the node, "" for none. A bind mount
+// may name a volume's directory.
+func (n *Node) volumeIn(m state.DataMount) string {
+	if m.Type == state.MountVolume {
+		return state.FillNode(m.Source, n.ID, n.Hostname)
+	}
+	below, isVolume := strings.CutPrefix(m.Source, n.dataRoot()+"/volumes/")
+	if !isVolume {
+		return ""
+	}
+	name, _, _ := strings.Cut(below, "/")
+	return name
+}
+
+// bind is a path that a user mounts on one node.
+type bind struct {
+	path string
+	user user
+}
+
+// binds returns the paths that may hold data on a node. A service with no task on any node may have them
+// on each one that it can run on.
+func (f *finder) binds(n *Node) (list []bind) {
+	add := func(source string, u user) {
+		if path.IsAbs(source) && !state.IsTemplate(source) && IsData(source, n.dataRoot()) {
+			list = append(list, bind{source, u})
+		}
+	}
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		for _, m := range a.Mounts {
+			if m.Type != state.MountBind || isPerTask(m) {
+				continue
+			}
+			for _, t := range f.tasksOn(a, n) {
+				add(state.FillTask(m.Source, t, n.Hostname), serviceUser(a))
+			}
+		}
+	}
+	for _, h := range f.Homes {
+		if h.Kind == state.DataDirectory && h.Node == n.Name && !h.IsGone {
+			add(h.Subject, serviceUser(f.services[h.Service]))
+		}
+	}
+	if n.storage() == nil {
+		return list
+	}
+	for i := range n.storage().Containers {
+		c := &n.storage().Containers[i]
+		for _, m := range c.Mounts {
+			if m.Type == state.MountBind && !f.isOfOneTask(c, m) {
+				add(m.Source, f.containerUser(c))
+			}
+		}
+		for _, file := range c.ProjectFiles {
+			if c.IsStandalone() {
+				add(file, f.maker(c))
+			}
+		}
+	}
+	f.absentContainers(n, state.DataDirectory, add)
+	return list
+}
+
+// tasksOn returns the tasks of a service on a node. If it has none anywhere, a checked node that fulfils
+// its constraints stands for the first.
+func (f *finder) tasksOn(a *state.Application, n *Node) []state.PlannedTask {
+	placed := slices.DeleteFunc(slices.Clone(a.Tasks), func(t state.PlannedTask) bool { return t.NodeID == "" })
+	if len(placed) > 0 || n.storage() == nil {
+		return slices.DeleteFunc(placed, func(t state.PlannedTask) bool { return t.NodeID != n.ID })
+	}
+	at := slices.IndexFunc(f.Swarm.Nodes, func(e state.SwarmNode) bool { return e.ID == n.ID })
+	if at < 0 || len(placement.Unfulfilled(&f.Swarm.Nodes[at], state.OwnConstraints(a.Constraints))) > 0 {
+		return nil
+	}
+	return []state.PlannedTask{{Slot: 1, NodeID: n.ID}}
+}
+
+// PathsToCheck returns the paths of which a host has to say what they are, sorted: those that its
+// services and containers mount, and those that the newest backups and the record of homes list. swarm may be nil.
+func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) []string {
+	if swarm == nil {
+		swarm = &state.Swarm{}
+	}
+	paths := homeDirectories(swarm.Homes, h)
+	for _, b := range newFinder(Input{Swarm: swarm}).binds(&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
+		paths = with(paths, b.path)
+	}
+	if h.Storage != nil {
+		for _, v := range h.Storage.Volumes {
+			if IsData(v.Device, h.Engine.DataRoot) {
+				paths = with(paths, v.Device)
+			}
+		}
+	}
+	for _, d := range listed {
+		if paths = with(paths, d.RealPath()); d.Kind == state.DataDirectory && d.Found {
+			paths = with(paths, state.SourceSubject(d.Name))
+		}
+		if d.Dump == nil {
+			continue
+		}
+		for _, m := range d.Dump.Mounts {
+			if m.Type == state.MountBind && !state.IsTemplate(m.Source) {
+				paths = with(paths, m.Source)
+			}
+		}
+	}
+	return paths
+}
+
+// paths finds the bind-mounted files and directories of a node, and the other file systems below them.
+func (f *finder) paths(n *Node) {
+	nested := lists.Filter(n.storage().Paths, func(p state.LocalPath) bool { return p.Nested || f.unmountedLayout(n, p) != nil })
+	for _, b := range f.binds(n) {
+		f.path(n, b)
+		for _, p := range nested {
+			if p.Path == b.path || !state.Within(p.Path, b.path) {
+				continue
+			}
+			if s := f.path(n, bind{p.Path, b.user}); s != nil && !p.Nested {
+				s.listedLayout, s.mount = f.unmountedLayout(n, p), p.Real // so the directory around it does not stand for it
+				s.Unreadable = "its file system is not mounted on " + n.Name + ", so mount it, or remove or exclude the directory if it is empty"
+			}
+		}
+	}
+}
+
+// path adds the source at a path, and returns it; nil where the path holds no data.
+func (f *finder) path(n *Node, b bind) *Source {
+	p := n.storage().Path(b.path)
+	if p == nil {
+		p = &state.LocalPath{}
+	}
+	leadsToData := p.Real == "" || IsData(p.Real, n.dataRoot())
+	if p.Kind == state.PathMissing || p.Kind == state.PathSpecial || !leadsToData {
+		return nil
+	}
+	s := f.source(sourceKey{kind: state.DataDirectory, node: n.Name, subject: b.path})
+	s.File = p.Kind == state.PathFile
+	s.locate(n, p)
+	if s.Unreadable = cmp.Or(n.holdsEngine(b.path), n.holdsEngine(p.Real)); p.Kind == "" {
+		s.Unreadable = n.Name + " gives no answer for that path"
+	}
+	s.usedBy(b.user)
+	return s
+}
+
+// unchecked lists what the services' specs say of a node whose host was not checked.
+func (f *finder) unchecked(n *Node) {
+	add := func(kind, subject string, shared bool, u user) {
+		s := f.source(sourceKey{kind: kind, node: n.Name, subject: subject})
+		s.Shared, s.Unreadable, s.Unconnected = shared, n.Name+" was not checked", !n.Connected
+		s.usedBy(u)
+	}
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		for _, m := range a.Mounts {
+			if m.Type != state.MountVolume || isPerTask(m) || m.Device != "" && !IsData(m.Device, "") {
+				continue
+			}
+			for _, t := range f.tasksOn(a, n) {
+				u := serviceUser(a)
+				u.running = t.Running
+				add(state.DataVolume, state.FillTask(m.Source, t, n.Hostname), m.Shared, u)
+			}
+		}
+	}
+	for _, b := range f.binds(n) {
+		add(state.DataDirectory, b.path, false, b.user)
+	}
+}
+
+// carryOver keeps a source of the newest backups listed while its node can't be checked, or while a service
+// needs it and no node has it. Backups then say that they lack it, and its last copy stays.
+func (f *finder) carryOver() {
+	// A copy that lies unused on another node does not stand for the one that is lost.
+	anywhere, inUse := map[sourceKey]bool{}, map[sourceKey]bool{}
+	for key, s := range f.sources {
+		key = sourceKey{kind: key.kind, subject: key.subject}
+		anywhere[key], inUse[key] = true, inUse[key] || s.inUse || s.Shared || s.Kind == state.DataImage
+	}
+	for _, d := range slices.DeleteFunc(slices.Clone(f.Listed), IsHostsOwn) {
+		subject := d.Subject()
+		if d.Image != nil {
+			subject = d.Image.Reference
+		}
+		key, n := sourceKey{kind: d.Kind, node: d.Node, subject: subject}, f.node(d.Node)
+		onAnyNode, users := sourceKey{kind: d.Kind, subject: subject}, f.needing(d.Kind, subject)
+		isThere := f.sources[key] != nil || inUse[onAnyNode] || n == nil && anywhere[onAnyNode]
+		isUnchecked, idle := n != nil && n.Connected && n.storage() == nil, f.idleOwner(d)
+		switch {
+		case isUnchecked && (d.Kind != state.DataImage || len(d.Containers) > 0 && !isThere):
+			s := f.source(key)
+			s.Unreadable, s.File, s.Shared, s.wanted = d.Node+" was not checked", d.File, d.Shared, true
+			s.listedLayout = d.Layout
+			if s.Containers = d.Containers; d.Anonymous != "" {
+				s.Owner = state.SourceSubject(d.Name)
+			}
+			if v, isOfService := d.ServiceVolume(); isOfService {
+				s.Services = with(s.Services, v.Service)
+			}
+		case idle != nil && !isThere:
+			s := f.source(key)
+			s.Unreadable, s.Owner = "its service has no running task", state.SourceSubject(d.Name)
+			s.usedBy(serviceUser(idle))
+		case isThere || len(users) == 0:
+		default:
+			s := f.source(key)
+			switch s.Unreadable = "no node that was checked has it any more"; {
+			case isUnchecked:
+				s.Unreadable = d.Node + " was not checked"
+			case anywhere[onAnyNode]:
+				s.Unreadable = d.Node + " does not have it any more"
+			}
+			for _, a := range users {
+				s.usedBy(serviceUser(a))
+			}
+			inUse[onAnyNode] = true
+		}
+	}
+}
+
+// needing returns the services that are to run, and can't without a source.
+func (f *finder) needing(kind, subject string) (list []*state.Application) {
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		isStopped := a.IsJob() || a.Mode == state.ModeReplicated && a.Replicas == 0
+		if !isStopped && names(a, kind, subject) {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// names reports whether a service's spec has a source literally.
+func names(a *state.Application, kind, subject string) bool {
+	if kind == state.DataImage {
+		return a.Image == subject
+	}
+	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return m.Source == subject })
+}

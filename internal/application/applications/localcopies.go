@@ -1,0 +1,121 @@
+package applications
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// CopyPlace is where a host has a copy of a service's volume or directory.
+type CopyPlace struct {
+	ID string // such as volume.pgdata
+	// Directory is empty for a volume that is mounted only while a container uses it.
+	Directory string
+}
+
+// CopyPlaces returns the places of a host's state.Storage.Copies, sorted by ID. The host's paths have been observed.
+func CopyPlaces(swarm *state.Swarm, h *state.Host) []CopyPlace {
+	n := &Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}
+	isOther := func(o state.HomeHost) bool { return !h.IsNode(o.NodeID) }
+	found := map[string]CopyPlace{}
+	for i := range swarm.Applications {
+		a := &swarm.Applications[i]
+		if a.IsJob() {
+			continue
+		}
+		runsElsewhere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != "" && t.NodeID != n.ID })
+		for _, p := range n.placesOf(a.Mounts) {
+			isLiveElsewhere, isAway := runsElsewhere, false
+			for _, home := range swarm.Homes {
+				if others := lists.Count(home.Hosts, isOther); home.ID == p.ID {
+					isLiveElsewhere, isAway = isLiveElsewhere || others > 0, isAway || others == len(home.Hosts)
+				}
+			}
+			if isAway || isLiveElsewhere && !n.isMounted(p) {
+				found[p.ID] = p
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(found), func(a, b CopyPlace) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// placesOf returns the volumes and directories on the node's own disks that mounts stand for in any task.
+func (n *Node) placesOf(mounts []state.DataMount) (list []CopyPlace) {
+	for _, m := range mounts {
+		if isPerTask(m) || m.Shared {
+			continue
+		}
+		if name := n.volumeIn(m); name != "" {
+			list = append(list, n.volumePlaces(name)...)
+		} else {
+			list = append(list, n.directoryPlaces(state.FillNode(m.Source, n.ID, n.Hostname))...)
+		}
+	}
+	return list
+}
+
+func (n *Node) volumePlaces(source string) (list []CopyPlace) {
+	for _, v := range n.storage().Volumes {
+		if !state.SourceMatches(source, v.Name) || v.Shared || v.Type == "tmpfs" {
+			continue
+		}
+		p := CopyPlace{ID: state.DataVolume + "." + state.SourceName(v.Name, ""), Directory: v.Device}
+		if isPlain := v.Driver == "local" && v.Type == "" && v.Device == ""; isPlain {
+			p.Directory = v.Mountpoint
+		}
+		if v.Device == "" || n.isOwnData(*cmp.Or(n.storage().Path(v.Device), &state.LocalPath{Path: v.Device})) {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+func (n *Node) directoryPlaces(source string) (list []CopyPlace) {
+	for _, p := range n.storage().Paths {
+		if !state.SourceMatches(source, p.Path) || !n.isOwnData(p) {
+			continue
+		}
+		id := state.DataDirectory + "." + state.SourceName(p.Path, "")
+		if p.Kind == state.PathDirectory || p.Kind == state.PathEmpty || n.Host.IsSettingAside(id) {
+			list = append(list, CopyPlace{ID: id, Directory: p.Path})
+		}
+	}
+	return list
+}
+
+// isOwnData reports whether a path is a place for data that no other host shares.
+func (n *Node) isOwnData(p state.LocalPath) bool {
+	isData := func(dir string) bool { return IsData(dir, n.dataRoot()) && n.holdsEngine(dir) == "" }
+	return p.Server == "" && isData(p.Path) && isData(cmp.Or(p.Real, p.Path))
+}
+
+// isMounted reports whether a running container of the node mounts a place.
+func (n *Node) isMounted(p CopyPlace) bool {
+	mounts := func(m state.DataMount) bool {
+		if name := n.volumeIn(m); name != "" {
+			return p.ID == state.DataVolume+"."+state.SourceName(name, "")
+		}
+		return path.Clean(m.Source) == p.Directory
+	}
+	return slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return c.Running && slices.ContainsFunc(c.Mounts, mounts) })
+}
+
+// homeDirectories returns the directories in the record of homes of which a host has, or had, a copy.
+func homeDirectories(homes []state.DataHome, h *state.Host) (paths []string) {
+	mark := state.MachineMark(h.MachineID)
+	isHost := func(o state.HomeHost) bool {
+		return h.IsNode(o.NodeID) || o.Machine != "" && o.Machine == mark
+	}
+	for _, home := range homes {
+		name, isDirectory := strings.CutPrefix(home.ID, state.DataDirectory+".")
+		if isDirectory && slices.ContainsFunc(slices.Concat(home.Hosts, home.Others), isHost) {
+			paths = with(paths, state.SourceSubject(name))
+		}
+	}
+	return paths
+}

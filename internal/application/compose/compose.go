@@ -1,0 +1,151 @@
+// Package compose finds the files that a project of Docker Compose names, so that a backup can store them. It reads
+// nothing itself, and returns no content: Compose files may hold passwords.
+package compose
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+// Reader returns the content of a file, which is empty for one that is not there.
+type Reader func(path string) (content []byte, isKnown bool)
+
+// mostFiles bounds the Compose files of a project. Links can make a circle of includes endless.
+const mostFiles = 200
+
+// NamedFiles returns the sorted paths of the files that Compose files name, directly or through include and extends.
+// Relative paths begin at dir. The gaps say, as clauses, which files could not be found out.
+func NamedFiles(dir string, files []string, read Reader) (paths, gaps []string) {
+	p := &project{read: read, visited: map[[2]string]bool{}}
+	for _, file := range files {
+		p.visit(file, dir)
+	}
+	return slices.Sorted(slices.Values(p.paths)), slices.Sorted(slices.Values(p.gaps))
+}
+
+type project struct {
+	read        Reader
+	visited     map[[2]string]bool // by file and directory
+	paths, gaps []string
+}
+
+// document has the attributes of a Compose file that name files.
+type document struct {
+	Include  []include
+	Services map[string]struct {
+		EnvFile   pathList `yaml:"env_file"`
+		LabelFile pathList `yaml:"label_file"`
+		Extends   struct{ File string }
+	}
+	Configs, Secrets map[string]struct{ File string }
+}
+
+// include is a project that is part of another one.
+type include struct {
+	Path             pathList
+	ProjectDirectory string   `yaml:"project_directory"`
+	EnvFile          pathList `yaml:"env_file"`
+}
+
+func (i *include) UnmarshalYAML(n *yaml.Node) error {
+	if n.Kind == yaml.ScalarNode {
+		return n.Decode(&i.Path)
+	}
+	type longForm include
+	return n.Decode((*longForm)(i))
+}
+
+// pathList is written as a path, or as a list of paths and of mappings with a path.
+type pathList []string
+
+func (l *pathList) UnmarshalYAML(n *yaml.Node) error {
+	entries := []*yaml.Node{n}
+	if n.Kind == yaml.SequenceNode {
+		entries = n.Content
+	}
+	for _, entry := range entries {
+		var longForm struct{ Path string }
+		if entry.Tag != "!reset" && (entry.Decode(&longForm.Path) == nil || entry.Decode(&longForm) == nil) {
+			*l = append(*l, longForm.Path)
+		}
+	}
+	return nil
+}
+
+func (p *project) visit(file, dir string) {
+	if p.visited[[2]string{file, dir}] || len(p.visited) >= mostFiles {
+		return
+	}
+	p.visited[[2]string{file, dir}] = true
+	content, isKnown := p.read(file)
+	for in := yaml.NewDecoder(bytes.NewReader(content)); isKnown; {
+		var d document
+		var otherForm *yaml.TypeError // such as extends with the name of a service; the rest is decoded
+		err := in.Decode(&d)
+		if errors.Is(err, io.EOF) {
+			return
+		}
+		if isKnown = err == nil || errors.As(err, &otherForm); isKnown {
+			p.addDocument(d, file, dir)
+		}
+	}
+	p.gaps = lists.AppendNew(p.gaps, file+" can't be read")
+}
+
+func (p *project) addDocument(d document, file, dir string) {
+	add := func(names ...string) []string {
+		paths := p.resolve(file, dir, names...)
+		p.paths = lists.AppendNew(p.paths, paths...)
+		return paths
+	}
+	for _, s := range d.Services {
+		add(slices.Concat(s.EnvFile, s.LabelFile)...)
+		for _, base := range add(s.Extends.File) {
+			p.visit(base, path.Dir(base))
+		}
+	}
+	for _, c := range d.Configs {
+		add(c.File)
+	}
+	for _, s := range d.Secrets {
+		add(s.File)
+	}
+	for _, i := range d.Include {
+		files := add(i.Path...)
+		if len(files) == 0 {
+			continue
+		}
+		its := cmp.Or(append(p.resolve(file, dir, i.ProjectDirectory), path.Dir(files[0]))...)
+		if add(i.EnvFile...); len(i.EnvFile) == 0 {
+			p.paths = lists.AppendNew(p.paths, path.Join(its, ".env"))
+		}
+		for _, included := range files {
+			p.visit(included, its)
+		}
+	}
+}
+
+// resolve returns the absolute paths for names in a file. It notes those that depend on who ran Compose.
+func (p *project) resolve(file, dir string, names ...string) (paths []string) {
+	for _, name := range names {
+		switch isRemote := strings.Contains(name, "://") || strings.HasPrefix(name, "git@"); {
+		case name == "" || isRemote:
+		case strings.Contains(name, "$") || strings.HasPrefix(name, "~"):
+			p.gaps = lists.AppendNew(p.gaps, file+" names "+name)
+		case path.IsAbs(name):
+			paths = append(paths, path.Clean(name))
+		default:
+			paths = append(paths, path.Join(dir, name))
+		}
+	}
+	return paths
+}

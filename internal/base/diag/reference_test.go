@@ -1,0 +1,69 @@
+package diag
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var update = flag.Bool("update", false, "write docs/reference/codes.md anew")
+
+func TestReferenceIsFresh(t *testing.T) {
+	want := reference()
+	if *update {
+		if err := os.WriteFile("../../../docs/reference/codes.md", []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	have, err := os.ReadFile("../../../docs/reference/codes.md")
+	if err != nil || string(have) != want {
+		t.Errorf("docs/reference/codes.md is stale (%v): go test ./internal/base/diag -update", err)
+	}
+}
+
+func TestCodesAreWholeAndUnique(t *testing.T) {
+	form := regexp.MustCompile(`^RQ[1-9][0-9]{2}$`)
+	seen := map[string]bool{}
+	for _, c := range Codes() {
+		if !form.MatchString(c.ID) || seen[c.ID] {
+			t.Errorf("%q is no code, or stands twice", c.ID)
+		}
+		seen[c.ID] = true
+		for _, text := range []string{c.Title, c.Meaning, c.Remedy, string(c.Class)} {
+			if strings.TrimSpace(text) == "" {
+				t.Errorf("%s lacks its title, meaning, remedy or class", c.ID)
+			}
+		}
+	}
+}
+
+func TestSortPutsPlacesFirst(t *testing.T) {
+	at := func(file string, b int) *Range { return &Range{Filename: file, Start: Pos{Byte: b}} }
+	ds := Diagnostics{{Summary: "c"}, {Summary: "b", Subject: at("b", 1)}, {Summary: "a", Subject: at("a", 9)}, {Summary: "d", Subject: at("a", 2)}}
+	ds.Sort()
+	var order string
+	for _, d := range ds {
+		order += d.Summary
+	}
+	if order != "dabc" {
+		t.Errorf("order %s, want dabc", order)
+	}
+}
+
+// reference is the table of codes as the page docs/reference/codes.md; a test
+// fails when the page is stale.
+func reference() string {
+	var b strings.Builder
+	b.WriteString("# RQ codes\n\n<!-- Made from the table in codes.go; don't edit. -->\n\n" +
+		"- **refusal**: a goal is not reached by the plan, or a run does not begin; other goals go on.\n" +
+		"- **destructive**: must be approved, by digest, by code, or by typing the cluster's name.\n" +
+		"- **hazard**: to know before approving.\n" +
+		"- **notice**: shown, no more.\n")
+	for _, c := range Codes() {
+		fmt.Fprintf(&b, "\n## %s: %s\n\n*%s.* %s\n\n**What to do:** %s\n", c.ID, c.Title, c.Class, c.Meaning, c.Remedy)
+	}
+	return b.String()
+}

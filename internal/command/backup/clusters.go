@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// StoredCluster is one of the clusters that share a repository.
+type StoredCluster struct {
+	Name   string
+	Newest state.Backup // zero if no backup can be read
+}
+
+// StoredClusters returns the clusters at a URL, the one with the newest backup first.
+func StoredClusters(ctx context.Context, url, asOf string) ([]StoredCluster, error) {
+	names, err := repository.Clusters(ctx, url, asOf)
+	list := lists.Map(names, func(name string) StoredCluster { return StoredCluster{name, newestStored(ctx, url, asOf, name)} })
+	slices.SortStableFunc(list, func(a, b StoredCluster) int { return b.Newest.TakenAt.Compare(a.Newest.TakenAt) })
+	return list, err
+}
+
+func newestStored(ctx context.Context, url, asOf, cluster string) (newest state.Backup) {
+	repo, err := repository.Open(ctx, repository.Options{Name: cluster, URL: url, AsOf: asOf, Cluster: cluster, NoNewBackups: true})
+	if err != nil {
+		return newest
+	}
+	defer func() { _ = repo.Close() }()
+	backups, _ := repo.List(ctx) // the command that uses this cluster reports the failure
+	for _, b := range backups {
+		if b.Problem == nil && b.TakenAt.After(newest.TakenAt) {
+			newest = b
+		}
+	}
+	return newest
+}
+
+func (c StoredCluster) String() string {
+	if c.Newest.ID == "" {
+		return c.Name
+	}
+	return terminal.ShownText(fmt.Sprintf("%s (%s at %s, %s)", c.Name, c.Newest.Node, c.Newest.Address, words.Time(c.Newest.TakenAt)))
+}
+
+// mayHave reports whether a cluster has the nodes of all hosts, or its nodes are unknown.
+func (c StoredCluster) mayHave(hosts []schema.NewHost) bool {
+	names := lists.Map(c.Newest.Nodes, func(n state.BackupNode) string { return n.Name })
+	return len(names) == 0 || !slices.ContainsFunc(hosts, func(h schema.NewHost) bool { return !slices.Contains(names, h.Node) })
+}
+
+// chooseCluster returns the only cluster that has the nodes of -host.
+func chooseCluster(all []StoredCluster, hosts []schema.NewHost) (string, error) {
+	if matching := lists.Filter(all, func(c StoredCluster) bool { return c.mayHave(hosts) }); len(matching) == 1 {
+		return matching[0].Name, nil
+	}
+	return "", diag.Diagnostic{Severity: diag.Error, Summary: "There are backups of several clusters",
+		Detail: "They are: " + strings.Join(lists.Set(lists.Map(all, StoredCluster.String)), ", ") + ".", Remedy: "add -cluster NAME"}
+}
+
+// refuseSeveralSwarms refuses to choose a backup where several swarms have stored theirs under one cluster's name.
+func refuseSeveralSwarms(ctx context.Context, repo *repository.Repository) error {
+	backups, err := repo.List(ctx)
+	backups = lists.Filter(backups, func(b state.Backup) bool { return b.Kind == state.KindRegular && holdsConfig(b) })
+	slices.SortFunc(backups, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
+	var swarms, newest []string
+	for _, b := range backups {
+		if !slices.Contains(swarms, b.SwarmID) {
+			swarms = append(swarms, b.SwarmID)
+			newest = append(newest, terminal.ShownText(fmt.Sprintf("%s of swarm %s (%s at %s)", b.ID, b.SwarmID, b.Node, b.Address)))
+		}
+	}
+	if len(swarms) < 2 {
+		return err
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.TwoClusters, Summary: "Several swarms have backups under this cluster's name",
+		Detail: "Their newest are " + words.List(newest) + ". Nothing was written.", Remedy: "add the ID of the backup that you want to the command"}
+}

@@ -1,0 +1,160 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repourl"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// CopyOptions are the options of CopyBackup. One of To and ToURL is needed.
+type CopyOptions struct {
+	From, To string // declared repositories
+	ToURL    string
+}
+
+// copiedBackup is what came of a copy.
+type copiedBackup struct {
+	ID      string `json:"id"`
+	From    string `json:"from"`
+	To      string `json:"to"`
+	URL     string `json:"url"`
+	Objects int    `json:"objects"`
+	Bytes   int64  `json:"bytes"`
+	// Anew tells that it was encrypted anew; else the objects are the same.
+	Anew bool `json:"encrypted_anew"`
+	// There tells that it was there before, and nothing was written.
+	There bool `json:"was_there"`
+}
+
+// CopyBackup copies a backup into another repository.
+func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if err := opts.check(); err != nil {
+		return err
+	}
+	open, err := s.OpenRepositories(ctx, "", opts.To)
+	if err != nil {
+		return err
+	}
+	to, err := opts.target(ctx, open, s.JournalRoot())
+	if err != nil {
+		return err
+	}
+	from, b, err := opts.source(ctx, open, id)
+	if err != nil {
+		return err
+	}
+	if first, err := to.FirstUse(); err != nil {
+		return err
+	} else if first != nil && first.Root {
+		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{beginsOnRoot(to.Name(), first)})
+	}
+	done, err := s.copied(ctx, to, from, b)
+	if err != nil {
+		return err
+	}
+	if s.JSON {
+		return terminal.WriteLines(s.Out, done)
+	}
+	what := "unchanged"
+	switch {
+	case done.There:
+		fmt.Fprintf(s.Out, "Backup %s is already in %s, so nothing was copied.\n", done.ID, done.To)
+		return nil
+	case done.Anew:
+		what = "encrypted again"
+	}
+	fmt.Fprintf(s.Out, "Copied backup %s from %s to %s: %d files, %s, %s.\n", done.ID, done.From, done.To, done.Objects, words.Size(done.Bytes), what)
+	return nil
+}
+
+func (opts CopyOptions) check() error {
+	refuse := func(summary, detail, remedy string) error {
+		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
+	}
+	switch {
+	case opts.To == "" && opts.ToURL == "":
+		return refuse("-to is missing", "It names the repository for the copy.", "add -to NAME, or -to-url URL")
+	case opts.To != "" && opts.ToURL != "":
+		return refuse("-to and -to-url can't be used together", "Both name the repository for the copy.", "remove one of them")
+	case opts.To != "" && opts.To == opts.From:
+		return refuse("-from and -to name the same repository", "A copy needs a second repository.", "use two different repositories")
+	}
+	u, wrong := repourl.Parse(opts.ToURL)
+	for _, p := range wrong {
+		if !p.Odd {
+			continue
+		}
+		if _, err := os.Stat(u.Path); err != nil { // the first release made such directories, and copies go on into them
+			return refuse("-to-url may name another directory than you mean", words.Capital(p.Text)+". Nothing was done.",
+				"if you mean that directory, create it first. Otherwise write the path as it is on this machine")
+		}
+	}
+	return nil
+}
+
+// target is the repository that is copied into.
+func (opts CopyOptions) target(ctx context.Context, open catalog.Catalog, journal string) (*repository.Repository, error) {
+	if opts.ToURL != "" {
+		return repository.Open(ctx, repository.Options{Name: opts.ToURL, URL: opts.ToURL, Cluster: open.Config.Cluster.Name, Seen: catalog.SeenRepositories(journal)})
+	}
+	if r := open.Repositories[opts.To]; r != nil {
+		return r, nil
+	}
+	return nil, noRepository(open, opts.To, "-to")
+}
+
+// source finds the backup in the repository of -from, or in the first that holds it
+// and is not the one of -to.
+func (opts CopyOptions) source(ctx context.Context, open catalog.Catalog, id string) (*repository.Repository, state.Backup, error) {
+	if opts.From != "" && open.Repositories[opts.From] == nil {
+		return nil, state.Backup{}, noRepository(open, opts.From, "-from")
+	}
+	places := map[string]*repository.Repository{}
+	for _, r := range open.Config.Repositories {
+		if r.Name != opts.To && (opts.From == "" || r.Name == opts.From) {
+			places[r.Name] = open.Repositories[r.Name]
+		}
+	}
+	if len(places) == 0 {
+		return nil, state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no repository to copy from",
+			Detail: fmt.Sprintf("The configuration has only %q, and -to names it.", opts.To),
+			Remedy: "add a repository block for the other one. To copy out of " + opts.To + ", use -to-url URL instead of -to"}
+	}
+	open.Repositories = places
+	return open.FindWhole(ctx, id, func(b *state.Backup) bool { return b.Problem == nil })
+}
+
+// copied copies under a lock.
+func (s *Commands) copied(ctx context.Context, to, from *repository.Repository, b state.Backup) (done copiedBackup, err error) {
+	done = copiedBackup{ID: b.ID, From: from.Name(), To: to.Name(), URL: to.URL()}
+	if there, err := to.Get(ctx, b.ID); err == nil {
+		done.There = there.Problem == nil
+	}
+	err = s.underLock(ctx, to, "backup copy "+b.ID, func(ctx context.Context) error {
+		told := ""
+		copied, err := to.Copy(ctx, from, b.ID, func(p repository.CopyProgress) {
+			if p.Object != told && !s.JSON {
+				told = p.Object
+				fmt.Fprintf(s.Err, "Copying %s, %s …\n", p.Object, words.Size(p.Total))
+			}
+		})
+		for _, o := range copied.Stored {
+			done.Objects++
+			done.Bytes += o.Size
+			done.Anew = done.Anew || !slices.Contains(b.Stored, o)
+		}
+		return err
+	})
+	return done, err
+}

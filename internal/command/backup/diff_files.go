@@ -1,0 +1,74 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/rules/specdiff"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// DiffFiles compares the files of one volume or directory in the two backups that args name, by their sizes and times.
+func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if slices.Contains(args, live) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Files can't be compared with the running swarm", Detail: "-in compares two backups.",
+			Remedy: "make a backup now, then type latest in place of live: requeen backup run NAME -only=application.NAME"}
+	}
+	open, err := s.OpenToRead(ctx, s.Repository)
+	if err != nil {
+		return err
+	}
+	var ids [2]string
+	var files [2][]state.Spec
+	for i, id := range args {
+		if ids[i], files[i], err = fileSpecs(ctx, open, id, source); err != nil {
+			return err
+		}
+	}
+	list := specdiff.Compare(files[0], files[1])
+	slices.SortStableFunc(list, func(a, b specdiff.Object) int { return cmp.Compare(a.Name, b.Name) })
+	if s.JSON {
+		return terminal.WriteLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list})
+	}
+	terminal.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
+	return nil
+}
+
+// fileSpecs returns a backup's ID, and the files and folders of one of its sources.
+func fileSpecs(ctx context.Context, o catalog.Catalog, id, source string) (string, []state.Spec, error) {
+	repo, b, err := o.FindHolder(ctx, id, source)
+	if err != nil {
+		return "", nil, err
+	}
+	d, err := catalog.SourceIn(&b, source)
+	if err != nil {
+		return "", nil, err
+	}
+	matches, err := repo.NewSearch(func(string) bool { return true }).In(ctx, &b, *d)
+	list := make([]state.Spec, len(matches))
+	for i, m := range matches {
+		list[i] = fileSpec(m)
+	}
+	return b.ID, list, err
+}
+
+// fileSpec has the time in whole seconds, which every kind of backup keeps. That of a folder says nothing new.
+func fileSpec(m repository.Match) state.Spec {
+	if m.IsDirectory {
+		return state.Spec{Kind: "folder", Name: m.Path}
+	}
+	return state.Spec{Kind: "file", Name: m.Path, Fields: map[string]state.SpecField{
+		"bytes":    {Value: strconv.FormatInt(m.Size, 10)},
+		"modified": {Value: m.Modified.UTC().Format(time.DateTime) + " UTC"},
+	}}
+}

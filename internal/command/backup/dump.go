@@ -1,0 +1,324 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/command/drill"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/source"
+)
+
+// DumpOptions are the options of DumpDatabase.
+type DumpOptions struct {
+	Out             string // a new file, or "-" for the standard output
+	On              string // the node that starts the server; "" for the database's own
+	Database, Table string // to dump only a part
+}
+
+func dumpError(summary, detail, remedy string) error {
+	return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
+}
+
+// DumpDatabase writes the database name of a backup to a file.
+func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name string) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	switch {
+	case opts.Out == "":
+		return dumpError("-out is missing", "requeen needs a new file for the dump.", "add -out FILE, or -out - for the standard output")
+	case opts.Table != "" && opts.Database == "":
+		return dumpError("-table needs -database", "A server may have several databases.", "add -database NAME")
+	case opts.Out != "-":
+		if err := isNewFile(opts.Out); err != nil {
+			return err
+		}
+	}
+	open, err := s.OpenToRead(ctx, s.Repository)
+	if err != nil {
+		return err
+	}
+	if opts.On != "" {
+		if _, err := drill.Target(open.Config, opts.On); err != nil {
+			return err
+		}
+	}
+	held, err := findDatabase(ctx, open, id, name)
+	if err != nil {
+		return err
+	}
+	if held.db.IsFlawed() {
+		has, _ := held.db.Flaw(held.source.ID())
+		fmt.Fprintf(s.Err, "Warning: backup %s has %s.\n", held.backup, has)
+	}
+	if held.db.Lacks != "" {
+		fmt.Fprintf(s.Err, "Warning: backup %s has %s without %s.\n", held.backup, held.db.Words(), held.db.Lacks)
+	}
+	write := func(to io.Writer) error {
+		switch { // one case for each way in which a backup holds a database
+		case held.source.Dump != nil:
+			return held.writeDump(ctx, opts, to)
+		case database.Named(held.db.Kind).IsDataFile != nil:
+			return held.writeDataFile(ctx, opts, to)
+		default:
+			return s.dumpServer(ctx, opts, held, to)
+		}
+	}
+	if opts.Out == "-" {
+		err = write(s.Out)
+	} else if err = writeNewFile(opts.Out, write); err == nil {
+		fmt.Fprintf(s.Out, "Wrote %s from backup %s to %s.\n", held.words(), held.backup, opts.Out)
+	}
+	if err != nil && ctx.Err() != nil {
+		return dumpError("The dump was interrupted", "It is incomplete, and no file is kept.", "run it again")
+	}
+	return err
+}
+
+// heldDatabase is a database in a backup.
+type heldDatabase struct {
+	repo   *repository.Repository
+	backup string
+	source state.BackupData
+	db     state.Database
+}
+
+func (h heldDatabase) open(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
+	return h.repo.OpenSource(ctx, h.backup, d)
+}
+
+// databasesNamed returns the databases of a backup that a name may mean, and all for "". The label of a dump counts
+// first, then the name of a service, then that of a source.
+func databasesNamed(b state.Backup, name string) []heldDatabase {
+	var byLabel, byService, bySource []heldDatabase
+	sources := catalog.SourcesNamed(&b, name)
+	for i, d := range b.Data {
+		if d.Dump != nil && !d.Missing {
+			held := heldDatabase{backup: b.ID, source: d, db: state.Database{Kind: d.Dump.Kind, Name: d.Name}}
+			switch strings.TrimPrefix(name, state.DatabasePart+".") {
+			case d.Name:
+				byLabel = append(byLabel, held)
+			case "":
+				byService = append(byService, held)
+			case d.Dump.Service:
+				bySource = append(bySource, held)
+			}
+		}
+		for _, db := range d.Databases {
+			held := heldDatabase{backup: b.ID, source: d, db: db}
+			switch {
+			case d.Missing:
+			case slices.Contains([]string{"", db.Name, state.DatabasePart + "." + db.Name, held.fullName()}, name):
+				byService = append(byService, held)
+			case slices.Contains(sources, &b.Data[i]):
+				bySource = append(bySource, held)
+			}
+		}
+	}
+	if len(byLabel) > 0 {
+		return byLabel
+	}
+	if len(byService) > 0 {
+		return byService
+	}
+	return bySource
+}
+
+// fullName is for a database that shares its service with another, and its source too.
+func (h heldDatabase) fullName() string { return h.source.ID() + ":" + h.db.Kind + ":" + h.db.Name }
+
+// databaseNames returns for each database the shortest name that means no other.
+func databaseNames(b state.Backup, list []heldDatabase) (names []string) {
+	for _, h := range list {
+		choices := []string{h.db.Name, h.source.ID(), h.fullName()}
+		names = append(names, choices[max(0, slices.IndexFunc(choices, func(name string) bool { return len(databasesNamed(b, name)) == 1 }))])
+	}
+	return names
+}
+
+// findDatabase returns the one database that a name means. latest is the newest backup that holds it.
+func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (heldDatabase, error) {
+	holder := func(name string) (*repository.Repository, state.Backup, error) {
+		return o.FindSource(ctx, id, func(b *state.Backup) string {
+			if found := databasesNamed(*b, name); len(found) > 0 {
+				return found[0].source.ID()
+			}
+			return ""
+		})
+	}
+	repo, b, err := holder(name)
+	var told diag.Diagnostic
+	if id == "latest" && errors.As(err, &told) && told.Code == "" { // no backup holds it, and another one shows what there is
+		if repo, b, _ = holder(""); repo == nil {
+			repo, b, err = o.FindWhole(ctx, id, catalog.AnyBackup)
+		} else if len(databasesNamed(b, name)) == 0 {
+			err = nil
+		}
+	}
+	if err != nil {
+		return heldDatabase{}, err
+	}
+	found, all := databasesNamed(b, name), databasesNamed(b, "")
+	switch {
+	case len(all) == 0:
+		return heldDatabase{}, dumpError("Backup "+b.ID+" holds no database that requeen has recognised",
+			"Databases are recognised in what applications {} finds, while they run.", "to see what it holds: requeen backup show "+b.ID)
+	case len(found) == 0:
+		names := databaseNames(b, all)
+		return heldDatabase{}, dumpError(fmt.Sprintf("Backup %s holds no database %q", b.ID, name), "It holds "+words.List(names)+".", words.DidYouMean(name, names, "name one of them"))
+	case len(found) > 1:
+		return heldDatabase{}, dumpError("More than one database of backup "+b.ID+" fits", "They are "+words.List(databaseNames(b, found))+".",
+			"name one of them: requeen backup dump "+b.ID+" DATABASE -out FILE")
+	}
+	found[0].repo = repo
+	return found[0], nil
+}
+
+// filesCommand returns the command that unpacks files of the database's source, and all without names.
+func (h heldDatabase) filesCommand(names ...string) string {
+	command := []string{"requeen backup files", h.backup, words.Argument(h.source.ID())}
+	for _, name := range names {
+		command = append(command, words.Argument(name))
+	}
+	return strings.Join(command, " ") + " -out DIR"
+}
+
+func (h heldDatabase) words() string {
+	if h.source.Dump != nil {
+		return h.source.ID()
+	}
+	return h.db.Words()
+}
+
+// writeDump writes the output of a database block's command, as it was stored.
+func (h heldDatabase) writeDump(ctx context.Context, opts DumpOptions, to io.Writer) error {
+	if opts.Database != "" {
+		return dumpError("-database and -table do not apply to "+h.words(), "Its dump is written as it is.", "leave them out")
+	}
+	archive, err := h.open(ctx, h.source)
+	if err != nil {
+		return err
+	}
+	return errors.Join(source.JoinPieces(to, archive), archive.Close())
+}
+
+// writeDataFile writes the file that has all the data of SQLite, Redis or Valkey.
+func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io.Writer) error {
+	if opts.Database != "" {
+		return dumpError("-database and -table do not apply to "+h.db.Words(), "Its data file is written as it is.", "leave them out")
+	}
+	read := func(use func(io.Reader) error) error {
+		archive, err := h.open(ctx, h.source)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = archive.Close() }()
+		return use(archive)
+	}
+	var names []string
+	err := read(func(archive io.Reader) (err error) {
+		names, err = effects.DataFiles(archive, h.db)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", h.db.Words(), err)
+	}
+	if count := len(names); count > 1 {
+		if count > 6 {
+			names = []string{path.Clean(h.db.Directory)}
+		}
+		return dumpError(fmt.Sprintf("The data of %s are in %d files", h.db.Words(), count), "None of them is complete alone.", "get them all: "+h.filesCommand(names...))
+	}
+	return read(func(archive io.Reader) error { return effects.CopyFile(to, archive, names[0]) })
+}
+
+// dumpServer starts a server from the backup, and has its own tools write the dump.
+func (s *Commands) dumpServer(ctx context.Context, opts DumpOptions, h heldDatabase, to io.Writer) error {
+	err := s.Open()
+	if err != nil {
+		return err
+	}
+	node, out := cmp.Or(opts.On, h.source.Node), &watchedWriter{to: to}
+	fmt.Fprintf(s.Err, "Starting %s from backup %s on %s …\n", h.db.Words(), h.backup, node)
+	err = effects.New(s.Effects()).DumpDatabase(ctx, effects.DatabaseCopy{Source: h.source, Database: h.db, Open: h.open, Nodes: []string{node}}, opts.Database, opts.Table, out)
+	summary, files := h.db.Words()+" could not be dumped", "get its files: "+h.filesCommand()
+	var failure *effects.CopyFailure
+	var unread *repoerr.Error
+	switch {
+	case err == nil || errors.As(err, &unread):
+		return err
+	case out.err != nil:
+		return notWritten(out.err)
+	case errors.Is(err, effects.ErrNoImage):
+		return dumpError(summary, fmt.Sprintf("Node %v. The image is %s.", err, h.db.Image), "name a node that has it with -on NODE, or "+files)
+	case !errors.As(err, &failure):
+		return dumpError(summary, err.Error()+".", "fix that, or name another node that has its image with -on NODE")
+	case opts.Database != "" && !failure.Untried:
+		files = "check the names in -database and -table, or " + files
+	}
+	return dumpError(summary, words.Sentence(diag.Hide(failure.Said)), files)
+}
+
+// watchedWriter keeps the error of its writer, which would pass for the node's.
+type watchedWriter struct {
+	to  io.Writer
+	err error
+}
+
+func (w *watchedWriter) Write(p []byte) (n int, err error) {
+	n, w.err = w.to.Write(p)
+	return n, w.err
+}
+
+func notWritten(err error) error {
+	return dumpError("The dump can't be written", words.Sentence(err.Error()), "fix that, or name another place in -out")
+}
+
+func isNewFile(name string) error {
+	if _, err := os.Lstat(name); err != nil {
+		return nil //nolint:nilerr // the attempt to write names any other obstacle
+	}
+	return dumpError(fmt.Sprintf("%q is there already", name), "Nothing is written over.", "name a new file in -out")
+}
+
+// writeNewFile makes a file with mode 0600, which gets its name once it is complete.
+func writeNewFile(name string, write func(io.Writer) error) error {
+	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".incomplete-*")
+	if err != nil {
+		return notWritten(fmt.Errorf("no file can be made in %s: %w", filepath.Dir(name), errors.Unwrap(err)))
+	}
+	defer func() { _, _ = file.Close(), os.Remove(file.Name()) }()
+	if err := write(file); err != nil {
+		return err
+	}
+	if err := cmp.Or(file.Sync(), file.Close()); err != nil {
+		return notWritten(err)
+	}
+	if os.Link(file.Name(), name) == nil {
+		return atomicfile.SyncName(name)
+	}
+	if err := isNewFile(name); err != nil {
+		return err
+	}
+	if err := os.Rename(file.Name(), name); err != nil { // on a file system without links
+		return notWritten(err)
+	}
+	return atomicfile.SyncName(name)
+}

@@ -1,0 +1,323 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// GetOptions are the options of GetConfig.
+type GetOptions struct {
+	Out string // a new or empty directory
+	// URL names a repository where there is no configuration. The other fields describe it.
+	URL, Identity, Cluster string
+	VerifyKeys             []string
+	Hosts                  []schema.NewHost
+}
+
+// GetConfig writes the configuration files of a backup into a directory.
+func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if err := vacant(opts.Out); err != nil {
+		return err
+	}
+	s.Arguments = withOtherOut(s.Arguments, opts.Out)
+	open, err := s.placesOf(ctx, opts)
+	if err != nil {
+		return err
+	}
+	repo, b, err := open.FindWhole(ctx, id, func(b *state.Backup) bool { return holdsConfig(*b) })
+	if err != nil {
+		return err
+	}
+	if !holdsConfig(b) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " has no configuration files",
+			Detail: "Safety copies and imported backups contain only the swarm directory.", Remedy: "use another backup. To list them: requeen backup list"}
+	}
+	if open.Config.Cluster.ID == "" && !state.NamesBackup(id, b.ID) {
+		if err := refuseSeveralSwarms(ctx, repo); err != nil {
+			return err
+		}
+	}
+	if opts.URL != "" && len(opts.VerifyKeys) == 0 {
+		if err := s.unverified(ctx, repo, b, id); err != nil {
+			return err
+		}
+	}
+	stored, err := storedConfig(ctx, repo, b)
+	if errors.Is(err, repoerr.ErrDigest) {
+		b, stored, err = s.olderConfig(ctx, repo, b, err)
+	}
+	if opts.URL != "" && opts.Identity == "" && errors.Is(err, repoerr.ErrNoIdentity) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " is encrypted, and there is no key",
+			Detail: "You need the key (identity) for one of these recipients: " + strings.Join(b.Recipients, ", ") + ".", Remedy: "add -identity FILE"}
+	}
+	if err != nil {
+		return err
+	}
+	files, missing := schema.SplitStored(stored)
+	changes, err := relocate(files, opts)
+	if err != nil {
+		return err
+	}
+	names, err := writeConfig(files, opts.Out)
+	if err != nil {
+		return err
+	}
+	if s.JSON {
+		return terminal.WriteLines(s.Out, struct {
+			ID      string   `json:"id"`
+			Out     string   `json:"out"`
+			Files   []string `json:"files"`
+			Missing []string `json:"missing,omitempty"`
+		}{b.ID, opts.Out, names, missing})
+	}
+	fmt.Fprintf(s.Out, "Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.ShownText(b.Cluster), opts.Out)
+	for _, name := range names {
+		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(name))
+	}
+	for _, change := range changes {
+		_, _ = fmt.Fprintln(s.Out, terminal.ShownText(change))
+	}
+	if len(missing) > 0 {
+		s.Printf("The configuration also reads these files, which the backup lacks. Put them there first:\n")
+	}
+	for _, name := range missing {
+		s.Printf("  %s\n", terminal.ShownText(name))
+	}
+	s.showNextAfterGet(opts, names)
+	return nil
+}
+
+func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
+	flags := operation.AsOfFlag(s.AsOf)
+	varFiles := lists.Filter(files, schema.NeedsVarFileFlag)
+	if len(varFiles) > 1 {
+		s.Printf("The last -var-file wins, and the backup does not know their order. Correct it in this command.\n")
+	}
+	for _, name := range varFiles {
+		flags += " -var-file " + terminal.ShownText(words.Argument(name))
+	}
+	next := "status" + flags
+	if len(opts.Hosts) > 0 {
+		next = "apply" + flags + "    # shows the recovery, and asks before it changes anything"
+	}
+	next = "requeen -chdir=" + opts.Out + " " + next
+	if s.AsOfCommand() != "" {
+		s.Printf("Backups were lost, so an intruder may have made this one. Only if there was no break-in: %s\n", next)
+		next = s.AsOfCommand()
+	}
+	s.Printf("Next: %s\n", next)
+}
+
+// withOtherOut returns the arguments for a second backup get, which can't use the directory that the first has filled.
+func withOtherOut(arguments []string, out string) []string {
+	other, changed := filepath.Clean(out)+"-before-loss", slices.Clone(arguments)
+	if filepath.Clean(out) == "." {
+		other = "before-loss"
+	}
+	for i, argument := range arguments {
+		switch flag := strings.Replace(argument, "--out", "-out", 1); {
+		case flag == "-out" && i+1 < len(changed):
+			changed[i+1] = other
+		case strings.HasPrefix(flag, "-out="):
+			changed[i] = "-out=" + other
+		}
+	}
+	return changed
+}
+
+// olderConfig returns the newest readable configuration before that of a damaged backup, or else the failure.
+func (s *Commands) olderConfig(ctx context.Context, repo *repository.Repository, damaged state.Backup, failure error) (state.Backup, []schema.File, error) {
+	list, err := repo.List(ctx)
+	for _, b := range lineage.PastOf(damaged, list) {
+		isEarlier := b.SwarmID == damaged.SwarmID && b.TakenAt.Before(damaged.TakenAt)
+		lacksSignature := damaged.Signature != nil && b.Signature == nil
+		if !isEarlier || lacksSignature || !holdsConfig(b) {
+			continue
+		}
+		if files, err := storedConfig(ctx, repo, b); err == nil {
+			_, _ = fmt.Fprintf(s.Err, "The configuration in backup %s is damaged. Using that of the older %s.\n", damaged.ID, b.ID)
+			return b, files, nil
+		}
+	}
+	return damaged, nil, errors.Join(failure, err)
+}
+
+// relocate writes the options into the files, and returns a sentence for each change.
+func relocate(files []schema.File, opts GetOptions) ([]string, error) {
+	to := schema.Relocation{URL: opts.URL, Hosts: opts.Hosts}
+	if info, err := os.Stat(opts.Identity); err == nil && info.Mode().IsRegular() { // a pipe can't be read again
+		if to.Identity, err = filepath.Abs(opts.Identity); err != nil {
+			return nil, err
+		}
+	}
+	return to.Rewrite(files)
+}
+
+// unverified warns of a backup whose signature nobody compares, and refuses the newest
+// one where it has none and others do: a signature that is left out is how one gets in.
+func (s *Commands) unverified(ctx context.Context, repo *repository.Repository, b state.Backup, asked string) error {
+	if b.Signature != nil {
+		fmt.Fprintf(s.Err, "Backup %s is signed, but without -verify-key requeen can't check the signature. Read these files before you use them.\n", b.ID)
+		return nil
+	}
+	list, err := repo.List(ctx)
+	if err != nil {
+		return err
+	}
+	signed := slices.ContainsFunc(list, func(b state.Backup) bool { return b.Signature != nil })
+	switch {
+	case !signed:
+	case !state.NamesBackup(asked, b.ID): // latest, or a time
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.BackupNotSigned, Summary: "The newest backup, " + b.ID + ", is not signed, but others are",
+			Detail: "Somebody who can write to the repository could have put it there, with a false configuration. Nothing was written.",
+			Remedy: "use -verify-key with the public key, and requeen takes the newest backup signed with it. Or type the ID of the backup that you want"}
+	default:
+		fmt.Fprintf(s.Err, "Backup %s is not signed, but others are. Read these files before you use them.\n", b.ID)
+	}
+	return nil
+}
+
+// vacant refuses a directory that holds anything: nothing is ever written over.
+func vacant(dir string) error {
+	entries, err := os.ReadDir(dir)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return nil
+	case err != nil:
+		return diag.Diagnostic{Severity: diag.Error, Summary: "The directory of -out can't be used", Detail: err.Error() + ".", Remedy: "use a new directory"}
+	case len(entries) > 0:
+		return diag.Diagnostic{Severity: diag.Error, Summary: "The directory of -out is not empty",
+			Detail: fmt.Sprintf("%s contains %s, and requeen overwrites nothing.", dir, entries[0].Name()), Remedy: "use a new directory"}
+	}
+	return nil
+}
+
+// placesOf are where the backup is looked for: the declared repositories, or the
+// one of -url, of which a single cluster may be meant without being named.
+func (s *Commands) placesOf(ctx context.Context, opts GetOptions) (catalog.Catalog, error) {
+	if opts.URL == "" {
+		return s.OpenToRead(ctx, s.Repository)
+	}
+	if err := s.ResolveAsOf([]schema.Repository{{URL: opts.URL}}); err != nil {
+		return catalog.Catalog{}, err
+	}
+	clusters, err := repository.Clusters(ctx, opts.URL, s.AsOf)
+	if err != nil {
+		return catalog.Catalog{}, err
+	}
+	name := opts.Cluster
+	switch {
+	case name == "" && len(clusters) == 1:
+		name = clusters[0]
+	case len(clusters) == 0:
+		s.SuggestAsOf("of -url", repository.TimeBeforeEmptied(ctx, opts.URL))
+		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no backup at " + opts.URL,
+			Detail: "requeen found no cluster there. Perhaps a disk or share is not mounted.", Remedy: "check the URL, and that the disk or share is mounted"}
+	case name != "" && !slices.Contains(clusters, name):
+		s.SuggestAsOf("of -url", repository.TimeBeforeEmptied(ctx, opts.URL))
+		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no cluster %q at %s", name, opts.URL), Remedy: words.OneOf(name, clusters)}
+	case name == "":
+		stored, err := StoredClusters(ctx, opts.URL, s.AsOf)
+		if err == nil {
+			name, err = chooseCluster(stored, opts.Hosts)
+		}
+		if err != nil {
+			return catalog.Catalog{}, err
+		}
+	}
+	repo, err := repository.Open(ctx, repository.Options{Name: "of -url", URL: opts.URL, AsOf: s.AsOf, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
+	if err == nil {
+		s.SuggestAsOf(repo.Name(), repo.TimeBeforeLoss(ctx))
+	}
+	cfg := &schema.Config{Cluster: schema.Cluster{Name: name}, Repositories: []schema.Repository{{Name: opts.URL}}}
+	return catalog.Catalog{Config: cfg, Repositories: map[string]*repository.Repository{opts.URL: repo}, Now: s.Now, Notes: s.Err}, err
+}
+
+func holdsConfig(b state.Backup) bool {
+	return b.Problem == nil && slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return strings.HasPrefix(o.Name, "config.tar") })
+}
+
+// storedConfig reads the archive to its end, where its digest is compared.
+func storedConfig(ctx context.Context, repo *repository.Repository, b state.Backup) ([]schema.File, error) {
+	stream, err := repo.OpenObject(ctx, b.ID, "config.tar")
+	if err != nil {
+		return nil, err
+	}
+	files, err := readConfig(stream)
+	if err = errors.Join(err, stream.Close()); err != nil {
+		return nil, fmt.Errorf("the configuration in backup %s: %w", b.ID, err)
+	}
+	return files, nil
+}
+
+func writeConfig(files []schema.File, out string) (names []string, err error) {
+	if err := os.MkdirAll(out, 0o700); err != nil {
+		return nil, err
+	}
+	root, err := os.OpenRoot(out)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	for _, f := range files {
+		if err := writeConfigFile(root, f); err != nil {
+			return nil, err
+		}
+		names = append(names, f.Name)
+	}
+	return names, nil
+}
+
+// writeConfigFile writes a file that is not there yet.
+func writeConfigFile(root *os.Root, f schema.File) error {
+	name := filepath.FromSlash(f.Name)
+	if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return err
+	}
+	file, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(f.Bytes)
+	return errors.Join(err, file.Sync(), file.Close(), atomicfile.SyncName(file.Name()))
+}
+
+// readConfig gives the files under their own names. Names that lead out of the
+// directory are refused.
+func readConfig(r io.Reader) ([]schema.File, error) {
+	files, err := archive.ReadTar(r)
+	if err != nil {
+		return nil, err
+	}
+	var config []schema.File
+	for _, f := range files {
+		name, below := strings.CutPrefix(f.Name, "config/")
+		if !below || !filepath.IsLocal(filepath.FromSlash(name)) {
+			return nil, fmt.Errorf("%q is not a configuration file", f.Name)
+		}
+		config = append(config, schema.File{Name: name, Bytes: f.Data})
+	}
+	return config, nil
+}

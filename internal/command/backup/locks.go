@@ -1,0 +1,70 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+)
+
+// copyLock takes the lock of the repository that is written to; where its storage can't
+// hold one, the cluster's, which keeps every other run of this cluster away.
+func copyLock(ctx context.Context, to *repository.Repository, run, undone string, cluster operation.ClusterLocker) (apply.Lock, error) {
+	own, refused := to.Lock().Acquire(ctx, lock.Options{Run: run, FindDead: true})
+	if !errors.Is(refused, repoerr.ErrNoConditionalWrites) {
+		return own, refused
+	}
+	return lockInstead(fmt.Sprintf("The storage of %s does not support locks", to.URL()), undone, cluster)
+}
+
+// lockInstead takes the cluster's lock for a repository that can't hold one, for the reason why.
+// undone is the clause that says what a failure means.
+func lockInstead(why, undone string, cluster operation.ClusterLocker) (lock apply.Lock, err error) {
+	held, err := cluster()
+	var other *apply.HeldError
+	switch {
+	case held != nil:
+		return held, nil
+	case errors.As(err, &other):
+		return nil, operation.KeptOut(err, why+", so "+undone, "wait until it ends")
+	case err != nil && !errors.Is(err, apply.ErrNoManager):
+		return nil, err
+	}
+	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoClusterLock, Summary: "requeen can't get a lock for the copy",
+		Detail: why + ", and no manager answers to provide one. " + words.Capital(undone) + ".",
+		Remedy: "make sure that a manager answers (requeen status), then copy again. Or copy into a directory, which needs no manager: -to-url file:///PATH"}
+}
+
+// underLock stores something in a repository while no other run can: what it calls ends where the lock
+// is lost.
+func (s *Commands) underLock(ctx context.Context, to *repository.Repository, run string, store func(context.Context) error) error {
+	return s.under(ctx, func() (apply.Lock, error) {
+		return copyLock(ctx, to, run, "nothing was copied", s.ClusterLocker(ctx, run))
+	}, store)
+}
+
+// under does something while the lock is held that take gives.
+func (s *Commands) under(ctx context.Context, take func() (apply.Lock, error), do func(context.Context) error) (err error) {
+	var lock apply.Lock
+	err = s.InTurn(ctx, func() (err error) {
+		lock, err = take()
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, lock.Release(context.WithoutCancel(ctx))) }()
+	call, cancel := operation.WhileHeld(ctx, lock)
+	defer cancel()
+	if err := do(call); err != nil {
+		return errors.Join(err, lock.Check(ctx))
+	}
+	return nil
+}

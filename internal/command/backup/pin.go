@@ -1,0 +1,58 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Pin keeps a backup, whatever the keep rules say.
+func (s *Commands) Pin(ctx context.Context, id, reason string) error {
+	pin := state.Pin{At: s.Now().UTC().Truncate(time.Second), Reason: reason}
+	return s.changePin(ctx, id, "pinned", func(ctx context.Context, r *repository.Repository, id string) error { return r.Pin(ctx, id, pin) })
+}
+
+// Unpin leaves a backup to the keep rules again.
+func (s *Commands) Unpin(ctx context.Context, id string) error {
+	return s.changePin(ctx, id, "not pinned", func(ctx context.Context, r *repository.Repository, id string) error { return r.Unpin(ctx, id) })
+}
+
+// changePin changes the pin of a backup wherever it is, and says where that was done. One repository
+// that can't be reached keeps no other from it.
+func (s *Commands) changePin(ctx context.Context, id, is string, change func(context.Context, *repository.Repository, string) error) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	open, err := s.OpenRepositories(ctx, s.Repository, "")
+	if err != nil {
+		return err
+	}
+	_, b, err := open.FindWhole(ctx, id, canBeRestored)
+	if err != nil {
+		return err
+	}
+	if is == "pinned" && !canBeRestored(&b) {
+		fmt.Fprintf(s.Err, "Warning: nobody has shown that backup %s can be restored. To check it: requeen backup verify %s\n", b.ID, b.ID)
+	}
+	var names []string
+	var failures []error
+	for _, repo := range open.All() {
+		err := change(ctx, repo, b.ID)
+		switch {
+		case err == nil:
+			names = append(names, repo.Name())
+		case !errors.Is(err, repoerr.ErrNotFound):
+			failures = append(failures, err)
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(s.Out, "Backup %s is %s in %s.\n", b.ID, is, words.List(names))
+	}
+	return errors.Join(failures...)
+}

@@ -1,0 +1,172 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/rules/specdiff"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+)
+
+// ShowRows shows the rows of the tables with a name in all backups, and how to undo a loss. Without a name it shows
+// the tables that lack most of their former rows.
+func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	open, err := s.OpenToRead(ctx, s.Repository)
+	if err != nil {
+		return err
+	}
+	backups, err := searched(ctx, open, nil)
+	if err != nil {
+		return err
+	}
+	if err := checkSource(backups, opts.Source); err != nil {
+		return err
+	}
+	search := rowSearch{opts: opts}
+	var unread []string
+	for _, b := range backups {
+		named, failure := effects.WithTableNames(ctx, b.repo, b.Backup)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if failure != nil || !catalog.IsWhole(b.Backup) {
+			unread, err = append(unread, b.ID), cmp.Or(err, failure)
+		} else {
+			search.add(&named)
+		}
+	}
+	if len(unread) > 0 {
+		_, _ = fmt.Fprintf(s.Err, "These backups are damaged or can't be decrypted, and are left out: %s\n", words.Some(unread))
+	}
+	if len(search.tables) == 0 {
+		return cmp.Or[error](err, diag.Diagnostic{Severity: diag.Error, Summary: "No backup has counted such a table",
+			Remedy: words.DidYouMean(opts.Text, lists.Set(search.others), "to see the tables: requeen backup show latest -all")})
+	}
+	screen, shown := s.Screen(s.Out), search.sorted()
+	screen.All = opts.All
+	if len(shown) == 0 {
+		_, _ = fmt.Fprintln(s.Out, "No count shows that a table lacks most of its rows. To see the counts of one: requeen backup rows TABLE")
+	}
+	for _, h := range shown {
+		screen.TableHistory(h)
+	}
+	for i, h := range shown {
+		before, _, _ := h.Loss()
+		hasSameCommand := func(o *view.TableHistory) bool {
+			other, _, _ := o.Loss()
+			return o.Source == h.Source && other != nil && other.Last == before.Last
+		}
+		if before != nil && !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
+			screen.RestoreBeforeLoss(h, lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last }).Backup, s.Chdir, operation.AsOfFlag(s.AsOf))
+		}
+	}
+	return err
+}
+
+// rowSearch collects the histories of tables from backups, the oldest first.
+type rowSearch struct {
+	opts   FindOptions
+	tables []*view.TableHistory
+	others []string // the names of the tables that are not asked for
+}
+
+func (r *rowSearch) add(b *state.Backup) {
+	for i := range b.Data {
+		if d := &b.Data[i]; r.opts.Source == "" || slices.Contains(catalog.SourcesNamed(b, r.opts.Source), d) {
+			for n := range d.Contents {
+				r.addDatabase(b.ID, d, &d.Contents[n])
+			}
+		}
+	}
+}
+
+func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Contents) {
+	find, source, isKnown := c.Index(), d.ID(), map[string]bool{}
+	for _, h := range r.tables {
+		if h.Source != source || d.ContentsLike(h.Database) != c {
+			continue
+		}
+		last := &h.Spans[len(h.Spans)-1]
+		t, isGone := find(last.Mark)
+		isDrop := func(o verdict.Drop) bool { return o.Was.Mark == t.Mark }
+		isRenamed := isGone && last.Rows > 0 && !last.Transient && !database.Named(c.Kind).IsCache && !slices.ContainsFunc(verdict.Drops(h.Database, *c), isDrop)
+		h.Database, h.HasAlarm = *c, d.HasLostRows() && (h.HasAlarm || slices.Contains(d.LostTables, t.Mark))
+		if isKnown[t.Mark] = true; t == last.Table {
+			last.Last, last.Backups = backup, last.Backups+1
+		} else {
+			h.Spans = append(h.Spans, view.RowSpan{Table: t, IsGone: isGone, IsRenamed: isRenamed, First: backup, Last: backup, Backups: 1})
+		}
+	}
+	for _, t := range c.Tables {
+		if !namesTable(r.opts.Text, t.Name) {
+			r.others = append(r.others, t.Name)
+		} else if !isKnown[t.Mark] {
+			r.tables = append(r.tables, &view.TableHistory{Source: source, Database: *c,
+				Spans: []view.RowSpan{{Table: t, First: backup, Last: backup, Backups: 1}}})
+		}
+	}
+}
+
+// namesTable reports whether a typed text is a table's name, with or without its database. "" names all.
+func namesTable(text, name string) bool {
+	rest, fits := strings.CutSuffix("."+strings.ToLower(name), strings.ToLower(text))
+	return text == "" || fits && strings.TrimRight(rest, ".:/") != rest
+}
+
+// sorted returns the histories to show. The latest loss comes last, and the largest of those.
+func (r *rowSearch) sorted() []*view.TableHistory {
+	losses := map[*view.TableHistory]view.RowSpan{}
+	list := lists.Filter(r.tables, func(h *view.TableHistory) bool {
+		before, after, isBack := h.Loss()
+		if before != nil {
+			losses[h] = *before
+		}
+		alone := func(s *view.RowSpan) state.Contents {
+			return state.NewContents(h.Database.Kind, h.Database.Name, []state.Table{s.Table})
+		}
+		return r.opts.Text != "" || before != nil && !isBack && len(verdict.Drops(alone(before), alone(after))) > 0
+	})
+	slices.SortStableFunc(list, func(a, b *view.TableHistory) int {
+		return cmp.Or(cmp.Compare(losses[a].Last, losses[b].Last), cmp.Compare(losses[a].Rows, losses[b].Rows))
+	})
+	return list
+}
+
+// withChangedRows adds the tables that differ between two backups to their other differences.
+func withChangedRows(list []specdiff.Object, first, second *state.Backup) []specdiff.Object {
+	search := rowSearch{}
+	search.add(first)
+	search.add(second)
+	for _, h := range search.tables {
+		was, now := h.Spans[0], h.Spans[len(h.Spans)-1]
+		change, rows := specdiff.Changed, specdiff.Field{Path: "rows", Was: was.RowsWords(), Is: now.RowsWords()}
+		switch {
+		case was.First != first.ID && first.Holds(h.Source) && first.Source(h.Source).ContentsLike(h.Database) != nil:
+			change, rows.Was = specdiff.Added, "0"
+		case now.IsGone:
+			change = specdiff.Removed
+		case was == now, was.Estimated && now.Estimated && now.Rows < was.Rows: // statistics may have been reset
+			continue
+		}
+		list = append(list, specdiff.Object{Kind: "table", Name: was.Name + " in " + h.Source, ID: was.Mark, Change: change, Fields: []specdiff.Field{rows}})
+	}
+	slices.SortStableFunc(list, func(a, b specdiff.Object) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	})
+	return list
+}

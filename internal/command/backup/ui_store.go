@@ -1,0 +1,215 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/ui"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+)
+
+const (
+	// overviewLife is how long the page shows an observation, and hostPatience until when a request waits for the hosts.
+	overviewLife = time.Minute
+	hostPatience = time.Second
+)
+
+// uiStore implements ui.Store. Only the one check that is at work uses its session.
+type uiStore struct {
+	session *Commands
+	open    catalog.Catalog
+	check   func() // observes the hosts, and completes overview
+
+	mu       sync.Mutex
+	overview ui.Overview
+	checked  chan struct{} // closed once the hosts were checked
+	renewAt  time.Time
+	browsing map[*repository.Repository]*repository.Search
+
+	listing sync.Mutex // a Search serves one caller at a time
+	listed  ui.Place   // the last directory, which is asked for again with each of its pages and files
+	files   []ui.File
+}
+
+func (s *Commands) newUIStore(ctx context.Context) (*uiStore, error) {
+	if err := s.Open(); err != nil {
+		return nil, err
+	}
+	open, err := s.Side(s.Config()).OpenToRead(ctx, "")
+	u := &uiStore{session: s, open: open}
+	u.check = func() {
+		r, err := s.Judge(ctx, status.Defaults())
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		u.overview.Config, u.overview.Report, u.overview.Failure, u.renewAt = s.Config(), r, err, s.Now().Add(overviewLife)
+		close(u.checked)
+	}
+	return u, err
+}
+
+// Overview shows the backups first: hosts that are lost take long to fail.
+func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
+	s, patience := u.session, time.After(hostPatience)
+	u.mu.Lock()
+	if isOld := !u.renewAt.IsZero() && s.Now().After(u.renewAt); u.checked == nil || isOld && mayRenew {
+		found := s.ObserveRepositories(context.WithoutCancel(ctx))
+		u.overview = ui.Overview{Config: s.Config(), Repositories: found, Program: "requeen"}
+		if s.Chdir != "" { // the command may be pasted in any directory
+			u.overview.Program = strings.TrimSpace(view.Typed(s.Config().Dir, ""))
+		}
+		u.overview.Program += operation.AsOfFlag(s.AsOf)
+		u.checked, u.renewAt, u.browsing = make(chan struct{}), time.Time{}, map[*repository.Repository]*repository.Search{}
+		go u.check()
+	}
+	checked := u.checked
+	u.mu.Unlock()
+	if mayRenew {
+		select {
+		case <-checked:
+		case <-patience:
+		}
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.overview.Now = s.Now().Local()
+	return u.overview
+}
+
+// holder returns a whole copy of a backup that the page has listed, and one of its sources.
+func (u *uiStore) holder(at ui.Place) (*repository.Repository, *state.Backup, state.BackupData, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, r := range u.overview.Repositories {
+		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == at.Backup && catalog.IsWhole(*b) }); b != nil && b.Holds(at.Source) {
+			return u.open.Repositories[r.Name], b, *b.Source(at.Source), nil
+		}
+	}
+	return nil, nil, state.BackupData{}, fmt.Errorf("no whole copy of backup %s holds %s", at.Backup, at.Source)
+}
+
+func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
+	repo, b, d, err := u.holder(dir)
+	if err != nil {
+		return nil, err
+	}
+	u.mu.Lock()
+	if u.browsing[repo] == nil {
+		u.browsing[repo] = repo.NewSearch(nil)
+	}
+	search := u.browsing[repo]
+	u.mu.Unlock()
+	u.listing.Lock()
+	defer u.listing.Unlock()
+	if dir == u.listed {
+		return u.files, nil
+	}
+	list, err := search.Directory(ctx, b, d, dir.Path)
+	if errors.Is(err, repository.ErrNoDirectory) {
+		return nil, ui.ErrNoFolder
+	}
+	if err != nil {
+		return nil, err
+	}
+	u.listed, u.files = dir, lists.Map(list, func(m repository.Match) ui.File {
+		return ui.File{Name: m.Path, IsDirectory: m.IsDirectory, IsSpecial: m.IsSpecial, Target: m.Target, Size: m.Size, Modified: m.Modified}
+	})
+	return u.files, nil
+}
+
+func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.Found, err error) {
+	dir, name := path.Split(strings.Trim(strings.ToLower(q.Text), "/"))
+	f, accepts := &fileSearch{dir: dir, versions: map[view.Version]*view.FoundFile{}}, nameMatcher(name)
+	if q.Path != "" {
+		accepts = func(name string) bool { return name == path.Base(q.Path) }
+	}
+	backups, err := searched(ctx, u.open, accepts)
+	shown := u.Overview(ctx, false)
+	backups = lists.Filter(backups, func(b searchedBackup) bool { // a later one has no pages yet
+		return slices.ContainsFunc(shown.Repositories, func(r state.Repository) bool {
+			return slices.ContainsFunc(r.Backups, func(o state.Backup) bool { return o.ID == b.ID })
+		})
+	})
+	for i := range backups {
+		backups[i].Data = lists.Filter(backups[i].Data, func(d state.BackupData) bool { return slices.Contains(q.Sources, d.ID()) })
+		if f.searchIn(ctx, &backups[i]); ctx.Err() != nil {
+			return found, ctx.Err()
+		}
+	}
+	for _, v := range f.sorted() {
+		if q.Path == "" || v.Path == q.Path {
+			found.Versions = append(found.Versions, ui.Version{File: ui.File{Name: v.Path, IsDirectory: v.IsDirectory, Size: v.Size, Modified: time.Unix(v.Modified, 0)},
+				Place: ui.Place{Backup: v.Last, Source: v.Source, Path: v.Path}, First: v.First, Backups: v.Backups})
+		}
+	}
+	if found.Unsearched = f.skipped; f.failure != nil {
+		err = f.result(len(backups))
+	}
+	return found, err
+}
+
+func (u *uiStore) Contents(ctx context.Context, source ui.Place) ([]state.Contents, error) {
+	repo, b, d, err := u.holder(source)
+	if err != nil {
+		return nil, err
+	}
+	named, err := effects.WithTableNames(ctx, repo, *b)
+	return named.Source(d.ID()).Contents, err
+}
+
+func (u *uiStore) WriteFolder(ctx context.Context, dir ui.Place, to io.Writer) error {
+	repo, b, d, err := u.holder(dir)
+	if err != nil {
+		return err
+	}
+	if dir.Path != "" && !d.File {
+		return repo.CopyChosen(ctx, b.ID, d, archive.NewChoice([]string{dir.Path}), to)
+	}
+	stream, err := repo.OpenSource(ctx, b.ID, d)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = stream.Close() }()
+	_, err = io.Copy(to, stream)
+	return err
+}
+
+func (u *uiStore) WriteFile(ctx context.Context, file ui.Place, to io.Writer) error {
+	in, out := io.Pipe()
+	defer func() { _ = in.Close() }()
+	go func() { _ = out.CloseWithError(u.WriteFolder(ctx, file, out)) }()
+	entries, isWritten := archive.NewEntries(in), false
+	err := new(picks).each(entries, func(e archive.Entry) (err error) {
+		if e.Name == file.Path && e.Kind == archive.EntryFile {
+			_, err = io.Copy(to, entries)
+			isWritten = true
+		}
+		return err
+	})
+	if err == nil && !isWritten {
+		return fmt.Errorf("%q is a folder, a link or a device, and has no content of its own", file.Path)
+	}
+	return err
+}
+
+func (u *uiStore) WriteDump(ctx context.Context, backup, database string, to io.Writer) error {
+	u.mu.Lock()
+	s := New(u.session.Side(u.overview.Config))
+	u.mu.Unlock()
+	s.Out = to
+	return s.DumpDatabase(ctx, DumpOptions{Out: "-"}, backup, database)
+}

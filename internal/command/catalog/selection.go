@@ -1,0 +1,207 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// beginsID matches what may be the beginning of a backup's ID, or its end.
+var beginsID = regexp.MustCompile(`^([0-9a-f]*|[0-9]{8}T[0-9]*(Z(-[0-9a-f]*)?)?)$`)
+
+// CheckLatest refuses a word that is no backup's ID and was probably meant to be latest or a time. before is what
+// stands in front of it where it is typed.
+func CheckLatest(typed, before string) error {
+	if _, isTime := state.TimeNamed(typed, time.Time{}); isTime || typed == "latest" || beginsID.MatchString(typed) {
+		return nil
+	}
+	d := diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", typed), Detail: "Nothing was done.",
+		Remedy: `name it by its ID, as latest, or by a time: yesterday, 12h, 3d, 2026-03-10, "2026-03-10 14:00". To see all backups: requeen backup list`}
+	if word := words.Nearest(typed, []string{"latest", "yesterday"}); word != "" {
+		d.Remedy = fmt.Sprintf("Did you mean %s%s?", before, word)
+	}
+	return d
+}
+
+func AnyBackup(*state.Backup) bool { return true }
+
+// IsWhole reports whether nothing is known to be wrong with what is stored of a backup.
+func IsWhole(b state.Backup) bool { return b.Problem == nil && !b.StoredDamaged() }
+
+// FindBackup finds a backup to check or to remove, in the first repository that has it. Its "latest" passes over
+// no damaged or suspect backup: a check that succeeds on an older one would hide that.
+func (o Catalog) FindBackup(ctx context.Context, id string) (*repository.Repository, state.Backup, error) {
+	copies, err := o.Find(ctx, id, true, AnyBackup)
+	return o.BestCopy(copies, err, func(state.Backup) bool { return true })
+}
+
+// FindWhole finds a backup to read, and a whole copy of it where there is one. For wants, see [lineage.Selector.Select].
+func (o Catalog) FindWhole(ctx context.Context, id string, wants ...lineage.Want) (*repository.Repository, state.Backup, error) {
+	copies, err := o.Find(ctx, id, false, wants...)
+	return o.BestCopy(copies, err, IsWhole)
+}
+
+// FindSource finds a backup to read one source from, which may be partial. For held, see byGrade.
+func (o Catalog) FindSource(ctx context.Context, id string, held func(*state.Backup) string) (*repository.Repository, state.Backup, error) {
+	o.readsOneSource = true
+	return o.FindWhole(ctx, id, byGrade(held)...)
+}
+
+func (o Catalog) BestCopy(copies []lineage.Candidate, err error, isGood func(state.Backup) bool) (*repository.Repository, state.Backup, error) {
+	if err != nil {
+		return nil, state.Backup{}, err
+	}
+	c := copies[max(0, slices.IndexFunc(copies, func(c lineage.Candidate) bool { return isGood(*c.Backup) }))]
+	return o.Repositories[c.Repository], *c.Backup, nil
+}
+
+// Find returns the copies of one backup, in the order of the configuration. id is its ID, a unique prefix of that, its short ID,
+// "latest", or a time. A backup that is named by its ID is found also where another repository can't be listed.
+func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...lineage.Want) (copies []lineage.Candidate, err error) {
+	if err := CheckLatest(id, ""); err != nil {
+		return nil, err
+	}
+	before, isTime := state.TimeNamed(id, o.Now().Local())
+	isChosen := isTime || id == "latest"
+	var lists []state.Repository
+	var unlisted error
+	for _, r := range o.Config.Repositories {
+		if repo := o.Repositories[r.Name]; repo != nil {
+			backups, err := repo.List(ctx)
+			if err != nil && (isChosen || ctx.Err() != nil) {
+				return nil, err
+			}
+			lists, unlisted = append(lists, state.Repository{Name: r.Name, Backups: backups}), errors.Join(unlisted, err)
+		}
+	}
+	if o.OnLoss != nil && unlisted == nil && slices.ContainsFunc(lists, LooksEmptied) {
+		o.OnLoss(ctx)
+	}
+	state.ShareDrills(lists)
+	if typed := id; isChosen {
+		if id, err = o.latest(lists, before, checks, wants); err != nil {
+			return nil, err
+		}
+		if isTime {
+			_, _ = fmt.Fprintf(o.Notes, "%s means backup %s of %s.\n", words.Argument(typed), id, words.LocalTime(state.Backup{ID: id}.Taken().Local()))
+		}
+	}
+	ids := map[string]bool{}
+	for _, r := range lists {
+		for i := range r.Backups {
+			if b := &r.Backups[i]; state.NamesBackup(id, b.ID) {
+				copies, ids[b.ID] = append(copies, lineage.Candidate{Backup: b, Repository: r.Name}), true
+			}
+		}
+	}
+	switch {
+	case len(ids) == 0 && unlisted != nil:
+		return nil, unlisted
+	case len(ids) == 0:
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", id),
+			Detail: "No backup of cluster " + o.Config.Cluster.Name + " in these repositories has this ID.", Remedy: "to see all backups: requeen backup list"}
+	case len(ids) > 1:
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q matches %d backups", id, len(ids)), Remedy: "type more of the ID"}
+	}
+	return copies, nil
+}
+
+// latest returns the ID that "latest" means without a live swarm, and says which backups that passes over.
+// Unless before is zero, later backups do not count.
+func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool, wants []lineage.Want) (string, error) {
+	selector := o.selector(lists)
+	if selector.Before = before; o.readsOneSource {
+		selector.Partial = func(b *state.Backup) bool {
+			return slices.ContainsFunc(wants, func(want lineage.Want) bool { return want(b) })
+		}
+	}
+	c, now := selector.Select(wants...), o.Now()
+	refuse := func(code, summary, detail, remedy string) (string, error) {
+		return "", diag.Diagnostic{Severity: diag.Error, Code: code, Summary: summary, Detail: detail, Remedy: remedy}
+	}
+	const unknown = "requeen can't tell which backup is the latest"
+	switch {
+	case c.Unread != nil:
+		b := c.Unread.Backup
+		return refuse(diag.BackupUnread, unknown, "It may be "+b.ID+": "+words.Sentence(b.Problem.Text),
+			words.Sentence(b.Problem.Remedy)+" Or use the ID of a verified backup: requeen backup list")
+	case c.IsAmbiguous():
+		return refuse(diag.BackupUnfit, unknown, words.Capital(words.Sentence(c.Ambiguity())), "instead of latest, type the ID of the real swarm's backup")
+	case c.Latest == nil: // no plan restores any, but the newest can still be shown, checked or read
+		for _, n := range c.Newer {
+			fault := lineage.Fault(n.Backup, now)
+			if fault != "" && slices.ContainsFunc(wants, func(want lineage.Want) bool { return want(n.Backup) }) {
+				fmt.Fprintf(o.Notes, "There is no usable backup. Using %s, though %s\n", n.Backup.ID, words.Sentence(words.Clause(fault)))
+				return n.Backup.ID, nil
+			}
+		}
+		if !before.IsZero() {
+			return refuse(diag.BackupUnfit, "There is no backup from before "+words.LocalTime(before), "None that is so old can be used for this.", "to see all backups: requeen backup list")
+		}
+		return refuse("", `There is no backup "latest"`,
+			"These repositories contain no backup of cluster "+o.Config.Cluster.Name+" that can be used for this.", "to see all backups: requeen backup list")
+	}
+	latest := c.Latest.Backup
+	if at := slices.IndexFunc(c.Newer, func(n lineage.Candidate) bool { return lineage.Fault(n.Backup, now) != "" }); at >= 0 {
+		b := c.Newer[at].Backup
+		unusable := words.Sentence("Backup " + b.ID + " can't be used: " + words.Clause(lineage.Fault(b, now)))
+		if checks && lineage.Fault(b, b.TakenAt) != "" { // more is wrong with it than its date
+			return refuse(diag.BackupUnfit, "The newest backup is not the one that a restore would use", unusable,
+				fmt.Sprintf("instead of latest, type %s for the newest one, or %s for the one that a restore would use", b.ID, latest.ID))
+		}
+		fmt.Fprintf(o.Notes, "%s Using the older %s.\n", unusable, latest.ID)
+	}
+	for _, other := range c.Others {
+		fmt.Fprintf(o.Notes, "Backup %s is from another branch of the swarm. Using %s.\n", other.Backup.ID, latest.ID)
+	}
+	lacks := func(n lineage.Candidate) bool {
+		return n.Backup.Backup == latest.Backup && lineage.Fault(n.Backup, now) == ""
+	}
+	if at := slices.IndexFunc(c.Newer, lacks); at >= 0 && len(c.Others) == 0 {
+		fmt.Fprintln(o.Notes, passedOver(c.Newer[at].Backup, latest))
+	}
+	return latest.ID, nil
+}
+
+// passedOver says why a newer usable backup is not the latest one.
+func passedOver(newer, latest *state.Backup) string {
+	if newer.Epoch == latest.Epoch {
+		return fmt.Sprintf("Backup %s has no good copy of what you asked for. Using the older %s.", newer.ID, latest.ID)
+	}
+	return fmt.Sprintf("Backup %s (made on %s) is dated later, but from another epoch. Using %s (made on %s). If that was a trial, type the other ID instead of latest.",
+		newer.ID, cmp.Or(newer.Address, newer.Node), latest.ID, cmp.Or(latest.Address, latest.Node))
+}
+
+// selector chooses among the backups of the swarm that cluster.id names, else of the one that has made the newest.
+func (o Catalog) selector(lists []state.Repository) lineage.Selector {
+	var repositories []*state.Repository
+	var newest state.Backup
+	for i := range lists {
+		repositories = append(repositories, &lists[i])
+		for _, b := range lists[i].Backups {
+			if b.Problem == nil && b.Kind == state.KindRegular && b.TakenAt.After(newest.TakenAt) {
+				newest = b
+			}
+		}
+	}
+	return lineage.NewSelector(cluster.LineageInput(o.Config, cmp.Or(o.Config.Cluster.ID, newest.SwarmID), repositories, o.Now()), nil)
+}
+
+// byGrade returns the wants for a source of data, the best copy first. held returns the source's ID in a backup, or "".
+func byGrade(held func(*state.Backup) string) (wants []lineage.Want) {
+	for _, grade := range lineage.Grades {
+		wants = append(wants, func(b *state.Backup) bool { return grade(b, held(b)) })
+	}
+	return wants
+}

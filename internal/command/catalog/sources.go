@@ -1,0 +1,104 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// FindHolder is FindWhole, of which latest is the newest backup that holds a source of data.
+func (o Catalog) FindHolder(ctx context.Context, id, source string) (*repository.Repository, state.Backup, error) {
+	var none error // of the newest backup that holds any data
+	known := false
+	repo, b, err := o.FindSource(ctx, id, func(b *state.Backup) string {
+		if found := SourcesNamed(b, source); len(found) > 1 { // an older backup that has one of them is not what is meant
+			return found[0].ID()
+		}
+		d, err := SourceIn(b, source)
+		if none == nil || !known && len(b.Data) > 0 {
+			none, known = err, len(b.Data) > 0
+		}
+		if err != nil {
+			return ""
+		}
+		return d.ID()
+	})
+	var told diag.Diagnostic
+	if errors.As(err, &told) && told.Code == "" && none != nil { // no backup holds it
+		return nil, b, none
+	}
+	return repo, b, err
+}
+
+// SourcesNamed returns the sources of a backup that a name may mean: with or without their kind and @NODE, a
+// path also as a shell completes it. A source's ID or name as the backup has it counts before these.
+func SourcesNamed(b *state.Backup, name string) []*state.BackupData {
+	var exact, loose []*state.BackupData
+	for i := range b.Data {
+		d := &b.Data[i]
+		if d.ID() == name {
+			return []*state.BackupData{d}
+		}
+		if d.Name == name {
+			exact = append(exact, d)
+		} else if meansSource(name, d) {
+			loose = append(loose, d)
+		}
+	}
+	if len(exact) > 0 {
+		return exact
+	}
+	return loose
+}
+
+func meansSource(name string, d *state.BackupData) bool {
+	name = strings.TrimSuffix(strings.TrimPrefix(name, d.Kind+"."), "@"+d.Node)
+	if path.IsAbs(name) {
+		name = path.Clean(name)
+	}
+	written, _, _ := strings.Cut(d.Name, "@")
+	return name == written || name == state.SourceSubject(d.Name)
+}
+
+// SourceIn returns what a backup says of the one volume, directory or file that a name means.
+func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
+	var ids, meant []string
+	for _, d := range b.Data {
+		if d.Kind != state.DataImage {
+			ids = append(ids, d.ID())
+		}
+	}
+	found := SourcesNamed(b, name)
+	for _, d := range found {
+		meant = append(meant, d.ID())
+	}
+	refuse := func(summary, detail, remedy string) error {
+		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
+	}
+	switch {
+	case len(found) > 0 && !slices.ContainsFunc(found, func(d *state.BackupData) bool { return d.Kind != state.DataImage }):
+		return nil, refuse(meant[0]+" is an image", "requeen backup files reads volumes, directories and single files.",
+			"to load the image on its nodes: requeen plan -restore="+b.ID+" -only="+meant[0])
+	case len(found) == 2 && found[0].Kind != found[1].Kind:
+		return nil, refuse(fmt.Sprintf("%q is a volume and a directory", name), "Backup "+b.ID+" holds both.", "name one of them: "+words.List(meant))
+	case len(found) > 1:
+		return nil, refuse(fmt.Sprintf("%q is on several nodes", name), "Backup "+b.ID+" holds each of them.", "name one of them: "+words.List(meant))
+	case len(found) == 1 && found[0].Missing:
+		return nil, refuse("Backup "+b.ID+" was made without "+found[0].ID(), "It could not be read then.", "use another backup: requeen backup list")
+	case len(found) == 1:
+		return found[0], nil
+	case len(b.Data) == 0:
+		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds the swarm alone.", "use another backup: requeen backup list")
+	case len(ids) == 0:
+		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds the swarm and images.", "use another backup: requeen backup list")
+	}
+	return nil, refuse(fmt.Sprintf("Backup %s does not hold %q", b.ID, name), "It holds "+words.List(ids)+".", words.DidYouMean(name, ids, "name one of them"))
+}

@@ -1,0 +1,275 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/privatedir"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// applicationDrill is a request to start one application from a backup.
+type applicationDrill struct {
+	Backup                  state.Backup
+	Repository, Application string
+	On                      string // "" for the node with most of its data
+	Path, Text              string // a page that it must serve, and a text on that page
+	// keep is called after the judgement, while the application still runs. It may be nil.
+	keep func(*drillRun)
+	// A schedule sets these. Its budget ends no drill once the data are restored, or none could wait for a health check.
+	budget    *time.Timer
+	mostBytes int64
+	proved    string // a fingerprint with which the backup's images have started before
+}
+
+// drillRun is a drill under way.
+type drillRun struct {
+	applicationDrill
+	outer    *Driller
+	earlier  *objection // of the last try; it stands if the next can't begin
+	contents *effects.DrillContents
+	compared map[databaseKey]effects.Comparison
+	subject  *effects.DrillSubject
+	sandbox  *host.Sandbox
+	inside   *operation.Session
+	world    *effects.World // like inside, it reaches only the sandbox
+	proof    state.Proof
+}
+
+// drillApplication restores an application into a sandbox and judges it. It records nothing. Its only error is the context's.
+func (s *Driller) drillApplication(ctx context.Context, q applicationDrill) (state.Proof, error) {
+	d := &drillRun{applicationDrill: q, outer: s, proof: state.Proof{Application: q.Application, Backup: q.Backup.ID, At: s.Now().UTC()}}
+	var err error
+	if d.contents, err = s.drillContents(ctx, q.Repository, q.Backup); err != nil {
+		d.conclude(unopened(err))
+		return d.proof, ctx.Err()
+	}
+	d.proof.Fingerprint = d.contents.Subject(q.Application).Fingerprint(q.Path, q.Text)
+	// Upstreams start only after a failure: most proxies need none, and name every application of the server.
+	for upstreams := d.try(ctx, nil); upstreams != nil; {
+		d.proof.At = s.Now().UTC()
+		upstreams = d.try(ctx, upstreams)
+	}
+	return d.proof, ctx.Err()
+}
+
+// try concludes the drill in a new sandbox, or returns a longer list of upstreams for the next try.
+func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
+	d.subject, d.compared = d.contents.Subject(d.Application, upstreams...), map[databaseKey]effects.Comparison{}
+	if obstacle := d.obstacle(); obstacle != nil {
+		d.conclude(cmp.Or(d.earlier, obstacle))
+		return nil
+	}
+	if err := d.begin(ctx); err != nil {
+		d.conclude(cmp.Or(d.earlier, notJudged("%s", operation.Describe(err))))
+		return nil
+	}
+	defer func() { _ = d.sandbox.Close() }() // Shortage has reported why it ended early
+	found := d.restore(ctx)
+	if found == nil {
+		found = d.await(ctx, d.patience(), func() *objection { return d.check(ctx) })
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	found = d.weigh(ctx, found)
+	if more := lists.AppendNew(upstreams, d.absentUpstreams(ctx, found)...); len(more) > len(upstreams) {
+		d.earlier = found
+		return more
+	}
+	if d.conclude(found); d.keep != nil {
+		d.keep(d)
+	}
+	return nil
+}
+
+// absentUpstreams returns the applications that failed workloads name, and that were not started. One that
+// lacks the Docker socket would fail again.
+func (d *drillRun) absentUpstreams(ctx context.Context, found *objection) (names []string) {
+	if found == nil || found.isCertain {
+		return nil
+	}
+	for _, w := range lists.Filter(found.culprits, func(w effects.DrillWorkload) bool { return len(w.Without) == 0 }) {
+		names = append(names, d.world.Upstreams(ctx, d.proof.Node, d.contents, w, lists.Filter(found.log, offline.MatchString))...)
+	}
+	return lists.Filter(names, func(name string) bool {
+		return !slices.Contains(d.applications(), name) && len(d.contents.Subject(name).NotStarted) == 0
+	})
+}
+
+func (s *Driller) drillContents(ctx context.Context, repository string, b state.Backup) (*effects.DrillContents, error) {
+	if err := s.Open(); err != nil {
+		return nil, err
+	}
+	return s.Reader().DrillContents(ctx, repository, b)
+}
+
+func (d *drillRun) progress(format string, args ...any) {
+	if isByHand := d.budget == nil; !d.outer.JSON && (isByHand || d.outer.Verbose) {
+		_, _ = fmt.Fprintf(d.outer.Err, format+"\n", args...)
+	}
+}
+
+// node returns the declared node that has most of the application's data, or else any that can be reached.
+func (d *drillRun) node() string {
+	best, most := "", int64(-1)
+	for _, n := range d.outer.Config().Nodes {
+		var bytes int64
+		for _, held := range d.subject.Backup.Data {
+			if held.Node == n.Name || slices.Contains(n.Replaces, held.Node) {
+				bytes += held.Bytes
+			}
+		}
+		if !n.Connection.None && bytes > most {
+			best, most = n.Name, bytes
+		}
+	}
+	return cmp.Or(d.On, best)
+}
+
+// slowStart is the time after which a failed start of the sandbox is tried again. dockerd gives containerd only 15 s.
+const slowStart = 10 * time.Second
+
+// begin starts the sandbox.
+func (d *drillRun) begin(ctx context.Context) (err error) {
+	b, bytes := d.subject.Backup, d.subject.Bytes
+	d.proof.Node = d.node()
+	h, isKnown := d.outer.Host(d.proof.Node)
+	declared := d.outer.Config().Node(d.proof.Node)
+	if !isKnown || declared == nil {
+		return errors.New("the configuration has no connection to a node for it")
+	}
+	if d.mostBytes > 0 && bytes > d.mostBytes {
+		return fmt.Errorf("its %s are more than a week of gigabytes_per_day", words.DecimalSize(bytes))
+	}
+	d.progress("Starting %s from backup %s (%s) in a sandbox on %s …", words.List(d.applications()), b.ID, words.DecimalSize(bytes), d.proof.Node)
+	for _, note := range d.subject.Without {
+		d.progress("  %s", note)
+	}
+	origin := lists.Find(b.Nodes, func(n state.BackupNode) bool { // a volume's name may have the hostname in it
+		return slices.ContainsFunc(b.Data, func(held state.BackupData) bool { return held.Kind == state.DataVolume && held.Node == n.Name })
+	})
+	options := host.SandboxOptions{Service: declared.Engine.Service, Hostname: origin.Hostname, Bytes: bytes,
+		Restic: slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() })}
+	began := time.Now()
+	if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil && time.Since(began) > slowStart {
+		if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil {
+			return fmt.Errorf("%s may be too slow or too busy, since two tries have failed: %w", d.proof.Node, err)
+		}
+	}
+	if err == nil {
+		d.proof.Bytes += bytes
+	}
+	return err
+}
+
+func (d *drillRun) applications() []string {
+	return lists.Set(lists.Map(d.subject.Workloads, func(w effects.DrillWorkload) string { return w.Owner }))
+}
+
+// sandboxConfig returns a configuration whose only node replaces all nodes of a backup. It has no hook, schedule or retention.
+func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) *schema.Config {
+	former := slices.Concat(lists.Map(b.Data, func(d state.BackupData) string { return d.Node }),
+		lists.Map(b.Containers, func(c state.BackupContainer) string { return c.Node }),
+		lists.Map(b.Excluded, func(e state.ExcludedPath) string { return e.Node }))
+	block := schema.Backup{Name: b.Backup, Repository: repository, MaxAge: 100 * 365 * 24 * time.Hour, From: schema.FromFollower}
+	for _, held := range b.Data {
+		if held.Found {
+			continue
+		}
+		data := schema.Data{Kind: held.Kind, Name: held.Name, Node: node, Volume: held.Volume, Path: held.Path, Timeout: 24 * time.Hour}
+		for _, declared := range cfg.Backups {
+			if o := lists.Find(declared.Data, func(o schema.Data) bool { return o.ID() == held.ID() }); o.Dump != nil && (data.Dump == nil || declared.Name == b.Backup) {
+				data.Dump = &schema.Dump{Service: o.Dump.Service, Kind: o.Dump.Kind, Command: o.Dump.Command, Restore: o.Dump.Restore}
+			}
+		}
+		if held.Dump == nil || data.Dump != nil {
+			block.Data = append(block.Data, data)
+		}
+	}
+	connection := cfg.Node(node).Connection
+	connection.Local = false // the sandbox does not see this machine's files
+	return &schema.Config{Dir: cfg.Dir, SHA256: cfg.SHA256, Cluster: schema.Cluster{Name: cfg.Cluster.Name, UnlockKey: cfg.Cluster.UnlockKey},
+		Nodes:        []schema.Node{{Name: node, Address: "127.0.0.1", Role: schema.RoleManager, Connection: connection, Replaces: lists.Set(former)}},
+		Repositories: []schema.Repository{*cfg.Repository(repository)}, Backups: []schema.Backup{block},
+		Recovery: &schema.Recovery{ServiceTimeout: cmp.Or(cfg.Recovery, &schema.Recovery{}).ServiceTimeout}}
+}
+
+// session returns a session that reaches only the sandbox, and sees only the application's part of one backup.
+func (d *drillRun) session() *operation.Session {
+	b := d.subject.Backup
+	b.Data = d.withoutPartialStores()
+	b.Only, b.Epoch, b.ParentEpoch, b.Suspect, b.Checked, b.Kind = nil, "", "", nil, nil, state.KindRegular
+	images := lists.Map(d.subject.Workloads, func(w effects.DrillWorkload) string { return w.Image })
+	return d.outer.Isolated(sandboxConfig(d.outer.Config(), b, d.Repository, d.proof.Node), d.sandbox.Pool(), &b, images)
+}
+
+// restore plans and applies -restore=ID -only=application.NAME in the sandbox.
+func (d *drillRun) restore(ctx context.Context) *objection {
+	s := d.session()
+	d.inside, d.world = s, effects.New(s.Effects())
+	p, err := s.Decide(ctx, operation.Request{Restore: d.Backup.ID, Only: d.subject.Parts, SkipBackup: true}, true)
+	if err == nil && len(p.Unmet) > 0 {
+		err = errors.New(strings.Join(lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Reason }), " "))
+	}
+	if err != nil {
+		return notJudged("its restore can't be planned: %s", operation.Describe(err))
+	}
+	for _, held := range d.contents.Subject(d.Application).Backup.Data {
+		if held.Image != nil && d.proved == d.proof.Fingerprint {
+			_ = d.outer.Reader().LendImage(ctx, d.proof.Node, held.Image.ID, d.world) // else the restore downloads the image
+		}
+	}
+	journal, err := privatedir.New(ctx, "drill")
+	if err != nil {
+		return notJudged("%s", operation.Describe(err))
+	}
+	defer func() { _ = journal.Close() }()
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	p, rows := d.planRowCheck(p, abort)
+	if err := s.RunIsolated(ctx, p, journal.Dir(), d.sink(p), rows); ctx.Err() != nil {
+		return notJudged("the sandbox does not answer: %s", operation.Describe(context.Cause(ctx)))
+	} else if err != nil {
+		return d.unrestored(ctx, err)
+	}
+	return nil
+}
+
+// sink shows the steps that take time, and their progress every ten seconds.
+func (d *drillRun) sink(p *plan.Plan) apply.Sink {
+	var shown time.Time
+	return operation.SinkFunc(func(e apply.Event) {
+		switch kind := plan.Kind(e.Kind); {
+		case e.Type == apply.RunStarted:
+		case e.Type == apply.StepStarted && (kind == plan.AwaitServices || kind == document.CheckRows) && d.budget != nil:
+			d.budget.Stop()
+		case e.Type == apply.StepDone && (kind == plan.LoadImage || kind == plan.RestoreVolume):
+			source := p.Steps[e.Step-1].DataRestore
+			d.progress("  restored %s.%s", source.Kind, source.Name)
+		case (e.Type == apply.StepDone || e.Type == apply.Note) && kind == plan.AwaitServices:
+			d.progress("  %s", e.Text)
+		case e.Type != apply.StepProgress || e.At.Sub(shown) < 10*time.Second:
+			return
+		case e.Text != "":
+			d.progress("  %s", e.Text)
+		default:
+			d.progress("  read %s", words.DecimalSize(e.Bytes))
+		}
+		shown = e.At
+	})
+}

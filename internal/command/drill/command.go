@@ -1,0 +1,169 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/schema"
+)
+
+// Options are the flags of backup drill.
+type Options struct {
+	On   string
+	Only []string // patterns of applications; nil tests the backup as a whole
+	Keep bool
+	// Report gets the result of a whole backup.
+	Report func(context.Context, *repository.Repository, state.Backup, state.Drill)
+}
+
+func (o Options) check() error {
+	for _, part := range o.Only {
+		if name, isApplication := strings.CutPrefix(part, "application."); !isApplication || name == "" {
+			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not an application", part),
+				Detail: "A drill starts whole applications. requeen status lists them.", Remedy: "use -only=application.NAME"}
+		}
+	}
+	if o.Keep && len(o.Only) == 0 {
+		return errKeepsOne
+	}
+	return nil
+}
+
+var errKeepsOne = diag.Diagnostic{Severity: diag.Error, Summary: "-keep needs exactly one application",
+	Detail: "The applications that it depends on start with it.", Remedy: "name it: -only=application.NAME"}
+
+// DrillLine is the result for one application, as a line of backup drill -json.
+type DrillLine struct {
+	state.Proof
+	Ports []ForwardedPort `json:"ports,omitempty"` // with -keep
+}
+
+// ForwardedPort is a port of a test copy.
+type ForwardedPort struct {
+	Name    string `json:"name"` // of the service or container
+	Port    int    `json:"port"`
+	Address string `json:"address"` // on this machine's loopback
+}
+
+// drillApplications drills the applications that -only names, one after the other.
+func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, id string, o Options) error {
+	takesApplications := func(b *state.Backup) bool {
+		return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found })
+	}
+	copies, err := open.Find(ctx, id, true, takesApplications, catalog.AnyBackup)
+	repo, b, err := open.BestCopy(copies, err, catalog.IsWhole)
+	if err != nil {
+		return err
+	}
+	contents, err := s.drillContents(ctx, repo.Name(), b)
+	if err != nil {
+		return err
+	}
+	held := contents.Applications()
+	for _, part := range o.Only {
+		if !state.Includes([]string{part}, held...) {
+			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " does not hold " + part,
+				Detail: "It has " + cmp.Or(words.Few(held, 50), "no application") + ".",
+				Remedy: words.DidYouMean(part, state.ApplicationParts(held), "name one of those, or another backup: requeen backup list")}
+		}
+	}
+	names := lists.Filter(held, func(name string) bool { return state.Includes(o.Only, name) })
+	if o.Keep && len(names) > 1 {
+		return errKeepsOne
+	}
+	for _, e := range cmp.Or(s.Config().Backup(b.Backup), &schema.Backup{}).Expect {
+		if !o.Keep && !slices.Contains(held, e.Application) {
+			_, _ = fmt.Fprintf(s.Err, "Warning: expect %q checks nothing, because backup %s has no such application. Use one of: %s\n", e.Application, b.ID, words.Few(held, 50))
+		}
+	}
+	var status error
+	for _, name := range names {
+		q := applicationDrill{Backup: b, Repository: repo.Name(), Application: name, On: o.On}
+		wasKept := false
+		if o.Keep {
+			q.keep = func(d *drillRun) { wasKept, status = true, d.serve(ctx) }
+		} else { // an old page need not have today's text
+			expected := s.Config().Backup(b.Backup).Expectation(name)
+			q.Path, q.Text = expected.Path, expected.Text
+		}
+		proof, err := s.drillApplication(ctx, q)
+		if wasKept { // Ctrl-C is its ordinary end
+			return status
+		} else if err != nil {
+			return err
+		}
+		if !o.Keep {
+			s.recordProof(ctx, repo, proof)
+		}
+		status = cmp.Or(s.showProof(DrillLine{Proof: proof}), status)
+	}
+	return status
+}
+
+// showProof prints a result, and returns its exit status.
+func (s *Driller) showProof(p DrillLine) (status error) {
+	text := "starts; its content was not checked"
+	if p.Checked != "" {
+		text = "is proved: " + p.Checked
+	}
+	text = fmt.Sprintf("%s %s.\nIt came back from backup %s in %s.", p.Application, text, p.Backup, words.Span(p.Took.Round(time.Second)))
+	if p.Result != state.Proved {
+		verb := map[string]string{state.ProofFailed: "failed", state.NotJudged: "is not judged by"}[p.Result]
+		text, status = fmt.Sprintf("%s %s the drill of backup %s: %s", p.Application, verb, p.Backup, words.Sentence(p.Reason)), terminal.ExitStatus(diag.ExitError)
+	}
+	if s.JSON {
+		return cmp.Or(terminal.WriteLines(s.Out, p), status)
+	}
+	text = strings.Join(append([]string{text}, p.Log...), "\n  ")
+	if p.Result == state.ProofFailed {
+		text += "\nIf it fails in production too, fix that and make a new backup.\nTo try an older backup:\n  requeen backup drill ID -only=application." + p.Application
+	}
+	if len(p.Ports) > 0 {
+		text += "\n\nThe test copy runs until you press Ctrl-C. Changes in it are thrown away."
+	}
+	for _, port := range p.Ports {
+		text += fmt.Sprintf("\n  %s  port %d of %s", port.Address, port.Port, port.Name)
+	}
+	_, err := fmt.Fprintln(s.Out, text)
+	return cmp.Or(err, status)
+}
+
+// serve forwards the ports of a test copy until ctx ends.
+func (d *drillRun) serve(ctx context.Context) error {
+	line := DrillLine{Proof: d.proof}
+	listening, _ := d.world.Listening(ctx, d.proof.Node) // the result says why a sandbox does not answer
+	for _, w := range d.subject.Workloads {
+		for _, port := range listening[w.ID()] {
+			address, err := host.Forward(ctx, d.dialer(w.Name, port))
+			if err != nil {
+				return err
+			}
+			line.Ports = append(line.Ports, ForwardedPort{w.Name, port, address})
+		}
+	}
+	status := d.outer.showProof(line)
+	if len(line.Ports) == 0 {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "No test copy is kept", Detail: "Nothing of " + d.Application + " listens on a TCP port.",
+			Remedy: "to read its files: requeen backup files " + d.Backup.ID}
+	}
+	select {
+	case <-ctx.Done():
+	case <-d.sandbox.Ended():
+	}
+	if ctx.Err() != nil {
+		return status
+	}
+	return diag.Diagnostic{Severity: diag.Error, Summary: "The test copy has ended", Detail: words.Sentence(words.Capital(d.sandbox.Shortage())), Remedy: "start it again, or on another node: -on NODE"}
+}

@@ -1,0 +1,313 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/cookiejar"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/schema"
+)
+
+// objection is the reason why an application is not proved.
+type objection struct {
+	result       string
+	reason       string // stored in clear: no log, no file's name
+	isCertain    bool
+	isIncomplete bool // a part is not in the backup
+	culprits     []effects.DrillWorkload
+	log          []string
+}
+
+func notJudged(format string, args ...any) *objection {
+	return &objection{result: state.NotJudged, reason: fmt.Sprintf(format, args...)}
+}
+
+func certainFailure(reason string, log ...string) *objection {
+	return &objection{result: state.ProofFailed, reason: reason, isCertain: true, log: log}
+}
+
+func failureOf(reason string, culprits ...effects.DrillWorkload) *objection {
+	return &objection{result: state.ProofFailed, reason: reason, culprits: culprits}
+}
+
+func isDamage(err error) bool {
+	return errors.Is(err, repoerr.ErrDigest) || errors.As(err, new(*effects.DamagedError)) || terminal.Explain(err)[0].Code == diag.BackupDamaged
+}
+
+func unopened(err error) *objection {
+	if isDamage(err) {
+		return certainFailure("the backup is damaged", operation.Describe(err))
+	}
+	return notJudged("the backup can't be read: %s", operation.Describe(err))
+}
+
+// obstacle returns an objection for which nothing has to be started, or nil.
+func (d *drillRun) obstacle() *objection {
+	switch s := d.subject; {
+	case len(s.Missing) > 0:
+		return &objection{result: state.ProofFailed, reason: "the backup lacks " + words.Some(s.Missing), isCertain: true, isIncomplete: true}
+	case len(s.Unstored) > 0:
+		return notJudged(`a drill reaches no registry, and the backup does not hold %s. To store all images: applications { images = "all" }`, words.Some(s.Unstored))
+	case slices.Contains(d.applications(), d.Application):
+		return nil
+	case len(s.NotStarted) > 0:
+		return notJudged("%s", words.Some(s.NotStarted))
+	}
+	return notJudged("it was stopped when the backup was made")
+}
+
+// unrestored returns the objection for a restore that has failed.
+func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
+	told := terminal.Explain(err)[0]
+	notBack, hasFinished := errors.AsType[*apply.NotBackError](err)
+	down := lists.Filter(d.subject.Workloads, func(w effects.DrillWorkload) bool {
+		isSame := func(o journal.Workload) bool {
+			return o.Name == w.Name && (o.Node != "") == (w.Kind == state.ContainerPart)
+		}
+		return hasFinished && slices.ContainsFunc(notBack.Down, isSame)
+	})
+	found := failureOf("its restore did not finish")
+	switch names := lists.Map(down, func(w effects.DrillWorkload) string { return w.Name }); {
+	case told.Code == diag.ServicesDown && len(down) > 0:
+		found = failureOf(words.Some(names)+words.Plural(len(names), " does", " do")+" not start", down...)
+	case hasFinished && len(notBack.Members) > 0:
+		found = d.unserved(notBack.Members)
+	case told.Code == diag.NoRoom:
+		found = notJudged("%s has too little room", d.proof.Node)
+	case isDamage(err):
+		found = unopened(err)
+	default:
+		if err := d.verifyStored(ctx); err != nil {
+			found = unopened(err)
+		}
+	}
+	found.log = strings.Split(dockerAdvice.ReplaceAllString(told.Detail, ""), "\n")
+	return found
+}
+
+// dockerAdvice matches the commands in a restore's messages, which would act on production.
+var dockerAdvice = regexp.MustCompile(`[.;] [^.;\n]*: (docker|requeen) .*`)
+
+// verifyStored returns an error if the application's data are damaged, or the repository is away.
+func (d *drillRun) verifyStored(ctx context.Context) error {
+	repo, err := repository.Open(ctx, d.outer.Effects().Repositories[d.Repository])
+	if err != nil {
+		return err
+	}
+	defer func() { _ = repo.Close() }()
+	data := d.subject.Backup.Data
+	err = repo.VerifyWanted(ctx, d.Backup.ID, func(object string) bool {
+		return slices.ContainsFunc(data, func(held state.BackupData) bool { return held.Object == object && held.Folder == "" })
+	})
+	for _, held := range data {
+		if err == nil && held.Folder != "" {
+			err = repo.VerifySource(ctx, d.Backup.ID, held)
+		}
+	}
+	return err
+}
+
+// checkPatience is how long an application that runs may take to listen and answer.
+const checkPatience = 2 * time.Minute
+
+func (d *drillRun) patience() time.Duration {
+	return cmp.Or(cmp.Or(d.outer.Config().Recovery, &schema.Recovery{}).ServiceTimeout, checkPatience)
+}
+
+// await repeats a check until it passes, or no more waiting helps.
+func (d *drillRun) await(ctx context.Context, patience time.Duration, check func() *objection) (found *objection) {
+	deadline, shown := time.Now().Add(patience), ""
+	_ = health.Poll(ctx, operation.Clock, deadline, time.Second, func() (bool, error) { // the caller asks the context
+		found = check()
+		select {
+		case <-d.sandbox.Ended():
+			return true, nil
+		default:
+		}
+		isFinal := found == nil || found.result == state.ProofFailed && len(found.culprits) == 0
+		if !isFinal && found.reason != shown && time.Until(deadline) < patience-10*time.Second {
+			shown = found.reason
+			d.progress("  waiting up to %s: %s", words.Span(time.Until(deadline).Round(time.Second)), shown)
+		}
+		return isFinal, nil
+	})
+	return found
+}
+
+// debtOf returns the debt for a workload of the drill: one replica has to run.
+func (d *drillRun) debtOf(w effects.DrillWorkload) state.Debt {
+	if w.Kind == state.ContainerPart {
+		return state.Debt{Name: w.Name, Node: d.proof.Node, MayBeUnhealthy: true} // the restore's wait has compared its health
+	}
+	return state.Debt{Name: w.Name, Replicas: 1}
+}
+
+func (d *drillRun) check(ctx context.Context) *objection {
+	findings, unlisted := d.inside.Findings(ctx, lists.Map(d.subject.Workloads, d.debtOf))
+	listening, err := d.world.Listening(ctx, d.proof.Node)
+	if err := errors.Join(unlisted, err); err != nil {
+		return notJudged("the sandbox does not answer: %s", operation.Describe(err))
+	}
+	for _, w := range d.subject.Workloads {
+		if lists.Find(findings, func(f health.Finding) bool { return f.ID() == d.debtOf(w).ID() }).Running == 0 {
+			return failureOf(w.Name+" does not stay up", w)
+		}
+		for _, port := range d.Backup.Listening[w.ID()] {
+			if !slices.Contains(listening[w.ID()], port) {
+				return failureOf(fmt.Sprintf("%s does not listen on port %d", w.Name, port), w)
+			}
+		}
+	}
+	if found := d.checkRows(ctx, ""); found != nil {
+		return found
+	}
+	return d.checkPage(ctx, listening)
+}
+
+// checkPage passes if any port of the application serves the expected page.
+func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *objection {
+	if d.Path == "" && d.Text == "" {
+		return nil
+	}
+	own := lists.Filter(d.subject.Workloads, func(w effects.DrillWorkload) bool { return w.Owner == d.Application })
+	found := failureOf("no port serves the expected page")
+	for _, w := range own {
+		for _, port := range listening[w.ID()] {
+			err := fetchPage(ctx, d.dialer(w.Name, port), d.Path, d.Text)
+			if err == nil {
+				d.progress("  port %d of %s serves the expected page", port, w.Name)
+				return nil
+			}
+			if !w.IsDatabase {
+				found.log = append(found.log, fmt.Sprintf("port %d of %s: %v", port, w.Name, err))
+			}
+		}
+		if !w.IsDatabase {
+			found.culprits = append(found.culprits, w)
+		}
+	}
+	return found
+}
+
+// dialer connects to a port of the workload's current container.
+func (d *drillRun) dialer(name string, port int) func(context.Context) (net.Conn, error) {
+	return func(ctx context.Context) (net.Conn, error) {
+		running, err := d.world.RunningContainers(ctx, d.proof.Node)
+		if len(running[name]) == 0 {
+			return nil, errors.Join(err, errors.New(name+" does not run"))
+		}
+		return d.sandbox.DialPort(ctx, running[name][0], port)
+	}
+}
+
+// fetchPage follows redirects as a proxy in front of the application would serve them: each goes to the same port.
+func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error), path, text string) error {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	connect := func(context.Context, string, string) (net.Conn, error) { return dial(ctx) }
+	jar, _ := cookiejar.New(nil) // it has no error without options
+	client := http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true, DialContext: connect, DialTLSContext: connect},
+		CheckRedirect: func(next *http.Request, earlier []*http.Request) error {
+			if next.Header.Set("X-Forwarded-Proto", next.URL.Scheme); len(earlier) >= 10 {
+				return http.ErrUseLastResponse
+			}
+			return nil
+		}}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/"+strings.TrimPrefix(path, "/"), nil)
+	if err != nil {
+		return err
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+	page, err := io.ReadAll(io.LimitReader(response.Body, 8<<20))
+	switch {
+	case response.StatusCode/100 != 2:
+		return fmt.Errorf("%s answers %s", request.URL.Path, response.Status)
+	case err == nil && !strings.Contains(string(page), text):
+		return fmt.Errorf("%s answers without %q", request.URL.Path, text)
+	}
+	return err
+}
+
+// weigh adds the logs to a failure, and withdraws one that the sandbox may have caused. Ruined data prove nothing.
+func (d *drillRun) weigh(ctx context.Context, found *objection) *objection {
+	if suspect := lists.Pointer(d.subject.Backup.Data, (*state.BackupData).IsSuspect); found == nil && suspect != nil {
+		return notJudged("it starts, but its copy of %s is at risk (%s)", suspect.ID(), diag.DataShrunk)
+	}
+	logs := map[string][]string{}
+	if found != nil {
+		if shortage := d.sandbox.Shortage(); shortage != "" {
+			return notJudged("%s", shortage)
+		}
+		for _, w := range found.culprits {
+			logs[w.Name] = d.world.LastLines(ctx, d.proof.Node, w.Name)
+		}
+	}
+	return weighed(found, logs, d.subject.NotStarted)
+}
+
+var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable|ENETUNREACH|EAI_AGAIN|temporary failure (in name resolution|resolving)|could not be resolved|no such host|server misbehaving|could not resolve (host|address)|host not found in|(\[Errno -3\]|(getaddrinfo|to address|resolve).*:) Try again|UnknownHostException|bad address '`)
+
+func weighed(found *objection, logs map[string][]string, notStarted []string) *objection {
+	if found == nil && len(notStarted) > 0 {
+		return notJudged("%s. The rest came back", words.Some(notStarted))
+	}
+	if found == nil || len(found.culprits) == 0 {
+		return found
+	}
+	var excuses []string
+	for _, w := range found.culprits {
+		found.log = append(found.log, lists.Map(logs[w.Name], func(line string) string { return w.Name + " | " + line })...)
+		switch {
+		case len(w.Without) > 0:
+			excuses = append(excuses, w.Name+" may need "+words.Some(w.Without))
+		case w.IsDatabase:
+			found.isCertain = true
+		case len(notStarted) > 0:
+			excuses = append(excuses, words.Some(notStarted))
+		case slices.ContainsFunc(logs[w.Name], offline.MatchString):
+			excuses = append(excuses, w.Name+" needs the internet, or a host outside the drill")
+		}
+	}
+	if len(excuses) == len(found.culprits) {
+		found.result, found.reason = state.NotJudged, found.reason+": "+words.Some(lists.Set(excuses))
+	}
+	return found
+}
+
+func (d *drillRun) conclude(found *objection) {
+	p := &d.proof
+	if found == nil {
+		p.Result, p.Checked, p.Took = state.Proved, d.checked(), d.outer.Now().Sub(p.At).Round(time.Millisecond)
+		return
+	}
+	p.Result, p.Reason, p.Certain, p.Incomplete = found.result, diag.Hide(found.reason), found.isCertain, found.isIncomplete
+	p.Log = lists.Map(found.log, func(line string) string {
+		return diag.Hide(strings.Join(strings.FieldsFunc(line, unicode.IsControl), " "))
+	})
+}

@@ -1,0 +1,233 @@
+package initialize
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// Input is what a configuration is made from.
+type Input struct {
+	// Name is the cluster's, and its directory's in every repository.
+	Name string
+	// From reaches the node FromID. The others are reached as its user, with
+	// its become, at their addresses.
+	From   schema.Connection
+	FromID string
+	Swarm  state.Swarm
+	// Hosts are what was seen of the nodes, by the swarm's node ID. A node that
+	// is not among them was not looked at.
+	Hosts map[string]state.Host
+
+	// ForRecovery: no swarm answers on the node FromID. There is a repository only if one is named.
+	ForRecovery bool
+	// FromDisks: none answers on another node either, and Hosts take the place of Swarm.
+	FromDisks bool
+
+	Repository string   // the URL of the repository; "" = DefaultRepository
+	Recipients []string // may be empty: then they are left to fill in
+	Identity   string   // absolute; may be empty
+	IsUnused   bool     // the repository is known to have no backups under this name
+
+	// Schedule may be nil. Without a node it runs on the node FromID.
+	Schedule                   *schema.Schedule
+	HasNotifyURL, HasHeartbeat bool
+
+	Restic state.Restic // of the machine where requeen runs
+}
+
+// Add takes in an observation of further nodes. ids are their node IDs by their names.
+func (in *Input) Add(observed *state.State, ids map[string]string) {
+	from := in.Hosts[in.FromID]
+	if s := observed.Swarm; in.FromDisks && s != nil && s.ID == SwarmID(&from) {
+		in.Swarm, in.FromDisks = *s, false
+	}
+	for _, h := range observed.Hosts {
+		id, is := ids[h.Name], NodeID(&h)
+		isOtherNode := h.Looked == state.Present && is != "" && is != id
+		if isOtherNode && (!in.FromDisks || SwarmID(&h) == SwarmID(&from)) {
+			if _, isObserved := in.Hosts[is]; in.FromDisks && !isObserved {
+				in.Hosts[is] = h
+			}
+			h = state.Host{Name: h.Name, Looked: state.Absent, Problem: &state.Problem{
+				Text: fmt.Sprintf("%s is another node of the swarm (%s)", h.Target, is)}}
+		}
+		in.Hosts[id] = h
+	}
+}
+
+// DefaultRepository is where backups go if nobody says otherwise: a place on
+// the operator's machine, to be thought about.
+const DefaultRepository = "file:///var/backups/requeen"
+
+// The names of the blocks that are made beside the nodes.
+const (
+	repositoryName = "backups"
+	backupName     = "state"
+	backupMaxAge   = 24 * time.Hour
+)
+
+// Adopted is a configuration that was made, with what to say above its blocks
+// ("node m1", "repository backups") and about it.
+type Adopted struct {
+	Config      *schema.Config
+	Comments    map[string]string
+	Diagnostics diag.Diagnostics
+	IDs         map[string]string // the swarm's node IDs by the nodes' names
+}
+
+// Config makes the configuration. Its diagnostics are warnings about what could
+// not be found out, and errors where a node can't be declared at all.
+func Config(in Input) Adopted {
+	m := &maker{in: in, out: Adopted{Config: &schema.Config{}, Comments: map[string]string{}, IDs: map[string]string{}}}
+	if in.FromDisks {
+		m.in.Swarm = m.swarmOnDisks()
+		m.clusterOnDisks()
+	} else {
+		m.cluster()
+	}
+	m.nodes()
+	if in.Repository != "" || !in.ForRecovery {
+		m.repository()
+	}
+	m.recovery()
+	return m.out
+}
+
+type maker struct {
+	in  Input
+	out Adopted
+}
+
+func (m *maker) comment(block, text string) {
+	if old := m.out.Comments[block]; old != "" {
+		text = old + "\n" + text
+	}
+	m.out.Comments[block] = text
+}
+
+func (m *maker) warn(summary, detail, remedy string) {
+	m.out.Diagnostics = append(m.out.Diagnostics, diag.Diagnostic{Severity: diag.Warning, Summary: summary, Detail: detail, Remedy: remedy})
+}
+
+func (m *maker) fail(node, summary, detail, remedy string) {
+	m.out.Diagnostics = append(m.out.Diagnostics, diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy, Node: node})
+}
+
+// What engines do of themselves when a swarm is made; it is left out.
+const (
+	defaultListen   = "0.0.0.0:2377"
+	defaultDataPort = 4789
+	defaultMask     = 24
+)
+
+var defaultPool = []string{"10.0.0.0/8"}
+
+func (m *maker) cluster() {
+	s := m.in.Swarm
+	autolock := s.Autolock
+	c := schema.Cluster{Name: m.in.Name, ID: s.ID, Autolock: &autolock, StrictStatus: true}
+	if autolock {
+		m.comment("cluster "+m.in.Name, "The swarm is auto-locked. Its unlock key is needed only when no live manager can\n"+
+			"tell it; give it then as unlock_key = env(\"UNLOCK_KEY\"), never as a text here.")
+	}
+	if have := s.Settings; have != nil {
+		v := *have
+		c.Settings = schema.Settings{TaskHistoryLimit: &v.TaskHistoryLimit, CertExpiry: &v.CertExpiry, SnapshotInterval: &v.SnapshotInterval,
+			LogEntriesForSlowFollowers: &v.LogEntriesForSlowFollowers, HeartbeatTick: &v.HeartbeatTick, ElectionTick: &v.ElectionTick,
+			DispatcherHeartbeat: &v.DispatcherHeartbeat}
+		if v.DataPathPort != defaultDataPort {
+			c.DataPathPort = v.DataPathPort
+		}
+		if len(v.DefaultAddrPool) > 0 && !slices.Equal(v.DefaultAddrPool, defaultPool) {
+			c.DefaultAddrPool = slices.Clone(v.DefaultAddrPool)
+		}
+		if v.DefaultAddrPoolMaskLength != defaultMask {
+			c.DefaultAddrPoolMaskLength = v.DefaultAddrPoolMaskLength
+		}
+	}
+	c.ListenAddr, c.DataPathAddr = m.listens(), m.dataPath()
+	m.out.Config.Cluster = c
+}
+
+// listens is the address that every manager listens on, where it is one and
+// not the default.
+func (m *maker) listens() string {
+	seen := map[string]bool{}
+	for _, h := range m.in.Hosts {
+		if a := h.SwarmDir.ListenAddr; a != "" && h.SwarmDir.Role == schema.RoleManager {
+			seen[a] = true
+		}
+	}
+	if len(seen) == 1 && !seen[defaultListen] {
+		for a := range seen {
+			return a
+		}
+	}
+	return ""
+}
+
+// dataPath returns the interface that all nodes use for overlay traffic alone, or "".
+func (m *maker) dataPath() (name string) {
+	for _, h := range m.in.Hosts {
+		if h.SwarmDir.Presence != state.Present {
+			continue
+		}
+		at := slices.IndexFunc(h.Addresses, func(a state.InterfaceAddress) bool { return a.Address() == h.SwarmDir.DataPathAddr })
+		if at < 0 || h.SwarmDir.DataPathAddr == h.Engine.NodeAddr || name != "" && name != h.Addresses[at].Interface {
+			return ""
+		}
+		name = h.Addresses[at].Interface
+	}
+	return name
+}
+
+func (m *maker) repository() {
+	r := schema.Repository{Name: repositoryName, URL: m.in.Repository, Recipients: m.in.Recipients, Identity: m.in.Identity}
+	if r.URL == "" {
+		r.URL = DefaultRepository
+		m.comment("repository "+repositoryName, "Fill in where backups are kept: not on one of the swarm's own nodes.")
+	}
+	if len(r.Recipients) == 0 {
+		m.comment("repository "+repositoryName, "Fill in recipients = [\"age1…\"]: requeen keygen -out requeen-identity.txt prints one.\n"+
+			"Keep that file off the swarm: without it no backup can be opened.")
+	}
+	m.out.Config.Repositories = []schema.Repository{r}
+	m.out.Config.Backups = []schema.Backup{{Name: backupName, Repository: repositoryName, MaxAge: backupMaxAge,
+		From: schema.FromFollower, Consistency: schema.ConsistencyLive,
+		Applications: &schema.Applications{Images: schema.ImagesLocal, Timeout: schema.DefaultDataTimeout}}}
+	m.comment("backup "+backupName, "applications {} takes the volumes, bind mounts and images that services and\n"+
+		"containers use, found anew at each run. To leave some out: exclude = [\"volume.NAME\"]")
+	m.incremental(&m.out.Config.Backups[0])
+	m.nights(&m.out.Config.Backups[0])
+}
+
+// recovery allows every kind of recovery, so that none begins with an edit.
+func (m *maker) recovery() {
+	m.out.Config.Recovery = &schema.Recovery{Allow: []string{schema.AllowForceNewCluster, schema.AllowRestore, schema.AllowStart, schema.AllowUnlock}}
+	m.comment("recovery", "What a plan may propose when the swarm is down. It picks the mildest that works:\n"+
+		"  start              start Docker on the managers\n"+
+		"  unlock             give them the unlock key\n"+
+		"  force_new_cluster  make a new cluster from a surviving manager; needs approval\n"+
+		"  restore            make a new cluster from a backup; needs approval")
+}
+
+// usable returns an address that a node can advertise, "" if it is none.
+func usable(address string, allowLoopback bool) string {
+	ip := net.ParseIP(state.HostOf(address))
+	isOfOneHost := ip != nil && !ip.IsUnspecified() && !ip.IsMulticast()
+	if !isOfOneHost || ip.IsLoopback() && !allowLoopback {
+		return ""
+	}
+	return ip.String()
+}
+
+func describe(n state.SwarmNode) string {
+	return fmt.Sprintf("%s %s (%s)", n.Role, strings.TrimSpace(n.Hostname), n.ID)
+}

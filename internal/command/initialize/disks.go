@@ -1,0 +1,133 @@
+package initialize
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// UnlockKeyVariable is the environment variable from which a locked swarm's configuration takes the unlock key.
+const UnlockKeyVariable = "UNLOCK_KEY"
+
+// NodeID is the ID of a host's node. Its raft log has it where the certificate is lost.
+func NodeID(h *state.Host) string {
+	if log := h.SwarmDir.Raft; log != nil {
+		return cmp.Or(h.NodeID(), log.NodeID)
+	}
+	return h.NodeID()
+}
+
+// SwarmID is the ID of a host's swarm. Its raft log has it where the certificate is lost.
+func SwarmID(h *state.Host) string {
+	if log := h.SwarmDir.Raft; log != nil {
+		return cmp.Or(h.SwarmID(), log.ClusterID)
+	}
+	return h.SwarmID()
+}
+
+// HasManagerState reports whether a host's disk says which manager of which swarm it is.
+func HasManagerState(h *state.Host) bool {
+	isManager := h.SwarmDir.HasRaft || h.SwarmDir.Role == state.RoleManager
+	return isManager && NodeID(h) != "" && SwarmID(h) != ""
+}
+
+// swarmOnDisks returns the swarm of the node FromID as the hosts' disks describe it: its ID, and each node's role,
+// hostname and address. What a disk may have an old value of, such as a label, is left out, so that a plan
+// recovers the swarm and changes nothing else.
+func (m *maker) swarmOnDisks() state.Swarm {
+	from := m.in.Hosts[m.in.FromID]
+	s := state.Swarm{ID: SwarmID(&from)}
+	entries := m.entriesOnDisks(s.ID)
+	// A node that joined anew has left an entry at the same address. The one that its host confirms comes first.
+	rank := func(n state.SwarmNode) int {
+		switch {
+		case m.seen(n):
+			return 0
+		case n.Votes():
+			return 1
+		}
+		return 2
+	}
+	slices.SortFunc(entries, func(a, b state.SwarmNode) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.ID, b.ID)) })
+	taken := map[string]bool{}
+	for _, n := range entries {
+		h := m.in.Hosts[n.ID]
+		n.Hostname = cmp.Or(h.Hostname, n.Hostname)
+		address := m.address(n, h)
+		switch {
+		case taken[address]:
+		case address == "" && !n.Votes():
+			m.warn("A node is left out", fmt.Sprintf("No disk has the address of the %s.", describe(n)), "Add a node block for it after the recovery.")
+		case SwarmID(&h) != "" && SwarmID(&h) != s.ID:
+			m.warn("A node is left out", fmt.Sprintf("The host of the %s is now in another swarm, %s.", describe(n), SwarmID(&h)),
+				"If that is the swarm that you want, run init with -from on that host, and another -out.")
+		case h.Fresh() && !n.Votes(): // it has left, and the quorum does not depend on it
+		default:
+			taken[address] = true
+			s.Nodes = append(s.Nodes, n)
+		}
+	}
+	return s
+}
+
+// entriesOnDisks returns the nodes of the furthest raft log. Where no log opens, it returns the managers that the
+// hosts knew last.
+func (m *maker) entriesOnDisks(swarmID string) []state.SwarmNode {
+	var furthest state.SwarmDir
+	var known []state.Peer
+	for _, id := range slices.Sorted(maps.Keys(m.in.Hosts)) {
+		h := m.in.Hosts[id]
+		if SwarmID(&h) != swarmID {
+			continue
+		}
+		known = append(known, h.SwarmDir.Managers...)
+		if log := h.SwarmDir.Raft; log != nil && len(log.Members) > 0 && isFurther(log, furthest.Raft) {
+			furthest = h.SwarmDir
+		}
+	}
+	if furthest.Raft != nil {
+		known = nil
+		for _, member := range furthest.Raft.Members {
+			known = append(known, state.Peer{NodeID: member.NodeID, Addr: member.Addr})
+		}
+	}
+	entries := map[string]state.SwarmNode{m.in.FromID: {ID: m.in.FromID, Role: state.RoleManager}}
+	for _, p := range known {
+		entries[p.NodeID] = state.SwarmNode{ID: p.NodeID, Role: state.RoleManager, ManagerAddr: p.Addr}
+	}
+	if furthest.Store != nil {
+		for id, stored := range furthest.Store.Nodes {
+			n := entries[id]
+			n.ID, n.Role = id, cmp.Or(n.Role, m.in.Hosts[id].SwarmDir.Role, state.RoleWorker)
+			n.Hostname, n.Addr = stored.Hostname, stored.Addr
+			entries[id] = n
+		}
+	}
+	return slices.Collect(maps.Values(entries))
+}
+
+func isFurther(log, other *state.RaftReport) bool {
+	return other == nil || cmp.Or(cmp.Compare(log.Term, other.Term), cmp.Compare(log.Index, other.Index)) > 0
+}
+
+// clusterOnDisks declares the cluster of a swarm that does not answer.
+func (m *maker) clusterOnDisks() {
+	c := schema.Cluster{Name: m.in.Name, ID: m.in.Swarm.ID, StrictStatus: true}
+	for _, h := range m.in.Hosts {
+		if h.SwarmDir.Locked && SwarmID(&h) == c.ID {
+			c.UnlockKey = schema.UnknownSecret()
+		}
+	}
+	m.out.Config.Cluster = c
+}
+
+// warnOfLeftManager says what a plan does with a manager that has left a swarm which still counts it.
+func (m *maker) warnOfLeftManager(name string) {
+	m.comment("node "+name, "It has left the swarm.")
+	m.warn("A manager has left the swarm", fmt.Sprintf("%s is in no swarm, but still counts for the quorum. The recovery lets it join again.", name),
+		"To keep it out, delete its node block before you plan.")
+}

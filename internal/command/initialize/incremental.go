@@ -1,0 +1,36 @@
+package initialize
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// incremental turns incremental storage on if restic can run here and on every host that answered. Otherwise a
+// comment says what is missing.
+func (m *maker) incremental(b *schema.Backup) {
+	block := "backup " + b.Name
+	if lack := m.resticLack(); lack.Exists() {
+		m.comment(block, "Each backup is a full copy, because "+lack.Reason+".\n"+lack.Remedy+"\nThen add this line to the block, to store only what has changed:\n  incremental = true")
+		return
+	}
+	b.Incremental, b.Applications.PauseMax = true, schema.DefaultPauseMax
+	m.comment(block, "incremental stores only what has changed, with restic. Containers whose files change\n"+
+		"meanwhile are paused briefly. To never pause them: applications { consistency = \"live\" }")
+	b.Applications.Images = schema.ImagesAll
+	m.comment(block, "images = \"all\" lets a recovery work without any registry. That takes room for each\n"+
+		"image in use, once. To store only those that no registry has: images = \"local\"")
+}
+
+func (m *maker) resticLack() state.ResticLack {
+	for _, name := range slices.Sorted(maps.Keys(m.out.IDs)) {
+		h := m.in.Hosts[m.out.IDs[name]]
+		h.Name = name
+		if lack := m.in.Restic.LackOn(&h); h.Looked == state.Present && lack.Exists() {
+			return lack
+		}
+	}
+	return m.in.Restic.LackHere()
+}

@@ -1,0 +1,65 @@
+package move
+
+import (
+	"context"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/observe"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// CopyAhead follows the steps of a plan that announces it.
+func (s *Mover) CopyAhead(ctx context.Context, p *plan.Plan) error {
+	if err := s.MayBegin(); err != nil {
+		return err
+	}
+	interrupt, stop := s.Interrupts(p)
+	defer stop()
+	g := s.stages(interrupt)
+	if _, err := g.before.ObserveWith(ctx, observe.Options{Storage: true}); err != nil {
+		return err
+	}
+	m := cluster.Join(g.before.Config(), g.before.Seen()).DeclaredMove()
+	if m == nil || g.before.moveRecord().IsOpen() {
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveUnfit, Summary: "Nothing was copied ahead", Detail: "The swarm has changed since the plan was made.", Remedy: "requeen apply"}
+	}
+	s.Printf("\nThe copy ahead to %s follows.\n", words.Some(m.Targets()))
+	if _, err := g.copyAndCheck(ctx, &m.Move); err != nil {
+		return err
+	}
+	s.Printf("\nNothing runs on the new side yet. To copy what changes, apply again. To move:\n  %s\n", view.Typed(s.Chdir, "apply -cut-over"))
+	return nil
+}
+
+// copyAndCheck copies the newest backup ahead, and returns the plan that would restore it. It warns of services that
+// would not run as they do.
+func (g *stages) copyAndCheck(ctx context.Context, m *state.Move) (*plan.Plan, error) {
+	ahead, err := g.plan(ctx, document.StageAhead, m, "")
+	if err == nil {
+		_, err = g.start(ctx, ahead, m.Whole, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	backup := ""
+	if m.Whole {
+		backup = ahead.Steps[len(ahead.Steps)-1].DataRestore.Backup
+	}
+	trial, err := g.plan(ctx, document.StageRestore, m, backup)
+	if err != nil {
+		return nil, err
+	}
+	for _, h := range trial.Hazards {
+		if slices.Contains([]string{diag.ConstraintDropped, diag.ServiceWontRun, diag.OtherArchitecture}, h.Code) {
+			row, _ := diag.Lookup(h.Code)
+			g.before.Screen(g.before.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: h.Code, Summary: row.Title, Detail: h.Text, Remedy: h.Remedy}})
+		}
+	}
+	return trial, nil
+}

@@ -1,0 +1,44 @@
+package move
+
+import (
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// continued returns the recorded cut-over that an approved plan continues, or nil if the plan begins one. The plan
+// that has begun a cut-over continues it on any machine and at any time, unless that loses data.
+func continued(p *plan.Plan, digest string, record *state.Move, now time.Time) (*state.Move, error) {
+	isOwn := record != nil && record.PlanDigest == digest
+	switch {
+	case isOwn && !losesDataIfContinued(record):
+		return record, nil
+	case isOwn:
+		return nil, staleMove("The interrupted cut-over may lose data if it continues, so it needs a new approval")
+	case now.After(p.BegunUntil()):
+		return nil, expiredMove("Nothing was changed.")
+	case !record.IsOpen() && p.Move.Continues == "":
+		return nil, nil
+	case record.IsOpen() && record.ID == p.Move.Continues:
+		return record, nil
+	}
+	return nil, staleMove(movedOn)
+}
+
+// losesDataIfContinued reports whether the new side has writes that a return would drop, or would start without some data.
+func losesDataIfContinued(m *state.Move) bool {
+	return m.Phase == state.MoveReturning && m.HasStarted || m.Phase == state.MoveStarting && m.LacksData
+}
+
+const movedOn = "The move has changed since the plan was made"
+
+func staleMove(summary string) error {
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.PlanStale, Summary: summary, Detail: "Nothing was changed.", Remedy: "requeen plan -cut-over"}
+}
+
+func expiredMove(detail string) error {
+	row, _ := diag.Lookup(diag.PlanExpired)
+	return diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: row.Title, Detail: detail, Remedy: "requeen plan -cut-over"}
+}

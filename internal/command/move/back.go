@@ -1,0 +1,196 @@
+package move
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// StopNew implements Sides.
+func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
+	c.beginReturn(ctx, m)
+	c.hadStarted = true
+	side := c.sideOf(document.StageStart, m.Whole)
+	st, err := side.Observe(ctx)
+	if err != nil {
+		return err
+	}
+	var reached []string
+	for _, name := range m.Targets() {
+		if answers(st, name) {
+			reached = append(reached, name)
+		} else if !slices.Contains(c.areOff, name) {
+			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Node: name, Summary: "Docker on " + name + " does not answer, so the applications may run there",
+				Detail: "The old side stays stopped.", Remedy: "Bring it back, then: requeen abandon. If that host is off and stays off: requeen abandon -move"}
+		}
+	}
+	if !m.Whole {
+		err = errors.Join(c.old.Stop(ctx, m, reached, c.noteUnsaved), c.drainTargets(ctx, m))
+	}
+	for _, name := range reached {
+		at := ports.Shape{Cluster: side.Config().Cluster.Name, Node: name, Token: max(operation.HighestToken(st), 1), Host: *st.Host(name)}
+		err = errors.Join(err, effects.New(side.Effects()).Side(c.swarmID).Vacate(ctx, m, at))
+	}
+	if m.Whole && err == nil {
+		err = c.unschedule(ctx, side, reached)
+	}
+	return err
+}
+
+// answers reports whether the engine of a node was reached.
+func answers(st *state.State, node string) bool {
+	h := st.Host(node)
+	return h != nil && h.Engine.Answered == state.Present
+}
+
+// confirmOff returns the new nodes that don't answer, once the user has said that they are off. After a finished move
+// only a person can say that, because -move is needed there in any case.
+func (s *Mover) confirmOff(ctx context.Context, m *state.Move) ([]string, error) {
+	st, err := s.side(s.Declared().DuringMove()).Observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	silent := lists.Filter(m.Targets(), func(name string) bool { return !answers(st, name) })
+	if len(silent) == 0 {
+		return nil, nil
+	}
+	s.Printf("  %s does not answer or is not declared, so requeen can't stop it. If it runs, both sides will.\n", words.List(silent))
+	if s.AutoApprove && !m.IsDecided() {
+		return silent, nil
+	}
+	return silent, s.Confirm("\nType \"off\" if it is off and stays off: ", "off", "Nothing was changed.", "the new nodes to the configuration and make them reachable, or run this on a terminal")
+}
+
+func (c *cutOver) drainTargets(ctx context.Context, m *state.Move) error {
+	if !m.ReplacesNodes() {
+		return nil
+	}
+	st, err := c.during.Observe(ctx)
+	if err != nil {
+		return err
+	}
+	for _, n := range c.targetEntries(st, m) {
+		err = errors.Join(err, c.old.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
+	}
+	return err
+}
+
+// StartOld implements Sides. A service that does not run again is reported, and does not keep the move open.
+func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
+	c.beginReturn(ctx, m)
+	homes := map[string]string{}
+	for _, n := range m.Nodes {
+		if homes[n.Name] = n.ID; m.ReplacesNodes() {
+			err = errors.Join(err, c.old.SetAvailability(ctx, n.ID, n.Availability))
+		}
+	}
+	if !m.Whole {
+		err = errors.Join(err, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return s.Constraints }))
+	}
+	if err := errors.Join(err, c.old.ResetServices(ctx, m), c.old.NameServices(ctx, m, m.Origins())); err != nil {
+		return err
+	}
+	if err := errors.Join(c.old.StartServices(ctx, m, homes), c.old.StartContainers(ctx, m)); err != nil {
+		return err
+	}
+	c.trouble = errors.Join(c.run(ctx, document.StageReturn, m), c.old.StartServices(ctx, m, homes))
+	if m.ReplacesNodes() {
+		c.trouble = errors.Join(c.trouble, c.run(ctx, document.StageExpel, m))
+	}
+	c.warnIfNotClosed(ctx, m)
+	if m.Whole {
+		return nil
+	}
+	return c.during.SettleHomes(ctx) // so that the restores on the new side never count
+}
+
+// beginReturn is called before the first effect of a return. An interrupt that has caused it does not end it.
+func (c *cutOver) beginReturn(ctx context.Context, m *state.Move) {
+	if c.current == plan.GoBack {
+		return
+	}
+	if c.mayGoOn() != nil {
+		c.interrupt, c.wasInterrupted = nil, true
+	}
+	c.hasStepFailed = true
+	c.begin(plan.GoBack)
+	c.warnIfNotClosed(ctx, m)
+}
+
+// warnIfNotClosed closes the journals of the stages. One that stays open keeps no application down.
+func (c *cutOver) warnIfNotClosed(ctx context.Context, m *state.Move) {
+	if err := c.closeInterrupted(ctx, m.Whole); err != nil {
+		c.before.Warn("An interrupted part of the move could not be cleaned up", err)
+	}
+}
+
+// AbandonMove gives up the cut-over, and reports whether there was one. Without isForced it is one that has not
+// ended, and whose new nodes answer.
+func (s *Mover) AbandonMove(ctx context.Context, isForced bool) (bool, error) {
+	record := s.recordSide()
+	if _, err := record.Observe(ctx); err != nil {
+		return false, err
+	}
+	m := record.moveRecord()
+	switch {
+	case m.HasLeft() && isForced:
+	case m.IsOpen() && m.IsDecided():
+		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The applications run on " + words.Some(m.Targets()) + " already", Remedy: "to finish the move: requeen apply -cut-over"}
+	case m.IsOpen():
+	case isForced && record.Seen().Swarm == nil:
+		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The old swarm does not answer",
+			Detail: "It keeps the record of the move. If a new manager had joined it and is lost, it has no quorum.", Remedy: "Bring the swarm back first: requeen apply. Then: requeen abandon -move"}
+	case isForced:
+		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "There is no move to give up",
+			Detail: "No cut-over is open, and no old swarm answers that has moved. A finished move within a swarm is undone by another move.", Remedy: "to see how the swarm stands: requeen status"}
+	default:
+		return false, nil
+	}
+	old, next := words.Some(m.Origins()), words.Some(m.Targets())
+	s.Printf("The cut-over from %s to %s: requeen starts the applications on %[1]s again, with the data that they had there.\n", old, next)
+	if m.HasStarted {
+		s.Printf("  It first stops them on %s. What was written there since the cut-over stays in its volumes, and does not come back.\n", next)
+	}
+	var areOff []string
+	if isForced && m.HasStarted {
+		var err error
+		if areOff, err = s.confirmOff(ctx, m); err != nil {
+			return true, err
+		}
+	}
+	if !s.AutoApprove {
+		if err := s.Confirm("\nGive this up? Type \"yes\" to do it: ", "yes", "Nothing was changed.", "-auto-approve"); err != nil {
+			return true, err
+		}
+	}
+	return true, s.inMove(ctx, &plan.Plan{}, func(ctx context.Context, c *cutOver, now *state.Move) error {
+		if now == nil || now.Label() != m.Label() {
+			return errors.New("the move has changed meanwhile: try again")
+		}
+		c.areOff = areOff
+		if err := GoBack(ctx, c, now); err != nil {
+			return err
+		}
+		if due := operation.SchedulesOf(c.before.Config()); m.IsDecided() && len(due) > 0 {
+			_, failure := c.before.PutSchedules(ctx, due)
+			c.trouble = errors.Join(c.trouble, failure)
+		}
+		if c.trouble != nil {
+			return withCause(fmt.Sprintf("The move is given up, but not all is as it was on %s", old), c.trouble, "to see how it stands: requeen status")
+		}
+		s.Printf("\nThe applications run on %s again. If DNS points to %s, change it back.\n", old, next)
+		return nil
+	})
+}

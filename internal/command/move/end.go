@@ -1,0 +1,199 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// finish makes the first backup and the schedules of the new side, and says what is left to the user.
+func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) error {
+	s := c.after
+	if len(m.Applications) > 0 {
+		s = c.before
+	}
+	defer s.SendMessages()
+	c.dropCopies(ctx, s, m)
+	c.command.AddTasks(s.Differences(ctx, c.comparisons(m))...)
+	following := &plan.Plan{FirstBackups: []string{m.Block}, Steps: []plan.Step{{Kind: plan.AwaitServices}}}
+	err := c.mayGoOn()
+	if err == nil {
+		err = s.FirstBackups(ctx, operation.ApplyOptions{}, following)
+	}
+	if due := operation.SchedulesOf(s.Config()); len(due) > 0 && !operation.IsInterruption(err) {
+		err = s.LaterSchedules(ctx, following, due, err)
+	}
+	text, left := c.outcome(m, s)
+	isInOutcome := func(h plan.Hazard) bool {
+		return h.Step > 0 && (h.Code == diag.ServiceAdapted || h.Code == diag.ConstraintDropped)
+	}
+	c.command.AddTasks(slices.DeleteFunc(c.hazards, isInOutcome)...)
+	c.emitStep(apply.StepDone)
+	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(lists.Map(left, func(h plan.Hazard) string { return h.Remedy }), " ")})
+	if !s.JSON {
+		s.Screen(s.Out).Outcome(text)
+		c.command.AddTasks(left...)
+	}
+	if err != nil {
+		return withCause("The move is done, but the first backup or the schedule is not", err, "fix that, then: requeen apply")
+	}
+	return nil
+}
+
+// comparisons compare the moved services and containers with the last backup.
+func (c *cutOver) comparisons(m *state.Move) []document.Comparison {
+	block := c.before.Config().Backup(m.Block)
+	if block == nil || m.Backup == "" {
+		return nil
+	}
+	needsUnlockKey := c.record.Seen().Swarm != nil && c.record.Seen().Swarm.Autolock // this machine may not have that of the backup
+	moved := document.Comparison{Repository: block.Repository, Backup: m.Backup}
+	for _, s := range lists.Filter(m.Services, func(s state.MovedService) bool { return s.Ran && !needsUnlockKey }) {
+		moved.Services = append(moved.Services, s.Name)
+	}
+	for _, o := range lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.IsSteady && o.IsHeld }) {
+		moved.Containers = append(moved.Containers, document.ComparedContainer{Source: state.ContainerID(o.Name, o.Node), Node: cmp.Or(m.Successors()[o.Node], o.Node)})
+	}
+	return []document.Comparison{moved}
+}
+
+// dropCopies removes the copies that no restore has taken.
+func (c *cutOver) dropCopies(ctx context.Context, s *Mover, m *state.Move) {
+	st, err := s.Observe(ctx)
+	if err != nil {
+		return
+	}
+	for _, h := range operation.HostsNamed(st, m.Targets()) {
+		at := ports.DataRestore{Shape: ports.Shape{Cluster: s.Config().Cluster.Name, Node: h.Name, Token: operation.HighestToken(st), Host: h}}
+		if err := effects.New(s.Effects()).DropAhead(ctx, at); err != nil {
+			s.Warn("Copies that are not needed stay on "+h.Name, err)
+		}
+	}
+}
+
+// outcome returns what the move has done, and the things that are left to the user.
+func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []plan.Hazard) {
+	add := func(kind document.TaskKind, instruction string, commands ...string) {
+		left = append(left, plan.Hazard{Remedy: instruction}.AsTask(kind, commands...))
+	}
+	old := words.Some(m.Origins())
+	text = "The applications run on " + words.Some(m.Targets()) + "."
+	if c.downtime > 0 {
+		text += fmt.Sprintf(" They were down for at most %s.", words.Span(c.downtime))
+	}
+	for _, n := range m.Nodes {
+		if from, to := c.during.Config().Node(n.Name), c.during.Config().Node(n.To); from != nil && to != nil {
+			add(document.TaskRequired, fmt.Sprintf("Where DNS or a proxy points to %s (%s), point it to %s (%s).", from.Name, from.Address, to.Name, to.Address))
+		}
+	}
+	if newSide.Seen() != nil && newSide.Seen().Swarm != nil {
+		for _, change := range deploymentChanges(m, newSide.Seen()) {
+			add(document.TaskRequired, change)
+		}
+	}
+	if len(m.Applications) > 0 {
+		add(document.TaskOptional, fmt.Sprintf("Delete the old data on %s once you trust the move (%s)", old, words.Few(m.Sources, 8)), "requeen host cleanup -without-copy "+strings.Join(m.Origins(), " "))
+		if seen := newSide.Seen(); seen != nil && len(cluster.Differences(newSide.Config(), seen)) > 0 {
+			add(document.TaskRequired, "Make the changes of nodes that have waited for the move", "requeen apply")
+		}
+		return text, left
+	}
+	add(document.TaskRequired, fmt.Sprintf("Remove the block of %s from the configuration, and keep replaces. Where another block names %[1]s, write the new name. Then", old), "requeen apply")
+	add(document.TaskOptional, fmt.Sprintf("Switch %s off once you trust the move. Its data are not deleted. What runs there outside Docker, such as cron jobs, has not moved.", old))
+	return text, left
+}
+
+// deploymentChanges returns a line for each change that the user has to repeat where the services are deployed from.
+func deploymentChanges(m *state.Move, now *state.State) (lines []string) {
+	for _, n := range m.Nodes {
+		if h := now.Host(n.To); h != nil && h.NodeID() != "" && h.NodeID() != n.ID {
+			lines = append(lines, fmt.Sprintf("Where a panel names the node ID of %s (%s), enter that of %s: %s", n.Name, n.ID, n.To, h.NodeID()))
+		}
+	}
+	services := map[string][]string{} // by the change
+	for _, was := range m.Services {
+		a := state.FindApplication(now.Swarm.Applications, was.Name)
+		if a == nil {
+			continue
+		}
+		add := func(change string) { services[change] = append(services[change], was.Name) }
+		if own := state.OwnConstraints(a.Constraints); !slices.Equal(own, was.Constraints) {
+			add("the constraints: " + cmp.Or(strings.Join(own, ", "), "none"))
+		}
+		if a.Image != was.Image {
+			add("the image: " + a.Image)
+		}
+		for target := range was.Anonymous {
+			if volume := (state.ServiceVolume{Service: was.Name, Target: target}).Named(); a.MountsVolume(volume) {
+				add("the volume: " + volume + ":" + target)
+			}
+		}
+	}
+	for _, change := range slices.Sorted(maps.Keys(services)) {
+		for some := range slices.Chunk(services[change], 4) {
+			lines = append(lines, fmt.Sprintf("Before you deploy %s again, set %s", words.List(some), change))
+		}
+	}
+	return lines
+}
+
+// failure says why a cut-over has ended, and which side runs.
+func (c *cutOver) failure(m *state.Move, err error) error {
+	var failed *Error
+	if !errors.As(err, &failed) {
+		if operation.IsInterruption(err) {
+			return &apply.InterruptedError{Done: "nothing was stopped", Next: "to move: requeen apply -cut-over"}
+		}
+		return err
+	}
+	old, next := words.Some(m.Origins()), words.Some(m.Targets())
+	switch {
+	case failed.IsBack && c.trouble == nil && c.wasInterrupted:
+		return &apply.InterruptedError{Done: "the applications run on " + old + " again", Next: "to move: requeen apply -cut-over"}
+	case failed.IsBack && c.trouble == nil:
+		d := withCause("The cut-over has failed, and the applications run on "+old+" again", failed.Cause, "fix that, then: requeen apply -cut-over")
+		if c.hadStarted {
+			d.Detail += fmt.Sprintf(" What was written on %s meanwhile stays in its volumes.", next)
+		}
+		return d
+	case failed.IsBack:
+		return withCause("The cut-over has failed, and not all is as it was on "+old, errors.Join(failed.Cause, c.trouble), "to see how it stands: requeen status")
+	case m.IsDecided():
+		return withCause("The applications run on "+next+", but the move is not finished", failed.Cause, "fix that, then: requeen apply -cut-over")
+	}
+	return withCause("The cut-over is not finished, and the applications may be down", errors.Join(failed.Cause, failed.Return),
+		"To continue: requeen apply -cut-over. To return to "+old+": requeen abandon")
+}
+
+// withCause returns an error of a move. The remedies of its causes stay, unless they are for a run of their own.
+func withCause(summary string, cause error, remedy string) diag.Diagnostic {
+	var details []string
+	causes := terminal.Explain(cause)
+	if operation.IsInterruption(cause) {
+		causes = diag.Diagnostics{{Summary: "The run was interrupted"}}
+	}
+	for _, d := range causes {
+		details = append(details, words.Sentence(words.Capital(d.Summary)), d.Detail)
+		if isOfItsOwnRun := strings.Contains(d.Remedy, "requeen apply") || strings.Contains(d.Remedy, "requeen status"); d.Remedy != "" && !isOfItsOwnRun {
+			details = append(details, words.Sentence(words.Capital(d.Remedy)))
+		}
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: summary, Detail: strings.Join(strings.Fields(strings.Join(details, " ")), " "), Remedy: remedy}
+}

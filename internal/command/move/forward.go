@@ -1,0 +1,321 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// CatchUp implements Sides.
+func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
+	if c.before.Now().After(c.reviewed.BegunUntil()) { // after the return of an interrupted cut-over
+		return nil, expiredMove("The applications run on " + words.Some(c.reviewed.Move.From) + ".")
+	}
+	c.begin(plan.CatchUp)
+	if err := errors.Join(c.closeInterrupted(ctx, c.before.Config().MovesWholeSwarm()), c.before.ResumeUnattended(ctx)); err != nil {
+		return nil, err
+	}
+	m, err := c.approvedMove(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b, err := c.backUp(ctx, document.StageBackup, m, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range b.Data { // the last backup follows the stop, and can't see such writes
+		if hasWritesElsewhere := d.HasLoneSQLite() || len(d.MissedWrites) > 0; hasWritesElsewhere && slices.Contains(m.StoredSources(), d.ID()) {
+			return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "A container has writes to " + d.ID() + " that would not move",
+				Detail: "It has a SQLite file mounted alone, or a path that was replaced since its start. Nothing was stopped.",
+				Remedy: "Mount the SQLite file's directory instead. To see what to do about a replaced path: requeen apply -backup"}
+		}
+	}
+	trial, err := c.copyAndCheck(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	if slices.Contains(apply.NeedsApproval(trial), diag.ConstraintDropped) && !slices.Contains(c.approved, diag.ConstraintDropped) {
+		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved, Summary: "Services would lose placement constraints", Detail: "The warnings above name them. Nothing was stopped.",
+			Remedy: "To move all the same, add: -approve=" + diag.ConstraintDropped}
+	}
+	if m, err = c.approvedMove(ctx); err != nil { // the copy may have taken hours
+		return nil, err
+	}
+	return m, cmp.Or(c.old.ReadContainers(ctx, m), c.mayGoOn())
+}
+
+// approvedMove returns what is to move now, unless that is refused or loses more than the plan has said.
+func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
+	now, err := c.before.PlanToRun(ctx, operation.Request{CutOver: true}, true)
+	if err == nil {
+		err = unreached(now)
+	}
+	if err != nil {
+		return nil, err
+	}
+	was := c.reviewed.Move
+	isNewLoss := func(id string) bool { return !slices.Contains(was.Losses, id) }
+	if now.Move.Continues != "" || !slices.Equal(now.Move.From, was.From) || !slices.Equal(now.Move.To, was.To) || slices.ContainsFunc(now.Move.Losses, isNewLoss) {
+		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.PlanStale, Summary: "The move is not the one that was approved",
+			Detail: "Other nodes take part, or more would stay behind. Nothing was stopped.", Remedy: "requeen apply -cut-over"}
+	}
+	m := cluster.Join(c.before.Config(), c.before.Seen()).DeclaredMove()
+	m.ID, m.PlanDigest = layout.NewID(c.before.Now().UTC(), rand.Reader), c.digest
+	return &m.Move, nil
+}
+
+// backUp returns the backup of a stage, also where it lacks something.
+func (c *cutOver) backUp(ctx context.Context, stage plan.MoveStage, m *state.Move, stop func(context.Context) error) (*state.Backup, error) {
+	p, err := c.plan(ctx, stage, m, "")
+	if err != nil {
+		return nil, err
+	}
+	result, err := c.start(ctx, p, m.Whole, stop)
+	if len(result.Backups) == 0 {
+		return nil, cmp.Or(err, errors.New("another run has made a backup meanwhile"))
+	}
+	return &result.Backups[0], nil
+}
+
+// StopOld implements Sides.
+func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
+	c.begin(plan.StopOld)
+	if m.ReplacesNodes() {
+		if err := c.run(ctx, document.StageJoin, m); err != nil {
+			return "", err
+		}
+	}
+	b, err := c.backUp(ctx, document.StageLast, m, func(ctx context.Context) error {
+		c.note("stops the applications on " + words.Some(m.Origins()))
+		c.stoppedAt = c.before.Now()
+		return c.old.Stop(ctx, m, m.Origins(), func(name string, cause error) error { return c.refuseUnsaved(m, name, cause) })
+	})
+	if err != nil {
+		return "", err
+	}
+	for _, id := range m.StoredSources() {
+		if d := b.Source(id); d == nil || d.Missing {
+			return "", fmt.Errorf("the last backup lacks %s", id)
+		} else if d.Changed || d.Busy {
+			return "", fmt.Errorf("something still writes to %s, though its applications are stopped", id)
+		}
+	}
+	if c.stoppedAt.IsZero() {
+		return "", errors.New("the last backup was made before the applications were stopped")
+	}
+	// The restart policies change only now, because the backup is to hold them as they were.
+	if err := c.old.HoldContainers(ctx, m); err != nil {
+		return "", err
+	}
+	return b.ID, cmp.Or(c.checkSilent(ctx, m), c.mayGoOn())
+}
+
+// refuseUnsaved fails the cut-over for a server that could not save, unless none of its data move.
+func (c *cutOver) refuseUnsaved(m *state.Move, name string, cause error) error {
+	if name == "" {
+		return cause
+	}
+	for _, d := range cluster.Join(c.before.Config(), c.before.Seen()).SourcesOf(m.Block) {
+		isMoved := d.Shared || slices.Contains(m.StoredSources(), d.ID())
+		if isMoved && slices.Contains(slices.Concat(d.Services, d.Containers), name) {
+			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: cause.Error(),
+				Remedy: "If requeen can't log in to it, give it appendonly yes, or stop it yourself before the move."}
+		}
+	}
+	return c.noteUnsaved(name, cause)
+}
+
+func (c *cutOver) noteUnsaved(_ string, cause error) error {
+	c.note(cause.Error())
+	return nil
+}
+
+// checkSilent returns an error if anything of the old side runs, as after a deployment or a restart of its host.
+func (c *cutOver) checkSilent(ctx context.Context, m *state.Move) error {
+	for _, node := range m.Origins() {
+		running, err := c.old.Running(ctx, node)
+		if err != nil {
+			return err
+		}
+		for _, o := range running {
+			isMovedTask := slices.ContainsFunc(m.Stopped(), func(s state.MovedService) bool { return s.Name == o.ServiceName })
+			isMovedContainer := slices.ContainsFunc(m.Containers, func(k state.MovedContainer) bool { return k.Name == o.Name && k.Node == node })
+			if isNewWriter := m.Whole && o.TaskID != "" && len(o.Writable) > 0; isMovedTask || isMovedContainer || isNewWriter {
+				return fmt.Errorf("%s runs on %s, so the last backup may lack its writes", o.Name, node)
+			}
+		}
+	}
+	return nil
+}
+
+// Restore implements Sides. A whole swarm gets its data in its recovery, which starts each application as soon as it can.
+func (c *cutOver) Restore(ctx context.Context, m *state.Move) error {
+	c.begin(plan.StartNew)
+	if c.stoppedAt.IsZero() { // another run has stopped them
+		if err := c.checkSilent(ctx, m); err != nil {
+			return err
+		}
+	}
+	if m.Whole {
+		return nil
+	}
+	if isFinished, err := c.finishInterrupted(ctx, document.StageRestore, m); isFinished || err != nil {
+		return err
+	}
+	return cmp.Or(c.run(ctx, document.StageRestore, m), c.mayGoOn())
+}
+
+// StartNew implements Sides.
+func (c *cutOver) StartNew(ctx context.Context, m *state.Move) (err error) {
+	c.begin(plan.StartNew)
+	if c.stoppedAt.IsZero() {
+		if err := c.checkSilent(ctx, m); err != nil {
+			return err
+		}
+	}
+	side, homes := c.old, map[string]string{}
+	if m.Whole {
+		side, err = c.recoverSwarm(ctx, m)
+		if c.lacksData { // a recovery that has ended does not complain again
+			m.LacksData = true
+			err = errors.Join(err, c.Record(ctx, m))
+		}
+	} else {
+		homes, err = c.switchNodes(ctx, m)
+	}
+	if err == nil {
+		err = side.NameServices(ctx, m, m.Targets())
+	}
+	if err == nil {
+		err = side.StartServices(ctx, m, homes)
+	}
+	if err == nil {
+		err = c.run(ctx, document.StageStart, m)
+	}
+	if err == nil {
+		err = side.StartServices(ctx, m, homes)
+	}
+	return err
+}
+
+// recoverSwarm makes the new swarm of the last backup, or continues that. Only empty hosts get the backup: a swarm that
+// is there may have taken writes.
+func (c *cutOver) recoverSwarm(ctx context.Context, m *state.Move) (effects.Side, error) {
+	side := effects.New(c.after.Effects()).Side(c.swarmID)
+	isFinished, err := c.finishInterrupted(ctx, document.StageRestore, m)
+	if isFinished || err != nil {
+		return side, err
+	}
+	backup := m.Backup
+	if c.stoppedAt.IsZero() && slices.ContainsFunc(c.before.ObserveArriving(ctx).Hosts, func(h state.Host) bool { return !h.Fresh() }) {
+		backup = ""
+	}
+	p, err := c.plan(ctx, document.StageRestore, m, backup)
+	if err != nil {
+		return side, err
+	}
+	_, err = c.start(ctx, p, true, nil)
+	return side, err
+}
+
+// switchNodes lets the new nodes of a living swarm take the tasks. It returns their IDs by the names of the old ones.
+func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[string]string, err error) {
+	if err := c.closeInterrupted(ctx, false); err != nil {
+		return nil, err
+	}
+	st, err := c.during.Observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	targets := c.targetEntries(st, m)
+	homes = map[string]string{}
+	for _, n := range m.Nodes {
+		if homes[n.Name] = targets[n.To].ID; homes[n.Name] == "" {
+			return nil, fmt.Errorf("%s is not in the swarm, or can't be reached", n.To)
+		}
+		if m.ReplacesNodes() {
+			err = errors.Join(err, c.old.SetAvailability(ctx, homes[n.Name], cmp.Or(c.during.Config().Node(n.To).Availability, n.Availability)),
+				c.old.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return homes, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return placement.AfterMove(m, st, s.Constraints, targets) })
+}
+
+// targetEntries returns the new nodes that are in the living swarm, by their names.
+func (c *cutOver) targetEntries(st *state.State, m *state.Move) map[string]state.SwarmNode {
+	joined, entries := cluster.Join(c.during.Config(), st), map[string]state.SwarmNode{}
+	for _, name := range m.Targets() {
+		if n := joined.Node(name); n != nil && n.Entry != nil {
+			entries[name] = *n.Entry
+		}
+	}
+	return entries
+}
+
+// RetireOld implements Sides.
+func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
+	c.begin(plan.RetireOld)
+	if !c.stoppedAt.IsZero() {
+		c.downtime = c.before.Now().Sub(c.stoppedAt)
+	}
+	if err := c.closeInterrupted(ctx, m.Whole); err != nil {
+		return err
+	}
+	if !m.Whole { // the old swarm of a whole move keeps its data, for a return
+		if err := c.during.SettleHomes(ctx); err != nil {
+			return err
+		}
+	}
+	if len(m.Applications) > 0 {
+		return c.old.SetContainersAside(ctx, m)
+	}
+	if err := c.unschedule(ctx, c.record, m.Origins()); err != nil {
+		return err
+	}
+	if !m.Whole {
+		return c.run(ctx, document.StageRetire, m)
+	}
+	st, err := c.after.Observe(ctx)
+	if err != nil || st.Swarm == nil {
+		return cmp.Or(err, apply.ErrNoManager)
+	}
+	arrival := state.Move{ID: m.ID, Phase: state.MoveDone, Epoch: st.Swarm.Epoch, Whole: true, IsArrival: true, Block: m.Block, Nodes: m.Nodes}
+	return effects.New(c.after.Effects()).Side(c.swarmID).Record(ctx, &arrival)
+}
+
+// unschedule removes the cluster's schedules from those of some nodes that can be reached.
+func (c *cutOver) unschedule(ctx context.Context, s *Mover, nodes []string) error {
+	st, err := s.Observe(ctx)
+	if err != nil {
+		return err
+	}
+	world := effects.New(s.Effects())
+	for _, h := range operation.HostsNamed(st, nodes) {
+		for _, have := range h.Schedules {
+			if have.Cluster == s.Config().Cluster.Name {
+				err = errors.Join(err, world.TakeSchedule(ctx, ports.ScheduleAt{Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: operation.HighestToken(st), Host: h}))
+			}
+		}
+	}
+	return err
+}

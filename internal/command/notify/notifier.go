@@ -1,0 +1,260 @@
+package notify
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/drill"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// notifyTime is how long the messages and heartbeats of one command may take together.
+var notifyTime = Deadline
+
+// remember keeps the last event of each backup block, so that a command sends one message for it, at its end.
+func (s *Notifier) remember(e hookEvent) {
+	if s.events == nil {
+		s.events = map[string]hookEvent{}
+	}
+	s.events[e.Backup] = e
+}
+
+// ReportRun notifies of how backup run ended. Its error decides, whatever the plans on the way reported.
+func (s *Notifier) ReportRun(backup string, began time.Time, err error) {
+	if s.Config() == nil || s.Config().Backup(backup) == nil {
+		return
+	}
+	last := s.events[backup]
+	switch {
+	case err == nil && last.Event != eventSucceeded: // there is a fresh one
+		s.remember(s.hookEvent(eventSucceeded, backup, began))
+	case err != nil && last.Event != eventFailed && !s.isOwnInterrupt(err):
+		s.remember(s.failureEvent(backup, began, err))
+	}
+	s.Flush()
+}
+
+// Flush sends the messages and heartbeats for the events so far. What goes wrong is a warning.
+func (s *Notifier) Flush() {
+	var list []notice
+	for name, e := range s.events {
+		if n := s.Config().Backup(name).Notify; n != nil {
+			list = append(list, notice{n, s.runReport(e), e.Event == eventSucceeded})
+		}
+	}
+	s.events = nil
+	s.send(list)
+}
+
+// notice is the end of a block's run, with the notify block that is to hear of it.
+type notice struct {
+	to           *schema.Notify
+	night        verdict.Night
+	hasSucceeded bool
+}
+
+// send delivers what is new since the last runs, and notes that for the next ones.
+func (s *Notifier) send(list []notice) {
+	var all []delivery
+	news := lists.Map(list, func(n notice) verdict.News { return n.night.News(s.readHistory(n.night)) })
+	for i, n := range list {
+		if news[i].IsDue || n.to.OnSuccess() {
+			title, lines := news[i].Message()
+			all = append(all, messages(n.night.Block, n.to, Message{Title: title, Lines: lines})...)
+		} else {
+			all = append(all, withoutValue(n.night.Block, n.to)...)
+		}
+		if n.hasSucceeded && n.night.IsWhole() && n.to.Heartbeat.Set() {
+			all = append(all, heartbeat(n.night.Block, n.to))
+		}
+	}
+	deliver(all)
+	for _, d := range all {
+		if d.err != nil {
+			terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{d.diagnostic(diag.Warning)})
+		}
+	}
+	for _, n := range news {
+		if n.IsDue && noneArrived(all, n.Block) {
+			n.After = n.Undelivered(s.readHistory(n.Night))
+		}
+		s.writeHistory(n.Night, n.After)
+	}
+}
+
+// delivery is a message to one URL, or a heartbeat.
+type delivery struct {
+	backup string
+	name   string // without a secret: "URL 1 (ntfy)"
+	send   Delivery
+	err    error
+}
+
+const heartbeatName = "the heartbeat"
+
+var errNoValue = errors.New("it has no value on this machine")
+
+func urlName(i int, url schema.Secret) string {
+	if scheme := Scheme(url.Reveal()); scheme != "" {
+		return fmt.Sprintf("URL %d (%s)", i+1, scheme)
+	}
+	return fmt.Sprintf("URL %d", i+1)
+}
+
+// ifKnown returns a delivery that fails where its URL has no value.
+func ifKnown(url schema.Secret, send Delivery) Delivery {
+	if !url.Known() {
+		return func(context.Context) error { return errNoValue }
+	}
+	return send
+}
+
+func messages(backup string, n *schema.Notify, m Message) (list []delivery) {
+	for i, url := range n.URLs {
+		list = append(list, delivery{backup: backup, name: urlName(i, url), send: ifKnown(url, To(url.Reveal(), m))})
+	}
+	return list
+}
+
+// withoutValue returns the deliveries that would fail for want of a value. A run warns of them before a message is due.
+func withoutValue(backup string, n *schema.Notify) (list []delivery) {
+	for i, d := range messages(backup, n, Message{}) {
+		if !n.URLs[i].Known() {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+func heartbeat(backup string, n *schema.Notify) delivery {
+	return delivery{backup: backup, name: heartbeatName, send: ifKnown(n.Heartbeat, Heartbeat(n.Heartbeat.Reveal()))}
+}
+
+// deliver makes the deliveries and sets their errors. An interrupt of the run does not end them.
+func deliver(all []delivery) {
+	ctx, cancel := context.WithTimeout(context.Background(), notifyTime)
+	defer cancel()
+	var sends []Delivery
+	for _, d := range all {
+		sends = append(sends, d.send)
+	}
+	for i, err := range Deliver(ctx, sends) {
+		all[i].err = err
+	}
+}
+
+// noneArrived reports whether a block's message was sent, and reached nobody.
+func noneArrived(all []delivery, backup string) bool {
+	own := slices.DeleteFunc(slices.Clone(all), func(d delivery) bool { return d.backup != backup || d.name == heartbeatName })
+	return len(own) > 0 && !slices.ContainsFunc(own, func(d delivery) bool { return d.err == nil })
+}
+
+func (d delivery) diagnostic(severity diag.Severity) diag.Diagnostic {
+	out := diag.Diagnostic{Severity: severity, Summary: fmt.Sprintf("Nothing reached %s of backup %s", d.name, d.backup),
+		Detail: words.Sentence(d.err.Error()), Remedy: "check the URL and the service, then: requeen notify test " + d.backup}
+	var wrong *URLError
+	switch {
+	case errors.As(d.err, &wrong):
+		out.Summary, out.Remedy = words.Capital(fmt.Sprintf("%s of backup %s is wrong", d.name, d.backup)), wrong.Remedy
+	case errors.Is(d.err, errNoValue):
+		out.Summary, out.Detail = words.Capital(fmt.Sprintf("%s of backup %s has no value", d.name, d.backup)), "Nothing can be sent there from this machine."
+		out.Remedy = "set the variable that the notify block names. For a schedule, set it and run: requeen apply"
+	}
+	return out
+}
+
+// CheckNotify reports the wrong URLs of notify blocks, as far as they have values here. It contacts nothing.
+func CheckNotify(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnostics) {
+	check := func(backup, name string, url schema.Secret, f func(string) error) {
+		if !url.Known() {
+			return
+		}
+		if err := f(url.Reveal()); err != nil {
+			ds = append(ds, delivery{backup: backup, name: name, err: err}.diagnostic(severity))
+		}
+	}
+	for _, b := range cfg.Backups {
+		if b.Notify == nil {
+			continue
+		}
+		for i, url := range b.Notify.URLs {
+			check(b.Name, urlName(i, url), url, Check)
+		}
+		check(b.Name, heartbeatName, b.Notify.Heartbeat, CheckHeartbeat)
+	}
+	return ds
+}
+
+// storedHistory is the content of a history file.
+type storedHistory struct {
+	verdict.History
+	SwarmID string `json:"swarm_id,omitempty"`
+}
+
+// historyFile is beside the journals. A second swarm with the same name gets a file of its own.
+func (s *Notifier) historyFile(n verdict.Night) string {
+	stem := filepath.Join(s.JournalRoot(), "notified:"+n.Cluster+":"+n.Block) // no label has a colon
+	if owner := loadHistory(stem + ".json").SwarmID; owner != "" && s.swarmID(owner) != owner {
+		stem += ":" + s.Config().Cluster.ID
+	}
+	return stem + ".json"
+}
+
+// swarmID returns the configured ID, or else the fallback.
+func (s *Notifier) swarmID(fallback string) string {
+	if s.Config() == nil || s.Config().Cluster.ID == "" {
+		return fallback
+	}
+	return s.Config().Cluster.ID
+}
+
+// readHistory returns an empty history where none can be read.
+func (s *Notifier) readHistory(n verdict.Night) verdict.History {
+	return loadHistory(s.historyFile(n)).History
+}
+
+func loadHistory(file string) (h storedHistory) {
+	if text, err := os.ReadFile(file); err == nil {
+		_ = json.Unmarshal(text, &h)
+	}
+	return h
+}
+
+func (s *Notifier) writeHistory(n verdict.Night, h verdict.History) {
+	file := s.historyFile(n)
+	text, err := json.Marshal(storedHistory{h, s.swarmID(loadHistory(file).SwarmID)})
+	if err = errors.Join(err, os.MkdirAll(s.JournalRoot(), 0o700)); err == nil {
+		err = atomicfile.Write(file, append(text, '\n'))
+	}
+	if err != nil {
+		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: "The result of backup " + n.Block + " could not be noted for the next message",
+			Detail: words.Sentence(err.Error()), Remedy: "make that directory writable, or name another with -journal"}})
+	}
+}
+
+// ReportDrill notifies of a drill by hand that has made a backup suspect.
+func (s *Notifier) ReportDrill(ctx context.Context, repo *repository.Repository, b state.Backup, d state.Drill) {
+	if block := s.Config().Backup(b.Backup); d.Problem == "" || block == nil || block.Notify == nil {
+		return
+	}
+	e := s.failureEvent(b.Backup, d.At, drill.Failure(s.Config(), b, d.Public()))
+	e.where, e.drilled = d.Node, b.ID
+	others, _ := repo.List(ctx) // without them the message knows no good backup
+	e.others = slices.DeleteFunc(others, func(o state.Backup) bool { return o.ID == b.ID })
+	s.remember(e)
+	s.Flush()
+}

@@ -1,0 +1,143 @@
+package notify
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/drill"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// runReport returns the troubles of a backup block at the end of a run.
+func (s *Notifier) runReport(e hookEvent) (r verdict.Night) {
+	outcome := s.Outcome()
+	if e.drilled != "" {
+		outcome.Made = e.others
+	}
+	v := outcome.Verdict()
+	r = verdict.Night{Cluster: e.Cluster, Block: e.Backup, Report: v.Report, Now: s.Now()}
+	newest := lists.Pointer(s.Outcome().Made, func(b *state.Backup) bool {
+		return b.Backup == e.Backup && b.Kind == state.KindRegular && len(b.Suspect) == 0
+	})
+	switch {
+	case e.drilled != "":
+		r.Unjudged = true
+		r.Flaws = []verdict.Flaw{verdict.Other("drill", e.Backup, "the drill on "+e.where+" has failed: "+failureCause(e), nextStep(e.Remedy))}
+		return r
+	case e.Event == eventFailed && newest == nil:
+		failure, isUnreached := v.Unreached(v.Cluster, e.Backup)
+		if !isUnreached {
+			failure = v.Failed(e.Backup, failureCause(e), nextStep(e.Remedy))
+			failure.Code, failure.Node = e.Code, e.where
+		}
+		r.Flaws, r.Unjudged = append([]verdict.Flaw{failure}, s.damageFlaws(e.Backup, false)...), true
+		r.Flaws = append(r.Flaws, lists.Filter(v.Alarms(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })...)
+		return r
+	}
+	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Usable()
+	r.Warnings = slices.Concat(s.Warnings, v.Changes(e.Backup), v.Cluster.StartFirstWarnings())
+	isAway := func(f verdict.Flaw) bool { return f.Kind == verdict.Away }
+	isExplained := e.Code == diag.SourcesFailed && !r.IsWhole() || e.Code == diag.DataLeftBehind && slices.ContainsFunc(r.Flaws, isAway)
+	if e.Event == eventFailed && !isExplained {
+		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup, "the backup was made, but its run failed: "+failureCause(e), nextStep(e.Remedy)))
+	}
+	r.Flaws = append(r.Flaws, s.damageFlaws(e.Backup, e.Event == eventSucceeded && r.IsWhole())...)
+	if newest == nil {
+		newest, r.IsSkipped = &s.Fresh, true
+	}
+	r.Flaws = append(r.Flaws, s.untriedDrill(newest)...)
+	if s.Seen() != nil && s.Seen().Swarm != nil && !s.plannedHealthy {
+		r.Flaws = append(r.Flaws, marginFlaw(e.Backup, s.Seen().Swarm.Nodes)...)
+	}
+	return r
+}
+
+// untriedDrill returns the flaw of a backup whose drill could not check all that it was to.
+func (s *Notifier) untriedDrill(b *state.Backup) []verdict.Flaw {
+	if b.Checked == nil || b.Checked.Drill == nil {
+		return nil
+	}
+	d := b.Checked.Drill.Public()
+	if d.Untried != "" {
+		return []verdict.Flaw{verdict.Other("drill", b.Backup, "the drill on "+d.Node+" could not run: "+words.Clause(d.Untried), "requeen status")}
+	}
+	d.Data = lists.Map(d.Data, func(data state.DrillData) state.DrillData {
+		data.Databases = nil // the verdict has those
+		return data
+	})
+	if ds := diag.From(drill.Failure(s.Config(), *b, d)); len(ds) > 0 {
+		return []verdict.Flaw{verdict.Other("drill", b.Backup, "in the drill on "+d.Node+", "+ds[0].Summary, "requeen status")}
+	}
+	return nil
+}
+
+// marginFlaw names the managers that are down, if the quorum would not survive one more. A
+// swarm whose managers are all up has no flaw, however few they are.
+func marginFlaw(block string, nodes []state.SwarmNode) []verdict.Flaw {
+	var down []string
+	voters := 0
+	for i := range nodes {
+		if n := &nodes[i]; n.Votes() {
+			voters++
+			if !n.Reachable() {
+				down = append(down, cmp.Or(n.Hostname, n.ID))
+			}
+		}
+	}
+	if len(down) == 0 || voters-len(down) > voters/2+1 {
+		return nil
+	}
+	text := fmt.Sprintf("%s %s down. If one more fails, the swarm loses its quorum", words.Plural(len(down), "manager ", "managers ")+words.List(down), words.Plural(len(down), "is", "are"))
+	return []verdict.Flaw{verdict.Other("managers", block, text, "requeen status")}
+}
+
+// failureCause returns why a run has failed, without a full stop.
+func failureCause(e hookEvent) string {
+	cause := e.Error
+	if _, reason, found := strings.Cut(cause, ". "); found && strings.HasPrefix(cause, operation.NotReached) { // the subject says as much
+		cause = reason
+	}
+	if _, reason, found := strings.Cut(cause, ". "); found && strings.HasPrefix(cause, "You asked for a new one") {
+		cause = reason
+	}
+	cause = words.Clause(strings.TrimSpace(diag.Diagnostic{Summary: cause}.Hidden().Summary))
+	if e.where != "" && e.drilled == "" && !slices.Contains(strings.FieldsFunc(cause, func(r rune) bool { return !words.OfName(r, 0) }), e.where) {
+		cause = "on " + e.where + ": " + cause
+	}
+	return cause
+}
+
+// longestRemedy is how many characters of a remedy a phone gets. Half a command would be worse than none.
+const longestRemedy = 300
+
+// nextStep returns a remedy that fits a phone.
+func nextStep(remedy string) string {
+	if remedy == "" || len(remedy) > longestRemedy {
+		return "requeen status"
+	}
+	remedy = diag.Diagnostic{Remedy: remedy}.Hidden().Remedy
+	if !strings.Contains(remedy, "requeen ") {
+		return words.Sentence(remedy) + " Then: requeen status"
+	}
+	return remedy
+}
+
+// damageFlaws returns the findings for a night's message.
+func (s *Notifier) damageFlaws(block string, isNewBackupWhole bool) (list []verdict.Flaw) {
+	remedy := diag.Remedy(diag.SourcesDamaged)
+	if isNewBackupWhole {
+		remedy = "The new backup is whole. " + remedy
+	}
+	for _, alike := range words.Alike(s.Outcome().Damage, operation.DamageSummary) {
+		f := alike[len(alike)-1]
+		list = append(list, verdict.Other(string(verdict.NewDamage)+" "+f.Repository+" "+f.Node, block, operation.DamageSummary(f)+". "+operation.DamageDetail(f), remedy))
+	}
+	return list
+}

@@ -1,0 +1,144 @@
+package notify
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/schema"
+)
+
+// trialResult is what came of one URL in notify test. A schedule's host answers with a list of them.
+type trialResult struct {
+	Name    string           `json:"name"`
+	NoValue bool             `json:"no_value,omitempty"`
+	Problem *diag.Diagnostic `json:"problem,omitempty"`
+}
+
+// Test sends a message to the URLs of the block name, or of all blocks: from here, and from
+// their schedules' hosts. With isOnHost it is the part that runs on such a host, the node on.
+func (s *Notifier) Test(ctx context.Context, name, on string, isOnHost bool) error {
+	blocks := lists.Filter(s.Config().Backups, func(b schema.Backup) bool { return b.Notify != nil && (name == "" || b.Name == name) })
+	if len(blocks) == 0 {
+		return noNotifyBlock(s.Config(), name)
+	}
+	if isOnHost {
+		return json.NewEncoder(s.Out).Encode(s.trial(blocks[0], "the schedule on "+on))
+	}
+	var problems diag.Diagnostics
+	for _, b := range blocks {
+		problems = append(problems, s.testBlock(ctx, b)...)
+	}
+	if len(problems) > 0 {
+		return problems
+	}
+	return nil
+}
+
+func noNotifyBlock(cfg *schema.Config, name string) error {
+	d := diag.Diagnostic{Severity: diag.Error, Summary: "No backup has a notify block", Detail: "requeen contacted nothing.",
+		Remedy: `add this to a backup block: notify { urls = [env("ALERT_URL")] }`}
+	if name != "" && cfg.Backup(name) == nil {
+		names := lists.Map(cfg.Backups, func(b schema.Backup) string { return b.Name })
+		d.Summary, d.Remedy = fmt.Sprintf("There is no backup block %q", name), words.DidYouMean(name, names, "to test all: requeen notify test")
+	} else if name != "" {
+		d.Summary = "Backup " + name + " has no notify block"
+	}
+	return d
+}
+
+// testBlock shows what arrives from here and from the block's schedule, and returns what went wrong.
+func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnostics {
+	fmt.Fprintf(s.Out, "Backup %s:\n", b.Name)
+	machine, _ := os.Hostname()
+	here := s.trial(b, machine)
+	if b.Schedule == nil {
+		return s.showTrial("here", here)
+	}
+	there, err := s.trialOnHost(ctx, b)
+	if errors.Is(err, host.ErrNoSchedule) {
+		defer fmt.Fprintf(s.Out, "  from %s: not tried, because the schedule is not installed yet. To install it: requeen apply\n", b.Schedule.On)
+		return s.showTrial("here", here)
+	}
+	for i := range here {
+		if here[i].NoValue { // the schedule has its own values
+			here[i].Problem = nil
+		}
+	}
+	problems := append(s.showTrial("here", here), s.showTrial(b.Schedule.On, there)...)
+	if err != nil {
+		fmt.Fprintf(s.Out, "  from %s: could not be tried\n", b.Schedule.On)
+	}
+	return append(problems, terminal.Explain(err)...)
+}
+
+// trial sends the test message. It requests the heartbeat too: a check that was never requested raises no alarm.
+func (s *Notifier) trial(b schema.Backup, from string) (results []trialResult) {
+	all := messages(b.Name, b.Notify, Message{Title: fmt.Sprintf("%s: test of backup %s", s.Config().Cluster.Name, b.Name),
+		Lines: []string{"This is a test from " + from + ". Nothing is wrong.", "If a backup fails, the message comes this way."}})
+	if url := b.Notify.Heartbeat; url.Set() {
+		all = append(all, delivery{backup: b.Name, name: heartbeatName, send: ifKnown(url, Heartbeat(url.Reveal()))})
+	}
+	deliver(all)
+	for _, d := range all {
+		r := trialResult{Name: d.name, NoValue: errors.Is(d.err, errNoValue)}
+		if d.err != nil {
+			r.Problem = new(d.diagnostic(diag.Error))
+		}
+		results = append(results, r)
+	}
+	return results
+}
+
+// trialOnHost runs the trial in the confinement of a block's schedule, with the values that it has there.
+func (s *Notifier) trialOnHost(ctx context.Context, b schema.Backup) (results []trialResult, err error) {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	h, found := s.Host(b.Schedule.On)
+	if !found {
+		return nil, fmt.Errorf("%s has no connection", b.Schedule.On)
+	}
+	answer, err := h.RunAsSchedule(ctx, host.ScheduleCommand{Cluster: s.Config().Cluster.Name, Backup: b.Name, Args: []string{"notify", "test", b.Name}, Timeout: 4 * Deadline})
+	switch {
+	case err != nil:
+		return nil, err
+	case answer.Status != 0 || json.Unmarshal([]byte(answer.Stdout), &results) != nil:
+		return nil, diag.Diagnostic{Severity: diag.Error, Node: b.Schedule.On, Summary: "The schedule of backup " + b.Name + " could not run the test",
+			Detail: "It may be older than the notify block. It said: " + strings.Join(strings.Fields(answer.Stderr), " "), Remedy: "to bring it up to date: requeen apply"}
+	}
+	return results, nil
+}
+
+// showTrial prints a line for each result, and returns the problems.
+func (s *Notifier) showTrial(from string, results []trialResult) (problems diag.Diagnostics) {
+	for _, r := range results {
+		fmt.Fprintf(s.Out, "  from %s: %s: %s\n", from, terminal.ShownText(r.Name), r.verdict())
+		if r.Problem == nil {
+			continue
+		}
+		d := *r.Problem
+		if from != "here" {
+			d.Summary += " (from " + from + ")"
+		}
+		problems = append(problems, d)
+	}
+	return problems
+}
+
+func (r trialResult) verdict() string {
+	switch {
+	case r.NoValue:
+		return "has no value"
+	case r.Problem != nil:
+		return "did not arrive"
+	}
+	return "arrived"
+}

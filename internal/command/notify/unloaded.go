@@ -1,0 +1,36 @@
+package notify
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/schema"
+)
+
+// ReportUnloaded reports a run whose configuration can't be loaded to the URLs that
+// can still be read from it. The message names the mistake and its place, and quotes no line.
+func (s *Notifier) ReportUnloaded(name, on string, isScheduled bool, given schema.Options, cause error) {
+	cluster, block := schema.SalvageNotify(".", given, name)
+	ds := terminal.Explain(cause)
+	first := slices.IndexFunc(ds, func(d diag.Diagnostic) bool { return d.Severity == diag.Error })
+	if block == nil || first < 0 {
+		return
+	}
+	mistake := ds[first].Summary
+	if at := ds[first].Subject; at != nil && at.Filename != "" {
+		mistake += " (" + at.String() + ")"
+	}
+	machine, _ := os.Hostname()
+	dir, _ := os.Getwd()
+	remedy := "Correct it. To see the details: " + view.Typed(dir, "validate")
+	if isScheduled {
+		remedy = "Install the schedule again: requeen apply"
+	}
+	s.send([]notice{{block, verdict.Unloaded(cluster, name, fmt.Sprintf("its configuration can't be used. On %s: %s", cmp.Or(on, machine), mistake), remedy, s.Now()), false}})
+}

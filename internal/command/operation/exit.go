@@ -1,0 +1,173 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/rules/forecast"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// conclude decides the exit status of an apply, given the result of its steps. It fails if a step has failed, if a goal
+// of the plan is not reached, if an application is not as a run has said, or if a service runs without its data.
+func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) error {
+	if s.JSON { // the line of an error stays the last one
+		defer s.ShowEnding()
+	}
+	p := s.applying
+	if p == nil || IsInterruption(err) || errors.As(err, new(*apply.NotApprovedError)) {
+		return err
+	}
+	goals := p.OpenGoals()
+	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: s.givenUp(), hasFailed: err != nil, needsSwarm: len(goals) == 0})
+	if IsInterruption(unjudged) && err == nil {
+		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked", Next: "to check them: requeen apply"}
+	}
+	if accepted := s.promised().accepted; len(accepted) > 0 && unjudged == nil {
+		s.Printf("Accepted (%s): the home of %s is where %s services run.\n", diag.DataLeftBehind, words.List(accepted), words.Plural(len(accepted), "its", "their"))
+	}
+	for _, code := range opts.Approve {
+		if id, isForgiven := strings.CutPrefix(code, diag.ServicesDown+":"); isForgiven && unjudged == nil {
+			s.Printf("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
+		}
+	}
+	if hasEndedWell := err == nil && unjudged == nil; hasEndedWell && s.promised().hasOldCopies {
+		if err := s.SettleHomes(ctx); err != nil {
+			s.Warn("Old copies of data are not set aside yet", err)
+		}
+	}
+	failing := health.Failing(j)
+	s.ownTroubles = lists.Filter(j, func(f health.Finding) bool { return f.Blame() == health.Itself && document.IsTrouble(f) })
+	s.showTroubles(failing)
+	switch {
+	case err != nil:
+		return err
+	case len(goals) > 0 && len(p.Steps) == 0: // the plan has just named them
+		return terminal.ExitStatus(diag.ExitError)
+	case len(goals) > 0:
+		return notReached(p)
+	case unjudged != nil:
+		return unjudged
+	}
+	return cmp.Or(s.missingParts(), notAsPlanned(failing))
+}
+
+// missingParts returns the error for the parts that differ from their backup, nil for none.
+func (s *Session) missingParts() error {
+	if len(document.Tasks(s.tasks, document.TaskMissing)) == 0 {
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup", Remedy: "see the list at the end of the output"}
+}
+
+// ConcludeUnattended ends a backup run that has done its steps. It fails only for a service that runs without its data.
+func (s *Session) ConcludeUnattended(ctx context.Context) error {
+	planned := cmp.Or(s.inventoried, s.seen)
+	findings, err := s.judgeApplications(ctx, judging{ApplyOptions: unattended})
+	switch {
+	case err == nil:
+	case planned == nil:
+		return err
+	case planned.Swarm == nil: // a backup that is young enough is enough, whether the swarm answers or not
+		return nil
+	default: // the backup is made, and its plan's observation still shows where the services ran
+		findings = health.Judge(planned, forecast.Expected(cluster.Join(s.cfg, planned)))
+	}
+	strays := lists.Filter(findings, func(f health.Finding) bool { return f.Blame() == health.Data })
+	if len(strays) == 0 {
+		return nil
+	}
+	texts := lists.Map(strays, func(f health.Finding) string { return strings.TrimSpace(f.Name + " " + f.Text() + " " + f.Copies) })
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataLeftBehind, Summary: withoutData(strays), Detail: strings.Join(texts, " "),
+		Remedy: view.Ways(document.TroubleOf(strays[0]))}
+}
+
+func notReached(p *plan.Plan) error {
+	var all diag.Diagnostics
+	for _, u := range p.OpenGoals() {
+		if u.HCL != "" {
+			u.Remedy = "To see the node blocks that take the data along: requeen plan"
+		}
+		if waitedForSwarm := p.Recovery != nil && u.Code == diag.NotHealthy; waitedForSwarm {
+			u.Reason, u.Remedy = "It has waited for the recovery.", "To reach it now: requeen apply"
+		}
+		all = append(all, diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: StepsDoneBut + u.Goal, Detail: u.Reason, Remedy: u.Remedy})
+	}
+	return all
+}
+
+// StepsDoneBut begins the error for a goal that a plan with steps does not reach.
+const StepsDoneBut = "The steps are done, but this goal is not reached: "
+
+// notAsPlanned returns the error for the findings that fail an apply, nil for none.
+func notAsPlanned(failing []health.Finding) error {
+	if len(failing) == 0 {
+		return nil
+	}
+	d := diag.Diagnostic{Severity: diag.Error, Code: document.TroubleOf(health.Worst(failing)[0]).Code, Remedy: "follow the lines above, and then: requeen apply",
+		Summary: fmt.Sprintf("%s %s not as planned", subjects(failing), words.Plural(len(failing), "is", "are"))}
+	if !slices.ContainsFunc(failing, func(f health.Finding) bool { return f.Blame() != health.Data }) {
+		d.Summary = withoutData(failing)
+	}
+	return d
+}
+
+func withoutData(strays []health.Finding) string {
+	return words.Count(len(strays), "service runs without its data", "services run without their data") + ": " + subjects(strays)
+}
+
+func subjects(list []health.Finding) string {
+	return words.Few(lists.Map(list, health.Finding.Subject), 8)
+}
+
+// showTroubles writes the findings that fail an apply, each with its ways out.
+func (s *Session) showTroubles(failing []health.Finding) {
+	troubles := lists.Map(health.Worst(failing), func(f health.Finding) document.Trouble {
+		t := document.TroubleOf(f)
+		t.Text = strings.TrimSpace(t.Text + " " + f.Copies)
+		return t
+	})
+	if !s.JSON {
+		s.Screen(s.Out).FailingTroubles(troubles, s.Chdir)
+		return
+	}
+	for _, t := range troubles {
+		s.writeNote(t.Node, t.Name+" "+t.Text, view.Ways(t))
+	}
+}
+
+// showOwnTroubles writes the last line of an apply: the services that are not as they should be for their own reasons.
+func (s *Session) showOwnTroubles() {
+	if len(s.ownTroubles) == 0 {
+		return
+	}
+	each := lists.Map(s.ownTroubles, func(f health.Finding) string {
+		if f.State == health.UpdateStuck {
+			return f.Subject() + " has a paused update"
+		}
+		return f.Subject() + " " + f.Standing()
+	})
+	text := "Not caused by requeen: " + strings.Join(each, ", ") + "."
+	if s.ownTroubles = nil; s.JSON {
+		s.writeNote("", text, "To see why: requeen status")
+		return
+	}
+	s.Screen(s.Out).LastLine(text + " To see why: " + view.Typed(s.Chdir, "status"))
+}
+
+func (s *Session) writeNote(node, text, remedy string) {
+	_ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, apply.Event{Type: apply.Note, At: s.Now().UTC(), Node: node, Text: text, Remedy: remedy}})
+}

@@ -1,0 +1,123 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/observe"
+	"github.com/requeen/requeen/plan"
+)
+
+// acceptedData returns the data that approvals name, whose services are to keep the copies that they run with.
+func acceptedData(approvals []string) (ids []string) {
+	for _, approval := range approvals {
+		if id, isAccepted := strings.CutPrefix(approval, diag.DataLeftBehind+":"); isAccepted {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// givenUp returns the data that the command gives up, by its plan or by its approvals.
+func (s *Session) givenUp() []string {
+	return slices.Concat(cmp.Or(s.applying, &plan.Plan{}).GivenUp, s.promised().accepted)
+}
+
+// checkHasHome refuses an ID that names no data of a service. It refuses none while the swarm does not answer.
+func (s *Session) checkHasHome(ctx context.Context, id string) error {
+	if err := s.Open(); err != nil {
+		return err
+	}
+	st, err := s.ObserveWith(ctx, observe.Options{Storage: true})
+	if err != nil || st.Swarm == nil {
+		return err
+	}
+	ids := lists.Map(cluster.Join(s.cfg, st).Homes(), func(h cluster.Home) string { return h.ID })
+	for _, d := range cmp.Or(st.Swarm.Owed, &state.Owed{}).Debts {
+		ids = append(ids, lists.Map(d.Volumes, func(v state.NodeVolume) string { return state.DataVolume + "." + v.Volume })...)
+	}
+	if slices.Contains(ids, id) {
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched, Summary: fmt.Sprintf("No service has the data %q", id),
+		Detail: "-approve names them. Nothing was changed.", Remedy: words.DidYouMean(id, lists.Set(ids), "copy the command from the problem: requeen status")}
+}
+
+// withOwed returns an observation as it is once the swarm has another record of what is owed.
+func withOwed(st *state.State, owed state.Owed) *state.State {
+	if st.Swarm == nil {
+		return st
+	}
+	next, swarm := *st, *st.Swarm
+	next.Swarm, swarm.Owed = &swarm, &owed
+	return &next
+}
+
+// withAccepted returns an observation in which some data are given up.
+func withAccepted(st *state.State, ids []string) *state.State {
+	if len(ids) == 0 || st == nil || st.Swarm == nil {
+		return st
+	}
+	return withOwed(st, health.Merge(st.Swarm.Owed, state.Owed{GivenUp: ids}))
+}
+
+// recordHomes has the swarm remember the homes of an observation. A cut-over that may still return leaves the record as it is.
+func (s *Session) recordHomes(ctx context.Context, c *cluster.Cluster) error {
+	if !c.Usable() {
+		return nil
+	}
+	swarm := c.Observed.Swarm
+	isUndecided := swarm.Move.IsOpen() && !swarm.Move.IsDecided() && swarm.Move.Phase != state.MoveReturning
+	if homes := c.Homes().Record(); !isUndecided && state.FormatHomes(homes) != state.FormatHomes(swarm.Homes) {
+		return s.runWorld().ReplaceHomes(ctx, c.Observed, homes)
+	}
+	return nil
+}
+
+// SettleHomes observes the hosts' data, records their homes, and sets the copies aside that have lost against those.
+func (s *Session) SettleHomes(ctx context.Context) error {
+	st, err := s.ObserveWith(ctx, observe.Options{Storage: true})
+	if err != nil {
+		return err
+	}
+	c := cluster.Join(s.cfg, st)
+	if err := s.recordHomes(ctx, c); err != nil || !c.Usable() {
+		return err
+	}
+	isOthersTurn := c.AtWork() != nil || st.Swarm.Move.IsOpen() && !st.Swarm.Move.IsDecided()
+	for _, old := range c.OldCopies() {
+		if old.HasLost && !isOthersTurn {
+			s.setAside(ctx, st, old)
+		}
+	}
+	return nil
+}
+
+// setAside takes the live name from an old copy. A failure loses nothing: the copy is no home, and the next apply tries again.
+func (s *Session) setAside(ctx context.Context, st *state.State, old cluster.OldCopy) {
+	node := old.Node.Declared.Name
+	at := ports.Shape{Cluster: s.cfg.Cluster.Name, Node: node, Token: max(HighestToken(st), 1), Host: old.Node.Host}
+	paths, err := s.runWorld().SetAside(ctx, at, layout.NewID(s.Now().UTC(), rand.Reader), old.ID)
+	text := fmt.Sprintf("The copy of %s that %s has left on %s is set aside: %s", old.ID, old.Service, node, words.List(paths))
+	switch {
+	case err != nil:
+		s.Warn(fmt.Sprintf("The copy of %s that %s has left on %s could not be set aside", old.ID, old.Service, node), err)
+	case len(paths) == 0:
+	case s.JSON:
+		s.writeNote(node, text, "")
+	default:
+		s.Printf("%s\n", text)
+	}
+}

@@ -1,0 +1,44 @@
+package operation
+
+import (
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+func TestAQuickBackupFailsForItsDataOnAnUndeclaredNode(t *testing.T) {
+	dir := filepath.Join("..", "..", "..", "plan", "testdata", "fresh")
+	cfg, ds := schema.Load(dir, schema.Options{})
+	raw, err := os.ReadFile(filepath.Join(dir, "state.json"))
+	if cfg == nil || err != nil {
+		t.Fatal(ds, err)
+	}
+	st := new(state.State)
+	if err := json.Unmarshal(raw, st); err != nil {
+		t.Fatal(err)
+	}
+	st.Swarm.Applications = []state.Application{{Name: "shop_db", Stack: "shop", Mode: state.ModeReplicated, Replicas: 1,
+		Mounts: []state.DataMount{{Type: state.MountVolume, Source: "shop_data"}}, Tasks: []state.PlannedTask{{Slot: 1, NodeID: st.Host("w1").NodeID(), Running: true}}}}
+	st.Hosts = slices.DeleteFunc(st.Hosts, func(h state.Host) bool { return h.Name == "w1" })
+	for i := range st.Hosts {
+		st.Hosts[i].Storage = &state.Storage{}
+	}
+	cfg.Nodes = slices.DeleteFunc(cfg.Nodes, func(n schema.Node) bool { return n.Name == "w1" })
+	cfg.Backups[0].Applications = &schema.Applications{Images: schema.ImagesNone}
+	s := newSession(io.Discard, io.Discard)
+	s.cfg, s.inventoried = cfg, st
+	for only, want := range map[string]int{"application.shop": 1, "application.blog": 0} {
+		quick := state.Backup{ID: "quick", Kind: state.KindQuick, Backup: cfg.Backups[0].Name, Only: []string{only}}
+		if texts := s.unplanned(t.Context(), &plan.Plan{}, apply.Result{Backups: []state.Backup{quick}}); len(texts) != want {
+			t.Errorf("%s: %q", only, texts)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/schema"
+)
+
+// seriesOf tells which series a run of a schedule writes into its textfile: node_exporter
+// takes the first of two equal ones, so that each has one writer on a host. A backup is told
+// by its own schedule, and the cluster, with backups that have no schedule there, by the one
+// that runs most often. Where all write into one file, each writes the whole.
+func seriesOf(cfg *schema.Config, name string) func(backup string) bool {
+	of := cfg.Backup(name)
+	if of == nil || of.Schedule == nil || of.Schedule.Textfile == "" {
+		return func(string) bool { return true }
+	}
+	writer := map[string]string{} // the textfile by the backup's label
+	first := of.Schedule
+	for _, b := range cfg.Backups {
+		s := b.Schedule
+		if s == nil || s.On != of.Schedule.On || s.Textfile == "" {
+			continue
+		}
+		writer[b.Name] = s.Textfile
+		if c := cmp.Compare(s.Period(), first.Period()); c < 0 || c == 0 && s.Textfile < first.Textfile {
+			first = s
+		}
+	}
+	return func(backup string) bool {
+		file := writer[backup]
+		if file == "" {
+			file = first.Textfile
+		}
+		return file == of.Schedule.Textfile
+	}
+}
+
+// leaveOverview writes the file that a schedule's html names, on the schedule's host.
+func (s *Runner) leaveOverview(ctx context.Context, opts BackupRunOptions) {
+	b := s.Config().Backup(opts.Name)
+	declaresOverview := b != nil && b.Schedule != nil && b.Schedule.HTML != ""
+	if isScheduledRun := opts.On != ""; !isScheduledRun || !declaresOverview {
+		return
+	}
+	r, err := s.Judge(ctx, status.Defaults())
+	if err == nil {
+		err = s.monitor.WriteOverview(b.Schedule.HTML, r)
+	}
+	if err != nil {
+		s.Warn("The overview could not be written to "+b.Schedule.HTML, err)
+	}
+}
+
+// leaveMetrics writes the textfile and the overview, where there are to be any.
+func (s *Runner) leaveMetrics(ctx context.Context, opts BackupRunOptions) {
+	s.leaveOverview(ctx, opts)
+	if opts.Textfile != "" {
+		series := func(string) bool { return true }
+		if opts.On != "" {
+			series = seriesOf(s.Config(), opts.Name)
+		}
+		if written := s.monitor.WriteMetrics(ctx, opts.Textfile, series); written != nil {
+			s.Warn("The metrics could not be written to "+opts.Textfile, written)
+		}
+	}
+}

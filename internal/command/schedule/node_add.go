@@ -1,0 +1,116 @@
+package schedule
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// UndeclaredNodes observes the swarm, and returns the configuration and the nodes that no block of it declares.
+func (s *Runner) UndeclaredNodes(ctx context.Context) (*schema.Config, []*state.SwarmNode, error) {
+	if err := s.Open(); err != nil {
+		return nil, nil, err
+	}
+	st, err := s.Observe(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	c := cluster.Join(s.Config(), st)
+	if !c.Usable() {
+		return nil, nil, diag.Diagnostic{Severity: diag.Error, Summary: "No manager answers for the swarm",
+			Detail: "So its nodes are unknown. Nothing was changed.", Remedy: "to see why: requeen status"}
+	}
+	if unmatched := c.Unmatched(); len(unmatched) > 0 {
+		return nil, nil, diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't tell which node of the swarm is " + strings.Join(unmatched, ", "),
+			Detail: "A node could get a second block. Nothing was changed.", Remedy: "bring that host back, or remove its node block. To see what is wrong: requeen status"}
+	}
+	return s.Config(), c.Strangers(), nil
+}
+
+// NodeFile is a new file of the configuration, with the block of one node.
+type NodeFile struct {
+	Name string
+	Text []byte
+}
+
+// AddNodes writes the files, and renews the schedules so that their runs reach these nodes. If no host can be
+// changed, it removes the files again.
+func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) error {
+	var written []string
+	undo := func(cause error) error {
+		for _, name := range written {
+			cause = errors.Join(cause, os.Remove(name))
+		}
+		return cause
+	}
+	for _, f := range files {
+		if err := createFile(f); err != nil {
+			return undo(err)
+		}
+		written = append(written, f.Name)
+	}
+	p, err := s.planForNewNodes(ctx)
+	if err != nil {
+		_, _ = fmt.Fprintln(s.Err, "No node was added, and nothing was changed.")
+		return undo(err)
+	}
+	_, _ = fmt.Fprintf(s.Out, "Wrote %s.\n", strings.Join(written, ", "))
+	if p == nil || len(p.Steps) == 0 {
+		return nil
+	}
+	s.Screen(s.Out).Steps(p)
+	if err := s.RunSchedules(ctx, p); err != nil {
+		unfinished := diag.Diagnostic{Severity: diag.Error, Summary: "The node is declared, but scheduled runs may not reach it yet",
+			Detail: "Its file stays.", Remedy: "fix what is named above, then: requeen apply"}
+		return errors.Join(append(terminal.Explain(err), unfinished), err)
+	}
+	return nil
+}
+
+// createFile writes a file, and never over another.
+func createFile(f NodeFile) error {
+	if err := atomicfile.Create(f.Name, f.Text, 0o644); err != nil {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write " + f.Name, Detail: err.Error() + ". Nothing was changed.",
+			Remedy: "if a file of that name is there, rename it. Otherwise make the directory writable"}
+	}
+	return nil
+}
+
+// planForNewNodes loads the configuration again, and plans its schedules and nothing else. The plan is nil if there
+// are none. It is an error if one can't be renewed, or only with an approval.
+func (s *Runner) planForNewNodes(ctx context.Context) (*plan.Plan, error) {
+	s.Unload()
+	if err := s.Open(); err != nil {
+		return nil, err
+	}
+	schedules := operation.SchedulesOf(s.Config())
+	for _, due := range schedules {
+		if _, err := s.Content(due.Backup); err != nil {
+			return nil, err
+		}
+	}
+	if len(schedules) == 0 {
+		return nil, nil
+	}
+	p, err := s.PlanToRun(ctx, operation.Request{Schedules: schedules}, false)
+	if err != nil {
+		return nil, err
+	}
+	if need := apply.NeedsApproval(p); len(need) > 0 {
+		return nil, diag.Diagnostic{Severity: diag.Error, Code: need[0], Summary: "The schedule can't be renewed without an approval",
+			Detail: "The installed one may belong to another configuration.", Remedy: "review that first: requeen plan"}
+	}
+	return p, s.ScheduleObstacles(p, schedules)
+}

@@ -1,0 +1,75 @@
+package schedule
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// checkOnly refuses a quick backup of anything but applications, or with the options of a block's own run.
+func (opts BackupRunOptions) checkOnly() error {
+	for _, part := range opts.Only {
+		name, isApplication := strings.CutPrefix(part, "application.")
+		if _, err := path.Match(part, ""); err != nil || !isApplication || name == "" {
+			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not an application", part),
+				Detail: "A quick backup takes whole applications. requeen contacted nothing.", Remedy: "use -only=application.NAME, with a name that requeen status shows"}
+		}
+	}
+	if len(opts.Only) > 0 && (opts.Fresh > 0 || opts.Textfile+opts.On+opts.Last+opts.After != "") {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-only can't be used with -fresh, -textfile or the flags for schedules",
+			Detail: "A quick backup does not count as a run of its block.", Remedy: "remove them. For regular backups of a few applications, add a backup block with applications { include }"}
+	}
+	return nil
+}
+
+// runQuick is backup run with -only.
+func (s *Runner) runQuick(ctx context.Context, opts BackupRunOptions) error {
+	b, err := s.quickBackup(ctx, opts.Name, opts.Only)
+	if torn := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Grade() == state.GradeTorn }); err == nil && len(torn) > 0 {
+		err = diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " has no consistent copy of " + words.Some(lists.Map(torn, state.BackupData.ID)),
+			Detail: "The data have changed while they were read, so the application may not start from them.", Remedy: "fix what the note above names, then make the backup again"}
+	}
+	if err == nil {
+		s.Printf("To go back to this state: requeen apply -restore=%s -only=%s\n", b.ID, words.Argument(strings.Join(opts.Only, ",")))
+	}
+	return operation.AsWait(err)
+}
+
+// quickBackup backs up some applications, named as application.NAME, in the way of a block. It fails unless all
+// their data are in the backup.
+func (s *Runner) quickBackup(ctx context.Context, block string, only []string) (state.Backup, error) {
+	if s.Config().Backup(block).Applications == nil {
+		return state.Backup{}, diag.Diagnostic{Severity: diag.Error, Code: diag.BackupPartial, Summary: fmt.Sprintf("Backup %q does not know the applications", block),
+			Detail: "It has no applications block. No backup was made.", Remedy: "remove -only, or add this line to the block: applications {}"}
+	}
+	p, err := s.PlanToRun(ctx, operation.Request{Targets: []string{plan.TargetBackup + block}, Backup: true, Quick: lists.Set(only)}, s.JSON)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	if !operation.Makes(p, block) {
+		return state.Backup{}, operation.NotMade(p, block, true)
+	}
+	if err = operation.BackupOnly(p); err == nil {
+		err = s.RunUnattended(ctx, p)
+	}
+	if err != nil {
+		return state.Backup{}, err
+	}
+	b := lists.Pointer(s.Outcome().Made, func(b *state.Backup) bool { return b.Backup == block })
+	if b == nil {
+		return state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: "The quick backup was not made", Detail: "Another run has made a backup of all applications meanwhile.", Remedy: "to see it: requeen backup list"}
+	}
+	if missing := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Missing }); len(missing) > 0 {
+		return *b, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " lacks " + words.Some(lists.Map(missing, state.BackupData.ID)),
+			Detail: "The data could not be read.", Remedy: "to see why: requeen status"}
+	}
+	return *b, nil
+}

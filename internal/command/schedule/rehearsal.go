@@ -1,0 +1,300 @@
+package schedule
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/schema"
+)
+
+// errElsewhere is a repository without the probe that the applying machine has written.
+var errElsewhere = errors.New("another repository")
+
+// scheduleLogins returns the nodes that the runs of a schedule log in to: those that this machine has
+// reached in its last observation, and the others.
+func (s *Runner) scheduleLogins(b *schema.Backup) (reached, unreached []string) {
+	for _, name := range neededNodes(s.Config(), b) {
+		if s.Seen() != nil && s.Seen().Host(name) != nil && s.Seen().Host(name).Looked == state.Present {
+			reached = append(reached, name)
+		} else {
+			unreached = append(unreached, name)
+		}
+	}
+	return reached, unreached
+}
+
+// neededNodes are the nodes besides its own that the runs of a schedule work on.
+func neededNodes(cfg *schema.Config, b *schema.Backup) (names []string) {
+	holdsData := func(node string) bool { // a dump is made wherever its service runs
+		return b.Applications != nil || slices.ContainsFunc(b.Data, func(d schema.Data) bool { return d.Node == node || d.Node == "" })
+	}
+	for _, n := range cfg.Nodes {
+		isNeeded := holdsData(n.Name) || n.Role == schema.RoleManager && b.From != b.Schedule.On
+		if isNeeded && n.Name != b.Schedule.On && !n.Connection.None {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// rehearse tries on a schedule's host what its runs need, and writes a host.RehearsalResult. It takes no lock,
+// runs no hook, and records only the probe of its buckets and which backups exist.
+func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
+	verdict, asked, err := host.ReadRehearsal(opts.Given)
+	if err != nil {
+		return err
+	}
+	if verdict != state.RehearsalPending {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "No rehearsal is due here", Detail: "-rehearse is for the step that installs a schedule.", Remedy: "run requeen apply"}
+	}
+	if err := s.openGiven(opts); err != nil {
+		return err
+	}
+	b := s.Config().Backup(opts.Name)
+	if b == nil || b.Schedule == nil {
+		return fmt.Errorf("the configuration has no schedule of a backup %q", opts.Name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, host.RehearsalTime)
+	defer cancel()
+	result := host.RehearsalResult{Unusable: map[string]int{}}
+	var logins diag.Diagnostics
+	var wg sync.WaitGroup
+	wg.Go(func() { logins = s.tryLogins(ctx, b, asked.Nodes) })
+	failures := operation.TryEach(asked.Repositories, func(label string) error { return s.tryRepository(ctx, b, label, asked.Probe) })
+	if errors.Join(failures...) == nil {
+		s.probeDaily(ctx, b.Name)
+	}
+	wg.Wait()
+	result.Elsewhere = isElsewhere(failures)
+	for i, err := range failures {
+		if err != nil {
+			if !errors.Is(err, errElsewhere) {
+				result.Unusable[asked.Repositories[i]] = len(result.Findings)
+			}
+			result.Findings = append(result.Findings, s.repositoryFinding(b, asked.Repositories[i], opts.Given, err))
+		}
+	}
+	result.Findings = slices.Concat(result.Findings, logins, tryRestic(ctx, b), s.missingValues(b, opts.Given))
+	return json.NewEncoder(s.Out).Encode(result)
+}
+
+// isElsewhere reports whether a repository is another one on this host, and none is known to be the same.
+// With one that is, a night is not in vain.
+func isElsewhere(failures []error) bool {
+	return errors.Is(errors.Join(failures...), errElsewhere) && !slices.Contains(failures, nil)
+}
+
+// findProbe returns errElsewhere if a repository lacks the probe. It leaves no note that the repository was seen.
+func (s *Runner) findProbe(ctx context.Context, backup, label, probe string) error {
+	declared := s.Config().Repository(label)
+	if declared == nil {
+		return errElsewhere // an interrupt came before the configuration was replaced
+	}
+	r, err := repository.Open(ctx, catalog.RepositoryOptions(s.Config(), *declared, ""))
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	found, err := r.HasProbe(ctx, backup, probe)
+	if err == nil && !found {
+		return errElsewhere
+	}
+	return err
+}
+
+// tryRepository writes only where it has found the probe, so that it never begins a second repository.
+func (s *Runner) tryRepository(ctx context.Context, b *schema.Backup, label, probe string) error {
+	if err := s.findProbe(ctx, b.Name, label, probe); err != nil {
+		return err
+	}
+	r, err := repository.Open(ctx, catalog.RepositoryOptions(s.Config(), *s.Config().Repository(label), s.JournalRoot()))
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if err := r.TryStore(ctx); err != nil {
+		return err
+	}
+	s.BeginCensus(ctx, r)
+	return nil
+}
+
+// finding is something that a schedule lacks. The remedy is a sentence or more.
+func finding(b *schema.Backup, summary, detail, remedy string) diag.Diagnostic {
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Summary: fmt.Sprintf("The schedule of backup %q on %s %s", b.Name, b.Schedule.On, summary),
+		Detail: detail, Remedy: remedy + " Then run: requeen apply"}
+}
+
+// cause is an error without its remedy, which is meant for somebody who sits at this machine.
+func cause(err error) string {
+	d := diag.From(err)[0]
+	return strings.TrimSpace(words.Sentence(words.Capital(d.Summary)) + " " + words.Capital(d.Detail))
+}
+
+func (s *Runner) repositoryFinding(b *schema.Backup, label, given string, err error) diag.Diagnostic {
+	on, address := b.Schedule.On, ""
+	if r := s.Config().Repository(label); r != nil {
+		address = r.URL
+	}
+	scheme, path, _ := strings.Cut(address, "://")
+	summary, detail := "can't use repository "+label, words.Sentence(cause(err))
+	if errors.Is(err, errElsewhere) {
+		summary = "does not see the same repository " + label
+		detail = fmt.Sprintf("requeen apply wrote a file into the repository, and %s does not find it. Its backups would go to another place.", on)
+		if len(b.Places()) == 1 {
+			detail += " So scheduled runs store nothing until this is fixed."
+		}
+	}
+	switch scheme {
+	case "file":
+		return finding(b, summary, detail, fmt.Sprintf("Mount the same share at %s on %s, writable for root. Or use a repository that both machines reach: sftp:// or a bucket.", path, on))
+	case "sftp":
+		if errors.Is(err, errElsewhere) {
+			return finding(b, summary, detail, fmt.Sprintf("Make the URL lead to the same server, user and directory for root on %s.", on))
+		}
+		return finding(b, summary, detail, sftpRemedy(b.Schedule, address, given))
+	}
+	return finding(b, summary, detail, fmt.Sprintf("Name the variables with the bucket's credentials and endpoint in the schedule block, such as "+
+		"environment = [\"AWS_ACCESS_KEY_ID\", \"AWS_SECRET_ACCESS_KEY\"]. Or give root on %s credentials that can read and write there.", on))
+}
+
+// sftpRemedy names one command that records the server's host key and puts a key of this host there.
+func sftpRemedy(s *schema.Schedule, address, given string) string {
+	server := "USER@SERVER"
+	if u, err := url.Parse(address); err == nil {
+		server = strings.TrimPrefix(u.User.Username()+"@"+u.Hostname(), "@")
+		if u.Port() != "" {
+			server = "-p " + u.Port() + " " + server
+		}
+	}
+	before, key := " If root has no key, make one first: ssh-keygen -t ed25519 -N ''.", ""
+	if s.Authorize {
+		before, key = "", "-i "+filepath.Join(filepath.Dir(given), "ssh", "key.pub")+" "
+	}
+	return fmt.Sprintf("If %s has no login of its own to that server yet, it needs one.%s If the URL names an alias, define it in /root/.ssh/config there. "+
+		"Type this there as root; it asks for the server's password:\n$ mkdir -p ~/.ssh && ssh-copy-id -s %s%s\n", s.On, before, key, server)
+}
+
+// tryLogins becomes root on each node. Nodes that fail alike share a finding.
+func (s *Runner) tryLogins(ctx context.Context, b *schema.Backup, nodes []string) (findings diag.Diagnostics) {
+	type failure struct {
+		node string
+		err  error
+	}
+	var failed []failure
+	for i, err := range operation.TryEach(nodes, func(node string) error { return s.tryLogin(ctx, node) }) {
+		if err != nil {
+			failed = append(failed, failure{nodes[i], err})
+		}
+	}
+	for _, group := range words.Alike(failed, func(f failure) string { return loginRemedy(b, f.err) }) {
+		names := lists.Map(group, func(f failure) string { return f.node })
+		causes := words.Once(lists.Map(group, func(f failure) words.OfNode {
+			return words.OfNode{Node: f.node, Text: f.node + ": " + words.Sentence(cause(f.err))}
+		}))
+		findings = append(findings, finding(b, "can't log in to "+words.Some(names), strings.Join(causes, " "), loginRemedy(b, group[0].err)))
+	}
+	return findings
+}
+
+// errLocalNode is a node that only the applying machine can reach, since it is that machine.
+var errLocalNode = errors.New("its connection is local, so only the machine that applies can reach it")
+
+func (s *Runner) tryLogin(ctx context.Context, node string) error {
+	h, ok := s.Host(node)
+	if !ok {
+		return errLocalNode
+	}
+	return h.Run(ctx, ssh.Command{Script: "true", Root: true})
+}
+
+func loginRemedy(b *schema.Backup, err error) string {
+	on := b.Schedule.On
+	switch {
+	case errors.Is(err, errLocalNode):
+		return "Give that node an ssh connection in its node block, or move the schedule to it."
+	case errors.Is(err, ssh.ErrSudo):
+		return "Let that user run sudo there without a password."
+	case b.Schedule.Authorize:
+		return fmt.Sprintf("Check that %s reaches the node's ssh port from its declared address, and that sshd there allows this login. "+
+			"If it can't, remove authorize and give root on %[1]s its own ssh key.", on)
+	}
+	return fmt.Sprintf("Add authorize = true to the schedule block. Or give root on %s its own ssh key without a passphrase, allow it on the node, and connect once by hand.", on)
+}
+
+// tryRestic runs the restic that the service names.
+func tryRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
+	if !b.Incremental {
+		return nil
+	}
+	program := os.Getenv("RQ_RESTIC")
+	out, err := exec.CommandContext(ctx, program, "version").CombinedOutput()
+	if err == nil {
+		return nil
+	}
+	return diag.Diagnostics{finding(b, "can't run restic", words.Sentence(strings.TrimSpace(fmt.Sprintf("%s: %v %s", program, err, words.LastLine(string(out))))),
+		words.Sentence(state.InstallRestic(b.Schedule.On)))}
+}
+
+// missingValues finds the secrets that the runs need and the host lacks. Without any other value the
+// configuration does not load.
+func (s *Runner) missingValues(b *schema.Backup, given string) diag.Diagnostics {
+	isMissing := func(v schema.Secret) bool { return v.Set() && !v.Known() }
+	if b.Notify == nil || !slices.ContainsFunc(b.Notify.URLs, isMissing) && !isMissing(b.Notify.Heartbeat) {
+		return nil
+	}
+	unset := lists.Filter(s.Config().Outside.Environment, func(name string) bool {
+		_, err := os.Stat(filepath.Join(given, "values", name))
+		return err != nil
+	})
+	return diag.Diagnostics{finding(b, "lacks a URL of its notify block", "Nobody would hear of a failed backup. These variables have no value there: "+words.List(unset)+".",
+		"Set the URL's variable where you run requeen, which copies it to the host.")}
+}
+
+// checkPlace refuses a scheduled run that would store in another repository than the one that was applied. Without
+// a verdict the run looks for the probes itself. It waits if they are missing, because a verdict may just have come.
+func (s *Runner) checkPlace(ctx context.Context, opts BackupRunOptions) error {
+	if opts.Given == "" {
+		return nil
+	}
+	verdict, asked, err := host.ReadRehearsal(opts.Given)
+	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Node: opts.On, Summary: "The schedule's host does not see the same repository",
+		Detail: "The backup would go to another place than the one that requeen apply uses. Nothing was stored.", Remedy: "to see what to fix, run where the configuration is: requeen apply"}
+	if verdict == state.RehearsalElsewhere {
+		return refusal
+	}
+	if isElsewhere(operation.TryEach(asked.Repositories, func(label string) error { return s.findProbe(ctx, opts.Name, label, asked.Probe) })) {
+		return &operation.WaitError{Cause: refusal}
+	}
+	return err
+}
+
+// renewRehearsals makes a rehearsal due again once a node answers that it had to leave out.
+func renewRehearsals(st *state.State) {
+	isBack := func(node string) bool { return st.Host(node) != nil && st.Host(node).Looked == state.Present }
+	for _, h := range st.Hosts {
+		for i := range h.Schedules {
+			if slices.ContainsFunc(h.Schedules[i].Untried, isBack) {
+				h.Schedules[i].Rehearsal = state.RehearsalPartial
+			}
+		}
+	}
+}

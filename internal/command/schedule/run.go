@@ -1,0 +1,309 @@
+package schedule
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/process"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/schema"
+)
+
+// BackupRunOptions are the options of RunBackup.
+type BackupRunOptions struct {
+	Name     string        // of the backup block
+	Fresh    time.Duration // no backup is made if a verified one is younger
+	Wait     time.Duration // for another run; negative for as long as the other backups need
+	Textfile string        // for the metrics
+	Only     []string      // the applications of a quick backup, as application.NAME
+
+	// The rest is set by a schedule, on its host.
+	On     string   // the node that is this machine
+	Given  string   // the directory with the values and keys that were put beside the program
+	Export []string // the values that go into the environment
+	Last   string   // the file for the result of the run
+	After  string   // how the process of a failed run ended: clean up after it, and make no backup
+
+	Rehearse bool // try what a run needs, and make no backup
+}
+
+// A run waits so long before it tries again to get the lock, and twice as long each time,
+// up to the longest: every try looks at all hosts.
+const (
+	runAgain        = 5 * time.Second
+	longestRunAgain = time.Minute
+)
+
+// RunBackup makes a backup without a question, and reports the result to hooks, metrics and the schedule's host.
+func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) error {
+	if opts.Rehearse {
+		return s.rehearse(ctx, opts)
+	}
+	began := s.Now()
+	if err := opts.checkOnly(); err != nil {
+		return err
+	}
+	if err := s.openGiven(opts); err != nil {
+		switch {
+		case len(opts.Only) > 0: // somebody waits for it
+		case opts.After == "exited": // the run itself has notified of the same
+		case s.Config() == nil:
+			inputs, environ, _ := opts.values()
+			s.notifier.ReportUnloaded(opts.Name, opts.On, opts.Given != "", schema.Options{Inputs: slices.Concat(s.Inputs, inputs), Environ: append(os.Environ(), environ...)}, err)
+		default:
+			s.notifier.ReportRun(opts.Name, began, err)
+		}
+		return errors.Join(err, opts.leave(began, s.Now(), false))
+	}
+	s.RunAs(opts.Name, opts.On)
+	if opts.Wait < 0 {
+		opts.Wait = longestWait(s.Config(), opts.Name)
+	}
+	if s.Config().Backup(opts.Name) == nil {
+		var names []string
+		for _, b := range s.Config().Backups {
+			names = append(names, b.Name)
+		}
+		remedy := "add a backup block to the configuration"
+		if len(names) > 0 {
+			remedy = words.OneOf(opts.Name, names)
+		}
+		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup block %q", opts.Name),
+			Detail: "requeen contacted nothing.", Remedy: remedy}
+	}
+	if opts.After != "" {
+		return s.afterRun(ctx, opts)
+	}
+	drill := s.prepareDrills(opts, began)
+	finishUpkeep := s.limitUpkeep(opts, began)
+	err := s.backupRun(ctx, opts, began)
+	finishUpkeep()
+	s.RecordCensus(ctx, false) // of a run that has made no backup
+	if len(opts.Only) > 0 {    // it is not the block's run, of which messages, heartbeats and metrics report
+		return err
+	}
+	run := endedRun(began, s.Now(), err == nil)
+	if err == nil {
+		run.BackupID, run.BackupAt = s.backupOfRun(opts.Name)
+	}
+	err = errors.Join(err, opts.record(run))
+	if opts.Last != "" && (err == nil || s.Outcome().HasMade(opts.Name)) {
+		s.probeDaily(ctx, opts.Name)
+	}
+	s.notifier.ReportRun(opts.Name, began, err)
+	s.leaveMetrics(ctx, opts)
+	drill(ctx, err)
+	return err
+}
+
+// longestWait is how long a run may have to wait for that of another backup block: while
+// that reads its data nobody else changes anything about the cluster. It ends before the
+// schedule's service does, so that somebody is told.
+func longestWait(cfg *schema.Config, name string) time.Duration {
+	longest := time.Duration(0)
+	for _, b := range cfg.Backups {
+		if b.Name != name {
+			longest = max(longest, dataTime(b))
+		}
+	}
+	return min(time.Hour+longest, 10*time.Hour)
+}
+
+// leave notes on the host how the run ended, for later looks.
+func (opts BackupRunOptions) leave(began, ended time.Time, ok bool) error {
+	return opts.record(endedRun(began, ended, ok))
+}
+
+func endedRun(began, ended time.Time, ok bool) state.ScheduledRun {
+	return state.ScheduledRun{EndedAt: ended.UTC().Truncate(time.Second), OK: ok, Took: ended.Sub(began).Round(time.Millisecond)}
+}
+
+// backupOfRun returns the backup of a block that the run has made, or else the one that it found fresh.
+func (s *Runner) backupOfRun(name string) (id string, at time.Time) {
+	for _, b := range s.Outcome().Made {
+		if b.Backup == name && b.Kind == state.KindRegular {
+			return b.ID, b.TakenAt
+		}
+	}
+	return s.notifier.Fresh.ID, s.notifier.Fresh.TakenAt
+}
+
+func (opts BackupRunOptions) record(run state.ScheduledRun) error {
+	if opts.Last == "" {
+		return nil
+	}
+	text, err := json.Marshal(run)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(opts.Last, append(text, '\n'))
+}
+
+// backupRun finishes what was cut, and tries until the backup is made, there, or can't
+// be.
+func (s *Runner) backupRun(ctx context.Context, opts BackupRunOptions, began time.Time) error {
+	told := ""
+	for pause := runAgain; ; pause = min(2*pause, longestRunAgain) {
+		err := s.tryBackup(ctx, opts)
+		var again *operation.WaitError
+		if errors.As(err, &again) && s.Now().Sub(began) < opts.Wait {
+			if text := again.Error(); text != told {
+				told = text
+				fmt.Fprintf(s.Err, "Waiting, and trying again: %s\n", text)
+			}
+			if err = s.Pause(ctx, pause); err == nil {
+				continue
+			}
+		}
+		if err != nil && len(opts.Only) == 0 && s.notifier.IsUnreported(opts.Name, err) {
+			s.notifier.FailureHook(opts.Name, began, err)
+		}
+		return err
+	}
+}
+
+// isExpendable reports whether afterRun would undo all that a killed run leaves. It runs no after command.
+func (s *Runner) isExpendable(opts BackupRunOptions) bool {
+	return opts.Last != "" && !slices.ContainsFunc(s.Config().Backup(opts.Name).Data, func(d schema.Data) bool { return d.After != nil })
+}
+
+// tryBackup makes the backup unless it need not be made.
+func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions) (err error) {
+	if s.isExpendable(opts) {
+		defer process.SetOOMScore(os.Getpid(), process.OOMRun)()
+	}
+	if err := s.checkPlace(ctx, opts); err != nil {
+		return err
+	}
+	if err := s.ResumeUnattended(ctx); err != nil {
+		return operation.AsWait(err)
+	}
+	s.notifier.ForgetFailures() // what was told is the cut run's
+	if len(opts.Only) > 0 {
+		return s.runQuick(ctx, opts)
+	}
+	w := operation.Request{Targets: []string{plan.TargetBackup + opts.Name}, Backup: true}
+	p, err := s.PlanToRun(ctx, w, false)
+	if err == nil {
+		err = s.leftBehind(opts.Name)
+	}
+	if err != nil {
+		return err
+	}
+	newest := newestCounting(p, opts.Name)
+	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh && !hasFailedSources(s.Seen(), newest.ID) {
+		w.Backup, s.notifier.Fresh = false, newest
+		if p, err = s.PlanToRun(ctx, w, false); err != nil {
+			return err
+		}
+		if !operation.Makes(p, opts.Name) { // else it is due for data that the newest one does not hold
+			fmt.Fprintf(s.Out, "No backup made: the newest verified %q backup is only %s old (limit %s).\nTo make one anyway, type where the configuration is:\n  requeen backup run %[1]s\n",
+				opts.Name, age.Round(time.Second), opts.Fresh)
+		}
+	}
+	p.Summary = strings.TrimPrefix(p.Summary, "partial, ") // it would read as if the backup lacked data
+	_, digest, err := planfile.Encode(p)
+	if err != nil {
+		return err
+	}
+	if opts.On != "" && !s.Verbose { // a schedule's log has the plan only where it explains a failure
+		defer func() {
+			if isWait := errors.As(err, new(*operation.WaitError)); err != nil && !isWait {
+				s.Printf("The run has failed. This was its plan:\n")
+				_ = s.PrintPlan(p, digest) // only JSON can fail
+			}
+		}()
+	} else if err := s.PrintPlan(p, digest); err != nil {
+		return err
+	}
+	if err := operation.BackupOnly(p); err != nil {
+		return err
+	}
+	ctx = operation.WithProbesFor(ctx, p)
+	if len(p.Steps) > 0 {
+		if err := s.RunUnattended(ctx, p); err != nil {
+			return operation.AsWait(err)
+		}
+		for i := range s.Outcome().Made {
+			if err := operation.SuspectError(&s.Outcome().Made[i]); err != nil && s.Outcome().Made[i].Backup == opts.Name {
+				return err
+			}
+		}
+	}
+	if err := s.othersStart(operation.NotMade(p, opts.Name, w.Backup), upFor()); err != nil {
+		return err
+	}
+	return s.ConcludeUnattended(ctx)
+}
+
+// leftBehind refuses the run of a schedule whose machine is no node of the swarm any more, since another
+// one has taken its place. The backup would be made by the configuration of its time, out of the data that
+// were left on it, and keep would remove others by the old rules.
+func (s *Runner) leftBehind(backup string) error {
+	if s.ScheduledOn() == "" || s.Seen() == nil {
+		return nil
+	}
+	c := cluster.Join(s.Config(), s.Seen())
+	n := c.Node(s.ScheduledOn())
+	if n == nil || n.Entry != nil || len(n.Rivals) > 0 || !c.Usable() || n.Host.SwarmDir.Presence == state.Unknown || n.Nameless() ||
+		len(c.Index.ByPlace[cluster.Canonical(n.Declared.Address)]) > 0 { // it has lost its state, and is listed still
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.ScheduledOn(), Summary: "This machine is no longer in the swarm, but still has a schedule",
+		Detail: fmt.Sprintf("The schedule was installed when this machine was %s (%s). It only knows the configuration of that time, so it makes no backup.", s.ScheduledOn(), n.Declared.Address),
+		Remedy: "If this machine should be a node, run requeen apply where the configuration is. If not, remove the schedule. Here, as root: " + state.RemoveSchedule(s.Config().Cluster.Name, backup)}
+}
+
+// startsUp is for how long after its boot a schedule's host expects other managers.
+const startsUp = 30 * time.Minute
+
+// othersStart lets a schedule's run wait for a leader where its host has just been started. A power
+// cut ends all managers, each takes its own time to be back, and services that the cut run had
+// brought to rest wait for a quorum.
+func (s *Runner) othersStart(err error, up time.Duration) error {
+	if err == nil || s.ScheduledOn() == "" || up >= startsUp || s.Seen() == nil || s.Seen().Swarm != nil {
+		return err
+	}
+	return &operation.WaitError{Cause: err}
+}
+
+// upFor is for how long this machine has been up; one that does not tell was not started just now.
+func upFor() time.Duration {
+	text, _ := os.ReadFile("/proc/uptime")
+	var seconds float64
+	if _, err := fmt.Sscan(string(text), &seconds); err != nil {
+		return startsUp
+	}
+	return time.Duration(seconds * float64(time.Second))
+}
+
+// newestCounting returns the ID and time of the newest backup of a block that counts. Without one the ID is empty.
+func newestCounting(p *plan.Plan, name string) state.Backup {
+	for _, b := range p.Fingerprint.NewestBackups {
+		if b.Backup == name && b.ID != "" {
+			return state.Backup{ID: b.ID, TakenAt: b.TakenAt}
+		}
+	}
+	return state.Backup{}
+}
+
+// hasFailedSources reports whether a backup lacks a source that its run has tried to store.
+func hasFailedSources(seen *state.State, id string) bool {
+	hasFailed := func(d state.BackupData) bool { return d.Missing && !d.Skipped }
+	return slices.ContainsFunc(seen.Repositories, func(r state.Repository) bool {
+		return slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.ID == id && slices.ContainsFunc(b.Data, hasFailed) })
+	})
+}

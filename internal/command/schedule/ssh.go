@@ -1,0 +1,25 @@
+package schedule
+
+import (
+	"os"
+	"path/filepath"
+
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/schema"
+)
+
+// useOwnKey lets a schedule that has an ssh key use it: for the nodes that accept it, and for SFTP servers.
+func (opts BackupRunOptions) useOwnKey(cfg *schema.Config) error {
+	config := host.OwnSSHConfig(filepath.Dir(opts.Given))
+	if opts.Given == "" || config == "" {
+		return nil
+	}
+	for _, nodes := range [][]schema.Node{cfg.Nodes, cfg.Incoming} { // after a cut-over the data are on an incoming node
+		for i := range nodes {
+			if alias := host.OwnRoute(config, nodes[i].Name); alias != "" && nodes[i].Connection.SSH.Host != "" {
+				nodes[i].Connection.SSH = schema.Target{Host: alias}
+			}
+		}
+	}
+	return os.Setenv("RQ_SSH_CONFIG", config)
+}

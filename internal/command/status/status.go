@@ -1,0 +1,148 @@
+package status
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/world/observe"
+)
+
+// StatusOptions are the options of Status.
+type StatusOptions struct {
+	Thresholds status.Thresholds
+	All        bool // every node and source, also in a large swarm
+	IfLost     bool // show what each loss would cost, and nothing else
+	Watch      bool // again after each Interval, until an interrupt
+	Interval   time.Duration
+	Textfile   string // for the metrics
+	HTML       string // for the overview
+}
+
+// Status shows the state of the cluster and its backups. Its exit status is for monitoring.
+func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if opts.Interval < time.Second {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-interval is too short",
+			Detail: fmt.Sprintf("A check takes seconds, and -interval is %s.", opts.Interval), Remedy: "use at least 1s"}
+	}
+	if opts.IfLost && (opts.Watch || opts.Textfile != "" || opts.HTML != "") {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost can't be used with -watch, -textfile or -html", Remedy: "run them as separate commands"}
+	}
+	if err := s.Open(); err != nil {
+		return err
+	}
+	if opts.IfLost {
+		return s.showLosses(ctx, opts.All)
+	}
+	last, sizes := status.Unsure, &operation.RepositorySizes{}
+	for {
+		r, err := s.JudgeWith(ctx, opts.Thresholds, sizes)
+		switch {
+		case ctx.Err() != nil && opts.Watch:
+			return verdictStatus(last)
+		case err != nil:
+			return err
+		}
+		last = r.Verdict
+		if opts.Textfile != "" {
+			if err := metricsFile(opts.Textfile, view.Metrics(r)); err != nil {
+				return err
+			}
+		}
+		if opts.HTML != "" {
+			if err := s.WriteOverview(opts.HTML, r); err != nil {
+				return err
+			}
+		}
+		if err := s.showStatus(r, opts); err != nil || !opts.Watch {
+			if err == nil {
+				err = verdictStatus(last)
+			}
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return verdictStatus(last)
+		case <-time.After(opts.Interval):
+		}
+	}
+}
+
+func (s *Monitor) showLosses(ctx context.Context, isAll bool) error {
+	table, err := s.Losses(ctx)
+	if err != nil {
+		return err
+	}
+	if s.JSON {
+		enc := json.NewEncoder(s.Out)
+		enc.SetIndent("", "  ")
+		return enc.Encode(table)
+	}
+	screen := terminal.WideScreen(s.Out)
+	screen.All = isAll
+	screen.Losses(table.Losses, table.At)
+	return nil
+}
+
+// verdictStatus is the exit status for monitoring.
+func verdictStatus(v status.Verdict) error {
+	switch v {
+	case status.Attention:
+		return terminal.ExitStatus(diag.ExitChanges)
+	case status.Unsure:
+		return terminal.ExitStatus(diag.ExitError)
+	}
+	return nil
+}
+
+func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
+	if s.JSON {
+		for i := range r.Nodes {
+			r.Nodes[i].Labels = observe.ShownLabels(r.Nodes[i].Labels)
+		}
+		enc := json.NewEncoder(s.Out)
+		enc.SetEscapeHTML(false)
+		if !opts.Watch {
+			enc.SetIndent("", "  ")
+		}
+		return enc.Encode(r)
+	}
+	screen := terminal.WideScreen(s.Out)
+	if opts.Watch && screen.Live {
+		fmt.Fprint(s.Out, "\x1b[H\x1b[2J")
+	}
+	screen.Status(r, opts.All)
+	if opts.Watch && !screen.Live {
+		fmt.Fprintln(s.Out)
+	}
+	return nil
+}
+
+// WriteMetrics looks, and writes what was seen for node_exporter's textfile collector: the
+// series that series tells.
+func (s *Monitor) WriteMetrics(ctx context.Context, file string, series func(backup string) bool) error {
+	r, err := s.Judge(ctx, status.Defaults())
+	if err != nil {
+		return err
+	}
+	return metricsFile(file, view.MetricsOf(r, series))
+}
+
+// metricsFile writes the file as a whole: the collector reads it at any time, as
+// another user.
+func metricsFile(file, text string) error {
+	if !strings.HasSuffix(file, ".prom") {
+		return diag.Diagnostic{Severity: diag.Error, Summary: file + " does not end in .prom", Detail: "node_exporter reads only .prom files.", Remedy: "use a .prom file in -textfile"}
+	}
+	return atomicfile.WriteMode(file, []byte(text), 0o644)
+}

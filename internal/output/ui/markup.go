@@ -1,0 +1,147 @@
+package ui
+
+import (
+	"cmp"
+	"crypto/sha256"
+	_ "embed" // the style and the script
+	"encoding/base64"
+	"html"
+	"net/url"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+)
+
+var (
+	//go:embed page.css
+	style string
+	//go:embed page.js
+	script string
+)
+
+// policy allows the page's own style and script, and no request to another site.
+func policy() string {
+	hash := func(text string) string {
+		sum := sha256.Sum256([]byte(text))
+		return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
+	}
+	return "default-src 'none'; img-src data:; style-src " + hash(style) + "; script-src " + hash(script) + "; base-uri 'none'; form-action 'self'"
+}
+
+// page is a document that is being written.
+type page struct {
+	Overview
+	text strings.Builder
+	// isPublic leaves out links, paths, addresses and whatever may name them.
+	isPublic bool
+}
+
+// put writes markup, in which each {} stands for the next text, escaped.
+func (p *page) put(markup string, texts ...string) {
+	for _, text := range texts {
+		before, after, _ := strings.Cut(markup, "{}")
+		p.text.WriteString(before + html.EscapeString(visible(text)))
+		markup = after
+	}
+	p.text.WriteString(markup)
+}
+
+// visible replaces the characters that hide or reorder others.
+func visible(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
+}
+
+func (p *page) begin(title string, reloads bool) {
+	p.put(`<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"><meta http-equiv="Content-Security-Policy" content="{}">
+<meta name="viewport" content="width=device-width, initial-scale=1"><meta name="referrer" content="no-referrer"><link rel="icon" href="data:,">
+<title>{} · requeen</title>`, policy(), title)
+	if reloads {
+		p.put(`<meta http-equiv="refresh" content="2">`)
+	}
+	p.put("<style>" + style + `</style></head><body><header><b>requeen</b>`)
+	if !p.isPublic {
+		p.put(`<nav aria-label="Pages"><a href=".">{}</a><a href="sheet">If everything is lost</a></nav>`, p.Config.Cluster.Name)
+	}
+	p.put("</header>\n<main>")
+}
+
+func (p *page) end() string {
+	p.put("</main>\n<script>" + script + "</script></body></html>\n")
+	return p.text.String()
+}
+
+// command writes what to type, unless a name in it can't be typed.
+func (p *page) command(purpose string, arguments ...string) {
+	line := p.Program
+	for _, a := range arguments {
+		if visible(a) != a {
+			p.put(`<p class="soft">This name can't be typed. Restore a folder above it.</p>`)
+			return
+		}
+		line += " " + words.Argument(a)
+	}
+	p.line(purpose, line)
+}
+
+// line writes each word in a box of its own, since browsers break a line at any hyphen.
+func (p *page) line(purpose, line string) {
+	p.put(`<div class="command"><span>{}</span><code>`, purpose)
+	for i, word := range strings.Split(line, " ") {
+		if i > 0 {
+			p.put(" ")
+		}
+		p.put("<span>{}</span>", word)
+	}
+	p.put(`</code><button type="button" class="copy">Copy</button></div>`)
+}
+
+// table begins a table, which endTable ends. A heading that ends with # is of numbers, one with ? is hidden on phones.
+func (p *page) table(headings ...string) {
+	p.put(`<div class="card"><table><thead><tr>`)
+	for _, h := range headings {
+		class := map[byte]string{'#': "number", '?': "wide"}[h[len(h)-1]]
+		p.put(`<th scope="col" class="{}">{}</th>`, class, strings.TrimRight(h, "#?"))
+	}
+	p.put("</tr></thead><tbody>")
+}
+
+func (p *page) endTable() { p.put("</tbody></table></div>\n") }
+
+func (p *page) failure(err error) {
+	for _, d := range diag.From(err) {
+		p.put(`<p class="note bad" role="alert"><b>{}</b> {} {}</p>`, words.Sentence(words.Capital(d.Summary)), d.Detail, words.Capital(d.Remedy))
+	}
+}
+
+func (p *page) when(t time.Time) string {
+	if t.IsZero() {
+		return "never"
+	}
+	return t.In(p.Now.Location()).Format("Mon 2 Jan 2006, 15:04")
+}
+
+func (p *page) whenTaken(id string) string {
+	return p.when(cmp.Or(p.backup(id), &state.Backup{ID: id}).Taken())
+}
+
+// link returns a relative address. The parameters are names and values in turn.
+func link(name string, parameters ...string) string {
+	query := url.Values{}
+	for i := 1; i < len(parameters); i += 2 {
+		query.Set(parameters[i-1], parameters[i])
+	}
+	return name + "?" + query.Encode()
+}
+
+func (at Place) link(name string) string {
+	return link(name, "backup", at.Backup, "source", at.Source, "path", at.Path)
+}

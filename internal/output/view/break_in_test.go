@@ -1,0 +1,27 @@
+package view
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestRestoreCommandsKeepAsOf(t *testing.T) {
+	out := &strings.Builder{}
+	Screen{Out: out}.FoundFiles([]FoundFile{{Last: "b"}}, false, "requeen apply -as-of=/then")
+	Screen{Out: out}.RestoreBeforeLoss(&TableHistory{Source: "volume.db", Spans: []RowSpan{{}}}, state.Backup{ID: "b"}, "", " -as-of=/then")
+	if text := out.String(); !strings.Contains(text, "apply -as-of=/then -restore=b ") || !strings.HasSuffix(text, "-only=volume.db -as-of=/then\n") {
+		t.Error(text)
+	}
+}
+
+func TestStatusNamesEarlierDamage(t *testing.T) {
+	out := &strings.Builder{}
+	Screen{Out: out}.findings(&status.Report{Findings: []status.Finding{{Severity: status.Note, Code: diag.SourcesDamaged}}}, false)
+	if !strings.HasPrefix(out.String(), "The newest backup is good, but earlier backups are damaged") {
+		t.Error(out)
+	}
+}

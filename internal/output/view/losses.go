@@ -1,0 +1,187 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// mostLosses is the number of rows above which nodes share one even if their applications differ.
+const mostLosses = 12
+
+var lossHead = []string{"if lost", "the swarm", "applications", "their data go back", "the way back"}
+
+// lossRows returns the cells of each group of equal losses, and a note for each obstacle.
+func lossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string, notes []string) {
+	cells := func(group ...document.Loss) []string {
+		l := group[0]
+		return []string{lostWords(group), strings.ReplaceAll(string(l.Swarm), "_", " "), sufferers(group), lostDataWords(group, now), wayWords(l)}
+	}
+	groups := words.Alike(list, func(l document.Loss) string {
+		return fmt.Sprint(l.Kind, l.Change, cells(l)[1:], l.Unsaved, lists.Map(l.Applications, func(f plan.Forecast) string { return f.Name }))
+	})
+	if len(groups) > mostLosses && !isAll {
+		groups = words.Alike(list, func(l document.Loss) string {
+			return fmt.Sprint(l.Kind, l.Change, l.Swarm, wayWords(l), l.DataAsOf.IsZero(), l.IntervalSeconds, len(l.Unsaved) > 0, len(l.Unchecked) > 0,
+				lists.Set(lists.Map(l.Applications, func(f plan.Forecast) document.Outcome { return f.Outcome })))
+		})
+	}
+	for _, group := range groups {
+		rows = append(rows, cells(group...))
+		if u := group[0].Obstacle; u != nil {
+			notes = append(notes, strings.TrimSpace(fmt.Sprintf("%s: %s %s", lostWords(group[:1]), u.Reason, u.Remedy)))
+		}
+	}
+	return rows, notes
+}
+
+func lostWords(group []document.Loss) string {
+	const most = 3
+	l, names := group[0], lists.Map(group, func(l document.Loss) string { return l.Name })
+	if len(names) > most {
+		names = append(names[:most], fmt.Sprint(len(names)-most, " more"))
+	}
+	text := names[len(names)-1]
+	if len(names) > 1 {
+		text = strings.Join(names[:len(names)-1], ", ") + " or " + text
+	}
+	switch l.Kind {
+	case document.LossOfAll:
+		text = "all hosts"
+	case document.LossOfZone:
+		text = "zone " + text
+	}
+	if l.Change != "" {
+		return l.Change + ": " + text
+	}
+	return text
+}
+
+// sufferers names the applications by what happens to them, and the services of one whose services differ.
+func sufferers(group []document.Loss) string {
+	var all []plan.Forecast
+	for _, l := range group {
+		all = append(all, l.Applications...)
+	}
+	slices.SortStableFunc(all, func(a, b plan.Forecast) int {
+		return slices.Index(document.Outcomes, a.Outcome) - slices.Index(document.Outcomes, b.Outcome)
+	})
+	var parts []string
+	for _, alike := range words.Alike(all, func(f plan.Forecast) string { return lossVerbs(f)[0] }) {
+		verbs := lossVerbs(alike[0])
+		names := lists.Set(lists.Map(alike, func(f plan.Forecast) string {
+			if differs := func(o plan.Forecast) bool { return o.Application == f.Application && lossVerbs(o) != verbs }; slices.ContainsFunc(all, differs) {
+				return f.Name
+			}
+			return f.Application
+		}))
+		text := words.Some(names) + " " + words.Plural(len(names), verbs[0], verbs[1])
+		if len(alike) < len(names)*len(group) { // each node has others
+			text = "some of " + text
+		} else if alike[0].Outcome == document.WithoutData && len(alike) == 1 && len(alike[0].After) == 1 {
+			text += " on " + alike[0].After[0]
+		}
+		parts = append(parts, text)
+	}
+	return cmp.Or(strings.Join(parts, "; "), "run on")
+}
+
+// lossVerbs returns what a loss does to a service, in the singular and the plural.
+func lossVerbs(f plan.Forecast) [2]string {
+	switch {
+	case f.Members != nil:
+		count := fmt.Sprintf("%d of %d members", f.Members.Wanted-f.Members.Least, f.Members.Wanted)
+		return [2]string{"loses " + count, "lose " + count}
+	case len(f.OldCopies) > 0 && len(f.OldCopies) >= len(f.After):
+		return [2]string{"starts on old data", "start on old data"}
+	case len(f.OldCopies) > 0:
+		return [2]string{"starts empty or on old data", "start empty or on old data"}
+	case f.Outcome == document.Stops && f.Replicas != nil && f.Replicas.Least > 0:
+		return [2]string{"keeps " + keptReplicas(f), "keep " + keptReplicas(f)}
+	case f.Outcome == document.MayNotRun && f.Replicas != nil && f.Replicas.Least > 0:
+		return [2]string{"may keep only " + keptReplicas(f), "may keep only " + keptReplicas(f)}
+	}
+	return map[document.Outcome][2]string{document.WithoutData: {"starts empty", "start empty"}, document.NoNode: {"stops", "stop"}, document.Stops: {"loses tasks", "lose tasks"},
+		document.Waits: {"stays down", "stay down"}, document.MayNotRun: {"may stop", "may stop"}}[f.Outcome]
+}
+
+func keptReplicas(f plan.Forecast) string {
+	return fmt.Sprintf("%d of %d", f.Replicas.Least, f.Replicas.Wanted)
+}
+
+func lostDataWords(group []document.Loss, now time.Time) string {
+	var parts, unsaved []string
+	for _, l := range group {
+		unsaved = append(unsaved, l.Unsaved...)
+	}
+	l := slices.MinFunc(group, func(a, b document.Loss) int { return a.DataAsOf.Compare(b.DataAsOf) })
+	switch age, interval := now.Sub(l.DataAsOf), time.Duration(l.IntervalSeconds)*time.Second; {
+	case l.DataAsOf.IsZero():
+	case interval == 0:
+		parts = append(parts, words.Age(now, l.DataAsOf)+", no schedule")
+	case age <= interval && interval%time.Hour == 0:
+		parts = append(parts, "up to "+words.RoundSpan(interval))
+	default:
+		parts = append(parts, "up to "+words.Span(max(age, interval)))
+	}
+	if len(unsaved) > 0 {
+		parts = append(parts, "no backup of "+words.Few(lists.Set(unsaved), 2))
+	}
+	if len(l.Unchecked) > 0 {
+		parts = append(parts, "not checked")
+	}
+	return cmp.Or(strings.Join(parts, "; "), "-")
+}
+
+func wayWords(l document.Loss) string {
+	text := words.Plural(len(l.Nodes), "a new host", "new hosts")
+	switch {
+	case l.Refused && l.Obstacle.Code == diag.NotAllowed:
+		return "refused by recovery.allow"
+	case l.Refused:
+		return strings.TrimSpace("refused " + l.Obstacle.Code)
+	case l.Swarm == document.SwarmGone:
+		text += ", restore"
+	case l.Swarm == document.SwarmNoQuorum:
+		text += ", force_new_cluster"
+	case slices.ContainsFunc(l.Applications, func(f plan.Forecast) bool { return f.Outcome == document.WithoutData }) && !l.DataAsOf.IsZero():
+		text += ", then -restore"
+	}
+	if l.Obstacle != nil {
+		text += "; fails with " + l.Obstacle.Code
+	}
+	return text
+}
+
+// Losses writes what each loss would cost. It writes nothing for none.
+func (s Screen) Losses(list []document.Loss, now time.Time) {
+	rows, notes := lossRows(list, now, s.All)
+	if len(rows) == 0 {
+		return
+	}
+	s.table("", lists.Map(append([][]string{lists.Map(lossHead, strings.ToUpper)}, rows...), func(row []string) []string { return lists.Map(row, plain) }))
+	for _, note := range notes {
+		s.hanging("", "! "+plain(note))
+	}
+	s.printf("\n")
+}
+
+// roomLosses is how many bytes of markdown the changed losses may take.
+const roomLosses = 6000
+
+func (m *markdown) losses(p *plan.Plan) {
+	rows, notes := lossRows(p.IfLost, p.PlannedAt, false)
+	entries := lists.Map(rows, func(row []string) entry {
+		return entry{text: "| " + strings.Join(lists.Map(row, func(cell string) string { return prose(cell, 400) }), " | ") + " |\n"}
+	})
+	m.table("### What a loss would cost afterwards\n\n| "+strings.Join(lossHead, " | ")+" |\n|---|---|---|---|---|\n", entries, roomLosses, "changed losses")
+	m.table("", markdownItems("- ", notes), roomLosses, "obstacles after a loss")
+}

@@ -1,0 +1,60 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// isPartOfJoin reports whether a step of a recovery joins a host under a new node ID, or replaces its old entry.
+func isPartOfJoin(p *plan.Plan, step plan.Step) bool {
+	isTakenOver := func(s plan.Step) bool { return s.Kind == plan.UpdateNode && s.Entry == step.Entry }
+	replacesEntry := step.Entry != "" && (step.Kind == plan.UpdateNode || step.Kind == plan.RemoveNode && slices.ContainsFunc(p.Steps, isTakenOver))
+	return step.OfRecovery() && (replacesEntry || step.Kind == plan.Join && step.Join != nil && !step.Join.Keep)
+}
+
+// manyJoins returns the steps by which hosts join a recovered swarm under new node IDs, or nil if they are few.
+func manyJoins(p *plan.Plan) []plan.Step {
+	joins := lists.Filter(p.Steps, func(step plan.Step) bool { return step.Kind == plan.Join && isPartOfJoin(p, step) })
+	if len(joins) <= fewSteps {
+		return nil
+	}
+	return joins
+}
+
+// joinsText sums up manyJoins.
+func joinsText(joins []plan.Step) string {
+	managers := lists.Count(joins, func(step plan.Step) bool { return step.Join.Role == state.RoleManager })
+	return fmt.Sprintf("%s join under new node IDs: %s and %s. Those with an old entry replace it, with its labels and availability unless others are declared.",
+		words.Some(lists.Map(joins, onNode)), words.Count(managers, "manager", "managers"), words.Count(len(joins)-managers, "worker", "workers"))
+}
+
+// reasonOf returns the reason of a group's first step, and names the nodes of the others. Those of safe steps may be counted.
+func reasonOf(group []plan.Step) string {
+	others := words.Others(group, onNode)
+	if group[0].Risk == plan.Safe {
+		others = countedAfterFew(others)
+	}
+	return words.AlsoTrue(group[0].Reason, others)
+}
+
+// countedAfterFew shortens a long list of names.
+func countedAfterFew(names []string) []string {
+	if len(names) <= mostRows {
+		return names
+	}
+	return append(names[:fewSteps:fewSteps], fmt.Sprintf("%d more (-verbose)", len(names)-fewSteps))
+}
+
+// lostAddress returns the address of the undeclared manager that a hazard of a restore is about, or "".
+func lostAddress(p *plan.Plan, h plan.Hazard) string {
+	if h.Code != diag.ManagerUnfenced || p.Recovery == nil || p.Recovery.Rung != plan.RungRestore {
+		return ""
+	}
+	return lists.Find(p.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Node == "" && names(h.Text, u.Address) }).Address
+}

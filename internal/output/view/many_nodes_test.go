@@ -1,0 +1,123 @@
+package view_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
+)
+
+// fleet returns a swarm with three managers, whose global service has a volume on each node.
+func fleet(nodes int) plantest.Golden {
+	st := plantest.Observed(3)
+	config := strings.Replace(plantest.Ruled(3, plantest.AllRungs, ""), "  swarm {", "  applications {}\n  swarm {\n    consistency = \"live\"", 1)
+	for i := 2; i <= nodes-3; i++ {
+		name, address := fmt.Sprint("w", i), fmt.Sprint("10.0.0.", 20+i)
+		st.Hosts = append(st.Hosts, plantest.Host(name, address, "worker"))
+		st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: plantest.IDOf(name), Hostname: name, Role: "worker", Availability: "active", Status: "ready", Addr: address})
+		config += fmt.Sprintf("node %q {\n  address = %q\n  role = \"worker\"\n}\n", name, address)
+	}
+	service := state.Application{Name: "local", Mode: state.ModeGlobal, Mounts: []state.DataMount{{Type: state.MountVolume, Source: "local"}}}
+	for i := range st.Hosts {
+		h := &st.Hosts[i]
+		service.Tasks = append(service.Tasks, state.PlannedTask{ID: "task-" + h.Name, NodeID: plantest.IDOf(h.Name), Running: true})
+		h.Storage = &state.Storage{Volumes: []state.LocalVolume{{Name: "local", Driver: "local", Mountpoint: "/var/lib/docker/volumes/local/_data", Bytes: 4096}},
+			Containers: []state.LocalContainer{{ID: "on-" + h.Name, Name: "local." + h.Name, Service: "local", Running: true, Mounts: service.Mounts}}}
+	}
+	st.Swarm.Applications = []state.Application{service}
+	return plantest.Golden{State: st, Config: config}
+}
+
+func fleetBackup(t *testing.T, nodes int) *plan.Plan {
+	t.Helper()
+	return plantest.PlanOf(t, plantest.Given(t, fleet(nodes)))
+}
+
+// fleetRecovery returns the plan that recovers all nodes onto empty hosts at new addresses.
+func fleetRecovery(t *testing.T, nodes int) *plan.Plan {
+	t.Helper()
+	g := fleet(nodes)
+	st := g.State
+	var sources []string
+	for _, h := range st.Hosts {
+		sources = append(sources, "volume.local@"+h.Name+" "+h.Name)
+	}
+	b := plantest.WithFound(st, time.Hour, sources...)
+	for i := range b.Data {
+		b.Data[i].Volume, b.Data[i].Application, b.Data[i].Bytes = "local", "local", 4096
+	}
+	plantest.Keep(st, b)
+	plantest.Lost(st)
+	for i := range st.Hosts {
+		h := &st.Hosts[i]
+		plantest.Wiped(st, h.Name)
+		h.Address, h.Storage = strings.Replace(h.Address, "10.0.0.", "10.0.1.", 1), &state.Storage{}
+	}
+	g.Config = strings.ReplaceAll(g.Config, "10.0.0.", "10.0.1.")
+	return plantest.PlanOf(t, plantest.Given(t, g))
+}
+
+// fleetRun returns the log of a run in which each step takes three seconds, and reports progress.
+func fleetRun(p *plan.Plan, more ...ports.Event) string {
+	events := []ports.Event{{Type: ports.RunStarted}}
+	for _, step := range p.Steps {
+		events = append(events, stepStarted(step.ID), ports.Event{Type: ports.StepProgress, Step: step.ID, Text: "waits"})
+		events = append(events, lists.Filter(more, func(e ports.Event) bool { return e.Step == step.ID })...)
+		events = append(events, stepDone(step.ID, "as planned", "as planned"))
+	}
+	return runText(view.Screen{}, p, append(events, ports.Event{Type: ports.RunDone, Text: "all steps are done"})...)
+}
+
+func TestManyNodesFitOneScreen(t *testing.T) {
+	for name, build := range map[string]func(*testing.T, int) *plan.Plan{"backup": fleetBackup, "recovery": fleetRecovery} {
+		some, many := build(t, 24), build(t, 100)
+		golden(t, filepath.Join("testdata", "plan", "fleet-"+name+".txt"), planText(view.Screen{Width: 100}, some)+fleetRun(some))
+		for _, c := range []struct {
+			text string
+			most int
+		}{
+			{planText(view.Screen{}, some), 20}, {planText(view.Screen{}, many), 20},
+			{planText(view.Screen{Width: 100}, some), 28}, {planText(view.Screen{Width: 100}, many), 28},
+			{fleetRun(some), 25}, {fleetRun(many), 30}, // it lasts 25 minutes, and a log must not stay silent
+		} {
+			if n := strings.Count(c.text, "\n"); n > c.most {
+				t.Errorf("%s: %d lines, want at most %d:\n%s", name, n, c.most, c.text)
+			}
+		}
+	}
+}
+
+func TestManyNodesKeepWhatDecides(t *testing.T) {
+	p := fleetRecovery(t, 24)
+	stepOn := func(kind plan.Kind, node string) *plan.Step {
+		return &p.Steps[slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == kind && s.Node == node })]
+	}
+	p.Recovery.Unfenced = append(p.Recovery.Unfenced, plan.Unfenced{Node: "m4", Address: "10.0.0.14:2377", Acknowledged: true})
+	stepOn(plan.RestoreVolume, "w9").Origin.Node = "old9"
+	lost := stepOn(plan.RemoveNode, "w8")
+	lost.Entry, lost.Reason = "other", "Removes the entry of the lost node old8."
+	text := planText(view.Screen{}, p) + fleetRun(p,
+		ports.Event{Type: ports.Note, Step: stepOn(plan.Join, "w7").ID, Text: "it joins anew"},
+		ports.Event{Type: ports.StepFailed, Step: stepOn(plan.UpdateNode, "w6").ID, Error: "no leader"})
+	for _, want := range []string{"  RQ121 ", "10.0.0.11:2377", "10.0.0.12:2377", "10.0.0.13:2377", "m4 (10.0.0.14:2377), listed in assume_dead",
+		"ip route add unreachable 10.0.0.11; ip route add unreachable 10.0.0.12; ip route add unreachable 10.0.0.13\n",
+		"2 managers and 21 workers", "from old9 to w9", lost.Reason, "to the swarm\n", "    w7: it joins anew\n", "update-node w6     failed: no leader",
+	} {
+		if strings.Count(text, want) != 1 {
+			t.Errorf("%q does not stand once in:\n%s", want, text)
+		}
+	}
+	p.Fingerprint.Hosts[5].NodeID = "in-a-swarm"
+	if text = planText(view.Screen{}, p); !strings.Contains(text, "restore m2 (destructive)") || strings.Count(text, "RQ121") != 1 {
+		t.Errorf("a host is not empty, so the steps are shown, with one approval for the managers:\n%s", text)
+	}
+}

@@ -1,0 +1,73 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// Nothing tells of a plan without steps that was to be carried out: there is nothing to
+// do, and what is not reached all the same.
+func (s Screen) Nothing(p *plan.Plan) {
+	s.protection(p)
+	s.partial(p)
+	defer s.dataHazards(p)
+	if len(p.Unmet) == 0 {
+		if len(p.Away)+len(p.Troubles) > 0 || dataGap(p) != "" || protectionNews(p) != "" {
+			s.printf("%s\n", s.paint(yellow, nothingToDo(p)))
+			return
+		}
+		s.printf("%s\n", s.paint(green, "Nothing to do: the plan has no steps."))
+		return
+	}
+	s.printf("%s\n\n", s.paint(bold, "Nothing was done: the plan has no steps."))
+	s.unmet(p)
+}
+
+// nothingToDo is what a plan without steps and unmet goals comes to.
+func nothingToDo(p *plan.Plan) string {
+	if news := protectionNews(p); news != "" {
+		return "No steps, but " + news + "."
+	}
+	if len(p.Troubles) > 0 {
+		return "No steps, but " + plain(document.TroubleWords(p.Troubles)) + "."
+	}
+	if gap := dataGap(p); gap != "" && len(p.Away) == 0 {
+		return "Nothing to do, but " + gap + "."
+	}
+	if len(p.Away) == 0 && len(p.Targets) > 0 { // the summary of a partial plan says it itself
+		return words.Capital(plain(words.Sentence(p.Summary)))
+	}
+	if len(p.Away) == 0 && !strings.HasPrefix(p.Summary, "nothing to do") { // it was not about everything
+		return "Nothing to do: " + plain(words.Sentence(p.Summary))
+	}
+	if len(p.Away) == 0 {
+		return "Nothing to do: everything is as configured."
+	}
+	return fmt.Sprintf("Nothing is planned, but not everything is fine: %s can't be checked or is not in the swarm. To see why: requeen status", plain(strings.Join(p.Away, ", ")))
+}
+
+// dataGap says in a clause which application data may be in no backup, "" where the plan knows of none.
+func dataGap(p *plan.Plan) string {
+	switch {
+	case len(p.Unprotected) > 0:
+		return fmt.Sprintf("some application data are in no backup (%s)", sourcesWords(p.Unprotected))
+	case len(p.NotChecked) > 0:
+		return fmt.Sprintf("the application data of %s were not checked", plain(words.Some(p.NotChecked)))
+	}
+	return ""
+}
+
+// dataHazards writes the hazards that say more about the dataGap.
+func (s Screen) dataHazards(p *plan.Plan) {
+	about := *p
+	about.Hazards = slices.DeleteFunc(slices.Clone(p.Hazards), func(h plan.Hazard) bool {
+		return h.Code != diag.DataUnprotected && h.Code != diag.NodeNotChecked
+	})
+	s.hazards(&about)
+}

@@ -1,0 +1,152 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/plan"
+)
+
+// mostRows is how many sources or services a table has, unless all are asked for.
+const mostRows = 10
+
+var sourceHead = []string{"SOURCE", "NODE", "SIZE", "USED BY"}
+
+// largest returns at most so many sources, the largest ones, in the list's order, and a clause about
+// the others. The clause is empty where none is left out.
+func largest(list []plan.UnprotectedSource, most int) (shown []plan.UnprotectedSource, rest string) {
+	return largestBy(list, most, func(s plan.UnprotectedSource) int64 { return s.Bytes })
+}
+
+func largestBy[T any](list []T, most int, size func(T) int64) (shown []T, rest string) {
+	if len(list) <= most+1 { // the clause would take the last one's line
+		return list, ""
+	}
+	order := make([]int, len(list))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(size(list[b]), size(list[a])) })
+	for _, i := range slices.Sorted(slices.Values(order[:most])) {
+		shown = append(shown, list[i])
+	}
+	return shown, fmt.Sprintf("and %d more", len(list)-most)
+}
+
+// sourceRows returns the cells under sourceHead.
+func sourceRows(list []plan.UnprotectedSource) (rows [][]string) {
+	for _, s := range list {
+		size := "-"
+		if s.Bytes > 0 {
+			size = words.Size(s.Bytes)
+		}
+		users := slices.Clone(s.Services)
+		for _, name := range s.Containers {
+			users = append(users, "container "+name)
+		}
+		rows = append(rows, []string{plain(s.Source), plain(s.Node), size, plain(dash(someOf(users)))})
+	}
+	return rows
+}
+
+// someOf lists a few names in a cell, and counts the others.
+func someOf(names []string) string {
+	if len(names) > 3 {
+		return words.Few(names, 2)
+	}
+	return strings.Join(names, ", ")
+}
+
+// sourceTable writes the largest sources of a list; toSeeAll says how to get the others.
+func (s Screen) sourceTable(indent string, list []plan.UnprotectedSource, most int, toSeeAll string) {
+	shown, rest := largest(list, most)
+	s.fittedTable(indent, slices.Concat([][]string{slices.Clone(sourceHead)}, sourceRows(shown)))
+	s.more(indent, rest, toSeeAll)
+}
+
+// more writes the clause about the rows that a table leaves out, if there are any.
+func (s Screen) more(indent, rest, toSeeAll string) {
+	if rest != "" {
+		s.hanging(indent, fmt.Sprintf("%s (to see all: %s)", rest, toSeeAll))
+	}
+}
+
+// fittedTable is table with the last column shortened to the screen's width.
+func (s Screen) fittedTable(indent string, rows [][]string) {
+	last, before := len(rows[0])-1, len(indent)
+	for column := range last + 1 {
+		width := 0
+		for _, row := range rows {
+			if column == last {
+				row[column] = s.oneLine(before, row[column])
+			}
+			width = max(width, utf8.RuneCountInString(row[column]))
+		}
+		before += width + 2
+	}
+	s.table(indent, rows)
+}
+
+// sourcesWords counts sources, with their size as far as it is known.
+func sourcesWords(list []plan.UnprotectedSource) string {
+	text := words.Count(len(list), "source", "sources")
+	switch bytes := status.SizeOf(list); {
+	case bytes == 0:
+		return text
+	case slices.ContainsFunc(list, func(s plan.UnprotectedSource) bool { return s.Bytes == 0 }):
+		return text + ", at least " + words.Size(bytes)
+	default:
+		return text + ", " + words.Size(bytes)
+	}
+}
+
+// FirstSources writes what the first backup of a new configuration will take; a is nil where that is
+// not known.
+func (s Screen) FirstSources(a *status.Applications) {
+	if a == nil {
+		s.paragraph("", "What the applications use could not be checked. requeen plan tries again.\n")
+		return
+	}
+	switch {
+	case len(a.Pending) > 0:
+		s.paragraph("", fmt.Sprintf("In no backup yet (%s). The first backup takes them:", sourcesWords(a.Pending)))
+		s.sourceTable("  ", a.Pending, mostRows, "requeen status -all")
+		isImage := func(p plan.UnprotectedSource) bool { return strings.HasPrefix(p.Source, "image.") }
+		if bytes := status.SizeOf(lists.Filter(a.Pending, isImage)); bytes > 0 {
+			s.paragraph("", fmt.Sprintf("The images take up to %s, once. A recovery needs no registry for them.", words.Size(bytes)))
+		}
+	case len(a.NotChecked) == 0:
+		s.paragraph("", "The applications use no volume, bind mount or local image. Backups take those that come later.")
+	}
+	if len(a.NotChecked) > 0 {
+		s.paragraph("", fmt.Sprintf("Not checked: %s. Data there are in no backup until requeen can reach the host.", words.Few(a.NotChecked, 8)))
+	}
+	s.printf("\n")
+}
+
+// statusApplications writes what the applications use and no backup holds.
+func (s Screen) statusApplications(a *status.Applications, all bool) {
+	if a == nil {
+		return
+	}
+	table := func(title string, list []plan.UnprotectedSource) {
+		if len(list) == 0 {
+			return
+		}
+		most := mostRows
+		if all {
+			most = len(list)
+		}
+		s.printf("%s\n", s.paint(bold, fmt.Sprintf("%s (%s):", title, sourcesWords(list))))
+		s.sourceTable("  ", list, most, "-all")
+		s.printf("\n")
+	}
+	table("In no backup", a.Unprotected)
+	table("In no backup yet", a.Pending)
+}

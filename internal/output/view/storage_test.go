@@ -1,0 +1,42 @@
+package view_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// goodServer has 20 applications, all of which are in its newest backup.
+func goodServer(cfg *schema.Config, st *state.State) {
+	stacks(20)(cfg, st)
+	block, repository := &cfg.Backups[0], &st.Repositories[0]
+	block.Applications, block.Keep = &schema.Applications{Images: schema.ImagesNone, Timeout: time.Hour}, &schema.Keep{Daily: 7}
+	repository.Usage, repository.Room = &state.Usage{Bytes: 3 << 30, RecentBytes: 90 << 20}, &state.Room{FreeBytes: 400 << 30, TotalBytes: 500 << 30}
+	newest := &repository.Backups[0]
+	for i := range st.Swarm.Applications {
+		a, volume := &st.Swarm.Applications[i], st.Host("w1").Storage.Volumes[i]
+		a.Failure, a.Tasks[0].Running, a.Stack = "", true, "customer-portal-"+a.Name
+		newest.Data = append(newest.Data, state.BackupData{Kind: state.DataVolume, Name: volume.Name, Node: "w1", Found: true, Application: a.Stack,
+			Files: 12, Bytes: volume.Bytes, TakenAt: newest.TakenAt})
+	}
+}
+
+func TestAGoodServerFitsOnOneScreen(t *testing.T) {
+	r := report(t, "fresh", goodServer)
+	r.Schedules = []status.Schedule{{Backup: "state", Node: "m1", Next: "03:10 (Europe/Amsterdam)"}}
+	text := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, false) })
+	fits(t, "status", text, 80)
+	if strings.Count(text, "\n") > 15 || !strings.HasPrefix(text, "Protected as of") {
+		t.Errorf("it does not open with the applications on one screen:\n%s", text)
+	}
+	golden(t, filepath.Join("testdata", "applications", "status-good.txt"), text)
+	all := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, true) })
+	fits(t, "status -all", all, 80)
+	golden(t, filepath.Join("testdata", "applications", "status-good-all.txt"), all)
+}

@@ -1,0 +1,113 @@
+package view
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Tables writes a line for each database of a backup, and its largest tables where their names are known.
+func (s Screen) Tables(b state.Backup) {
+	const mostTables = 5
+	for _, d := range b.Data {
+		for _, c := range d.Contents {
+			s.hanging("  ", plain(c.Words()+" in "+d.ID()+": "+c.Summary()))
+			shown, rest := c.Tables, ""
+			if !s.All && len(shown) > mostTables {
+				shown, rest = shown[:mostTables], fmt.Sprintf("and %d more", len(shown)-mostTables)
+			}
+			s.table("    ", lists.Map(shown, func(t state.Table) []string { return []string{plain(t.Name), t.RowsWords()} }))
+			s.more("    ", rest, "-all")
+		}
+		for _, db := range d.Databases {
+			if d.ContentsLike(state.Contents{Kind: db.Kind, Name: db.Name}) == nil {
+				s.hanging("  ", plain(db.Words()+" in "+d.ID()+": not counted"))
+			}
+		}
+	}
+}
+
+// RowSpan is a table in consecutive backups that count the same rows.
+type RowSpan struct {
+	state.Table
+	IsGone      bool
+	IsRenamed   bool   // it is gone without a loss, as an old partition is too
+	First, Last string // their IDs
+	Backups     int
+}
+
+// TableHistory is one table in all backups, the oldest first.
+type TableHistory struct {
+	Source   string
+	Database state.Contents // at its last count
+	Spans    []RowSpan
+	HasAlarm bool // the newest copy is suspect for it
+}
+
+// Loss returns the spans around the table's largest certain loss of rows. A loss whose rows are back gives way to any
+// later one. before is nil where there is none.
+func (h *TableHistory) Loss() (before, after *RowSpan, isBack bool) {
+	known := lists.Filter(h.Spans, func(s RowSpan) bool { return !s.Unknown && !s.IsRenamed })
+	for i := 1; i < len(known); i++ {
+		was, now := &known[i-1], &known[i]
+		hasFallen := now.IsExact() && now.Rows < was.LeastRows() || verdict.RowsLeftOf(now.Table, was.Table) < was.Rows
+		if isLargest := before == nil || isBack || was.Rows-now.Rows >= before.Rows-after.Rows; hasFallen && isLargest {
+			before, after = was, now
+		}
+		if before != nil {
+			isWithinError := now.Estimated && now.Rows*2 >= before.Rows // as for the end of an alarm
+			isBack = isWithinError || now.Rows >= before.Rows-(before.Rows-after.Rows)/10
+		}
+	}
+	return before, after, isBack
+}
+
+func (r RowSpan) cells() []string {
+	rows := r.RowsWords()
+	if r.IsRenamed {
+		rows = "renamed or expired"
+	} else if r.IsGone {
+		rows = "gone"
+	}
+	if r.Backups == 1 {
+		return []string{rows, "in " + r.Last}
+	}
+	return []string{rows, "in " + strconv.Itoa(r.Backups) + " backups, " + r.First + " to " + r.Last}
+}
+
+// TableHistory writes a table's latest counts, and those around its loss.
+func (s Screen) TableHistory(h *TableHistory) {
+	s.printf("%s  %s in %s\n", s.paint(bold, plain(h.Spans[0].Name)), plain(h.Database.Words()), plain(h.Source))
+	before, after, isBack := h.Loss()
+	var rows [][]string
+	for i, span := range h.Spans {
+		if isAtLoss := before != nil && (span == *before || span == *after); isAtLoss || s.All || i >= len(h.Spans)-mostRows {
+			rows = append(rows, span.cells())
+		}
+	}
+	if s.table("  ", rows); len(rows) < len(h.Spans) {
+		s.more("  ", words.Count(len(h.Spans)-len(rows), "older count is", "older counts are")+" not shown", "-all")
+	}
+	if before == nil {
+		s.printf("  No count shows a loss.\n\n")
+		return
+	}
+	s.printf("  It lost rows between %s and %s.", words.Time(state.Backup{ID: before.Last}.Taken()), words.Time(state.Backup{ID: after.First}.Taken()))
+	if isBack {
+		s.printf(" It has about as many again.")
+	} else if h.HasAlarm {
+		s.printf(" That raised the alarm.")
+	}
+	s.printf("\n\n")
+}
+
+// RestoreBeforeLoss writes the command that restores a table's source from a backup. dir is that of -chdir.
+func (s Screen) RestoreBeforeLoss(h *TableHistory, b state.Backup, dir, asOfFlag string) {
+	s.hanging("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+" lost its rows, without the writes since:"))
+	s.printf("%s\n", plain(Typed(dir, strings.Join(lists.Map(b.RestoreArguments(h.Source), words.Argument), " ")+asOfFlag)))
+}

@@ -1,0 +1,101 @@
+package loss
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/forecast"
+	"github.com/requeen/requeen/internal/rules/protection"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// Changes returns the losses that a plan makes worse or better, as they are after it. It costs nothing unless the plan
+// changes nodes, a schedule or the sources of a backup.
+func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
+	changesData := func(c plan.ProtectionChange) bool { return c.Setting == protection.Schedule || c.Setting == "sources" }
+	isChanging := slices.ContainsFunc(p.Steps, plan.Step.ChangesPlacement) || slices.ContainsFunc(p.Protection, changesData)
+	if !isChanging || p.Recovery != nil || p.Move != nil || in.Restore != "" || len(in.Targets) > 0 {
+		return nil
+	}
+	before := newSurvey(in, here)
+	if !before.cluster.Usable() {
+		return nil
+	}
+	after, was := before.after(p), before.losses()
+	losses := after.losses()
+	runsInBoth := func(f document.Forecast) bool { return runs(was, f.Name) && runs(losses, f.Name) } // being down is no gain
+	for _, l := range losses {
+		old := lists.Find(was, func(o scenario) bool { return o.Kind == l.Kind && o.Name == l.Name })
+		inherits := func(step plan.Step) bool { return step.RestoresData() && slices.Contains(l.Nodes, step.Node) }
+		if old.Kind == "" && slices.ContainsFunc(p.Steps, inherits) { // it has the risks of its lost predecessor
+			continue
+		}
+		now := l.Loss
+		now.Applications, old.Applications = lists.Filter(now.Applications, runsInBoth), lists.Filter(old.Applications, runsInBoth)
+		if isWorse(now, old.Loss) {
+			l.Change = "worse"
+		} else if isWorse(old.Loss, now) {
+			l.Change = "better"
+		}
+		if l.Change != "" {
+			list = append(list, after.withWayBack(l))
+		}
+	}
+	slices.SortStableFunc(list, func(a, b document.Loss) int { return cmp.Compare(b.Change, a.Change) })
+	return list
+}
+
+// runs reports whether a service or container runs: the last loss, that of all hosts, stops it.
+func runs(losses []scenario, name string) bool {
+	return slices.ContainsFunc(losses[len(losses)-1].Applications, func(f document.Forecast) bool { return f.Name == name && f.Outcome != document.Waits })
+}
+
+// after returns the survey of the swarm that a plan leaves. It has today's backups.
+func (s *survey) after(p *plan.Plan) *survey {
+	next, st := *s, *s.in.State
+	st.Swarm, st.Hosts = forecast.Observed(s.cluster).Follow(p.Steps).Swarm(), slices.Clone(st.Hosts)
+	for i := range st.Hosts {
+		h := &st.Hosts[i]
+		isIt := func(n *state.SwarmNode) bool {
+			return h.IsNode(n.ID) || s.cluster.EntryOf(n.ID) == nil && n.Addr == h.Address
+		}
+		if n := lists.Pointer(st.Swarm.Nodes, isIt); n != nil && (n.ID != h.NodeID() || n.Role != h.SwarmDir.Role) {
+			d := &h.SwarmDir
+			h.Engine.LocalNodeState, h.Engine.NodeID, h.Engine.ControlAvailable = "active", n.ID, n.Votes()
+			d.Presence, d.ClusterID, d.NodeID, d.Role = state.Present, st.Swarm.ID, n.ID, n.Role
+			d.HasKey, d.HasRootCA, d.HasStateFile, d.HasRaft = true, true, true, n.Votes()
+		}
+	}
+	next.in.State, next.cluster, next.intervals = &st, cluster.Join(s.in.Config, &st), map[string]int64{}
+	for _, b := range s.in.Config.Backups {
+		next.intervals[b.Name] = s.intervals[b.Name]
+		isRescheduled := slices.ContainsFunc(p.Protection, func(c plan.ProtectionChange) bool { return c.Backup == b.Name && c.Setting == protection.Schedule })
+		if b.Schedule == nil {
+			delete(next.intervals, b.Name)
+		} else if isRescheduled {
+			next.intervals[b.Name] = int64(b.Schedule.Period().Seconds())
+		}
+	}
+	for _, c := range lists.Filter(p.Protection, func(c plan.ProtectionChange) bool { return c.Setting == "sources" }) {
+		next.dropped = append(next.dropped, c.Old...)
+	}
+	return &next
+}
+
+// isWorse reports whether a loss costs more than another in any respect. The age of a backup is none.
+func isWorse(l, than document.Loss) bool {
+	fates := []document.SwarmFate{document.SwarmNoQuorum, document.SwarmGone}
+	harms := []document.Outcome{document.MayNotRun, document.Stops, document.NoNode, document.WithoutData}
+	suffersMore := func(f document.Forecast) bool {
+		other := lists.Find(than.Applications, func(o document.Forecast) bool { return o.Name == f.Name })
+		return slices.Index(harms, f.Outcome) > slices.Index(harms, other.Outcome)
+	}
+	haveBackups := !l.DataAsOf.IsZero() && !than.DataAsOf.IsZero()
+	return slices.Index(fates, l.Swarm) > slices.Index(fates, than.Swarm) || slices.ContainsFunc(l.Applications, suffersMore) || len(l.Unsaved) > len(than.Unsaved) ||
+		haveBackups && cmp.Or(l.IntervalSeconds, math.MaxInt64) > cmp.Or(than.IntervalSeconds, math.MaxInt64)
+}

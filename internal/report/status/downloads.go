@@ -1,0 +1,80 @@
+package status
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// Downloads is an estimate of the bytes that schedules download from a remote repository in 30 days.
+type Downloads struct {
+	Runs   int64 `json:"runs"`   // by the backups themselves
+	Checks int64 `json:"checks"` // by the daily check of older data
+	Drills int64 `json:"drills"` // by the drills of unchanged applications
+}
+
+// runBytes is about the size of a run's listings, manifest, indexes and directories.
+const runBytes = 1e6
+
+// String returns the sum, and the setting that lowers it most.
+func (d Downloads) String() string {
+	setting := "schedule { every }"
+	if d.Drills > d.Runs {
+		setting = "drill { repeat_after }"
+	}
+	return "Downloads: about " + words.Size(d.Runs+d.Checks+d.Drills) + " a month. For less, raise " + setting + "."
+}
+
+// add counts a block whose runs each read readBack bytes back, and whose applications have data bytes without their images.
+func (d *Downloads) add(b *schema.Backup, r *schema.Repository, stored, data, readBack int64) {
+	if r == nil || strings.HasPrefix(r.URL, "file:") || b.Schedule == nil {
+		return
+	}
+	monthly := func(bytes int64, every time.Duration) int64 { return int64(float64(bytes) * 30 * 24 / every.Hours()) }
+	if d.Runs += monthly(runBytes+readBack, b.Schedule.Period()); b.Incremental {
+		d.Checks += 30 * stored / state.CheckDays(stored)
+	}
+	if budget := b.DrillBudget; budget != nil && b.Places()[0] == r.Name {
+		d.Drills += min(monthly(min(data, stored), max(budget.Interval(), b.Schedule.Period())), 30e9*budget.Gigabytes)
+	}
+}
+
+// FirstDownloads estimates for a new configuration, by the sizes of its sources.
+func FirstDownloads(cfg *schema.Config, used *Applications) (d Downloads) {
+	b := &cfg.Backups[0]
+	data := SizeOf(lists.Filter(used.Pending, func(p plan.UnprotectedSource) bool { return !strings.HasPrefix(p.Source, "image.") }))
+	readBack := data
+	if b.Incremental {
+		readBack = 0
+	}
+	d.add(b, cfg.Repository(b.Repository), data, data, readBack)
+	return d
+}
+
+// downloads estimates by the newest backup of each block. It assumes that an S3 bucket compares checksums.
+func (j *judge) downloads(r state.Repository) (d Downloads) {
+	for _, b := range j.in.Config.Backups {
+		own := lists.Filter(r.Backups, func(o state.Backup) bool { return o.Backup == b.Name && o.Kind == state.KindRegular })
+		if len(own) == 0 || !slices.Contains(b.Places(), r.Name) {
+			continue
+		}
+		var data, readBack int64
+		for _, held := range lists.Filter(own[0].Data, func(held state.BackupData) bool { return held.Image == nil }) {
+			data += held.Bytes
+		}
+		readsPacks := !strings.HasPrefix(r.URL, "s3:") && !b.Direct || len(b.Copies) > 1 && b.Copies[0] == r.Name
+		for _, o := range lists.Filter(own[0].Stored, func(o state.StoredObject) bool { return !o.Shared }) {
+			if readBack += o.Size; readsPacks && len(own) > 1 { // the first backup adds everything
+				readBack += o.Snapshot.Added
+			}
+		}
+		d.add(&b, j.in.Config.Repository(r.Name), r.Usage.Bytes, data, readBack)
+	}
+	return d
+}

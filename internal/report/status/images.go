@@ -1,0 +1,44 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// registryImages names the images that a recovery has to pull.
+func (j *judge) registryImages() {
+	if !slices.ContainsFunc(j.needs, func(n *cluster.Need) bool { return n.Block.Applications != nil }) {
+		return
+	}
+	var configured []string
+	for _, p := range j.cluster.Protections(j.needs) {
+		tag, _ := state.SplitImage(p.Subject)
+		switch {
+		case p.Kind != state.DataImage || !p.LeftOut || !j.hasBackedUpUser(p.Source):
+		case p.OnlyInRegistry:
+			j.find(Note, "", "", fmt.Sprintf("Docker on %s can't save the image %s whole, so a recovery needs its registry, which has it now.", p.Node, tag),
+				fmt.Sprintf("For the next backup to hold it, run this on %s, with --user NAME before a private image: %s", p.Node, p.FetchCommand()))
+		default:
+			configured = lists.AppendNew(configured, tag)
+		}
+	}
+	if len(configured) > 0 {
+		j.find(Note, "", "", fmt.Sprintf("A recovery needs a registry for %s, which the backups leave out.", words.Few(configured, mostNamed)),
+			`To store every image, exclude none, and write in the applications block: images = "all"`)
+	}
+}
+
+// hasBackedUpUser reports whether a recovery brings back a service or a container that uses a source.
+func (j *judge) hasBackedUpUser(s applications.Source) bool {
+	takesContainer := func(n *cluster.Need) bool {
+		a := n.Block.Applications
+		return a != nil && slices.ContainsFunc(s.Containers, func(name string) bool { return applications.TakesContainer(a, name, s.Node) })
+	}
+	return !s.Labelled && (len(s.Services) > 0 || slices.ContainsFunc(j.needs, takesContainer))
+}

@@ -1,0 +1,142 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// Items returns the findings as the screen and the page show them: one item for each fact. With all, only the
+// findings that differ in nothing but their node are merged.
+func (r *Report) Items(all bool) (problems, notes []Finding) {
+	run := r.activeRun()
+	shown := lists.Filter(r.Findings, func(f Finding) bool {
+		isDetail := f.Severity == Note && (f.Code == diag.SingleManager || f.Code == diag.IdentityOnNode && r.Verdict == Attention)
+		return !f.InCondition && (all || !isDetail)
+	})
+	for _, group := range words.Alike(shown, func(f Finding) string {
+		switch {
+		case !all && f.isTraceOf(run):
+			return "run"
+		case !all && f.data != nil:
+			return fmt.Sprint("data ", f.data.IsLeftBehind, f.Remedy)
+		case !all && f.isOldChange:
+			return f.Code
+		}
+		return fmt.Sprint(f.Severity, "\n", f.Code, "\n", words.AnyNode(f.Text, f.Node), "\n", words.AnyNode(f.Remedy, f.Node))
+	}) {
+		f := group[0] // the gravest
+		switch {
+		case !all && f.isTraceOf(run) && f.Severity == Note:
+			f = Finding{Severity: Note, Text: fmt.Sprintf("A run has been at work for %s (%s).", words.ShortSpan(r.ObservedAt.Sub(run.CreatedAt)), run.Owner)}
+		case !all && f.isTraceOf(run):
+		case !all && f.data != nil:
+			f.Text = setAsideText(group)
+		case !all && f.isOldChange:
+			f.Text, f.Remedy = words.Count(len(group), "earlier change", "earlier changes")+" of data can still be undone; see -all.", ""
+		default:
+			f.Text = words.AlsoTrue(f.Text, words.Others(group, func(f Finding) string { return f.Node }))
+		}
+		if f.Severity == Note {
+			notes = append(notes, f)
+		} else {
+			problems = append(problems, f)
+		}
+	}
+	return problems, notes
+}
+
+// activeRun returns the run that is at work, or nil. At its start and end a run on this machine has no cluster lock.
+func (r *Report) activeRun() *state.Lock {
+	if here := lists.Pointer(r.Unfinished, func(u *Run) bool { return u.Running }); here != nil && r.Lock == nil {
+		return &state.Lock{Owner: "on this machine", Run: here.Digest, CreatedAt: here.BeganAt}
+	}
+	return r.Lock
+}
+
+// isTraceOf reports whether a finding only shows that a run is at work.
+func (f Finding) isTraceOf(run *state.Lock) bool {
+	if run == nil {
+		return false
+	}
+	const review = time.Hour // a restore has its ID before its run begins
+	isRestoring := f.data != nil && !f.data.Superseded && run.CreatedAt.Sub(lineage.BegunAt(f.data.Restore)) < review
+	isRunning := f.Severity == Note && (f.Code == diag.RunInProgress || f.Code == diag.UnfinishedRun)
+	return isRestoring || isRunning || f.lock != nil && f.lock.Run == run.Run
+}
+
+// setAsideText sums up the directories that were set aside for one reason.
+func setAsideText(group []Finding) string {
+	var bytes int64
+	for _, f := range group {
+		bytes += f.data.Bytes
+	}
+	a := group[0].data
+	text := "Restores set aside " + words.Count(len(group), "directory", "directories")
+	if a.IsLeftBehind {
+		text = "requeen set aside " + words.Count(len(group), "directory", "directories")
+	}
+	if isMeasured := !slices.ContainsFunc(group, func(f Finding) bool { return f.data.Bytes == 0 }); isMeasured {
+		text += " (" + words.RoundSize(bytes) + ")"
+	}
+	text += " on " + words.Few(lists.Set(lists.Map(group, func(f Finding) string { return f.Node })), mostNamed)
+	switch {
+	case a.Superseded && a.IsLeftBehind:
+		return text + " with data that services have left behind. They may hold writes that no backup has."
+	case a.Superseded:
+		return text + " that may be in no backup."
+	case a.Superfluous && !a.IsLeftBehind:
+		return text + " with data that they only fetched."
+	default:
+		return text + ": " + a.Why + "."
+	}
+}
+
+// Headline counts the problems of Items. Without any, it names the gravest reservation, and isClear is set if there is none.
+func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
+	certain := lists.Count(problems, func(f Finding) bool { return f.Severity == NeedsHand })
+	open := len(problems) - certain
+	failed := lists.Filter(r.Protection, func(a verdict.Application) bool { return a.Drills.HasFailed })
+	found, unknown := words.Count(certain, "problem", "problems"), words.Count(open, "thing", "things")+" could not be checked"
+	switch {
+	case certain > 0 && open > 0:
+		return found + ", and " + unknown, false
+	case certain > 0:
+		return found, false
+	case open > 0:
+		return "No problems found, but " + unknown, false
+	case len(r.Troubles) > 0:
+		return "No problems found, but " + document.TroubleWords(r.Troubles), false
+	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Code == diag.SourcesDamaged }):
+		return "The newest backup is good, but earlier backups are damaged", false
+	case len(failed) > 0:
+		return "The last drill of " + words.Few(lists.Map(failed, func(a verdict.Application) string { return a.Name }), mostNamed) + " has failed", false
+	case reservation(r.Applications) != "":
+		return "No problems found, but " + reservation(r.Applications), false
+	}
+	return "No problems found", true
+}
+
+// reservation returns what must be said of the applications' data beside "no problems", "" for nothing.
+func reservation(a *Applications) string {
+	switch {
+	case a == nil:
+	case len(a.Unprotected) > 0:
+		return "some application data are in no backup"
+	case len(a.Pending) > 0:
+		return "some application data are in no backup yet"
+	case len(a.NotChecked) > 0:
+		return "the application data of some nodes were not checked"
+	case len(a.Unused) > 0:
+		return "some data of the last backup are no longer in use"
+	}
+	return ""
+}

@@ -1,0 +1,58 @@
+package status_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestARunOnThisMachineIsOneItemWithoutTheClusterLock(t *testing.T) {
+	r := judged(t, "fresh", func(in *status.Input) {
+		in.Unfinished = []status.Run{{Digest: "sha256:1", BeganAt: in.Now, Running: true}}
+		in.State.Repositories[0].Lock = &state.Lock{Run: "sha256:1", CreatedAt: in.Now}
+	})
+	problems, notes := r.Items(false)
+	runs := lists.Filter(append(problems, notes...), func(f status.Finding) bool { return strings.Contains(f.Text+f.Remedy, " run ") })
+	if len(runs) != 1 || !strings.Contains(runs[0].Text, "at work") {
+		t.Errorf("%+v", runs)
+	}
+}
+
+func TestOnlyOldDataChangesAreMerged(t *testing.T) {
+	r := judged(t, "fresh", func(in *status.Input) {
+		b := &in.State.Repositories[0].Backups[0]
+		for name, days := range map[string]int{"a": 0, "b": 0, "c": 5, "d": 9} {
+			b.Changes = append(b.Changes, state.DataChange{Kind: state.FilesRewritten, Source: "volume." + name, Before: b.ID, At: in.Now.AddDate(0, 0, -days)})
+		}
+	})
+	for all, want := range map[bool]int{false: 3, true: 4} {
+		if _, notes := r.Items(all); lists.Count(notes, func(f status.Finding) bool { return f.Code == diag.DataChanged }) != want {
+			t.Errorf("want %d: %+v", want, notes)
+		}
+	}
+}
+
+func TestAFailedDrillIsInTheHeadline(t *testing.T) {
+	r := status.Report{Protection: []verdict.Application{{Name: "shop", Drills: verdict.Drills{HasFailed: true}}, {Name: "wiki"}}}
+	if text, isClear := r.Headline(nil); isClear || text != "The last drill of shop has failed" {
+		t.Errorf("%q, %v", text, isClear)
+	}
+}
+
+func TestSourcesThatShrinkTogetherGoBackTogether(t *testing.T) {
+	r := judged(t, "fresh", func(in *status.Input) {
+		b := &in.State.Repositories[0].Backups[0]
+		for _, source := range []string{"volume.etcd-1", "volume.etcd-2", "volume.etcd-3"} {
+			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceShrunk, Source: source, Application: "etcd", Text: state.ShrunkWords(16<<20, 32<<10), Before: b.ID, At: in.Now})
+		}
+	})
+	notes := lists.Filter(r.Findings, func(f status.Finding) bool { return f.Code == diag.DataChanged })
+	if len(notes) != 1 || !strings.Contains(notes[0].Remedy, "-only=volume.etcd-1,volume.etcd-2,volume.etcd-3") {
+		t.Errorf("%+v", notes)
+	}
+}

@@ -1,0 +1,106 @@
+package status
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// SafetyKey returns the key of a repository in state.HostSchedule.Safety. A result holds for one URL only.
+func SafetyKey(url string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(url))) }
+
+// SafetyOfKind returns the result for a storage that is not probed, and nil for S3.
+func SafetyOfKind(url string) *state.Safety {
+	switch scheme, _, _ := strings.Cut(url, ":"); scheme {
+	case "s3":
+		return nil
+	case "file", "sftp":
+		return &state.Safety{Result: state.Deletable, Reason: "requeen can't see snapshots"}
+	}
+	return unknownSafety("requeen probes only S3")
+}
+
+func unknownSafety(reason string) *state.Safety {
+	return &state.Safety{Result: state.SafetyUnknown, Reason: reason}
+}
+
+// IsLessSafe reports whether a is a worse result than b.
+func IsLessSafe(a, b state.Safety) bool {
+	rank := func(s state.Safety) int {
+		return map[string]int{state.Deletable: -1, state.Safe: cmp.Or(s.Days, math.MaxInt32)}[s.Result]
+	}
+	return rank(a) < rank(b)
+}
+
+// SafetyText returns a result in words.
+func SafetyText(s state.Safety) string {
+	text := "not known"
+	switch {
+	case s.Result == state.Deletable:
+		text = "can be deleted from the server"
+	case s.Result == state.Safe && s.Days > 0:
+		text = "safe for " + words.Count(s.Days, "day", "days")
+	case s.Result == state.Safe:
+		text = "safe, but old versions never expire"
+	}
+	if s.Reason != "" {
+		text += " (" + s.Reason + ")"
+	}
+	return text
+}
+
+// SafetyRemedy is the next step where a result can be improved.
+const SafetyRemedy = "See: requeen explain protect-bucket"
+
+// SafetyLine returns the line on a repository, with the next step. proviso is empty where the key was the server's own.
+func SafetyLine(repository string, s state.Safety, proviso string) string {
+	line := fmt.Sprintf("Backups in %q after a break-in%s: %s", repository, proviso, SafetyText(s))
+	if s.Result == state.Safe { // the probe changes no setting
+		line += ", unless the key may change the bucket's settings"
+	}
+	if s.Days == 0 {
+		line += ". " + SafetyRemedy
+	}
+	return line
+}
+
+// safety returns the worst result of the schedules that store in a repository. This machine's key says nothing about theirs.
+func (j *judge) safety(name string) (worst *state.Safety) {
+	declared := j.in.Config.Repository(name)
+	if declared == nil {
+		return nil
+	}
+	for _, b := range j.in.Config.Backups {
+		if b.Schedule != nil && slices.Contains(b.Places(), name) {
+			if s := j.probed(b, declared.URL); worst == nil || IsLessSafe(*s, *worst) {
+				worst = s
+			}
+		}
+	}
+	return cmp.Or(SafetyOfKind(declared.URL), worst, unknownSafety("no schedule stores there"))
+}
+
+// probed returns the result that a schedule has left on its host, unless the next one is two days late.
+func (j *judge) probed(b schema.Backup, url string) *state.Safety {
+	h := j.in.State.Host(b.Schedule.On)
+	if h == nil || h.Looked != state.Present {
+		return unknownSafety("the schedule's host could not be checked")
+	}
+	installed := cmp.Or(h.Schedule(j.in.Config.Cluster.Name, b.Name), &state.HostSchedule{})
+	s, found := installed.Safety[SafetyKey(url)]
+	if !found || installed.Damage != "" {
+		return unknownSafety("the schedule has not tried its key yet")
+	}
+	if age := j.in.Now.Sub(s.CheckedAt.Add(-h.ClockSkew)); age < -time.Hour || age > b.Schedule.Period()+48*time.Hour {
+		return unknownSafety("the schedule last tried its key on " + s.CheckedAt.Format(time.DateOnly))
+	}
+	return &s
+}

@@ -1,0 +1,48 @@
+package status_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+func TestSafetyIsTheSchedulesCurrentResult(t *testing.T) {
+	const probed = "s3://bucket?endpoint=http://localhost:1"
+	for _, c := range []struct {
+		url, host string
+		hours     time.Duration
+		want      string
+	}{
+		{probed, "m1", 25, "safe for 30 days"},
+		{probed, "m1", 73, "not known (the schedule last tried"},
+		{probed, "m1", -48, "not known (the schedule last tried"},
+		{probed, "m2", 1, "not known (the schedule has not tried"},
+		{probed + "2", "m1", 1, "not known (the schedule has not tried"},
+		{"sftp://nas/backups", "m1", 1, "can be deleted from the server"},
+		{"gs://bucket", "m1", 1, "not known"},
+	} {
+		r := judged(t, "fresh", func(in *status.Input) {
+			block := &in.Config.Backups[0]
+			in.Config.Repositories[0].URL, block.Schedule = c.url, &schema.Schedule{On: "m1", At: "03:10"}
+			in.State.Host(c.host).Schedules = []state.HostSchedule{{Cluster: in.Config.Cluster.Name, Backup: block.Name, Timer: "active",
+				Safety: map[string]state.Safety{status.SafetyKey(probed): {Result: state.Safe, Days: 30, CheckedAt: in.Now.Add(-c.hours * time.Hour)}}}}
+		})
+		if got := status.SafetyText(*r.Repositories[0].Safety); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestSafeDaysNameTheUntriedRight(t *testing.T) {
+	const want = `Backups in "far" after a break-in: safe for 30 days, unless the key may change the bucket's settings`
+	if line := status.SafetyLine("far", state.Safety{Result: state.Safe, Days: 30}, ""); line != want {
+		t.Error(line)
+	}
+	if line := status.SafetyLine("far", state.Safety{Result: state.Safe}, ""); !strings.HasSuffix(line, "settings. "+status.SafetyRemedy) {
+		t.Error(line)
+	}
+}

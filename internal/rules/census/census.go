@@ -1,0 +1,181 @@
+// Package census finds the backups that have vanished from a repository. It compares a listing with what this
+// machine saw there earlier, and contacts nothing.
+package census
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/retention"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Census lists the backups that a machine expects in a repository.
+type Census struct {
+	Backups map[string]Entry `json:"backups"` // by ID
+	Rules   Rules            `json:"rules,omitempty"`
+}
+
+// Rules are the keep rules by backup block.
+type Rules map[string]retention.KeepRules
+
+// Entry is a backup that was seen whole.
+type Entry struct {
+	Block    string    `json:"block,omitempty"`
+	Swarm    string    `json:"swarm,omitempty"` // its ID; older releases did not record it
+	Kind     string    `json:"kind,omitempty"`
+	TakenAt  time.Time `json:"taken_at,omitzero"`
+	SeenAt   time.Time `json:"seen_at"`
+	IsPinned bool      `json:"pinned,omitempty"`
+	IsHeld   bool      `json:"held,omitempty"` // see heldBackups
+	IsLost   bool      `json:"lost,omitempty"`
+}
+
+// History has a census for each disk that was seen under one URL, the latest first.
+type History []Census
+
+const mostDisks = 10
+
+// Add enters a backup that is whole.
+func (c Census) Add(b *state.Backup, now time.Time) {
+	c.Backups[b.ID] = Entry{Block: b.Backup, Swarm: b.SwarmID, Kind: b.Kind, TakenAt: b.TakenAt, SeenAt: now, IsPinned: b.Pinned != nil && b.Pinned.Until.IsZero()}
+}
+
+// Lost returns the vanished backups, the oldest first.
+func (c Census) Lost() (lost []state.Absence) {
+	for _, id := range slices.Sorted(maps.Keys(c.Backups)) {
+		if e := c.Backups[id]; e.IsLost {
+			lost = append(lost, state.Absence{ID: id, Cause: state.AbsenceLost, SeenAt: e.SeenAt})
+		}
+	}
+	return lost
+}
+
+// Next returns the history after a listing. Its first census is that of the listing.
+func (h History) Next(r *state.Repository, rules Rules, now time.Time) History {
+	last, others := h.split(r)
+	next, missing := Census{Backups: map[string]Entry{}, Rules: rules}, map[string]Entry{}
+	maps.Copy(missing, last.Backups)
+	for _, a := range r.Absences {
+		if e := missing[a.ID]; a.Cause == state.AbsenceLost {
+			e.IsLost, e.SeenAt = true, slices.MaxFunc([]time.Time{e.SeenAt, a.SeenAt}, time.Time.Compare)
+			missing[a.ID] = e
+		}
+	}
+	maps.Copy(next.Backups, missing)
+	for i := range r.Backups {
+		b := &r.Backups[i]
+		if b.Problem == nil {
+			next.Add(b, now)
+		}
+		if b.Problem == nil || b.Problem.Code != diag.BackupDamaged {
+			delete(missing, b.ID)
+		}
+	}
+	for id := range heldBackups(r.Backups) {
+		if e, isKnown := next.Backups[id]; isKnown {
+			e.IsHeld = true
+			next.Backups[id] = e
+		}
+	}
+	expired := append(next.expired(rules, now), next.expired(last.Rules, now)...)
+	for id, e := range missing {
+		isRemoved := slices.ContainsFunc(r.Absences, func(a state.Absence) bool { return a.ID == id && a.Cause != state.AbsenceLost })
+		needsNote := e.IsPinned || e.IsHeld && hasAllNotes(r, e.SeenAt)
+		if e.IsLost = e.IsLost || needsNote || !slices.Contains(expired, id); e.IsLost && !isRemoved {
+			next.Backups[id] = e
+		} else {
+			delete(next.Backups, id)
+		}
+	}
+	return append(History{next}, others[:min(len(others), mostDisks-1)]...)
+}
+
+// heldBackups returns the listed backups that retention keeps beyond the numbers in keep: each has the last good
+// copy of a source that newer backups lack, or is the last before a loss of data.
+func heldBackups(backups []state.Backup) map[string]bool {
+	whole := lists.Filter(backups, func(b state.Backup) bool { return b.Problem == nil && b.Kind == state.KindRegular })
+	slices.SortFunc(whole, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
+	held, isBeforeLoss, sources := map[string]bool{}, map[string]bool{}, map[string]map[string]bool{}
+	for _, b := range whole {
+		isNewest, hasLastCopy := sources[b.Backup] == nil, false
+		if isNewest {
+			sources[b.Backup] = map[string]bool{}
+		}
+		for _, c := range b.Changes {
+			isBeforeLoss[c.Before] = true
+		}
+		for _, d := range b.Data {
+			isBeforeLoss[d.LostSince] = true
+			if d.Kind != state.DataImage && !sources[b.Backup][d.ID()] && b.HoldsWhole(d.ID()) {
+				sources[b.Backup][d.ID()], hasLastCopy = true, true
+			}
+		}
+		if isBeforeLoss[b.ID] || hasLastCopy && !isNewest {
+			held[b.ID] = true
+		}
+	}
+	return held
+}
+
+// hasAllNotes reports whether no note of retention since a time can have expired.
+func hasAllNotes(r *state.Repository, since time.Time) bool {
+	const few = 50 // half of what a repository keeps, since clocks differ
+	return lists.Count(r.Absences, func(a state.Absence) bool { return a.Cause == state.AbsencePruned && a.SeenAt.After(since) }) < few
+}
+
+// split returns the census that shares most backups with a listing, or else the latest. A listing that shares
+// none, and has older backups, is of a disk that this machine has not seen yet.
+func (h History) split(r *state.Repository) (own Census, others History) {
+	if len(h) == 0 {
+		return Census{}, nil
+	}
+	shared := lists.Map(h, func(c Census) int {
+		return lists.Count(r.Backups, func(b state.Backup) bool { return !c.Backups[b.ID].SeenAt.IsZero() })
+	})
+	at, newest := slices.Index(shared, slices.Max(shared)), ""
+	for id := range h[at].Backups {
+		newest = max(newest, id) // IDs begin with their time
+	}
+	if shared[at] == 0 && slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem == nil && b.ID < newest }) {
+		return Census{}, h
+	}
+	return h[at], slices.Delete(slices.Clone(h), at, at+1)
+}
+
+// expired returns the backups that keep rules no longer cover. Their removal needs no note: notes expire, and
+// neither an older release nor a bucket's expiry rule writes any.
+// The rules count the backups of each swarm by themselves.
+func (c Census) expired(rules Rules, now time.Time) (ids []string) {
+	swarms := lists.Map(slices.Collect(maps.Values(c.Backups)), func(e Entry) string { return e.Swarm })
+	slices.Sort(swarms)
+	for _, swarm := range slices.Compact(swarms) {
+		ids = append(ids, c.expiredOf(swarm, rules, now)...)
+	}
+	return ids
+}
+
+func (c Census) expiredOf(swarm string, rules Rules, now time.Time) (ids []string) {
+	for block, keep := range rules {
+		var items []retention.Item
+		for id, e := range c.Backups {
+			switch {
+			case e.Block != block, e.Swarm != swarm && e.Swarm != "":
+			case e.Kind == state.KindRegular:
+				items = append(items, retention.Item{ID: id, At: e.TakenAt})
+			case e.Kind == state.KindQuick && now.Sub(e.TakenAt) >= retention.QuickKept:
+				ids = append(ids, id)
+			}
+		}
+		verdicts, _ := retention.Judge(keep, items) // under invalid rules nothing expires
+		for _, v := range verdicts {
+			if !v.Keep {
+				ids = append(ids, v.ID)
+			}
+		}
+	}
+	return ids
+}

@@ -1,0 +1,243 @@
+package forecast
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// emptiedID begins the ID of a home that has lost its volume.
+const emptiedID = "(emptied) "
+
+// nodesAt returns the nodes that some hosts are in the swarm, or were. A host that has not joined yet is none.
+func (w *World) nodesAt(hosts []state.HomeHost) (list []*Node) {
+	for _, h := range lists.Filter(hosts, func(h state.HomeHost) bool { return h.NodeID != "" }) {
+		list = append(list, w.former(state.BackupNode{Name: h.Name, NodeID: h.NodeID, Hostname: h.Hostname}))
+	}
+	return list
+}
+
+// homes returns the recorded homes of a service's data. A recovery has none: its swarm does not answer yet.
+func (s *service) homes() cluster.Homes {
+	if s.world.isSpared != nil {
+		return nil
+	}
+	return s.world.cluster.Homes().OfService(s.Name)
+}
+
+// recordedHome returns the home of a task that runs nowhere, and reports whether its data have a record. Of several homes,
+// a task gets the one that ran it last, or else one that no other task has.
+func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
+	for _, p := range s.places(t.slot, &Node{}) {
+		if c := s.world.deserted(p); c != nil {
+			return s.world.former(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
+		}
+		h := s.homes().Of(s.Name, p.id())
+		if h == nil || slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return host.NodeID == "" }) {
+			continue
+		}
+		nodes := s.world.nodesAt(h.Hosts)
+		isFree := func(n *Node) bool {
+			return !slices.ContainsFunc(s.tasks, func(o *task) bool { return o != t && (o.was == n || o.data != nil && o.data.home == n) })
+		}
+		if len(nodes) == 1 {
+			return nodes[0], true
+		}
+		return cmp.Or(lists.Find(nodes, func(n *Node) bool { return n == t.last }), lists.Find(nodes, isFree)), true
+	}
+	return nil, false
+}
+
+// isAway reports whether the service runs away from the home of its data, and makes that the result.
+func (r *Result) isAway() bool {
+	s, w := r.service, r.service.world
+	for _, h := range s.homes() {
+		stays := lists.Filter(w.nodesAt(h.Away), func(n *Node) bool { return slices.Contains(s.nodes(), n) })
+		if len(stays) == 0 {
+			continue
+		}
+		hosts := lists.Filter(h.Hosts, func(host state.HomeHost) bool {
+			return len(h.Hosts) == 1 || !slices.ContainsFunc(s.Tasks, func(t state.PlannedTask) bool { return t.NodeID == host.NodeID })
+		})
+		for _, host := range hosts {
+			home := w.former(state.BackupNode{Name: host.Name, NodeID: cmp.Or(host.NodeID, emptiedID+host.Name), Hostname: host.Hostname})
+			r.about([]*task{{data: &taskData{home, []place{placeNamed(h.ID)}}}})
+		}
+		r.Strays = lists.AppendNew(r.Strays, stays...)
+	}
+	if len(r.Homes) == 0 {
+		r.Strays = nil
+		return r.hasReturned()
+	}
+	r.Outcome, r.IsChanged, r.Keeper = document.WithoutData, false, nil
+	r.Text = fmt.Sprintf("runs on %s without %s.", words.Some(names(r.Strays)), r.whereData())
+	if s.IsRefused() && !s.Ran() {
+		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(names(r.Strays)), r.whereData())
+	}
+	r.offer(r.choices()...)
+	return true
+}
+
+// offer notes the choices for a service without its data. Its remedy is the first, with the restore that follows a wait in vain.
+func (r *Result) offer(ways ...string) {
+	if r.ways = ways; !r.Homes[0].isLost {
+		ways = ways[:min(1, len(ways))]
+	}
+	r.Remedy = strings.Join(ways, ". ")
+}
+
+// hasReturned reports whether the swarm has brought the service back to its home before anybody has decided, and makes that
+// the result. Its writes on the other nodes may be the ones that count.
+func (r *Result) hasReturned() bool {
+	s, w := r.service, r.service.world
+	for _, h := range lists.Filter(s.homes(), func(h cluster.Home) bool { return h.IsUndecided && len(h.Away) == 0 }) {
+		if here := lists.Filter(w.nodesAt(h.Hosts), func(n *Node) bool { return slices.Contains(s.nodesBefore(), n) }); len(here) > 0 {
+			r.Data, r.Strays, r.Homes = append(r.Data, h.ID), lists.AppendNew(r.Strays, here...), lists.AppendNew(r.Homes, w.nodesAt(h.Others)...)
+		}
+	}
+	if len(r.Homes) == 0 {
+		r.Data, r.Strays = nil, nil
+		return false
+	}
+	st, others := w.cluster.Observed, words.Some(names(r.Homes))
+	r.Outcome, r.IsChanged, r.HasData = document.WithoutData, false, true
+	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.", r.Strays[0].Name, words.Some(r.Data), others)
+	r.offer(health.WayToStay(st, s.Application, &r.Strays[0].SwarmNode, "on "+others), health.WayToOtherCopy(st, s.Application, &r.Homes[0].SwarmNode, r.Homes[0].Name))
+	return true
+}
+
+// copies returns a sentence on the copies of a service that is away, as far as they were measured. Plans don't have it, since
+// it changes with each write.
+func (r *Result) copies() string {
+	var each []string
+	for _, n := range slices.Concat(r.Homes, r.Strays) {
+		var sum state.LocalCopy
+		isMeasured := true
+		for _, id := range r.Data {
+			c := cmp.Or(n.storage().Copy(id), &state.LocalCopy{})
+			isMeasured = isMeasured && (c.IsEmpty || !c.ChangedAt.IsZero())
+			if sum.Bytes += c.Bytes; c.ChangedAt.After(sum.ChangedAt) {
+				sum.ChangedAt = c.ChangedAt
+			}
+		}
+		if sum.IsEmpty = sum.ChangedAt.IsZero(); isMeasured && !n.isLost {
+			each = append(each, "The copy on "+n.Name+" "+sum.Words()+".")
+		}
+	}
+	return strings.Join(each, " ")
+}
+
+// choices returns the ways by which a service that is away and its data come together again, the safest first.
+func (r *Result) choices() (ways []string) {
+	s, c := r.service, r.service.world.cluster
+	home, here := r.Homes[0], words.Some(names(r.Strays))
+	mayBeThere := func(id string) bool { return home.Declared == nil || !home.Declared.HasNoCopy(id) }
+	canBeBrought := !slices.ContainsFunc(r.Data, func(id string) bool {
+		return c.AwayOn(id) == nil || !slices.ContainsFunc(c.Sources, func(d *cluster.Source) bool { return d.Found && d.ID() == id })
+	})
+	hasOneHome := len(lists.Set(lists.Map(s.homeVolumes(), func(v state.NodeVolume) string { return v.Node }))) == 1 || len(s.tasks) == 1 && len(r.Homes) == 1
+	isAtHomeToo := slices.ContainsFunc(s.nodesBefore(), func(n *Node) bool { return n == home })
+	switch {
+	case slices.ContainsFunc(r.Homes, (*Node).IsLost) || len(r.Homes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
+		if mayBootLate := home.isLost && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh(); mayBootLate {
+			ways = append(ways, fmt.Sprintf("Wait for %s if it is only late: its data are newer than any backup. Then see how to send the service back: requeen status", home.Name))
+		}
+		if r.Backup != "" {
+			ways = append(ways, fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Copies, ","))))
+		}
+		return ways
+	case isAtHomeToo && hasOneHome && !slices.ContainsFunc(s.Mounts, func(m state.DataMount) bool { return state.IsTemplate(m.Source) }):
+		return []string{health.WayToOneReplica(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
+	case !hasOneHome:
+		return []string{health.WayToHomes(c.Observed, s.Application, s.homeVolumes())}
+	}
+	ways = []string{health.WayBack(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
+	if canBeBrought {
+		ways = append(ways, r.wayToBring())
+	}
+	return ways
+}
+
+// wayToBring returns the next command that brings the data to a service that is away. The restore is printed only once a
+// backup has the last writes at their home.
+func (r *Result) wayToBring() string {
+	w, home := r.service.world, r.Homes[0]
+	isBackedUp := func(id string) bool {
+		c := w.newestCopy(placeNamed(id), home.ID)
+		changedAt := cmp.Or(home.storage().Copy(id), &state.LocalCopy{}).ChangedAt
+		return c != nil && c.Backup.ID == r.Backup && c.Held.AwayOn != "" && !changedAt.After(c.Backup.TakenAt)
+	}
+	if lists.Count(r.Data, isBackedUp) < len(r.Data) {
+		return "To bring its data here, back them up first. That run prints the restore: requeen apply -backup"
+	}
+	return fmt.Sprintf("To bring its data here, which sets its newer writes aside: requeen apply -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Data, ",")))
+}
+
+// homeVolumes returns the volumes of a service with the IDs of the nodes that are their homes.
+func (s *service) homeVolumes() (list []state.NodeVolume) {
+	for _, h := range s.homes() {
+		for _, host := range h.Hosts {
+			list = append(list, state.NodeVolume{Volume: placeNamed(h.ID).subject, Node: host.NodeID})
+		}
+	}
+	return list
+}
+
+// idle is the result for a service that is to have no task. It has one only if the changes take the home of its data away.
+func (r *Result) idle() {
+	s := r.service
+	for _, h := range s.homes() {
+		for _, n := range s.world.nodesAt(h.Hosts) {
+			didFit := !n.isLost && len(placement.Unfulfilled(s.world.cluster.EntryOf(n.ID), s.own)) == 0
+			if isLeft := !n.isLost && n.isGone && !s.world.hasRejoined(n) || didFit && !n.isGone && len(s.unfulfilled(n)) > 0; isLeft {
+				r.about([]*task{{data: &taskData{n, []place{placeNamed(h.ID)}}}})
+			}
+		}
+	}
+	if len(r.Homes) > 0 {
+		r.Outcome, r.IsChanged, r.IsLeftBehind, r.Keeper = document.NoNode, true, true, nil
+		r.Text = fmt.Sprintf("does not run now, and would start without %s.", r.whereData())
+	}
+}
+
+// Untied is a service that the swarm may start on a node without its data.
+type Untied struct {
+	Service string
+	Data    []string // their IDs
+	Homes   []*Node
+}
+
+// UntiedServices returns the services that can leave their data, and have not.
+func (w *World) UntiedServices() (list []Untied) {
+	for _, s := range w.services {
+		u := Untied{Service: s.Name}
+		for _, h := range s.homes() {
+			u.Data, u.Homes = append(u.Data, h.ID), lists.AppendNew(u.Homes, w.nodesAt(h.Hosts)...)
+		}
+		isAway := slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 || h.IsUndecided })
+		isOtherTaker := func(n *Node) bool {
+			if slices.Contains(u.Homes, n) || n.isLost || len(s.unfulfilled(n)) > 0 || slices.ContainsFunc(s.own, n.isUnjudged) {
+				return false
+			}
+			return s.filters().Unsuited(n.filtered()) == nil && !strings.HasPrefix(s.lack(n), "/")
+		}
+		if len(u.Homes) > 0 && s.Mode == state.ModeReplicated && s.tie == "" && !isAway && !slices.ContainsFunc(u.Homes, (*Node).IsLost) && slices.ContainsFunc(w.nodes, isOtherTaker) {
+			list = append(list, u)
+		}
+	}
+	return list
+}
+
+// hasOldCopy reports whether a node is seen to have files under the name of some data.
+func (n *Node) hasOldCopy(id string) bool {
+	return n.storage() != nil && n.Declared.Content(cluster.PlaceNamed(id)) == cluster.ContentData && !n.Declared.HasNoCopy(id)
+}

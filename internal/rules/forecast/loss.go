@@ -1,0 +1,134 @@
+package forecast
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// Lose lets nodes die at once, and returns the results of the services and containers that suffer from it. A swarm
+// without a quorum starts no task.
+func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
+	w.forcesNone = true
+	isLostNow := func(n *Node) bool { return slices.Contains(ids, n.ID) }
+	for _, n := range w.nodes {
+		if isLostNow(n) {
+			n.Status = "down"
+		} else if !hasQuorum && n.TakesTasks() {
+			n.Availability = schema.AvailabilityPause
+		}
+	}
+	for _, id := range ids {
+		w.changed(w.byID[id])
+		w.restart(w.byID[id])
+	}
+	for _, s := range lists.Filter(w.services, func(s *service) bool { return s.isRestarted && !s.isIdle }) {
+		r := s.result()
+		r.Strays = lists.Filter(r.Strays, func(n *Node) bool { return s.lack(n) == "" || s.mayPull(n) })
+		switch runs := slices.ContainsFunc(s.plannedTasks(), func(t state.PlannedTask) bool { return t.Running }); {
+		case r.Outcome == document.MayNotRun:
+			r.Text = r.standing() + "."
+		case !runs, s.IsJob() && r.Outcome == document.Stops, r.Replicas != nil && r.Replicas.Most == 0:
+			r.Outcome, r.After, r.Text = document.NoNode, nil, "stops."
+		case r.Outcome == document.WithoutData && len(r.Strays) > 0:
+			r.startsWithoutData()
+		case r.Outcome == document.NoNode && r.Replicas != nil:
+			r.Outcome, r.Text = document.Stops, r.standing()+"."
+		case r.Outcome.IsTrouble(), r.Outcome == document.Stops && len(r.Data) > 0:
+			r.Outcome, r.Text = document.Stops, "loses tasks."
+		default:
+			continue
+		}
+		r.Remedy = ""
+		list = append(list, r)
+	}
+	for _, s := range lists.Filter(w.services, func(s *service) bool { return !s.isRestarted && len(s.nodes()) == 0 }) {
+		r := s.result()
+		if isDown := r.Outcome == document.Waits || r.Outcome == document.NoNode; isDown && slices.ContainsFunc(r.Homes, isLostNow) {
+			r.Outcome, r.Text = document.Waits, "stays down."
+			list = append(list, r)
+		}
+	}
+	for _, f := range w.containers {
+		f.Outcome, f.After, f.Text = document.NoNode, nil, "stops."
+		list = append(list, Result{Forecast: f})
+	}
+	return list
+}
+
+// startsWithoutData says with what a service starts on the nodes that lack its data.
+func (r *Result) startsWithoutData() {
+	r.OldCopies = names(lists.Filter(r.Strays, func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasOldCopy) }))
+	how := "empty"
+	if len(r.OldCopies) == len(r.Strays) {
+		how = "on old data"
+	} else if len(r.OldCopies) > 0 {
+		how = "empty or on old data"
+	}
+	r.Text = "starts " + how + " on " + oneOf(names(r.Strays)) + "."
+}
+
+// Swarm returns the swarm as it may be observed after the changes so far.
+func (w *World) Swarm() *state.Swarm {
+	swarm := *w.cluster.Observed.Swarm
+	swarm.Nodes, swarm.Lock = nil, nil
+	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isGone }) {
+		entry := n.SwarmNode
+		entry.ID, entry.Leader = n.observedID(), false
+		if n.isNew {
+			entry.Addr = n.Declared.Declared.Address
+		}
+		switch {
+		case n.Role != state.RoleManager:
+			entry.ManagerAddr, entry.Reachability = "", ""
+		case n.Down():
+			entry.Reachability = "unreachable"
+		case !n.Votes():
+			entry.ManagerAddr, entry.Reachability = entry.Addr, "reachable"
+		}
+		if entry.Reachable() && state.Leader(swarm.Nodes) == nil {
+			entry.Leader, swarm.SeenFrom = true, n.Name
+		}
+		swarm.Nodes = append(swarm.Nodes, entry)
+	}
+	swarm.Applications = lists.Map(swarm.Applications, func(a state.Application) state.Application {
+		if s := w.service(a.Name); s != nil && !s.isIdle && !s.IsJob() && (s.isRestarted || s.changedAt > 0) {
+			if a.Tasks, a.Constraints = s.plannedTasks(), s.own; !a.Ran() { // a tie goes once the service runs
+				a.Constraints = state.WithHome(s.own, s.tie)
+			}
+		}
+		return a
+	})
+	return &swarm
+}
+
+// observedID returns the node's ID. That of a new node differs from the one that a later forecast gives its successor.
+func (n *Node) observedID() string {
+	if n.isNew {
+		return "joined-" + n.Name
+	}
+	return n.ID
+}
+
+// plannedTasks puts each task on one of the nodes that may run it, if possible on one with its data.
+func (s *service) plannedTasks() (list []state.PlannedTask) {
+	for _, n := range nodesOf(s.nodeTasks) {
+		list = append(list, state.PlannedTask{NodeID: n.observedID(), Running: true})
+	}
+	for i, t := range s.tasks {
+		able := lists.Filter(sorted(t.on), func(n *Node) bool { return n == t.was || s.lack(n) == "" || s.mayPull(n) })
+		if withData := lists.Filter(able, func(n *Node) bool { return !slices.Contains(t.strays, n) }); len(withData) > 0 {
+			able = withData
+		}
+		planned := state.PlannedTask{Slot: t.slot, FormerNodeID: cmp.Or(t.last, &Node{}).ID}
+		if len(able) > 0 {
+			planned = state.PlannedTask{Slot: t.slot, NodeID: able[i%len(able)].observedID(), Running: true, Restart: t.limit}
+		}
+		list = append(list, planned)
+	}
+	return list
+}

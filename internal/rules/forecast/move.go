@@ -1,0 +1,83 @@
+package forecast
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// Move returns the forecast of a cut-over. arriving are the hosts of the incoming nodes.
+func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []document.Forecast) {
+	w, successors := Observed(c), m.Successors()
+	add := func(f document.Forecast, isUser func(*cluster.Source) bool) {
+		f.Outcome, f.After = document.Moves, lists.Set(lists.Map(f.Before, func(name string) string { return cmp.Or(successors[name], name) }))
+		if len(m.Applications) > 0 {
+			f.After = m.Targets()
+		}
+		for _, d := range c.Sources {
+			if d.Image == nil && isUser(d) && slices.Contains(m.StoredSources(), d.ID()) {
+				f.Data = lists.AppendNew(f.Data, d.ID())
+			}
+		}
+		f.Text = "is down for the cut-over, and then runs on " + words.Some(f.After) + "."
+		if len(f.Data) > 0 {
+			f.Text = fmt.Sprintf("is down for the cut-over, and then runs on %s with all of %s.", words.Some(f.After), words.Some(f.Data))
+		}
+		list = append(list, f)
+	}
+	for _, moved := range m.Stopped() {
+		if s := w.service(moved.Name); s != nil {
+			add(document.Forecast{Name: s.Name, Application: s.application(), Before: names(s.nodesBefore())},
+				func(d *cluster.Source) bool { return slices.Contains(d.Services, s.Name) })
+			w.services = slices.DeleteFunc(w.services, func(o *service) bool { return o == s })
+		}
+	}
+	for _, o := range lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.Running }) {
+		f := document.Forecast{Name: o.Name, Application: c.ApplicationOf(o.Name), Container: true, Before: []string{o.Node}}
+		if o.IsHeld {
+			add(f, func(d *cluster.Source) bool { return d.Node == o.Node && slices.Contains(d.Containers, o.Name) })
+			continue
+		}
+		f.Outcome, f.Text = document.Stops, "is stopped on "+o.Node+", and does not move."
+		list = append(list, f)
+	}
+	if len(m.Applications) == 0 && !m.Whole {
+		w.forcesNone = true
+		w.replaceNodes(m.Nodes, arriving)
+		list = append(list, lists.Map(w.Changes(), func(r Result) document.Forecast { return r.Forecast })...)
+	}
+	return Sorted(list)
+}
+
+// replaceNodes lets new hosts take the places of nodes, with the labels of those unless they declare their own.
+func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
+	adaptation := &document.Adaptation{}
+	var arrived, leaving []*Node
+	for _, m := range moved {
+		old, declared := w.byID[m.ID], lists.Pointer(w.cluster.Declared.Incoming, func(n *schema.Node) bool { return n.Name == m.To })
+		if old == nil || declared == nil {
+			continue
+		}
+		host := lists.Find(arriving, func(h state.Host) bool { return h.Name == m.To })
+		n := w.addJoined(m.To, cmp.Or(host.Hostname, m.To), declared.Role, host.Engine.Description)
+		if n.Labels, n.Availability = old.Labels, cmp.Or(declared.Availability, m.Availability); declared.Labels != nil {
+			n.Labels = declared.Labels
+		}
+		arrived, leaving = append(arrived, n), append(leaving, old)
+		adaptation.Successors = append(adaptation.Successors, document.Successor{Node: m.To, FormerID: m.ID, FormerHostname: m.Hostname})
+	}
+	for _, old := range leaving {
+		old.isGone = true
+	}
+	w.adapt(adaptation)
+	for _, n := range slices.Concat(leaving, arrived) {
+		w.changed(n)
+	}
+}

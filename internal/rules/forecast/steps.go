@@ -1,0 +1,323 @@
+package forecast
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// Follow makes the changes of a plan's steps, in their order.
+func (w *World) Follow(steps []document.Step) *World {
+	w.noteDumps(steps)
+	for _, s := range steps {
+		w.step = s.ID
+		w.followNode(s)
+		w.followServices(s)
+		w.followRestore(s)
+		w.followContainers(s)
+		w.offerVacancies()
+	}
+	w.forceGivenUp()
+	return w
+}
+
+// noteDumps marks the services whose data come from a dump. Their servers start empty for that.
+func (w *World) noteDumps(steps []document.Step) {
+	for _, step := range steps {
+		if r := step.DataRestore; r != nil && r.Dump != nil && w.service(r.Dump.Service) != nil {
+			w.service(r.Dump.Service).isFed = true
+		}
+	}
+}
+
+// followNode follows a step that changes a node.
+func (w *World) followNode(s document.Step) {
+	n := w.byID[s.Entry]
+	if isOnHost := s.Entry == "" || s.Join != nil; isOnHost {
+		n = w.named(s.Node)
+	}
+	switch {
+	case s.Kind == document.Join:
+		n = w.join(s, n)
+	case n == nil:
+		return
+	case s.Kind == document.UpdateNode:
+		w.update(s, n)
+	case s.Kind == document.Promote:
+		n.Role = state.RoleManager
+	case s.Kind == document.Demote:
+		n.Role = state.RoleWorker
+	case s.Kind == document.Leave || s.Kind == document.RemoveNode:
+		w.leave(s, n)
+	case s.Kind.StartsEngine() && n.Down():
+		n.Status = "ready"
+	case s.Kind == document.Stop:
+		w.restart(n)
+		return
+	default:
+		return
+	}
+	w.changed(n)
+}
+
+// join returns the node that a host becomes. n is its entry so far, or nil.
+func (w *World) join(s document.Step, n *Node) *Node {
+	if n != nil && s.Join != nil && s.Join.Keep {
+		n.Status = "ready"
+		return n
+	}
+	d := w.cluster.Node(s.Node)
+	n = w.addJoined(s.Node, d.Host.Hostname, d.Declared.Role, d.Host.Engine.Description)
+	if s.Join != nil && !s.OfRecovery() {
+		n.Availability = s.Join.Availability
+	}
+	return n
+}
+
+// addJoined adds a node with a new ID.
+func (w *World) addJoined(name, hostname, role string, described *state.NodeDescription) *Node {
+	w.joined[name] = w.add(&Node{Name: name, Declared: w.cluster.Node(name), isNew: true, comingHome: w.cluster.Observed.ComingHome(name, hostname),
+		SwarmNode: state.SwarmNode{ID: "(new ID of " + name + ")", Hostname: hostname, Role: role, Status: "ready", Description: described}})
+	return w.joined[name]
+}
+
+// update gives a node the labels and the availability of a step. A recovery takes those that are not declared from the old entry.
+func (w *World) update(s document.Step, n *Node) {
+	change := cmp.Or(s.Change, &document.NodeChange{})
+	if old := w.byID[s.Entry]; s.Join != nil {
+		change = &document.NodeChange{Labels: s.Join.Labels, Availability: s.Join.Availability}
+		if old != nil {
+			n.Labels, n.Availability = old.Labels, old.Availability
+		}
+	}
+	if n.Availability = cmp.Or(change.Availability, n.Availability); change.Labels != nil {
+		n.Labels = change.Labels
+	}
+}
+
+// leave takes a node out of the swarm. The containers of a living host without a block stay there.
+func (w *World) leave(s document.Step, n *Node) {
+	staysAlive := s.Kind == document.RemoveNode && n.Declared == nil && !n.isLost
+	if n.isGone = true; !staysAlive {
+		return
+	}
+	w.nameAsBackedUp(n)
+	b := w.cluster.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Containers) > 0 })
+	for _, c := range cmp.Or(b, &state.Backup{}).Containers {
+		if c.NodeID == n.ID && c.Running {
+			w.addContainer(document.Forecast{Name: c.Name, Application: c.Application, Outcome: document.Unmanaged, Before: []string{n.Name}, After: []string{n.Name},
+				Text:   fmt.Sprintf("stays on %s, which leaves the swarm. It loses the swarm's networks, and later backups lack it.", n.Name),
+				Remedy: fmt.Sprintf("To take it along, keep the block of %s, and write takes = [%q] into another node's.", n.Name, c.Application)})
+		}
+	}
+}
+
+// Restart ends all tasks and containers of a node, as a stop of its engine does.
+func (w *World) Restart(nodeID string) *World {
+	if n := w.byID[nodeID]; n != nil {
+		w.restart(n)
+		w.forceGivenUp()
+	}
+	return w
+}
+
+func (w *World) restart(n *Node) {
+	for _, s := range w.services {
+		s.restartOn(n)
+	}
+	w.offerVacancies()
+	for _, c := range cmp.Or(n.storage(), &state.Storage{}).Containers {
+		if c.IsStandalone() && c.Running {
+			w.addContainer(document.Forecast{Name: c.Name, Application: c.Application(), Outcome: document.Restarts, Before: []string{n.Name}, After: []string{n.Name},
+				Text: "restarts on " + n.Name + "."})
+		}
+	}
+}
+
+// followServices follows a step that changes services.
+func (w *World) followServices(step document.Step) {
+	each := func(names []string, change func(*service)) {
+		for _, name := range names {
+			if s := w.service(name); s != nil {
+				change(s)
+			}
+		}
+	}
+	restart := func(s *service) { s.isRestarted = true }
+	switch {
+	case step.Tie != nil:
+		each([]string{step.Tie.Service}, func(s *service) { s.retie(step.Tie.Home) })
+	case step.Await != nil:
+		each(step.Await.Services, (*service).forceIfRestored)
+		w.forceGivenUp()
+	case step.Kind == document.Rebalance:
+		each([]string{step.Service}, func(s *service) { s.force(true) })
+	case step.Kind == document.Quiesce && step.RestoresData():
+		each(step.DataRestore.Services, restart)
+	case step.Kind == document.Quiesce:
+		each(step.Data.Services, restart)
+	case step.Kind == document.Resume && step.RestoresData():
+		each(step.DataRestore.Services, (*service).followData)
+	case step.GivesScaleBack():
+		each(step.Data.Services, func(s *service) { s.tie = "" }) // once its tasks run
+	case step.Adapt != nil:
+		w.adapt(step.Adapt)
+		each(step.Adapt.Stopped, func(s *service) { s.isStopped = true })
+	case step.Objects != nil && step.Objects.Kind == "service":
+		for _, o := range step.Objects.Objects {
+			name := cmp.Or(o.As, o.Name)
+			if w.service(name) == nil {
+				w.addService(&state.Application{Name: name, Mode: state.ModeGlobal}, nil, nil)
+			}
+			w.service(name).definedBy = step.Objects.Backup
+		}
+	}
+}
+
+// adapt points the constraints that name lost nodes to their successors.
+func (w *World) adapt(a *document.Adaptation) {
+	var successions []state.Succession
+	for _, s := range a.Successors {
+		if n := w.named(s.Node); n != nil {
+			successions = append(successions, state.Succession{FormerID: s.FormerID, ID: n.ID, FormerHostname: s.FormerHostname, Hostname: n.Hostname,
+				IsHostnameShared: w.cluster.Observed.IsHostnameShared(n.Hostname)})
+		}
+	}
+	for _, s := range w.services {
+		constraints := placement.WithSuccessors(state.WithHome(s.own, s.tie), successions)
+		if slices.Equal(constraints, state.WithHome(s.own, s.tie)) {
+			continue
+		}
+		s.own, s.tie = state.OwnConstraints(constraints), state.HomeIn(constraints)
+		for _, t := range lists.Filter(s.tasks, s.isMisplaced) {
+			s.replace(t)
+		}
+		for _, n := range w.nodes {
+			s.answer(n)
+		}
+	}
+}
+
+// followRestore notes the data and images that a step brings to a node.
+func (w *World) followRestore(s document.Step) {
+	switch s.Kind {
+	case document.RestoreVolume, document.RestoreFiles:
+		w.restored = append(w.restored, restored{s.Node, s})
+	case document.LoadImage:
+		for _, name := range append([]string{s.Node}, s.With...) {
+			w.loadsImages[name] = true
+		}
+	}
+}
+
+// followData starts the tasks of a service on the one node that has got its data, as the end of a restore does.
+// It reports nothing about the data that the service had before: the restore's own approval is about those.
+func (s *service) followData() {
+	files := lists.Filter(s.restores(), func(r restored) bool { return r.step.DataRestore.Dump == nil })
+	if slices.ContainsFunc(files, restored.isVolumeInUse) { // it wins over the copies that were left behind
+		files = lists.Filter(files, func(r restored) bool { return r.isVolumeInUse() || r.step.DataRestore.Kind != state.DataVolume })
+	}
+	homes := lists.Filter(s.world.nodes, func(n *Node) bool {
+		return !n.isGone && !n.Down() && slices.ContainsFunc(files, func(r restored) bool { return r.node == n.Name })
+	})
+	if len(homes) != 1 || len(s.nodesBefore()) > 1 || len(s.unfulfilled(homes[0])) > 0 {
+		return
+	}
+	s.tie = homes[0].Home()
+	for _, t := range s.tasks {
+		if d := s.dataOf(t); d.home != nil {
+			d.places = lists.Filter(d.places, func(p place) bool { return !p.isVolatile })
+		}
+		s.replace(t)
+	}
+	s.tie = ""
+}
+
+// restores returns the restored sources that the service mounts or is fed with.
+func (s *service) restores() []restored {
+	return lists.Filter(s.world.restored, func(r restored) bool {
+		d := r.step.DataRestore
+		if d.Dump != nil {
+			return d.Dump.Service == s.Name
+		}
+		isAnonymous := slices.Contains(d.Services, s.Name) && state.SourceSubject(d.Name) != d.Volume
+		if d.Inside != nil { // a file manager that mounts the directory around it is not restored
+			return slices.Contains(d.Services, s.Name)
+		}
+		return isAnonymous || s.uses(place{kind: d.Kind, subject: cmp.Or(d.Volume, d.Path)})
+	})
+}
+
+// followContainers follows a step on containers outside the swarm.
+func (w *World) followContainers(s document.Step) {
+	d := w.cluster.Node(s.Node)
+	for _, c := range s.Containers {
+		f := document.Forecast{Name: c.Name, Application: c.Name, Outcome: document.Restored, After: []string{s.Node}}
+		var mounts []state.DataMount
+		if now := cmp.Or(d.Host.Storage, &state.Storage{}).Container(c.Name); now != nil {
+			if f.Application, mounts = now.Application(), now.Mounts; now.Running {
+				f.Before = []string{s.Node}
+			}
+		}
+		if b := w.cluster.NewestBackup(func(b *state.Backup) bool { return b.ID == c.Backup && b.Container(c.Source) != nil }); b != nil {
+			f.Application, mounts = b.Container(c.Source).Application, b.Container(c.Source).Mounts
+		}
+		switch {
+		case !c.Start && len(f.Before) == 0:
+			continue
+		case !c.Start:
+			f.Outcome, f.After, f.Text = document.Stops, nil, "is stopped on "+s.Node+"."
+		case s.Kind == document.StopContainers:
+			f.Text = fmt.Sprintf("restarts on %s, with data from backup %s.", s.Node, s.DataRestore.Backup)
+		default:
+			f.Text = fmt.Sprintf("starts on %s as it was in backup %s.", s.Node, c.Backup)
+		}
+		user := &service{Application: &state.Application{Mounts: mounts}, world: w}
+		f.Data = sourceIDs(lists.Filter(user.restores(), func(r restored) bool { return r.node == s.Node }))
+		w.addContainer(f)
+	}
+}
+
+// addContainer notes the outcome for a container. That of a later step replaces it.
+func (w *World) addContainer(f document.Forecast) {
+	f.Container = true
+	isSame := func(o document.Forecast) bool {
+		return o.Name == f.Name && slices.Equal(lists.Set(slices.Concat(o.Before, o.After)), lists.Set(slices.Concat(f.Before, f.After)))
+	}
+	w.containers = append(slices.DeleteFunc(w.containers, isSame), f)
+}
+
+// recover starts the services of a recovered swarm. Those on hosts whose engines keep running stay there.
+func (w *World) recover(steps []document.Step, ties []document.Tie) {
+	w.noteDumps(steps)
+	for _, s := range steps {
+		w.followRestore(s)
+		w.followContainers(s)
+	}
+	for _, s := range w.services {
+		s.tie = cmp.Or(lists.Find(ties, func(t document.Tie) bool { return t.Service == s.Name }).Home, state.HomeIn(s.Constraints))
+		if s.Mode != state.ModeGlobal && len(s.restores()) > 0 {
+			s.followData()
+		}
+		for _, n := range w.nodes {
+			if s.Mode == state.ModeGlobal {
+				s.answer(n)
+			}
+		}
+		for _, t := range s.tasks {
+			isRestarted := func(step document.Step) bool {
+				return step.Kind.HoldsEngine() && t.was != nil && step.Node == t.was.Name
+			}
+			if len(t.on) == 0 && !t.isGivenUp || !t.isLoose && slices.ContainsFunc(steps, isRestarted) {
+				s.end(t, t.limit.IsReached(), false)
+			}
+		}
+	}
+	w.offerVacancies()
+	w.forceGivenUp()
+}

@@ -1,0 +1,176 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// The engines' reasons for a task that does not run. A reason may repeat anything of the spec, so only these words are passed on.
+var (
+	noNode   = regexp.MustCompile(`^no suitable node(?: \((.*)\))?`)
+	unsuited = regexp.MustCompile(`insufficient resources|host-mode port|max replicas|unsupported platform|missing plugin`)
+	noImage  = regexp.MustCompile(`(?i)no such image|pull access denied|manifest unknown|failed to resolve reference`)
+	noSource = regexp.MustCompile(`bind source path does not exist|(failed to mount local volume|error while mounting volume).*no such file or directory`)
+	ending   = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)
+)
+
+const fromBackup = " If a backup has it: requeen plan -restore=latest -only=missing"
+
+// judgeReplicas gives a finding its counts, and the state, cause and remedy that follow from them.
+func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
+	f.Running, f.Wanted, f.Unplaced = min(r.running, r.wanted), r.wanted, len(r.unplaced)
+	f.IsLasting = !a.ShortSince.IsZero() && j.now.Sub(a.ShortSince) >= Grace
+	isRestartLimited := a.RestartCondition != "" || a.MaxAttempts > 0
+	reasons := "To see why, on a manager: docker service ps --no-trunc " + a.Name
+	switch {
+	case f.Wanted == 0 && a.Completed > 0:
+		f.State = Finished
+		return
+	case f.Wanted == 0:
+		f.State, f.Cause = Idle, "no node fulfils "+words.List(a.Constraints)
+	case f.IsUp() && a.IsUpdatePaused():
+		f.State, f.Remedy = UpdateStuck, reasons
+	case f.IsUp():
+	case r.missing > 0 && isRestartLimited:
+		f.State, f.Cause = GivenUp, "its task has ended, and its restart condition starts no other"
+		if a.MaxAttempts > 0 && a.RestartCondition != "none" && a.Completed == 0 {
+			f.Cause = "its task has ended, and the swarm has used up its " + words.Count(int(a.MaxAttempts), "restart attempt", "restart attempts")
+		}
+		f.Remedy = "To start it again, on a manager: docker service update --force " + a.Name
+	case len(r.unplaced)+r.missing >= f.Wanted-f.Running && j.judgeNodes(f, a, r.unplaced):
+	case noImage.MatchString(a.Failure):
+		image, _ := state.SplitImage(a.Image)
+		f.lacks(LacksImage, image, "the image "+image+" is missing", "Push, build or load the image."+fromBackup)
+	case noSource.MatchString(a.Failure):
+		f.lacks(LacksSource, missingPath(a), "the mounted path "+cmp.Or(missingPath(a), "of a volume")+" is missing", "Create the path on the node."+fromBackup)
+	case noNode.MatchString(a.Failure):
+		f.lacks(LacksNode, noNode.FindStringSubmatch(a.Failure)[1], "the swarm finds "+noNode.FindString(a.Failure), reasons)
+	case r.isCrashing || f.HasCrashed && ending.MatchString(a.Failure):
+		f.State, f.Remedy = Crashes, "To see why, on a manager: docker service logs "+a.Name
+		f.Cause = "it ends again and again (" + cmp.Or(ending.FindString(a.Failure), "with an error") + ")"
+		if !r.isCrashing {
+			f.Cause = "its last task has failed (" + ending.FindString(a.Failure) + ")"
+		} else if a.Failure == "" && a.Ran() {
+			f.Cause = "its last starts have failed, and its new task has not outlasted them yet"
+		}
+	case len(a.Tasks) == 0:
+		f.State, f.Cause, f.Remedy = Starting, "the swarm has no task for it", reasons
+	default:
+		f.State, f.Cause, f.Remedy = Starting, "its task is still starting", reasons
+	}
+	if f.State == UpdateStuck {
+		f.Cause = "the swarm has paused its update"
+	} else if a.IsUpdatePaused() && f.State != Waits {
+		f.Cause += ", and the swarm has paused its update"
+	}
+	if a.Update == "paused" && (f.State != Waits && f.Lack != LacksNode || f.State == UpdateStuck) {
+		f.Remedy = "To return to the former release, on a manager: docker service rollback " + a.Name
+	}
+}
+
+// lacks makes a finding that of a service which lacks something. It is blocked only if none of its replicas runs.
+func (f *Finding) lacks(lack Lack, lacking, cause, remedy string) {
+	if f.State, f.Cause, f.Remedy = Short, cause, remedy; f.Running == 0 {
+		f.Lack, f.Lacking = lack, lacking
+	}
+}
+
+// judgeNodes finds why some replicas have no node. It reports false if the swarm may still find one.
+func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.PlannedTask) bool {
+	fitting := j.fitting(a)
+	wasOn := func(n *state.SwarmNode) bool {
+		return slices.ContainsFunc(unplaced, func(t state.PlannedTask) bool { return t.FormerNodeID == n.ID })
+	}
+	away := lists.Filter(fitting, func(n *state.SwarmNode) bool { return !n.TakesTasks() })
+	isRefused := noNode.MatchString(a.Failure)
+	if len(away) < len(fitting) && !isRefused {
+		return false
+	}
+	needsMoreNodes := len(away) == len(fitting) || f.Running > 0 && (a.MaxPerNode > 0 || len(a.HostPorts) > 0)
+	switch {
+	case slices.ContainsFunc(away, wasOn):
+		away = lists.Filter(away, wasOn)
+	case !needsMoreNodes: // the nodes that take tasks refuse it, and a drained one is no excuse for that
+		away = nil
+	case slices.ContainsFunc(away, j.isHeldAsDeclared):
+		away = lists.Filter(away, j.isHeldAsDeclared)
+	}
+	unmet := placement.Unmet(lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }), a.Constraints)
+	cause, remedy := "no node that takes tasks fulfils "+words.List(unmet), "Give a node the labels or the role that it needs, and then: requeen apply"
+	lacking := strings.Join(unmet, ", ")
+	switch {
+	case len(unmet) > 0:
+	case isRefused:
+		cause, lacking = "the swarm finds "+noNode.FindString(a.Failure), noNode.FindStringSubmatch(a.Failure)[1]
+		remedy = "Add a node that fits. To see the swarm's reason, on a manager: docker service ps --no-trunc " + a.Name
+	default:
+		cause, remedy = "the node that has its data is not in the swarm", "To see how it gets its data: requeen plan"
+	}
+	if f.Running > 0 {
+		remedy = fmt.Sprintf("Add a node that fits. Or keep the replicas that run, on a manager: docker service scale %s=%d", a.Name, f.Running)
+	}
+	unplanned := lists.Find(away, func(n *state.SwarmNode) bool { return !j.isHeldAsDeclared(n) })
+	if n := cmp.Or(unplanned, lists.Find(away, j.isHeldAsDeclared)); n != nil {
+		cause, remedy = j.awaited(n)
+		f.awaitsHeldNode = isHeld(n.Availability)
+	}
+	if pins, now := j.stalePins(a); len(pins) > 0 {
+		cause, remedy = "no node that takes tasks fulfils "+words.List(pins), Repin(j.st, a.Name, pins, now)
+		away, f.awaitsHeldNode = nil, false
+	}
+	f.lacks(LacksNode, lacking, cause, remedy)
+	hasData := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return !m.ReadOnly && !m.Shared })
+	switch hasRun := slices.ContainsFunc(unplaced, func(t state.PlannedTask) bool { return t.FormerNodeID != "" }); {
+	case len(away) > 0 && unplanned == nil:
+		f.State = Waits
+	case !a.IsToRun(): // a global service without nodes
+		f.Lack = ""
+	case hasData && hasRun: // more replicas than nodes are often on purpose
+		f.Lack, f.Lacking = LacksNode, lacking
+	}
+	return true
+}
+
+// awaited returns why a node takes no tasks, and how it takes them again.
+func (j *judge) awaited(n *state.SwarmNode) (cause, remedy string) {
+	name, block := j.nameOf(n), j.Nodes[n.ID]
+	if n.Down() && !j.isHeldAsDeclared(n) {
+		return "it waits for " + name + ", which is down",
+			fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, write replaces = [%[1]q] into the block of its successor, and then: requeen apply", name)
+	}
+	cause = "it waits for " + name + ", which is drained"
+	if !n.Drained() {
+		cause = "it waits for " + name + ", which is paused"
+	}
+	switch {
+	case j.Nodes != nil && block.Name == "":
+		return cause, "To let it take tasks again, on a manager: docker node update --availability active " + n.ID
+	case block.Availability == "active":
+		return cause, "To make it active, as it is declared: requeen apply"
+	}
+	return cause, Activation(name)
+}
+
+// Activation returns the remedy for a service that waits for a declared node which is drained or paused.
+func Activation(node string) string {
+	return fmt.Sprintf(`Write availability = "active" into the block of %s, and then: requeen apply`, node)
+}
+
+// missingPath returns the path of a service's mount that its failure names, "" for none.
+func missingPath(a *state.Application) string {
+	fields := strings.FieldsFunc(a.Failure, func(r rune) bool { return strings.ContainsRune(` :,"`, r) })
+	for _, m := range a.Mounts {
+		if dir := m.Directory(); dir != "" && slices.Contains(fields, dir) {
+			return dir
+		}
+	}
+	return ""
+}

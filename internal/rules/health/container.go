@@ -1,0 +1,104 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// containers judges the containers outside the swarm that the hosts list, and those that are owed.
+func (j *judge) containers() (list []Finding) {
+	for _, h := range j.st.Hosts {
+		for _, c := range cmp.Or(h.Storage, &state.Storage{}).Containers {
+			if c.IsStandalone() && j.debts[state.ContainerID(c.Name, h.Name)] == nil {
+				list = append(list, Container(h.Name, c))
+			}
+		}
+	}
+	for i, d := range j.Debts {
+		if d.Node != "" && j.st.Host(d.Node) != nil { // nothing is owed on a node that has left the configuration
+			list = append(list, j.owedContainer(&j.Debts[i]))
+		}
+	}
+	return list
+}
+
+// Container judges a container of a host's list, to which nothing is owed. One that has ended may have been stopped on purpose.
+func Container(node string, c state.LocalContainer) Finding {
+	f := Finding{Name: c.Name, Node: node, State: Runs, Running: 1, Wanted: 1, HasCrashed: c.Restarting || c.Crashed}
+	switch {
+	case c.Restarting:
+		f.State, f.Running, f.Cause, f.Remedy = Crashes, 0, "it ends again and again", "To see why, on "+node+": docker logs "+c.Name
+	case !c.Running:
+		f.State, f.Running, f.Wanted = Finished, 0, 0
+	}
+	return f
+}
+
+func (j *judge) owedContainer(debt *state.Debt) Finding {
+	s := j.containerState(debt)
+	f := Finding{Name: debt.Name, Node: debt.Node, State: Short, Wanted: 1, Debt: debt, Cause: cmp.Or(s.Problem, "it is not there"), IsInOtherHands: j.isOfActiveRun(debt),
+		Remedy: "To start it, on " + debt.Node + ": docker start " + debt.Name, GiveUp: forgiving(debt)}
+	logs := "To see why, on " + debt.Node + ": docker logs " + debt.Name
+	switch isAsHealthyAsBefore := !s.Unhealthy || debt.MayBeUnhealthy; {
+	case s.Completed:
+		f.State, f.Wanted, f.Debt = Finished, 0, nil
+	case s.Started != "" && isAsHealthyAsBefore && j.hasStayedUp(f.ID(), s.Started):
+		f.State, f.Running, f.Debt = Runs, 1, nil
+	case s.Restarts:
+		f.State, f.Remedy, f.HasCrashed, f.Failure = Crashes, logs, true, s.Problem
+	case s.Started != "":
+		f.State, f.Remedy = Starting, logs
+	case s.IsUnknown:
+		f.State, f.Remedy = Starting, "To check again: requeen status"
+	case s == state.ContainerState{}:
+		f.Remedy = "Make it again. If a backup has it: requeen plan -restore=latest -only=" + words.Argument(debt.ID())
+	}
+	if answered := j.Containers[debt.ID()]; answered.Started != "" {
+		f.runs = []string{answered.Started}
+	}
+	f.judgeFault(debt)
+	return f
+}
+
+// containerState returns how an owed container stands, by the engine's answer or else by its host's list.
+func (j *judge) containerState(debt *state.Debt) state.ContainerState {
+	if s, isAnswered := j.Containers[debt.ID()]; isAnswered {
+		return s
+	}
+	storage := j.st.Host(debt.Node).Storage
+	isStoppedForRestore := slices.ContainsFunc(j.swarm.Restores, func(r state.RestoreRecord) bool { return slices.Contains(r.Stopped, debt.ID()) })
+	switch c := storage.Container(debt.Name); {
+	case storage == nil:
+		return state.ContainerState{IsUnknown: true, Problem: "its engine does not answer"}
+	case c == nil:
+		return state.ContainerState{}
+	case c.Restarting:
+		return state.ContainerState{Restarts: true, Problem: "it ends again and again"}
+	case c.IsStarting:
+		return state.ContainerState{IsUnknown: true, Problem: "it has only just started"}
+	case c.Running:
+		return state.ContainerState{Started: cmp.Or(c.ID, c.Name), Unhealthy: c.Unhealthy, Problem: "its health check does not pass"}
+	case isStoppedForRestore:
+		return state.ContainerState{Problem: "it waits for a restore that is not finished"}
+	}
+	return state.ContainerState{Problem: "it has ended"}
+}
+
+// ContainerStates asks each node once for its owed containers, and returns Expected.Containers.
+func ContainerStates(debts []state.Debt, ask func(node string, names []string) (map[string]state.ContainerState, error)) map[string]state.ContainerState {
+	all := map[string]state.ContainerState{}
+	owed := lists.Filter(debts, func(d state.Debt) bool { return d.Node != "" })
+	for _, some := range words.Alike(owed, func(d state.Debt) string { return d.Node }) {
+		states, err := ask(some[0].Node, lists.Map(some, func(d state.Debt) string { return d.Name }))
+		for _, d := range some {
+			if all[d.ID()] = states[d.Name]; err != nil {
+				all[d.ID()] = state.ContainerState{IsUnknown: true, Problem: "its engine does not answer"}
+			}
+		}
+	}
+	return all
+}

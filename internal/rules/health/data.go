@@ -1,0 +1,166 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// mostPlaces is how many volumes of a service a message names.
+const mostPlaces = 6
+
+// judgeData makes a finding that of a service without its data, if their home or a run has those on another node.
+func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
+	stray := j.Strays[a.Name]
+	if debt != nil && len(stray.Data) == 0 {
+		stray = j.awayFrom(a, debt.Volumes)
+	}
+	if f.Data = stray.Data; !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) }) {
+		return
+	}
+	f.State, f.strayText, f.Copies, f.Remedy, f.Lack = WithoutData, stray.Text, stray.Copies, stray.Remedy, ""
+	codes := lists.Map(f.Data, func(id string) string { return diag.DataLeftBehind + ":" + id })
+	f.GiveUp = "requeen apply -approve=" + words.Argument(strings.Join(codes, ","))
+}
+
+// mounted returns the volumes that the tasks of a service mount, with their nodes.
+func (j *judge) mounted(a *state.Application) (list []state.NodeVolume) {
+	for _, task := range a.Tasks {
+		n := j.nodes[task.NodeID]
+		for _, m := range a.Mounts {
+			if n != nil && m.Type == state.MountVolume {
+				list = append(list, state.NodeVolume{Volume: state.FillTask(m.Source, task, n.Hostname), Node: j.nameOf(n)})
+			}
+		}
+	}
+	return list
+}
+
+// awayFrom finds the tasks that have started on an empty volume, while theirs lies unused on another node.
+func (j *judge) awayFrom(a *state.Application, volumes []state.NodeVolume) (s Stray) {
+	isInUse := func(v state.NodeVolume) bool {
+		return slices.ContainsFunc(j.swarm.Applications, func(o state.Application) bool { return o.MountsVolume(v.Volume) && slices.Contains(j.mounted(&o), v) })
+	}
+	var nodes, places []string
+	for _, m := range j.mounted(a) {
+		if slices.Contains(volumes, m) {
+			continue
+		}
+		for _, v := range lists.Filter(volumes, func(v state.NodeVolume) bool { return isSameMount(a, v.Volume, m.Volume) && !isInUse(v) }) {
+			nodes, places = lists.AppendNew(nodes, m.Node), lists.AppendNew(places, "the volume "+v.Volume+" is on "+v.Node)
+			s.Data = lists.AppendNew(s.Data, state.DataVolume+"."+m.Volume)
+		}
+	}
+	if len(nodes) > 0 {
+		s.Text, s.Remedy = fmt.Sprintf("runs on %s without its data: %s.", words.Some(nodes), words.Few(places, mostPlaces)), j.wayToVolumes(a, volumes)
+	}
+	return s
+}
+
+// isSameMount reports whether one mount of a service stands for both volumes.
+func isSameMount(a *state.Application, one, other string) bool {
+	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
+		return state.SourceMatches(m.Source, one) && state.SourceMatches(m.Source, other)
+	})
+}
+
+// wayToVolumes returns how each replica of a service starts on the node with its volume. The swarm has no constraint
+// for a single task, so the replicas start one by one while only their own node takes tasks.
+func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) string {
+	homes := j.homesOfSlots(a, volumes, int(a.Replicas))
+	if a.Mode != state.ModeReplicated || len(homes) == 0 || slices.Contains(homes, nil) {
+		return "Let the nodes with its volumes take tasks, and then: requeen status"
+	}
+	entries := lists.Map(homes, j.st.NodeArgument)
+	if len(lists.Set(entries)) == 1 {
+		return WayBack(j.st, a, homes[0], "where it runs now")
+	}
+	var obstacles []string
+	for _, home := range homes {
+		obstacles = lists.AppendNew(obstacles, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints))...)
+	}
+	freed := *a
+	freed.Constraints = lists.Filter(a.Constraints, func(c string) bool { return !slices.Contains(obstacles, c) })
+	able, stop := lists.Filter(j.fitting(&freed), (*state.SwarmNode).TakesTasks), "docker service scale "+a.Name+"=0"
+	if len(obstacles) > 0 {
+		stop += "; docker service update -d" + constraintRemovals(obstacles) + " " + a.Name
+	}
+	each := "for node in " + strings.Join(lists.Set(lists.Map(able, j.st.NodeArgument)), " ") + "; do docker node update --availability %s $node; done"
+	return fmt.Sprintf("To start each task on the node with its volume, on a manager:\n$ %[6]s; n=0; for home in %[2]s; do %[3]s; docker node update --availability active $home; "+
+		"docker service scale -d %[1]s=$((n+=1)); sleep 3; done; %[4]s; docker service scale -d %[1]s=%[5]d", a.Name, strings.Join(entries, " "), fmt.Sprintf(each, "pause"), fmt.Sprintf(each, "active"), a.Replicas, stop)
+}
+
+// WayBack returns the remedy that ties a service to the node with its data. where says where its newer writes stay.
+func WayBack(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
+	return "To send it back, which leaves its newer writes " + where + ", on a manager: docker service update" + tying(st, a, home)
+}
+
+// WayToOneReplica is WayBack for a service that has one replica at its home, and others without the data.
+func WayToOneReplica(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
+	return "To keep the replica that has the data, which leaves the newer writes " + where + ", on a manager: docker service update --replicas 1" + tying(st, a, home)
+}
+
+// WayToStay returns the remedy that ties a service to the home to which the swarm has brought it back.
+func WayToStay(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
+	return "To tie it there, which leaves its newer writes " + where + ", on a manager: docker service update" + tying(st, a, home)
+}
+
+// WayToOtherCopy returns the remedy that sends a service to a node on which it has worked away from its home.
+func WayToOtherCopy(st *state.State, a *state.Application, n *state.SwarmNode, name string) string {
+	return "To start it on the copy of " + name + ", which you can then accept, on a manager: docker service update" + tying(st, a, n)
+}
+
+// tying returns the arguments of docker service update that tie a service to a node.
+func tying(st *state.State, a *state.Application, home *state.SwarmNode) string {
+	return constraintRemovals(placement.Unfulfilled(home, state.OwnConstraints(a.Constraints))) + " --constraint-add " + st.Tie(home) + " " + a.Name
+}
+
+// WayToHomes returns how each replica of a service starts on the node with its volume. The volumes name their nodes by ID.
+func WayToHomes(st *state.State, a *state.Application, volumes []state.NodeVolume) string {
+	names := map[string]Node{}
+	for _, n := range st.Swarm.Nodes {
+		names[n.ID] = Node{Name: n.ID}
+	}
+	return newJudge(st, Expected{Nodes: names}).wayToVolumes(a, volumes)
+}
+
+// SlotHomes returns the nodes with a service's volumes, in the order of its slots, up to the first that takes no tasks.
+func SlotHomes(st *state.State, a *state.Application, volumes []state.NodeVolume) (homes []state.Home) {
+	own := lists.Filter(volumes, func(v state.NodeVolume) bool { return a.MountsVolume(v.Volume) })
+	if len(own) == 0 {
+		return nil
+	}
+	for _, n := range newJudge(st, Expected{}).homesOfSlots(a, own, len(own)) {
+		if n == nil {
+			break
+		}
+		homes = append(homes, state.Home(n.ID))
+	}
+	return homes
+}
+
+// homesOfSlots returns the nodes with a service's volumes, in the order of its slots. One that takes no tasks is nil.
+func (j *judge) homesOfSlots(a *state.Application, volumes []state.NodeVolume, slots int) (homes []*state.SwarmNode) {
+	mounts := slices.Concat(lists.Filter(a.Mounts, state.DataMount.IsPerSlot), a.Mounts)
+	left := slices.Clone(volumes)
+	for slot := 1; slot <= slots; slot++ {
+		at := -1
+		for i := 0; i < len(mounts) && at < 0; i++ {
+			at = slices.IndexFunc(left, func(v state.NodeVolume) bool {
+				return v.Volume == state.FillTask(mounts[i].Source, state.PlannedTask{Slot: slot}, "")
+			})
+		}
+		if at < 0 {
+			break
+		}
+		home := lists.Pointer(j.swarm.Nodes, func(n *state.SwarmNode) bool { return n.TakesTasks() && j.nameOf(n) == left[at].Node })
+		homes, left = append(homes, home), slices.Delete(left, at, at+1)
+	}
+	return homes
+}

@@ -1,0 +1,179 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+)
+
+const (
+	// steadyTime is how long a task has to run until a Watch counts it. A restored swarm lists the tasks of the
+	// backup's time as running until their nodes report, and a program that can't start ends at once.
+	steadyTime = 4 * time.Second
+	// FailedStarts is from how many in a row a running task has to outlast them.
+	FailedStarts = 3
+	// crashSpan is how long after a crash a running task may still be one of a series of failed starts.
+	crashSpan = 2 * time.Minute
+)
+
+// replica is a slot, or the node of a global service's task.
+type replica struct {
+	slot int
+	node string
+}
+
+// replicas are the counts behind a finding.
+type replicas struct {
+	running, wanted int
+	unplaced        []state.PlannedTask // a global service without any node has one that is empty
+	missing         int                 // they have no task at all
+	isCrashing      bool
+}
+
+func (j *judge) service(a *state.Application) Finding {
+	f := Finding{Name: a.Name, State: Runs, GiveUp: j.giveUp(a), Failure: a.Failure}
+	debt := j.debts[f.ID()]
+	f.HasCrashed = a.IsToRun() && !a.CrashedAt.IsZero() && (!a.Ran() || j.now.Sub(a.CrashedAt) < crashSpan)
+	wasEndedByRun := debt != nil && (debt.MustStay || !a.LastTaskAt.IsZero() && a.LastTaskAt.Before(debt.Since))
+	switch cause, remedy := j.stoppedBy(a); {
+	case a.IsJob():
+		f.State = Finished
+	case cause != "":
+		f.State, f.Cause, f.Remedy, f.GiveUp = Stopped, cause, remedy, ""
+		f.Debt = cmp.Or(debt, &state.Debt{Name: a.Name, Action: state.DebtStopped, Run: j.ActiveRun})
+	case a.Mode != state.ModeGlobal && a.Replicas == 0, slices.Contains(a.Constraints, state.StoppedConstraint):
+		f.State = Idle
+	case a.Finished && !wasEndedByRun:
+		f.State = Finished
+	default:
+		if debt == nil && state.HomeIn(a.Constraints) != "" {
+			debt = &state.Debt{Name: a.Name, Action: state.DebtStopped, Run: j.ActiveRun, Replicas: 1, MayWait: true}
+		}
+		j.judgeReplicas(&f, a, j.count(a, wasEndedByRun, debt != nil))
+		j.judgeData(&f, a, debt)
+		if debt != nil && !isKept(f, a, debt) {
+			f.Debt = debt
+		}
+		f.runs = lists.Map(lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Running }), func(t state.PlannedTask) string { return t.ID })
+		f.judgeFault(debt)
+	}
+	f.IsInOtherHands = j.isOfActiveRun(f.Debt) && f.State != Waits || f.State == Stopped && j.ActiveRun != ""
+	return f
+}
+
+// isKept reports whether a service is as a debt says. One that waits as planned is still owed its start.
+func isKept(f Finding, a *state.Application, debt *state.Debt) bool {
+	if f.State == WithoutData || f.State == Waits && debt.MayWait {
+		return false
+	}
+	hasSlots := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return strings.Contains(m.Source, ".Task.Slot") })
+	placed := f.Wanted - f.Unplaced
+	if hasSlots { // each has data of its own
+		placed = f.Wanted
+	}
+	return f.Running >= min(max(debt.Replicas, 1), f.Wanted) && (!debt.AllPlaced || f.Running >= placed)
+}
+
+// stoppedBy returns why a run of requeen keeps a service from running, and how that run continues. Both are "" if none does.
+func (j *judge) stoppedBy(a *state.Application) (cause, remedy string) {
+	s := cmp.Or(j.swarm.Service(a.Name), &state.ServiceScale{})
+	isKeptAway := a.Mode == state.ModeReplicated && a.Replicas == 0 || slices.Contains(a.Constraints, state.ScaleConstraint)
+	isMoving := j.swarm.Move.IsOpen() && !j.swarm.Move.IsDecided() && slices.ContainsFunc(j.swarm.Move.Stopped(), func(m state.MovedService) bool { return m.Name == a.Name && m.Ran })
+	switch {
+	case isMoving && !a.Ran():
+		return "a cut-over has stopped it, and is not finished", "To return to the old side: requeen abandon. To continue: requeen apply -cut-over"
+	case !isKeptAway:
+		return "", ""
+	case j.waitsForRestore(a):
+		return "it waits for a restore that is not finished", "To continue: requeen apply"
+	case s.Scale != "" && s.Scale != "0" || s.FormerScale != "":
+		return "an interrupted run keeps it at 0", "To start it again: requeen apply"
+	}
+	return "", ""
+}
+
+func (j *judge) waitsForRestore(a *state.Application) bool {
+	s := j.swarm.Service(a.Name)
+	isWithheld := func(r state.RestoreRecord) bool { return r.Services[a.Name] != "" && r.Services[a.Name] != "0" }
+	return s != nil && s.Waits != "" && s.Scale != "0" || slices.ContainsFunc(j.swarm.Restores, isWithheld)
+}
+
+// count counts the replicas of a service that is to run.
+func (j *judge) count(a *state.Application, wasEndedByRun, isOwed bool) (r replicas) {
+	slots := map[replica]bool{} // whether a task of it runs
+	for _, t := range a.Tasks {
+		slot, n := replica{slot: t.Slot}, j.nodes[t.NodeID]
+		isOnLostNode := t.NodeID != "" && (n == nil || n.Down())
+		if t.Slot == 0 {
+			if slot.node = t.NodeID; isOnLostNode && a.Mode == state.ModeGlobal {
+				continue
+			}
+		}
+		isRetry := t.Crashes >= FailedStarts && (!t.Running || j.now.Before(t.OutlastsAt.Add(steadyTime)))
+		r.isCrashing = r.isCrashing || isRetry
+		slots[slot] = slots[slot] || t.Running && !isOnLostNode && !isRetry && j.hasStayedUp(serviceID(a.Name), t.ID)
+		if isOnLostNode {
+			t.FormerNodeID = t.NodeID
+		}
+		if t.NodeID == "" || isOnLostNode {
+			r.unplaced = append(r.unplaced, t)
+		}
+	}
+	r.unplaced = lists.Filter(r.unplaced, func(t state.PlannedTask) bool { return !slots[replica{slot: t.Slot}] })
+	for _, runs := range slots {
+		if runs {
+			r.running++
+		}
+	}
+	if r.wanted = int(a.Replicas); a.Mode == state.ModeGlobal {
+		r.wanted = max(len(slots), j.globalReplicas(a, len(slots)))
+	}
+	if !wasEndedByRun {
+		r.wanted -= min(int(a.Completed), max(r.wanted-len(slots), 0))
+	}
+	hasHadNode := isOwed || len(j.fitting(a)) > 0
+	if a.Mode == state.ModeGlobal && r.wanted == 0 && a.Completed == 0 && hasHadNode {
+		r.wanted, r.unplaced = 1, []state.PlannedTask{{}}
+		return r
+	}
+	r.missing = max(r.wanted-len(slots), 0)
+	return r
+}
+
+// globalReplicas returns how many nodes are to have a task of a global service, which has some planned tasks.
+func (j *judge) globalReplicas(a *state.Application, planned int) int {
+	fitting := j.fitting(a)
+	isUnjudged := func(n *state.SwarmNode) bool {
+		return slices.ContainsFunc(a.Constraints, func(c string) bool { return placement.IsUnjudged(n, c) })
+	}
+	if slices.ContainsFunc(fitting, isUnjudged) {
+		return planned
+	}
+	return lists.Count(fitting, func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
+}
+
+// fitting returns the nodes that fulfil a service's constraints, also those that take no tasks.
+func (j *judge) fitting(a *state.Application) (list []*state.SwarmNode) {
+	for i := range j.swarm.Nodes {
+		if n := &j.swarm.Nodes[i]; len(placement.Unfulfilled(n, a.Constraints)) == 0 {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// giveUp returns the command that gives a service up on purpose.
+func (j *judge) giveUp(a *state.Application) string {
+	switch s := j.swarm.Service(a.Name); {
+	case a.Mode == state.ModeGlobal:
+		return "docker service rm " + a.Name
+	case s != nil && s.Scale != "": // the next run would take it for one that it has stopped
+		return "docker service update --replicas 0 --label-rm " + state.ScaleLabel + " " + a.Name
+	}
+	return "docker service scale " + a.Name + "=0"
+}

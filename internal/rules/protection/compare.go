@@ -1,0 +1,71 @@
+package protection
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// all is the value of a setting that has no limit.
+const all = "all"
+
+// Compare returns how a backup block differs from a recorded protection. A setting that either lacks is not compared.
+func Compare(old *state.Protection, cfg *schema.Config, b *schema.Backup) (changes []document.ProtectionChange) {
+	for _, now := range settingsOf(cfg, b) {
+		was := old.Setting(now.Name)
+		if was == nil || slices.Equal(was.Values, now.Values) {
+			continue
+		}
+		c := document.ProtectionChange{Backup: b.Name, Setting: now.Name, Less: now.isLess(*was, now.ProtectionSetting),
+			Old: lists.AppendNew(without(was.Values, now.Values), was.Values...), New: lists.AppendNew(without(now.Values, was.Values), now.Values...)}
+		if c.Less {
+			c.Effect = now.effect
+		}
+		changes = append(changes, c)
+	}
+	return changes
+}
+
+// Equal reports whether two protections are the same.
+func Equal(a, b state.Protection) bool {
+	return a.Backup == b.Backup && slices.EqualFunc(a.Settings, b.Settings, func(x, y state.ProtectionSetting) bool {
+		return x.Name == y.Name && slices.Equal(x.Values, y.Values)
+	})
+}
+
+// rule reports whether a change of a setting takes some protection away.
+type rule func(was, now state.ProtectionSetting) bool
+
+func neutral(_, _ state.ProtectionSetting) bool { return false }
+
+func gainsValue(was, now state.ProtectionSetting) bool {
+	return len(without(now.Values, was.Values)) > 0
+}
+
+func losesValue(was, now state.ProtectionSetting) bool { return gainsValue(now, was) }
+
+// narrows is losesValue for a list whose widest value is all.
+func narrows(was, now state.ProtectionSetting) bool {
+	return losesValue(was, now) && !slices.Contains(now.Values, all)
+}
+
+// widens is gainsValue for a list that admits everything while it is empty.
+func widens(was, now state.ProtectionSetting) bool {
+	return len(was.Values) > 0 && (len(now.Values) == 0 || gainsValue(was, now))
+}
+
+func decreases(was, now state.ProtectionSetting) bool {
+	for i := range min(len(was.Amounts), len(now.Amounts)) {
+		if now.Amounts[i] < was.Amounts[i] {
+			return true
+		}
+	}
+	return false
+}
+
+func without(values, others []string) []string {
+	return lists.Filter(values, func(v string) bool { return !slices.Contains(others, v) })
+}

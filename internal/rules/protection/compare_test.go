@@ -1,0 +1,69 @@
+package protection_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/rules/protection"
+	"github.com/requeen/requeen/schema"
+)
+
+func configured() (*schema.Config, *schema.Backup) {
+	cfg := &schema.Config{
+		Repositories: []schema.Repository{{Name: "nas", URL: "sftp://ann:hunter2@nas/backups", Recipients: []string{"ssh-ed25519 AAAA ann@desk"}, VerifyKeys: []string{"one"}},
+			{Name: "bucket", URL: "s3://bucket?region=eu-west-1", Recipients: []string{"ssh-ed25519 AAAA"}}},
+		Backups: []schema.Backup{{Name: "state", Repository: "nas", Copies: []string{"nas", "bucket"}, MaxAge: 24 * time.Hour,
+			Applications: &schema.Applications{Images: schema.ImagesLocal},
+			Data:         []schema.Data{{Kind: schema.DataDirectory, Name: "uploads", Node: "w1", Path: "/srv/uploads", Drill: []string{"check", "hunter2"}}},
+			Notify:       &schema.Notify{URLs: []schema.Secret{schema.NewSecret("ntfy://hunter2")}, Heartbeat: schema.NewSecret("https://beat.example/hunter2")},
+			OnFailure:    []string{"curl", "hunter2"},
+			Drill:        &schema.Drill{Every: 24 * time.Hour, On: "w1"}, DrillBudget: &schema.DrillBudget{Time: time.Hour, Gigabytes: 10}}},
+	}
+	return cfg, &cfg.Backups[0]
+}
+
+func TestSummaryHasNoSecret(t *testing.T) {
+	if text, err := json.Marshal(protection.Of(configured())); err != nil || strings.Contains(string(text), "hunter2") {
+		t.Errorf("%s, %v", text, err)
+	}
+}
+
+// Each edit takes protection away, and its reverse does not.
+func TestDirectionOfAChange(t *testing.T) {
+	for setting, edit := range map[string]func(*schema.Config, *schema.Backup){
+		"applications":                 func(_ *schema.Config, b *schema.Backup) { b.Applications.Include = []string{"application.shop"} },
+		"containers":                   func(_ *schema.Config, b *schema.Backup) { b.Applications.NoContainers = true },
+		"declared sources":             func(_ *schema.Config, b *schema.Backup) { b.Data = nil },
+		"exclude of directory.uploads": func(_ *schema.Config, b *schema.Backup) { b.Data[0].Exclude = []string{"*.jpg"} },
+		"keep":                         func(_ *schema.Config, b *schema.Backup) { b.Keep = &schema.Keep{Yearly: 10} },
+		"repositories":                 func(_ *schema.Config, b *schema.Backup) { b.Copies = nil },
+		"verify_key":                   func(c *schema.Config, _ *schema.Backup) { c.Repositories[0].VerifyKeys = nil },
+		"max_age":                      func(_ *schema.Config, b *schema.Backup) { b.MaxAge *= 2 },
+		"notifications":                func(_ *schema.Config, b *schema.Backup) { b.Notify.Heartbeat = schema.Secret{} },
+		"drill.every":                  func(_ *schema.Config, b *schema.Backup) { b.Drill.Every *= 2 },
+		"drill.time_per_day":           func(_ *schema.Config, b *schema.Backup) { b.DrillBudget = nil },
+		"drill.exclude":                func(_ *schema.Config, b *schema.Backup) { b.DrillExclude = []string{"shop"} },
+	} {
+		cfg, b := configured()
+		weaker, weakerBlock := configured()
+		edit(weaker, weakerBlock)
+		if list := protection.Compare(protection.Of(cfg, b), weaker, weakerBlock); len(list) == 0 || list[0].Setting != setting || !list[0].Less {
+			t.Errorf("%s: %+v", setting, list)
+		}
+		if list := protection.Compare(protection.Of(weaker, weakerBlock), cfg, b); len(list) == 0 || list[0].Less {
+			t.Errorf("%s, reversed: %+v", setting, list)
+		}
+	}
+}
+
+func TestSpellingIsNoChange(t *testing.T) {
+	cfg, b := configured()
+	old := protection.Of(cfg, b)
+	cfg.Repositories[0].Recipients, cfg.Repositories[1].URL = []string{"ssh-ed25519 AAAA bob@laptop"}, "s3://bucket/"
+	b.Notify.URLs, b.Copies = []schema.Secret{schema.UnknownSecret()}, []string{"bucket", "nas"}
+	if list := protection.Compare(old, cfg, b); len(list) > 0 {
+		t.Errorf("%+v", list)
+	}
+}

@@ -1,0 +1,41 @@
+package protection
+
+import (
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository/recipients"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// OfManifests returns the settings that a block's newest backup in each of its repositories shows: who can read it.
+// newest returns nil for a repository without one. The result is nil if no manifest shows anything.
+func OfManifests(cfg *schema.Config, b *schema.Backup, newest func(repository string) *state.Backup) *state.Protection {
+	var readers, unencrypted []string
+	for _, name := range b.Places() {
+		if m := newest(name); m != nil {
+			readers = append(readers, lists.Map(m.Recipients, recipients.Key)...)
+			unencrypted = append(unencrypted, valueIf(m.PlainStored, location(cfg.Repository(name)))...)
+		}
+	}
+	return ofReaders(b, readers, unencrypted)
+}
+
+// OfOtherBlocks returns the settings that a new block is compared with: who can read the backups of the others.
+// The result is nil without any.
+func OfOtherBlocks(b *schema.Backup, others []state.Protection) *state.Protection {
+	values := map[string][]string{}
+	for _, o := range others {
+		for _, s := range o.Settings {
+			values[s.Name] = append(values[s.Name], s.Values...)
+		}
+	}
+	return ofReaders(b, values[Recipients], values[Plaintext])
+}
+
+func ofReaders(b *schema.Backup, readers, unencrypted []string) *state.Protection {
+	if len(readers)+len(unencrypted) == 0 {
+		return nil
+	}
+	return &state.Protection{Backup: b.Name, Settings: []state.ProtectionSetting{
+		{Name: Recipients, Values: lists.Set(readers)}, {Name: Plaintext, Values: lists.Set(unencrypted)}}}
+}

@@ -1,0 +1,190 @@
+package protection
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"net/url"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository/recipients"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/keeping"
+	"github.com/requeen/requeen/schema"
+)
+
+// The names of the settings that the planner refers to.
+const (
+	Applications = "applications"
+	Exclude      = "exclude"
+	Images       = "images"
+	Containers   = "containers"
+	Keep         = "keep"
+	Recipients   = "recipients"
+	Plaintext    = "plaintext"
+	Schedule     = "schedule"
+	ScheduleHost = "schedule.on"
+)
+
+// setting is a recorded setting with the rule that judges its changes. Hosts store its name and values, so another
+// spelling of either shows as a change.
+type setting struct {
+	state.ProtectionSetting
+	isLess rule
+	effect string // of less protection
+}
+
+type settings []setting
+
+func (s *settings) add(name string, values []string, isLess rule, effect string, amounts ...int64) {
+	*s = append(*s, setting{state.ProtectionSetting{Name: name, Values: lists.Set(values), Amounts: amounts}, isLess, effect})
+}
+
+// Of returns the protection of a backup block.
+func Of(cfg *schema.Config, b *schema.Backup) *state.Protection {
+	return &state.Protection{Backup: b.Name, Settings: lists.Map(settingsOf(cfg, b), func(s setting) state.ProtectionSetting { return s.ProtectionSetting })}
+}
+
+func settingsOf(cfg *schema.Config, b *schema.Backup) (s settings) {
+	s.applications(b.Applications)
+	s.data(b.Data)
+	s.keep(b.Keep)
+	s.repositories(cfg, b)
+	s.times(b)
+	s.alerts(b)
+	s.drills(b)
+	return s
+}
+
+func (s *settings) applications(a *schema.Applications) {
+	const effect = "Volumes, bind mounts and images of some applications are no longer found."
+	switch {
+	case a == nil:
+		s.add(Applications, nil, narrows, effect)
+		return
+	case len(a.Include) == 0:
+		s.add(Applications, []string{all}, narrows, effect)
+	default:
+		s.add(Applications, a.Include, narrows, effect)
+	}
+	s.add(Exclude, a.Exclude, gainsValue, "New backups lack what matches.")
+	s.add("exclude_files", a.ExcludeFiles, gainsValue, "New backups lack the files that match.")
+	rank := slices.Index([]string{schema.ImagesNone, schema.ImagesLocal, schema.ImagesAll}, a.Images)
+	s.add(Images, []string{a.Images}, decreases, "New backups hold fewer images.", int64(rank))
+	s.add(Containers, valueIf(!a.NoContainers, all), losesValue, "New backups lack the containers outside the swarm.")
+	s.add("may_shrink", slices.Concat(a.MayShrink, a.MayShrinkFiles), gainsValue, "A loss of data that match raises no alarm.")
+}
+
+func (s *settings) data(blocks []schema.Data) {
+	blocks = lists.Filter(blocks, func(d schema.Data) bool { return !d.Found })
+	s.add("declared sources", lists.Map(blocks, schema.Data.ID), losesValue, "New backups lack a removed one, unless an applications block finds its data.")
+	for _, d := range blocks {
+		place := cmp.Or(d.Volume, d.Path)
+		if d.Dump != nil {
+			place = d.Dump.Service
+		}
+		s.add(d.ID(), []string{place}, losesValue, "New backups hold other data under this name.")
+		s.add("node of "+d.ID(), valueIf(d.Node != "", d.Node), neutral, "")
+		precautions := slices.Concat(lists.Map(d.Quiesce, func(name string) string { return "quiesce " + name }), valueIf(d.Before != nil, "before"), valueIf(d.After != nil, "after"))
+		s.add("precautions of "+d.ID(), precautions, losesValue, "Its files may be read while they change.")
+		s.add("exclude of "+d.ID(), d.Exclude, gainsValue, "New backups lack the files that match.")
+	}
+}
+
+func (s *settings) keep(k *schema.Keep) {
+	if k == nil {
+		s.add(Keep, []string{all}, neutral, "", math.MaxInt32)
+		s.add("keep.forget", nil, neutral, "")
+		return
+	}
+	r := keeping.Rules(k)
+	s.add(Keep, []string{r.String()}, decreases, "", int64(r.Last), int64(r.Hourly), int64(r.Daily), int64(r.Weekly), int64(r.Monthly), int64(r.Yearly), r.WithinSeconds)
+	s.add("keep.forget", k.Forget, gainsValue, "The last copy of such a source may be deleted.")
+}
+
+func (s *settings) repositories(cfg *schema.Config, b *schema.Backup) {
+	var locations, readers, unencrypted, signers []string
+	for _, name := range b.Places() {
+		if r := cfg.Repository(name); r != nil {
+			locations = append(locations, location(r))
+			readers = append(readers, lists.Map(r.Recipients, recipients.Key)...)
+			unencrypted = append(unencrypted, valueIf(r.Plaintext, location(r))...)
+			signers = append(signers, r.VerifyKeys...)
+		}
+	}
+	s.add("repositories", locations, losesValue, "A removed repository gets no new backups, and no restore finds its old ones.")
+	s.add(Recipients, readers, gainsValue, "Whoever has an added key can read new backups.")
+	s.add(Plaintext, unencrypted, gainsValue, "Whoever can read that repository can read new backups.")
+	s.add("verify_key", signers, widens, "Backups that the old keys have not signed are trusted.")
+	s.add("unlock_key_escrow", valueIf(b.KeyEscrow, "true"), losesValue, "New backups lack the unlock key.")
+}
+
+// location returns a repository's URL without credentials and options.
+func location(r *schema.Repository) string {
+	readable, err := url.PathUnescape(r.Location())
+	if err != nil {
+		return r.Location()
+	}
+	return readable
+}
+
+func (s *settings) times(b *schema.Backup) {
+	s.add("max_age", []string{schema.FormatDuration(b.MaxAge)}, decreases, "An older backup counts as fresh.", -int64(b.MaxAge.Seconds()))
+	if b.Schedule == nil {
+		s.add(Schedule, nil, losesValue, "Scheduled backups end.")
+		return
+	}
+	s.add(Schedule, []string{b.Schedule.Words()}, decreases, "Backups are made less often.", -int64(b.Schedule.Period().Seconds()))
+	s.add(ScheduleHost, []string{b.Schedule.On}, neutral, "")
+}
+
+// alerts names the ways in which a failure is reported. Their URLs and commands may be secret.
+func (s *settings) alerts(b *schema.Backup) {
+	ways := slices.Concat(valueIf(len(b.OnFailure) > 0, "on_failure"), valueIf(len(b.OnSuccess) > 0, "on_success"),
+		valueIf(b.Schedule != nil && b.Schedule.Textfile != "", "textfile"))
+	if n := b.Notify; n != nil {
+		ways = slices.Concat(ways, secretNames("URL", len(n.URLs), n.URLVariables), valueIf(n.OnSuccess(), "messages on success"))
+		if n.Heartbeat.Set() {
+			ways = append(ways, secretNames("heartbeat", 1, n.HeartbeatVariables)...)
+		}
+	}
+	s.add("notifications", ways, losesValue, "A failed or missing backup may go unnoticed.")
+}
+
+// secretNames names secrets by their environment variables, and numbers the others.
+func secretNames(noun string, count int, variables []string) []string {
+	names := lists.Map(variables, func(name string) string { return noun + " from " + name })
+	for i := range count - len(variables) {
+		names = append(names, fmt.Sprintf("%s %d", noun, i+1))
+	}
+	return names
+}
+
+func (s *settings) drills(b *schema.Backup) {
+	const effect = "Backups are tested less."
+	if d := b.Drill; d == nil {
+		s.add("drill.every", nil, losesValue, "The swarm's backups are no longer tested.")
+	} else {
+		s.add("drill.every", []string{schema.FormatDuration(d.Every)}, decreases, effect, -int64(d.Every.Seconds()))
+	}
+	if d := b.DrillBudget; d == nil {
+		s.add("drill.time_per_day", nil, losesValue, "The applications' backups are no longer tested.")
+	} else {
+		text := fmt.Sprintf("%s for %d GB, repeated after %s", schema.FormatDuration(d.Time), d.Gigabytes, schema.FormatDuration(d.Interval()))
+		s.add("drill.time_per_day", []string{text}, decreases, effect, int64(d.Time.Seconds()), d.Gigabytes, -int64(d.Interval().Seconds()))
+	}
+	s.add("drill.exclude", b.DrillExclude, gainsValue, effect)
+	checks := lists.Map(b.Expect, func(e schema.Expectation) string { return "application." + e.Application })
+	for _, d := range b.Data {
+		checks = append(checks, valueIf(len(d.Drill) > 0, d.ID())...)
+	}
+	s.add("drill checks", checks, losesValue, effect)
+}
+
+func valueIf(isSet bool, value string) []string {
+	if !isSet {
+		return nil
+	}
+	return []string{value}
+}

@@ -1,0 +1,210 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+const backUpNow = "To make a backup now: requeen apply -backup"
+
+// acrossRecoveries returns a block with its newest backup from before a recovery, where it has none since. The data
+// in that backup are as good as they were.
+func (j *judge) acrossRecoveries(n *cluster.Need) *cluster.Need {
+	if n.Newest != nil || n.Repo == nil {
+		return n
+	}
+	across := *n
+	across.Newest = j.Cluster.NewestWith(n, j.Now, func(*state.Backup) bool { return true })
+	return &across
+}
+
+// block judges the sources of a backup block, and its repositories.
+func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
+	var names []string
+	for _, s := range j.sourcesOf(n, protections) {
+		j.source(n, s)
+		names = lists.AppendNew(names, s.applications...)
+	}
+	if n.Block.Applications != nil {
+		j.containers(n)
+		if n.Block.TakesAllApplications() { // a block with include has such a one beside it
+			j.nodes(n, protections)
+			j.homeless(n)
+		}
+		j.unmatched(n)
+		names = slices.DeleteFunc(slices.Collect(maps.Keys(j.applications)), func(name string) bool {
+			return j.applications[name].isLeftOut() || !state.Includes(n.Block.Included(), name)
+		})
+	}
+	slices.Sort(names)
+	j.byBlock[n.Block.Name] = names
+	j.overdue(n, names)
+	j.vanished(n)
+	j.oldDamage(n)
+	j.repositories(n)
+}
+
+// unmatched finds the patterns in include that name no application, as after a stack was renamed.
+func (j *judge) unmatched(n *cluster.Need) {
+	if patterns := j.Cluster.UnmatchedPatterns(n.Block.Included(), nil); len(patterns) > 0 {
+		j.flaws = append(j.flaws, Flaw{Kind: Unmatched, Block: n.Block.Name, Code: diag.IncludeUnmatched, remedy: diag.Remedy(diag.IncludeUnmatched),
+			cause: fmt.Sprintf("backup %q includes %s, but there is no such application", n.Block.Name, words.List(patterns))})
+	}
+}
+
+// isLeftOut reports whether nothing of the application is taken, and something is left out on purpose.
+func (a *Application) isLeftOut() bool { return !a.isTaken && len(a.LeftOut) > 0 }
+
+// overdue finds a block without a recent backup.
+func (j *judge) overdue(n *cluster.Need, names []string) {
+	f := Flaw{Kind: Overdue, State: NotProtected, Applications: names, Block: n.Block.Name, remedy: backUpNow}
+	switch {
+	case n.Repo == nil:
+		u := j.Cluster.UnusableRepository(n)
+		f.State, f.Code, f.Because, f.remedy = AtRisk, u.Code, u.Because, u.Remedy
+		f.cause = fmt.Sprintf("repository %q can't be read", n.Block.Repository)
+	case n.Unsure != nil:
+		f.State, f.Code, f.cause, f.remedy = AtRisk, diag.FreshnessUnknown, "the newest backup can't be read now", diag.Remedy(diag.FreshnessUnknown)
+	case n.Newest == nil:
+		f.cause = "there is no good backup"
+	case j.Now.Sub(n.Newest.TakenAt) >= n.Block.MaxAge:
+		f.cause = "the newest good backup is " + words.Span(j.Now.Sub(n.Newest.TakenAt)) + " old"
+	case j.Cluster.Observed.Swarm != nil && n.Newest.Epoch != j.Cluster.Observed.Swarm.Epoch:
+		f.State, f.cause = AtRisk, "no backup was made since the recovery"
+	default:
+		return
+	}
+	if len(n.Block.Included()) > 0 { // the block for all applications says whether they are protected
+		f.State, f.cause = AtRisk, fmt.Sprintf("in the block %q, %s", n.Block.Name, f.cause)
+	}
+	j.flaws = append(j.flaws, f)
+}
+
+// newestOf returns the newest backup of all blocks that is meant for an application, or nil.
+func (j *judge) newestOf(name string) (newest *state.Backup) {
+	for _, n := range j.Needs {
+		if b := n.Newest; b != nil && state.Includes(b.Only, name) && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
+			newest = b
+		}
+	}
+	return newest
+}
+
+// swarmObjects enters the copy of the applications' services, secrets and configs, which every block's backup has.
+func (j *judge) swarmObjects() {
+	for _, name := range slices.Sorted(maps.Keys(j.applications)) {
+		a := j.applications[name]
+		if a.isLeftOut() {
+			continue
+		}
+		newest := j.newestOf(name)
+		held := newest
+		if held != nil && j.isNew(name, held) {
+			held = nil
+		}
+		j.holds([]string{name}, "", held)
+		if !a.lacksCopy || slices.ContainsFunc(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }) {
+			continue
+		}
+		f := Flaw{Kind: New, State: NotProtected, Applications: []string{name}, IsNotice: true, Code: diag.DataUnprotected, cause: "it is new since the last backup", remedy: backUpNow}
+		if newest == nil {
+			f.cause = "there is no good backup"
+		}
+		j.flaws = append(j.flaws, f)
+	}
+}
+
+// isNew reports whether a backup has none of an application's services and containers, nor any of its data.
+func (j *judge) isNew(name string, b *state.Backup) bool {
+	hasData := slices.ContainsFunc(j.applications[name].Sources, func(c Copy) bool { return c.BackupID != "" })
+	if hasData || !j.Cluster.Usable() || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return c.Application == name }) {
+		return false
+	}
+	return !slices.ContainsFunc(j.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+		return cmp.Or(a.Stack, a.Name) == name && !a.CreatedAt.After(b.TakenAt)
+	})
+}
+
+func (j *judge) takesContainer(c state.LocalContainer, node string) bool {
+	takesAny := false
+	for _, n := range j.Needs {
+		if a := n.Block.Applications; a != nil && state.Includes(a.Include, c.Application()) {
+			if takesAny = true; applications.TakesContainer(a, c.Name, node) {
+				return !c.Excluded
+			}
+		}
+	}
+	return !takesAny && !c.Excluded
+}
+
+// containers finds the containers outside the swarm whose definitions the newest backup lacks.
+func (j *judge) containers(n *cluster.Need) {
+	if n.Newest == nil {
+		return
+	}
+	for _, c := range n.Newest.Containers {
+		if c.Missing {
+			j.missing(n, source{id: c.ID(), node: c.Node, applications: []string{c.Application}})
+		} else if !j.Cluster.Usable() {
+			j.application(c.Application)
+		}
+	}
+}
+
+// homeless finds the databases whose files no backup can take.
+func (j *judge) homeless(n *cluster.Need) {
+	for _, db := range j.Cluster.Homeless() {
+		isContainer := j.Cluster.Observed.Swarm.Application(db.Name) == nil
+		if isContainer && !applications.TakesContainer(n.Block.Applications, db.Name, "") {
+			continue
+		}
+		names := []string{j.Cluster.ApplicationOf(db.Name)}
+		last := j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool {
+			return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+				return !d.IsSuspect() && slices.ContainsFunc(d.Databases, func(o state.Database) bool { return o.Kind == db.Kind && o.Name == db.Name })
+			})
+		})
+		remedy := diag.Remedy(diag.DatabaseHomeless)
+		if last != nil {
+			remedy = "It had a volume before. Mount that again. If that is gone: " + j.restoreCommand(last.ID, state.DatabasePart+"."+db.Name)
+		}
+		j.holds(names, "", last)
+		j.flaws = append(j.flaws, Flaw{Kind: Homeless, State: NotProtected, Applications: names, Block: n.Block.Name, Code: diag.DatabaseHomeless, Sources: []string{db.Words()},
+			cause: "no volume holds the files of " + sourcesMark, remedy: remedy})
+	}
+}
+
+// untaken notes the sources that no block takes: those that are left out, and those of a configuration without an applications block.
+func (j *judge) untaken(protections []cluster.Protection) {
+	takesAll := slices.ContainsFunc(j.Needs, func(n *cluster.Need) bool { return n.Block.Applications != nil })
+	for _, p := range protections {
+		if !p.IsUnprotected() || takesAll {
+			continue
+		}
+		names := j.Cluster.ApplicationsOf(p.Source)
+		j.holds(names, "", nil)
+		j.flaws = append(j.flaws, Flaw{Kind: Untaken, State: NotProtected, Applications: names, Code: diag.DataUnprotected, Sources: []string{p.ID()}, IsNotice: true,
+			cause: "no backup block takes " + sourcesMark, remedy: "To back up all data, add this line to a backup block: applications {}"})
+	}
+}
+
+// leftOut notes the volumes and directories that are in no backup on purpose.
+func (j *judge) leftOut(protections []cluster.Protection) {
+	for _, p := range protections {
+		if !p.LeftOut || p.Kind == state.DataImage {
+			continue
+		}
+		for _, name := range j.Cluster.ApplicationsOf(p.Source) {
+			j.application(name).LeftOut = append(j.application(name).LeftOut, p.ID())
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Changes returns a warning for each loss in a block's newest backup that may be on purpose. Its text stays the same
+// from night to night.
+func (r Report) Changes(block string) []state.Problem { return r.warnings(r.changes[block]) }
+
+// NewChanges returns the changes that the newest backups have found, as notices for the end of their run.
+func (r Report) NewChanges() (list []Flaw) {
+	for _, block := range slices.Sorted(maps.Keys(r.changes)) {
+		for _, w := range r.warnings(lists.Filter(r.changes[block], func(c state.DataChange) bool { return c.At.Equal(r.newest[block]) })) {
+			list = append(list, Flaw{Block: block, Code: w.Code, IsNotice: true, cause: "note: " + words.Clause(w.Text), remedy: w.Remedy})
+		}
+	}
+	return list
+}
+
+func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
+	changes = lists.Filter(changes, func(c state.DataChange) bool {
+		return c.Before != "" && !slices.ContainsFunc(r.Applications, func(a Application) bool {
+			return slices.Contains(a.LeftOut, c.Source) || a.isDeployed && c.Source == "application."+a.Name
+		})
+	})
+	key := func(c state.DataChange) string {
+		if isWholeShrunk(c) { // the members of a quorum are compacted together, and can't go back one by one
+			return c.Kind + c.Before + cmp.Or(c.Application, c.Source) + c.At.String()
+		}
+		if c.Text != "" {
+			return c.Kind + c.Before + c.Source + c.At.String()
+		}
+		return c.Kind + c.Before + cmp.Or(c.Application, c.Source)
+	}
+	for _, group := range words.Alike(changes, key) {
+		c := group[0]
+		sources := words.Few(lists.Map(group, func(c state.DataChange) string { return c.Source }), mostNamed)
+		text, part, remedy := c.Application+" is gone, or no longer uses "+sources, "application."+c.Application, "If that was not on purpose: "
+		switch {
+		case c.Source == part:
+			text = c.Application + " is gone"
+		case c.Kind == state.SourceRenewed:
+			text = cmp.Or(c.Application, "An application") + " has a new or empty volume in place of the data of " + sources
+		case c.Kind == state.FilesRewritten:
+			text = "Most old files of " + sources + " were rewritten"
+		case isWholeShrunk(c) && len(group) > 1:
+			text = sources + " have shrunk; the first " + c.Text
+		case c.Text != "":
+			if text = c.Source + " " + c.Text; len(group) > 1 {
+				text += ", and has lost all or most of " + words.Count(len(group)-1, "more table", "more tables")
+			}
+		}
+		if c.Application == "" || c.Text != "" || c.Kind == state.FilesRewritten && len(group) == 1 {
+			part = c.Source
+		}
+		switch names := tableNames(r.copyIn(c.Before, c.Source).BackupData, lists.Map(group, func(c state.DataChange) string { return c.Part })); {
+		case c.Kind == state.SourceShrunk:
+			part = cmp.Or(c.Part, strings.Join(lists.Map(group, func(c state.DataChange) string { return c.Source }), ","))
+		case c.Kind == state.RowsUncounted:
+			remedy = "The output of the run says why. If rows are lost: "
+		case len(names) > 0:
+			remedy = "The loss is in " + words.Few(names, mostNamed) + ". " + remedy
+		}
+		list = append(list, state.Problem{Code: diag.DataChanged, Remedy: remedy + r.restoreCommand(c.Before, part),
+			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.", text, c.Before, c.RetainedUntil().Format(time.DateOnly))})
+	}
+	return list
+}
+
+func isWholeShrunk(c state.DataChange) bool { return c.Kind == state.SourceShrunk && c.Part == "" }
+
+// backupsByID holds the backups of all repositories.
+type backupsByID map[string]*state.Backup
+
+// copyIn returns a source of a backup. Its BackupData is nil where that is not listed.
+func (all backupsByID) copyIn(id, source string) pastCopy {
+	b := cmp.Or(all[id], &state.Backup{ID: id})
+	return pastCopy{b.Source(source), b}
+}
+
+func (all backupsByID) restoreCommand(id, part string) string {
+	return "requeen " + strings.Join(lists.Map(all.copyIn(id, part).backup.RestoreArguments(part), words.Argument), " ")
+}
+
+// ChangesSince returns those of Changes that were found after a time.
+func (r Report) ChangesSince(block string, since time.Time) []state.Problem {
+	return r.warnings(lists.Filter(r.changes[block], func(c state.DataChange) bool { return c.At.After(since) }))
+}

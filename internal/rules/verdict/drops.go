@@ -1,0 +1,77 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Drop is a table that has lost most of its rows. Every command finds lost rows by Drops.
+type Drop struct {
+	Was    state.Table
+	Left   int64
+	IsGone bool
+	// MayBeRenamed reports that a table of about its size is new.
+	MayBeRenamed bool
+}
+
+// Drops compares two counts of a database. Sessions, caches, renamed tables and old partitions are no drops.
+func Drops(was, now state.Contents) []Drop { return drops(was, now, false) }
+
+func drops(was, now state.Contents, isReported bool) []Drop {
+	return lists.Filter(dropsAndRenames(was, now, isReported), func(d Drop) bool { return !d.MayBeRenamed })
+}
+
+func dropsAndRenames(was, now state.Contents, isReported bool) (list []Drop) {
+	if database.Named(now.Kind).IsCache && transientStore.MatchString(now.Name) {
+		return nil
+	}
+	before, after := was.Index(), now.Index()
+	added := lists.Filter(now.List(), func(t state.Table) bool {
+		old, _ := before(t.Mark)
+		return old.Rows == 0 && !t.Transient && !isReported
+	})
+	for _, old := range was.List() {
+		t, isGone := after(old.Mark)
+		left, isExpired := remainingRows(old, t, isReported), isGone && old.Partition && now.Count > 0
+		if old.Transient || old.Unknown || isExpired || !hasLost(old.Rows, left, 0, isReported) {
+			continue
+		}
+		isRenamed := func(o state.Table) bool {
+			_, isNew := before(o.Mark)
+			return (isGone || isNew) && mayBeRenamedTo(old, o)
+		}
+		at := slices.IndexFunc(added, isRenamed)
+		if at >= 0 {
+			added = slices.Delete(added, at, at+1)
+		}
+		list = append(list, Drop{old, left, isGone, at >= 0})
+	}
+	return list
+}
+
+// IsLarge reports whether some drops together are worth a message.
+func IsLarge(list []Drop) bool { return rowsLost(list) >= leastRowsLost }
+
+func rowsLost(list []Drop) (sum int64) {
+	for _, d := range list {
+		sum += d.Was.Rows - d.Left
+	}
+	return sum
+}
+
+// text describes the drop for a manifest, so it names no table.
+func (d Drop) text(in state.Contents) string {
+	switch {
+	case database.Named(in.Kind).IsCache:
+		return fmt.Sprintf("has %d of %s keys left in %s", d.Left, d.Was.RowsWords(), in.Words())
+	case d.MayBeRenamed:
+		return fmt.Sprintf("has lost a table with %s rows in %s, unless that was renamed: one of about its size is new", d.Was.RowsWords(), in.Words())
+	case d.IsGone:
+		return fmt.Sprintf("has lost a table with %s rows in %s", d.Was.RowsWords(), in.Words())
+	}
+	return fmt.Sprintf("has %d of %s rows left in a table of %s", d.Left, d.Was.RowsWords(), in.Words())
+}

@@ -1,0 +1,134 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+)
+
+// The limits of a message, for a phone. requeen status has the rest.
+const (
+	longestTitle = 200 // bytes
+	longestLine  = 400
+	mostFlaws    = 3
+)
+
+// Message returns the title and the lines of a night's message. All news comes first, and then a few known flaws.
+func (n News) Message() (title string, lines []string) {
+	add := func(flaws []Flaw) {
+		for _, f := range flaws {
+			text := wholeSentences(f.Text(), f)
+			if title == "" {
+				if title, text = splitSentence(text); len(title) > longestTitle {
+					title, text = headline(f), wholeSentences(f.Text(), f)
+				}
+			}
+			lines = slices.Concat(lines, []string{text, n.lastGood(f)}, remedyLines(f.Remedy()))
+		}
+	}
+	add(n.Flaws[:n.fresh])
+	for _, w := range n.Warnings {
+		if title == "" {
+			title, w.Text = splitSentence(w.Text)
+		}
+		lines = append(append(lines, w.Text), remedyLines(w.Remedy)...)
+	}
+	damage := lists.Pointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.Block == n.Block })
+	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
+	for _, text := range ended {
+		lasts := damage != nil && slices.ContainsFunc(n.Ended, func(t Trouble) bool { return t.Text == text && t.isDamage })
+		if first, _ := splitSentence(text); len(first) <= longestLine && !lasts {
+			lines = append(lines, "Solved: "+words.Sentence(first))
+		}
+	}
+	if title == "" && len(n.Flaws) > 0 && len(n.protectedAgain()) > 0 {
+		title = n.goodTitle() + ", but other troubles remain"
+	}
+	shown := max(n.fresh, min(len(n.Flaws), mostFlaws))
+	add(n.Flaws[n.fresh:shown])
+	if more := len(n.Flaws) - shown; more > 0 {
+		var names []string
+		for _, f := range n.Flaws[shown:] {
+			names = lists.AppendNew(names, f.Applications...)
+		}
+		text := "And " + words.Count(more, "earlier trouble", "earlier troubles")
+		if len(names) > 0 {
+			text += ", of " + words.Few(names, 2*mostNamed)
+		}
+		lines = append(lines, text+": requeen status")
+	}
+	if title == "" {
+		if title = n.goodTitle(); damage != nil {
+			title += ", but earlier backups stay damaged"
+			lines = append(lines, damage.Text()+".", damage.Remedy())
+		}
+	}
+	lines = append(lines, fmt.Sprintf("Cluster %s, backup %s.", n.Cluster, n.Block))
+	return diag.Hide(title), lists.Map(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), diag.Hide)
+}
+
+// remedyLines puts each command on a line of its own.
+func remedyLines(remedy string) (lines []string) {
+	for remedy != "" {
+		before, command, after := words.CutCommand(remedy)
+		lines, remedy = append(lines, cmp.Or(words.Capital(before), "Next:"), command), after
+	}
+	return lines
+}
+
+func (n News) goodTitle() string {
+	if again := n.protectedAgain(); len(again) > 0 {
+		return words.Few(again, mostNamed) + " " + words.Plural(len(again), "is", "are") + " protected again"
+	}
+	if len(n.Ended) > 0 {
+		return fmt.Sprintf("%s: backup %s is good again", n.Cluster, n.Block)
+	}
+	return fmt.Sprintf("%s: backup %s is good", n.Cluster, n.Block)
+}
+
+// lastGood returns the line on the last good backup of a flaw's applications.
+func (n News) lastGood(f Flaw) string {
+	at := cmp.Or(f.lastGood, n.Report.AsOf(f.Applications))
+	switch {
+	case f.State == "":
+		return ""
+	case len(f.Applications) == 0 || n.Report.unread[n.Block]:
+		at = n.After.LastGood
+	}
+	if at.IsZero() {
+		return "Last good backup: none with all " + words.Plural(max(len(f.Applications), 1), "its", "their") + " data."
+	}
+	return "Last good backup: " + words.Span(max(n.Now.Sub(at), 0).Round(time.Second)) + " ago."
+}
+
+// headline stands for a flaw whose first sentence is too long.
+func headline(f Flaw) string {
+	if f.State == "" {
+		return "Backup " + f.Block + " needs attention"
+	}
+	return f.Subject()
+}
+
+// splitSentence returns the first sentence of a text without its full stop, and the others.
+func splitSentence(text string) (first, rest string) {
+	first, rest, _ = strings.Cut(text, ". ")
+	return words.Clause(first), rest
+}
+
+// wholeSentences returns as many sentences of a flaw's text as fit a line.
+func wholeSentences(text string, f Flaw) string {
+	for len(text) > longestLine {
+		at := strings.LastIndex(text, ". ")
+		if at < 0 {
+			return headline(f) + ". The cause is in the output of the run."
+		}
+		text = text[:at]
+	}
+	return words.Clause(text) + "."
+}

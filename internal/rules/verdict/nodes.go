@@ -1,0 +1,122 @@
+package verdict
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// nodes finds the applications on nodes whose data nobody has seen.
+func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
+	for _, name := range j.Cluster.Inventory().Unchecked {
+		node := j.Cluster.Node(name)
+		f := Flaw{Kind: Undeclared, Block: n.Block.Name, Code: diag.NodeNotChecked, Node: name,
+			cause: name + " is in the swarm, but not in the configuration", remedy: "To add it: requeen node add"}
+		switch {
+		case node == nil:
+		case node.Declared.Connection.None:
+			f.cause, f.remedy = name+" is declared without a connection", "Give the node a connection, or add its data to exclude. Then: requeen apply"
+		default:
+			f.Kind, f.cause, f.remedy = Unchecked, Unreachable(node), reachRemedy(node)
+			if node.Host.Looked == state.Present {
+				f.cause, f.remedy = "the volumes and files of "+name+" can't be listed", "Check that Docker runs there, and answers. Then: requeen apply -backup"
+			}
+		}
+		var lacking []string
+		for _, p := range protections {
+			if p.Node == name && p.Unconnected && p.IsUnprotected() {
+				lacks := f
+				lacks.State, lacks.Applications, lacks.Sources = NotProtected, j.Cluster.ApplicationsOf(p.Source), []string{p.ID()}
+				j.holds(lacks.Applications, p.ID(), j.lastGoodOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.Node, Found: true}))
+				j.flaws, lacking = append(j.flaws, lacks), append(lacking, lacks.Applications...)
+			}
+		}
+		if node != nil && node.Declared.Connection.None { // somebody has decided that
+			continue
+		}
+		for _, o := range j.flaws {
+			if o.Kind == Missing && o.Node == name && o.Block == f.Block {
+				lacking = append(lacking, o.Applications...)
+			}
+		}
+		f.State, f.Applications = AtRisk, lists.Filter(j.applicationsOn(n, name), func(a string) bool { return !slices.Contains(lacking, a) })
+		if len(f.Applications) > 0 {
+			j.flaws = append(j.flaws, f)
+		}
+	}
+}
+
+// applicationsOn returns the applications that have tasks or sources on a node, and are to be backed up.
+func (j *judge) applicationsOn(n *cluster.Need, node string) (names []string) {
+	for _, a := range j.Cluster.Observed.Swarm.Applications {
+		if !a.Excluded && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return j.nameOf(t.NodeID) == node }) {
+			names = lists.AppendNew(names, cmp.Or(a.Stack, a.Name))
+		}
+	}
+	for _, d := range n.Sources {
+		if d.Node == node {
+			names = lists.AppendNew(names, d.Applications...)
+		}
+	}
+	return names
+}
+
+// nameOf returns the name by which the inventory calls a node of the swarm.
+func (j *judge) nameOf(id string) string {
+	if n := j.Cluster.DeclaredAs(id); n != nil {
+		return n.Declared.Name
+	}
+	if entry := j.Cluster.EntryOf(id); entry != nil {
+		return j.Cluster.Called(entry, nil)
+	}
+	return ""
+}
+
+// sshCauses are short words for the messages of ssh.
+var sshCauses = []struct{ message, words string }{
+	{"timed out", "ssh timed out"},
+	{"No route to host", "no route to it"},
+	{"Network is unreachable", "no route to it"},
+	{"Connection refused", "ssh was refused"},
+	{"Could not resolve", "its name is unknown"},
+}
+
+// Unreachable says in a clause why a node's host was not observed: w1 can't be reached (ssh timed out).
+func Unreachable(n *cluster.Node) string {
+	for _, cause := range sshCauses {
+		if p := n.Host.Problem; p != nil && strings.Contains(p.Text, cause.message) {
+			return n.Briefly() + " (" + cause.words + ")"
+		}
+	}
+	return n.Briefly()
+}
+
+func reachRemedy(n *cluster.Node) string {
+	remedy := "Check that " + n.Declared.Name + " is on, and that ssh reaches it."
+	if p := n.Host.Problem; p != nil && p.Remedy != "" && p.Remedy != diag.Remedy(diag.HostUnreachable) {
+		remedy = words.Sentence(p.Remedy)
+	}
+	return remedy + " Then: requeen apply -backup"
+}
+
+// Unreached returns the flaw of a block's run that could not begin because no manager's host was observed.
+func (r Report) Unreached(c *cluster.Cluster, block string) (f Flaw, found bool) {
+	managers := lists.Filter(c.Nodes, func(n *cluster.Node) bool { return n.IsManager() && !n.Declared.Connection.None })
+	if len(managers) == 0 || slices.ContainsFunc(managers, func(n *cluster.Node) bool { return n.Host.Looked == state.Present || n.Host.Problem == nil }) {
+		return Flaw{}, false
+	}
+	f = r.Failed(block, words.Few(lists.Map(managers, Unreachable), mostNamed), reachRemedy(managers[0]))
+	f.Code, f.Node = diag.HostUnreachable, managers[0].Declared.Name
+	return f, true
+}
+
+// Failed returns the flaw of a block's run that has made no backup.
+func (r Report) Failed(block, cause, remedy string) Flaw {
+	return Flaw{Kind: Overdue, State: NotProtected, Block: block, Applications: r.byBlock[block], cause: cause, remedy: remedy}
+}

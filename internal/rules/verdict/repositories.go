@@ -1,0 +1,42 @@
+package verdict
+
+import (
+	"fmt"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+)
+
+// A storage is filling up if it has room for fewer backups than this. With keep, old backups make room for new ones,
+// so the larger number counts only on a storage that is nine tenths full.
+const (
+	fewBackups  = 3
+	someBackups = 30
+)
+
+// repositories finds a block that deletes no backup, and the storages that are filling up.
+func (j *judge) repositories(n *cluster.Need) {
+	const addKeep = "add a keep block to backup %q, such as: keep { daily = 7 }"
+	if n.Block.Keep == nil && n.Newest != nil {
+		j.flaws = append(j.flaws, Flaw{Kind: Retention, Block: n.Block.Name, IsNotice: true,
+			cause:  fmt.Sprintf("backup %q has no keep block, so repository %q grows for ever", n.Block.Name, n.Block.Repository),
+			remedy: "To delete old backups, " + fmt.Sprintf(addKeep, n.Block.Name)})
+	}
+	for _, r := range n.Places {
+		size := n.UsualSize(r)
+		if r.Room == nil || size == 0 {
+			continue
+		}
+		fits, grows := r.Room.FreeBytes/size, n.Block.Keep == nil || r.Room.FreeBytes < r.Room.TotalBytes/10
+		if fits >= someBackups || fits >= fewBackups && !grows {
+			continue
+		}
+		f := Flaw{Kind: Room, Block: n.Block.Name, Code: diag.NoRoom, Sources: []string{r.Name}, remedy: "Make room there, or lower the numbers in keep. Then: requeen apply",
+			cause: fmt.Sprintf("repository %q is filling up: %s are free, and a backup adds about %s", r.Name, words.Size(r.Room.FreeBytes), words.Size(size))}
+		if n.Block.Keep == nil {
+			f.remedy = "Make room there, or " + fmt.Sprintf(addKeep, n.Block.Name)
+		}
+		j.flaws = append(j.flaws, f)
+	}
+}

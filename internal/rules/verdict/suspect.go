@@ -1,0 +1,293 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// A copy has to lose so much to be suspect: small sources halve all the time.
+const (
+	leastBytesLost = 1 << 20
+	leastFilesLost = 50
+	// emptyBytes is the size below which a source that was large is as good as empty.
+	emptyBytes = 16 << 10
+)
+
+// MarkSuspect returns the copies of a new backup, with those marked that do not continue their last good copies in
+// the block's earlier backups. For an accepted source, the copy that was reported last counts as good. So an
+// approval covers no later loss.
+func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup, accepted func(source string) bool) []state.BackupData {
+	h, marked := historyOf(block, earlier, accepted), slices.Clone(copies)
+	for i := range marked {
+		d := &marked[i]
+		d.Suspect, d.Replaces, d.ShrunkFrom, d.LostSince, d.AcceptedAt = "", "", 0, "", h.acceptedAt[d.ID()]
+		d.Owned = slices.Clone(d.Owned)
+		for i := range d.Owned {
+			d.Owned[i].Shrunk = false
+		}
+		last := h.last(d.ID(), func(*state.BackupData) bool { return true })
+		crashing := h.crashingDatabase(d, cmp.Or(last, &state.BackupData{}))
+		if d.Missing || d.Kind == state.DataImage || d.IsLeftBehind {
+			continue
+		}
+		if d.IsAccepted && h.newest != nil {
+			d.AcceptedAt = h.newest.TakenAt.Add(time.Second)
+			continue
+		}
+		if was := h.unaccepted[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {
+			d.Suspect, d.Replaces = was.Suspect, was.Replaces // whether or not its server runs
+			continue
+		}
+		if d.Suspect, d.Replaces = h.otherDatabase(d, copies); d.Suspect != "" {
+			continue
+		}
+		if last == nil {
+			continue
+		}
+		if gone := h.goneDatabase(last, d, copies); gone != nil {
+			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
+			continue
+		}
+		if d.MayShrink {
+			continue
+		}
+		if h.markLoss(d); crashing != nil && !d.HasLostRows() {
+			d.Suspect = "holds " + crashing.Words() + ", which can't start"
+		}
+	}
+	return marked
+}
+
+// history holds the copies in a block's backups, by source.
+type history struct {
+	good       []map[string]*state.BackupData // of each backup, the newest first
+	copies     map[string][]pastCopy          // the same, by source
+	all        map[string][]pastCopy          // with the suspect ones
+	newest     *state.Backup
+	acceptedAt map[string]time.Time // see BackupData
+	// unaccepted are the newest copies that are suspect, and that nobody has accepted.
+	unaccepted map[string]*state.BackupData
+}
+
+func historyOf(block string, earlier []state.Backup, accepted func(source string) bool) (h history) {
+	list := lists.Filter(earlier, func(b state.Backup) bool {
+		return b.Backup == block && b.Kind != state.KindQuick && b.Problem == nil && len(b.Suspect) == 0
+	})
+	slices.SortStableFunc(list, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
+	hasNewer := map[string]bool{}
+	h.all = map[string][]pastCopy{}
+	h.unaccepted, h.copies, h.acceptedAt = map[string]*state.BackupData{}, map[string][]pastCopy{}, map[string]time.Time{}
+	for at := range list {
+		b := &list[at]
+		h.newest = &list[0]
+		good := map[string]*state.BackupData{}
+		for i := range b.Data {
+			d := &b.Data[i]
+			if d.Missing {
+				continue
+			}
+			id := d.ID()
+			isAccepted := d.IsSuspect() && !hasNewer[id] && accepted(id)
+			if isAccepted {
+				h.acceptedAt[id] = b.TakenAt
+			} else if !hasNewer[id] {
+				h.acceptedAt[id] = d.AcceptedAt
+			}
+			if !d.IsSuspect() || isAccepted {
+				good[id], h.copies[id] = d, append(h.copies[id], pastCopy{d, b})
+			} else if !hasNewer[id] {
+				h.unaccepted[id] = d
+			}
+			hasNewer[id], h.all[id] = true, append(h.all[id], pastCopy{d, b})
+		}
+		h.good = append(h.good, good)
+	}
+	return h
+}
+
+// last returns the newest good copy of a source that fits, or nil.
+func (h history) last(id string, fits func(*state.BackupData) bool) *state.BackupData {
+	for _, good := range h.good {
+		if d := good[id]; d != nil && fits(d) {
+			return d
+		}
+	}
+	return nil
+}
+
+// otherDatabase says that a copy holds another database than before, and returns the source of the earlier one. Both
+// are empty where it does not, and the source after an upgrade. all are the copies of the new backup.
+func (h history) otherDatabase(d *state.BackupData, all []state.BackupData) (text, replaces string) {
+	for _, now := range d.Instances {
+		last := h.last(d.ID(), func(o *state.BackupData) bool { return instanceAt(o, now.Kind, now.Directory) != nil })
+		if last != nil && (instanceAt(last, now.Kind, now.Directory).Mark == now.Mark || h.isFromOtherSource(d, now)) {
+			continue
+		}
+		server := lists.Pointer(d.Databases, func(db *state.Database) bool { return db.Kind == now.Kind && db.Directory == now.Directory })
+		name := database.Named(now.Kind).Title
+		if server != nil {
+			name = server.Words()
+		}
+		if last == nil && server != nil {
+			last = h.leftBy(*server, now.Mark, all)
+		}
+		if last == nil {
+			continue
+		}
+		text = "holds a new " + name + ", not the one that was backed up"
+		if server != nil && last.ID() == d.ID() && isUpgraded(last, d, *server) {
+			return text + ", with its rows and another image", ""
+		}
+		if last.ID() != d.ID() {
+			text += " in " + last.ID()
+		}
+		if last.Node != d.Node {
+			text += " on " + last.Node
+		}
+		return text, last.ID()
+	}
+	return "", ""
+}
+
+// isUpgraded reports whether a server's new database has another image and the rows of the last one, as after a dump
+// and a load. That copy replaces nothing, and the last one may not start with the new image.
+func isUpgraded(last, d *state.BackupData, server state.Database) bool {
+	own := state.Contents{Kind: server.Kind, Name: server.Name}
+	was, now := last.ContentsLike(own), d.ContentsLike(own)
+	hasOtherImage := slices.ContainsFunc(last.Databases, func(db state.Database) bool { return db.Name == server.Name && db.Image != server.Image })
+	if !hasOtherImage || was == nil || now == nil {
+		return false
+	}
+	find := now.Index()
+	filled := lists.Filter(was.List(), func(t state.Table) bool { return t.Rows > 0 && !t.Transient })
+	return len(filled) > 0 && !slices.ContainsFunc(filled, func(t state.Table) bool {
+		loaded, _ := find(t.Mark)
+		return loaded.LeastRows()*2 <= t.LeastRows()
+	})
+}
+
+// isFromOtherSource reports whether a good copy of another source has an instance, as after a restore with OLD=NEW.
+func (h history) isFromOtherSource(d *state.BackupData, i state.Instance) bool {
+	for id := range h.copies {
+		isOther := state.SourceSubject(id) != state.SourceSubject(d.ID())
+		if isOther && h.last(id, func(o *state.BackupData) bool {
+			return slices.ContainsFunc(o.Instances, func(was state.Instance) bool { return was.Mark == i.Mark })
+		}) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// hasSameNewDatabase reports whether a copy has the instances of a suspect one, and no server has gone back to a good one.
+func (h history) hasSameNewDatabase(d, suspect *state.BackupData) bool {
+	isBack := slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return runsOn(d, i) && h.hasRunOn(d.ID(), i) })
+	isAnyNew := slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return runsOn(d, i) && !h.hasRunOn(d.ID(), i) })
+	hasSameInstances := len(d.Instances) > 0 && slices.Equal(suspect.Instances, d.Instances)
+	return hasSameInstances && (isAnyNew || !isBack)
+}
+
+// runsOn reports whether a server ran on an instance of the copy.
+func runsOn(d *state.BackupData, i state.Instance) bool {
+	return slices.Contains(d.Instances, i) && slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Directory == i.Directory })
+}
+
+// hasRunOn reports whether a server ran on an instance in a good copy of a source.
+func (h history) hasRunOn(id string, i state.Instance) bool {
+	return h.last(id, func(o *state.BackupData) bool { return runsOn(o, i) }) != nil
+}
+
+// goneDatabase returns an instance of the last good copy on which a server ran and that no new copy has, and nil if the
+// source still has one of its kind. An application that no longer uses the source may have taken its database along.
+func (h history) goneDatabase(last, d *state.BackupData, all []state.BackupData) *state.Instance {
+	hasSameUsers := d.Application == last.Application && len(d.OtherApplications) >= len(last.OtherApplications) && len(d.Containers) >= len(last.Containers)
+	if d.Lasting == nil || !hasSameUsers {
+		return nil
+	}
+	return lists.Pointer(last.Instances, func(was *state.Instance) bool {
+		isElsewhere := slices.ContainsFunc(all, func(o state.BackupData) bool {
+			return o.Node == d.Node && slices.ContainsFunc(o.Instances, func(i state.Instance) bool { return i.Mark == was.Mark })
+		})
+		stillRuns := slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Kind == was.Kind || db.Directory == was.Directory })
+		isLeft := isElsewhere || stillRuns || slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return i.Kind == was.Kind })
+		return !isLeft && h.hasRunOn(d.ID(), *was)
+	})
+}
+
+// leftBy returns the last copy of the database that a server has left for the one with the mark, or nil. A further
+// replica leaves none.
+func (h history) leftBy(server state.Database, mark string, all []state.BackupData) (left *state.BackupData) {
+	for _, good := range h.good {
+		hasRun := false
+		for _, d := range good {
+			marks := marksOf(d, server)
+			if slices.Contains(marks, mark) {
+				return nil
+			}
+			for _, m := range marks {
+				hasRun = true
+				stillRuns := slices.ContainsFunc(all, func(o state.BackupData) bool {
+					return slices.Contains(marksOf(&o, server), m) || o.Missing && o.ID() == d.ID()
+				})
+				if !stillRuns && (left == nil || d.ID() < left.ID()) {
+					left = d
+				}
+			}
+		}
+		if hasRun {
+			break
+		}
+	}
+	return left
+}
+
+func instanceAt(d *state.BackupData, kind, directory string) *state.Instance {
+	return lists.Pointer(d.Instances, func(o *state.Instance) bool { return o.Kind == kind && o.Directory == directory })
+}
+
+// marksOf returns the marks of the instances on which a service's servers of one kind ran.
+func marksOf(d *state.BackupData, server state.Database) (marks []string) {
+	for _, db := range d.Databases {
+		if at := instanceAt(d, db.Kind, db.Directory); at != nil && db.Kind == server.Kind && db.Name == server.Name {
+			marks = append(marks, at.Mark)
+		}
+	}
+	return marks
+}
+
+// sizesOf returns the sizes of two copies in one measure: without logs and caches where both were measured so.
+// Both are zero where they have no common measure.
+func sizesOf(last, d *state.BackupData) (was, now state.Lasting) {
+	switch {
+	case last.Lasting != nil && d.Lasting != nil && last.Lasting.Rule == d.Lasting.Rule:
+		return *last.Lasting, *d.Lasting
+	case d.Dump != nil: // its files are pieces
+		return state.Lasting{Bytes: last.Bytes}, state.Lasting{Bytes: d.Bytes}
+	case isByTool(d) && !isByTool(last): // it lacks the old log, which may be most of the files
+		return was, now
+	}
+	return state.Lasting{Bytes: last.Bytes, Files: last.Files}, state.Lasting{Bytes: d.Bytes, Files: d.Files}
+}
+
+// lossWords describes a loss of more than half of a source's files or bytes, and is empty without one. With alarmsOnly
+// the bytes count only if most files are gone too, or are empty.
+func lossWords(was, now state.Lasting, isReported, alarmsOnly bool) string {
+	mayBeCompacted := alarmsOnly && !isReported && now.Files*2 >= was.Files && now.Bytes >= emptyBytes
+	switch {
+	case hasLost(was.Bytes, now.Bytes, leastBytesLost, isReported) && !mayBeCompacted:
+		return state.ShrunkWords(was.Bytes, now.Bytes)
+	case hasLost(was.Files, now.Files, leastFilesLost, isReported) && was.Bytes-now.Bytes >= min(was.Bytes/10, leastBytesLost): // else they were packed
+		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
+	}
+	return ""
+}
+
+func isByTool(d *state.BackupData) bool {
+	return slices.ContainsFunc(d.Databases, state.Database.IsByTool)
+}

@@ -1,0 +1,48 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// vanished finds the repositories of a block that have lost backups.
+func (j *judge) vanished(n *cluster.Need) {
+	for _, name := range n.Block.Places() {
+		r := j.Cluster.Observed.Repository(name)
+		if r == nil || len(r.Lost) == 0 {
+			continue
+		}
+		seenAt := slices.MinFunc(r.Lost, func(a, b state.Absence) int { return a.SeenAt.Compare(b.SeenAt) }).SeenAt
+		newest, remedy := r.Lost[len(r.Lost)-1].ID, diag.Remedy(diag.BackupsVanished)
+		if strings.HasPrefix(r.URL, "s3:") { // this machine may have last seen the bucket long before the loss
+			remedy = "A bucket with versions still has them. To find the time for -as-of: requeen backup list. " + remedy
+		}
+		areOldest := !slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem == nil && b.ID < newest })
+		if areOldest && !n.Block.Incremental && slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem == nil && b.TakenAt.Before(seenAt) }) {
+			remedy = `If a rule of the storage deletes old backups, let keep delete them first: for a rule of 30 days, write only keep { within = "28d" }. ` + remedy
+		}
+		j.flaws = append(j.flaws, Flaw{Kind: Vanished, Block: n.Block.Name, Code: diag.BackupsVanished, Sources: []string{name}, remedy: remedy,
+			cause: fmt.Sprintf("at least %s vanished from repository %q. The newest known is %s, last seen %s", words.Count(len(r.Lost), "backup has", "backups have"), name, newest, words.Time(r.Lost[len(r.Lost)-1].SeenAt))})
+	}
+}
+
+// oldDamage finds a block's earlier backups with damaged sources. That is a notice, since nothing repairs them.
+func (j *judge) oldDamage(n *cluster.Need) {
+	for _, r := range n.Places {
+		count := lists.Count(r.Backups, func(b state.Backup) bool {
+			isEarlier := n.Newest != nil && b.ID < n.Newest.ID
+			return isEarlier && b.Backup == n.Block.Name && len(b.DamagedSources()) > 0
+		})
+		if count > 0 {
+			j.flaws = append(j.flaws, Flaw{Kind: OldDamage, Block: n.Block.Name, Code: diag.SourcesDamaged, IsNotice: true, remedy: diag.Remedy(diag.SourcesDamaged),
+				cause: fmt.Sprintf("%s damaged data in repository %q", words.Count(count, "earlier backup has", "earlier backups have"), r.Name)})
+		}
+	}
+}

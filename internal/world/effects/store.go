@@ -1,0 +1,411 @@
+package effects
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/privatedir"
+	"github.com/requeen/requeen/internal/world/raftdir"
+)
+
+// Store makes the host's copy a backup. The copy is proved readable on a
+// private, memory-backed copy before a byte of it is encrypted and stored, and
+// what is stored are the very bytes that were proved.
+func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.Backup, error) {
+	repo, err := w.repositoryToStore(ctx, req.Run.Repository, telling(progress))
+	if err != nil {
+		return state.Backup{}, err
+	}
+	defer repo.Close()
+	if len(req.Data) == 0 { // what was stored ahead stays
+		if err := repo.RemoveIncomplete(ctx, req.Run.ID); err != nil {
+			return state.Backup{}, occupied(err)
+		}
+	}
+	// This run has the repository's lock, so nobody else writes there: what a
+	// cut upload left an hour ago will not be finished. What of it can't be removed takes room,
+	// and keeps no backup from being stored.
+	if _, err := repo.Sweep(ctx, func(id string) bool { return id == req.Run.ID }, cutFor, w.o.Now()); err != nil && ctx.Err() != nil {
+		return state.Backup{}, err
+	}
+	earlier, err := repo.List(ctx)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	// What a killed run and its janitor left of plaintext goes first.
+	if _, err := privatedir.Sweep(); err != nil {
+		return state.Backup{}, err
+	}
+	private, err := privatedir.New(ctx, "backup")
+	if err != nil {
+		return state.Backup{}, err
+	}
+	defer private.Close()
+	listening := w.askListening(ctx, req.Data)
+	copied, err := w.fetch(ctx, private, req, progress)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	report, key, err := w.prove(ctx, copied, req, progress)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	manifest := w.manifest(req, report, key)
+	manifest.Gaps, manifest.Misdated = state.Gaps(req.Run.Backup, w.o.MaxAges[req.Run.Backup], earlier, manifest.TakenAt), state.Misdated(earlier, w.o.Now())
+	earlier = lineage.PastOf(manifest, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
+	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
+	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
+	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
+	manifest.Listening = listening()
+	if req.Quick {
+		manifest.Kind = state.KindQuick
+	}
+	req.Data = markSuspect(req, earlier)
+	copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
+	manifest.StoppedServers = state.StoppedServers(req.Services, copies, earlier)
+	if !req.Quick {
+		earlier = lists.Filter(earlier, func(b state.Backup) bool { return !slices.Contains(manifest.Misdated, b.ID) })
+		manifest.Changes = verdict.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
+		verdict.NoteApplications(&manifest, req.Services, slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Found }), earlier)
+	}
+	if err := w.drilled(ctx, drillLimit, copied, key, req, &manifest, progress); err != nil {
+		return state.Backup{}, err
+	}
+	stored, err := w.put(ctx, repo, copied, manifest, key, req.Data, progress)
+	if err == nil {
+		w.reportStored(repo, &stored)
+		w.openBack(ctx, repo, &stored, key, progress)
+		w.noteDisks(ctx, req.DataRoots)
+	}
+	return stored, err
+}
+
+func (w *World) reportStored(repo *repository.Repository, b *state.Backup) {
+	if w.o.OnStored != nil {
+		w.o.OnStored(repo.Name(), b)
+	}
+}
+
+// markSuspect returns a request's data with those marked that do not continue their last good copies.
+func markSuspect(req ports.StoreRequest, earlier []state.Backup) []ports.StoredData {
+	list := slices.Clone(req.Data)
+	copies := lists.Map(list, func(d ports.StoredData) state.BackupData { return d.Data })
+	for i, d := range verdict.MarkSuspect(copies, req.Run.Backup, earlier, func(id string) bool { return slices.Contains(req.Accepted, id) }) {
+		list[i].Data = d
+	}
+	return list
+}
+
+// noteDisks has every manager note the disk that its state is on: after a power cut any may lack it. One
+// that does not answer does so with the next backup.
+func (w *World) noteDisks(ctx context.Context, dataRoots map[string]string) {
+	for name, root := range dataRoots {
+		if h, err := w.host(name); err == nil {
+			call, cancel := context.WithTimeout(ctx, callTimeout)
+			_ = h.NoteDisk(call, path.Join(root, "swarm"))
+			cancel()
+		}
+	}
+}
+
+// takenBefore leaves out the backups that were taken while a copy waited on its host, since its run
+// was cut: that the swarm has gone on is no sign that it went back. One that is of the future was
+// dated by a wrong clock, and may well be an earlier one.
+func takenBefore(list []state.Backup, copied, now time.Time) []state.Backup {
+	return slices.DeleteFunc(slices.Clone(list), func(b state.Backup) bool { return b.TakenAt.After(copied) && !b.TakenAt.After(now) })
+}
+
+// telling lets a repository tell how far it has read back what was stored.
+func telling(progress func(ports.StoreProgress)) func(*repository.Options) {
+	return func(o *repository.Options) {
+		o.Reads = func(n int64) { progress(ports.StoreProgress{Stage: ports.StageCheck, Bytes: n}) }
+	}
+}
+
+// openBack opens what was stored with the identity, where it is at hand, and
+// records that it opens (safety rule 24). A backup that does not open with this
+// identity may open with another of its recipients' and is kept: status goes on
+// to say that nobody opened it.
+func (w *World) openBack(ctx context.Context, repo *repository.Repository, b *state.Backup, unlockKey []byte, progress func(ports.StoreProgress)) {
+	identity := w.o.Repositories[repo.Name()].IdentityFile
+	if _, err := os.Stat(identity); identity == "" || err != nil && !b.PlainStored { // as on a schedule's host
+		return
+	}
+	progress(ports.StoreProgress{Stage: "open"})
+	checked, err := opens(ctx, repo.WithNewCache(), *b, true, unlockKey)
+	if err != nil || checked.Level != LevelRaft {
+		return
+	}
+	if at := w.o.Now().UTC(); repo.RecordChecked(ctx, b.ID, LevelRaft, !b.PlainStored, at) == nil && !b.PlainStored {
+		b.OpenedAt = at
+	}
+}
+
+// loaderRoom is what reading a raft log takes beside the copy: swarmkit's own
+// loader works on a further copy of it.
+const loaderRoom = 192 << 20
+
+// privateCopy is a swarm directory in private storage: the tar as the host
+// sent it, and extracted.
+type privateCopy struct {
+	tar, dir string
+	size     int64
+}
+
+func (w *World) fetch(ctx context.Context, private *privatedir.Directory, req ports.StoreRequest, progress func(ports.StoreProgress)) (privateCopy, error) {
+	c := privateCopy{tar: filepath.Join(private.Dir(), "swarm.tar"), dir: filepath.Join(private.Dir(), "extracted")}
+	if err := private.EnsureRoom(2*req.Status.CopyBytes + loaderRoom); err != nil {
+		return c, err
+	}
+	h, err := w.host(req.Run.Node)
+	if err != nil {
+		return c, err
+	}
+	stream, err := h.OpenCopy(ctx, req.Run.ID)
+	if err != nil {
+		return c, err
+	}
+	c, err = w.take(c, stream, req.Run.Node, counting(stream, "fetch", req.Status.CopyBytes, progress))
+	if err != nil || !req.Status.Live {
+		return c, err
+	}
+	return c, settle(ctx, c, req)
+}
+
+// settle makes the copy of a running engine like one of a stopped engine, and packs it anew where that
+// changed it.
+func settle(ctx context.Context, c privateCopy, req ports.StoreRequest) error {
+	changed, err := raftdir.SettleLive(ctx, filepath.Join(c.dir, "swarm"))
+	var damaged *raftdir.Error
+	if errors.As(err, &damaged) {
+		return &ports.UnreadableError{Node: req.Run.Node, Err: err}
+	}
+	if err != nil || !changed {
+		return err
+	}
+	packed, done := io.Pipe()
+	go func() { _ = done.CloseWithError(writeDirectory(done, filepath.Join(c.dir, "swarm"))) }()
+	file, err := os.OpenFile(c.tar, os.O_WRONLY|os.O_TRUNC, 0o600)
+	if err != nil {
+		return errors.Join(err, packed.Close())
+	}
+	_, _, err = archive.CopySparse(file, packed)
+	return errors.Join(err, packed.Close(), file.Close())
+}
+
+// take writes a host's stream into private storage and extracts it; counted reads
+// from stream.
+func (w *World) take(c privateCopy, stream io.Closer, node string, counted io.Reader) (privateCopy, error) {
+	file, err := os.OpenFile(c.tar, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o600)
+	if err != nil {
+		stream.Close()
+		return c, err
+	}
+	c.size, _, err = archive.CopySparse(file, counted)
+	if err = errors.Join(err, stream.Close(), file.Close()); err != nil {
+		return c, fmt.Errorf("%s: reading the copy of the swarm directory: %w", node, err)
+	}
+	return c, extract(c)
+}
+
+func extract(c privateCopy) error {
+	file, err := os.Open(c.tar)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if err := os.Mkdir(c.dir, 0o700); err != nil {
+		return err
+	}
+	_, err = archive.ExtractTar(file, c.dir)
+	return err
+}
+
+// prove verifies the copy, and gives the unlock key that opens it where it is
+// sealed. Only an error about the copy itself is an UnreadableError, upon which
+// the copy is removed; one about this machine, such as too little memory, says
+// nothing about the copy.
+func (w *World) prove(ctx context.Context, c privateCopy, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.RaftReport, []byte, error) {
+	progress(ports.StoreProgress{Stage: "prove", Bytes: c.size, Total: c.size})
+	dir := filepath.Join(c.dir, "swarm")
+	var key []byte
+	nodeKey, err := os.ReadFile(filepath.Join(dir, "certificates", "swarm-node.key"))
+	if err == nil && raftdir.KeySealed(nodeKey) {
+		if key, err = w.keyFor(ctx, req, nodeKey); err != nil {
+			return state.RaftReport{}, nil, err
+		}
+	}
+	report, err := raftdir.Verify(ctx, dir, raftdir.Options{UnlockKey: key, MinIndex: lastSeen(req.MinIndex), Now: w.o.Now()})
+	var damaged *raftdir.Error
+	switch {
+	case errors.As(err, &damaged):
+		return state.RaftReport{}, nil, &ports.UnreadableError{Node: req.Run.Node, Err: err}
+	case err != nil:
+		return state.RaftReport{}, nil, fmt.Errorf("%s: proving the copy: %w", req.Run.Node, err)
+	}
+	if err := fits(report, req); err != nil {
+		return state.RaftReport{}, nil, &ports.UnreadableError{Node: req.Run.Node, Err: err}
+	}
+	return report, key, nil
+}
+
+// lastSeen is the least index that the entry can have which wrote the highest version seen: an object's
+// version is the index before its entry. 0 where nothing was seen.
+func lastSeen(version uint64) uint64 {
+	if version == 0 {
+		return 0
+	}
+	return version + 1
+}
+
+// keyFor gives the unlock key that opens the copy's node key: one that was
+// rotated after the copy was made does not. Where the living managers tell their key, and it
+// is another or none, the copy is of no use: a new one opens, and nobody has to look for the
+// key of that time.
+func (w *World) keyFor(ctx context.Context, req ports.StoreRequest, nodeKey []byte) ([]byte, error) {
+	candidates, asked := w.laterKeys(ctx, req.Run)
+	for _, key := range candidates {
+		if raftdir.KeyOpens(nodeKey, key) == nil {
+			return key, nil
+		}
+	}
+	if asked == nil {
+		return nil, &ports.UnreadableError{Node: req.Run.Node, Err: errors.New("the unlock key was rotated after the copy was made, and the one of that time is not at hand")}
+	}
+	if len(candidates) == 0 {
+		return nil, noUnlockKey(req.Run.Node, asked)
+	}
+	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Node: req.Run.Node,
+		Summary: "The unlock key does not open the copy",
+		Detail:  fmt.Sprintf("It is not the key of the time of the copy, and no manager tells its own now (%v).", asked),
+		Remedy:  "set cluster.unlock_key to the key of that time, or make the managers answer, then run requeen apply again"}
+}
+
+// fits tells whether what was read is what was to be copied.
+func fits(r state.RaftReport, req ports.StoreRequest) error {
+	if r.ClusterID != req.Run.SwarmID {
+		return fmt.Errorf("it is of swarm %s, not of %s", r.ClusterID, req.Run.SwarmID)
+	}
+	if req.Run.NodeID != "" && r.NodeID != req.Run.NodeID {
+		return fmt.Errorf("it is of node %s, not of %s", r.NodeID, req.Run.NodeID)
+	}
+	return nil
+}
+
+func (w *World) manifest(req ports.StoreRequest, report state.RaftReport, key []byte) state.Backup {
+	b := state.Backup{
+		ID: req.Run.ID, FormatVersion: 1, ToolVersion: req.ToolVersion, Kind: state.KindRegular,
+		Cluster: req.Run.Cluster, Backup: req.Run.Backup, SwarmID: report.ClusterID, Epoch: report.Epoch, ParentEpoch: report.ParentEpoch,
+		Node: req.Run.Node, NodeID: report.NodeID, Address: req.Address, EngineVersion: req.EngineVersion,
+		Consistency: state.CopyStopped, DataRoots: req.DataRoots, ScheduledOn: w.o.ScheduledOn, TakenAt: req.TakenAt(),
+		Raft: report, Autolocked: len(key) > 0, Verified: "raft", VerifiedAt: w.o.Now().UTC(),
+	}
+	if len(key) > 0 {
+		b.KeySHA256 = raftdir.Fingerprint(key)
+	}
+	if req.Status.Live {
+		b.Consistency = state.CopyLive
+	}
+	options := w.o.Repositories[req.Run.Repository]
+	b.Recipients, b.PlainStored = options.Recipients, options.Plaintext
+	return b
+}
+
+func (w *World) put(ctx context.Context, repo *repository.Repository, c privateCopy, manifest state.Backup, key []byte, data []ports.StoredData, progress func(ports.StoreProgress)) (_ state.Backup, err error) {
+	writer, err := begun(ctx, repo, manifest.ID, data)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, writer.Abort(context.WithoutCancel(ctx)))
+		}
+	}()
+	manifest.Stored = ahead(data)
+	file, err := os.Open(c.tar)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	defer file.Close()
+	stored, err := writer.Put(ctx, "swarm.tar", file, func(n int64) {
+		progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: c.size})
+	})
+	if err != nil {
+		return state.Backup{}, err
+	}
+	manifest.Stored = append(manifest.Stored, stored)
+	if err := putFiles(ctx, writer, &manifest, "config.tar", w.configFiles(key)...); err != nil {
+		return state.Backup{}, err
+	}
+	if err := w.putData(ctx, writer, &manifest, data); err != nil {
+		return state.Backup{}, err
+	}
+	if err := w.putContainers(ctx, writer, &manifest); err != nil {
+		return state.Backup{}, err
+	}
+	if err := w.putKey(ctx, writer, &manifest, key); err != nil {
+		return state.Backup{}, err
+	}
+	manifest.UploadedAt = w.o.Now().UTC()
+	return manifest, writer.Commit(ctx, manifest)
+}
+
+// configFiles are the configuration's files as a backup keeps them; key is the unlock key of its
+// swarm, nil where that has none.
+func (w *World) configFiles(key []byte) []archive.File {
+	var files []archive.File
+	for _, f := range w.o.Files {
+		data := f.Bytes
+		if len(key) > 0 && w.o.WithheldKey != "" {
+			data = bytes.ReplaceAll(data, []byte(w.o.WithheldKey), bytes.TrimSpace(key))
+		}
+		files = append(files, archive.File{Name: configName(f.Name), Data: data, Mode: 0o600})
+	}
+	return files
+}
+
+// configName is a configuration file's name in the archive. A variable file from
+// outside of the configuration's directory stands below outside/, since no name
+// in an archive may lead out of it.
+func configName(name string) string {
+	rest, below := name, ""
+	for strings.HasPrefix(rest, "../") {
+		rest, below = rest[len("../"):], below+"outside/"
+	}
+	return "config/" + below + rest
+}
+
+// counting reports how much was read from r.
+func counting(r io.Reader, stage string, total int64, progress func(ports.StoreProgress)) io.Reader {
+	return &countingReader{r: r, report: func(n int64) { progress(ports.StoreProgress{Stage: stage, Bytes: n, Total: total}) }}
+}
+
+type countingReader struct {
+	r      io.Reader
+	n      int64
+	report func(int64)
+}
+
+func (c *countingReader) Read(p []byte) (int, error) {
+	n, err := c.r.Read(p)
+	c.n += int64(n)
+	c.report(c.n)
+	return n, err
+}

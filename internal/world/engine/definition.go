@@ -1,0 +1,131 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/network"
+	"github.com/docker/docker/api/types/volume"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+// Definition is a container outside the swarm as its engine reports it, with the things that it refers to. It holds
+// passwords.
+type Definition struct {
+	Container json.RawMessage   `json:"container"`
+	Networks  []network.Summary `json:"networks,omitempty"` // of its engine alone
+	Volumes   []volume.Volume   `json:"volumes,omitempty"`
+	// ImageDigests are the references by which registries have its image.
+	ImageDigests []string `json:"image_digests,omitempty"`
+	// ImageLayers identify its image on every engine; the ID depends on the engine's store.
+	ImageLayers []string `json:"image_layers,omitempty"`
+	// Owners are the names of the containers whose namespaces or volumes it shares, by the words that refer to them.
+	Owners map[string]string `json:"owners,omitempty"`
+}
+
+// Definitions returns the definitions of containers by their names. One that is gone has none.
+func (c *Client) Definitions(ctx context.Context, names []string) (map[string]Definition, error) {
+	return call(ctx, c, "inspect containers", func(ctx context.Context) (map[string]Definition, error) {
+		around, err := c.surroundings(ctx)
+		if err != nil {
+			return nil, err
+		}
+		all, layers := map[string]Definition{}, map[string][]string{}
+		for _, name := range names {
+			found, raw, err := c.api.ContainerInspectWithRaw(ctx, name, false)
+			if errdefs.IsNotFound(err) {
+				continue
+			}
+			if err != nil {
+				return nil, err
+			}
+			listed := lists.Find(around.containers, func(o container.Summary) bool { return o.ID == found.ID })
+			found.Image = cmp.Or(listed.ImageID, found.Image) // see listImages
+			d := around.definition(found, raw)
+			if _, isKnown := layers[found.Image]; !isKnown {
+				its, err := c.api.ImageInspect(ctx, found.Image)
+				if err != nil && !errdefs.IsNotFound(err) {
+					return nil, err
+				}
+				layers[found.Image] = its.RootFS.Layers
+			}
+			d.ImageLayers = layers[found.Image]
+			all[name] = d
+		}
+		return all, nil
+	})
+}
+
+// surroundings are the things of an engine that containers refer to.
+type surroundings struct {
+	containers []container.Summary
+	networks   []network.Summary
+	volumes    []*volume.Volume
+	images     []image.Summary
+}
+
+func (c *Client) surroundings(ctx context.Context) (s surroundings, err error) {
+	if s.containers, err = c.api.ContainerList(ctx, container.ListOptions{All: true}); err != nil {
+		return s, err
+	}
+	if s.networks, err = c.api.NetworkList(ctx, network.ListOptions{}); err != nil {
+		return s, err
+	}
+	if s.images, err = c.listImages(ctx, s.containers); err != nil {
+		return s, err
+	}
+	volumes, err := c.api.VolumeList(ctx, volume.ListOptions{})
+	s.volumes = volumes.Volumes
+	return s, err
+}
+
+func (s surroundings) definition(found container.InspectResponse, raw []byte) Definition {
+	d := Definition{Container: raw, Owners: map[string]string{}}
+	d.Networks = lists.Filter(s.networks, func(n network.Summary) bool {
+		endpoints := found.NetworkSettings.Networks
+		return n.Scope == "local" && (endpoints[n.Name] != nil || endpoints[n.ID] != nil)
+	})
+	for _, v := range s.volumes {
+		if v != nil && slices.ContainsFunc(found.Mounts, func(m container.MountPoint) bool { return m.Name == v.Name }) {
+			d.Volumes = append(d.Volumes, *v)
+		}
+	}
+	if i := lists.Pointer(s.images, func(i *image.Summary) bool { return i.ID == found.Image }); i != nil {
+		d.ImageDigests = references(i.RepoDigests)
+	}
+	for _, word := range ownersOf(found.HostConfig) {
+		d.Owners[word] = word
+		isMeant := func(o *container.Summary) bool { return len(word) >= shortID && strings.HasPrefix(o.ID, word) }
+		if owner := lists.Pointer(s.containers, isMeant); owner != nil {
+			d.Owners[word] = nameOf(*owner)
+		}
+	}
+	return d
+}
+
+// shortID is the length of a container's ID as people see it.
+const shortID = 12
+
+// ownersOf returns the names or IDs of the containers that have to be there before this one.
+func ownersOf(h *container.HostConfig) (words []string) {
+	for _, mode := range []string{string(h.NetworkMode), string(h.PidMode), string(h.IpcMode)} {
+		if owner, is := strings.CutPrefix(mode, sharedMode); is {
+			words = append(words, owner)
+		}
+	}
+	for _, reference := range slices.Concat(h.VolumesFrom, h.Links) {
+		owner, _, _ := strings.Cut(reference, ":")
+		words = append(words, strings.TrimPrefix(owner, "/"))
+	}
+	return words
+}
+
+// sharedMode begins the mode of a namespace that is another container's.
+const sharedMode = "container:"

@@ -1,0 +1,74 @@
+package engine
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/container"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Spec returns the settings of a container that all engines report alike. Its ID is the container's origin.
+// Values that may hold a password are digests. An empty definition has an empty spec.
+func (d Definition) Spec(name string) state.Spec {
+	c, err := d.creation(nil)
+	if err != nil {
+		return state.Spec{}
+	}
+	s := state.Spec{Kind: state.ContainerPart, ID: c.origin, Name: name, Fields: map[string]state.SpecField{}}
+	set := func(path string, values ...string) {
+		if len(values) > 0 {
+			s.Fields[path] = state.SpecField{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(values, "\x00"))))}
+		}
+	}
+	set("image", c.imageID)
+	set("command", c.config.Cmd...)
+	set("entrypoint", c.config.Entrypoint...)
+	for _, variable := range c.config.Env {
+		key, value, _ := strings.Cut(variable, "=")
+		set("env."+key, value)
+	}
+	for port, bindings := range c.host.PortBindings {
+		var published []string
+		for _, b := range bindings {
+			published = append(published, b.HostPort)
+		}
+		set("ports."+string(port), lists.Set(published)...)
+	}
+	mounts := slices.Clone(c.host.Binds)
+	for _, m := range c.host.Mounts {
+		if !anonymous.MatchString(m.Source) {
+			mounts = append(mounts, fmt.Sprint(m.Source, ":", m.Target, ":", m.ReadOnly))
+		}
+	}
+	set("mounts", lists.Set(mounts)...)
+	setFlag := func(path string, isSet bool, flag string) {
+		if isSet {
+			s.Fields[UpdateField+path] = state.SpecField{Value: flag}
+		}
+	}
+	h, policy := c.host, string(c.host.RestartPolicy.Name)
+	if retries := h.RestartPolicy.MaximumRetryCount; retries > 0 {
+		policy += fmt.Sprint(":", retries)
+	}
+	setFlag("restart", !h.RestartPolicy.IsNone(), "--restart "+policy)
+	setFlag("memory", h.Memory > 0, fmt.Sprintf("--memory %d --memory-swap %d", h.Memory, 2*h.Memory)) // the default, as some hosts report none
+	setFlag("cpus", h.NanoCPUs > 0, fmt.Sprintf("--cpus %g", float64(h.NanoCPUs)/1e9))
+	for network, e := range c.endpoints {
+		if mode := container.NetworkMode(network); mode.IsUserDefined() || mode.IsBridge() {
+			aliases := lists.Filter(lists.Set(e.Aliases), func(alias string) bool { return alias != name })
+			s.Fields[NetworkField+network] = state.SpecField{Value: strings.Join(append([]string{name}, aliases...), " ")}
+		}
+	}
+	return s
+}
+
+// NetworkField begins the path of a container's network. The value has the container's name there, then its aliases.
+const NetworkField = "networks."
+
+// UpdateField begins the path of a setting that docker update changes in place. The value is its flag.
+const UpdateField = "update."

@@ -1,0 +1,139 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/mount"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// generatedHostname matches the ID of a container, or of the one whose hostname it has inherited.
+var generatedHostname = regexp.MustCompile(`^[0-9a-f]{12}$`)
+
+// containerMounts returns the writable mounts of a container. volumes has the new names of anonymous volumes.
+func containerMounts(one container.InspectResponse, volumes map[string]string) []WritableMount {
+	if one.HostConfig.NetworkMode.IsContainer() || one.HostConfig.UTSMode.IsHost() { // it has no hostname of its own
+		return nil
+	}
+	return writableMounts(lists.Map(one.Mounts, func(m container.MountPoint) mount.Mount {
+		asked := lists.Find(one.HostConfig.Mounts, func(o mount.Mount) bool { return o.Target == m.Destination })
+		return mount.Mount{Type: m.Type, Source: cmp.Or(volumes[m.Name], m.Name, m.Source), Target: m.Destination, ReadOnly: !m.RW, VolumeOptions: asked.VolumeOptions}
+	}))
+}
+
+// NameRecreations sets the Hostname of the containers whose data lie under the one that their engine had chosen.
+func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
+	former, mounts := make([]container.Config, len(list)), make([][]WritableMount, len(list))
+	for i, r := range list {
+		var was container.InspectResponse
+		asked, err := r.request()
+		isChosenByEngine := err == nil && (asked.config.Hostname == "" || generatedHostname.MatchString(asked.config.Hostname))
+		if isChosenByEngine && json.Unmarshal(r.Container, &was) == nil {
+			former[i], mounts[i] = *was.Config, containerMounts(was, r.Volumes)
+		}
+	}
+	h, err := c.Hostnames.searched(ctx, mounts...)
+	for i, was := range former {
+		if slices.ContainsFunc(h.namesIn(mounts[i], was.Env), func(n DataName) bool { return n.isFoundBy(was.Hostname) }) {
+			list[i].Hostname = was.Hostname
+			h.Report(KeptHostname{Name: list[i].Name, Hostname: was.Hostname})
+		}
+	}
+	return err
+}
+
+// request returns the creation with the hostname that the container gets.
+func (r Recreation) request() (creation, error) {
+	asked, err := r.creation(r.Volumes)
+	if err != nil {
+		return asked, err
+	}
+	if isOfHost := asked.host.NetworkMode.IsHost() && asked.config.Hostname == r.NodeHostname; isOfHost || r.Hostname != "" {
+		asked.config.Hostname = r.Hostname
+	}
+	return asked, nil
+}
+
+// NameContainers replaces the stopped containers whose data lie under the generated hostname of another one, as after
+// the restore of a volume. One that has run is set aside. It returns the errors by the containers' names.
+func (c *Client) NameContainers(ctx context.Context, names []string, restoreID string) (map[string]error, error) {
+	list, names, err := c.inspectEach(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	mounts := lists.Map(list, func(one container.InspectResponse) []WritableMount {
+		if one.State.Running {
+			return nil
+		} else if !generatedHostname.MatchString(one.Config.Hostname) {
+			return underFixedHostname(containerMounts(one, nil))
+		}
+		return containerMounts(one, nil)
+	})
+	h, err := c.Hostnames.searched(ctx, mounts...)
+	if err != nil || len(h.found) == 0 {
+		return nil, err
+	}
+	running, err := c.Running(ctx)
+	if err != nil {
+		return nil, err
+	}
+	others, _, err := c.inspectEach(ctx, lists.Map(running, func(o state.Container) string { return o.Name }))
+	if err != nil {
+		return nil, err
+	}
+	failures := map[string]error{}
+	for i, one := range list {
+		if !generatedHostname.MatchString(one.Config.Hostname) {
+			h.checkFixed(names[i], one.Config.Hostname, h.namesIn(mounts[i], one.Config.Env))
+			continue
+		}
+		hostnames := lists.Filter(lists.Map(h.namesIn(mounts[i], one.Config.Env), DataName.hostname), generatedHostname.MatchString)
+		isAsInBackup := one.State.Status == container.StateCreated && slices.Contains(hostnames, one.Config.Hostname)
+		ownsData := func(o container.InspectResponse) bool {
+			return o.Config.Hostname == hostnames[0] && slices.Contains(lists.Map(h.namesIn(containerMounts(o, nil), nil), DataName.hostname), hostnames[0])
+		}
+		if len(hostnames) == 0 || isAsInBackup || slices.ContainsFunc(slices.Concat(list, others), ownsData) {
+			continue
+		}
+		if err := c.replaceContainer(ctx, one, Recreation{Name: names[i], Image: one.Config.Image, Hostname: hostnames[0], RestoreID: restoreID}); err != nil {
+			failures[names[i]] = fmt.Errorf("it can't get the hostname %s, under which its data lie: %w", hostnames[0], err)
+		}
+	}
+	return failures, nil
+}
+
+func (c *Client) replaceContainer(ctx context.Context, old container.InspectResponse, r Recreation) error {
+	definitions, err := c.Definitions(ctx, []string{r.Name})
+	if err != nil {
+		return err
+	}
+	r.Definition = definitions[r.Name]
+	asked, err := r.request()
+	if err != nil {
+		return err
+	}
+	return c.do(ctx, "make container", func(ctx context.Context) error {
+		id, err := c.createUnfinished(ctx, r, asked)
+		if err != nil {
+			return err
+		}
+		if old.State.Status == container.StateCreated {
+			err = c.api.ContainerRemove(ctx, old.ID, container.RemoveOptions{})
+		} else {
+			err = c.setAside(ctx, old, r.Name+state.AsideInfix+r.RestoreID)
+		}
+		if err != nil {
+			return err
+		}
+		c.Hostnames.Report(KeptHostname{Name: r.Name, Hostname: r.Hostname})
+		return c.api.ContainerRename(ctx, id, r.Name)
+	})
+}

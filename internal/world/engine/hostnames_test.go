@@ -1,0 +1,89 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
+	"github.com/requeen/requeen/internal/world/swarmobjects"
+)
+
+// filedAs returns a search that finds NODE:HOSTNAME pairs in the volume mq, the oldest first.
+func filedAs(pairs string, reported *string) Hostnames {
+	h := Hostnames{Report: func(k KeptHostname) { *reported = "<" + k.Hostname + ">" }}
+	for i, pair := range strings.Fields(pairs) {
+		node, hostname, _ := strings.Cut(pair, ":")
+		h.found = append(h.found, DataName{Mount: WritableMount{Source: "mq"}, Name: "rabbit@" + hostname, ChangedAt: float64(i), NodeHostname: node})
+	}
+	h.Search = func(context.Context, []WritableMount) ([]DataName, error) { return h.found, nil }
+	return h
+}
+
+func TestAServiceGetsTheHostnameOfItsData(t *testing.T) {
+	const byNode = "{{.Node.Hostname}}"
+	for name, c := range map[string]struct {
+		deployed, env, found, want string
+		replicas                   uint64
+		readOnly                   bool
+	}{
+		"no such data":      {deployed: byNode},
+		"the last task's":   {found: "a:bbbbbbbbbbbb a:aaaaaaaaaaaa", want: "<aaaaaaaaaaaa>"},
+		"another host":      {deployed: byNode, found: "new:old", want: "<old>"},
+		"the same host":     {deployed: byNode, found: "old.example:old"},
+		"a longer name":     {deployed: byNode, found: "node10:node1", want: "<node1>"},
+		"a fixed hostname":  {deployed: "mq", found: "a:other"},
+		"a fixed node name": {env: "RABBITMQ_NODENAME=rabbit@mq", found: "a:mq"},
+		"a reader":          {readOnly: true, found: "a:aaaaaaaaaaaa"},
+		"slots":             {deployed: "{{.Service.Name}}-{{.Task.Slot}}", replicas: 2, found: "a:mq-1 a:mq-2"},
+		"one of two hosts":  {deployed: byNode, replicas: 2, found: "a:a c:b", want: `<{{if eq .Node.Hostname "c"}}b{{else}}{{.Node.Hostname}}{{end}}>`},
+		"tasks on one host": {replicas: 2, found: "a:aaaaaaaaaaaa a:bbbbbbbbbbbb", want: "<>"},
+	} {
+		task := &swarm.ContainerSpec{Hostname: c.deployed, Env: []string{c.env}, Mounts: []mount.Mount{{Type: mount.TypeVolume, Source: "mq", ReadOnly: c.readOnly}}}
+		spec := swarm.ServiceSpec{Annotations: swarm.Annotations{Name: "mq"}, TaskTemplate: swarm.TaskSpec{ContainerSpec: task},
+			Mode: swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: &c.replicas}}}
+		var got string
+		isChanged := filedAs(c.found, &got).nameService(&spec)
+		if got != c.want || isChanged != (len(got) > 2) || isChanged && "<"+task.Hostname+">" != got {
+			t.Errorf("%s: reported %q, want %q; the hostname is %q", name, got, c.want, task.Hostname)
+		}
+		if filedAs("z:second", &got).nameService(&spec); isChanged && !strings.Contains(task.Hostname, "second") {
+			t.Errorf("%s: a second restore leaves %q", name, task.Hostname)
+		}
+		if (&swarmobjects.Objects{Services: []swarm.Service{{Spec: spec}}}).Awake(); task.Hostname != c.deployed || len(spec.Labels) > 0 {
+			t.Errorf("%s: a comparison sees %q and %v", name, task.Hostname, spec.Labels)
+		}
+	}
+}
+
+func TestAContainerKeepsOnlyTheHostnameOfItsData(t *testing.T) {
+	for _, c := range []struct{ mode, hostname, found, want string }{
+		{"bridge", "aaaaaaaaaaaa", "a:aaaaaaaaaaaa a:bbbbbbbbbbbb", "aaaaaaaaaaaa"},
+		{"bridge", "aaaaaaaaaaaa", "a:bbbbbbbbbbbb", ""},
+		{"bridge", "old", "", "old"},
+		{"host", "old", "", ""},
+		{"host", "old", "new:old", "old"},
+	} {
+		list := []Recreation{{NodeHostname: "old", Definition: Definition{Container: fmt.Appendf(nil, `{"Id": "aaaaaaaaaaaa00", "Config": {"Hostname": %q},
+			"HostConfig": {"NetworkMode": %q}, "NetworkSettings": {}, "Mounts": [{"Type": "volume", "Name": "mq", "RW": true}]}`, c.hostname, c.mode)}}}
+		if err := (&Client{Hostnames: filedAs(c.found, new(""))}).NameRecreations(t.Context(), list); err != nil {
+			t.Fatal(err)
+		}
+		if asked, err := list[0].request(); err != nil || asked.config.Hostname != c.want {
+			t.Errorf("%+v: got %+v, %v", c, asked.config, err)
+		}
+	}
+}
+
+func TestAFixedHostnameStaysAndIsReportedIfItHidesTheData(t *testing.T) {
+	for found, want := range map[string]string{"": "", "a:mq": "", "a:mq a:old": "", "a:mq.example": "", "a:localhost": "", "a:older a:old": "<old>"} {
+		task := &swarm.ContainerSpec{Hostname: "mq", Mounts: []mount.Mount{{Type: mount.TypeVolume, Source: "mq", Target: "/var/lib/rabbitmq"}}}
+		var got string
+		if filedAs(found, &got).nameService(&swarm.ServiceSpec{TaskTemplate: swarm.TaskSpec{ContainerSpec: task}}) || got != want || task.Hostname != "mq" {
+			t.Errorf("%q: reported %q, want %q; the hostname is %q", found, got, want, task.Hostname)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/swarmobjects"
+)
+
+// addSubpaths completes the mounts of the containers outside the swarm that share a volume with another application.
+// A listing does not show subpaths.
+func (c *Client) addSubpaths(ctx context.Context, list []state.LocalContainer) error {
+	users := map[string][]string{}
+	for _, o := range list {
+		for _, m := range o.Mounts {
+			users[m.Source] = lists.AppendNew(users[m.Source], cmp.Or(o.Service, o.Project, o.Name))
+		}
+	}
+	isShared := func(m state.DataMount) bool { return m.Type == state.MountVolume && len(users[m.Source]) > 1 }
+	for _, o := range list {
+		if o.Service != "" || !slices.ContainsFunc(o.Mounts, isShared) {
+			continue
+		}
+		found, err := callWith(ctx, c, "inspect container", func(ctx context.Context, id string) (*container.HostConfig, error) {
+			inspected, err := c.api.ContainerInspect(ctx, id)
+			if errdefs.IsNotFound(err) {
+				return nil, nil
+			} else if err != nil {
+				return nil, err
+			}
+			return inspected.HostConfig, nil
+		}, o.ID)
+		if err != nil {
+			return err
+		}
+		for _, m := range cmp.Or(found, &container.HostConfig{}).Mounts {
+			isOpen := func(own state.DataMount) bool {
+				return own.Source == m.Source && own.ReadOnly == m.ReadOnly && own.Subpath == ""
+			}
+			if at := slices.IndexFunc(o.Mounts, isOpen); at >= 0 {
+				o.Mounts[at].Subpath = swarmobjects.Subpath(m)
+			}
+		}
+	}
+	return nil
+}

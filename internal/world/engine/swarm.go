@@ -1,0 +1,194 @@
+package engine
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/clusterlock"
+	"github.com/requeen/requeen/internal/world/swarmobjects"
+)
+
+// Swarm is the manager's account of its swarm: the cluster object, every node
+// with its running tasks, and how many objects there are. SeenFrom and
+// UnlockKeyKnown are left to the caller, and the time in Lock is the leader's.
+//
+// The listings are made one after another over one connection, which matters
+// where each connection is a session on an ssh connection with few of them.
+// They are not one transaction: a swarm that changes meanwhile is seen in
+// between. Tasks of attached networks and plugins are not listed by engines
+// unless named, and not counted here.
+func (c *Client) Swarm(ctx context.Context) (state.Swarm, error) {
+	cluster, err := call(ctx, c, "inspect swarm", c.api.SwarmInspect)
+	if err != nil {
+		return state.Swarm{}, err
+	}
+	s := swarmOf(cluster)
+	if err := c.addNodes(ctx, &s, cluster.TLSInfo); err != nil {
+		return state.Swarm{}, err
+	}
+	for _, list := range []func(context.Context, *state.Swarm) error{
+		c.addServicesAndTasks, c.addNetworks, c.addSecrets, c.addConfigs,
+	} {
+		if err := list(ctx, &s); err != nil {
+			return state.Swarm{}, err
+		}
+	}
+	return s, nil
+}
+
+func swarmOf(cluster swarm.Swarm) state.Swarm {
+	undelivered, rotated := strings.CutSuffix(cluster.Spec.Labels[state.UnlockKeyLabel], state.KeyRotated)
+	if !rotated {
+		undelivered = ""
+	}
+	lock := clusterlock.Holder(cluster.Spec.Labels[state.LockLabel])
+	if lock != nil {
+		lock.AliveAt = cluster.UpdatedAt.UTC()
+	}
+	return state.Swarm{
+		KeyUndelivered: undelivered,
+		CreatedAs:      cluster.Spec.Labels[state.CreatedLabel],
+		Lock:           lock,
+		Restores:       state.RestoreRecords(cluster.Spec.Labels),
+		Owed:           state.ParseOwed(cluster.Spec.Labels[state.OwedLabel]),
+		Homes:          state.ParseHomes(cluster.Spec.Labels[state.HomesLabel]),
+		Move:           state.ParseMove(cluster.Spec.Labels[state.MoveLabel], cluster.Spec.Labels[state.EpochLabel]),
+
+		ID:           cluster.ID,
+		CreatedAt:    cluster.CreatedAt.UTC(),
+		Epoch:        cluster.Spec.Labels[state.EpochLabel],
+		ParentEpoch:  cluster.Spec.Labels[state.ParentEpochLabel],
+		Autolock:     cluster.Spec.EncryptionConfig.AutoLockManagers,
+		VersionIndex: cluster.Version.Index,
+		LastingIndex: cluster.Version.Index,
+		Settings:     settingsOf(cluster),
+		RootCASHA256: state.RootCADigest([]byte(cluster.TLSInfo.TrustRoot)),
+		RootRotating: cluster.RootRotationInProgress,
+		Nodes:        []state.SwarmNode{},
+	}
+}
+
+// addNodes lists the nodes. ca names the issuer of new certificates.
+func (c *Client) addNodes(ctx context.Context, s *state.Swarm, ca swarm.TLSInfo) error {
+	nodes, err := callWith(ctx, c, "list nodes", c.api.NodeList, swarm.NodeListOptions{})
+	if err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		node := NodeOf(n)
+		node.OldCertificate = s.RootRotating && !slices.Equal(n.Description.TLSInfo.CertIssuerPublicKey, ca.CertIssuerPublicKey)
+		s.Nodes = append(s.Nodes, node)
+		seen(s, n.Version)
+	}
+	sort.Slice(s.Nodes, func(i, j int) bool { return s.Nodes[i].ID < s.Nodes[j].ID })
+	s.Objects.Nodes = len(nodes)
+	return nil
+}
+
+// NodeOf returns an entry of the swarm's list of nodes.
+func NodeOf(n swarm.Node) state.SwarmNode {
+	node := state.SwarmNode{
+		ID:            n.ID,
+		Hostname:      n.Description.Hostname,
+		Role:          string(n.Spec.Role),
+		Availability:  string(n.Spec.Availability),
+		Status:        string(n.Status.State),
+		Addr:          n.Status.Addr,
+		EngineVersion: n.Description.Engine.EngineVersion,
+		Description:   swarmobjects.NodeDescription(n.Description),
+	}
+	if !n.UpdatedAt.IsZero() {
+		node.ChangedAt = n.UpdatedAt.UTC()
+	}
+	if len(n.Spec.Labels) > 0 {
+		node.Labels = maps.Clone(n.Spec.Labels)
+	}
+	if m := n.ManagerStatus; m != nil {
+		node.ManagerAddr = m.Addr
+		node.Reachability = string(m.Reachability)
+		node.Leader = m.Leader
+	}
+	return node
+}
+
+// addServicesAndTasks takes all tasks in one listing without a filter: the number of all
+// of them is wanted besides the number of those that run on each node.
+func (c *Client) addServicesAndTasks(ctx context.Context, s *state.Swarm) error {
+	services, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{})
+	if err != nil {
+		return err
+	}
+	tasks, err := callWith(ctx, c, "list tasks", c.api.TaskList, swarm.TaskListOptions{})
+	DescribeServices(s, services, tasks)
+	return err
+}
+
+// DescribeServices writes into a swarm with its nodes all that a manager's lists of services and tasks say.
+func DescribeServices(s *state.Swarm, services []swarm.Service, tasks []swarm.Task) {
+	s.Services = []state.ServiceScale{}
+	for _, o := range services {
+		seen(s, o.Version)
+		s.Services = append(s.Services, scaleOf(o))
+	}
+	sort.Slice(s.Services, func(i, j int) bool { return s.Services[i].Name < s.Services[j].Name })
+	running, on, unplaced := make(map[string]int), make(map[string][]string), make(map[string]int)
+	for _, t := range tasks {
+		if t.DesiredState == swarm.TaskStateRunning && t.Status.State == swarm.TaskStateRunning {
+			running[t.NodeID]++
+		}
+		if t.DesiredState == swarm.TaskStateRunning && t.NodeID != "" {
+			on[t.ServiceID] = append(on[t.ServiceID], t.NodeID)
+		} else if t.DesiredState == swarm.TaskStateRunning {
+			unplaced[t.ServiceID]++
+		}
+		s.VersionIndex = max(s.VersionIndex, t.Version.Index)
+	}
+	for i := range s.Services {
+		if v := &s.Services[i]; len(v.Volumes) > 0 || v.Home != "" {
+			slices.Sort(on[v.ID])
+			v.RunsOn, v.Unplaced = slices.Compact(on[v.ID]), unplaced[v.ID]
+		}
+	}
+	for i := range s.Nodes {
+		s.Nodes[i].RunningTasks = running[s.Nodes[i].ID]
+	}
+	s.Objects.Services, s.Objects.Tasks = len(services), len(tasks)
+	s.Applications = swarmobjects.Applications(services, tasks)
+}
+
+// addNetworks counts the networks of swarm scope; the API tells no version of
+// them, and leaves out the predefined ones that the raft log holds too.
+func (c *Client) addNetworks(ctx context.Context, s *state.Swarm) error {
+	list, err := c.swarmNetworks(ctx)
+	s.Objects.Networks = len(list)
+	return err
+}
+
+func (c *Client) addSecrets(ctx context.Context, s *state.Swarm) error {
+	list, err := callWith(ctx, c, "list secrets", c.api.SecretList, swarm.SecretListOptions{})
+	for _, o := range list {
+		seen(s, o.Version)
+	}
+	s.Objects.Secrets = len(list)
+	return err
+}
+
+func (c *Client) addConfigs(ctx context.Context, s *state.Swarm) error {
+	list, err := callWith(ctx, c, "list configs", c.api.ConfigList, swarm.ConfigListOptions{})
+	for _, o := range list {
+		seen(s, o.Version)
+	}
+	s.Objects.Configs = len(list)
+	return err
+}
+
+// seen lifts the highest version seen, of an object that is no task.
+func seen(s *state.Swarm, v swarm.Version) {
+	s.VersionIndex, s.LastingIndex = max(s.VersionIndex, v.Index), max(s.LastingIndex, v.Index)
+}

@@ -1,0 +1,117 @@
+package staging
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/requeen/requeen/internal/world/helper/changes"
+)
+
+// directory is an open directory. An application may change the place meanwhile, so no operation follows a link out
+// of its tree.
+type directory struct {
+	*os.Root
+	file *os.File
+	fd   int
+}
+
+// openDirectory opens a directory below a root, which may be nil.
+func openDirectory(root *os.Root, name string) (directory, error) {
+	if root == nil {
+		return directory{}, fs.ErrNotExist
+	}
+	if info, err := root.Lstat(name); err != nil || !info.IsDir() { // to open a pipe would wait for a writer
+		return directory{}, errors.Join(fmt.Errorf("%s is no directory", path.Join(root.Name(), name)), err)
+	}
+	opened, err := root.OpenRoot(name)
+	if err != nil {
+		return directory{}, err
+	}
+	file, err := opened.Open(".")
+	if err != nil {
+		return directory{}, errors.Join(err, opened.Close())
+	}
+	return directory{opened, file, int(file.Fd())}, nil
+}
+
+func (d directory) close() {
+	if d.Root != nil {
+		_, _ = d.file.Close(), d.Close()
+	}
+}
+
+func inDirectory(root *os.Root, name string, use func(directory) error) error {
+	dir, err := openDirectory(root, name)
+	if err != nil {
+		return err
+	}
+	defer dir.close()
+	return use(dir)
+}
+
+// openDirectly opens a directory, unless its path has a link.
+func openDirectly(name string) (*os.Root, error) {
+	root, err := os.OpenRoot(name)
+	if err != nil {
+		return nil, err
+	}
+	resolved, _ := filepath.EvalSymlinks(name)
+	named, _ := os.Lstat(name)
+	if opened, _ := root.Stat("."); resolved != name || !os.SameFile(opened, named) {
+		return nil, errors.Join(fmt.Errorf("%s leads through a link", name), root.Close())
+	}
+	return root, nil
+}
+
+// openPrivate opens the stage. The owner of the directory above may have put another in its place. A share may show
+// any owner.
+func openPrivate(name string) (*os.Root, error) {
+	root, err := openDirectly(name)
+	if err != nil || !changes.IsLocal(name) {
+		return root, err
+	}
+	if info, err := root.Stat("."); err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
+		return nil, errors.Join(fmt.Errorf("%s is not the directory that requeen has made", name), root.Close())
+	}
+	return root, nil
+}
+
+func (d directory) stat(name string) (st unix.Stat_t, err error) {
+	err = unix.Fstatat(d.fd, name, &st, unix.AT_SYMLINK_NOFOLLOW)
+	return st, err
+}
+
+// openRegular opens a regular file. It opens none for writing that has another name.
+func (d directory) openRegular(name string, flag int) (*os.File, error) {
+	if d.Root == nil {
+		return nil, fs.ErrNotExist
+	}
+	st, err := d.stat(name)
+	writesToShared := flag != os.O_RDONLY && st.Nlink > 1
+	if err == nil && (!isRegular(&st) || writesToShared) {
+		return nil, fmt.Errorf("%s was replaced meanwhile", path.Join(d.Name(), name))
+	}
+	if err == nil { // fs.protected_regular forbids O_CREAT on another user's file in a sticky directory, also to root
+		flag &^= os.O_CREATE
+	}
+	return d.OpenFile(name, flag|unix.O_NONBLOCK, 0o600)
+}
+
+// makeSpecial makes a symbolic link, a pipe or a device file.
+func (d directory) makeSpecial(f *File) error {
+	if f.Mode.Type() == fs.ModeSymlink {
+		return d.Symlink(f.Target, f.Name)
+	}
+	kinds := map[fs.FileMode]uint32{fs.ModeNamedPipe: unix.S_IFIFO, fs.ModeDevice: unix.S_IFBLK, fs.ModeDevice | fs.ModeCharDevice: unix.S_IFCHR}
+	return unix.Mknod(d.pathOf(f.Name), kinds[f.Mode.Type()]|0o600, int(f.Device)) // macOS has no Mknodat
+}
+
+// pathOf returns a path of an entry that no rename of a directory can redirect.
+func (d directory) pathOf(name string) string { return fmt.Sprintf("/proc/self/fd/%d/%s", d.fd, name) }

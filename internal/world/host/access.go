@@ -1,0 +1,185 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/host/systemd"
+)
+
+// AccessOf names the schedule whose logins are changed, and has the guards for one host.
+type AccessOf struct {
+	Cluster, Backup string // the labels of the blocks
+	MachineID       string
+	Token           uint64
+}
+
+// What hosts answer goes into files of ssh on other hosts, so nothing else may pass.
+var (
+	publicKey = regexp.MustCompile(`^[a-z][A-Za-z0-9@.-]* [A-Za-z0-9+/]+=*`)
+	loginName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
+)
+
+// ownConfig is the ssh configuration of a schedule's runs. Root's own applies behind the routes.
+// An IdentityFile hides ssh's default keys, so they are named again.
+const ownConfig = `# Of requeen: it is replaced and removed by the plan.
+Include "%[1]s/nodes/*.conf"
+Include ~/.ssh/config /etc/ssh/ssh_config /usr/etc/ssh/ssh_config
+Match exec "test -f ~/.ssh/id_rsa"
+  IdentityFile ~/.ssh/id_rsa
+Match exec "test -f ~/.ssh/id_ecdsa"
+  IdentityFile ~/.ssh/id_ecdsa
+Match exec "test -f ~/.ssh/id_ed25519"
+  IdentityFile ~/.ssh/id_ed25519
+Match all
+  IdentityFile "%[1]s/key"
+`
+
+// routeConfig is the part of it for one node. The probe reads its first line.
+const routeConfig = `# %[2]s %[3]s %[4]s %[5]d
+Host %[6]s
+  HostName %[3]s
+  User %[4]s
+  Port %[5]d
+  ProxyCommand none
+  PubkeyAuthentication yes
+  IdentityFile "%[1]s/key"
+  IdentitiesOnly yes
+  HostKeyAlias %[3]s
+  CheckHostIP no
+  StrictHostKeyChecking yes
+  UserKnownHostsFile "%[1]s/nodes/%[2]s.known_hosts"
+  GlobalKnownHostsFile /dev/null
+`
+
+func routeAlias(node string) string { return "requeen." + node }
+
+// OwnSSHConfig returns the ssh configuration of the schedule in dir on this machine, or "" if it has none.
+func OwnSSHConfig(dir string) string {
+	config := filepath.Join(dir, "ssh", "config")
+	if _, err := os.Stat(config); err != nil {
+		return ""
+	}
+	return config
+}
+
+// OwnRoute returns the name that a node has in that configuration, or "" if it has none.
+func OwnRoute(config, node string) string {
+	if _, err := os.Stat(filepath.Join(filepath.Dir(config), "nodes", node+".conf")); err != nil {
+		return ""
+	}
+	return routeAlias(node)
+}
+
+func (h *Host) ownKeyDir(a AccessOf) string {
+	return h.pool.stateDir() + "/schedules/" + systemd.ScheduleName(a.Cluster, a.Backup) + "/ssh"
+}
+
+func (h *Host) changeAccess(ctx context.Context, script string, a AccessOf, args ...string) (string, error) {
+	if !scheduleLabel.MatchString(a.Cluster) || !scheduleLabel.MatchString(a.Backup) {
+		return "", fmt.Errorf("host: %q and %q are not the labels of a schedule", a.Cluster, a.Backup)
+	}
+	if err := checkToken(a.Token); err != nil {
+		return "", err
+	}
+	guards := []string{h.pool.stateDir(), systemd.ScheduleName(a.Cluster, a.Backup), a.Cluster, strconv.FormatUint(a.Token, 10), a.MachineID}
+	out, err := h.Output(ctx, ssh.Command{Script: script, Args: append(guards, args...), Root: true})
+	return out, h.refused(err)
+}
+
+// MakeKey makes the ssh key of a schedule unless it is there, and returns its public half.
+func (h *Host) MakeKey(ctx context.Context, a AccessOf) (string, error) {
+	out, err := h.changeAccess(ctx, scripts.OwnKey, a, "make", fmt.Sprintf(ownConfig, h.ownKeyDir(a)))
+	public := publicKey.FindString(out)
+	if err == nil && public == "" {
+		err = fmt.Errorf("ssh-keygen on %s printed no public key", h.Target().Name)
+	}
+	return public, err
+}
+
+// RemoveKey removes the ssh key of a schedule, and its routes.
+func (h *Host) RemoveKey(ctx context.Context, a AccessOf) error {
+	_, err := h.changeAccess(ctx, scripts.OwnKey, a, "remove")
+	return err
+}
+
+// PutRoute lets the runs of a schedule on this host reach a node, which must show one of hostKeys.
+// It tries the login, and keeps no route that fails.
+func (h *Host) PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys []string) error {
+	if _, err := netip.ParseAddr(r.Address); err != nil || !scheduleLabel.MatchString(r.Node) || !loginName.MatchString(r.User) {
+		return fmt.Errorf("host: %q at %q as %q can't be written to ssh's configuration", r.Node, r.Address, r.User)
+	}
+	var known strings.Builder
+	for _, key := range hostKeys {
+		known.WriteString(r.Address + " " + key + "\n")
+	}
+	config := fmt.Sprintf(routeConfig, h.ownKeyDir(a), r.Node, r.Address, r.User, r.Port, routeAlias(r.Node))
+	_, err := h.changeAccess(ctx, scripts.OwnKey, a, "route", r.Node, routeAlias(r.Node), config, known.String())
+	return err
+}
+
+// RemoveRoute removes the route to a node.
+func (h *Host) RemoveRoute(ctx context.Context, a AccessOf, node string) error {
+	if !scheduleLabel.MatchString(node) {
+		return fmt.Errorf("host: %q is not the name of a node", node)
+	}
+	_, err := h.changeAccess(ctx, scripts.OwnKey, a, "forget", node)
+	return err
+}
+
+// Grant lets a schedule's key log in here as user, from one address. It returns the public keys of the host's sshd.
+func (h *Host) Grant(ctx context.Context, a AccessOf, user, from, public string) ([]string, error) {
+	if _, err := netip.ParseAddr(from); err != nil || !loginName.MatchString(user) {
+		return nil, fmt.Errorf("host: no key can be authorized for the user %q from %q", user, from)
+	}
+	out, err := h.changeAccess(ctx, scripts.Grant, a, user, state.AuthorizedLine(a.Cluster, a.Backup, from, public))
+	var hostKeys []string
+	for line := range strings.Lines(out) {
+		if key := publicKey.FindString(line); key != "" {
+			hostKeys = append(hostKeys, key)
+		}
+	}
+	return hostKeys, err
+}
+
+// Revoke removes the line that Grant has added.
+func (h *Host) Revoke(ctx context.Context, a AccessOf) error {
+	_, err := h.changeAccess(ctx, scripts.Grant, a, "", "")
+	return err
+}
+
+// parseAccess reads the lines of list_access in the text of a probe.
+func parseAccess(text string) (a state.Access) {
+	for line := range strings.SplitSeq(text, "\n") {
+		key, value, _ := strings.Cut(line, "=")
+		first, rest, _ := strings.Cut(value, " ")
+		cluster, backup, _ := strings.Cut(first, ":")
+		switch key {
+		case "access.login":
+			port, _ := strconv.Atoi(rest)
+			a.User, a.Port = first, cmp.Or(port, 22)
+		case "access.grant":
+			user, authorized, _ := strings.Cut(rest, " ")
+			a.Grants = append(a.Grants, state.Grant{Cluster: cluster, Backup: backup, User: user, Line: authorized})
+		case "access.key":
+			a.Keys = append(a.Keys, state.ScheduleKey{Cluster: cluster, Backup: backup, Public: publicKey.FindString(rest)})
+		case "access.route":
+			if f := strings.Fields(value); len(f) >= 4 && len(a.Keys) > 0 {
+				port, _ := strconv.Atoi(f[3])
+				k := &a.Keys[len(a.Keys)-1]
+				k.Routes = append(k.Routes, state.Route{Node: f[0], Address: f[1], User: f[2], Port: port, HostKeys: ssh.Fingerprints(f[4:])})
+			}
+		}
+	}
+	return a
+}

@@ -1,0 +1,55 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// Ready puts the helper on the host where it relays the sockets, so that no dial waits for a slow
+// line. Elsewhere it does nothing.
+func (h *Host) Ready(ctx context.Context) error {
+	if h.Target().Become == "" && !h.relayed.Load() {
+		return nil
+	}
+	_, err := h.EnsureHelper(ctx)
+	return err
+}
+
+// DialSocket connects to a unix socket on the host: through the connection where
+// the login may reach the socket itself, through a relaying root helper where it
+// has to become root.
+func (h *Host) DialSocket(ctx context.Context, path string) (net.Conn, error) {
+	if !filepath.IsAbs(path) || strings.ContainsAny(path, ":\n") {
+		return nil, fmt.Errorf("%s: %q is not the path of a socket", h.Target().Name, path)
+	}
+	if h.Target().Become != "" {
+		return h.dialHelper(ctx, path)
+	}
+	conn, err := h.DialUnix(ctx, path)
+	if !errors.Is(err, ssh.ErrNotForwarded) {
+		return conn, err
+	}
+	// The helper also reports why the socket itself does not answer.
+	h.relayed.Store(true)
+	conn, err = h.dialHelper(ctx, path)
+	if err != nil {
+		return nil, fmt.Errorf("sshd on %s forwards no connection to %s (AllowTcpForwarding, AllowStreamLocalForwarding or DisableForwarding in sshd_config, or restrict in authorized_keys), and without: %w",
+			h.Target().Name, path, err)
+	}
+	return conn, nil
+}
+
+// dialHelper connects through "HELPER host-helper dial-socket PATH" run as root.
+func (h *Host) dialHelper(ctx context.Context, path string) (net.Conn, error) {
+	helper, err := h.EnsureHelper(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return h.DialCommand(ctx, ssh.Command{Script: `exec "$1" host-helper dial-socket "$2"`, Args: []string{helper, path}, Root: true})
+}

@@ -1,0 +1,222 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"debug/elf"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// programKind is what a binary is to the hosts: the beginning of its file's name, and a command that succeeds
+// if the file $1 runs there.
+type programKind struct{ name, check string }
+
+var (
+	helperProgram = programKind{"helper", `"$1" host-helper check`}
+	resticProgram = programKind{"restic", `said=$("$1" version) && [ "${said%% *}" = restic ]`}
+)
+
+// helperFile is a binary that is put on hosts; its digest is taken once.
+type helperFile struct {
+	once    sync.Once
+	path    string
+	sum     string
+	have    string // what it runs on: "linux/amd64"
+	linked  bool   // it loads the host's C library, as what go install makes beside a C compiler
+	err     error
+	packing sync.Mutex
+	packed  map[string]*io.SectionReader // by the command that unpacks it; once, for all hosts
+}
+
+func (f *helperFile) load() error {
+	f.once.Do(func() { f.packed, f.err = map[string]*io.SectionReader{}, f.read() })
+	return f.err
+}
+
+// architectures are Go's names for the machines of ELF.
+var architectures = map[elf.Machine]string{
+	elf.EM_X86_64: "amd64", elf.EM_AARCH64: "arm64", elf.EM_386: "386", elf.EM_ARM: "arm",
+	elf.EM_S390: "s390x", elf.EM_PPC64: "ppc64le", elf.EM_RISCV: "riscv64",
+}
+
+// elfSystem returns the system that a binary runs on.
+func elfSystem(binary *elf.File) string {
+	return "linux/" + cmp.Or(architectures[binary.Machine], binary.Machine.String())
+}
+
+func (f *helperFile) read() error {
+	file, err := os.Open(f.path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	sum := sha256.New()
+	if _, err := io.Copy(sum, file); err != nil {
+		return err
+	}
+	f.sum = hex.EncodeToString(sum.Sum(nil))
+	binary, err := elf.NewFile(file)
+	if err != nil {
+		f.have = "another system than Linux"
+		return nil
+	}
+	f.have = elfSystem(binary)
+	f.linked = slices.ContainsFunc(binary.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
+	return nil
+}
+
+// The exit statuses of the scripts that put the helper in place.
+const (
+	statusHelperWanted = 114
+	statusHelperBroken = 115
+)
+
+// hasDigest defines has_digest FILE SHA256. Many a sha256sum takes five times as long as openssl.
+const hasDigest = `has_digest() { [ "$(openssl dgst -sha256 -r <"$1" 2>/dev/null)" = "$2 *stdin" ] || [ "$(sha256sum <"$1")" = "$2  -" ]; }
+`
+
+// checkedMark defines mark, which prints what shows that the file $f has been compared with $sum today, and not changed since.
+const checkedMark = `mark() { echo "$sum $(date +%F) $(stat -c '%i %s %z' "$f")"; }
+`
+
+// helperLook succeeds if the binary is there. It reads the file once a day, and after any change of it.
+const helperLook = hasDigest + checkedMark + `dir=$1 sum=$2 name=$3
+f=$dir/$name-$(printf %.12s "$sum")
+[ -x "$f" ] && read -r checked 2>/dev/null <"$dir/.checked-$name" && [ "$checked" = "$(mark)" ] && exit
+[ -x "$f" ] && has_digest "$f" "$sum" || { command -v zstd; exit 114; }
+touch "$f" && { mark 2>/dev/null >"$dir/.checked-$name" || :; }`
+
+// helperPut installs a binary from standard input, and removes those of other
+// versions that no run or schedule names and nobody has asked for in a week.
+const helperPut = hasDigest + checkedMark + `set -eu
+umask 077
+dir=$1 sum=$2 name=$3 check=$4 unpack=$5
+mkdir -p "$dir"; chmod 700 "$dir"
+f=$dir/$name-$(printf %.12s "$sum")
+tmp=$dir/.$name.$$
+trap 'rm -f "$tmp"' EXIT
+$unpack >"$tmp"
+has_digest "$tmp" "$sum" || { echo "the $name arrived incomplete" >&2; exit 1; }
+chmod 700 "$tmp"
+sh -c "$check" sh "$tmp" >/dev/null || exit 115
+sync "$tmp"
+mv -f "$tmp" "$f"
+sync "$dir"
+mark 2>/dev/null >"$dir/.checked-$name" || :
+now=$(date +%s)
+for old in "$dir/$name"-????????????; do
+	[ -f "$old" ] && [ "$old" != "$f" ] || continue
+	[ $((now - $(stat -c %Y "$old"))) -gt 604800 ] || continue
+	case $(cat "$dir"/runs/*/meta "$dir"/schedules/*/files/unit.service 2>/dev/null) in *"${old##*/}"*) continue ;; esac
+	rm -f "$old"
+done`
+
+// EnsureHelper puts the helper binary for the host's system there, as root, unless
+// it is there, and returns its path. It fails with *HelperError when there is none
+// for that system, before anything is sent.
+func (h *Host) EnsureHelper(ctx context.Context) (string, error) {
+	release, err := ssh.Acquire(ctx, h.putting)
+	if err != nil {
+		return "", err
+	}
+	defer release()
+	if h.helper == "" {
+		h.helper, err = h.ensureHelper(ctx)
+	}
+	return h.helper, err
+}
+
+// presentHelper returns the helper's path if this run has put it on the host, and else "".
+func (h *Host) presentHelper(ctx context.Context) string {
+	release, err := ssh.Acquire(ctx, h.putting)
+	if err != nil {
+		return ""
+	}
+	defer release()
+	return h.helper
+}
+
+func (h *Host) ensureHelper(ctx context.Context) (string, error) {
+	said, err := h.programFacts(ctx, ssh.Command{Script: `printf '\nuname='; uname -sm`})
+	if err != nil {
+		return "", err
+	}
+	f, lack := h.pool.helpers.find(goSystem(said["uname"]))
+	if lack != nil {
+		lack.Node = h.Target().Name
+		return "", lack
+	}
+	return h.ensureProgram(ctx, f, helperProgram)
+}
+
+// ensureProgram puts a binary on the host unless it is there, and returns its path.
+func (h *Host) ensureProgram(ctx context.Context, f *helperFile, kind programKind) (string, error) {
+	if err := f.load(); err != nil {
+		return "", &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
+	}
+	dir := h.pool.stateDir()
+	path := fmt.Sprintf("%s/%s-%s", dir, kind.name, f.sum[:12])
+	own, _ := os.Stat(f.path) // nil is the same as no file
+	there, _ := os.Stat(path)
+	if h.Target().Local && os.SameFile(own, there) && os.Chtimes(path, time.Time{}, time.Now()) == nil { // as in a schedule's run
+		return path, nil
+	}
+	zstd, err := h.Output(ctx, ssh.Command{Script: helperLook, Args: []string{dir, f.sum, kind.name}, Root: true})
+	var exit *ssh.ExitError
+	missing := errors.As(err, &exit) && exit.Status == statusHelperWanted
+	if err != nil && !missing {
+		return "", err
+	}
+	if missing {
+		if err := h.putProgram(ctx, dir, f, kind, h.packer(zstd != "")); err != nil {
+			return "", err
+		}
+	}
+	return path, nil
+}
+
+func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind programKind, p packer) error {
+	content, err := f.open(p)
+	if err != nil {
+		return &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
+	}
+	defer func() { _ = content.Close() }()
+	err = h.Run(ctx, ssh.Command{Script: scripts.Sync + helperPut, Args: []string{dir, f.sum, kind.name, kind.check, p.unpack}, Stdin: taken{content, h}, Root: true, IsBulk: true})
+	var exit *ssh.ExitError
+	if errors.As(err, &exit) && exit.Status == statusHelperBroken {
+		return &HelperError{Node: h.Target().Name, Helper: f.path, Linked: f.linked, Err: fmt.Errorf("it does not run there: %s", words.LastLine(exit.Stderr))}
+	}
+	return err
+}
+
+// taken notes when the host takes a part of the helper.
+type taken struct {
+	io.Reader
+	by *Host
+}
+
+func (t taken) Read(p []byte) (int, error) {
+	now := time.Now()
+	t.by.took.Store(&now)
+	return t.Reader.Read(p)
+}
+
+// Took is when the host last took a part of the helper, zero where none was sent.
+func (h *Host) Took() time.Time {
+	if at := h.took.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
+}

@@ -1,0 +1,29 @@
+//go:build slow
+
+package host
+
+import (
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestInsideComparesAMountWithItsPlaceOnTheHost(t *testing.T) {
+	f := newFakeHost(t)
+	root := f.path("data")
+	write(t, root+"/file", "", 0o600)
+	// This process stands for a container, and its root for a mount.
+	mounts := []state.LiveMount{{Process: os.Getpid(), Target: "/", Path: "/"}, {Process: os.Getpid(), Target: "/", Path: root},
+		{Process: os.Getpid(), Target: root, Path: "/"}, {Process: 1 << 30, Target: "/", Path: root}}
+	seen, err := f.host.Inside(t.Context(), "machine1", mounts)
+	outdated := lists.Map(seen, func(m state.LiveMount) bool { return m.IsOutdated })
+	if err != nil || !slices.Equal(outdated, []bool{false, true, false, false}) {
+		t.Errorf("of its place, another place, no mount point and no process, outdated are %v: %v", outdated, err)
+	}
+	if root := seen[0]; root.Seen == nil || !root.Seen.HasFiles || root.ChangedAt.IsZero() || seen[3].Seen != nil {
+		t.Errorf("the root is observed as %+v, and the mount of no process as %+v", root, seen[3])
+	}
+}

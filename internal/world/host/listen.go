@@ -1,0 +1,68 @@
+package host
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// listenScript accepts connections at a port until its input ends, and for 30 s at most: the engine
+// needs that port next. It needs no root, and leaves no unit behind.
+const listenScript = `command -v systemd-socket-activate >/dev/null 2>&1 || { echo 'Failed to find systemd-socket-activate'; exit 0; }
+LC_ALL=C SYSTEMD_LOG_LEVEL=info SYSTEMD_LOG_TARGET=console timeout 30 systemd-socket-activate --accept --listen "$1" sh -c : 2>&1 </dev/null &
+read -r _
+kill $! 2>/dev/null
+wait`
+
+// listenWait is how long a host may take to listen.
+const listenWait = 15 * time.Second
+
+// WhileListening calls f while something on the host accepts TCP connections at a port, be it a program that
+// had the port before. A port that was free is free again when it returns. f is not called where nothing listens.
+func (h *Host) WhileListening(ctx context.Context, port string, f func()) error {
+	input, endInput := io.Pipe()
+	output, written := io.Pipe()
+	ended := make(chan error, 1)
+	go func() {
+		ended <- h.Run(ctx, ssh.Command{Script: listenScript, Args: []string{port}, Stdin: input, Stdout: written})
+		_ = written.Close()
+	}()
+	late := time.AfterFunc(listenWait, func() { _ = endInput.Close() })
+	err := awaitListening(output)
+	if late.Stop() && err == nil {
+		go func() { _, _ = io.Copy(io.Discard, output) }()
+		f()
+		_ = endInput.Close()
+		return <-ended
+	}
+	_ = endInput.Close()
+	_, _ = io.Copy(io.Discard, output)
+	if failed := <-ended; failed != nil {
+		return failed
+	}
+	if err == nil {
+		err = errNoListener
+	}
+	return fmt.Errorf("nothing could listen at port %s of %s: %w", port, h.Target().Name, err)
+}
+
+var errNoListener = errors.New("systemd-socket-activate did not start")
+
+// awaitListening reads until the port is taken. A login shell's rc files may print before.
+func awaitListening(output io.Reader) error {
+	for lines := bufio.NewScanner(output); lines.Scan(); {
+		switch line := lines.Text(); {
+		case strings.Contains(line, "Listening on"), strings.Contains(line, "Address already in use"), strings.Contains(line, "Address in use"):
+			return nil
+		case strings.HasPrefix(line, "Failed to "):
+			return errors.New(line)
+		}
+	}
+	return errNoListener
+}

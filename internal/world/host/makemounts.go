@@ -1,0 +1,42 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"strconv"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// MakeLinks makes the links that are missing, in their order. It stops at the first whose place holds something else.
+func (h *Host) MakeLinks(ctx context.Context, g Guard, links []state.Link) error {
+	if len(links) == 0 {
+		return nil
+	}
+	return h.makeMounts(ctx, g, state.ExcludedPath{Links: links})
+}
+
+// MakeDirectory makes a missing directory with its links, owner and mode. One that is there stays as it is.
+func (h *Host) MakeDirectory(ctx context.Context, g Guard, e state.ExcludedPath) error {
+	if !path.IsAbs(e.Path) {
+		return fmt.Errorf("host: %q is no absolute path", e.Path)
+	}
+	return h.makeMounts(ctx, g, e)
+}
+
+func (h *Host) makeMounts(ctx context.Context, g Guard, e state.ExcludedPath) error {
+	if err := g.validate(); err != nil {
+		return err
+	}
+	args := []string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, e.Path, e.Owner, e.Mode}
+	for _, l := range e.Links {
+		if !path.IsAbs(l.Path) {
+			return fmt.Errorf("host: the link %q has no absolute path", l.Path)
+		}
+		args = append(args, l.Path, l.Target)
+	}
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.MakeMounts, Args: args, Root: true}))
+}

@@ -1,0 +1,54 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// ErrPauseLimit marks a pause that the host has ended because its time was over.
+var ErrPauseLimit = errors.New("the pause has reached its limit")
+
+const pauseLimitStatus = 124
+
+// WhilePaused calls work while containers, given by their IDs, are paused. An error means that they were not paused
+// all the while, or that work was not called. The host ends the pause after limit, and as soon as this process ends.
+func (h *Host) WhilePaused(ctx context.Context, machineID string, containers []string, limit time.Duration, work func()) error {
+	if len(containers) == 0 {
+		work()
+		return nil
+	}
+	// A cancelled command is killed, and this one has to end the pause first.
+	session, kill := context.WithCancel(context.WithoutCancel(ctx))
+	defer kill()
+	input, held := io.Pipe()
+	release := func() {
+		_ = held.Close()
+		time.AfterFunc(30*time.Second, kill)
+	}
+	defer context.AfterFunc(ctx, release)()
+	paused := newWord("requeen-paused")
+	args := append([]string{machineID, h.knownSocket(), strconv.Itoa(int(limit.Seconds()))}, containers...)
+	s, err := h.Start(session, ssh.Command{Script: scripts.DataPause, Args: args, Stdin: input, Stdout: paused, Root: true})
+	if err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- s.Wait() }() // work may be waiting for this session's place
+	select {
+	case <-paused.heard:
+		work()
+	case <-s.Ended():
+	}
+	release()
+	err = <-ended
+	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == pauseLimitStatus {
+		return ErrPauseLimit
+	}
+	return errors.Join(h.refused(err), context.Cause(ctx))
+}

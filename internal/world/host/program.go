@@ -1,0 +1,48 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+const programScript = `need "$1" readlink
+file=$(command -v "$1")
+printf '\nprogram %s %s\n' "$1" "$(readlink -f "$file")"
+{ ldd "$file" || LD_TRACE_LOADED_OBJECTS=1 "$file" --version; } 2>/dev/null | while read -r name arrow to _; do
+	[ "$arrow" = '=>' ] || to=$name
+	case $name in /*) kind=loader ;; *) kind=library ;; esac
+	case $to in /*) [ ! -f "$to" ] || printf '%s %s %s\n' $kind "${name##*/}" "$(readlink -f "$to")" ;; esac
+done`
+
+// Program returns the files that one of the host's programs, such as sleep, is made of. With them it runs
+// in a container of any image.
+func (h *Host) Program(ctx context.Context, name string) (state.Program, error) {
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.Guard + programScript, Args: []string{name}, Root: true})
+	if err != nil {
+		return state.Program{}, h.refused(err)
+	}
+	program := state.Program{Name: name, Files: map[string]string{}}
+	for _, line := range strings.Split(out, "\n") {
+		fields := strings.SplitN(line, " ", 3)
+		if len(fields) != 3 || !path.IsAbs(fields[2]) {
+			continue
+		}
+		switch fields[0] {
+		case "loader":
+			program.Loader = fields[1]
+			fallthrough
+		case "program", "library":
+			program.Files[fields[1]] = fields[2]
+		}
+	}
+	if program.Files[name] == "" {
+		return program, fmt.Errorf("%s: the program %s was not found", h.Target().Name, name)
+	}
+	return program, nil
+}

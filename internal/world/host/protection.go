@@ -1,0 +1,41 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// RecordProtection replaces the host's record of a cluster's protection.
+func (h *Host) RecordProtection(ctx context.Context, cluster, machineID string, record state.AppliedProtection) error {
+	if err := checkName("cluster", cluster); err != nil {
+		return err
+	}
+	line, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RecordProtection, Args: []string{h.pool.stateDir(), machineID, cluster},
+		Stdin: bytes.NewReader(append(line, '\n')), Root: true}))
+}
+
+// parseAppliedProtection returns the record that RecordProtection wrote, or nil if it is absent or damaged.
+func parseAppliedProtection(line string) *state.AppliedProtection {
+	record := new(state.AppliedProtection)
+	if json.Unmarshal([]byte(line), record) != nil || record.At.IsZero() {
+		return nil
+	}
+	return record
+}
+
+// parseProtection returns the protection in a schedule's meta file, or nil if it is damaged.
+func parseProtection(line string) (p *state.Protection) {
+	if json.Unmarshal([]byte(line), &p) != nil {
+		return nil
+	}
+	return p
+}

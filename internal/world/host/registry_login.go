@@ -1,0 +1,90 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+const (
+	// hubServer is the name under which docker login stores Docker Hub.
+	hubServer = "https://index.docker.io/v1/"
+	// registryLoginTimeout bounds a credential helper that waits for a passphrase.
+	registryLoginTimeout = 20 * time.Second
+
+	readDockerConfig    = `cat "${DOCKER_CONFIG:-${HOME:-/root}/.docker}/config.json"`
+	askCredentialHelper = `printf %s "$2" | "docker-credential-$1" get`
+)
+
+// registryLogin is a login in the form of the engine's API.
+type registryLogin struct {
+	Username      string `json:"username,omitempty"`
+	Password      string `json:"password,omitempty"`
+	IdentityToken string `json:"identitytoken,omitempty"`
+	Server        string `json:"serveraddress"`
+}
+
+// RegistryLogin returns the login that docker login has stored for an image's registry, encoded for the engine, or "".
+// The login of the connection's user comes before root's.
+func (h *Host) RegistryLogin(ctx context.Context, reference string) string {
+	ctx, cancel := context.WithTimeout(ctx, registryLoginTimeout)
+	defer cancel()
+	for _, isRoot := range []bool{false, true} {
+		login := storedLogin(reference, func(script string, args ...string) []byte {
+			out, _ := h.Output(ctx, ssh.Command{Script: script, Args: args, Root: isRoot}) // the registry reports a missing login
+			return []byte(out)
+		})
+		if login.Password+login.IdentityToken != "" {
+			text, _ := json.Marshal(login) // of strings
+			return base64.URLEncoding.EncodeToString(text)
+		}
+	}
+	return ""
+}
+
+// storedLogin reads one user's login. output runs a script as that user.
+func storedLogin(reference string, output func(script string, args ...string) []byte) registryLogin {
+	login := registryLogin{Server: hubServer}
+	if name, _ := state.SplitImage(reference); state.NamesRegistry(name) || strings.HasPrefix(name, "localhost/") {
+		login.Server = serverHost(name)
+	}
+	var config struct {
+		Auths map[string]struct {
+			Auth          []byte
+			IdentityToken string
+		}
+		CredsStore  string
+		CredHelpers map[string]string
+	}
+	_ = json.Unmarshal(output(readDockerConfig), &config) // a faulty entry does not spoil the others
+	if helper := cmp.Or(config.CredHelpers[login.Server], config.CredsStore); helper != "" {
+		var answer struct{ Username, Secret string }
+		_ = json.Unmarshal(output(askCredentialHelper, helper, login.Server), &answer) // it has no JSON for an unknown server
+		if answer.Username == "<token>" {
+			login.IdentityToken = answer.Secret
+		} else {
+			login.Username, login.Password = answer.Username, answer.Secret
+		}
+		return login
+	}
+	entry, isExact := config.Auths[login.Server]
+	for server, other := range config.Auths {
+		if !isExact && serverHost(server) == login.Server {
+			entry = other
+		}
+	}
+	login.Username, login.Password, _ = strings.Cut(string(entry.Auth), ":")
+	login.IdentityToken = entry.IdentityToken
+	return login
+}
+
+func serverHost(address string) string {
+	host, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(address, "https://"), "http://"), "/")
+	return host
+}

@@ -1,0 +1,19 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// ResticPasswords returns the passwords that the host keeps under names with a prefix.
+func (h *Host) ResticPasswords(ctx context.Context, prefix string) ([]string, error) {
+	if prefix == "" || strings.ContainsAny(prefix, "/\x00\n") {
+		return nil, errors.New("host: " + prefix + " is no name of a password")
+	}
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.ResticPasswords, Args: []string{h.pool.stateDir(), prefix}, Root: true})
+	return strings.Fields(out), h.refused(err)
+}

@@ -1,0 +1,92 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"debug/elf"
+	"errors"
+	"fmt"
+	"os/exec"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// versionTimeout bounds restic version on this machine.
+const versionTimeout = 30 * time.Second
+
+// localRestic is the restic of requeen's machine.
+type localRestic struct {
+	state.Restic
+	file *helperFile
+}
+
+// findRestic asks the program of that name, or restic in PATH, for its version.
+func findRestic(name string) localRestic {
+	path, err := exec.LookPath(cmp.Or(name, "restic"))
+	if err != nil {
+		return localRestic{}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), versionTimeout)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, path, "version").Output()
+	if err != nil {
+		return localRestic{}
+	}
+	found := localRestic{Restic: state.ParseRestic(string(out)), file: &helperFile{path: path}}
+	if binary, err := elf.Open(path); err != nil {
+		found.System = ""
+	} else {
+		_ = binary.Close()
+	}
+	return found
+}
+
+// LocalRestic returns what is known of the restic of this machine. It is asked once.
+func (p *Pool) LocalRestic() state.Restic { return p.restic().Restic }
+
+// Restic returns the path of a usable restic on the host: its own, or a copy of this machine's, which is put
+// there unless it is there. Where there can be none, the error is a diagnostic with the code ResticMissing.
+func (h *Host) Restic(ctx context.Context) (string, error) {
+	release, err := ssh.Acquire(ctx, h.putting)
+	if err != nil {
+		return "", err
+	}
+	defer release()
+	if h.restic == "" {
+		h.restic, err = h.ensureRestic(ctx)
+	}
+	return h.restic, err
+}
+
+func (h *Host) ensureRestic(ctx context.Context) (string, error) {
+	said, err := h.programFacts(ctx, ssh.Command{Script: scripts.FindRestic, Root: true})
+	if err != nil {
+		return "", err
+	}
+	seen := state.Host{Name: h.Target().Name, System: goSystem(said["uname"]), Restic: state.ParseRestic(said["restic"])}
+	if seen.Restic.IsUsable() {
+		return said["restic_path"], nil
+	}
+	local := h.pool.restic()
+	if lack := local.LackOn(&seen); lack.Exists() {
+		return "", ResticError(lack)
+	}
+	path, err := h.ensureProgram(ctx, local.file, resticProgram)
+	var unfit *HelperError
+	if errors.As(err, &unfit) {
+		return "", ResticError(state.ResticLack{Node: seen.Name, Remedy: state.InstallRestic(seen.Name),
+			Reason: fmt.Sprintf("%s has no usable restic, and this machine's can't take its place: %s", seen.Name, unfit.diagnostic().Detail)})
+	}
+	return path, err
+}
+
+// ResticError returns a lack as a diagnostic.
+func ResticError(lack state.ResticLack) error {
+	row, _ := diag.Lookup(diag.ResticMissing)
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ResticMissing, Node: lack.Node, Summary: row.Title, Detail: words.Sentence("The backup is incremental, but " + lack.Reason), Remedy: lack.Remedy}
+}

@@ -1,0 +1,135 @@
+package host
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/world/helper/fill"
+	"github.com/requeen/requeen/internal/world/host/scripts"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// unpacksAtOnce is how many archives and snapshots one host unpacks side by side.
+const unpacksAtOnce = 3
+
+// Unpacking is a restore with its archive, which is opened unless the restore has a Snapshot.
+type Unpacking struct {
+	DataRestore
+	Open func(context.Context) (io.ReadCloser, error)
+}
+
+func (r DataRestore) place() fill.Place {
+	before, after := r.meta()
+	p := fill.Place{ID: r.ID, Path: r.Place, IsFile: r.File, Bytes: r.Bytes, Meta: before + "\nplace=" + r.Place + "\n" + after}
+	if r.Snapshot != nil && r.Snapshot.Folder != "" {
+		p.Snapshot, p.Folder = r.Snapshot.ID, r.Snapshot.Folder
+	}
+	return p
+}
+
+// Begun are restores of empty places of which the host has records.
+type Begun struct {
+	byID    map[string]Unpacking
+	attempt string
+	places  []fill.Place
+}
+
+// IDs returns those of the restores.
+func (b Begun) IDs() []string { return placeIDs(b.places) }
+
+// BeginTogether begins the restores whose places are empty. RestoreData restores the others, or says why it can't.
+func (h *Host) BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err error) {
+	b = Begun{byID: map[string]Unpacking{}, attempt: rand.Text()}
+	q := fill.Request{Act: fill.Begin, Attempt: b.attempt}
+	for _, u := range all {
+		if u.validate() == nil {
+			b.byID[u.ID], q.Places = u, append(q.Places, u.place())
+		}
+	}
+	if len(q.Places) > 0 {
+		b.places, err = h.fill(ctx, all[0].DataRestore, q)
+	}
+	return b, err
+}
+
+// UnpackTogether lays the data beside their places, with one run of restic for those of one snapshot and disk.
+// It returns the IDs of the restores that are unpacked.
+func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
+	if len(b.places) == 0 {
+		return nil, nil
+	}
+	q, begun := fill.Request{Act: fill.Lay, Attempt: b.attempt, Places: b.places}, b.places
+	firsts := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == p.ID })
+	sizes := map[string]int64{} // by stage
+	for _, p := range begun {
+		sizes[p.Stage] += p.Bytes
+	}
+	slices.SortStableFunc(firsts, func(a, b fill.Place) int { return cmp.Compare(sizes[b.ID], sizes[a.ID]) }) // the large ones first
+	q.Whole = slices.Concat(parallel.Map(firsts, unpacksAtOnce, func(first fill.Place) []string {
+		staged := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == first.ID })
+		if h.unpackStage(ctx, b.byID[first.ID], q.Attempt, staged) != nil {
+			return nil
+		}
+		return placeIDs(staged)
+	})...)
+	laid, err := h.fill(ctx, b.byID[begun[0].ID].DataRestore, q)
+	before := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == "" })
+	return placeIDs(slices.Concat(before, laid)), err
+}
+
+// unpackStage unpacks places beside the first of them.
+func (h *Host) unpackStage(ctx context.Context, first Unpacking, attempt string, staged []fill.Place) error {
+	if staged[0].Folder == "" {
+		return h.unpackData(ctx, first.DataRestore, attempt, first.Open)
+	}
+	folders := lists.Map(staged, func(p fill.Place) string { return p.Folder })
+	return h.restoreSnapshot(ctx, first.DataRestore, attempt, "", strings.Join(folders, " "))
+}
+
+// FillTogether moves the data that UnpackTogether has laid beside their places into those that are still empty, and
+// returns the IDs of these restores. The caller holds the host's lock by Guarded, and has seen that no place is in use.
+func (h *Host) FillTogether(ctx context.Context, all []DataRestore) ([]string, error) {
+	filled, err := h.fill(ctx, all[0], fill.Request{Act: fill.Fill, Places: lists.Map(all, DataRestore.place)})
+	return placeIDs(filled), err
+}
+
+func placeIDs(places []fill.Place) []string {
+	return lists.Map(places, func(p fill.Place) string { return p.ID })
+}
+
+// fill runs one stage, under the guards of a restore.
+func (h *Host) fill(ctx context.Context, r DataRestore, q fill.Request) ([]fill.Place, error) {
+	return askFill[fill.Place](ctx, h, r.Guard(), q)
+}
+
+func askFill[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q fill.Request) (passed []T, err error) {
+	c, err := h.fillCommand(ctx, g, q)
+	if err != nil {
+		return nil, err
+	}
+	out, err := h.Output(ctx, c)
+	if err != nil {
+		return nil, h.refused(err)
+	}
+	err = json.Unmarshal([]byte(words.LastLine(out)), &passed)
+	return passed, err
+}
+
+func (h *Host) fillCommand(ctx context.Context, g Guard, q fill.Request) (ssh.Command, error) {
+	helper, err := h.EnsureHelper(ctx)
+	q.Dir, q.Cluster = h.pool.stateDir(), g.Cluster
+	request, _ := json.Marshal(q) // of texts and numbers
+	locks := q.Act != fill.Fill && q.Act != fill.BuildCopy
+	return ssh.Command{Script: scripts.Fill, Stdin: bytes.NewReader(request), Root: true,
+		Args: []string{q.Dir, g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, helper, digit(locks)}}, err
+}

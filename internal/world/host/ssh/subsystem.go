@@ -1,0 +1,84 @@
+package ssh
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/words"
+)
+
+// Subsystem is an ssh process with a connection of its own, whose pipes lead to a subsystem of a
+// server, such as sftp. It needs no shell there.
+type Subsystem struct {
+	In  io.WriteCloser
+	Out io.Reader
+
+	host *Host
+	cmd  *exec.Cmd
+	log  *readyLog
+	out  io.Closer
+	done chan struct{}
+}
+
+// StartSubsystem starts ssh with the options of every other connection. It does not wait for the login.
+func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
+	if err := t.validate(); err != nil {
+		return nil, err
+	}
+	o.Program = cmp.Or(o.Program, "ssh")
+	pool := &Pool{o: o}
+	pool.defaultCiphers = pool.readDefaultCiphers
+	s := &Subsystem{host: newHost(pool, t, 0), log: newReadyLog(new(atomic.Bool)), done: make(chan struct{})}
+	args := s.host.connectionArgs(o.ConnectTimeout, "ControlMaster=no", "ControlPath=none", "LogLevel=DEBUG1")
+	s.cmd = exec.Command(o.Program, slices.Concat([]string{"-s"}, s.host.cipherArgs(context.Background()), args, []string{name})...)
+	detach(s.cmd)
+	s.cmd.WaitDelay = time.Second // a ProxyCommand may outlive ssh and hold stderr
+	out, outW, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer outW.Close()
+	s.Out, s.out, s.cmd.Stdout, s.cmd.Stderr = out, out, outW, s.log
+	if s.In, err = s.cmd.StdinPipe(); err == nil {
+		WidenPipe(out)
+		if in, isFile := s.In.(syscall.Conn); isFile {
+			WidenPipe(in)
+		}
+		err = s.cmd.Start()
+	}
+	if err != nil {
+		_ = out.Close()
+		return nil, fmt.Errorf("ssh can't be started: %w", err)
+	}
+	go func() {
+		_ = s.cmd.Wait()
+		close(s.done)
+	}()
+	return s, nil
+}
+
+// Close lets ssh end by itself, and kills it when it does not. It may be called more than once.
+func (s *Subsystem) Close() {
+	_ = s.In.Close()
+	select {
+	case <-s.done:
+	case <-time.After(time.Second):
+		_ = s.cmd.Process.Kill()
+		<-s.done
+	}
+	_ = s.out.Close()
+}
+
+// Failure returns the kind of failure that ssh has reported, and its last message. Call it after Close.
+func (s *Subsystem) Failure() (failure *Error, message string) {
+	log := s.log.String()
+	return s.host.classify(context.Background(), log), words.LastLine(sshMessages(log))
+}

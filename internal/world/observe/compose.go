@@ -1,0 +1,38 @@
+package observe
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/application/compose"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// addProjectFiles adds the files that their Compose files name to the containers of a host.
+func (l *look) addProjectFiles(ctx context.Context, m machine, containers []state.LocalContainer) {
+	var asked []string
+	for _, c := range containers {
+		asked = lists.AppendNew(asked, c.ComposeFiles...)
+	}
+	if len(asked) == 0 {
+		return
+	}
+	call, cancel := bounded(ctx, l.o.HostTimeout)
+	defer cancel()
+	contents := m.ReadFiles(call, asked)
+	read := func(path string) ([]byte, bool) {
+		if !slices.Contains(asked, path) {
+			asked = append(asked, path)
+			maps.Copy(contents, m.ReadFiles(call, []string{path}))
+		}
+		content, isKnown := contents[path]
+		return content, isKnown
+	}
+	for i := range containers {
+		c := &containers[i]
+		paths, gaps := compose.NamedFiles(c.ProjectDirectory, c.ComposeFiles, read)
+		c.ProjectFiles, c.ProjectGaps = lists.AppendNew(c.ProjectFiles, paths...), gaps
+	}
+}

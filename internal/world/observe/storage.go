@@ -1,0 +1,163 @@
+package observe
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/schema"
+)
+
+// storage asks the hosts what they keep for applications, where the options say so.
+func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for i := range rows {
+		h := &rows[i].host
+		if m, reached := l.ports.machine(h.Name); reached && (l.o.SizeTime > 0 || l.o.VolumeHolders) {
+			wg.Go(func() { host.MeasureAsides(ctx, h.SetAsides, m.Sizes) })
+		}
+	}
+	if !l.o.Storage {
+		return
+	}
+	listed := applications.NewestData(s.Cluster, s.OwnRepositories())
+	recorded := append(applications.RecordedPaths(s.Cluster, s.Repositories), l.o.Paths...)
+	for i := range rows {
+		r := &rows[i]
+		// An engine asks the swarm for its cluster volumes, and waits long where that has no leader.
+		waitsForLeader := s.Swarm == nil && r.host.SwarmDir.HasRaft
+		if r.engine != nil && r.host.Engine.Answered == state.Present && !waitsForLeader {
+			wg.Go(func() { l.storageOf(ctx, r, s.Swarm, listed, recorded) })
+		}
+	}
+}
+
+// addSQLiteLogs finds the logs that tasks would lose when a backup stops them.
+func (l *look) addSQLiteLogs(ctx context.Context, e engineAPI, containers []state.LocalContainer) {
+	isMounted := map[string]bool{}
+	for _, c := range containers {
+		stops := func(d schema.Data) bool { return slices.Contains(d.Quiesce, c.Service) }
+		if c.Running && slices.ContainsFunc(l.cfg.Backups, func(b schema.Backup) bool { return slices.ContainsFunc(b.Data, stops) }) {
+			for _, m := range lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Type == state.MountBind }) {
+				isMounted[m.Source] = true
+			}
+		}
+	}
+	if len(isMounted) == 0 {
+		return
+	}
+	call, cancel := bounded(ctx, l.o.HostTimeout)
+	defer cancel()
+	logs, _ := e.FileLogs(call, func(source string) bool { return isMounted[path.Clean(source)] }, "-wal")
+	for _, log := range logs {
+		if c := lists.Pointer(containers, func(c *state.LocalContainer) bool { return c.ID == log.Container }); c != nil {
+			c.SQLiteLog = log.Path
+		}
+	}
+}
+
+// storageOf leaves a node unchecked whose engine does not answer in time.
+func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed []state.BackupData, recorded []string) {
+	call, cancel := moving(ctx, max(l.o.SwarmTimeout, l.o.HostTimeout), r.heard.time)
+	defer cancel()
+	storage, err := within(call, r.engine.Storage)
+	m, reached := l.ports.machine(r.host.Name)
+	if err != nil || !reached {
+		return
+	}
+	r.host.Storage = &storage
+	l.addSQLiteLogs(ctx, r.engine, storage.Containers)
+	l.addProjectFiles(ctx, m, storage.Containers)
+	l.paths(ctx, m, &r.host, lists.AppendNew(applications.PathsToCheck(swarm, &r.host, listed), recorded...))
+	if swarm != nil && len(storage.Containers) > 0 {
+		call, cancel := bounded(ctx, l.o.HostTimeout)
+		defer cancel()
+		storage.Databases = m.Servers(call)
+	}
+	if swarm != nil {
+		askForIncomplete(ctx, m, r.engine, swarm, &storage)
+		storage.Copies = l.localCopies(ctx, m, swarm, &r.host)
+	}
+	if swarm != nil && l.o.SizeTime > 0 {
+		l.measure(ctx, m, &r.host, listed)
+	}
+}
+
+// paths adds what lies at paths, and on the other file systems below them.
+func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []string) {
+	ask := func(paths []string) (nested []string) {
+		if len(paths) == 0 {
+			return nil
+		}
+		call, cancel := bounded(ctx, l.o.HostTimeout)
+		defer cancel()
+		r := m.Paths(call, paths)
+		h.Storage.Paths = append(h.Storage.Paths, r.Paths...)
+		h.Storage.Parents = lists.AppendNew(h.Storage.Parents, r.Parents...)
+		maps.Copy(h.Storage.Links, r.Links)
+		return lists.Filter(r.Nested, func(p string) bool { return applications.IsData(p, h.Engine.DataRoot) })
+	}
+	h.Storage.Links = map[string][]state.Link{}
+	nested := ask(paths)
+	ask(lists.Filter(nested, func(p string) bool { return !slices.Contains(paths, p) }))
+	slices.SortFunc(h.Storage.Paths, func(a, b state.LocalPath) int { return strings.Compare(a.Path, b.Path) })
+	slices.SortFunc(h.Storage.Parents, func(a, b state.Parent) int { return strings.Compare(a.Path, b.Path) })
+	for _, p := range nested {
+		h.Storage.Path(p).Nested = true
+	}
+	if len(h.Storage.Links) == 0 {
+		h.Storage.Links = nil
+	}
+}
+
+// sizeSlack is how much longer than its limit a host may take to answer with sizes.
+const sizeSlack = 2 * time.Second
+
+// measure adds the sizes of what no backup lists.
+func (l *look) measure(ctx context.Context, m machine, h *state.Host, listed []state.BackupData) {
+	known := map[string]bool{}
+	for _, d := range listed {
+		if d.Node == h.Name && !d.Missing {
+			known[d.Subject()], known[d.RealPath()] = true, true
+		}
+	}
+	var paths []string
+	sizes := map[string]*int64{}
+	add := func(subject, path string, size *int64) {
+		if !known[subject] && sizes[path] == nil {
+			paths, sizes[path] = append(paths, path), size
+		}
+	}
+	for _, v := range h.Storage.Volumes {
+		known[v.Device] = known[v.Device] || known[v.Name]
+	}
+	for i := range h.Storage.Paths {
+		if p := &h.Storage.Paths[i]; (p.Kind == state.PathDirectory || p.Kind == state.PathFile) && p.Server == "" {
+			add(p.Path, p.Path, &p.Bytes)
+		}
+	}
+	for i := range h.Storage.Volumes {
+		if v := &h.Storage.Volumes[i]; v.Driver == "local" && v.Type == "" && v.Device == "" {
+			add(v.Name, v.Mountpoint, &v.Bytes)
+		}
+	}
+	if len(paths) == 0 {
+		return
+	}
+	call, cancel := bounded(ctx, l.o.SizeTime+sizeSlack)
+	defer cancel()
+	for path, size := range m.Sizes(call, paths, l.o.SizeTime) {
+		if to := sizes[path]; to != nil {
+			*to = size
+		}
+	}
+}

@@ -1,0 +1,434 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/helper/changes"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/imagetar"
+)
+
+// The incremental sources of a node are stored in four steps:
+//
+//  1. The helper notes the state of each tree. Streams are written: small ones to the host's disk, others to a restic.
+//  2. One restic reads all trees and the small streams, while the applications run.
+//  3. The helper sets aside what has changed meanwhile (moment.go), and a second restic reads that.
+//  4. One snapshot is composed of all this, and of the images that earlier backups have.
+
+// sourcesAtOnce is how many sources of a node are prepared side by side. Each may take an ssh session.
+const sourcesAtOnce = 3
+
+// batch is sources of one node on their way into one snapshot.
+type batch struct {
+	*Reader
+	node, machineID string
+	host            *host.Host
+	program         string // the helper's path on the host
+	helper          *helper
+	in              *repository.Incremental
+	earlier         repository.Earlier
+	servers         func() (host.Databases, error) // asks once
+	progress        func(ports.StoreProgress)
+	items           []*item
+	rendezvous      ports.Rendezvous // nil unless it is the node's first batch
+	lastHold        int              // the number of the last pause that the helper was to hold
+	foundDamage     bool             // in the restic repository, so nothing was stored
+
+	over    chan struct{} // closed when the volumes need not stay mounted
+	holding sync.WaitGroup
+	oneRun  sync.Mutex // of restic at a time: with direct, what is new in the storage counts as that run's
+	added   int64      // under oneRun
+
+	mu          sync.Mutex
+	room, bytes int64 // left for streams on the host's disk; read so far, with the node's earlier batches
+	total       int64 // what bytes will come to; 0 until the node's last batch has measured its sources
+	isLast      bool
+}
+
+// item is a source of a batch.
+type item struct {
+	req    ports.DataRequest
+	out    ports.StoredData
+	err    error
+	folder restic.Folder // its Snapshot is "" while it waits for the batch's restic
+
+	newImage *engine.Image // that no earlier backup has
+
+	// Of a volume or directory.
+
+	volume          state.Volume
+	place           dataPlace
+	databases       []foundDatabase
+	stores          stores
+	lone            foundDatabase // a SQLite file whose log the helper reads in a container
+	census          *census       // of the helper's last walk
+	isTree          bool          // restic reads its files
+	hasDatabase     bool          // which needs one moment, whatever the configuration says
+	mayHaveDatabase bool          // one that did not run may start
+	hasChanged      bool          // since it was observed
+	changed         []string      // the paths that have, of a shared directory
+	vanished        string
+	beside          *item // its liveFiles, where it has become a stream
+}
+
+// liveFiles returns, for a move, an item that stores an observed tree as it is while it changes, and else nil. Only
+// the copy ahead and the next backup use those files, so their failure costs nothing but time.
+func (it *item) liveFiles() *item {
+	if !it.req.IsAhead {
+		return nil
+	}
+	live := &item{req: it.req, out: ports.StoredData{Data: it.out.Data}, folder: it.folder, place: it.place, isTree: true}
+	live.req.Pause = 0
+	return live
+}
+
+func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) {
+	if b.host, err = b.doors.Host(b.node); err != nil {
+		return err
+	}
+	repo, err := b.repository(ctx, first.Repository)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = repo.Close() }()
+	if b.program, err = b.host.EnsureHelper(ctx); err != nil {
+		return err
+	}
+	if err := b.open(ctx, repo); err != nil {
+		return err
+	}
+	b.in.IsDirect, b.in.IsOneOfMany = first.Direct, first.SideBySide
+	composition, err := b.read(ctx)
+	if err == nil && len(composition.Folders) > 0 {
+		err = b.commit(ctx, first.ID, composition)
+	}
+	if hasFailed := err != nil || len(b.good()) == 0; hasFailed && ctx.Err() == nil {
+		b.foundDamage = b.in.IsDamaged(ctx)
+	}
+	return err
+}
+
+// open opens the node's restic repository with the password that its host keeps.
+func (b *batch) open(ctx context.Context, repo *repository.Repository) error {
+	name := repo.PasswordName(b.node)
+	password, err := b.host.ResticPassword(ctx, b.machineID, name, "")
+	if err == nil && password == "" {
+		password, err = b.host.ResticPassword(ctx, b.machineID, name, repo.Password(ctx, append([]string{b.node}, b.doors.Predecessors(b.node)...)...))
+	}
+	if err == nil {
+		b.in, err = repo.OpenIncremental(ctx, b.node, password)
+	}
+	if err == nil {
+		b.earlier, err = b.in.Earlier(ctx)
+	}
+	return err
+}
+
+// read does all that needs the host.
+func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
+	defer b.holding.Wait()
+	defer close(b.over)
+	if b.helper, err = startHelper(ctx, b.host, b.machineID, b.program); err != nil {
+		return nil, err
+	}
+	defer b.helper.close()
+	b.room = min(spoolLimit, (b.helper.free-changes.Reserve)/4)
+	b.servers = sync.OnceValues(func() (host.Databases, error) { return b.host.Databases(ctx, "") })
+	b.addAll(ctx)
+	for _, it := range b.good() {
+		if it.beside != nil {
+			b.items = append(b.items, it.beside)
+		}
+	}
+	stores := b.announceStores()
+	count := func(it *item) { b.recordContents(ctx, &it.out, it.place.path, it.databases) }
+	streams := lists.Filter(b.good(), func(it *item) bool { return !it.isTree })
+	var counting sync.WaitGroup // beside restic, and over before any pause
+	counting.Go(func() { parallel.Each(streams, sourcesAtOnce, count) })
+	err = b.readFiles(ctx)
+	if counting.Wait(); err != nil {
+		return nil, err
+	}
+	b.settle(ctx, b.settleStores(ctx, stores))
+	parallel.Each(b.trees(), sourcesAtOnce, count)
+	c = &restic.Composition{Host: b.node, Time: b.doors.Now().UTC()}
+	if c.Copies, err = b.readChanges(ctx); err != nil {
+		return nil, err
+	}
+	for _, it := range b.good() {
+		c.Folders = append(c.Folders, it.folder)
+	}
+	return c, context.Cause(ctx)
+}
+
+// addAll adds the items. Where the disk allows, the engine saves the images while the databases are copied.
+func (b *batch) addAll(ctx context.Context) {
+	add := func(it *item) {
+		k, err := kindOf(it.req.Source)
+		if it.err = err; err == nil {
+			it.err = k.add(ctx, b, it)
+		}
+	}
+	isImage := func(it *item) bool { return it.req.Source.Kind == state.DataImage }
+	images, others := lists.Filter(b.items, isImage), slices.DeleteFunc(slices.Clone(b.items), isImage)
+	parallel.Each(images, sourcesAtOnce, add)
+	images = lists.Filter(images, func(it *item) bool { return it.err == nil && it.newImage != nil })
+	save := sync.OnceValue(func() map[string]imagetar.Archive { return b.saveTogether(ctx, images) })
+	if b.hasRoomToSpare(images) {
+		go save()
+	}
+	parallel.Each(others, sourcesAtOnce, add)
+	b.addImages(ctx, images, save())
+}
+
+// good returns the items that have not failed.
+func (b *batch) good() []*item {
+	return lists.Filter(b.items, func(it *item) bool { return it.err == nil })
+}
+
+func (b *batch) trees() []*item {
+	return lists.Filter(b.good(), func(it *item) bool { return it.isTree })
+}
+
+func folders(list []*item) []string {
+	return lists.Map(list, func(it *item) string { return it.folder.Name })
+}
+
+// hold finds an item's place, which stays mounted until the batch is read.
+func (b *batch) hold(ctx context.Context, it *item) error {
+	held := make(chan error, 2)
+	b.holding.Go(func() {
+		held <- b.inPlace(ctx, it.req, it.volume, func(req ports.DataRequest, place dataPlace) error {
+			it.req, it.out.Data, it.place = req, req.Source, place
+			held <- nil
+			<-b.over
+			return nil
+		})
+	})
+	return <-held
+}
+
+// entrySize is what an entry adds to a tar archive on average: its headers, and half a block of padding.
+const entrySize = state.EntryBytes
+
+// observe makes an item a tree, whose changes the helper knows from now on.
+func (b *batch) observe(ctx context.Context, it *item, files host.DataSource) (observed, error) {
+	d := &it.out.Data
+	d.TakenAt = b.doors.Now().UTC()
+	a, err := b.helper.call(ctx, request{Observe: &observeRequest{Folder: it.folder.Name, Source: files, MayShrink: it.req.MayShrinkFiles, Owned: d.Owned}})
+	if err != nil {
+		return a.Observed, it.failed(err)
+	}
+	it.isTree, it.folder.Holds, it.out.Apart = true, path.Base(a.Observed.Path), a.Observed.Apart
+	d.File, d.Estimated = a.Observed.IsFile, true
+	it.census = a.Observed.Census
+	it.measure(a.Observed.Size)
+	b.moved(1)
+	return a.Observed, nil
+}
+
+// measure notes about the size that a tar archive would have, so that it compares with those of earlier backups.
+func (it *item) measure(s changes.Size) {
+	d := &it.out.Data
+	d.Files, d.Bytes, d.Allocated = s.Entries, s.Bytes+s.Entries*entrySize, 0
+	if s.Holes > 0 {
+		d.Allocated = d.Bytes - s.Holes
+	}
+}
+
+func (it *item) failed(err error) error {
+	return fmt.Errorf("%s: %s in %s: %w", it.req.Source.Node, it.req.Source.ID(), it.place.path, err)
+}
+
+// readFiles has one restic read the trees, and the streams that wait for it. A file that it can't read costs only
+// its own source the backup, and none if the file has vanished.
+func (b *batch) readFiles(ctx context.Context) error {
+	waiting := lists.Filter(b.good(), func(it *item) bool { return it.folder.Snapshot == "" })
+	if len(waiting) == 0 {
+		return nil
+	}
+	b.expect(waiting)
+	if _, err := b.helper.call(ctx, request{LayOut: folders(waiting)}); err != nil {
+		return err
+	}
+	parent := cmp.Or(b.earlier.Parent(lists.Map(waiting, func(it *item) state.BackupData { return it.req.Source })), b.in.Parent)
+	snapshot, unread, err := b.runRestic(ctx, parent)
+	if err != nil {
+		if trees := b.trees(); ctx.Err() == nil { // restic ends where the directory around a source is removed
+			if (&moment{batch: b, items: trees}).step(ctx, settleRequest{}); len(b.trees()) < len(trees) {
+				return b.readFiles(ctx)
+			}
+		}
+		return err
+	}
+	for _, it := range waiting {
+		it.folder.Snapshot = snapshot
+	}
+	if len(unread) == 0 {
+		return nil
+	}
+	located, err := b.helper.call(ctx, request{Locate: lists.Map(unread, func(u restic.Unread) string { return u.Path })})
+	for i, at := range located.Located {
+		switch n := slices.Index(folders(waiting), at.Folder); {
+		case n < 0:
+			return fmt.Errorf("%s: restic can't read %s: %s", b.node, unread[i].Path, unread[i].Cause)
+		case waiting[n].isTree && (unread[i].HasVanished() || unread[i].Cause == "" && at.HasChanged):
+			waiting[n].vanished = at.Path
+		case waiting[n].err == nil:
+			waiting[n].err = waiting[n].failed(errors.New(strings.TrimSuffix("restic can't read "+at.Path+": "+unread[i].Cause, ": ")))
+		}
+	}
+	return err
+}
+
+// readChanges gives each tree its changes, and returns the snapshot of the files that were set aside, "" for none.
+func (b *batch) readChanges(ctx context.Context) (string, error) {
+	trees, hasCopies := b.trees(), false
+	if len(trees) == 0 {
+		return "", nil
+	}
+	a, err := b.helper.call(ctx, request{Changes: folders(trees)})
+	for i, tree := range a.Trees {
+		it := trees[i]
+		it.census = tree.Census
+		it.measure(tree.Size)
+		for _, e := range tree.Changes {
+			if !it.out.Data.File {
+				e.Path = path.Join(it.folder.Holds, e.Path)
+			}
+			it.folder.Changes, hasCopies = append(it.folder.Changes, e), hasCopies || e.Copy != ""
+		}
+	}
+	if err != nil || !hasCopies {
+		return "", err
+	}
+	snapshot, unread, err := b.runRestic(ctx, "")
+	if err == nil && len(unread) > 0 {
+		err = fmt.Errorf("%s: restic can't read %s: %s", b.node, unread[0].Path, unread[0].Cause)
+	}
+	return snapshot, err
+}
+
+// runRestic has the host's restic read what the helper has laid out.
+func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, unread []restic.Unread, err error) {
+	report := restic.Report{Progress: b.counter()}
+	snapshot, err = b.serve(ctx, parent, func(ctx context.Context, link host.ResticLink) error {
+		isIncomplete, err := b.host.BackUp(ctx, host.ResticBackup{MachineID: b.machineID, From: b.helper.dir, Parent: parent, Lines: report.Line}, link)
+		switch {
+		case report.Failure != "":
+			return errors.New(report.Failure)
+		case isIncomplete && len(report.Unread) == 0:
+			return errors.New("restic has not read all files, and does not say why")
+		}
+		return err
+	})
+	return snapshot, report.Unread, err
+}
+
+// serve lets the restic that run starts add one snapshot.
+func (b *batch) serve(ctx context.Context, parent string, run func(context.Context, host.ResticLink) error) (string, error) {
+	b.oneRun.Lock()
+	defer b.oneRun.Unlock()
+	s, err := b.in.Serve(ctx, parent, func(ctx context.Context, password string, conn io.ReadWriter) error {
+		link := host.ResticLink{Password: password, Conn: conn}
+		if b.in.IsOneOfMany {
+			link.Connections = restic.PacksPerHost
+		}
+		return run(ctx, link)
+	})
+	b.added += s.Added
+	return s.ID, err
+}
+
+// commit composes the snapshot, and makes it a part of a backup. Only a few nodes do that at a time, since each has
+// its index in memory.
+func (b *batch) commit(ctx context.Context, id string, c *restic.Composition) error {
+	release, err := b.awaitCommit(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	snapshot, err := b.in.Compose(ctx, c)
+	if err != nil {
+		return err
+	}
+	snapshot.Added += b.added
+	object, err := b.in.PutAhead(ctx, id, snapshot)
+	if err != nil {
+		return err
+	}
+	for i, it := range b.good() {
+		switch made := c.Folders[i]; {
+		case made.IsAbsent:
+			it.err = it.failed(errors.New("restic has not stored it"))
+		case made.Lacks != "" && it.limit() > 0 && !it.out.Data.Disturbed:
+			it.markFlawed(fmt.Errorf("%s was moved away and back while it was read, and is not in the copy", made.Lacks))
+		}
+		it.census.describe(&it.out.Data)
+		it.out.Object, it.out.Data.Object, it.out.Data.Folder = object, object.Name, it.folder.Name
+	}
+	return nil
+}
+
+// awaitCommit waits for the batch's turn. The wait is no stall, so it reports signs of life.
+func (b *batch) awaitCommit(ctx context.Context) (release func(), _ error) {
+	for {
+		select {
+		case b.committing <- struct{}{}:
+			return func() { <-b.committing }, nil
+		case <-time.After(10 * time.Second):
+			b.moved(1)
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// moved reports further bytes that were read.
+func (b *batch) moved(bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.bytes += bytes
+	b.progress(ports.StoreProgress{Stage: StageData, Bytes: b.bytes, Total: b.total})
+}
+
+// expect reports the total, once only these items are left to read.
+func (b *batch) expect(waiting []*item) {
+	if !b.isLast {
+		return
+	}
+	b.mu.Lock()
+	b.total = b.bytes
+	for _, it := range waiting {
+		if b.total += it.out.Data.Bytes; it.isTree {
+			b.total -= it.out.Data.Files * entrySize // restic counts the content alone
+		}
+	}
+	b.mu.Unlock()
+	b.moved(0)
+}
+
+// counter returns the function for the growing count of one restic.
+func (b *batch) counter() func(int64) {
+	var counted int64
+	return func(n int64) {
+		b.moved(max(0, n-counted))
+		counted = max(n, counted)
+	}
+}

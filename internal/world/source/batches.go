@@ -1,0 +1,60 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// storeIncremental returns a result for each request. If the node's restic repository turns out to be damaged, all
+// sources are read once more, into a new one.
+func (r *Reader) storeIncremental(ctx context.Context, list []ports.DataRequest, progress func(ports.StoreProgress)) []ports.DataResult {
+	items, foundDamage := r.storeBatches(ctx, list, list[0].Rendezvous, progress)
+	if foundDamage {
+		items, _ = r.storeBatches(ctx, list, nil, progress)
+	}
+	return lists.Map(items, func(it *item) ports.DataResult { return ports.DataResult{Stored: it.out, Err: it.err} })
+}
+
+// storeBatches returns an item for each request. A volume that is mounted only while a container uses it takes
+// a connection to the engine all the while, and may hang. So its moment gets a batch of its own.
+func (r *Reader) storeBatches(ctx context.Context, list []ports.DataRequest, rendezvous ports.Rendezvous, progress func(ports.StoreProgress)) (items []*item, foundDamage bool) {
+	items = lists.Map(list, func(req ports.DataRequest) *item {
+		name := repository.Folder(req.Source)
+		return &item{req: req, out: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
+	})
+	parallel.Each(items, sourcesAtOnce, func(it *item) { it.volume, it.err = r.volumeOf(ctx, it.req) })
+	readable := lists.Filter(items, func(it *item) bool { return it.err == nil })
+	batchOf := map[int]int{} // by moment; 0 is the common one
+	for _, it := range readable {
+		if it.req.Source.Kind == state.DataVolume && it.volume.Directory() == "" {
+			batchOf[it.req.Moment] = it.req.Moment + 1
+		}
+	}
+	var bytes int64
+	batches := words.Alike(readable, func(it *item) string { return strconv.Itoa(batchOf[it.req.Moment]) })
+	slices.SortStableFunc(batches, func(a, b []*item) int { return batchOf[a[0].req.Moment] - batchOf[b[0].req.Moment] })
+	for i, some := range batches {
+		first := some[0].req
+		b := &batch{Reader: r, node: first.Source.Node, machineID: first.Host.MachineID, items: some, progress: progress, over: make(chan struct{}),
+			bytes: bytes, isLast: i == len(batches)-1}
+		if i == 0 {
+			b.rendezvous = rendezvous
+		}
+		err := b.store(ctx, first)
+		bytes, foundDamage = b.bytes, foundDamage || b.foundDamage
+		for _, it := range some {
+			it.err = cmp.Or(it.err, err)
+		}
+	}
+	return items, foundDamage
+}

@@ -1,0 +1,361 @@
+package source
+
+import (
+	"archive/tar"
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/helper/changes"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// The archive of a source with databases begins with a consistent copy of each. The rest of the source follows,
+// as the host's tar reads it. So it is restored like any other.
+
+const (
+	// pauseLimit is how long containers may be paused, and MostPaused for how many bytes that is tried.
+	pauseLimit = 30 * time.Second
+	MostPaused = 8 << 30
+	// mostSQLite is how many SQLite files are copied one by one. With more, all of the source is.
+	mostSQLite = 200
+)
+
+// foundDatabase is a database in a source that is being read.
+type foundDatabase struct {
+	state.Database
+	server     state.LocalDatabase // empty for SQLite
+	started    engine.Started
+	survey     database.Survey
+	paths      []string        // of its files, relative to the source
+	sqlite     []string        // the main files among them
+	containers []string        // that write to them
+	targets    []string        // of a saver: where its container mounts the source
+	mounted    changes.Mounted // of a SQLite file that is mounted alone, by one container that runs
+}
+
+// copyError is the failure of a method. The next one may work.
+type copyError struct {
+	db  foundDatabase
+	err error
+}
+
+func (e *copyError) Error() string {
+	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), e.db.MethodWords(), causeOf(e.err))
+}
+
+// causeOf returns an error's text. Of a host's refusal it leaves out the title and the remedy, which are for an outdated plan.
+func causeOf(err error) string {
+	var refusal *ssh.Error
+	if errors.Is(err, host.ErrGuard) && errors.As(err, &refusal) {
+		return refusal.Diagnostic.Detail
+	}
+	return err.Error()
+}
+
+// storeWithDatabases is storePlace for a source that may hold databases.
+func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (out ports.StoredData, err error) {
+	var held stores
+	var began time.Time
+	var markers []string
+	tries := 0
+	find := func() ([]foundDatabase, bool, error) {
+		found, err := r.searchPlace(ctx, req.Source, place)
+		if err != nil {
+			return nil, false, err
+		}
+		list, isIdle, err := r.databasesOf(ctx, req, place, found)
+		markers = found.Markers
+		if held, began = storesOf(found, list, req.Source.Exclude), cmp.Or(began, found.At); err == nil {
+			list, err = r.withBusyStores(ctx, req, place, list, held, began)
+		}
+		return list, isIdle, err
+	}
+	out.Data = req.Source
+	err = r.byMethods(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
+		if out, err = r.storeOnce(ctx, req, place, list, progress); err == nil && isIdle {
+			err = r.stayedIdle(ctx, req, place)
+		}
+		if tries++; err == nil && r.checkStores(ctx, &out, list, held) && tries == 1 {
+			return errStoreChanged
+		}
+		if err == nil {
+			r.recordContents(ctx, &out, place.path, list)
+			out.Data.Member = r.memberOf(ctx, req, list, markers)
+		}
+		return err
+	})
+	return out, err
+}
+
+// byMethods calls store with the databases of a source, and describes them in out. Where a database's own tools
+// fail, it is paused. Where that fails too, its files are read as they are, and the copy is marked as disturbed.
+func (r *Reader) byMethods(ctx context.Context, node string, out *ports.StoredData, find func() (_ []foundDatabase, isIdle bool, _ error),
+	store func(_ []foundDatabase, isIdle bool) error) error {
+	var failures []*copyError
+	hasStarted := false
+	for {
+		list, isIdle, err := find()
+		if err != nil {
+			return err
+		}
+		for i := range list {
+			for _, failure := range failures {
+				list[i].giveUp(failure.db)
+			}
+		}
+		if err = r.readyDatabases(ctx, node, list); err == nil {
+			err = store(list, isIdle)
+		}
+		var failure *copyError
+		if errors.As(err, &failure) && ctx.Err() == nil && len(failures) <= 2*len(list) {
+			failures = append(failures, failure)
+			continue
+		}
+		if errors.Is(err, errStoreChanged) { // now it counts as busy
+			continue
+		}
+		if errors.Is(err, errStarted) && !hasStarted { // as after a crash: now it can be copied by its method
+			hasStarted = true
+			continue
+		}
+		describeDatabases(out, list, failures)
+		return err
+	}
+}
+
+// giveUp takes the next method, if a failure is of this database's.
+func (db *foundDatabase) giveUp(failed foundDatabase) {
+	if db.Kind == failed.Kind && db.Name == failed.Name {
+		db.Method = db.attempt().MethodAfter(failed.attempt())
+	}
+}
+
+func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*copyError) {
+	for _, failure := range failures {
+		out.Fallbacks = append(out.Fallbacks, failure.Error())
+	}
+	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isUnlisted) {
+		out.Fallbacks = append(out.Fallbacks, db.lackNotes()...)
+		out.Data.Databases = append(out.Data.Databases, db.Database)
+		if db.IsFlawed() {
+			out.Data.Disturbed = true
+		}
+	}
+}
+
+var errStarted = errors.New("a database has started")
+
+// stayedIdle is an error where a database has started on files that were read as those of a stopped one.
+func (r *Reader) stayedIdle(ctx context.Context, req ports.DataRequest, place dataPlace) error {
+	_, isIdle, err := r.databasesIn(ctx, req, place)
+	if err == nil && !isIdle {
+		err = fmt.Errorf("%s: %w in %s while that was read", req.Source.Node, errStarted, req.Source.ID())
+	}
+	return err
+}
+
+// databasesIn returns the databases in a place that may be written to. isIdle reports that it has the files of a
+// database, and that no known server runs on them.
+func (r *Reader) databasesIn(ctx context.Context, req ports.DataRequest, place dataPlace) (list []foundDatabase, isIdle bool, err error) {
+	found, err := r.searchPlace(ctx, req.Source, place)
+	if err != nil {
+		return nil, false, err
+	}
+	return r.databasesOf(ctx, req, place, found)
+}
+
+func (r *Reader) searchPlace(ctx context.Context, d state.BackupData, place dataPlace) (found host.Databases, _ error) {
+	h, err := r.doors.Host(d.Node)
+	if err != nil {
+		return found, err
+	}
+	if found, err = h.Databases(ctx, place.path); err != nil {
+		err = fmt.Errorf("%s: it is not known whether %s holds a database: %w", d.Node, d.ID(), err)
+	}
+	return found, err
+}
+
+// databasesOf is databasesIn for what a host has found.
+func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place dataPlace, found host.Databases) (list []foundDatabase, isIdle bool, err error) {
+	d := req.Source
+	servers := slices.DeleteFunc(slices.Clone(found.Servers), func(s state.LocalDatabase) bool {
+		return s.In(found.Directory) == "" || host.IsExcluded(s.In(found.Directory), d.Exclude)
+	})
+	files := slices.DeleteFunc(slices.Clone(found.SQLite), func(file string) bool { return file == "." || host.IsExcluded(file, d.Exclude) })
+	isIdle = len(found.Markers) > 0 && len(servers) == 0
+	outside, err := r.keptOutside(ctx, req, place, found)
+	if err != nil || len(servers)+len(files) == 0 {
+		return outside, isIdle, err
+	}
+	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) error {
+		for _, s := range servers {
+			started, err := c.Started(ctx, s.Container)
+			if err != nil {
+				return err
+			}
+			db := state.Database{Kind: s.Kind, Name: cmp.Or(started.Service, started.Name), Method: s.Method(),
+				Image: started.Image, Program: s.Program, User: s.User, Directory: s.In(found.Directory)}
+			list = append(list, foundDatabase{Database: db, server: s, started: started, paths: []string{s.In(found.Directory)}, containers: []string{s.Container}})
+		}
+		if len(files) == 0 {
+			return nil
+		}
+		users, err := c.Users(ctx, d.Volume, place.path, r.beside(req))
+		if len(d.Owned) > 0 && err == nil {
+			var writers []engine.Writer
+			writers, err = c.Writers(ctx, d.Volume, place.path, r.beside(req))
+			users = usersOfFiles(users, writers, place.path, files)
+		}
+		if len(users) > 0 {
+			db := sqliteFiles(files, users, len(servers) == 0)
+			started, _ := c.Started(ctx, users[0].Name) // only a drill needs it
+			db.Image = started.Image
+			list = append(list, db)
+		}
+		isIdle = isIdle || len(list) == 0
+		return err
+	})
+	return append(list, outside...), isIdle, err
+}
+
+// sqliteFiles returns the SQLite files of a source as one database. isAlone reports that the source has no other.
+func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabase {
+	db := foundDatabase{Database: state.Database{Kind: state.SQLite, Name: cmp.Or(users[0].Service, users[0].Name), Method: state.ByPause}, sqlite: files}
+	db.containers = lists.Map(users, func(u engine.User) string { return u.Name })
+	if len(files) > mostSQLite && isAlone {
+		db.paths = []string{"."}
+		return db
+	}
+	for _, file := range files {
+		db.paths = append(db.paths, file, file+"-wal", file+"-shm", file+"-journal")
+	}
+	return db
+}
+
+// readyDatabases does what their methods need before the files are read.
+func (r *Reader) readyDatabases(ctx context.Context, node string, list []foundDatabase) error {
+	for i := range list {
+		db := &list[i]
+		if db.server.Spread && db.Method != state.ByReading {
+			return &copyError{*db, errors.New("some of its files lie outside of its data directory, such as its log or a tablespace")}
+		}
+		if err := r.survey(ctx, node, db); err != nil {
+			return &copyError{*db, err}
+		}
+		if db.Method == state.BySnapshot {
+			method, err := r.snapshot(ctx, node, *db)
+			if err != nil {
+				return &copyError{*db, err}
+			}
+			db.Method = method
+		}
+	}
+	return nil
+}
+
+// copiedApart returns the databases that come first in a source's archive, and the patterns of their files.
+func copiedApart(list []foundDatabase) (copied []foundDatabase, patterns []string) {
+	for _, db := range list {
+		if db.IsByTool() || db.Method == state.ByPause {
+			copied, patterns = append(copied, db), append(patterns, db.patterns()...)
+		}
+	}
+	return copied, patterns
+}
+
+// storeOnce stores a place as a full archive, with each database copied by its method.
+func (r *Reader) storeOnce(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	var copied []foundDatabase
+	if copied, place.copied = copiedApart(list); len(copied) == 0 {
+		return r.storePlace(ctx, req, place, progress)
+	}
+	call, cancel := context.WithCancel(ctx)
+	defer cancel()
+	head, sent := io.Pipe()
+	ended := make(chan error, 1)
+	go func() {
+		err := r.writeDatabases(call, req, place, copied, sent)
+		ended <- err
+		_ = sent.CloseWithError(err)
+	}()
+	place.head = head
+	out, err := r.storePlace(ctx, req, place, progress)
+	select {
+	case failed := <-ended:
+		return out, cmp.Or(failed, err)
+	default: // the repository has failed
+		cancel()
+		_ = head.Close()
+		return out, cmp.Or(err, <-ended)
+	}
+}
+
+// patterns returns those that leave the database's files out of the rest of its source.
+func (db foundDatabase) patterns() (list []string) {
+	for _, p := range db.paths {
+		pattern := host.LiteralPattern(path.Join("/", p))
+		if isDirectory := db.Kind != state.SQLite || p == "."; isDirectory {
+			pattern = path.Join(pattern, "*")
+		}
+		list = append(list, pattern)
+	}
+	return list
+}
+
+// writeDatabases writes the beginning of a tar archive.
+func (r *Reader) writeDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, to io.Writer) error {
+	buffered := bufio.NewWriterSize(to, 256<<10)
+	out := tar.NewWriter(buffered)
+	for _, db := range list {
+		var entries EntryWriter = out
+		if tool, _ := database.ToolOf(db.Method); req.Incremental && tool.UsesScratch {
+			entries = timeless{out}
+		}
+		var err error
+		if db.IsByTool() {
+			err = r.toolCopy(ctx, req.Source.Node, db, entries)
+		} else {
+			own := req
+			if db.isStore() { // it is the last, and the others may lie inside it
+				_, others := copiedApart(list[:len(list)-1])
+				own.Source.Exclude = slices.Concat(req.Source.Exclude, others)
+			}
+			err = r.pausedCopy(ctx, own, place, db, entries)
+		}
+		if err != nil {
+			return &copyError{db, err}
+		}
+	}
+	return cmp.Or(out.Flush(), buffered.Flush())
+}
+
+func (r *Reader) pausedCopy(ctx context.Context, req ports.DataRequest, place dataPlace, db foundDatabase, out EntryWriter) error {
+	h, err := r.doors.Host(req.Source.Node)
+	if err != nil {
+		return err
+	}
+	archive, err := h.OpenPaused(ctx, req.Host.MachineID, host.PausedCopy{Directory: place.path, Paths: db.paths, Exclude: req.Source.Exclude,
+		Containers: db.containers, Limit: pauseLimit, MostBytes: MostPaused})
+	if err != nil {
+		return err
+	}
+	empty := errors.New("none of its files was copied")
+	err = CopyEntries(out, archive, func(name string) string {
+		empty = nil
+		return name
+	})
+	return cmp.Or(err, archive.Close(), empty)
+}

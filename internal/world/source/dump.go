@@ -1,0 +1,139 @@
+package source
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/engine"
+)
+
+// storeDump streams the output of a database's command into the repository.
+func (r *Reader) storeDump(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	out := ports.StoredData{Data: req.Source}
+	d := &out.Data
+	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) { o.SideBySide = req.SideBySide })
+	if err != nil {
+		return out, err
+	}
+	defer func() { _ = repo.Close() }()
+	d.TakenAt = r.doors.Now().UTC()
+	err = r.WithDump(ctx, d.Node, d.Dump, func(dump io.Reader) (err error) {
+		pieces, sent := io.Pipe()
+		defer func() { _ = pieces.Close() }()
+		go func() { _ = sent.CloseWithError(archive.WritePieces(sent, dump, d.TakenAt)) }()
+		listed := archive.NewListing(pieces)
+		out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) })
+		if err != nil {
+			listed.GiveUp()
+			return err
+		}
+		d.Object = out.Object.Name
+		d.Files, d.Bytes, err = listed.End()
+		return err
+	})
+	if err == nil {
+		r.recordContents(ctx, &out, "", nil)
+	}
+	return out, err
+}
+
+// WithDump calls use with the output of a database's command. That ends with an error unless the dump is whole.
+func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use func(io.Reader) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	dump, sent := io.Pipe()
+	seen, shown := io.Pipe()
+	checked, ended := make(chan error, 1), make(chan error, 1)
+	go func() {
+		err := checkDump(seen)
+		_, _ = io.Copy(io.Discard, seen)
+		checked <- err
+	}()
+	go func() {
+		said, err := r.InService(ctx, node, d.Service, engine.Exec{Args: dumpCommand(d), Stdout: io.MultiWriter(sent, shown), IsStreamed: true})
+		_ = shown.Close()
+		if flaw := <-checked; err == nil && flaw != nil {
+			err = fmt.Errorf("%w, and its command said: %s", flaw, said)
+		}
+		ended <- err
+		_ = sent.CloseWithError(err)
+	}()
+	err := use(dump)
+	select {
+	case failed := <-ended:
+		return cmp.Or(failed, err)
+	default:
+		cancel()
+		_ = dump.Close()
+		return cmp.Or(err, <-ended)
+	}
+}
+
+// dumpCommand returns the dump command of a block, or requeen's own for its kind.
+func dumpCommand(d *state.Dump) []string {
+	if d.Kind == "" {
+		return d.Command
+	}
+	return database.Named(d.Kind).DumpCommand()
+}
+
+// RestoreCommand returns the restore command of a block, or requeen's own for its kind.
+func RestoreCommand(d *state.Dump) []string {
+	if d.Kind == "" {
+		return d.Restore
+	}
+	return database.Named(d.Kind).RestoreCommand()
+}
+
+// InService runs a command in the container of a service, as that container's user. It returns its last words.
+func (r *Reader) InService(ctx context.Context, node, service string, e engine.Exec) (said string, err error) {
+	last := Tail{Max: LastWords}
+	if e.Stderr = &last; e.Stdout == nil {
+		e.Stdout = &last
+	}
+	err = r.doors.OnEngine(ctx, node, readLimit, func(ctx context.Context, c *engine.Client) (err error) {
+		if e.Container, _, err = c.ServiceContainer(ctx, service); err != nil {
+			return err
+		}
+		status, err := c.Exec(ctx, e)
+		said = diag.Hide(cmp.Or(strings.Join(strings.Fields(string(last.Kept)), " "), "nothing"))
+		switch {
+		case len(last.Kept) == 0 && (status == 126 || status == 127):
+			return fmt.Errorf("the container of %s has no sh", service)
+		case status == 137:
+			return fmt.Errorf("the command of %s ended with status 137: %w", service, errKilled)
+		case status != 0:
+			return fmt.Errorf("the command in the container of %s ended with status %d, and said: %s", service, status, said)
+		}
+		return err
+	})
+	return said, err
+}
+
+// JoinPieces writes the dump that an archive holds. It reads that to its end, where its digest is compared.
+func JoinPieces(to io.Writer, archive io.Reader) error {
+	for in := tar.NewReader(archive); ; {
+		_, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			_, err = io.Copy(io.Discard, archive)
+			return err
+		}
+		if err == nil {
+			_, err = io.Copy(to, in)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

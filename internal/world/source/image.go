@@ -1,0 +1,202 @@
+package source
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"sync/atomic"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/wait"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/engine"
+)
+
+const (
+	// imageSilence is how long no byte of an image may move. An engine writes all of it to a temporary
+	// directory before it sends any, and unpacks it after the last byte.
+	imageSilence = 30 * time.Minute
+	// imageLimit bounds the transfer of one image.
+	imageLimit = 24 * time.Hour
+)
+
+// storeImage is StoreData of an image. One that a good backup of the repository holds is not read from its
+// node again, and need not be there any more.
+func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	out := ports.StoredData{Data: req.Source}
+	d := &out.Data
+	there, err := r.describeImage(ctx, d)
+	if err != nil {
+		return out, err
+	}
+	var moved atomic.Int64
+	report := func(stage string) func(int64) {
+		return func(n int64) {
+			moved.Add(1)
+			progress(ports.StoreProgress{Stage: stage, Bytes: n})
+		}
+	}
+	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) {
+		o.SideBySide, o.Reads = req.SideBySide, report(ports.StageCheck)
+		o.Measure = func(context.Context, bool) int64 { return there.Bytes }
+	})
+	if err != nil {
+		return out, err
+	}
+	defer func() { _ = repo.Close() }()
+	var found bool
+	if out.Object, found, err = repo.FindImage(ctx, d); found || err != nil {
+		return out, err
+	}
+	if there, err = r.currentImage(ctx, d, there); err != nil {
+		return out, err
+	}
+	err = r.MovesImage(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
+		saved, err := c.SaveImage(ctx, d.Image.ID)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = saved.Close() }()
+		return putImage(ctx, repo, req.ID, &out, saved, report(StageData))
+	})
+	return out, err
+}
+
+// describeImage adds to an image what its engine knows, and returns that. Its ID is "" where the engine lacks the image.
+func (r *Reader) describeImage(ctx context.Context, d *state.BackupData) (there engine.Image, err error) {
+	if d.Image == nil || !state.IsImageID(d.Image.ID) {
+		return there, fmt.Errorf("%s: the ID of %s is not known", d.Node, d.ID())
+	}
+	image := *d.Image
+	d.Image, d.TakenAt = &image, r.doors.Now().UTC()
+	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
+		if there, err = c.Image(ctx, image.ID); err != nil {
+			return err
+		}
+		image.Platform = there.Platform
+		image.Store, err = r.imageStore(ctx, c, d.Node)
+		return err
+	})
+	return there, err
+}
+
+// imageStore asks each node once: the engine takes long to answer.
+func (r *Reader) imageStore(ctx context.Context, c *engine.Client, node string) (store string, err error) {
+	r.mu.Lock()
+	store = r.stores[node]
+	r.mu.Unlock()
+	if store == "" {
+		store, err = c.ImageStore(ctx)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stores[node] = store
+	return store, err
+}
+
+// currentImage returns the planned image. If a deployment has removed that since, d becomes the one that has its tag now.
+func (r *Reader) currentImage(ctx context.Context, d *state.BackupData, planned engine.Image) (there engine.Image, err error) {
+	if planned.ID != "" {
+		return planned, nil
+	}
+	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
+		there, err = c.Image(ctx, d.Image.Reference)
+		return err
+	})
+	if there.ID == "" {
+		return there, cmp.Or(err, fmt.Errorf("%s: the engine no longer has the image %s (%s)", d.Node, d.Image.Reference, state.ShortDigest(d.Image.ID)))
+	}
+	d.Image.ID, d.Image.Platform = there.ID, there.Platform
+	return there, err
+}
+
+// MovesImage is onEngine for a transfer, which lasts as long as moved changes.
+func (r *Reader) MovesImage(ctx context.Context, node string, moved func() int64, f func(context.Context, *engine.Client) error) error {
+	call, end := wait.WhileItMoves(ctx, imageSilence, moved)
+	defer end()
+	err := r.doors.OnEngine(call, node, imageLimit, f)
+	if err != nil && call.Err() != nil && ctx.Err() == nil {
+		return fmt.Errorf("%s: the transfer of the image was given up: %w", node, context.Cause(call))
+	}
+	return err
+}
+
+// putImage stores what an engine saves. An archive that no engine could load ends with an error in place of
+// io.EOF, so that nothing of it is stored.
+func putImage(ctx context.Context, repo *repository.Repository, id string, out *ports.StoredData, saved io.Reader, progress func(int64)) error {
+	checked, checking := io.Pipe()
+	defer func() { _ = checked.Close() }()
+	outcome := make(chan error, 1)
+	go func() {
+		err := checkImage(io.TeeReader(saved, checking))
+		outcome <- err
+		_ = checking.CloseWithError(err)
+	}()
+	d, listed := &out.Data, archive.NewListing(checked)
+	stored, err := repo.PutImage(ctx, id, d.Name, listed, progress)
+	if err != nil {
+		listed.GiveUp()
+		select {
+		case unfit := <-outcome:
+			if unfit != nil { // no fault of the repository
+				return fmt.Errorf("%s: %w", d.ID(), unfit)
+			}
+		default:
+		}
+		return err
+	}
+	if d.Files, d.Bytes, err = listed.End(); err != nil {
+		return fmt.Errorf("%s: %w", d.ID(), err)
+	}
+	out.Object, d.Object = stored, stored.Name
+	return nil
+}
+
+// mostImageManifest bounds the manifest.json in an image's archive, in bytes.
+const mostImageManifest = 4 << 20
+
+// checkImage reads an image's archive to its end, and returns an error unless it has every file that its
+// manifest names. The containerd store leaves out the layers of which it has only the unpacked form.
+func checkImage(archive io.Reader) error {
+	var images []struct {
+		Config string
+		Layers []string
+	}
+	files := map[string]bool{}
+	for in := tar.NewReader(archive); ; {
+		header, err := in.Next()
+		if err == io.EOF {
+			break
+		}
+		if err == nil && path.Clean(header.Name) == "manifest.json" {
+			err = json.NewDecoder(io.LimitReader(in, mostImageManifest)).Decode(&images)
+		}
+		if err != nil {
+			return fmt.Errorf("the archive that the engine saves can't be read: %w", err)
+		}
+		files[path.Clean(header.Name)] = true
+	}
+	if _, err := io.Copy(io.Discard, archive); err != nil {
+		return fmt.Errorf("the archive that the engine saves can't be read to its end: %w", err)
+	}
+	const remedy = ", so no engine could load it: build the image again on that node, or fetch a pulled one with ctr -n moby content fetch"
+	if len(images) == 0 {
+		return errors.New("the engine saved an archive without an image" + remedy)
+	}
+	for _, image := range images {
+		for _, name := range append(image.Layers, image.Config) {
+			if !files[path.Clean(name)] {
+				return fmt.Errorf("the engine saved the image without %s%s", name, remedy)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// memberPatience bounds the question to one member.
+const memberPatience = 20 * time.Second
+
+// memberOf returns how a source with some databases and markers of stores may be a member of a store, nil for not at all.
+func (r *Reader) memberOf(ctx context.Context, req ports.DataRequest, list []foundDatabase, markers []string) *state.Membership {
+	if req.Member == nil {
+		return nil
+	}
+	m := *req.Member
+	if db := lists.Find(list, func(db foundDatabase) bool { return db.IsAskedAtBackup() }); db.Kind != "" {
+		m.Kind, m.Service = db.Kind, db.Name
+	} else {
+		m.Kind = database.ReplicatedKind(lists.Filter(markers, func(file string) bool { return !host.IsExcluded(file, req.Source.Exclude) }))
+	}
+	if m.Kind == "" && m.Label == "" {
+		return nil
+	}
+	if standing, err := r.AskMember(ctx, req.Source.Node, m); err == nil {
+		if m.Group, m.Position, m.IsAlone = standing.Group, standing.Position, standing.IsAlone; standing.Fault == "" {
+			m.Role = standing.Role
+		}
+	}
+	return &m
+}
+
+// AskMember asks the member of a store on a node for its standing, by the store's own client in the member's container.
+func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
+	h, err := r.doors.Host(node)
+	if err != nil {
+		return database.Standing{}, err
+	}
+	if m.Kind == state.PostgreSQL {
+		server, _, err := r.serverOf(ctx, h, m)
+		if err != nil {
+			return database.Standing{}, err
+		}
+		return r.askPostgreSQL(ctx, h, server, m.Role)
+	}
+	ctx, cancel := context.WithTimeout(ctx, memberPatience)
+	defer cancel()
+	var output strings.Builder
+	e := engine.Exec{Stdout: &output}
+	switch kind := database.Named(m.Kind); {
+	case m.Kind == database.Etcd:
+		e.Args, e.Env = database.EtcdCommand()
+		if _, err := r.InService(ctx, node, m.Service, e); err != nil {
+			return database.Standing{}, err
+		}
+		return database.ParseEtcdStanding(output.String())
+	case kind.HasMembers:
+		server, started, err := r.serverOf(ctx, h, m)
+		if err != nil {
+			return database.Standing{}, err
+		}
+		if e.Args = kind.MemberCommand(); kind.IsInMemory() {
+			login := r.login(ctx, node, server, started)
+			e.Args, e.Env = login.MemberCommand(), login.Env
+		}
+		if _, err := r.inDatabase(ctx, node, server, e); err != nil {
+			return database.Standing{}, err
+		}
+		standing, err := database.ParseStanding(output.String())
+		if lacksSettings := standing.IsAlone && m.Role == database.Secondary; lacksSettings && h.Target().Sandbox != nil {
+			return database.Standing{}, fmt.Errorf("%w in a drill: the copy of %s has no replication settings", ports.ErrNotAskable, m.Service)
+		}
+		return standing, err
+	}
+	return database.Standing{}, ports.ErrNotAskable
+}
+
+// serverOf returns the server of a member on a host.
+func (r *Reader) serverOf(ctx context.Context, h *host.Host, m state.Membership) (state.LocalDatabase, engine.Started, error) {
+	found, err := h.Databases(ctx, "")
+	for _, server := range lists.Filter(found.Servers, func(s state.LocalDatabase) bool { return s.Kind == m.Kind }) {
+		var started engine.Started
+		err = errors.Join(err, r.doors.OnEngine(ctx, h.Target().Name, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
+			started, err = c.Started(ctx, server.Container)
+			return err
+		}))
+		if cmp.Or(started.Service, started.Name) == m.Service {
+			return server, started, nil
+		}
+	}
+	return state.LocalDatabase{}, engine.Started{}, cmp.Or(err, ports.ErrNoServer)
+}

@@ -1,0 +1,98 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// stream is an incremental source that restic gets as one file: an image, a dump, or the archive of a place that
+// begins with the copies of its databases. The helper writes it on the host.
+type stream struct {
+	Request   ports.DataRequest
+	Rest      host.DataSource // of a place: all but the files of its databases
+	Databases []foundDatabase `json:"-"`
+}
+
+// streamed is what is known of a stream that was written to its end.
+type streamed struct {
+	Size         int64
+	Files, Bytes int64 // of its archive
+	Changed      string
+	Apart        []string
+}
+
+// writeStream writes a stream, and lists its archive on the way. What it wrote is whole only if it returns no error.
+func (r *Reader) writeStream(ctx context.Context, s stream, to io.Writer) (read streamed, err error) {
+	d, sent, listed := s.Request.Source, &countingWriter{w: to}, archive.NewListing(nil)
+	switch {
+	case d.Kind == state.DataImage:
+		err = r.writeImage(ctx, d, io.MultiWriter(sent, listed), sent.n.Load)
+	case d.Dump != nil: // without the headers of its pieces, which would stand at other rows each night
+		err = r.WithDump(ctx, d.Node, d.Dump, func(dump io.Reader) error {
+			return archive.WritePieces(listed, io.TeeReader(dump, sent), d.TakenAt)
+		})
+	default:
+		read, err = r.writePlace(ctx, s, io.MultiWriter(sent, listed))
+	}
+	if err != nil {
+		listed.GiveUp()
+		return read, err
+	}
+	read.Size = sent.n.Load()
+	read.Files, read.Bytes, err = listed.End()
+	return read, err
+}
+
+func (r *Reader) writeImage(ctx context.Context, d state.BackupData, to io.Writer, moved func() int64) error {
+	return r.MovesImage(ctx, d.Node, moved, func(ctx context.Context, c *engine.Client) error {
+		saved, err := c.SaveImage(ctx, d.Image.ID)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = saved.Close() }()
+		if err := checkImage(io.TeeReader(saved, to)); err != nil {
+			return fmt.Errorf("%s: %w", d.ID(), err)
+		}
+		return nil
+	})
+}
+
+func (r *Reader) writePlace(ctx context.Context, s stream, to io.Writer) (streamed, error) {
+	d := s.Request.Source
+	h, err := r.doors.Host(d.Node)
+	if err != nil {
+		return streamed{}, err
+	}
+	if err := r.writeDatabases(ctx, s.Request, dataPlace{path: s.Rest.Path}, s.Databases, to); err != nil {
+		return streamed{}, err
+	}
+	rest, err := h.OpenSource(ctx, s.Request.Host.MachineID, s.Rest)
+	if err != nil {
+		return streamed{}, err
+	}
+	_, err = io.Copy(to, rest)
+	if err = cmp.Or(err, rest.Close()); err != nil {
+		return streamed{}, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), s.Rest.Path, err)
+	}
+	return streamed{Changed: rest.Changed(), Apart: rest.Apart()}, nil
+}
+
+type countingWriter struct {
+	w io.Writer
+	n atomic.Int64
+}
+
+func (c *countingWriter) Write(p []byte) (int, error) {
+	n, err := c.w.Write(p)
+	c.n.Add(int64(n))
+	return n, err
+}

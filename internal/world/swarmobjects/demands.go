@@ -1,0 +1,108 @@
+package swarmobjects
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/api/types/system"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// NodeDescription returns the description of a node in the swarm's list, nil if the node has not reported one yet.
+func NodeDescription(d swarm.NodeDescription) *state.NodeDescription {
+	if d.Platform.OS == "" {
+		return nil
+	}
+	described := &state.NodeDescription{OS: d.Platform.OS, Architecture: d.Platform.Architecture, Resources: resourcesOf(&d.Resources)}
+	if len(d.Engine.Labels) > 0 {
+		described.EngineLabels = d.Engine.Labels
+	}
+	for _, p := range d.Engine.Plugins {
+		if slices.Contains([]string{state.VolumePlugin, state.NetworkPlugin, state.LogPlugin}, p.Type) {
+			addPlugin(&described.Plugins, p.Type, p.Name)
+		}
+	}
+	return described
+}
+
+// EngineDescription returns the description that an engine will report when it joins a swarm. It has no plugins, since
+// docker info lists only some.
+func EngineDescription(info *system.Info) *state.NodeDescription {
+	d := swarm.NodeDescription{Platform: swarm.Platform{OS: info.OSType, Architecture: info.Architecture}, Engine: swarm.EngineDescription{Labels: map[string]string{}},
+		Resources: swarm.Resources{NanoCPUs: int64(info.NCPU) * 1e9, MemoryBytes: info.MemTotal, GenericResources: info.GenericResources}}
+	for _, label := range info.Labels {
+		if key, value, hasValue := strings.Cut(label, "="); hasValue {
+			d.Engine.Labels[key] = value
+		}
+	}
+	return NodeDescription(d)
+}
+
+func addPlugin(plugins *map[string][]string, kind, name string) {
+	if *plugins == nil {
+		*plugins = map[string][]string{}
+	}
+	(*plugins)[kind] = lists.Set(append((*plugins)[kind], name))
+}
+
+// resourcesOf counts resources. r may be nil.
+func resourcesOf(r *swarm.Resources) (counted state.Resources) {
+	if r == nil {
+		return counted
+	}
+	counted = state.Resources{NanoCPUs: r.NanoCPUs, MemoryBytes: r.MemoryBytes}
+	for _, g := range r.GenericResources {
+		if d := g.DiscreteResourceSpec; d != nil {
+			counted = counted.Plus(state.Resources{Generic: map[string]int64{d.Kind: d.Value}}, 1)
+		} else if g.NamedResourceSpec != nil {
+			counted = counted.Plus(state.Resources{Generic: map[string]int64{g.NamedResourceSpec.Kind: 1}}, 1)
+		}
+	}
+	return counted
+}
+
+func reservedBy(spec *swarm.TaskSpec) state.Resources {
+	if spec.Resources == nil {
+		return state.Resources{}
+	}
+	return resourcesOf(spec.Resources.Reservations)
+}
+
+// builtInDrivers are on every engine for Linux.
+var builtInDrivers = []string{"", "none", "local", "json-file", "overlay", "bridge", "host", "null", "macvlan", "ipvlan"}
+
+// demandsOf returns the demands of a service's next task. Only its tasks name the drivers of its networks.
+func demandsOf(spec *swarm.TaskSpec, tasks []swarm.Task) state.Demands {
+	demands := state.Demands{Reserved: reservedBy(spec)}
+	add := func(kind, name string) {
+		if !slices.Contains(builtInDrivers, name) {
+			addPlugin(&demands.Plugins, kind, name)
+		}
+	}
+	if spec.Placement != nil && len(spec.Placement.Platforms) > 0 {
+		demands.Platforms = lists.Set(lists.Map(spec.Placement.Platforms, func(p swarm.Platform) string { return p.OS + "/" + p.Architecture }))
+	}
+	if spec.LogDriver != nil {
+		add(state.LogPlugin, spec.LogDriver.Name)
+	}
+	if spec.ContainerSpec != nil {
+		for _, m := range spec.ContainerSpec.Mounts {
+			demands.HasClusterVolumes = demands.HasClusterVolumes || m.Type == mount.TypeCluster
+			if m.Type == mount.TypeVolume && m.VolumeOptions != nil && m.VolumeOptions.DriverConfig != nil {
+				add(state.VolumePlugin, m.VolumeOptions.DriverConfig.Name)
+			}
+		}
+	}
+	for i := range tasks {
+		for _, a := range tasks[i].NetworksAttachments {
+			if slices.ContainsFunc(spec.Networks, func(n swarm.NetworkAttachmentConfig) bool { return n.Target == a.Network.ID }) {
+				add(state.NetworkPlugin, a.Network.DriverState.Name)
+			}
+		}
+	}
+	return demands
+}
