@@ -191,7 +191,7 @@ func (w *sourceWords) enumeration(name string) string {
 // plainWords says nothing of Go's, and cites no rule of its own source.
 func plainWords(text string) string {
 	text = strings.NewReplacer("what is nil or empty stays", "what is absent stays", "nil stays", "what is absent stays",
-		": the zero value is Unknown", ": empty where it is not known", "what internal/world/raftdir read", "what was read").Replace(text)
+		": the zero value is Unknown", ": empty where it is not known", "what internal/raftdir read", "what was read").Replace(text)
 	return safetyRule.ReplaceAllString(text, "")
 }
 

@@ -41,6 +41,9 @@ func TestReleasedAPIStays(t *testing.T) {
 	}
 }
 
+// movedPackages have other paths than in a release. No importer could write those: it reaches their types through others.
+var movedPackages = strings.NewReplacer("internal/diag.", "internal/base/diag.", "internal/retention.", "internal/rules/retention.")
+
 // readFacts returns the lines of a file in testdata, without comments.
 func readFacts(t *testing.T, name string) []string {
 	t.Helper()
@@ -48,7 +51,7 @@ func readFacts(t *testing.T, name string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool {
+	return slices.DeleteFunc(strings.Split(movedPackages.Replace(string(text)), "\n"), func(line string) bool {
 		return line == "" || strings.HasPrefix(line, "#")
 	})
 }

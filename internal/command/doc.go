@@ -1,0 +1,14 @@
+// Package command has the course and the words of each command. Their flags and help are in cli.
+//
+//   - operation is plan and apply, and the session of every command: flags that don't go together, questions, -as-of,
+//     continuing a run, the undo backup, and the exit status of an apply.
+//   - backup is backup list, show, find, diff, rows, files, dump, get, import, copy, pin, remove and verify.
+//   - catalog resolves the ID argument of those.
+//   - cleanup is host cleanup.
+//   - drill runs and judges a test restore.
+//   - initialize makes the configuration that init writes.
+//   - move has the order of a move and of its return.
+//   - notify has hooks, heartbeats and messages.
+//   - schedule is backup run: waiting, skipping, the rehearsal, and the values that a schedule takes along.
+//   - status observes for status, and writes the findings of report/status.
+package command
