@@ -88,7 +88,7 @@ func TestAMendedCommandClosesTheRun(t *testing.T) {
 	w := runtest.Losses[0].Make()
 	w.Faults.FailingCheck = "second"
 	q := runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())
-	ends(t, w, q, diag.CheckFailed)
+	_ = ends(t, w, q, diag.CheckFailed)
 	q.ConfigSHA256 = "another"
 	_, _, err := runtest.Resume(t, w, q)
 	var stale *apply.StaleError

@@ -60,7 +60,7 @@ func (c *copyStream) Close() error {
 	}
 	if !c.ended {
 		c.cancel()
-		_ = c.PipeReader.CloseWithError(io.ErrClosedPipe)
+		_ = c.CloseWithError(io.ErrClosedPipe)
 	}
 	<-c.done
 	c.cancel()
