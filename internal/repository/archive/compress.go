@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/requeen/requeen/internal/base/process"
 )
 
 // An archive is compressed in pieces of four windows, several at a time, so that a
@@ -15,7 +17,7 @@ import (
 // held, each as it came and as it is stored, whatever the archive's size. With one
 // compressor there are no pieces, and an archive takes far less. A larger
 // window finds repetitions that are further apart and needs as many times the memory,
-// which the collector doubles: with 512 KB the process came near its 100 MB.
+// of which the process has 100 MB.
 const (
 	compressWindow = 256 << 10
 	compressorsMax = 2
@@ -28,6 +30,9 @@ func Compressors() int { return min(runtime.GOMAXPROCS(0), compressorsMax) }
 // than the one that reads. When it returns no goroutine of it is left, and after a failure
 // nothing more was written: what stands in the queue is not worth a slow line's time.
 func Compress(dst io.Writer, src io.Reader, n int) error {
+	if n > 1 {
+		defer process.LimitGarbage()()
+	}
 	out := &gate{w: dst}
 	// WithZeroFrames: an empty stream must open with zstd -d as well. Services are
 	// down while their data is compressed: the fastest level.

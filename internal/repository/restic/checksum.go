@@ -6,9 +6,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"io"
-	"runtime/debug"
-	"sync"
 
+	"github.com/requeen/requeen/internal/base/process"
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
@@ -26,7 +25,7 @@ func (s *server) putPack(ctx context.Context, id string, body io.Reader, size in
 		return s.put(ctx, dataDir, id, body)
 	}
 	if size >= packSize {
-		defer limitGarbage()()
+		defer process.LimitGarbage()()
 	}
 	content, release, err := s.receive(ctx, body, size)
 	if err != nil {
@@ -41,27 +40,4 @@ func (s *server) putPack(ctx context.Context, id string, body io.Reader, size in
 		return size, s.compare(ctx, dataDir, id)
 	}
 	return size, nil
-}
-
-// heldPacks counts the full packs in the memory of this process.
-var heldPacks struct {
-	sync.Mutex
-	count, formerPercent int
-}
-
-// limitGarbage has the collector run earlier until done is called. It would allow as much garbage as the packs take.
-func limitGarbage() (done func()) {
-	const percent = 15
-	heldPacks.Lock()
-	defer heldPacks.Unlock()
-	if heldPacks.count++; heldPacks.count == 1 {
-		heldPacks.formerPercent = debug.SetGCPercent(percent)
-	}
-	return func() {
-		heldPacks.Lock()
-		defer heldPacks.Unlock()
-		if heldPacks.count--; heldPacks.count == 0 {
-			debug.SetGCPercent(heldPacks.formerPercent)
-		}
-	}
 }
