@@ -252,7 +252,10 @@ func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
 func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
 	run, isFailure := errors.AsType[*RunError](err)
 	hasBegunNothing := !r.Journal.EverActed || isFailure && runerr.TraitsOf(run).Untouched
-	if err == nil || r.Plan.Recovery == nil || !hasBegunNothing || !r.restores.FreeLinks() || r.Observe(ctx) != nil {
+	if isFailedRecovery := err != nil && r.Plan.Recovery != nil; !isFailedRecovery || !hasBegunNothing {
+		return
+	}
+	if hasFetched := r.restores.FreeLinks(); !hasFetched || r.Observe(ctx) != nil {
 		return
 	}
 	left := LeftOnHosts{Cluster: r.Plan.Cluster, Recovery: r.Plan.Recovery.ID, Token: r.Locks.HighestLock()}

@@ -92,7 +92,8 @@ func (p *party) meeting(store string, round int) (ports.Meeting, chan struct{}) 
 	for _, o := range p.parties {
 		votes, hasMember := o.votes[store]
 		mayHaveMember := slices.ContainsFunc(o.prefixes, func(prefix string) bool { return strings.HasPrefix(store, prefix) })
-		isToAnnounce, isToVote := !o.hasAnnounced && mayHaveMember, hasMember && len(votes) <= round && !o.hasLeft
+		isToAnnounce := !o.hasAnnounced && mayHaveMember
+		isToVote := hasMember && len(votes) <= round && !o.hasLeft
 		if isToAnnounce || isToVote {
 			return result, p.changed
 		}

@@ -49,7 +49,8 @@ const detachedPatience = time.Minute
 // isFinal reports whether no more waiting helps the member.
 func (m askedMember) isFinal(waited time.Duration) bool {
 	hasNoServer := m.err != nil && errors.Is(m.unfilled, ports.ErrNoServer)
-	return m.standing.IsFinal || hasNoServer || m.isDetached() && waited > detachedPatience
+	staysDetached := m.isDetached() && waited > detachedPatience
+	return m.standing.IsFinal || hasNoServer || staysDetached
 }
 
 // judgeStores waits until each member of the stores that the run has restored belongs and serves, or complains. It
@@ -152,7 +153,7 @@ func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s d
 			at := slices.IndexFunc(own, func(m document.StoreMember) bool { return m.Node == h.Name })
 			runsThere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool { return task.Running && h.IsNode(task.NodeID) })
 			isContainer, isBetweenTasks := a.Name == "" && t.wasContainer(s, own[0]), a.IsToRun() && !a.Ran()
-			if runsThere || at >= 0 && (isContainer || isBetweenTasks) {
+			if isExpectedThere := at >= 0 && (isContainer || isBetweenTasks); runsThere || isExpectedThere {
 				list = append(list, askedMember{Membership: own[max(at, 0)].Member, node: h.Name, unfilled: unfilled[memberAt{service, h.Name}],
 					sources: sourcesOn(own, h.Name), isReturning: len(sourcesOn(s.Returning, h.Name)) > 0 && slices.Contains(document.MemberServices(s.Returning), service)})
 			}
@@ -161,7 +162,8 @@ func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s d
 	parallel.Indexes(len(list), parallel.All, func(i int) { list[i].standing, list[i].err = asker.AskMember(ctx, list[i].node, list[i].Membership) })
 	hasOldPrimary := slices.ContainsFunc(list, func(m askedMember) bool { return m.isReturning && m.standing.Role == database.Primary })
 	for i, m := range list {
-		if hasOldPrimary && !m.isReturning && m.standing.Role == database.Secondary && database.FollowsBlindly(s.Kind) {
+		isLivingSecondary := !m.isReturning && m.standing.Role == database.Secondary
+		if hasOldPrimary && isLivingSecondary && database.FollowsBlindly(s.Kind) {
 			list[i].standing.Fault, list[i].standing.IsFinal = "it may have rows that its restored primary lacks", true
 		}
 	}
