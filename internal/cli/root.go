@@ -27,7 +27,7 @@ import (
 	statuscommand "github.com/requeen/requeen/internal/command/status"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/privatedir"
 )
@@ -39,10 +39,10 @@ func Main(linkedVersion string) {
 	log.SetOutput(io.Discard) // libraries log the errors that they also return
 	privatedir.RunJanitorIfAsked()
 	if slices.Equal(os.Args[1:], []string{"host-helper", "stream"}) {
-		os.Exit(effects.RunStreamHelper(os.Stdin, os.Stdout, os.Stderr))
+		os.Exit(reach.RunStreamHelper(os.Stdin, os.Stdout, os.Stderr))
 	}
 	if len(os.Args) == 4 && slices.Equal(os.Args[1:3], []string{"host-helper", "read"}) {
-		os.Exit(effects.RunReadHelper(os.Args[3], os.Stdin, os.Stdout, os.Stderr))
+		os.Exit(reach.RunReadHelper(os.Args[3], os.Stdin, os.Stdout, os.Stderr))
 	}
 	if len(os.Args) > 1 && os.Args[1] == "host-helper" {
 		os.Exit(host.RunHelper(os.Args[2:], os.Stdin, os.Stdout))

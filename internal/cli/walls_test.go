@@ -129,7 +129,7 @@ func checkTransitive(t *testing.T, name string, p *packages.Package) {
 	if !slices.Contains(noVendors, name) {
 		return
 	}
-	for _, path := range reach(p) {
+	for _, path := range importsOf(p) {
 		for door := range doors {
 			// apply, view and planfile reach HCL's types through plan's
 			// Config; schema keeps them out of Config itself.
@@ -141,9 +141,9 @@ func checkTransitive(t *testing.T, name string, p *packages.Package) {
 	}
 }
 
-// reach gives every package that p imports, directly or not, sorted. It leaves out the imports of internal/rules/placement,
+// importsOf gives every package that p imports, directly or not, sorted. It leaves out the imports of internal/rules/placement,
 // which calls only pure functions of swarmkit.
-func reach(p *packages.Package) []string {
+func importsOf(p *packages.Package) []string {
 	found := map[string]bool{}
 	var walk func(*packages.Package)
 	walk = func(p *packages.Package) {

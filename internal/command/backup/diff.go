@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -106,10 +107,10 @@ func heldSpecs(ctx context.Context, o catalog.Catalog, id string) (state.Backup,
 		return b, nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Summary: "Backup " + b.ID + " can't be decrypted without its unlock key",
 			Detail: "The swarm was auto-locked at that time. The unlock key has the fingerprint " + b.KeySHA256 + ".", Remedy: "set cluster.unlock_key to the unlock key of that time"}
 	}
-	list, _, err := effects.Contents(ctx, repo, b, key, nil)
+	list, _, err := contents.Contents(ctx, repo, b, key, nil)
 	if err == nil {
 		list = append(list, dataSpecs(b)...)
-		b, err = effects.WithTableNames(ctx, repo, b)
+		b, err = contents.WithTableNames(ctx, repo, b)
 	}
 	return b, list, err
 }
@@ -176,7 +177,7 @@ func (s *Commands) liveSpecs(ctx context.Context, swarmID string, b *state.Backu
 	if err := s.Open(); err != nil {
 		return nil, nil, err
 	}
-	if list, _, err = effects.New(s.Effects()).LiveSpecs(ctx, swarmID); err != nil {
+	if list, _, err = effects.New(s.Effects()).Contents.LiveSpecs(ctx, swarmID); err != nil {
 		return nil, nil, err
 	}
 	st, err := s.ObserveWith(ctx, observe.Options{Storage: true})

@@ -23,6 +23,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	trial "github.com/requeen/requeen/internal/world/effects/drill"
 	"github.com/requeen/requeen/internal/world/source"
 )
 
@@ -234,7 +235,7 @@ func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io
 	}
 	var names []string
 	err := read(func(archive io.Reader) (err error) {
-		names, err = effects.DataFiles(archive, h.db)
+		names, err = trial.DataFiles(archive, h.db)
 		return err
 	})
 	if err != nil {
@@ -246,7 +247,7 @@ func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io
 		}
 		return dumpError(fmt.Sprintf("The data of %s are in %d files", h.db.Words(), count), "None of them is complete alone.", "get them all: "+h.filesCommand(names...))
 	}
-	return read(func(archive io.Reader) error { return effects.CopyFile(to, archive, names[0]) })
+	return read(func(archive io.Reader) error { return trial.CopyFile(to, archive, names[0]) })
 }
 
 // dumpServer starts a server from the backup, and has its own tools write the dump.
@@ -257,16 +258,16 @@ func (s *Commands) dumpServer(ctx context.Context, opts DumpOptions, h heldDatab
 	}
 	node, out := cmp.Or(opts.On, h.source.Node), &watchedWriter{to: to}
 	fmt.Fprintf(s.Err, "Starting %s from backup %s on %s …\n", h.db.Words(), h.backup, node)
-	err = effects.New(s.Effects()).DumpDatabase(ctx, effects.DatabaseCopy{Source: h.source, Database: h.db, Open: h.open, Nodes: []string{node}}, opts.Database, opts.Table, out)
+	err = effects.New(s.Effects()).Drills.DumpDatabase(ctx, trial.DatabaseCopy{Source: h.source, Database: h.db, Open: h.open, Nodes: []string{node}}, opts.Database, opts.Table, out)
 	summary, files := h.db.Words()+" could not be dumped", "get its files: "+h.filesCommand()
-	var failure *effects.CopyFailure
+	var failure *trial.CopyFailure
 	var unread *repoerr.Error
 	switch {
 	case err == nil || errors.As(err, &unread):
 		return err
 	case out.err != nil:
 		return notWritten(out.err)
-	case errors.Is(err, effects.ErrNoImage):
+	case errors.Is(err, trial.ErrNoImage):
 		return dumpError(summary, fmt.Sprintf("Node %v. The image is %s.", err, h.db.Image), "name a node that has it with -on NODE, or "+files)
 	case !errors.As(err, &failure):
 		return dumpError(summary, err.Error()+".", "fix that, or name another node that has its image with -on NODE")

@@ -25,7 +25,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 	"github.com/requeen/requeen/internal/world/privatedir"
 	"github.com/requeen/requeen/internal/world/raftdir"
 	"github.com/requeen/requeen/schema"
@@ -72,7 +72,7 @@ func (s *Commands) ImportBackup(ctx context.Context, opts ImportOptions, from st
 	}
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
-	proved, err := effects.Foreign{Found: found, Keys: keys, TakenAt: taken, Now: s.Now()}.Prove(ctx)
+	proved, err := contents.Foreign{Found: found, Keys: keys, TakenAt: taken, Now: s.Now()}.Prove(ctx)
 	if err != nil {
 		return s.aboutImport(ctx, from, err)
 	}
@@ -129,7 +129,7 @@ type imported struct {
 }
 
 // stored makes what was proved a backup, unless it is one already.
-func (s *Commands) stored(ctx context.Context, p effects.Proved) (done imported, err error) {
+func (s *Commands) stored(ctx context.Context, p contents.Proved) (done imported, err error) {
 	declared := s.Config().Repository(s.importRepository())
 	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.Config(), *declared, s.JournalRoot()))
 	if err != nil {
@@ -197,7 +197,7 @@ func nodeOf(cfg *schema.Config, b state.Backup) string {
 
 // idOf is the same for the same backup, so that an import that was cut is gone on with. One that is
 // there and damaged keeps its ID.
-func idOf(p effects.Proved, list []state.Backup) string {
+func idOf(p contents.Proved, list []state.Backup) string {
 	for identity := p.Identity(); ; identity = sha256.Sum256(identity[:]) {
 		id := layout.NewID(p.Manifest.TakenAt, bytes.NewReader(identity[:]))
 		if !slices.ContainsFunc(list, func(b state.Backup) bool { return b.ID == id }) {
@@ -230,7 +230,7 @@ func ofOtherSwarm(cfg *schema.Config, repo string, list []state.Backup, id strin
 		Remedy: "import it with a separate configuration, in which the cluster block has another name: requeen -chdir=DIR backup import …"}
 }
 
-func (s *Commands) showImported(done imported, p effects.Proved) {
+func (s *Commands) showImported(done imported, p contents.Proved) {
 	b := done.Backup
 	if done.There {
 		fmt.Fprintf(s.Out, "It is already in %s as backup %s, so nothing was stored.\n", done.Repository, b.ID)
@@ -262,7 +262,7 @@ func onto(cfg *schema.Config, b state.Backup) string {
 }
 
 // notes are what somebody should know who restores it.
-func notes(b state.Backup, p effects.Proved) (list []string) {
+func notes(b state.Backup, p contents.Proved) (list []string) {
 	switch {
 	case p.Torn:
 		list = append(list, fmt.Sprintf("The copy ends in the middle of a write, after index %d. If Docker was running, only that write is missing. If the copy was interrupted, for instance by a full disk, everything after it is missing: look for another copy.", b.Raft.Index))

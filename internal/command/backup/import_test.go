@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -33,7 +33,7 @@ func TestCopyOfARunningEngine(t *testing.T) {
 		{state.CopyLive, true, "The copy ends in the middle of a write, after index 7."},
 	} {
 		b := state.Backup{Consistency: c.consistency, Raft: state.RaftReport{Index: 7}}
-		if have := strings.Join(notes(b, effects.Proved{Torn: c.torn}), " "); !strings.HasPrefix(have, c.want) || (have == "") != (c.want == "") {
+		if have := strings.Join(notes(b, contents.Proved{Torn: c.torn}), " "); !strings.HasPrefix(have, c.want) || (have == "") != (c.want == "") {
 			t.Errorf("a copy that is %s, torn %t: it says %q, want %q", c.consistency, c.torn, have, c.want)
 		}
 	}

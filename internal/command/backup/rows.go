@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/specdiff"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 )
 
 // ShowRows shows the rows of the tables with a name in all backups, and how to undo a loss. Without a name it shows
@@ -40,7 +40,7 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 	search := rowSearch{opts: opts}
 	var unread []string
 	for _, b := range backups {
-		named, failure := effects.WithTableNames(ctx, b.repo, b.Backup)
+		named, failure := contents.WithTableNames(ctx, b.repo, b.Backup)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

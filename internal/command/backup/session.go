@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/schema"
 )
@@ -28,7 +28,7 @@ type session interface {
 	CanOpen(r schema.Repository, b *state.Backup) bool
 	ClusterLocker(ctx context.Context, run string) operation.ClusterLocker
 	Config() *schema.Config
-	Effects() effects.Options
+	Effects() reach.Options
 	InTurn(ctx context.Context, try func() error) error
 	JournalRoot() string
 	Judge(ctx context.Context, t status.Thresholds) (*status.Report, error)

@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 )
 
 // ListBackups shows the backups of each repository.
@@ -100,7 +100,7 @@ func (s *Commands) ShowBackup(ctx context.Context, opts ShowOptions, id string) 
 		}
 		shown.Holds, shown.NotOpened, secrets = held(list), why, values
 		if why == "" {
-			if shown.Backup, err = effects.WithTableNames(ctx, repo, b); err != nil {
+			if shown.Backup, err = contents.WithTableNames(ctx, repo, b); err != nil {
 				shown.NotOpened = "the names of its tables: " + err.Error()
 			}
 		}
@@ -155,7 +155,7 @@ func (s *Commands) contents(ctx context.Context, repo *repository.Repository, b 
 		why, remedy = b.Problem.Text, "use another backup: requeen backup list"
 	}
 	if why == "" {
-		if list, secrets, err = effects.Contents(ctx, repo, b, operation.UnlockKey(s.Config()), reveal); err == nil || len(reveal) > 0 {
+		if list, secrets, err = contents.Contents(ctx, repo, b, operation.UnlockKey(s.Config()), reveal); err == nil || len(reveal) > 0 {
 			return list, secrets, "", err
 		}
 		why = err.Error()

@@ -20,7 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 )
 
 const (
@@ -167,7 +167,7 @@ func (u *uiStore) Contents(ctx context.Context, source ui.Place) ([]state.Conten
 	if err != nil {
 		return nil, err
 	}
-	named, err := effects.WithTableNames(ctx, repo, *b)
+	named, err := contents.WithTableNames(ctx, repo, *b)
 	return named.Source(d.ID()).Contents, err
 }
 

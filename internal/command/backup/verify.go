@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 )
 
 // VerifyBackup checks a backup up to a level, or as far as the keys allow, and records the result. on is the node
@@ -90,12 +90,12 @@ func noteDamage(ctx context.Context, repo *repository.Repository, b state.Backup
 	if err != nil {
 		here = drill.HereName
 	}
-	return repo.RecordDrill(ctx, b.ID, state.Drill{At: now, Node: here, Problem: effects.Damage(found), Damaged: true})
+	return repo.RecordDrill(ctx, b.ID, state.Drill{At: now, Node: here, Problem: contents.Damage(found), Damaged: true})
 }
 
 // verified is what a check proved, and onto which node a restore could be planned.
 type verified struct {
-	effects.Checked
+	contents.Checked
 	Onto  string       `json:"onto,omitempty"`
 	Drill *state.Drill `json:"drill,omitempty"`
 	// Snapshots are the sources that restic holds.
@@ -106,9 +106,9 @@ type verified struct {
 func (s *Commands) verify(ctx context.Context, repo *repository.Repository, b state.Backup, level, on string) (verified, error) {
 	if level == state.LevelObjects {
 		err := repo.VerifyObjects(ctx, b.ID)
-		return verified{Checked: effects.Checked{Level: state.LevelObjects}}, err
+		return verified{Checked: contents.Checked{Level: state.LevelObjects}}, err
 	}
-	checked, err := effects.Check(ctx, repo, b, s.Config().Repository(repo.Name()).Identity != "", operation.UnlockKey(s.Config()))
+	checked, err := contents.Check(ctx, repo, b, s.Config().Repository(repo.Name()).Identity != "", operation.UnlockKey(s.Config()))
 	done := verified{Checked: checked}
 	if err != nil || checked.Level != state.LevelRaft {
 		return done, err

@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/fixture"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 )
 
 // TestADrillIsNotedWithEachCopy: one of them may be all that is left one day. Damage in one storage is none in the
@@ -66,7 +66,7 @@ func TestTheWholeCopyIsDrilled(t *testing.T) {
 
 // TestWhatWasProvedBeforeADrill: that no host could try the backup takes nothing back, and is no drill of it.
 func TestWhatWasProvedBeforeADrill(t *testing.T) {
-	raft := verified{Checked: effects.Checked{Level: state.LevelRaft}}
+	raft := verified{Checked: contents.Checked{Level: state.LevelRaft}}
 	for name, c := range map[string]struct {
 		drill        state.Drill
 		err          error

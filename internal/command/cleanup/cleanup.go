@@ -15,6 +15,8 @@ import (
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/recovery"
+	"github.com/requeen/requeen/internal/world/effects/restore"
 )
 
 // CleanHosts deletes what recoveries left on the nodes, or on all if none is named. withoutCopy includes what
@@ -141,7 +143,7 @@ func (s *Cleaner) removeLeftovers(ctx context.Context, st *state.State, may left
 			repositories = append(repositories, r.Name)
 		}
 	}
-	token, release, err := s.LockAll(ctx, world, st, "host cleanup", repositories, func(string, error) bool { return false })
+	token, release, err := s.LockAll(ctx, world.Locks, st, "host cleanup", repositories, func(string, error) bool { return false })
 	defer release()
 	if err != nil {
 		return operation.KeptOut(err, "It may need these files, so nothing was deleted", "wait until it ends")
@@ -178,9 +180,9 @@ func (r remover) aside(ctx context.Context, a status.Aside) error {
 		fmt.Fprintf(r.s.Err, "%s: %s has changed in the meantime, so it stays.\n", a.Node, a.Path)
 		return nil
 	}
-	aside := effects.Aside{Cluster: r.s.Config().Cluster.Name, Token: r.token, Node: a.Node, Host: *r.seen.Host(a.Node), Path: a.Path, Restore: a.Restore, Place: a.DataOf}
+	aside := restore.Aside{Cluster: r.s.Config().Cluster.Name, Token: r.token, Node: a.Node, Host: *r.seen.Host(a.Node), Path: a.Path, Restore: a.Restore, Place: a.DataOf}
 	if a.DataOf != "" && a.Superseded {
-		file, err := r.world.ExcludedFileIn(ctx, aside, operation.ExcludedFrom(cluster.Join(r.s.Config(), r.seen), aside))
+		file, err := r.world.Restores.ExcludedFileIn(ctx, aside, operation.ExcludedFrom(cluster.Join(r.s.Config(), r.seen), aside))
 		if file != "" {
 			_, err = fmt.Fprintf(r.s.Err, "%s: %s stays: it has files that backups leave out, such as %q. Move them back to %s, or delete them by hand.\n", a.Node, a.Path, file, a.DataOf)
 		}
@@ -188,7 +190,7 @@ func (r remover) aside(ctx context.Context, a status.Aside) error {
 			return err
 		}
 	}
-	needed, err := r.world.RemoveUnneeded(ctx, aside)
+	needed, err := r.world.Restores.RemoveUnneeded(ctx, aside)
 	if needed != "" {
 		_, err = fmt.Fprintf(r.s.Err, "%s: %s stays: %s.\n", a.Node, a.Path, needed)
 	}
@@ -203,7 +205,7 @@ func (r remover) holder(ctx context.Context, h status.Holder) error {
 		fmt.Fprintf(r.s.Err, "%s: %s has changed in the meantime, so it stays.\n", h.Node, h.Name)
 		return nil
 	}
-	kept, err := r.world.ReleaseVolumes(ctx, effects.Holder{Cluster: r.s.Config().Cluster.Name, Token: r.token, Node: h.Node, Host: *r.seen.Host(h.Node), VolumeHolder: h.VolumeHolder})
+	kept, err := r.world.Recoveries.ReleaseVolumes(ctx, recovery.Holder{Cluster: r.s.Config().Cluster.Name, Token: r.token, Node: h.Node, Host: *r.seen.Host(h.Node), VolumeHolder: h.VolumeHolder})
 	switch {
 	case err != nil:
 		return err

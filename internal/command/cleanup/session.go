@@ -7,14 +7,14 @@ import (
 
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/schema"
 )
 
 // session is the part of an operation.Session that this package uses.
 type session interface {
 	Config() *schema.Config
-	Effects() effects.Options
+	Effects() reach.Options
 	InTurn(ctx context.Context, try func() error) error
 	LockAll(ctx context.Context, world operation.Locker, st *state.State, run string, repositories []string, goesOn func(repository string, err error) bool) (token uint64, release func(), err error)
 	NoUnfinished() error

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/drill"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/privatedir"
 	"github.com/requeen/requeen/plan"
@@ -41,9 +42,9 @@ type drillRun struct {
 	applicationDrill
 	outer    *Driller
 	earlier  *objection // of the last try; it stands if the next can't begin
-	contents *effects.DrillContents
-	compared map[databaseKey]effects.Comparison
-	subject  *effects.DrillSubject
+	contents *drill.DrillContents
+	compared map[databaseKey]drill.Comparison
+	subject  *drill.DrillSubject
 	sandbox  *host.Sandbox
 	inside   *operation.Session
 	world    *effects.World // like inside, it reaches only the sandbox
@@ -69,7 +70,7 @@ func (s *Driller) drillApplication(ctx context.Context, q applicationDrill) (sta
 
 // try concludes the drill in a new sandbox, or returns a longer list of upstreams for the next try.
 func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
-	d.subject, d.compared = d.contents.Subject(d.Application, upstreams...), map[databaseKey]effects.Comparison{}
+	d.subject, d.compared = d.contents.Subject(d.Application, upstreams...), map[databaseKey]drill.Comparison{}
 	if obstacle := d.obstacle(); obstacle != nil {
 		d.conclude(cmp.Or(d.earlier, obstacle))
 		return nil
@@ -103,19 +104,19 @@ func (d *drillRun) absentUpstreams(ctx context.Context, found *objection) (names
 	if found == nil || found.isCertain {
 		return nil
 	}
-	for _, w := range lists.Filter(found.culprits, func(w effects.DrillWorkload) bool { return len(w.Without) == 0 }) {
-		names = append(names, d.world.Upstreams(ctx, d.proof.Node, d.contents, w, lists.Filter(found.log, offline.MatchString))...)
+	for _, w := range lists.Filter(found.culprits, func(w drill.DrillWorkload) bool { return len(w.Without) == 0 }) {
+		names = append(names, d.world.Drills.Upstreams(ctx, d.proof.Node, d.contents, w, lists.Filter(found.log, offline.MatchString))...)
 	}
 	return lists.Filter(names, func(name string) bool {
 		return !slices.Contains(d.applications(), name) && len(d.contents.Subject(name).NotStarted) == 0
 	})
 }
 
-func (s *Driller) drillContents(ctx context.Context, repository string, b state.Backup) (*effects.DrillContents, error) {
+func (s *Driller) drillContents(ctx context.Context, repository string, b state.Backup) (*drill.DrillContents, error) {
 	if err := s.Open(); err != nil {
 		return nil, err
 	}
-	return s.Reader().DrillContents(ctx, repository, b)
+	return s.Reader().Drills.DrillContents(ctx, repository, b)
 }
 
 func (d *drillRun) progress(format string, args ...any) {
@@ -178,7 +179,7 @@ func (d *drillRun) begin(ctx context.Context) (err error) {
 }
 
 func (d *drillRun) applications() []string {
-	return lists.Set(lists.Map(d.subject.Workloads, func(w effects.DrillWorkload) string { return w.Owner }))
+	return lists.Set(lists.Map(d.subject.Workloads, func(w drill.DrillWorkload) string { return w.Owner }))
 }
 
 // sandboxConfig returns a configuration whose only node replaces all nodes of a backup. It has no hook, schedule or retention.
@@ -214,7 +215,7 @@ func (d *drillRun) session() *operation.Session {
 	b := d.subject.Backup
 	b.Data = d.withoutPartialStores()
 	b.Only, b.Epoch, b.ParentEpoch, b.Suspect, b.Checked, b.Kind = nil, "", "", nil, nil, state.KindRegular
-	images := lists.Map(d.subject.Workloads, func(w effects.DrillWorkload) string { return w.Image })
+	images := lists.Map(d.subject.Workloads, func(w drill.DrillWorkload) string { return w.Image })
 	return d.outer.Isolated(sandboxConfig(d.outer.Config(), b, d.Repository, d.proof.Node), d.sandbox.Pool(), &b, images)
 }
 
@@ -231,7 +232,7 @@ func (d *drillRun) restore(ctx context.Context) *objection {
 	}
 	for _, held := range d.contents.Subject(d.Application).Backup.Data {
 		if held.Image != nil && d.proved == d.proof.Fingerprint {
-			_ = d.outer.Reader().LendImage(ctx, d.proof.Node, held.Image.ID, d.world) // else the restore downloads the image
+			_ = d.outer.Reader().Restores.LendImage(ctx, d.proof.Node, held.Image.ID, d.world.Restores) // else the restore downloads the image
 		}
 	}
 	journal, err := privatedir.New(ctx, "drill")

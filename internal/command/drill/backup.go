@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/drill"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
 	"github.com/requeen/requeen/internal/world/observe"
@@ -157,7 +158,7 @@ func (s *Driller) Boot(ctx context.Context, on, repo string, b state.Backup) (st
 	o := s.Effects()
 	o.Pool = pool
 	told := ""
-	d, err := effects.New(o).Drill(ctx, b, repo, target.Name, drillCommands(s.Config(), b), func(p apply.StoreProgress) {
+	d, err := effects.New(o).Drills.Drill(ctx, b, repo, target.Name, drillCommands(s.Config(), b), func(p apply.StoreProgress) {
 		if text := drillStages[p.Stage]; text != "" && text != told && !s.JSON {
 			told = text
 			fmt.Fprintf(s.Err, "%s %s …\n", text, target.Name)
@@ -177,10 +178,10 @@ func (s *Driller) Boot(ctx context.Context, on, repo string, b state.Backup) (st
 var drillReached = func(_ string) {}
 
 var drillStages = map[string]string{
-	"fetch":              "Reading the backup for",
-	effects.StageBoot:    "Starting a second Docker on",
-	effects.StageCompare: "Checking the restored swarm on",
-	effects.StageData:    "Unpacking the data on",
+	"fetch":            "Reading the backup for",
+	drill.StageBoot:    "Starting a second Docker on",
+	drill.StageCompare: "Checking the restored swarm on",
+	drill.StageData:    "Unpacking the data on",
 }
 
 func (s *Driller) showDrill(b state.Backup, d state.Drill, unrecorded string) {

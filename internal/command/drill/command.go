@@ -143,7 +143,7 @@ func (s *Driller) showProof(p DrillLine) (status error) {
 // serve forwards the ports of a test copy until ctx ends.
 func (d *drillRun) serve(ctx context.Context) error {
 	line := DrillLine{Proof: d.proof}
-	listening, _ := d.world.Listening(ctx, d.proof.Node) // the result says why a sandbox does not answer
+	listening, _ := d.world.Drills.Listening(ctx, d.proof.Node) // the result says why a sandbox does not answer
 	for _, w := range d.subject.Workloads {
 		for _, port := range listening[w.ID()] {
 			address, err := host.Forward(ctx, d.dialer(w.Name, port))

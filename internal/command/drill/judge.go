@@ -26,7 +26,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/drill"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -36,7 +37,7 @@ type objection struct {
 	reason       string // stored in clear: no log, no file's name
 	isCertain    bool
 	isIncomplete bool // a part is not in the backup
-	culprits     []effects.DrillWorkload
+	culprits     []drill.DrillWorkload
 	log          []string
 }
 
@@ -48,12 +49,12 @@ func certainFailure(reason string, log ...string) *objection {
 	return &objection{result: state.ProofFailed, reason: reason, isCertain: true, log: log}
 }
 
-func failureOf(reason string, culprits ...effects.DrillWorkload) *objection {
+func failureOf(reason string, culprits ...drill.DrillWorkload) *objection {
 	return &objection{result: state.ProofFailed, reason: reason, culprits: culprits}
 }
 
 func isDamage(err error) bool {
-	return errors.Is(err, repoerr.ErrDigest) || errors.As(err, new(*effects.DamagedError)) || terminal.Explain(err)[0].Code == diag.BackupDamaged
+	return errors.Is(err, repoerr.ErrDigest) || errors.As(err, new(*contents.DamagedError)) || terminal.Explain(err)[0].Code == diag.BackupDamaged
 }
 
 func unopened(err error) *objection {
@@ -82,14 +83,14 @@ func (d *drillRun) obstacle() *objection {
 func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
 	told := terminal.Explain(err)[0]
 	notBack, hasFinished := errors.AsType[*apply.NotBackError](err)
-	down := lists.Filter(d.subject.Workloads, func(w effects.DrillWorkload) bool {
+	down := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool {
 		isSame := func(o journal.Workload) bool {
 			return o.Name == w.Name && (o.Node != "") == (w.Kind == state.ContainerPart)
 		}
 		return hasFinished && slices.ContainsFunc(notBack.Down, isSame)
 	})
 	found := failureOf("its restore did not finish")
-	switch names := lists.Map(down, func(w effects.DrillWorkload) string { return w.Name }); {
+	switch names := lists.Map(down, func(w drill.DrillWorkload) string { return w.Name }); {
 	case told.Code == diag.ServicesDown && len(down) > 0:
 		found = failureOf(words.Some(names)+words.Plural(len(names), " does", " do")+" not start", down...)
 	case hasFinished && len(notBack.Members) > 0:
@@ -157,7 +158,7 @@ func (d *drillRun) await(ctx context.Context, patience time.Duration, check func
 }
 
 // debtOf returns the debt for a workload of the drill: one replica has to run.
-func (d *drillRun) debtOf(w effects.DrillWorkload) state.Debt {
+func (d *drillRun) debtOf(w drill.DrillWorkload) state.Debt {
 	if w.Kind == state.ContainerPart {
 		return state.Debt{Name: w.Name, Node: d.proof.Node, MayBeUnhealthy: true} // the restore's wait has compared its health
 	}
@@ -166,7 +167,7 @@ func (d *drillRun) debtOf(w effects.DrillWorkload) state.Debt {
 
 func (d *drillRun) check(ctx context.Context) *objection {
 	findings, unlisted := d.inside.Findings(ctx, lists.Map(d.subject.Workloads, d.debtOf))
-	listening, err := d.world.Listening(ctx, d.proof.Node)
+	listening, err := d.world.Drills.Listening(ctx, d.proof.Node)
 	if err := errors.Join(unlisted, err); err != nil {
 		return notJudged("the sandbox does not answer: %s", operation.Describe(err))
 	}
@@ -191,7 +192,7 @@ func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *ob
 	if d.Path == "" && d.Text == "" {
 		return nil
 	}
-	own := lists.Filter(d.subject.Workloads, func(w effects.DrillWorkload) bool { return w.Owner == d.Application })
+	own := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool { return w.Owner == d.Application })
 	found := failureOf("no port serves the expected page")
 	for _, w := range own {
 		for _, port := range listening[w.ID()] {
@@ -214,7 +215,7 @@ func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *ob
 // dialer connects to a port of the workload's current container.
 func (d *drillRun) dialer(name string, port int) func(context.Context) (net.Conn, error) {
 	return func(ctx context.Context) (net.Conn, error) {
-		running, err := d.world.RunningContainers(ctx, d.proof.Node)
+		running, err := d.world.Drills.RunningContainers(ctx, d.proof.Node)
 		if len(running[name]) == 0 {
 			return nil, errors.Join(err, errors.New(name+" does not run"))
 		}
@@ -265,7 +266,7 @@ func (d *drillRun) weigh(ctx context.Context, found *objection) *objection {
 			return notJudged("%s", shortage)
 		}
 		for _, w := range found.culprits {
-			logs[w.Name] = d.world.LastLines(ctx, d.proof.Node, w.Name)
+			logs[w.Name] = d.world.Drills.LastLines(ctx, d.proof.Node, w.Name)
 		}
 	}
 	return weighed(found, logs, d.subject.NotStarted)

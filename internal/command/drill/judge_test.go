@@ -16,12 +16,12 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/sessiontest"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/drill"
 	"github.com/requeen/requeen/schema"
 )
 
 func TestTheSandboxExcusesOnlyItsOwnFailures(t *testing.T) {
-	var web, db, proxy, worker effects.DrillWorkload
+	var web, db, proxy, worker drill.DrillWorkload
 	web.Name, db.Name, db.IsDatabase, proxy.Without = "web", "db", true, []string{"/var/run/docker.sock"}
 	logs := map[string][]string{"web": {"getaddrinfo EAI_AGAIN private"}, "db": {"private: network is unreachable"}}
 	for name, c := range map[string]struct {
@@ -75,7 +75,7 @@ func TestABackupWithUnreadDataHasNotPassed(t *testing.T) {
 }
 
 func TestRuinedDataProveNothing(t *testing.T) {
-	d := drillRun{subject: &effects.DrillSubject{Backup: state.Backup{Data: []state.BackupData{{Kind: state.DataVolume, Name: "db"}}}}}
+	d := drillRun{subject: &drill.DrillSubject{Backup: state.Backup{Data: []state.BackupData{{Kind: state.DataVolume, Name: "db"}}}}}
 	if got := d.weigh(t.Context(), nil); got != nil {
 		t.Errorf("a good copy: %+v", got)
 	}
@@ -86,14 +86,14 @@ func TestRuinedDataProveNothing(t *testing.T) {
 }
 
 func TestFailedRestoreIsJudgedWhateverItsWords(t *testing.T) {
-	workload := func(kind, name string) effects.DrillWorkload {
-		return effects.DrillWorkload{Kind: kind, Application: state.Application{Name: name}}
+	workload := func(kind, name string) drill.DrillWorkload {
+		return drill.DrillWorkload{Kind: kind, Application: state.Application{Name: name}}
 	}
-	d := drillRun{subject: &effects.DrillSubject{Workloads: []effects.DrillWorkload{
+	d := drillRun{subject: &drill.DrillSubject{Workloads: []drill.DrillWorkload{
 		workload("service", "db"), workload("container", "db"), workload("service", "web"), workload("container", "cache")}}}
 	found := d.unrestored(t.Context(), &apply.RunError{Diag: diag.Diagnostic{Code: diag.ServicesDown, Detail: "Service web does not run"},
 		Err: &apply.NotBackError{Down: []journal.Workload{{Name: "db"}, {Name: "cache", Node: "m1"}}}})
-	if ids := lists.Map(found.culprits, effects.DrillWorkload.ID); found.result != state.ProofFailed || !slices.Equal(ids, []string{"service.db", "container.cache"}) {
+	if ids := lists.Map(found.culprits, drill.DrillWorkload.ID); found.result != state.ProofFailed || !slices.Equal(ids, []string{"service.db", "container.cache"}) {
 		t.Errorf("%s because of %q", found.result, ids)
 	}
 }
@@ -108,9 +108,9 @@ func TestOnlyFailedLookupsCountAsOffline(t *testing.T) {
 }
 
 func TestAProofNamesOnlyComparedContent(t *testing.T) {
-	compared := map[databaseKey]effects.Comparison{{application: "carts"}: {Keys: 500}, {application: "empty"}: {}, {application: "shop"}: {Tables: 1}}
+	compared := map[databaseKey]drill.Comparison{{application: "carts"}: {Keys: 500}, {application: "empty"}: {}, {application: "shop"}: {Tables: 1}}
 	for want, own := range map[string][]string{"": {"empty"}, "1 table and 500 keys of carts": {"shop", "carts"}} {
-		d := drillRun{applicationDrill: applicationDrill{Application: own[0], Path: "/"}, subject: &effects.DrillSubject{Own: own}, compared: compared}
+		d := drillRun{applicationDrill: applicationDrill{Application: own[0], Path: "/"}, subject: &drill.DrillSubject{Own: own}, compared: compared}
 		if got := d.checked(); got != want {
 			t.Errorf("%v: %q", own, got)
 		}

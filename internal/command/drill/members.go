@@ -6,7 +6,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/drill"
 )
 
 // The restore in the sandbox asks the members of stores, as any other does.
@@ -14,7 +14,7 @@ import (
 // unserved returns the objection for members that run, and do not serve. Those that know their peers by address don't meet
 // in a sandbox. Their logs show that, so the failure is not certain.
 func (d *drillRun) unserved(members []string) *objection {
-	culprits := lists.Filter(d.subject.Workloads, func(w effects.DrillWorkload) bool { return slices.Contains(members, w.Name) })
+	culprits := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool { return slices.Contains(members, w.Name) })
 	for i := range culprits {
 		culprits[i].IsDatabase = false
 	}
@@ -27,7 +27,7 @@ func (d *drillRun) unserved(members []string) *objection {
 func (d *drillRun) withoutPartialStores() []state.BackupData {
 	data := slices.Clone(d.subject.Backup.Data)
 	for _, store := range d.Backup.ReplicatedStores() {
-		started := lists.Filter(d.subject.Workloads, func(w effects.DrillWorkload) bool {
+		started := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool {
 			return slices.ContainsFunc(store, func(held *state.BackupData) bool { return held.AsMember().Service == w.Name })
 		})
 		if len(started) == 0 || len(started) == store.Size() {

@@ -32,7 +32,7 @@ func (d *drillRun) planRowCheck(p *plan.Plan, abort context.CancelCauseFunc) (*p
 }
 
 func (c *rowCheck) HoldClients(ctx context.Context) error {
-	return c.abortOn(c.world.HoldServices(ctx, c.shape, c.clients))
+	return c.abortOn(c.world.Drills.HoldServices(ctx, c.shape, c.clients))
 }
 
 // CheckRows leaves a server that can't be counted alone for later, as it does SQLite files.
@@ -41,9 +41,9 @@ func (c *rowCheck) CheckRows(ctx context.Context) {
 }
 
 func (c *rowCheck) StartClients(ctx context.Context) error {
-	err := c.world.HoldServices(ctx, c.shape, nil)
+	err := c.world.Drills.HoldServices(ctx, c.shape, nil)
 	if err == nil && len(c.containers) > 0 {
-		_, err = c.world.StartContainers(ctx, c.shape, c.containers) // the restore reports each that does not run
+		_, err = c.world.Scaling.StartContainers(ctx, c.shape, c.containers) // the restore reports each that does not run
 	}
 	return c.abortOn(err)
 }
@@ -63,7 +63,7 @@ func (d *drillRun) checkRows(ctx context.Context, skippedKind string) *objection
 		for _, db := range lists.Filter(held.Contents, func(db state.Contents) bool { return db.Kind != skippedKind }) {
 			key := databaseKey{held.Application, held.ID(), db.Kind, db.Name}
 			if _, isCounted := d.compared[key]; !isCounted {
-				c, err := d.world.CheckContents(ctx, d.proof.Node, held, db)
+				c, err := d.world.Drills.CheckContents(ctx, d.proof.Node, held, db)
 				if err != nil {
 					return &objection{result: state.NotJudged, reason: "the tables of " + held.ID() + " can't be counted", log: []string{operation.Describe(err)}}
 				}

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/schema"
 )
@@ -22,7 +23,7 @@ import (
 // session is the part of an operation.Session that this package uses.
 type session interface {
 	Config() *schema.Config
-	Effects() effects.Options
+	Effects() reach.Options
 	Host(node string) (*host.Host, bool)
 	Isolated(cfg *schema.Config, pool *host.Pool, b *state.Backup, images []string) *operation.Session
 	JournalRoot() string

@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/drill"
 )
 
 // With the build tag lab, RQ_TESTONLY_PAUSE_IN_DRILL=1 makes backup drill wait once the second engine
@@ -17,7 +17,7 @@ func init() {
 		return
 	}
 	drillReached = func(stage string) {
-		if stage == effects.StageCompare {
+		if stage == drill.StageCompare {
 			fmt.Fprintln(os.Stderr, "testonly: paused in the drill")
 			_, _ = io.Copy(io.Discard, os.Stdin)
 		}

@@ -41,7 +41,7 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 	}
 	for _, name := range reached {
 		at := ports.Shape{Cluster: side.Config().Cluster.Name, Node: name, Token: max(operation.HighestToken(st), 1), Host: *st.Host(name)}
-		err = errors.Join(err, effects.New(side.Effects()).Side(c.swarmID).Vacate(ctx, m, at))
+		err = errors.Join(err, effects.New(side.Effects()).Shapes.Side(c.swarmID).Vacate(ctx, m, at))
 	}
 	if m.Whole && err == nil {
 		err = c.unschedule(ctx, side, reached)

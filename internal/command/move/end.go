@@ -82,7 +82,7 @@ func (c *cutOver) dropCopies(ctx context.Context, s *Mover, m *state.Move) {
 	}
 	for _, h := range operation.HostsNamed(st, m.Targets()) {
 		at := ports.DataRestore{Shape: ports.Shape{Cluster: s.Config().Cluster.Name, Node: h.Name, Token: operation.HighestToken(st), Host: h}}
-		if err := effects.New(s.Effects()).DropAhead(ctx, at); err != nil {
+		if err := effects.New(s.Effects()).Restores.DropAhead(ctx, at); err != nil {
 			s.Warn("Copies that are not needed stay on "+h.Name, err)
 		}
 	}

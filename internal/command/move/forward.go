@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/shape"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
@@ -217,8 +218,8 @@ func (c *cutOver) StartNew(ctx context.Context, m *state.Move) (err error) {
 
 // recoverSwarm makes the new swarm of the last backup, or continues that. Only empty hosts get the backup: a swarm that
 // is there may have taken writes.
-func (c *cutOver) recoverSwarm(ctx context.Context, m *state.Move) (effects.Side, error) {
-	side := effects.New(c.after.Effects()).Side(c.swarmID)
+func (c *cutOver) recoverSwarm(ctx context.Context, m *state.Move) (shape.Side, error) {
+	side := effects.New(c.after.Effects()).Shapes.Side(c.swarmID)
 	isFinished, err := c.finishInterrupted(ctx, document.StageRestore, m)
 	if isFinished || err != nil {
 		return side, err
@@ -300,7 +301,7 @@ func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 		return cmp.Or(err, apply.ErrNoManager)
 	}
 	arrival := state.Move{ID: m.ID, Phase: state.MoveDone, Epoch: st.Swarm.Epoch, Whole: true, IsArrival: true, Block: m.Block, Nodes: m.Nodes}
-	return effects.New(c.after.Effects()).Side(c.swarmID).Record(ctx, &arrival)
+	return effects.New(c.after.Effects()).Shapes.Side(c.swarmID).Record(ctx, &arrival)
 }
 
 // unschedule removes the cluster's schedules from those of some nodes that can be reached.
@@ -313,7 +314,7 @@ func (c *cutOver) unschedule(ctx context.Context, s *Mover, nodes []string) erro
 	for _, h := range operation.HostsNamed(st, nodes) {
 		for _, have := range h.Schedules {
 			if have.Cluster == s.Config().Cluster.Name {
-				err = errors.Join(err, world.TakeSchedule(ctx, ports.ScheduleAt{Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: operation.HighestToken(st), Host: h}))
+				err = errors.Join(err, world.Schedules.TakeSchedule(ctx, ports.ScheduleAt{Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: operation.HighestToken(st), Host: h}))
 			}
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -30,7 +30,7 @@ type session interface {
 	Decide(ctx context.Context, w operation.Request, quiet bool) (*plan.Plan, error)
 	Declared() *schema.Config
 	Differences(ctx context.Context, list []document.Comparison) []plan.Hazard
-	Effects() effects.Options
+	Effects() reach.Options
 	FirstBackups(ctx context.Context, opts operation.ApplyOptions, recovery *plan.Plan) error
 	FollowMove(ctx context.Context, st *state.State) bool
 	GiveUpOrClose(ctx context.Context, opts operation.ApplyOptions, c operation.InterruptedRun) error

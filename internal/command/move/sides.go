@@ -12,15 +12,16 @@ import (
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/shape"
 	"github.com/requeen/requeen/plan"
 )
 
 // cutOver is the two sides of a move, for one command.
 type cutOver struct {
 	*stages
-	record   *Mover       // sees the swarm that keeps the record
-	old      effects.Side // that swarm
-	swarmID  string       // of both sides
+	record   *Mover     // sees the swarm that keeps the record
+	old      shape.Side // that swarm
+	swarmID  string     // of both sides
 	reviewed *plan.Plan
 	digest   string   // of that plan
 	approved []string // codes
@@ -64,7 +65,7 @@ func (s *Mover) inMove(ctx context.Context, p *plan.Plan, work func(context.Cont
 	if st.Swarm == nil {
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.NotHealthy, Summary: "The old swarm does not answer", Detail: "Nothing was changed.", Remedy: "requeen status"}
 	}
-	c := &cutOver{record: record, swarmID: st.Swarm.ID, old: effects.New(record.Effects()).Side(st.Swarm.ID), reviewed: p}
+	c := &cutOver{record: record, swarmID: st.Swarm.ID, old: effects.New(record.Effects()).Shapes.Side(st.Swarm.ID), reviewed: p}
 	lock, err := c.old.Lock(ctx, operation.Owner())
 	if err != nil {
 		return withCause("The move's lock can't be had", err, "wait until the other run has ended")

@@ -177,7 +177,7 @@ func (s *Session) giveUpOnHosts(ctx context.Context, left []cluster.LeftRecovery
 	}
 	world := effects.New(s.Effects())
 	repositories := lists.Map(s.cfg.Repositories, func(r schema.Repository) string { return r.Name })
-	token, release, err := s.LockAll(ctx, world, st, "abandon", repositories, func(name string, err error) bool {
+	token, release, err := s.LockAll(ctx, world.Locks, st, "abandon", repositories, func(name string, err error) bool {
 		fmt.Fprintf(s.Err, "Continuing without the lock of repository %q: %v\n", name, err)
 		return true
 	})

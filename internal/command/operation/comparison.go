@@ -64,7 +64,7 @@ func (c *comparison) services(ctx context.Context) error {
 		return nil
 	}
 	noSecrets := func(_, _ []state.Spec) map[string]string { return nil } // the plan has compared their values
-	held, live, err := c.world.Compared(ctx, c.Repository, c.Backup, "", noSecrets)
+	held, live, err := c.world.Contents.Compared(ctx, c.Repository, c.Backup, "", noSecrets)
 	for _, was := range held {
 		if was.Kind == "service" && slices.Contains(c.Services, was.Name) && !state.NamedBy(c.excluded, was.Part()) && !panels.IsSelfManaged(was.Name) {
 			now := lists.Find(live, func(s state.Spec) bool { return s.Kind == was.Kind && s.Name == was.Name })
@@ -86,14 +86,14 @@ func (c *comparison) containers(ctx context.Context) error {
 	wanted := lists.Filter(c.Containers, func(o document.ComparedContainer) bool { return !state.NamedBy(c.excluded, o.Source) })
 	for _, list := range words.Alike(wanted, func(o document.ComparedContainer) string { return o.Node }) {
 		ids := lists.Map(list, func(o document.ComparedContainer) string { return o.Source })
-		held, live, err := c.world.ComparedContainers(ctx, c.Repository, c.Backup, list[0].Node, ids)
+		held, live, err := c.world.Contents.ComparedContainers(ctx, c.Repository, c.Backup, list[0].Node, ids)
 		if err != nil {
 			return err
 		}
 		for i, at := range list {
 			c.about(held[i].Name, at.Node, func() { c.container(at, held[i], live[i]) })
 		}
-		away, err := c.world.DetachedNeighbours(ctx, c.Repository, c.Backup, list[0].Node, ids)
+		away, err := c.world.Contents.DetachedNeighbours(ctx, c.Repository, c.Backup, list[0].Node, ids)
 		if err != nil {
 			return err
 		}
@@ -173,7 +173,7 @@ func (c *comparison) mount(ctx context.Context, m document.KeptMount, kind strin
 	case isVacant:
 		report(m.Source+" is empty, unlike in the backup", m.Source)
 	case m.Volume != "":
-		created, err := c.world.VolumeCreated(ctx, m.Node, m.Volume)
+		created, err := c.world.Contents.VolumeCreated(ctx, m.Node, m.Volume)
 		if created.After(m.ReadAt) {
 			report(m.Source+" was created again after the backup, so it has other data", m.Source)
 		}
@@ -188,7 +188,7 @@ func (s *Session) findContainerChanges(ctx context.Context, b *state.Backup, onl
 	parts.ContainerChanges = map[string][]string{}
 	asked := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return state.NamedBy(only, "application."+c.Application) })
 	for _, list := range words.Alike(asked, func(c state.BackupContainer) string { return c.Node }) {
-		held, live, _ := s.world.ComparedContainers(ctx, parts.Repository, b.ID, list[0].Node, lists.Map(list, state.BackupContainer.ID))
+		held, live, _ := s.world.Contents.ComparedContainers(ctx, parts.Repository, b.ID, list[0].Node, lists.Map(list, state.BackupContainer.ID))
 		for i := range live {
 			if live[i].Name != "" {
 				parts.ContainerChanges[list[i].ID()] = specdiff.Paths(held[i], live[i])

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/restore"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -18,7 +19,7 @@ import (
 
 // ExcludedFrom returns the patterns of the files that backups leave out of the place from which data were set aside.
 // The place may be a source, a folder in one, or no longer in use.
-func ExcludedFrom(c *cluster.Cluster, a effects.Aside) (patterns []string) {
+func ExcludedFrom(c *cluster.Cluster, a restore.Aside) (patterns []string) {
 	isKnown := false
 	for _, s := range c.Sources {
 		top := cmp.Or(state.BackupData{Layout: s.Layout}.RealPath(), s.Path)
@@ -41,13 +42,13 @@ func ExcludedFrom(c *cluster.Cluster, a effects.Aside) (patterns []string) {
 // reportExcludedAsides adds a task for the files that a run has set aside, and that no undo brings back: they are
 // excluded now, and were not in the restored backup's patterns.
 func (s *Session) reportExcludedAsides(ctx context.Context, world *effects.World) {
-	if len(world.Asides()) == 0 || s.seen == nil {
+	if len(world.Restores.Asides()) == 0 || s.seen == nil {
 		return
 	}
 	c := cluster.Join(s.cfg, s.seen)
-	for _, a := range world.Asides() {
+	for _, a := range world.Restores.Asides() {
 		added := slices.DeleteFunc(ExcludedFrom(c, a), func(pattern string) bool { return slices.Contains(a.Exclude, pattern) })
-		if file, _ := world.ExcludedFileIn(ctx, a, added); file != "" { // after a failure the clean-up still keeps them
+		if file, _ := world.Restores.ExcludedFileIn(ctx, a, added); file != "" { // after a failure the clean-up still keeps them
 			s.AddTasks(plan.Hazard{Code: diag.DataReplaced, Node: a.Node,
 				Text:   fmt.Sprintf("The restore has set aside files that your backups now leave out, such as %q. No undo brings them back.", file),
 				Remedy: fmt.Sprintf("On %s, move those that you need from %s to %s.", a.Node, a.Path, a.Place)}.AsTask(document.TaskRequired))

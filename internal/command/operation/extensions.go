@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -30,7 +30,7 @@ type Moves interface {
 
 // Schedules is implemented by package schedule.
 type Schedules interface {
-	Content(backup string) (effects.Schedule, error)
+	Content(backup string) (reach.Schedule, error)
 	Inspect(ctx context.Context, st *state.State)
 }
 

@@ -81,7 +81,7 @@ func (s *Session) recordHomes(ctx context.Context, c *cluster.Cluster) error {
 	swarm := c.Observed.Swarm
 	isUndecided := swarm.Move.IsOpen() && !swarm.Move.IsDecided() && swarm.Move.Phase != state.MoveReturning
 	if homes := c.Homes().Record(); !isUndecided && state.FormatHomes(homes) != state.FormatHomes(swarm.Homes) {
-		return s.runWorld().ReplaceHomes(ctx, c.Observed, homes)
+		return s.runWorld().Shapes.ReplaceHomes(ctx, c.Observed, homes)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (s *Session) SettleHomes(ctx context.Context) error {
 func (s *Session) setAside(ctx context.Context, st *state.State, old cluster.OldCopy) {
 	node := old.Node.Declared.Name
 	at := ports.Shape{Cluster: s.cfg.Cluster.Name, Node: node, Token: max(HighestToken(st), 1), Host: old.Node.Host}
-	paths, err := s.runWorld().SetAside(ctx, at, layout.NewID(s.Now().UTC(), rand.Reader), old.ID)
+	paths, err := s.runWorld().Restores.SetAside(ctx, at, layout.NewID(s.Now().UTC(), rand.Reader), old.ID)
 	text := fmt.Sprintf("The copy of %s that %s has left on %s is set aside: %s", old.ID, old.Service, node, words.List(paths))
 	switch {
 	case err != nil:

@@ -100,7 +100,7 @@ func (s *Session) ClusterLocker(ctx context.Context, run string) ClusterLocker {
 		if err != nil {
 			return nil, err
 		}
-		return s.lockCluster(ctx, effects.New(s.Effects()), st, run)
+		return s.lockCluster(ctx, effects.New(s.Effects()).Locks, st, run)
 	}
 }
 
@@ -125,7 +125,7 @@ func (s *Session) ForceUnlock(ctx context.Context, number uint64) error {
 		if err := s.Open(); err != nil {
 			return err
 		}
-		lock, err := effects.New(s.Effects()).ForceUnlock(ctx, number)
+		lock, err := effects.New(s.Effects()).Locks.ForceUnlock(ctx, number)
 		tell(lock, "the swarm", err)
 	}
 	for _, repo := range open.All() {

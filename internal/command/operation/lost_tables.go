@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -54,7 +54,7 @@ func (s *Session) nameTables(ctx context.Context, st *state.State, at backupAt) 
 	}
 	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, *cfg, s.journal))
 	if err == nil {
-		*b, err = effects.WithTableNames(ctx, repo, *b)
+		*b, err = contents.WithTableNames(ctx, repo, *b)
 		_ = repo.Close()
 	}
 	return err == nil

@@ -53,7 +53,7 @@ func (s *Session) refuseOldPrimary(ctx context.Context, r document.StoreReturn) 
 		return nil
 	}
 	standings, errs := parallel.Try(r.Living, parallel.All, func(m document.StoreMember) (database.Standing, error) {
-		return s.runWorld().AskMember(ctx, m.Node, m.Member)
+		return s.runWorld().Restores.AskMember(ctx, m.Node, m.Member)
 	})
 	back := words.List(document.MemberServices(r.Returning))
 	for i, m := range r.Living {

@@ -21,6 +21,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -112,7 +113,7 @@ func (s *Session) openBackup(ctx context.Context, r schema.Repository, b state.B
 	if b.Autolocked {
 		key = UnlockKey(s.cfg)
 	}
-	return effects.OpenContents(ctx, repo.WithSalvage(s.newSalvage(&schema.Config{})), b, key)
+	return contents.OpenContents(ctx, repo.WithSalvage(s.newSalvage(&schema.Config{})), b, key)
 }
 
 // comparesParts opens the backup out of which a plan is to bring single objects back, compares it with
@@ -137,9 +138,9 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 	}
 	var err error
 	if r := p.Recovery; r != nil && r.Rung == plan.RungRestore {
-		parts.Held, parts.Live, err = s.world.ComparedBackups(ctx, at.repository, at.id, r.Repository, r.Backup)
+		parts.Held, parts.Live, err = s.world.Contents.ComparedBackups(ctx, at.repository, at.id, r.Repository, r.Backup)
 	} else {
-		parts.Held, parts.Live, err = s.world.Compared(ctx, at.repository, at.id, p.SwarmID, func(held, live []state.Spec) map[string]string {
+		parts.Held, parts.Live, err = s.world.Contents.Compared(ctx, at.repository, at.id, p.SwarmID, func(held, live []state.Spec) map[string]string {
 			return plan.SecretsToCompare(w.Only, w.Exclude, &state.Parts{Held: held, Live: live})
 		})
 		if err == nil {
@@ -151,7 +152,7 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 		return false
 	}
 	if err != nil {
-		var damaged *effects.DamagedError
+		var damaged *contents.DamagedError
 		parts.Damaged = errors.As(err, &damaged)
 		parts.Problem = &state.Problem{Text: err.Error()}
 		var told diag.Diagnostic
@@ -173,9 +174,9 @@ func (s *Session) findDependencies(ctx context.Context, st *state.State, b *stat
 			complete = &o
 		}
 	}
-	parts.HeldUses, parts.HeldAttachments, heldErr = s.world.HeldDependencies(ctx, parts.Repository, b, complete)
+	parts.HeldUses, parts.HeldAttachments, heldErr = s.world.Contents.HeldDependencies(ctx, parts.Repository, b, complete)
 	if manager := cluster.Join(s.cfg, st).Through(); manager != nil {
-		parts.LiveUses, parts.LiveAttachments, liveErr = s.world.LiveDependencies(ctx, manager.Declared.Name, st.Hosts)
+		parts.LiveUses, parts.LiveAttachments, liveErr = s.world.Contents.LiveDependencies(ctx, manager.Declared.Name, st.Hosts)
 	}
 	if err := errors.Join(heldErr, liveErr); err != nil && ctx.Err() == nil {
 		s.Screen(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: "The plan may not name all that the applications depend on",
@@ -198,7 +199,7 @@ func (s *Session) restoreDiff(p *plan.Plan) *view.RestoreDiff {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), restoreDiffTime)
 	defer cancel()
-	now, _, err := effects.New(s.Effects()).LiveSpecs(ctx, p.Fingerprint.SwarmID)
+	now, _, err := effects.New(s.Effects()).Contents.LiveSpecs(ctx, p.Fingerprint.SwarmID)
 	if err != nil {
 		return nil
 	}

@@ -48,7 +48,7 @@ func (s *Session) recorder(p *plan.Plan) func(context.Context, *state.State, sta
 			owed.Debts = lists.Filter(owed.Debts, func(d state.Debt) bool { return d.Node == "" })
 			owed.Debts = lists.Map(owed.Debts, func(d state.Debt) state.Debt { d.Volumes = nil; return d })
 		}
-		err := s.runWorld().ChangeOwed(ctx, seen, func(record state.Owed) state.Owed { return health.Merge(&record, owed) })
+		err := s.runWorld().Shapes.ChangeOwed(ctx, seen, func(record state.Owed) state.Owed { return health.Merge(&record, owed) })
 		if err != nil {
 			s.owe(owed)
 		}
@@ -145,7 +145,7 @@ func (s *Session) forceGivenUp(ctx context.Context, st *state.State, watch *heal
 		}
 		found = true
 		_, _ = fmt.Fprintf(s.Err, "The swarm has given up %s, so its tasks are replaced.\n", f.Name)
-		if err := s.runWorld().ForceTasks(ctx, st, f.Name); err != nil {
+		if err := s.runWorld().Shapes.ForceTasks(ctx, st, f.Name); err != nil {
 			s.Warn("The tasks of "+f.Name+" can't be replaced", err)
 		}
 	}
@@ -183,7 +183,7 @@ func (s *Session) expected(ctx context.Context, q judging, st *state.State) heal
 	}
 	declared := lists.Filter(expected.Debts, func(d state.Debt) bool { return s.cfg.Node(d.Node) != nil })
 	expected.Containers = health.ContainerStates(declared, func(node string, names []string) (map[string]state.ContainerState, error) {
-		return s.runWorld().ContainerStates(ctx, node, names)
+		return s.runWorld().Scaling.ContainerStates(ctx, node, names)
 	})
 	return expected
 }
@@ -238,7 +238,7 @@ func (s *Session) changeOwed(ctx context.Context, st *state.State, change func(s
 	}
 	var err error
 	_ = health.Poll(ctx, realClock{}, time.Now().Add(patience), time.Second, func() (bool, error) {
-		err = s.runWorld().ChangeOwed(ctx, st, change)
+		err = s.runWorld().Shapes.ChangeOwed(ctx, st, change)
 		return err == nil, nil
 	})
 	switch {
@@ -259,6 +259,6 @@ func (s *Session) Findings(ctx context.Context, debts []state.Debt) ([]health.Fi
 	}
 	return health.Judge(st, health.Expected{Owed: state.Owed{Debts: debts}, Containers: health.ContainerStates(debts,
 		func(node string, names []string) (map[string]state.ContainerState, error) {
-			return s.runWorld().ContainerStates(ctx, node, names)
+			return s.runWorld().Scaling.ContainerStates(ctx, node, names)
 		})}), nil
 }

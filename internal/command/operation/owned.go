@@ -21,7 +21,7 @@ func (s *Session) findsOwnedPaths(ctx context.Context, p *plan.Plan, st *state.S
 		s.world = effects.New(s.Effects())
 	}
 	for _, q := range p.OwnedQueries {
-		paths, err := s.world.OwnedPaths(ctx, q, st.Host(q.Node).Storage)
+		paths, err := s.world.Contents.OwnedPaths(ctx, q, st.Host(q.Node).Storage)
 		answer := state.OwnedAnswer{OwnedQuery: q, Paths: paths}
 		if err != nil {
 			answer.Problem = &state.Problem{Text: Describe(err)}

@@ -33,7 +33,7 @@ func (s *Session) asksRegistries(ctx context.Context, p *plan.Plan, st *state.St
 	if s.world == nil {
 		s.world = effects.New(s.Effects())
 	}
-	for i, answer := range s.world.AskRegistries(ctx, questions) {
+	for i, answer := range s.world.Restores.AskRegistries(ctx, questions) {
 		st.Registries[questions[i].Reference] = answer
 	}
 	for _, r := range containers {
@@ -41,7 +41,7 @@ func (s *Session) asksRegistries(ctx context.Context, p *plan.Plan, st *state.St
 			st.Registries[c.ImageKey()] = state.RegistryAnswer{}
 		}
 	}
-	gone := s.world.ContainersWithoutImages(ctx, containers)
+	gone := s.world.Restores.ContainersWithoutImages(ctx, containers)
 	for _, c := range gone {
 		st.Registries[c.ImageKey()] = state.RegistryAnswer{Has: state.Absent}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/repository"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -73,5 +73,5 @@ func (s *Session) hostPasswords(ctx context.Context, node, prefix string) []stri
 	if s.Open() != nil {
 		return nil
 	}
-	return effects.New(s.Effects()).HostPasswords(ctx, node, prefix)
+	return reach.New(s.Effects()).HostPasswords(ctx, node, prefix)
 }

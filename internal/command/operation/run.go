@@ -23,6 +23,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -142,7 +143,9 @@ func (s *Session) runWorld() *effects.World {
 }
 
 func (s *Session) portsOf(world *effects.World, p *plan.Plan) apply.Ports {
-	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Applications: world, Containers: world, Clock: realClock{}, Sink: watched(s, p, s.Sink(p))}
+	all := world.Ports()
+	all.Observer, all.Clock, all.Sink = s, realClock{}, watched(s, p, s.Sink(p))
+	return all
 }
 
 // watched is the sink as it is. The program of the end-to-end tests looks at the
@@ -253,11 +256,11 @@ func Owner() string {
 }
 
 // Effects says what the real world is made of for this configuration.
-func (s *Session) Effects() effects.Options {
-	o := effects.Options{
-		Pool: s.pool, Nodes: map[string]effects.Node{}, Repositories: map[string]repository.Options{},
+func (s *Session) Effects() reach.Options {
+	o := reach.Options{
+		Pool: s.pool, Nodes: map[string]reach.Node{}, Repositories: map[string]repository.Options{},
 		Manifests: &s.manifests, Salvage: s.newSalvage(s.cfg), Now: s.Now, ListenAddr: s.cfg.Cluster.ListenAddr, DataPathAddr: s.cfg.Cluster.DataPathAddr,
-		NewSwarm: effects.NewSwarm{DataPathPort: s.cfg.Cluster.DataPathPort, DefaultAddrPool: s.cfg.Cluster.DefaultAddrPool, SubnetSize: s.cfg.Cluster.DefaultAddrPoolMaskLength},
+		NewSwarm: reach.NewSwarm{DataPathPort: s.cfg.Cluster.DataPathPort, DefaultAddrPool: s.cfg.Cluster.DefaultAddrPool, SubnetSize: s.cfg.Cluster.DefaultAddrPoolMaskLength},
 		ConfiguredKey: func() (string, bool) {
 			key := s.cfg.Cluster.UnlockKey
 			if !key.Known() {
@@ -268,7 +271,7 @@ func (s *Session) Effects() effects.Options {
 	}
 	for _, n := range s.cfg.Nodes {
 		if !n.Connection.None {
-			o.Nodes[n.Name] = effects.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, Service: n.Engine.Service, DownMax: n.Engine.DownMax, Replaces: n.Replaces}
+			o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, Service: n.Engine.Service, DownMax: n.Engine.DownMax, Replaces: n.Replaces}
 		}
 	}
 	o.OnHostname = s.noteHostname
@@ -289,7 +292,7 @@ func (s *Session) Effects() effects.Options {
 	o.Isolated = s.drilled != nil
 	o.WithheldKey = schema.WithheldUnlockKey
 	for _, file := range s.cfg.StoredFiles() {
-		o.Files = append(o.Files, effects.File{Name: file.Name, Bytes: file.Bytes})
+		o.Files = append(o.Files, reach.File{Name: file.Name, Bytes: file.Bytes})
 	}
 	return o
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/rules/protection"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/schema"
 )
@@ -26,24 +26,24 @@ import (
 const varValue = "var."
 
 // Content is what the schedule of a backup takes along from here.
-func (s *Runner) Content(backup string) (effects.Schedule, error) {
+func (s *Runner) Content(backup string) (reach.Schedule, error) {
 	b := s.Config().Backup(backup)
 	if b == nil || b.Schedule == nil {
-		return effects.Schedule{}, fmt.Errorf("the configuration has no schedule of a backup %q", backup)
+		return reach.Schedule{}, fmt.Errorf("the configuration has no schedule of a backup %q", backup)
 	}
 	if list := s.Config().Outside.VarFiles; len(list) > 0 {
-		return effects.Schedule{}, diag.Diagnostic{Severity: diag.Error, Summary: "Scheduled runs can't read " + strings.Join(list, ", "),
+		return reach.Schedule{}, diag.Diagnostic{Severity: diag.Error, Summary: "Scheduled runs can't read " + strings.Join(list, ", "),
 			Detail: "You gave it with -var-file, but scheduled runs only read requeen.rqvars and *.auto.rqvars in the configuration's directory.",
 			Remedy: "rename it to something.auto.rqvars and remove -var-file, or set the values with -var or RQ_VAR_…"}
 	}
-	out := effects.Schedule{Config: map[string][]byte{}, Values: map[string][]byte{}}
+	out := reach.Schedule{Config: map[string][]byte{}, Values: map[string][]byte{}}
 	for _, f := range s.Config().Files {
 		out.Config[f.Name] = s.withoutUnlockKey(f.Bytes)
 	}
 	for _, name := range s.Config().Outside.Files {
 		text, err := os.ReadFile(filepath.Join(s.Config().Dir, filepath.FromSlash(name)))
 		if err != nil {
-			return effects.Schedule{}, err
+			return reach.Schedule{}, err
 		}
 		out.Config[name] = s.withoutUnlockKey(savedtext.Lines(text))
 	}
@@ -51,7 +51,7 @@ func (s *Runner) Content(backup string) (effects.Schedule, error) {
 		out.Config[name] = nil // it is read, and may be empty
 	}
 	if err := s.scheduleValues(b, &out); err != nil {
-		return effects.Schedule{}, err
+		return reach.Schedule{}, err
 	}
 	out.Repositories, out.DataTime, out.Incremental = b.Places(), dataTime(*b), b.Incremental
 	out.StoresIn, out.Overview = storesIn(s.Config(), backup), b.Schedule.HTML
@@ -128,7 +128,7 @@ func (s *Runner) scheduleSignKeys(b *schema.Backup) (map[string][]byte, error) {
 // scheduleValues are the values of environment variables, and those given by -var. What
 // env() names and is not set here stays as it is on the host: another machine, which had
 // it, may have put it there.
-func (s *Runner) scheduleValues(b *schema.Backup, out *effects.Schedule) error {
+func (s *Runner) scheduleValues(b *schema.Backup, out *reach.Schedule) error {
 	for _, name := range s.Config().Outside.Environment {
 		if value, set := os.LookupEnv(name); set {
 			out.Values[name] = s.withoutUnlockKey([]byte(value))
@@ -194,7 +194,7 @@ func (s *Runner) compareValues(st *state.State) {
 	}
 }
 
-func staleValues(prints map[string]string, now effects.Schedule) []string {
+func staleValues(prints map[string]string, now reach.Schedule) []string {
 	var list []string
 	values := map[string][]byte{}
 	for name, value := range now.Values {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/testing/fixture"
-	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/schema"
 )
@@ -77,7 +77,7 @@ func TestStaleValues(t *testing.T) {
 		}
 		prints[name] = p
 	}
-	now := effects.Schedule{Values: map[string][]byte{"SAME": []byte("a"), "OTHER": []byte("b"), "NEW": []byte("n")}, SignKeys: map[string][]byte{"offsite": []byte("k")}}
+	now := reach.Schedule{Values: map[string][]byte{"SAME": []byte("a"), "OTHER": []byte("b"), "NEW": []byte("n")}, SignKeys: map[string][]byte{"offsite": []byte("k")}}
 	if have, want := staleValues(prints, now), []string{"NEW", "OTHER", "var.gone"}; !slices.Equal(have, want) {
 		t.Errorf("stale are %v, want %v", have, want)
 	}

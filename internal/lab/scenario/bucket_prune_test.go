@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 )
 
 // TestBucketIsEmptiedInAPrune has somebody empty a bucket in the middle of a prune:
@@ -32,11 +33,11 @@ func TestBucketIsEmptiedInAPrune(t *testing.T) {
 	must(t, err)
 	o := repository.Options{Name: "offsite", URL: strings.Trim(string(url), `"`), Cluster: "prod", Plaintext: true}
 	ids := threeBackups(t, o)
-	w := effects.New(effects.Options{Now: time.Now, Repositories: map[string]repository.Options{"offsite": o}})
+	w := effects.New(reach.Options{Now: time.Now, Repositories: map[string]repository.Options{"offsite": o}})
 	removal := func(id string) apply.Removal {
 		return apply.Removal{Repository: "offsite", ID: id, Backup: "state", SwarmID: "swarm1", Keeps: ids[2]}
 	}
-	if removed, err := w.Remove(t.Context(), removal(ids[0])); !removed || err != nil {
+	if removed, err := w.Backups.Remove(t.Context(), removal(ids[0])); !removed || err != nil {
 		t.Fatal(removed, err)
 	}
 	found, err := filepath.Glob(filepath.Join(s.repository(), "prod", "2*"))
@@ -46,7 +47,7 @@ func TestBucketIsEmptiedInAPrune(t *testing.T) {
 	if err != nil || len(found) != 2 {
 		t.Fatal(found, err)
 	}
-	removed, err := w.Remove(t.Context(), removal(ids[1]))
+	removed, err := w.Backups.Remove(t.Context(), removal(ids[1]))
 	var gone *apply.NotKeptError
 	if removed || !errors.As(err, &gone) || gone.ID != ids[2] {
 		t.Errorf("the bucket is empty, and what was said is %v, %v", removed, err)

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/schema"
@@ -34,11 +34,12 @@ func (s *swarm) keepsTheContract(t *testing.T) {
 	if s.leader() == node {
 		node = "m3"
 	}
-	world := effects.New(effectsOf(cfg, pool))
+	world := effects.New(effectsOf(cfg, pool)).Ports()
+	world.Observer, world.Clock = looking{cfg, pool}, passing{}
 	applytest.Contract(t, applytest.Contracted{
-		Ports:   apply.Ports{Observer: looking{cfg, pool}, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Clock: passing{}},
-		Other:   effects.New(effectsOf(cfg, pool)),
-		Rival:   effects.New(effectsOf(cfg, pool)),
+		Ports:   world,
+		Other:   effects.New(effectsOf(cfg, pool)).Ports().Archive,
+		Rival:   effects.New(effectsOf(cfg, pool)).Locks,
 		Cluster: cfg.Cluster.Name, Node: node, Repository: "local",
 		NewID: func() string { return layout.NewID(time.Now(), rand.Reader) },
 	})
@@ -46,11 +47,11 @@ func (s *swarm) keepsTheContract(t *testing.T) {
 	s.nothingLeft()
 }
 
-func effectsOf(cfg *schema.Config, pool *host.Pool) effects.Options {
-	o := effects.Options{Pool: pool, Nodes: map[string]effects.Node{}, Repositories: map[string]repository.Options{},
+func effectsOf(cfg *schema.Config, pool *host.Pool) reach.Options {
+	o := reach.Options{Pool: pool, Nodes: map[string]reach.Node{}, Repositories: map[string]repository.Options{},
 		ConfiguredKey: func() (string, bool) { return "", false }, Now: time.Now}
 	for _, n := range cfg.Nodes {
-		o.Nodes[n.Name] = effects.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, DownMax: n.Engine.DownMax}
+		o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, DownMax: n.Engine.DownMax}
 	}
 	for _, r := range cfg.Repositories {
 		o.Repositories[r.Name] = repository.Options{Name: r.Name, URL: r.URL, Cluster: cfg.Cluster.Name,

@@ -55,7 +55,7 @@ func TestLeftBehindCopies(t *testing.T) {
 	id := layout.NewID(time.Now(), rand.Reader)
 	for _, source := range sources {
 		var used *ports.DataUsedError
-		if _, err := world.SetAside(s.ctx, at, id, source); !errors.As(err, &used) {
+		if _, err := world.Restores.SetAside(s.ctx, at, id, source); !errors.As(err, &used) {
 			t.Fatalf("%s in use: %v", source, err)
 		}
 	}
@@ -70,7 +70,7 @@ func TestLeftBehindCopies(t *testing.T) {
 		if c := before.Copy(source); c == nil || c.IsEmpty || c.Bytes != 4 || c.ChangedAt.IsZero() {
 			t.Errorf("%s is measured as %+v", source, c)
 		}
-		paths, err := world.SetAside(s.ctx, at, id, source)
+		paths, err := world.Restores.SetAside(s.ctx, at, id, source)
 		if err != nil || len(paths) != 1 || s.on("m1", "cat "+paths[0]+"/file") != "old" {
 			t.Fatalf("%s: %q, %v", source, paths, err)
 		}

@@ -34,8 +34,9 @@ func (s *swarm) real() (apply.Ports, *schema.Config) {
 	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), Helper: program})
 	must(s.t, err)
 	s.t.Cleanup(func() { _ = pool.Close() })
-	world := effects.New(effectsOf(cfg, pool))
-	return apply.Ports{Observer: looking{cfg, pool}, Hosts: world, Archive: world, Recoverer: world, Shaper: world, Clock: passing{}, Sink: s}, cfg
+	world := effects.New(effectsOf(cfg, pool)).Ports()
+	world.Observer, world.Clock, world.Sink, world.Locker = looking{cfg, pool}, passing{}, s, nil
+	return world, cfg
 }
 
 // Event logs what happens in a run.

@@ -18,7 +18,7 @@ var changing = []string{"Init", "Join", "Leave", "Unlock", "UpdateNode", "Remove
 // its host stands, so that a run which was overtaken changes nothing (safety rule 20).
 func TestWhatChangesIsGuarded(t *testing.T) {
 	files := token.NewFileSet()
-	names, err := filepath.Glob("*.go")
+	names, err := filepath.Glob("*/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func TestWhatChangesIsGuarded(t *testing.T) {
 		}
 		ast.Inspect(f, func(n ast.Node) bool {
 			call, is := n.(*ast.CallExpr)
-			if !is || nameOf(call) != "onEngine" && nameOf(call) != "onEngineFor" {
+			if !is || nameOf(call) != "OnEngine" && nameOf(call) != "OnEngineFor" {
 				return true
 			}
 			seen++

@@ -1,0 +1,32 @@
+package parallel
+
+import "sync"
+
+// Table is a map for several goroutines. Its zero value is empty.
+type Table[K comparable, V any] struct{ entries sync.Map }
+
+// Load returns the value of a key, and whether the table has the key.
+func (t *Table[K, V]) Load(key K) (value V, isThere bool) {
+	stored, isThere := t.entries.Load(key)
+	value, _ = stored.(V)
+	return value, isThere
+}
+
+// Get returns the value of a key, or the zero value.
+func (t *Table[K, V]) Get(key K) V {
+	value, _ := t.Load(key)
+	return value
+}
+
+// Set gives a key a value.
+func (t *Table[K, V]) Set(key K, value V) { t.entries.Store(key, value) }
+
+// Take removes a key, and returns its value or the zero value.
+func (t *Table[K, V]) Take(key K) V {
+	stored, _ := t.entries.LoadAndDelete(key)
+	value, _ := stored.(V)
+	return value
+}
+
+// Clear removes all keys.
+func (t *Table[K, V]) Clear() { t.entries.Clear() }

@@ -1,0 +1,92 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// cutFor is how old what lies without a manifest must be to be a leftover: the run has
+// the repository's lock, so that nobody else's upload is under way.
+const cutFor = time.Hour
+
+// Remove removes a backup while the one that is to stay is there.
+func (room *Room) Remove(ctx context.Context, q ports.Removal) (bool, error) {
+	repo, err := room.Reach.Repository(ctx, q.Repository)
+	if err != nil {
+		return false, err
+	}
+	defer repo.Close()
+	for _, id := range append([]string{q.Keeps}, q.Holders...) {
+		if err := stays(ctx, repo, q, id); err != nil {
+			return false, err
+		}
+	}
+	b, err := repo.Get(ctx, q.ID)
+	switch {
+	case errors.Is(err, repoerr.ErrNotFound):
+		if err := repo.RemoveIncomplete(ctx, q.ID); !errors.Is(err, repoerr.ErrRetained) {
+			return false, err
+		}
+		return false, nil
+	case err != nil:
+		return false, err
+	case q.ID == q.Keeps || b.SwarmID != q.SwarmID || b.Backup != q.Backup || b.Kind != state.KindRegular && b.Kind != state.KindQuick:
+		return false, diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + q.ID + " is not the one that was to be removed",
+			Detail: "It is of swarm " + b.SwarmID + ", block " + b.Backup + "; to be removed was one of swarm " + q.SwarmID + ", block " + q.Backup + ". It stays.",
+			Remedy: "find out what changed the repository, then plan again"}
+	}
+	if b.Pinned != nil { // since it was judged
+		return false, nil
+	}
+	err = repo.Remove(ctx, q.ID)
+	repo.NoteRemoval(ctx, q.ID, state.AbsencePruned, err)
+	var kept *repository.RetainedError
+	if errors.As(err, &kept) {
+		return false, &ports.RetainedError{ID: q.ID, Until: kept.Until, Err: err}
+	}
+	return true, err
+}
+
+// stays tells whether a backup that is to stay is there, and could be restored as far as
+// its manifest and the sizes of its objects tell.
+func stays(ctx context.Context, repo *repository.Repository, q ports.Removal, id string) error {
+	b, err := repo.Get(ctx, id)
+	reason := ""
+	switch {
+	case errors.Is(err, repoerr.ErrNotFound):
+		reason = "it is not there"
+	case errors.Is(err, repoerr.ErrManifest):
+		reason = err.Error()
+	case err != nil:
+		return err
+	case b.Problem != nil:
+		reason = "it is damaged: " + b.Problem.Text
+	case b.Verified == "" || len(b.Suspect) > 0:
+		reason = strings.TrimSuffix("it does not count: "+strings.Join(b.Suspect, "; "), ": ")
+	case b.SwarmID != q.SwarmID || b.Backup != q.Backup || b.Kind != state.KindRegular:
+		reason = "it is another's: of swarm " + b.SwarmID + ", block " + b.Backup
+	}
+	if reason == "" {
+		return nil
+	}
+	return &ports.NotKeptError{ID: id, Reason: reason}
+}
+
+// Sweep removes what uploads and removals that were cut left.
+func (room *Room) Sweep(ctx context.Context, name string) error {
+	repo, err := room.Reach.Repository(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer repo.Close()
+	_, err = repo.Sweep(ctx, nil, cutFor, room.Reach.Now())
+	return err
+}

@@ -1,0 +1,370 @@
+// Package backup does the steps of a backup: it copies a manager's state, stores data, and copies and prunes backups.
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/drill"
+	"github.com/requeen/requeen/internal/world/effects/keyring"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/effects/swarmcopy"
+	"github.com/requeen/requeen/internal/world/privatedir"
+	"github.com/requeen/requeen/internal/world/raftdir"
+)
+
+// Room does the steps of backups.
+type Room struct {
+	Reach    *reach.Reach
+	Keys     *keyring.Ring
+	Contents *contents.Reader
+	Drills   *drill.Room
+}
+
+// putKey stores the unlock key beside the backup where that is declared; in clear it
+// is stored nowhere.
+func (room *Room) putKey(ctx context.Context, writer *repository.Writer, manifest *state.Backup, key []byte) error {
+	if len(key) == 0 || manifest.PlainStored || !room.Reach.Escrow[manifest.Backup] {
+		return nil
+	}
+	return keyring.StoreKey(ctx, writer, manifest, key)
+}
+
+// Store makes the host's copy a backup. The copy is proved readable on a
+// private, memory-backed copy before a byte of it is encrypted and stored, and
+// what is stored are the very bytes that were proved.
+func (room *Room) Store(ctx context.Context, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.Backup, error) {
+	repo, err := room.Reach.RepositoryToStore(ctx, req.Run.Repository, reach.Reporting(progress))
+	if err != nil {
+		return state.Backup{}, err
+	}
+	defer repo.Close()
+	if len(req.Data) == 0 { // what was stored ahead stays
+		if err := repo.RemoveIncomplete(ctx, req.Run.ID); err != nil {
+			return state.Backup{}, occupied(err)
+		}
+	}
+	// This run has the repository's lock, so nobody else writes there: what a
+	// cut upload left an hour ago will not be finished. What of it can't be removed takes room,
+	// and keeps no backup from being stored.
+	if _, err := repo.Sweep(ctx, func(id string) bool { return id == req.Run.ID }, cutFor, room.Reach.Now()); err != nil && ctx.Err() != nil {
+		return state.Backup{}, err
+	}
+	earlier, err := repo.List(ctx)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	// What a killed run and its janitor left of plaintext goes first.
+	if _, err := privatedir.Sweep(); err != nil {
+		return state.Backup{}, err
+	}
+	private, err := privatedir.New(ctx, "backup")
+	if err != nil {
+		return state.Backup{}, err
+	}
+	defer private.Close()
+	listening := room.askListening(ctx, req.Data)
+	copied, err := room.fetch(ctx, private, req, progress)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	report, key, err := room.prove(ctx, copied, req, progress)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	manifest := room.manifest(req, report, key)
+	manifest.Gaps, manifest.Misdated = state.Gaps(req.Run.Backup, room.Reach.MaxAges[req.Run.Backup], earlier, manifest.TakenAt), state.Misdated(earlier, room.Reach.Now())
+	earlier = lineage.PastOf(manifest, takenBefore(earlier, manifest.TakenAt, room.Reach.Now()))
+	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
+	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
+	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
+	manifest.Listening = listening()
+	if req.Quick {
+		manifest.Kind = state.KindQuick
+	}
+	req.Data = markSuspect(req, earlier)
+	copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
+	manifest.StoppedServers = state.StoppedServers(req.Services, copies, earlier)
+	if !req.Quick {
+		earlier = lists.Filter(earlier, func(b state.Backup) bool { return !slices.Contains(manifest.Misdated, b.ID) })
+		manifest.Changes = verdict.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
+		verdict.NoteApplications(&manifest, req.Services, slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Found }), earlier)
+	}
+	if err := room.Drills.Drilled(ctx, drill.DrillLimit, copied, key, req, &manifest, progress); err != nil {
+		return state.Backup{}, err
+	}
+	stored, err := room.Put(ctx, repo, copied, manifest, key, req.Data, progress)
+	if err == nil {
+		room.reportStored(repo, &stored)
+		room.openBack(ctx, repo, &stored, key, progress)
+		room.noteDisks(ctx, req.DataRoots)
+	}
+	return stored, err
+}
+
+func (room *Room) reportStored(repo *repository.Repository, b *state.Backup) {
+	if room.Reach.OnStored != nil {
+		room.Reach.OnStored(repo.Name(), b)
+	}
+}
+
+// markSuspect returns a request's data with those marked that do not continue their last good copies.
+func markSuspect(req ports.StoreRequest, earlier []state.Backup) []ports.StoredData {
+	list := slices.Clone(req.Data)
+	copies := lists.Map(list, func(d ports.StoredData) state.BackupData { return d.Data })
+	for i, d := range verdict.MarkSuspect(copies, req.Run.Backup, earlier, func(id string) bool { return slices.Contains(req.Accepted, id) }) {
+		list[i].Data = d
+	}
+	return list
+}
+
+// noteDisks has every manager note the disk that its state is on: after a power cut any may lack it. One
+// that does not answer does so with the next backup.
+func (room *Room) noteDisks(ctx context.Context, dataRoots map[string]string) {
+	for name, root := range dataRoots {
+		if h, err := room.Reach.Host(name); err == nil {
+			call, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+			_ = h.NoteDisk(call, path.Join(root, "swarm"))
+			cancel()
+		}
+	}
+}
+
+// takenBefore leaves out the backups that were taken while a copy waited on its host, since its run
+// was cut: that the swarm has gone on is no sign that it went back. One that is of the future was
+// dated by a wrong clock, and may well be an earlier one.
+func takenBefore(list []state.Backup, copied, now time.Time) []state.Backup {
+	return slices.DeleteFunc(slices.Clone(list), func(b state.Backup) bool { return b.TakenAt.After(copied) && !b.TakenAt.After(now) })
+}
+
+// openBack opens what was stored with the identity, where it is at hand, and
+// records that it opens (safety rule 24). A backup that does not open with this
+// identity may open with another of its recipients' and is kept: status goes on
+// to say that nobody opened it.
+func (room *Room) openBack(ctx context.Context, repo *repository.Repository, b *state.Backup, unlockKey []byte, progress func(ports.StoreProgress)) {
+	identity := room.Reach.Repositories[repo.Name()].IdentityFile
+	if _, err := os.Stat(identity); identity == "" || err != nil && !b.PlainStored { // as on a schedule's host
+		return
+	}
+	progress(ports.StoreProgress{Stage: "open"})
+	checked, err := contents.Opens(ctx, repo.WithNewCache(), *b, true, unlockKey)
+	if err != nil || checked.Level != contents.LevelRaft {
+		return
+	}
+	if at := room.Reach.Now().UTC(); repo.RecordChecked(ctx, b.ID, contents.LevelRaft, !b.PlainStored, at) == nil && !b.PlainStored {
+		b.OpenedAt = at
+	}
+}
+
+func (room *Room) fetch(ctx context.Context, private *privatedir.Directory, req ports.StoreRequest, progress func(ports.StoreProgress)) (swarmcopy.Copy, error) {
+	c := swarmcopy.Copy{Tar: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
+	if err := private.EnsureRoom(2*req.Status.CopyBytes + swarmcopy.LoaderRoom); err != nil {
+		return c, err
+	}
+	h, err := room.Reach.Host(req.Run.Node)
+	if err != nil {
+		return c, err
+	}
+	stream, err := h.OpenCopy(ctx, req.Run.ID)
+	if err != nil {
+		return c, err
+	}
+	c, err = swarmcopy.Take(c, stream, req.Run.Node, reach.Counting(stream, "fetch", req.Status.CopyBytes, progress))
+	if err != nil || !req.Status.Live {
+		return c, err
+	}
+	return c, settle(ctx, c, req)
+}
+
+// settle makes the copy of a running engine like one of a stopped engine, and packs it anew where that
+// changed it.
+func settle(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest) error {
+	changed, err := raftdir.SettleLive(ctx, filepath.Join(c.Dir, "swarm"))
+	var damaged *raftdir.Error
+	if errors.As(err, &damaged) {
+		return &ports.UnreadableError{Node: req.Run.Node, Err: err}
+	}
+	if err != nil || !changed {
+		return err
+	}
+	packed, done := io.Pipe()
+	go func() { _ = done.CloseWithError(swarmcopy.WriteDirectory(done, filepath.Join(c.Dir, "swarm"))) }()
+	file, err := os.OpenFile(c.Tar, os.O_WRONLY|os.O_TRUNC, 0o600)
+	if err != nil {
+		return errors.Join(err, packed.Close())
+	}
+	_, _, err = archive.CopySparse(file, packed)
+	return errors.Join(err, packed.Close(), file.Close())
+}
+
+// prove verifies the copy, and gives the unlock key that opens it where it is
+// sealed. Only an error about the copy itself is an UnreadableError, upon which
+// the copy is removed; one about this machine, such as too little memory, says
+// nothing about the copy.
+func (room *Room) prove(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.RaftReport, []byte, error) {
+	progress(ports.StoreProgress{Stage: "prove", Bytes: c.Size, Total: c.Size})
+	dir := filepath.Join(c.Dir, "swarm")
+	var key []byte
+	nodeKey, err := os.ReadFile(filepath.Join(dir, "certificates", "swarm-node.key"))
+	if err == nil && raftdir.KeySealed(nodeKey) {
+		if key, err = room.keyFor(ctx, req, nodeKey); err != nil {
+			return state.RaftReport{}, nil, err
+		}
+	}
+	report, err := raftdir.Verify(ctx, dir, raftdir.Options{UnlockKey: key, MinIndex: lastSeen(req.MinIndex), Now: room.Reach.Now()})
+	var damaged *raftdir.Error
+	switch {
+	case errors.As(err, &damaged):
+		return state.RaftReport{}, nil, &ports.UnreadableError{Node: req.Run.Node, Err: err}
+	case err != nil:
+		return state.RaftReport{}, nil, fmt.Errorf("%s: proving the copy: %w", req.Run.Node, err)
+	}
+	if err := fits(report, req); err != nil {
+		return state.RaftReport{}, nil, &ports.UnreadableError{Node: req.Run.Node, Err: err}
+	}
+	return report, key, nil
+}
+
+// lastSeen is the least index that the entry can have which wrote the highest version seen: an object's
+// version is the index before its entry. 0 where nothing was seen.
+func lastSeen(version uint64) uint64 {
+	if version == 0 {
+		return 0
+	}
+	return version + 1
+}
+
+// keyFor gives the unlock key that opens the copy's node key: one that was
+// rotated after the copy was made does not. Where the living managers tell their key, and it
+// is another or none, the copy is of no use: a new one opens, and nobody has to look for the
+// key of that time.
+func (room *Room) keyFor(ctx context.Context, req ports.StoreRequest, nodeKey []byte) ([]byte, error) {
+	candidates, asked := room.Keys.LaterKeys(ctx, req.Run)
+	for _, key := range candidates {
+		if raftdir.KeyOpens(nodeKey, key) == nil {
+			return key, nil
+		}
+	}
+	if asked == nil {
+		return nil, &ports.UnreadableError{Node: req.Run.Node, Err: errors.New("the unlock key was rotated after the copy was made, and the one of that time is not at hand")}
+	}
+	if len(candidates) == 0 {
+		return nil, keyring.NoUnlockKey(req.Run.Node, asked)
+	}
+	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Node: req.Run.Node,
+		Summary: "The unlock key does not open the copy",
+		Detail:  fmt.Sprintf("It is not the key of the time of the copy, and no manager tells its own now (%v).", asked),
+		Remedy:  "set cluster.unlock_key to the key of that time, or make the managers answer, then run requeen apply again"}
+}
+
+// fits tells whether what was read is what was to be copied.
+func fits(r state.RaftReport, req ports.StoreRequest) error {
+	if r.ClusterID != req.Run.SwarmID {
+		return fmt.Errorf("it is of swarm %s, not of %s", r.ClusterID, req.Run.SwarmID)
+	}
+	if req.Run.NodeID != "" && r.NodeID != req.Run.NodeID {
+		return fmt.Errorf("it is of node %s, not of %s", r.NodeID, req.Run.NodeID)
+	}
+	return nil
+}
+
+func (room *Room) manifest(req ports.StoreRequest, report state.RaftReport, key []byte) state.Backup {
+	b := state.Backup{
+		ID: req.Run.ID, FormatVersion: 1, ToolVersion: req.ToolVersion, Kind: state.KindRegular,
+		Cluster: req.Run.Cluster, Backup: req.Run.Backup, SwarmID: report.ClusterID, Epoch: report.Epoch, ParentEpoch: report.ParentEpoch,
+		Node: req.Run.Node, NodeID: report.NodeID, Address: req.Address, EngineVersion: req.EngineVersion,
+		Consistency: state.CopyStopped, DataRoots: req.DataRoots, ScheduledOn: room.Reach.ScheduledOn, TakenAt: req.TakenAt(),
+		Raft: report, Autolocked: len(key) > 0, Verified: "raft", VerifiedAt: room.Reach.Now().UTC(),
+	}
+	if len(key) > 0 {
+		b.KeySHA256 = raftdir.Fingerprint(key)
+	}
+	if req.Status.Live {
+		b.Consistency = state.CopyLive
+	}
+	options := room.Reach.Repositories[req.Run.Repository]
+	b.Recipients, b.PlainStored = options.Recipients, options.Plaintext
+	return b
+}
+
+func (room *Room) Put(ctx context.Context, repo *repository.Repository, c swarmcopy.Copy, manifest state.Backup, key []byte, data []ports.StoredData, progress func(ports.StoreProgress)) (_ state.Backup, err error) {
+	writer, err := begun(ctx, repo, manifest.ID, data)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, writer.Abort(context.WithoutCancel(ctx)))
+		}
+	}()
+	manifest.Stored = ahead(data)
+	file, err := os.Open(c.Tar)
+	if err != nil {
+		return state.Backup{}, err
+	}
+	defer file.Close()
+	stored, err := writer.Put(ctx, "swarm.tar", file, func(n int64) {
+		progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: c.Size})
+	})
+	if err != nil {
+		return state.Backup{}, err
+	}
+	manifest.Stored = append(manifest.Stored, stored)
+	if err := reach.PutFiles(ctx, writer, &manifest, "config.tar", room.configFiles(key)...); err != nil {
+		return state.Backup{}, err
+	}
+	if err := room.putData(ctx, writer, &manifest, data); err != nil {
+		return state.Backup{}, err
+	}
+	if err := room.putContainers(ctx, writer, &manifest); err != nil {
+		return state.Backup{}, err
+	}
+	if err := room.putKey(ctx, writer, &manifest, key); err != nil {
+		return state.Backup{}, err
+	}
+	manifest.UploadedAt = room.Reach.Now().UTC()
+	return manifest, writer.Commit(ctx, manifest)
+}
+
+// configFiles are the configuration's files as a backup keeps them; key is the unlock key of its
+// swarm, nil where that has none.
+func (room *Room) configFiles(key []byte) []archive.File {
+	var files []archive.File
+	for _, f := range room.Reach.Files {
+		data := f.Bytes
+		if len(key) > 0 && room.Reach.WithheldKey != "" {
+			data = bytes.ReplaceAll(data, []byte(room.Reach.WithheldKey), bytes.TrimSpace(key))
+		}
+		files = append(files, archive.File{Name: configName(f.Name), Data: data, Mode: 0o600})
+	}
+	return files
+}
+
+// configName is a configuration file's name in the archive. A variable file from
+// outside of the configuration's directory stands below outside/, since no name
+// in an archive may lead out of it.
+func configName(name string) string {
+	rest, below := name, ""
+	for strings.HasPrefix(rest, "../") {
+		rest, below = rest[len("../"):], below+"outside/"
+	}
+	return "config/" + below + rest
+}

@@ -1,0 +1,120 @@
+// Package contents opens backups: it checks them, reads their swarm and their lists, and compares them with a live swarm.
+package contents
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/keyring"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/raftdir"
+	"github.com/requeen/requeen/internal/world/swarmobjects"
+)
+
+// Reader reads the backups of the declared repositories.
+type Reader struct {
+	Reach  *reach.Reach
+	Keys   *keyring.Ring
+	Opened *Opened
+}
+
+// Opened has the objects and containers of the backups that were opened, by the backup's ID and in memory only.
+// Several readers may share it.
+type Opened struct {
+	objects    parallel.Table[string, *swarmobjects.Objects]
+	containers parallel.Table[string, map[string]engine.Definition]
+}
+
+// specsTimeout bounds the listings of a large swarm.
+const specsTimeout = time.Minute
+
+// Contents opens the swarm's archive of a backup on a private copy, and tells what the
+// swarm was asked for at its time. Of the
+// other archives it reads and proves nothing. Of the secrets that reveal names it gives
+// the values, by their names, and of no other.
+func Contents(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte, reveal []string) (list []state.Spec, secrets map[string][]byte, err error) {
+	err = readSwarm(ctx, repo, b, unlockKey, func(dir string, key []byte) (err error) {
+		if list, err = raftdir.Specs(ctx, dir, key); err == nil && len(reveal) > 0 {
+			secrets, err = raftdir.Secrets(ctx, dir, key, reveal)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	return list, secrets, nil
+}
+
+// readSwarm calls read with a private copy of a backup's swarm directory and its key, and compares the copy with the manifest.
+func readSwarm(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte, read func(dir string, key []byte) error) error {
+	unlockKey, err := keyring.KeyOf(ctx, repo, b, unlockKey)
+	if err == nil {
+		err = keyring.KeyOfItsTime(b, unlockKey)
+	}
+	if err != nil {
+		return err
+	}
+	report, err := openSwarm(ctx, repo, b, unlockKey, func(dir string) error {
+		if len(unlockKey) == 0 {
+			unlockKey = nil
+		}
+		return read(dir, unlockKey)
+	})
+	if err != nil {
+		return err
+	}
+	return sameAsManifest(report, b)
+}
+
+// LiveSpecs asks the managers one after the other what a swarm is asked for now, and
+// tells who answered. Nothing is changed.
+func (reader *Reader) LiveSpecs(ctx context.Context, swarmID string) (list []state.Spec, node string, err error) {
+	return specsOf(ctx, reader.Reach.Managers(""), swarmID, func(name string) (swarm string, list []state.Spec, err error) {
+		err = reader.Reach.OnEngineFor(ctx, name, specsTimeout, func(ctx context.Context, c *engine.Client) error {
+			info, err := c.Info(ctx)
+			if err != nil {
+				return err
+			}
+			swarm = info.ClusterID
+			list, err = c.Specs(ctx)
+			return err
+		})
+		return swarm, list, err
+	})
+}
+
+// specsOf takes those of the first manager that answers for the swarm that is meant. Another swarm's, as of
+// a manager on which somebody typed docker swarm init, are told only where none does.
+func specsOf(ctx context.Context, names []string, meant string, ask func(name string) (swarm string, list []state.Spec, err error)) (list []state.Spec, node string, err error) {
+	var refusals []error
+	for _, name := range names {
+		swarm, specs, err := ask(name)
+		switch {
+		case err == nil && (meant == "" || swarm == meant):
+			return specs, name, nil
+		case err == nil && node == "":
+			list, node = specs, name
+		case ctx.Err() != nil:
+			return nil, "", ctx.Err()
+		case err != nil:
+			refusals = append(refusals, err)
+		}
+	}
+	if node != "" {
+		return list, node, nil
+	}
+	text := "no manager is declared that can be reached"
+	if err := errors.Join(refusals...); err != nil {
+		text = strings.ReplaceAll(err.Error(), "\n", "; ")
+	}
+	return nil, "", diag.Diagnostic{Severity: diag.Error, Code: diag.NotHealthy, Summary: "No manager tells what the swarm holds now",
+		Detail: fmt.Sprintf("Each was asked, and none answered with a leader: %s.", text), Remedy: "requeen status says how the swarm stands; two backups can be compared without it"}
+}

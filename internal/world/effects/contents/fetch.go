@@ -1,0 +1,116 @@
+package contents
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/effects/swarmcopy"
+	"github.com/requeen/requeen/internal/world/privatedir"
+)
+
+// Find looks for a manifest.
+func (reader *Reader) Find(ctx context.Context, name, id string) (state.Backup, bool, error) {
+	repo, err := reader.Reach.Repository(ctx, name)
+	if err != nil {
+		return state.Backup{}, false, err
+	}
+	defer repo.Close()
+	b, err := repo.Get(ctx, id)
+	switch {
+	case errors.Is(err, repoerr.ErrNotFound), errors.Is(err, repoerr.ErrManifest):
+		return state.Backup{}, false, nil
+	case err != nil:
+		return state.Backup{}, false, err
+	}
+	return b, b.Problem == nil, nil
+}
+
+// FetchSwarm brings the swarm directory that the new one is made of into private
+// storage: the backup's, or what the held host holds.
+func (reader *Reader) FetchSwarm(ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress)) (string, error) {
+	if op.Backup == "" {
+		copied, err := reader.FetchHeld(ctx, private, op, progress)
+		return filepath.Join(copied.Dir, "swarm"), err
+	}
+	repo, err := reader.Reach.RepositoryWith(ctx, op.Repository, func(o *repository.Options) {
+		o.Salvage = reader.Reach.Salvage
+		o.Reads = func(n int64) { progress(ports.StoreProgress{Stage: "fetch", Bytes: n}) }
+	})
+	if err != nil {
+		return "", err
+	}
+	defer repo.Close()
+	progress(ports.StoreProgress{Stage: "fetch"})
+	b, err := repo.Get(ctx, op.Backup)
+	switch {
+	case err != nil:
+		return "", err
+	case b.Problem != nil:
+		return "", Damaged(op.Backup, b.Problem.Text)
+	}
+	if err := reader.Keys.RememberKey(ctx, repo, b); err != nil {
+		return "", err
+	}
+	if err := private.EnsureRoom(2*swarmSize(b) + swarmcopy.LoaderRoom); err != nil {
+		return "", err
+	}
+	if err := repo.VerifyWanted(ctx, b.ID, func(object string) bool { return readFirst(b, op, object) }); err != nil {
+		return "", err
+	}
+	for _, o := range b.Stored {
+		if strings.HasPrefix(o.Name, "swarm.tar") {
+			dir := filepath.Join(private.Dir(), "backup")
+			return filepath.Join(dir, "swarm"), unpack(ctx, repo, b.ID, o.Name, dir)
+		}
+	}
+	return "", fmt.Errorf("backup %s holds no swarm directory", op.Backup)
+}
+
+// readFirst tells whether an object is read before a restore stops anything. Data are, where a
+// swarm serves until then: it is not to be stopped for data that can't be put back. One that is
+// down waits for none of them, for to read them can take hours; their own steps compare them.
+func readFirst(b state.Backup, op ports.Operation, object string) bool {
+	isWanted := func(d state.BackupData) bool {
+		return d.Object == object && slices.Contains(op.Withheld.Record.Sources, d.ID())
+	}
+	return isNeededBySwarm(b, object) || op.Serves && slices.ContainsFunc(b.Data, isWanted)
+}
+
+// swarmSize is the size of the swarm's stored archive: an application's data are never
+// unpacked where requeen runs.
+func swarmSize(b state.Backup) int64 {
+	return lists.Find(b.Stored, func(o state.StoredObject) bool { return strings.HasPrefix(o.Name, "swarm.tar") }).Size
+}
+
+func Damaged(backup, why string) error {
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.BackupDamaged, Summary: "Backup " + backup + " can't be restored", Detail: why,
+		Remedy: "Use another backup: requeen backup list shows what there is, and requeen plan -restore=ID takes the one that you name."}
+}
+
+// FetchHeld copies a held host's swarm directory into private storage.
+func (reader *Reader) FetchHeld(ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress)) (swarmcopy.Copy, error) {
+	c := swarmcopy.Copy{Tar: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
+	if err := private.EnsureRoom(2*op.Host.SwarmDir.Bytes + swarmcopy.LoaderRoom); err != nil {
+		return c, err
+	}
+	h, err := reader.Reach.Host(op.Node)
+	if err != nil {
+		return c, err
+	}
+	stream, err := h.OpenHeld(ctx, reach.Surgery(op))
+	if err != nil {
+		return c, err
+	}
+	return swarmcopy.Take(c, stream, op.Node, reach.Counting(stream, "fetch", op.Host.SwarmDir.Bytes, progress))
+}

@@ -1,0 +1,103 @@
+package contents
+
+import (
+	"context"
+	"errors"
+
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/raftdir"
+	"github.com/requeen/requeen/internal/world/swarmobjects"
+)
+
+// heldObjects opens the swarm's archive of a backup on a private copy, and gives what it holds with
+// all values, which stay in memory.
+func heldObjects(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte) (held *swarmobjects.Objects, err error) {
+	err = readSwarm(ctx, repo, b, unlockKey, func(dir string, key []byte) (err error) {
+		held, err = raftdir.Objects(ctx, dir, key, b.ServerNames()...)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return held.Awake(), nil
+}
+
+// ObjectsOf is heldObjects, once for each backup.
+func (reader *Reader) ObjectsOf(ctx context.Context, name, id string) (*swarmobjects.Objects, error) {
+	held := reader.Opened.objects.Get(id)
+	if held != nil {
+		return held, nil
+	}
+	repo, err := reader.Reach.Repository(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer repo.Close()
+	b, err := repo.Get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	var key []byte
+	if text, ok := reader.Reach.ConfiguredKey(); ok {
+		key = []byte(text)
+	}
+	held, err = heldObjects(ctx, repo, b, key)
+	if err != nil && notOpened(err).Damaged {
+		err = &DamagedError{err}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if reader.Reach.Isolated {
+		held, _ = engine.IsolateObjects(held)
+	}
+	reader.Opened.objects.Set(id, held)
+	return held, nil
+}
+
+// DamagedError is of a backup that was read and does not open. One that could not be read now may be whole.
+type DamagedError struct{ Err error }
+
+func (e *DamagedError) Error() string { return e.Err.Error() }
+
+// Unwrap gives why.
+func (e *DamagedError) Unwrap() error { return e.Err }
+
+// Compared opens a backup and asks the managers one after the other what the swarm holds beside it.
+// secrets names those whose values are compared, see engine.Client.Compared.
+func (reader *Reader) Compared(ctx context.Context, repository, id, swarmID string, secrets func(held, live []state.Spec) map[string]string) (held, live []state.Spec, err error) {
+	objects, err := reader.ObjectsOf(ctx, repository, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	live, _, err = specsOf(ctx, reader.Reach.Managers(""), swarmID, func(name string) (swarm string, list []state.Spec, err error) {
+		err = reader.Reach.OnEngineFor(ctx, name, specsTimeout, func(ctx context.Context, c *engine.Client) error {
+			info, err := c.Info(ctx)
+			if err != nil {
+				return err
+			}
+			if swarm = info.ClusterID; swarmID != "" && swarm != swarmID {
+				return errors.New("it is in another swarm")
+			}
+			held, list, err = c.Compared(ctx, objects, secrets)
+			return err
+		})
+		return swarm, list, err
+	})
+	return held, live, err
+}
+
+// ComparedBackups is Compared for a swarm that is still to be restored from another backup.
+func (reader *Reader) ComparedBackups(ctx context.Context, repository, id, swarmRepository, swarmBackup string) (held, restored []state.Spec, err error) {
+	objects, err := reader.ObjectsOf(ctx, repository, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	swarm, err := reader.ObjectsOf(ctx, swarmRepository, swarmBackup)
+	if err != nil {
+		return nil, nil, err
+	}
+	return objects.Specs(), swarm.Specs(), nil
+}

@@ -1,0 +1,95 @@
+package contents
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/swarmobjects"
+)
+
+// OwnedPaths answers a query, and adds the owned paths to the observed storage of its node, which may be nil.
+func (reader *Reader) OwnedPaths(ctx context.Context, q state.OwnedQuery, storage *state.Storage) ([]state.OwnedPath, error) {
+	objects, err := reader.ObjectsOf(ctx, q.Repository, q.Backup)
+	if err != nil {
+		return nil, err
+	}
+	repo, err := reader.Reach.RepositoryToRestore(ctx, q.Repository)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = repo.Close() }()
+	b, err := repo.Get(ctx, q.Backup)
+	var definitions map[string]engine.Definition
+	if err == nil && slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return !c.Missing }) {
+		definitions, err = StoredJSON[map[string]engine.Definition](ctx, repo, b.ID, state.ContainersObject, state.ContainersFile)
+	}
+	if err != nil {
+		return nil, err
+	}
+	owned := OwnedIn(&b, q.Outer, objects, definitions)
+	onHost := func(o state.OwnedPath) string { return path.Join(q.Outer.Path, o.Path) }
+	storage = cmp.Or(storage, &state.Storage{})
+	reader.observePaths(ctx, q.Node, storage, lists.Map(owned, onHost))
+	owned = lists.Filter(owned, func(o state.OwnedPath) bool {
+		kind := cmp.Or(storage.Path(onHost(o)), &state.LocalPath{}).Kind
+		isThere := kind == state.PathDirectory || kind == state.PathFile
+		return !isThere || o.IsNamedBy(q.Parts) || state.NamedBy(q.Parts, q.Outer.InnerID(o.Path))
+	})
+	if len(owned) == 0 {
+		return nil, nil
+	}
+	holder := cmp.Or(q.Outer.Earlier, q.Backup)
+	outer, _, err := heldData(ctx, repo, ports.DataRestore{Backup: holder, Kind: q.Outer.Kind, Name: q.Outer.Name})
+	if err != nil {
+		return nil, err
+	}
+	return repo.MeasureOwned(ctx, holder, outer, owned)
+}
+
+// observePaths adds the paths that it lacks to the storage of a node.
+func (reader *Reader) observePaths(ctx context.Context, node string, storage *state.Storage, paths []string) {
+	paths = lists.Filter(paths, func(p string) bool { return storage.Path(p) == nil })
+	if h, err := reader.Reach.Host(node); err == nil && len(paths) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+		defer cancel()
+		storage.Paths = append(storage.Paths, h.Paths(ctx, paths).Paths...)
+		slices.SortFunc(storage.Paths, func(a, b state.LocalPath) int { return strings.Compare(a.Path, b.Path) })
+	}
+}
+
+// OwnedIn returns the paths that a backup's applications own in one of its directories, unless another source has them.
+func OwnedIn(b *state.Backup, outer state.BackupData, objects *swarmobjects.Objects, definitions map[string]engine.Definition) []state.OwnedPath {
+	owners := applications.Owners{Hostname: lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == outer.Node }).Hostname}
+	if outer.Kind == state.DataVolume {
+		owners.Volume, owners.VolumeDirectory = outer.Subject(), outer.Path
+	}
+	if !outer.Shared {
+		owners.NodeID = outer.NodeID
+	}
+	for _, a := range swarmobjects.Applications(objects.Services, nil) {
+		a.Tasks = objects.Tasks[a.Name]
+		owners.Services = append(owners.Services, a)
+	}
+	for _, held := range b.Containers {
+		if held.Node == outer.Node || outer.Shared {
+			c := state.LocalContainer{Name: held.Name, Project: held.Application, Mounts: held.Mounts}
+			c.ProjectDirectory, c.ProjectFiles = definitions[held.ID()].ProjectPaths()
+			owners.Containers = append(owners.Containers, c)
+		}
+	}
+	for _, o := range outer.Owned { // also files that only a Compose file names, and neighbours that a partial backup lacks
+		for _, name := range o.Applications {
+			owners.Containers = append(owners.Containers, state.LocalContainer{Project: name, ProjectFiles: []string{path.Join(outer.Path, o.Path)}})
+		}
+	}
+	return lists.Filter(owners.OwnedIn(outer.Path), func(o state.OwnedPath) bool { return b.Source(outer.InnerID(o.Path)) == nil })
+}

@@ -1,0 +1,207 @@
+// Package keyring finds the unlock key of an auto-locked swarm, and holds it in memory.
+package keyring
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/internal/world/raftdir"
+)
+
+// Ring has the unlock keys that a run has learnt.
+type Ring struct {
+	Reach *reach.Reach
+
+	keys parallel.Table[string, []byte] // by the swarm's ID
+	// replaced are the keys, by the swarm's ID, that were valid before a restore. The managers' disks are sealed with them.
+	replaced parallel.Table[string, [][]byte]
+	mu       sync.Mutex // for an addition to replaced
+	// besides are the keys that lay beside the restored backups, by the backup's ID.
+	besides parallel.Table[string, []byte]
+}
+
+// SealKey encrypts the unlock key of the stop to the repository's recipients
+// (safety rule 11); a repository in clear has none, and then nothing is kept.
+func (ring *Ring) SealKey(repo string, key []byte) ([]byte, error) {
+	recipients := ring.Reach.Repositories[repo].Recipients
+	if len(recipients) == 0 {
+		return nil, nil
+	}
+	return encryption.EncryptSmall(recipients, key)
+}
+
+// UnlockKey gives the unlock key that opens a manager's node key as it lies on its disk
+// now, with that file's digest: remembered, else from a live manager, else from the
+// configuration. It is asked for anew before every stop: data may have been read for
+// hours since the last time, and a key that was rotated meanwhile would leave the manager
+// locked.
+func (ring *Ring) UnlockKey(ctx context.Context, run ports.Run) (key []byte, nodeKeySHA256 string, err error) {
+	h, err := ring.Reach.Host(run.Node)
+	if err != nil {
+		return nil, "", err
+	}
+	nodeKey, err := h.Output(ctx, ssh.Command{Script: `cat "$1"`, Args: []string{run.Host.SwarmDir.Path + "/certificates/swarm-node.key"}, Root: true})
+	if err != nil {
+		return nil, "", err
+	}
+	key, err = ring.keyThatUnlocks(ctx, run, []byte(nodeKey))
+	sum := sha256.Sum256([]byte(nodeKey))
+	return key, hex.EncodeToString(sum[:]), err
+}
+
+// keyThatUnlocks gives the first key that opens the node key, and remembers it.
+func (ring *Ring) keyThatUnlocks(ctx context.Context, run ports.Run, nodeKey []byte) ([]byte, error) {
+	if key := ring.keys.Get(run.SwarmID); len(key) > 0 && raftdir.KeyOpens(nodeKey, key) == nil {
+		return key, nil
+	}
+	keys, asked := ring.KeyCandidates(ctx, run.Node, run.SwarmID)
+	if len(keys) == 0 {
+		return nil, NoUnlockKey(run.Node, asked)
+	}
+	for _, key := range keys {
+		if raftdir.KeyOpens(nodeKey, key) == nil {
+			ring.keys.Set(run.SwarmID, key)
+			return key, nil
+		}
+	}
+	code, _ := diag.Lookup(diag.NoUnlockKey)
+	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Node: run.Node,
+		Summary: "The unlock key does not open " + run.Node,
+		Detail:  "The key that is at hand is not the one that this manager's key is sealed with: the manager would stay locked after its start. Nothing was stopped.",
+		Remedy:  "If the key was rotated just now, wait a minute and run requeen apply again. " + code.Remedy}
+}
+
+// LaterKeys are the keys that may open what a run stopped or copied, the
+// likeliest first: the key may have been rotated since. The last is the one of
+// the time of the stop, which the host keeps encrypted, where an identity of the
+// repository is at hand.
+func (ring *Ring) LaterKeys(ctx context.Context, run ports.Run) ([][]byte, error) {
+	keys, asked := ring.KeyCandidates(ctx, run.Node, run.SwarmID)
+	if key := ring.keys.Get(run.SwarmID); len(key) > 0 {
+		keys = append([][]byte{key}, keys...)
+	}
+	identity := ring.Reach.Repositories[run.Repository].IdentityFile
+	if identity == "" || run.ID == "" {
+		return keys, asked
+	}
+	h, err := ring.Reach.Host(run.Node)
+	if err != nil {
+		return keys, errors.Join(asked, err)
+	}
+	sealed, err := h.SealedKey(ctx, run.ID)
+	if err != nil || len(sealed) == 0 {
+		return keys, errors.Join(asked, err)
+	}
+	key, err := encryption.DecryptSmall(identity, sealed)
+	if err != nil {
+		return keys, errors.Join(asked, err)
+	}
+	return append(keys, key), asked
+}
+
+// KeyCandidates are the keys that may fit, the likeliest first, and what the
+// managers said where none of them gave that of the swarm.
+func (ring *Ring) KeyCandidates(ctx context.Context, node, swarmID string) ([][]byte, error) {
+	keys, refusals := keysOf(ring.Reach.Managers(node), swarmID, func(name string) (swarm string, key []byte, err error) {
+		err = ring.Reach.OnEngine(ctx, name, func(ctx context.Context, c *engine.Client) error {
+			info, err := c.Info(ctx)
+			if err != nil {
+				return err
+			}
+			swarm = info.ClusterID
+			key, err = c.UnlockKey(ctx)
+			return err
+		})
+		return swarm, key, err
+	})
+	if key, ok := ring.Reach.ConfiguredKey(); ok {
+		keys = append(keys, []byte(key))
+	}
+	return keys, errors.Join(refusals...)
+}
+
+// keysOf asks one manager after the other until one has told the key of the swarm that is meant, which comes
+// first. Another swarm's, as of a manager on which somebody typed docker swarm init, may fit only where a
+// restore replaces that swarm.
+func keysOf(names []string, meant string, ask func(name string) (swarm string, key []byte, err error)) (keys [][]byte, refusals []error) {
+	for _, name := range names {
+		swarm, key, err := ask(name)
+		switch {
+		case err != nil:
+			refusals = append(refusals, err)
+		case len(key) == 0:
+		case meant == "" || swarm == meant:
+			return append([][]byte{key}, keys...), nil
+		default:
+			keys = append(keys, key)
+		}
+	}
+	return keys, refusals
+}
+
+// keyOfBackup refuses a configured unlock key that is not the backup's, before
+// anything is fetched.
+func (ring *Ring) keyOfBackup(b state.Backup) error {
+	if !b.Autolocked {
+		return nil
+	}
+	key, _ := ring.Reach.ConfiguredKey()
+	if KeyOfItsTime(b, []byte(key)) == nil {
+		return nil
+	}
+	d := otherKey(b, []byte(key))
+	d.Code = diag.NoUnlockKey
+	return d
+}
+
+// wrongKeyError is the diagnostic for a key that is not the backup's.
+type wrongKeyError struct{ diag.Diagnostic }
+
+// Unwrap gives the diagnostic and its class.
+func (e wrongKeyError) Unwrap() []error { return []error{e.Diagnostic, raftdir.ErrWrongUnlockKey} }
+
+// KeyOfItsTime tells whether the unlock key is the one of the backup's time.
+func KeyOfItsTime(b state.Backup, unlockKey []byte) error {
+	if !b.Autolocked || raftdir.Fingerprint(unlockKey) == b.KeySHA256 {
+		return nil
+	}
+	return wrongKeyError{otherKey(b, unlockKey)}
+}
+
+// otherKey says that a key is not the one that a backup is sealed with.
+func otherKey(b state.Backup, key []byte) diag.Diagnostic {
+	have := "the configured one has " + raftdir.Fingerprint(key)
+	if len(key) == 0 {
+		have = "none is configured here"
+	}
+	return diag.Diagnostic{Severity: diag.Error, Summary: "cluster.unlock_key is not this backup's unlock key",
+		Detail: fmt.Sprintf("The backup needs the key with fingerprint %s, valid when it was taken; %s.", b.KeySHA256, have),
+		Remedy: "set cluster.unlock_key to the key of that time"}
+}
+
+func NoUnlockKey(node string, asked error) error {
+	code, _ := diag.Lookup(diag.NoUnlockKey)
+	detail := "The swarm is auto-locked: without the key a manager that is stopped stays locked, and its copy closed. No live manager told it"
+	if asked != nil {
+		detail += fmt.Sprintf(" (%v)", asked)
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Summary: code.Title, Detail: detail + ".", Remedy: code.Remedy, Node: node}
+}
+
+// ForgetKeys forgets the unlock keys that were remembered.
+func (ring *Ring) ForgetKeys() { ring.keys.Clear() }
+
+// ForgetKey forgets the unlock key of one swarm.
+func (ring *Ring) ForgetKey(swarmID string) { ring.keys.Take(swarmID) }

@@ -1,0 +1,47 @@
+package effects
+
+import (
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/world/effects/backup"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/locks"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/effects/recovery"
+	"github.com/requeen/requeen/internal/world/effects/restore"
+	"github.com/requeen/requeen/internal/world/effects/scaling"
+)
+
+// Some released ports span several rooms. TestTheWorldHasEveryOptionalPort checks that these lack no method.
+type (
+	hosts struct {
+		*backup.Room
+		ports.DiskSyncer
+	}
+	archive struct {
+		*backup.Room
+		*locks.Locker
+		*contents.Reader
+	}
+	data struct {
+		*backup.Room
+		*scaling.Scaler
+		reach.Operator
+	}
+	restorer struct {
+		*restore.Room
+		*scaling.Scaler
+	}
+	recoverer struct {
+		*recovery.Room
+		restorer
+		reach.Operator
+	}
+)
+
+// Ports returns the ports that act. The caller adds the observer, the clock and the sink.
+func (w *World) Ports() ports.Ports {
+	restores := restorer{w.Restores, w.Scaling}
+	return ports.Ports{Hosts: hosts{w.Backups, w.Restores}, Archive: archive{w.Backups, w.Locks, w.Contents}, Locker: w.Locks,
+		Recoverer: recoverer{Room: w.Recoveries, restorer: restores}, Shaper: w.Shapes, Scheduler: w.Schedules, Objects: w.Restores,
+		Data: data{Room: w.Backups, Scaler: w.Scaling}, ImageHolders: w.Scaling, Applications: w.Restores, Containers: restores}
+}

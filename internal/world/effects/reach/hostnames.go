@@ -1,0 +1,73 @@
+package reach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/engine"
+)
+
+// HostnamesOn returns the search for hostnames in the data on some nodes.
+func (r *Reach) HostnamesOn(nodes ...string) engine.Hostnames {
+	search := func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
+		found, errs := parallel.Try(nodes, NodesAtOnce, func(node string) ([]engine.DataName, error) { return r.dataNames(ctx, node, mounts) })
+		if err := errors.Join(errs...); err != nil && slices.ContainsFunc(mounts, NeedsHostname) { // a silent node keeps no other program down
+			return nil, fmt.Errorf("the hostname in the data can't be read: %w", err)
+		}
+		return slices.Concat(found...), ctx.Err()
+	}
+	return engine.Hostnames{Search: search, Report: func(kept engine.KeptHostname) {
+		if r.OnHostname != nil {
+			r.OnHostname(kept)
+		}
+	}}
+}
+
+// NeedsHostname reports whether the user of a mount probably starts empty unless it gets the hostname in its data.
+func NeedsHostname(m engine.WritableMount) bool { return m.IsOfErlang() && !m.HasFixedHostname }
+
+// dataNames searches the mounts on one node. It mounts a volume of a file server only where it expects a name.
+func (r *Reach) dataNames(ctx context.Context, name string, mounts []engine.WritableMount) (list []engine.DataName, _ error) {
+	h, err := r.Host(name)
+	if err != nil {
+		return nil, err
+	}
+	err = r.OnEngine(ctx, name, func(ctx context.Context, c *engine.Client) error {
+		node, volumes, err := c.NodeVolumes(ctx)
+		search := func(byDirectory map[string][]engine.WritableMount) error {
+			found, err := h.ErlangNodes(ctx, slices.Sorted(maps.Keys(byDirectory)))
+			for _, n := range found {
+				for _, m := range byDirectory[n.Directory] {
+					list = append(list, engine.DataName{Mount: m, Name: n.Name, ChangedAt: n.ChangedAt, NodeID: node.ID, NodeHostname: node.Hostname})
+				}
+			}
+			return err
+		}
+		local := map[string][]engine.WritableMount{}
+		for _, m := range mounts {
+			source := state.FillNode(m.Source, node.ID, node.Hostname)
+			if path.IsAbs(source) {
+				local[source] = append(local[source], m)
+			}
+			for _, v := range volumes {
+				switch dir := path.Join(v.Directory(), m.Subpath); {
+				case !state.SourceMatches(source, v.Name):
+				case v.Directory() != "":
+					local[dir] = append(local[dir], m)
+				case NeedsHostname(m):
+					err = errors.Join(err, r.InVolume(ctx, name, v, func(p DataPlace) error {
+						return search(map[string][]engine.WritableMount{path.Join(p.Path, m.Subpath): {m}})
+					}))
+				}
+			}
+		}
+		return errors.Join(err, search(local))
+	})
+	return list, err
+}

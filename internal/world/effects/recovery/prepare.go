@@ -1,0 +1,268 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/effects/swarmcopy"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/privatedir"
+	"github.com/requeen/requeen/internal/world/raftdir"
+)
+
+// Prepare makes the new swarm directory in private storage and lays it beside the
+// old one on the host.
+func (room *Room) Prepare(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (seen string, err error) {
+	if _, err := privatedir.Sweep(); err != nil {
+		return "", err
+	}
+	private, source, err := room.survivorRead(op)
+	if private == nil && err == nil {
+		private, err = privatedir.New(ctx, "recovery")
+	}
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, private.Close()) }()
+	if source == "" {
+		source, err = room.Contents.FetchSwarm(ctx, private, op, progress)
+	}
+	if err != nil {
+		return "", err
+	}
+	progress(ports.StoreProgress{Stage: "prove"})
+	if op.Backup != "" {
+		op = room.everSeen(ctx, private, op)
+	}
+	done, err := room.rewrite(ctx, source, filepath.Join(private.Dir(), "prepared"), op)
+	if err != nil {
+		return "", unfit(op, err)
+	}
+	progress(ports.StoreProgress{Stage: ports.StageStore})
+	if err := room.stage(ctx, op, filepath.Join(private.Dir(), "prepared")); err != nil {
+		return "", err
+	}
+	return preparedText(op, done), nil
+}
+
+// unfit says of a backup that can't be made a swarm directory, though its bytes are
+// those that were stored, that it is of no use; other errors it leaves alone.
+func unfit(op ports.Operation, err error) error {
+	var wrong *raftdir.Error
+	if op.Backup == "" || errors.Is(err, raftdir.ErrPrepared) || !errors.As(err, &wrong) {
+		return err
+	}
+	return contents.Damaged(op.Backup, wrong.Error())
+}
+
+// rewrite makes the prepared directory and remembers what the swarm must hold.
+func (room *Room) rewrite(ctx context.Context, source, out string, op ports.Operation) (raftdir.Prepared, error) {
+	nodeKey, err := os.ReadFile(filepath.Join(source, "certificates", "swarm-node.key"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return raftdir.Prepared{}, &raftdir.Error{Kind: raftdir.ErrMissing, File: "certificates/swarm-node.key", What: "it is not there",
+			Why: "without this key nothing in the raft log can be read"}
+	}
+	if err != nil {
+		return raftdir.Prepared{}, fmt.Errorf("the node key can't be read: %w", err)
+	}
+	key, err := room.Keys.KeyThatOpens(nodeKey, op)
+	if err != nil {
+		return raftdir.Prepared{}, err
+	}
+	restore := op.Withheld.Record
+	restore.WithheldAt = room.Reach.Now().UTC().Truncate(time.Second)
+	done, err := raftdir.Prepare(ctx, source, out, raftdir.Preparation{
+		UnlockKey: key, Address: op.Address, Epoch: op.ID, Lock: room.Locks.Reserved(op.Token), TermAbove: op.TermAbove, Removed: membersEver(op.RaftIDs), KeepTail: true,
+		Withheld:      raftdir.Withheld{Volumes: op.Withheld.Volumes, Paths: op.Withheld.Paths, Services: op.Withheld.Services, Tied: op.Withheld.Tied, Restore: restore, Beside: room.besidePaths(ctx, op.Withheld)},
+		Servers:       op.Withheld.Servers,
+		UpToDamage:    op.UpToDamage && op.Backup == "",
+		FreshIdentity: op.FreshIdentity, Now: room.Reach.Now().Add(op.Host.ClockSkew), RenewIfExpired: true, RenewIfLost: op.Backup == "",
+	})
+	if err != nil {
+		return done, err
+	}
+	if done.Report.ClusterID != op.SwarmID && op.SwarmID != "" {
+		return done, fmt.Errorf("what was read is of swarm %s, not of %s", done.Report.ClusterID, op.SwarmID)
+	}
+	inventory, err := raftdir.Inventory(ctx, out, nil)
+	if err != nil {
+		return done, err
+	}
+	room.prepared.Set(op.ID, inventory)
+	return done, nil
+}
+
+// membersEver are the raft IDs among those that were gathered. A manifest that somebody
+// changed may name anything, under which nobody ever was a member.
+func membersEver(ids []string) []string {
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+		n, err := strconv.ParseUint(id, 16, 64)
+		return err != nil || n == 0
+	})
+}
+
+func preparedText(op ports.Operation, done raftdir.Prepared) string {
+	words := []string{op.Routine.Mark(fmt.Sprintf("%s is the sole member, at %s, in term %d", op.Node, op.Address, done.Report.Term))}
+	if done.TailKept > 0 {
+		words = append(words, op.Routine.Mark(fmt.Sprintf("what the disk had not marked committed is kept, entries: %d", done.TailKept)))
+	}
+	if done.Torn {
+		words = append(words, "a record that was never wholly written is left out")
+	}
+	if done.Renewed {
+		words = append(words, "the node certificate is renewed")
+	}
+	if done.NotRenewed != nil {
+		words = append(words, "the node certificate has expired and could not be renewed here ("+done.NotRenewed.Error()+"): the engine does that itself")
+	}
+	if done.RoleRepaired {
+		words = append(words, "a demotion of it that was under way is undone")
+	}
+	if done.OldAddress != op.Address {
+		words = append(words, op.Routine.Mark("its address was "+done.OldAddress))
+	}
+	if len(done.Withheld) > 0 {
+		words = append(words, "without tasks until their data are back: "+strings.Join(done.Withheld, ", "))
+	}
+	if len(done.Jobs) > 0 {
+		words = append(words, "jobs that use the data, and run again before they are back: "+strings.Join(done.Jobs, ", "))
+	}
+	others := fmt.Sprintf("%d others are", len(done.Removed))
+	if len(done.Removed) == 1 {
+		others = "1 other is"
+	}
+	return strings.Join(append(words, op.Routine.Mark(others+" on the list of removed members")), "; ")
+}
+
+// stage sends a prepared directory to the host.
+func (room *Room) stage(ctx context.Context, op ports.Operation, dir string) error {
+	var size swarmcopy.Counter
+	if err := swarmcopy.WriteDirectory(&size, dir); err != nil {
+		return err
+	}
+	return room.Reach.OnHost(op.Node, func(h *host.Host) error {
+		r, wr := io.Pipe()
+		go func() { _ = wr.CloseWithError(swarmcopy.WriteDirectory(wr, dir)) }()
+		err := h.Stage(ctx, reach.Surgery(op), int64(size), r)
+		_ = r.CloseWithError(context.Canceled)
+		return err
+	})
+}
+
+// Save stores what a held host holds as a safety copy: it satisfies no max_age,
+// and no prune of regular backups removes it.
+func (room *Room) Save(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (b state.Backup, err error) {
+	repo, err := room.Reach.Repository(ctx, op.Repository)
+	if err != nil {
+		return b, err
+	}
+	defer repo.Close()
+	private, err := privatedir.New(ctx, "safety")
+	if err != nil {
+		return b, err
+	}
+	kept := false
+	defer func() {
+		if !kept {
+			err = errors.Join(err, private.Close())
+		}
+	}()
+	copied, err := room.Contents.FetchHeld(ctx, private, op, progress)
+	if err != nil {
+		return b, err
+	}
+	dir := filepath.Join(copied.Dir, "swarm")
+	nodeKey, err := os.ReadFile(filepath.Join(dir, "certificates", "swarm-node.key"))
+	if err != nil {
+		return b, err
+	}
+	key, err := room.Keys.KeyThatOpens(nodeKey, op)
+	if err != nil {
+		return b, err
+	}
+	progress(ports.StoreProgress{Stage: "prove", Bytes: copied.Size, Total: copied.Size})
+	report, verified, err := room.readSurvivor(ctx, dir, key)
+	if err != nil {
+		return b, fmt.Errorf("%s: reading what it holds: %w", op.Node, err)
+	}
+	b, err = room.Backups.Put(ctx, repo, copied, room.safetyManifest(op, report, key, verified), key, nil, progress)
+	kept = err == nil && op.Backup == "" && room.keepSurvivor(op, private, copied)
+	return b, err
+}
+
+// readSurvivor proves a survivor's directory as that of any backup. One that does
+// not verify, as after a SIGKILL, is kept all the same for as far as it can be read:
+// it may be all that there is. It is not called verified then.
+func (room *Room) readSurvivor(ctx context.Context, dir string, key []byte) (report state.RaftReport, verified bool, err error) {
+	report, err = raftdir.Verify(ctx, dir, raftdir.Options{UnlockKey: key, Now: room.Reach.Now()})
+	var damaged *raftdir.Error
+	if err == nil || !errors.As(err, &damaged) {
+		return report, err == nil, err
+	}
+	report, err = raftdir.Survey(ctx, dir, raftdir.SurveyOptions{UnlockKey: key})
+	return report, false, err
+}
+
+func (room *Room) safetyManifest(op ports.Operation, report state.RaftReport, key []byte, verified bool) state.Backup {
+	now := room.Reach.Now().UTC()
+	b := state.Backup{ID: safetyID(op.ID, now), FormatVersion: 1, ToolVersion: op.ToolVersion, Kind: state.KindSafety,
+		Cluster: op.Cluster, SwarmID: report.ClusterID, Epoch: report.Epoch, ParentEpoch: report.ParentEpoch,
+		Node: op.Node, NodeID: report.NodeID, Address: op.Host.Address, EngineVersion: op.Host.Engine.Version,
+		Consistency: "stopped", TakenAt: now, Raft: report, Autolocked: len(key) > 0}
+	if verified {
+		b.Verified, b.VerifiedAt = contents.LevelRaft, now
+	}
+	if len(key) > 0 {
+		b.KeySHA256 = raftdir.Fingerprint(key)
+	}
+	options := room.Reach.Repositories[op.Repository]
+	b.Recipients, b.PlainStored = options.Recipients, options.Plaintext
+	return b
+}
+
+// safetyID is a backup's ID of now that ends like the recovery's.
+func safetyID(recovery string, now time.Time) string {
+	return now.Format(state.IDTime) + recovery[strings.LastIndexByte(recovery, '-'):]
+}
+
+// besidePaths asks the hosts of directories which others are the same. Of one that can't be
+// asked now the text counts: before anything is replaced there its containers are looked at.
+func (room *Room) besidePaths(ctx context.Context, held ports.Withheld) func([]string) map[string][]string {
+	return func(dirs []string) map[string][]string {
+		all := map[string][]string{}
+		paths, hosts := map[string][]string{}, map[string]state.Host{}
+		for i, on := range held.On {
+			paths[on.Name], hosts[on.Name] = append(paths[on.Name], held.Paths[i]), on
+		}
+		for _, node := range slices.Sorted(maps.Keys(paths)) {
+			h, err := room.Reach.Host(node)
+			if err != nil {
+				continue
+			}
+			call, cancel := context.WithTimeout(ctx, reach.ForceTimeout)
+			byPlace, _ := h.BesideEach(call, hosts[node].MachineID, paths[node], dirs)
+			cancel()
+			for _, place := range paths[node] {
+				for dir, name := range byPlace[place] {
+					all[dir] = lists.AppendNew(all[dir], name)
+				}
+			}
+		}
+		return all
+	}
+}

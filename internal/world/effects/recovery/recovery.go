@@ -1,0 +1,240 @@
+// Package recovery does the steps that bring a swarm back: it holds, fences, prepares, forces and joins.
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/backup"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/keyring"
+	"github.com/requeen/requeen/internal/world/effects/locks"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// Room does the steps of recoveries.
+type Room struct {
+	Reach    *reach.Reach
+	Keys     *keyring.Ring
+	Contents *contents.Reader
+	Locks    *locks.Locker
+	Backups  *backup.Room
+
+	// prepared is the inventory of each prepared directory, by the recovery's ID.
+	prepared parallel.Table[string, state.Inventory]
+	// survivors are the copies of held hosts, by the recovery's ID and the node.
+	survivors parallel.Table[string, survivor]
+}
+
+// ReadyRecovery finds the unlock key where one will be needed, and tries the place
+// of a new one. A swarm that answers is asked for its own key: that of the backup
+// which replaces it may be another.
+func (room *Room) ReadyRecovery(ctx context.Context, op ports.Operation) error {
+	if err := room.ReadyForKey(op.KeyTo); err != nil {
+		return err
+	}
+	if op.Saves {
+		if err := repository.CanSign(room.Reach.Repositories[op.Repository]); err != nil {
+			return err
+		}
+	}
+	if op.ReplacesLocked {
+		return room.Keys.RememberReplaced(ctx, op)
+	}
+	if !op.Autolock || op.Backup != "" {
+		return nil // a backup is opened before any host is touched
+	}
+	if _, ok := room.Reach.ConfiguredKey(); !ok {
+		return keyring.NoUnlockKey(op.Node, nil)
+	}
+	return nil
+}
+
+// Hold stops the engine and keeps it from starting. What it holds is read afterwards,
+// so that a key which opens it has to be at hand before.
+func (room *Room) Hold(ctx context.Context, op ports.Operation) error {
+	return room.Reach.OnHost(op.Node, func(h *host.Host) error {
+		if err := room.Keys.KeyBeforeStop(ctx, h, op); err != nil && (op.Backup == "" || op.ReplacesLocked) {
+			return err
+		}
+		return h.Hold(ctx, reach.Surgery(op))
+	})
+}
+
+// Fence holds the host and sets its raft state aside.
+func (room *Room) Fence(ctx context.Context, op ports.Operation) (aside string, err error) {
+	err = room.Reach.OnHost(op.Node, func(h *host.Host) (err error) {
+		// Without a key it is fenced all the same: it must not run beside the new cluster.
+		_ = room.Keys.KeyBeforeStop(ctx, h, op)
+		aside, err = h.Fence(ctx, reach.Surgery(op))
+		return err
+	})
+	return aside, err
+}
+
+// Swap puts the prepared directory in place.
+func (room *Room) Swap(ctx context.Context, op ports.Operation) (aside string, err error) {
+	err = room.Reach.OnHost(op.Node, func(h *host.Host) (err error) {
+		aside, err = h.Swap(ctx, reach.Surgery(op))
+		return err
+	})
+	return aside, err
+}
+
+// Lift lets the engine start, and starts it.
+func (room *Room) Lift(ctx context.Context, op ports.Operation) error {
+	return room.Reach.OnHost(op.Node, func(h *host.Host) error { return h.Lift(ctx, reach.Surgery(op)) })
+}
+
+// sideBySide runs f for every operation at once.
+func sideBySide(ops []ports.Operation, f func(ports.Operation) error) error {
+	return errors.Join(parallel.Map(ops, parallel.All, func(op ports.Operation) error {
+		if err := f(op); err != nil {
+			return reach.OnNode(op.Node, err)
+		}
+		return nil
+	})...)
+}
+
+// held tells whether the operation's own recovery holds the host's engine.
+func held(op ports.Operation) bool {
+	return slices.ContainsFunc(op.Host.Recoveries, func(r state.HostRecovery) bool { return r.ID == op.ID && r.Held })
+}
+
+// StartEngines starts stopped engines, and restarts those that run and forgot
+// their swarm or gave it up: docker-state.json tells them of it when they start.
+func (room *Room) StartEngines(ctx context.Context, ops []ports.Operation) error {
+	return sideBySide(ops, func(op ports.Operation) error {
+		return room.Reach.OnHost(op.Node, func(h *host.Host) error {
+			if held(op) {
+				return h.Lift(ctx, reach.Surgery(op)) // a restart that was cut
+			}
+			if e := op.Host.Engine; op.SetAside == "" && (e.Swarmless() || e.Failed()) {
+				if err := h.Hold(ctx, reach.Surgery(op)); err != nil {
+					return err
+				}
+				return h.Lift(ctx, reach.Surgery(op))
+			}
+			return h.StartEngine(ctx, host.EngineStart{MachineID: op.Host.MachineID, Service: op.Host.Service.Unit, Socket: op.Host.Service.Socket,
+				Cluster: op.Cluster, Token: op.Token, CertificateSHA256: op.Host.SwarmDir.CertificateSHA256, SwarmDir: op.Host.SwarmDir.Path, SetAside: op.SetAside})
+		})
+	})
+}
+
+// UnlockEngines gives every manager the key at once.
+func (room *Room) UnlockEngines(ctx context.Context, ops []ports.Operation) error {
+	keys, asked := room.Keys.KeyCandidates(ctx, ops[0].Node, ops[0].SwarmID)
+	if len(keys) == 0 {
+		return keyring.NoUnlockKey(ops[0].Node, asked)
+	}
+	return sideBySide(ops, func(op ports.Operation) error {
+		var last error
+		for _, key := range keys {
+			last = room.Reach.ChangeOnNode(ctx, op, func(ctx context.Context, c *engine.Client) error { return c.Unlock(ctx, key) })
+			switch {
+			case last == nil, errors.Is(last, engine.ErrNotLocked), errors.Is(last, engine.ErrUndecided):
+				return nil // whether a leader answers is waited for
+			case !errors.Is(last, engine.ErrWrongKey):
+				return last
+			}
+		}
+		return last
+	})
+}
+
+// Force makes the new cluster, unless it is made already. An engine that says
+// that it goes on in the background has forced it; whether it leads is waited for.
+// The unlock key that was remembered may be another than the new cluster's.
+func (room *Room) Force(ctx context.Context, op ports.Operation) error {
+	room.Keys.ForgetKey(op.SwarmID)
+	return room.Reach.ChangeOnNode(ctx, op, func(ctx context.Context, c *engine.Client) error {
+		info, err := c.Info(ctx)
+		if err != nil {
+			return err
+		}
+		if info.Active() {
+			return nil
+		}
+		_, err = c.Init(ctx, engine.InitRequest{ForceNewCluster: true, ListenAddr: op.ListenAddr, AdvertiseAddr: op.Address,
+			DataPathAddr: op.DataPathAddr, AutoLock: op.Autolock})
+		if errors.Is(err, engine.ErrUndecided) {
+			return nil
+		}
+		return err
+	})
+}
+
+// Leads asks the node's own engine who leads. seen is empty while nobody does.
+func (room *Room) Leads(ctx context.Context, op ports.Operation) (leads bool, seen string, err error) {
+	err = room.Reach.OnEngine(ctx, op.Node, func(ctx context.Context, c *engine.Client) error {
+		info, err := c.Info(ctx)
+		if err != nil {
+			return err
+		}
+		nodes, err := c.Nodes(ctx)
+		if err != nil {
+			return err
+		}
+		if n := state.Leader(nodes); n != nil {
+			leads = n.ID == info.NodeID
+			seen = op.Routine.Mark(fmt.Sprintf("%s says that %s leads at %s", op.Node, n.Hostname, n.ManagerAddr))
+		}
+		return nil
+	})
+	return leads, seen, err
+}
+
+// Missing compares the swarm with what was prepared, where that is still known. One that
+// is to be auto-locked and was made without it gets it now.
+func (room *Room) Missing(ctx context.Context, op ports.Operation) (missing string, compared bool, err error) {
+	want, known := room.prepared.Load(op.ID)
+	if !known && !op.Autolock {
+		return "", false, nil
+	}
+	unlocked := false
+	err = room.Reach.OnEngineFor(ctx, op.Node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error {
+		swarm, err := c.Swarm(ctx)
+		if err != nil {
+			return err
+		}
+		unlocked = op.Autolock && !swarm.Autolock
+		if !known {
+			return nil
+		}
+		have, err := c.Inventory(ctx)
+		if err != nil {
+			return err
+		}
+		missing = contents.Lacks(have, want)
+		if swarm.Epoch != op.ID && missing == "" {
+			missing = fmt.Sprintf("the swarm is in epoch %q, not in %q", swarm.Epoch, op.ID)
+		}
+		if at := reach.LeaderAddress(swarm.Nodes); missing == "" && !sameEndpoint(at, op.Address) {
+			missing = fmt.Sprintf("the manager is known at %s, not at %s", at, op.Address)
+		}
+		return nil
+	})
+	if err == nil && unlocked && missing == "" {
+		on := true
+		err = room.Reach.ChangeOnNode(ctx, op, func(ctx context.Context, c *engine.Client) error {
+			return c.UpdateSwarm(ctx, state.SwarmChange{Autolock: &on}, nil)
+		})
+	}
+	return missing, known, err
+}
+
+func sameEndpoint(a, b string) bool {
+	aHost, aPort, errA := net.SplitHostPort(a)
+	bHost, bPort, errB := net.SplitHostPort(b)
+	ip := net.ParseIP(aHost)
+	return errA == nil && errB == nil && aPort == bPort && ip != nil && ip.Equal(net.ParseIP(bHost))
+}

@@ -1,0 +1,197 @@
+package restore
+
+import (
+	"context"
+	"path"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// PullAhead pulls an image by its digest.
+func (room *Room) PullAhead(ctx context.Context, node, digest string) error {
+	return room.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, c *engine.Client) error { return c.PullMissing(ctx, digest, "") })
+}
+
+// copyKey names the copy of a source by its place.
+func copyKey(d ports.DataRestore) string {
+	if d.Kind == state.DataVolume {
+		return state.CopyKey(d.Kind, d.Volume)
+	}
+	return state.CopyKey(d.Kind, d.Path)
+}
+
+// aheadCopy is a copy on its way to the state of a backup.
+type aheadCopy struct {
+	host.CopyUpdate
+	backup string
+	held   state.BackupData
+}
+
+// copyUpdate brings the copies of one node to the state of their backups.
+type copyUpdate struct {
+	host     *host.Host
+	guard    host.Guard
+	repo     *repository.Repository
+	progress func(ports.StoreProgress)
+	copies   []*aheadCopy
+}
+
+// add adds a source, unless no snapshot has it in a folder.
+func (u *copyUpdate) add(d ports.DataRestore, r host.DataRestore, held state.BackupData) {
+	if held.Folder != "" && held.Inside == nil && held.Dump == nil && r.Place != "" && r.Mounted.Name == "" {
+		r.File, r.Bytes = held.File, held.SizeOnDisk()
+		u.copies = append(u.copies, &aheadCopy{CopyUpdate: host.CopyUpdate{Copy: r.CopyOrder(copyKey(d))}, backup: d.Backup, held: held})
+	}
+}
+
+// run updates the copies. isLast reports that their adoption follows.
+func (u *copyUpdate) run(ctx context.Context, isLast bool) error {
+	var updates []*host.CopyUpdate
+	for _, some := range words.Alike(u.copies, func(c *aheadCopy) string { return c.backup + "/" + c.held.Object }) {
+		trees, versions, err := u.repo.Trees(ctx, some[0].backup, lists.Map(some, func(c *aheadCopy) state.BackupData { return c.held }))
+		if err != nil {
+			return err
+		}
+		for i, c := range some {
+			if c.Source, c.Wanted = trees[i], versions[i]; c.Wanted != nil {
+				updates = append(updates, &c.CopyUpdate)
+			}
+		}
+	}
+	return u.host.UpdateCopies(ctx, u.guard, updates, isLast, func(bytes, total int64) {
+		u.progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: bytes, Total: total})
+	})
+}
+
+// CopyAhead brings the copies that one node keeps for a move to the state of the requests' backup.
+func (room *Room) CopyAhead(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) (out ports.CopiedAhead, err error) {
+	if len(list) == 0 {
+		return out, nil
+	}
+	u := &copyUpdate{guard: guardOf(list[0]), progress: progress}
+	if u.host, err = room.Reach.Host(list[0].Node); err != nil {
+		return out, err
+	}
+	if u.repo, err = room.Reach.RepositoryToRestore(ctx, list[0].Repository); err != nil {
+		return out, err
+	}
+	defer func() { _ = u.repo.Close() }()
+	defer room.withoutCopies.Delete(list[0].Node)
+	if err := room.addFuturePlaces(ctx, u, list); err != nil {
+		return out, err
+	}
+	keys, err := u.host.CopyKeys(ctx, u.guard.Cluster)
+	if err == nil && len(keys) > 0 {
+		err = u.host.KeepCopies(ctx, u.guard, lists.Map(u.copies, func(c *aheadCopy) string { return c.Key }))
+	}
+	if err == nil && len(u.copies) > 0 {
+		if _, err = u.host.Restic(ctx); err == nil { // the cut-over needs it for a source without a copy
+			err = u.run(ctx, false)
+		}
+	}
+	for _, d := range list {
+		if c := lists.Find(u.copies, func(c *aheadCopy) bool { return c.IsCurrent && c.Key == copyKey(d) }); c != nil {
+			out.Sources, out.Files, out.Bytes = out.Sources+1, out.Files+c.Transfer.Files, out.Bytes+c.Transfer.Bytes
+		} else {
+			out.LeftOut = append(out.LeftOut, d.Kind+"."+d.Name)
+		}
+	}
+	return out, err
+}
+
+// addFuturePlaces adds the sources, each with the place that it has or will have.
+func (room *Room) addFuturePlaces(ctx context.Context, u *copyUpdate, list []ports.DataRestore) error {
+	dataRoot := sync.OnceValues(func() (string, error) {
+		info, err := reach.FromEngine(ctx, room.Reach, list[0].Node, reach.CallTimeout, (*engine.Client).Info)
+		return info.DataRoot, err
+	})
+	for _, d := range list {
+		held, _, err := room.Contents.HeldData(ctx, u.repo, d)
+		if err != nil {
+			return err
+		}
+		place := d.Path
+		if d.Kind == state.DataVolume {
+			if place, err = room.futureDirectory(ctx, d, held, dataRoot); err != nil {
+				return err
+			}
+		}
+		u.add(d, hostRestore(d, reach.DataPlace{Path: place}), held)
+	}
+	return nil
+}
+
+// futureDirectory returns where a volume has or will have its files, "" where it is mounted only while it is used.
+func (room *Room) futureDirectory(ctx context.Context, d ports.DataRestore, held state.BackupData, dataRoot func() (string, error)) (string, error) {
+	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	if err != nil || v.Looked != state.Absent {
+		return v.Directory(), err
+	}
+	v = contents.VolumeAsHeld(d, held)
+	root, err := dataRoot()
+	v.Mountpoint = path.Join(root, "volumes", d.Volume, "_data")
+	return v.Directory(), err
+}
+
+// DropAhead removes all of the cluster's copies from a node.
+func (room *Room) DropAhead(ctx context.Context, d ports.DataRestore) error {
+	h, err := room.Reach.Host(d.Node)
+	if err != nil {
+		return err
+	}
+	keys, err := h.CopyKeys(ctx, d.Cluster)
+	if err == nil && len(keys) > 0 {
+		err = h.KeepCopies(ctx, guardOf(d), nil)
+	}
+	return err
+}
+
+// copyKeys returns the keys of a node's copies, none where it can't be asked. A node without any is asked once.
+func (room *Room) copyKeys(ctx context.Context, d ports.DataRestore) []string {
+	h, err := room.Reach.Host(d.Node)
+	if _, hasNone := room.withoutCopies.Load(d.Node); hasNone || err != nil || d.Host.MachineID == "" {
+		return nil
+	}
+	keys, err := h.CopyKeys(ctx, d.Cluster)
+	if err == nil && len(keys) == 0 {
+		room.withoutCopies.Store(d.Node, true)
+	}
+	return keys
+}
+
+// adoptCopies makes the copies of some sources of a node the unpacked data of their restores, and returns the IDs of
+// those. It reports no error: a restore transfers whatever is not unpacked.
+func (room *Room) adoptCopies(ctx context.Context, repo *repository.Repository, list []ports.DataRestore, restores []host.DataRestore, progress func(ports.StoreProgress)) []string {
+	keys := room.copyKeys(ctx, list[0])
+	u := &copyUpdate{guard: guardOf(list[0]), repo: repo, progress: progress}
+	var useless []host.Copy
+	for i, d := range list {
+		if !slices.Contains(keys, copyKey(d)) || restores[i].Place == "" {
+			continue
+		}
+		held, stored, err := room.Contents.HeldData(ctx, repo, d)
+		if err == nil && contents.IsTree(stored) {
+			u.add(d, restores[i], held)
+		} else if err == nil { // the files beside a stream are of no one moment
+			useless = append(useless, host.Copy{Key: copyKey(d)})
+		}
+	}
+	if len(u.copies)+len(useless) == 0 {
+		return nil
+	}
+	u.host, _ = room.Reach.Host(list[0].Node) // it has listed the keys
+	_ = u.run(ctx, true)
+	adopted, _ := u.host.AdoptCopies(ctx, u.guard, append(useless, lists.Map(u.copies, func(c *aheadCopy) host.Copy { return c.Copy })...))
+	return adopted
+}

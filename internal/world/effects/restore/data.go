@@ -1,0 +1,241 @@
+// Package restore does the steps that bring data, images, objects and containers back.
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/effects/scaling"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// Room does the steps of restores.
+type Room struct {
+	Reach    *reach.Reach
+	Contents *contents.Reader
+	Scaling  *scaling.Scaler
+	Began    time.Time // of the run
+
+	asides  asideList
+	layers  imageLayers
+	parents sync.Map // the directories that makeParents has dealt with, by node and path
+	// withoutCopies has the names of the nodes that were seen to keep no copies for a move.
+	withoutCopies sync.Map
+	// salvaged has a salvagedSource for each damaged source, by repository, backup and source.
+	salvaged sync.Map
+}
+
+// ReadyData reads an archive to its end and keeps nothing of it, and looks whether its
+// place can take it. A snapshot of files is checked as by verify: to decrypt it here would take longer than its restore.
+func (room *Room) ReadyData(ctx context.Context, d ports.DataRestore) error {
+	repo, err := room.Reach.RepositoryToRestore(ctx, d.Repository)
+	if err != nil {
+		return err
+	}
+	defer repo.Close()
+	held, stored, err := room.Contents.HeldData(ctx, repo, d)
+	if err != nil {
+		return err
+	}
+	if d.Dump == nil {
+		if err := room.readyPlace(ctx, d, held); err != nil {
+			return err
+		}
+	}
+	if contents.IsTree(stored) {
+		return room.verifyReadable(ctx, repo, d, held)
+	}
+	object, err := repo.OpenSource(ctx, d.Backup, held)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, object)
+	return errors.Join(err, object.Close())
+}
+
+// RestoreData brings one volume or directory back.
+func (room *Room) RestoreData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (ports.DataRestored, error) {
+	var out ports.DataRestored
+	repo, err := room.Reach.RepositoryToRestore(ctx, d.Repository)
+	if err != nil {
+		return out, err
+	}
+	defer repo.Close()
+	held, stored, err := room.Contents.HeldData(ctx, repo, d)
+	if err != nil {
+		return out, err
+	}
+	h, err := room.Reach.Host(d.Node)
+	if err != nil {
+		return out, err
+	}
+	open := openCounted(repo.OpenSource, d.Backup, held, progress)
+	if d.Dump != nil {
+		return room.restoreDump(ctx, d, dumpRecord(h, d), held.Bytes, open)
+	}
+	if err := room.makeParents(ctx, d, held); err != nil {
+		return out, err
+	}
+	if err := h.MakeLinks(ctx, guardOf(d), held.Links()); err != nil {
+		return out, err
+	}
+	err = room.inPlace(ctx, d, held, func(place reach.DataPlace) error {
+		if err := room.unusedPlace(ctx, d, place); err != nil && (!d.OnlyStage || noStranger(err) != nil) {
+			return err
+		}
+		r := hostRestore(d, place)
+		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
+		r.Apart, r.Exclude, r.OnlyStage = held.Apart, held.Exclude, d.OnlyStage
+		if contents.IsTree(stored) {
+			r.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
+			r.Snapshot.Tree = treeOf(repo, d.Backup, held, progress)
+		} else if held.Inside != nil && !held.Stream {
+			r.Snapshot = &host.ResticSnapshot{ID: stored.SHA256, Tree: treeOf(repo, d.Backup, held, progress)}
+		}
+		r.Unused = func(ctx context.Context) error {
+			if err := room.unusedPlace(ctx, d, place); err != nil {
+				return err
+			}
+			return d.Replacing()
+		}
+		room.adoptCopies(ctx, repo, []ports.DataRestore{d}, []host.DataRestore{r}, progress)
+		done, err := room.restoreReadable(ctx, repo, h, d, held, r, progress)
+		room.asides.add(d.Node, r, done.Asides)
+		out = ports.DataRestored{Place: place.Path, Before: done.Before, Kept: done.Kept, Asides: done.Asides, Files: held.Files, Bytes: held.Bytes}
+		if err != nil || done.Kept {
+			return err
+		}
+		return room.setLogsAside(ctx, d, held)
+	})
+	return out, err
+}
+
+// inPlace calls use with the place that the data belong into. A volume that is not there is made, as it was.
+func (room *Room) inPlace(ctx context.Context, d ports.DataRestore, held state.BackupData, use func(reach.DataPlace) error) error {
+	if d.Kind != state.DataVolume {
+		return use(reach.DataPlace{Path: d.Path})
+	}
+	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	if err != nil || v.Looked != state.Present || v.Directory() == "" { // to make or mount one needs the host's guard
+		err = room.Reach.GuardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) (err error) {
+			v, err = volumeOf(ctx, c, d, held)
+			return err
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return room.Reach.InVolume(ctx, d.Node, v, use)
+}
+
+func volumeOf(ctx context.Context, c *engine.Client, d ports.DataRestore, held state.BackupData) (state.Volume, error) {
+	v, err := c.Volume(ctx, d.Volume)
+	if err != nil || v.Looked != state.Absent {
+		return v, err
+	}
+	if reach.OptionsWithheld(held) {
+		return v, notMakeable(d, optionsUnknown)
+	}
+	err = c.CreateVolume(ctx, contents.VolumeAsHeld(d, held))
+	if reach.EngineSilent(err) || ctx.Err() != nil {
+		return v, cmp.Or(err, ctx.Err())
+	}
+	if err != nil {
+		return v, notMakeable(d, err.Error())
+	}
+	if v, err = c.Volume(ctx, d.Volume); err == nil && v.Looked != state.Present {
+		err = fmt.Errorf("the volume %s was removed as soon as it was made", d.Volume)
+	}
+	return v, err
+}
+
+const optionsUnknown = "the backup does not hold the options of its driver"
+
+func notMakeable(d ports.DataRestore, why string) error {
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataUnfit, Node: d.Node, Summary: "The volume " + d.Volume + " can't be restored",
+		Detail: fmt.Sprintf("%s has no such volume, and it can't be made as it was: %s.", d.Node, why),
+		Remedy: "Make it there with the driver and the options that it is to have, then apply again: docker volume create " + d.Volume}
+}
+
+// sourceOpener is a repository's OpenSource or OpenStream.
+type sourceOpener func(ctx context.Context, backup string, held state.BackupData) (io.ReadCloser, error)
+
+// openCounted returns a function that opens a source as an archive.
+func openCounted(open sourceOpener, backup string, held state.BackupData, progress func(ports.StoreProgress)) func(context.Context) (io.ReadCloser, error) {
+	return func(ctx context.Context) (io.ReadCloser, error) {
+		object, err := open(ctx, backup, held)
+		if err != nil {
+			return nil, err
+		}
+		return readCounted(object, held.Bytes, progress), nil
+	}
+}
+
+// readCounted tells how much of an archive was read.
+func readCounted(r io.ReadCloser, total int64, progress func(ports.StoreProgress)) io.ReadCloser {
+	a := &countedArchive{Closer: r, total: total, scale: 1}
+	a.Reader = reach.Counting(r, ports.StageStore, total, func(p ports.StoreProgress) {
+		p.Bytes = int64(float64(p.Bytes) * a.scale)
+		progress(p)
+	})
+	return a
+}
+
+// countedArchive counts in plain bytes, also while it is read compressed.
+type countedArchive struct {
+	io.Reader
+	io.Closer
+	total int64
+	scale float64
+}
+
+// StayCompressed is host.CompressedArchive's.
+func (a *countedArchive) StayCompressed() (size int64) {
+	if archive, can := a.Closer.(host.CompressedArchive); can {
+		size = archive.StayCompressed()
+	}
+	if size > 0 {
+		a.scale = float64(a.total) / float64(size)
+	}
+	return size
+}
+
+// Aliases asks each host of the places once.
+func (room *Room) Aliases(ctx context.Context, places []ports.DataRestore, dirs []string) (map[string][]string, error) {
+	paths, machines := map[string][]string{}, map[string]string{}
+	for _, d := range places {
+		paths[d.Node], machines[d.Node] = append(paths[d.Node], d.Path), d.Host.MachineID
+	}
+	aliases := map[string][]string{}
+	for _, node := range slices.Sorted(maps.Keys(paths)) {
+		h, err := room.Reach.Host(node)
+		if err != nil {
+			return nil, err
+		}
+		byPlace, err := h.BesideEach(ctx, machines[node], paths[node], dirs)
+		if err != nil {
+			return nil, err
+		}
+		for _, names := range byPlace {
+			for dir, name := range names {
+				if name != dir && !slices.Contains(aliases[dir], name) {
+					aliases[dir] = append(aliases[dir], name)
+				}
+			}
+		}
+	}
+	return aliases, nil
+}

@@ -1,0 +1,71 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// RestoreFiles puts single files of a volume or directory back. It makes no volume.
+func (room *Room) RestoreFiles(ctx context.Context, d ports.DataRestore, paths []string, bytes int64, progress func(ports.StoreProgress)) (out ports.FilesRestored, err error) {
+	if len(d.Routes) > 0 && room.Reach.Isolated { // a drill has no proxy
+		return out, nil
+	}
+	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
+	repo, err := room.Reach.RepositoryWith(ctx, d.Repository, func(o *repository.Options) { o.Reads, o.Salvage = reads, room.Reach.Salvage })
+	if err != nil {
+		return out, err
+	}
+	defer func() { _ = repo.Close() }()
+	held, _, err := room.Contents.HeldData(ctx, repo, d)
+	if err != nil {
+		return out, err
+	}
+	h, err := room.Reach.Host(d.Node)
+	if err != nil {
+		return out, err
+	}
+	write := func(to io.Writer) error { return repo.CopyChosen(ctx, d.Backup, held, archive.NewChoice(paths), to) }
+	if len(d.Routes) > 0 {
+		merged, err := mergedMiddlewares(ctx, h, d.Routes, write)
+		if err != nil || merged == nil {
+			return out, err
+		}
+		write = func(to io.Writer) error { _, err := to.Write(merged); return err }
+	}
+	whole := "Restore all of it: requeen apply -restore=" + d.Backup + " -only=" + held.ID()
+	restore := func(place reach.DataPlace) error {
+		done, err := h.RestoreFiles(ctx, host.FilesRestore{Guard: guardOf(d), ID: dataRestoreID(d) + filesSuffix, Place: place.Path, Mounted: place.Mounted,
+			Paths: paths, Bytes: bytes, Replacing: d.Replacing,
+			Write: write})
+		out = ports.FilesRestored{Added: done.Added, Replaced: done.Replaced, Unchanged: done.Unchanged, Asides: done.Asides}
+		if done.Database != "" {
+			return diag.Diagnostic{Severity: diag.Error, Code: diag.DatabaseFiles, Node: d.Node, Summary: fmt.Sprintf("%q is a file of a SQLite database", done.Database),
+				Detail: "Nothing was changed.", Remedy: whole}
+		}
+		return err
+	}
+	if d.Kind != state.DataVolume {
+		err = restore(reach.DataPlace{Path: d.Path})
+		return out, err
+	}
+	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	if err == nil && v.Looked == state.Absent {
+		err = diag.Diagnostic{Severity: diag.Error, Code: diag.FilesUnfit, Node: d.Node, Summary: "There is no volume " + d.Volume, Remedy: whole}
+	}
+	if err == nil {
+		err = room.Reach.InVolume(ctx, d.Node, v, restore)
+	}
+	return out, err
+}
+
+// filesSuffix keeps a host's record of single files from counting as a restore of all of their source.
+const filesSuffix = ".single-files"

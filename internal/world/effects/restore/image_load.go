@@ -1,0 +1,237 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// LoadImage streams an image from the repository into a node's engine, and tags it. The host's guard is
+// checked before the transfer and stands while tags change. It can't stand for the whole transfer, which may
+// outlast it, and which adds only an image without a name.
+func (room *Room) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
+	return room.loadImage(ctx, l, progress, func(c *engine.Client) imageEngine { return c })
+}
+
+// StageImage is LoadImage without the tags.
+func (room *Room) StageImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
+	return room.loadImage(ctx, l, progress, func(c *engine.Client) imageEngine { return withoutTags{c} })
+}
+
+// withoutTags is an engine on which no tag changes.
+type withoutTags struct{ imageEngine }
+
+func (withoutTags) TagImage(context.Context, string, string) error { return nil }
+
+func (room *Room) loadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress), tagger func(*engine.Client) imageEngine) (out ports.ImageLoaded, err error) {
+	repo, err := room.Reach.RepositoryToRestore(ctx, l.Repository)
+	if err != nil {
+		return out, err
+	}
+	defer func() { _ = repo.Close() }()
+	held, err := room.heldImage(ctx, repo, l)
+	if err != nil {
+		return out, err
+	}
+	if err := room.layers.of(l.Node).failure(held.Image.ID); err != nil {
+		return out, err
+	}
+	t := newImageTag(l, *held.Image)
+	guard := tagGuard(l)
+	torn, err := room.tornImages(ctx, l)
+	if err != nil {
+		return out, err
+	}
+	err = room.Reach.GuardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
+		if slices.Contains(torn, held.Image.ID) {
+			return nil
+		}
+		out, err = t.tagExisting(ctx, tagger(c), room.layers.of(l.Node).idOf(held.Image.ID))
+		return err
+	})
+	if err != nil || isOnNode(out) {
+		return out, err
+	}
+	load := func() (string, error) { return room.streamImage(ctx, repo, l, held, len(torn) > 0, progress) }
+	if out.ID, err = room.loadDurably(ctx, l, []string{held.Image.ID}, torn, load); err != nil {
+		return ports.ImageLoaded{}, err
+	}
+	room.layers.of(l.Node).ids.Store(held.Image.ID, out.ID)
+	err = room.Reach.GuardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
+		out.Aside, err = t.give(ctx, tagger(c), out.ID)
+		return err
+	})
+	return out, err
+}
+
+func tagGuard(l ports.ImageLoad) host.Guard {
+	return host.Guard{Cluster: l.Cluster, Token: l.Token, MachineID: l.Host.MachineID, TagsRoot: dataRootOf(l.Host)}
+}
+
+func isOnNode(l ports.ImageLoaded) bool { return l.Present || l.ID != "" }
+
+func (room *Room) heldImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad) (state.BackupData, error) {
+	held, _, err := room.Contents.HeldData(ctx, repo, ports.DataRestore{Backup: l.Backup, Kind: state.DataImage, Name: l.Name, ObjectSHA256: l.ObjectSHA256})
+	if err == nil && held.Image == nil {
+		err = contents.Damaged(l.Backup, "it does not say which image "+held.ID()+" is")
+	}
+	return held, err
+}
+
+// streamImage loads the archive and returns the image's ID, once the digests of all bytes that were read have held.
+// It first leaves out the layers that the node has. If that fails, as after a prune there, it sends the whole archive.
+func (room *Room) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, sendsAll bool, progress func(ports.StoreProgress)) (id string, err error) {
+	report := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: held.Bytes}) }
+	layers := room.layers.of(l.Node)
+	release, err := layers.take(ctx, func() { report(0) })
+	if err != nil {
+		return "", err
+	}
+	defer release()
+	if sendsAll {
+		clear(layers.loaded)
+	}
+	err = room.Reach.Sources.MovesImage(ctx, l.Node, layers.moved.Load, func(ctx context.Context, c *engine.Client) error {
+		load := func(archive io.Reader) (string, error) {
+			return c.LoadImage(ctx, &reach.CountingReader{R: archive, Report: func(n int64) {
+				layers.moved.Add(1)
+				report(n)
+			}})
+		}
+		archive, err := repo.OpenStream(ctx, l.Backup, held)
+		if err == nil {
+			id, err = layers.loadLacking(archive, load)
+			_ = archive.Close()
+		}
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+		if archive, err = repo.OpenSource(ctx, l.Backup, held); err != nil {
+			return err
+		}
+		defer func() { _ = archive.Close() }()
+		id, err = loadWhole(archive, load)
+		return err
+	})
+	return id, err
+}
+
+// loadWhole passes an archive to load, and reads what that leaves: an engine may answer before the end, where
+// the digest is compared. An error of the archive comes before what the engine makes of it.
+func loadWhole(archive io.Reader, load func(io.Reader) (string, error)) (string, error) {
+	body, sending := io.Pipe()
+	sent := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(sending, archive)
+		_ = sending.CloseWithError(err)
+		sent <- err
+	}()
+	id, refused := load(body)
+	_ = body.Close()
+	err := <-sent
+	if err == io.ErrClosedPipe {
+		if err = refused; err == nil {
+			_, err = io.Copy(io.Discard, archive)
+		}
+	}
+	return id, cmp.Or(err, refused)
+}
+
+// imageEngine is what of an engine tags images.
+type imageEngine interface {
+	Image(ctx context.Context, reference string) (engine.Image, error)
+	TagImage(ctx context.Context, id, tag string) error
+}
+
+// imageTag is the tag that a backup's image is to have on an engine.
+type imageTag struct {
+	image   state.BackupImage
+	tag     string
+	aside   string // for the image that has the tag now
+	replace bool
+}
+
+// longestTag is how many characters an engine accepts behind a repository's name.
+const longestTag = 128
+
+func newImageTag(l ports.ImageLoad, image state.BackupImage) imageTag {
+	t := imageTag{image: image, tag: cmp.Or(l.Tag, state.LocalTag(image.Reference)), replace: l.Replace}
+	suffix := "-before-" + l.RestoreID
+	room := len(state.ImageRepository(t.tag)) + len(":") + longestTag - len(suffix)
+	t.aside = t.tag[:min(len(t.tag), room)] + suffix
+	return t
+}
+
+// tagExisting ends a load that needs no transfer. id is the image's ID on the node.
+func (t imageTag) tagExisting(ctx context.Context, c imageEngine, id string) (out ports.ImageLoaded, err error) {
+	if out, err = t.present(ctx, c); err != nil || out.Present {
+		return out, err
+	}
+	staged, err := c.Image(ctx, id)
+	if out.ID = staged.ID; err == nil && out.ID != "" {
+		out.Aside, err = t.give(ctx, c, out.ID)
+	}
+	return out, err
+}
+
+// present reports whether nothing has to be loaded. An image that a pinned reference resolves to gets the
+// tag too: its service may be changed to that tag for the sake of other nodes.
+func (t imageTag) present(ctx context.Context, c imageEngine) (out ports.ImageLoaded, err error) {
+	if state.IsPinned(t.image.Reference) {
+		pinned, err := c.Image(ctx, t.image.Reference)
+		if err != nil {
+			return out, err
+		}
+		if pinned.ID != "" {
+			out.Aside, err = t.give(ctx, c, pinned.ID)
+			out.Present = err == nil
+			return out, err
+		}
+	}
+	tagged, err := c.Image(ctx, t.tag)
+	if err != nil || tagged.ID == "" || t.replace && tagged.ID != t.image.ID {
+		return out, err
+	}
+	out.Aside, err = t.setAside(ctx, c)
+	out.Present = err == nil
+	return out, err
+}
+
+// give tags the image id. Another image that has the tag keeps it, unless it is to be replaced.
+func (t imageTag) give(ctx context.Context, c imageEngine, id string) (aside string, err error) {
+	tagged, err := c.Image(ctx, t.tag)
+	switch {
+	case err != nil:
+	case tagged.ID == "":
+		err = c.TagImage(ctx, id, t.tag)
+	case tagged.ID != id && t.replace:
+		if err = c.TagImage(ctx, tagged.ID, t.aside); err == nil {
+			err = c.TagImage(ctx, id, t.tag)
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	return t.setAside(ctx, c)
+}
+
+// setAside returns the tag of the image that this restore has replaced, also in an earlier try, or "".
+func (t imageTag) setAside(ctx context.Context, c imageEngine) (string, error) {
+	if !t.replace {
+		return "", nil
+	}
+	former, err := c.Image(ctx, t.aside)
+	if err != nil || former.ID == "" {
+		return "", err
+	}
+	return t.aside, nil
+}

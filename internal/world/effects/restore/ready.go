@@ -1,0 +1,160 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"path"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// readyPlace refuses a place that can't take the data, before a service is stopped for
+// them. A volume that is not there is still to be made, and has its place then; an engine
+// that does not answer may be started by a step before.
+func (room *Room) readyPlace(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
+	if d.Host.MachineID == "" {
+		return nil
+	}
+	h, err := room.Reach.Host(d.Node)
+	if err != nil {
+		return err
+	}
+	ready := func(place reach.DataPlace) error {
+		if err := noStranger(room.unusedPlace(ctx, d, place)); err != nil {
+			return err
+		}
+		r := hostRestore(d, place)
+		r.File, r.Bytes, r.Files, r.Apart, r.Exclude = held.File, held.SizeOnDisk(), held.Files, held.Apart, held.Exclude
+		return h.ReadyData(ctx, r)
+	}
+	if d.Kind != state.DataVolume {
+		err = ready(reach.DataPlace{Path: d.Path})
+	} else {
+		err = room.readyVolume(ctx, d, held, ready)
+	}
+	if reach.EngineSilent(err) {
+		return nil
+	}
+	return err
+}
+
+func (room *Room) readyVolume(ctx context.Context, d ports.DataRestore, held state.BackupData, ready func(reach.DataPlace) error) error {
+	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	if err != nil {
+		return err
+	}
+	v, now, err := volumeToCheck(v, d, held)
+	if err != nil || !now {
+		return err
+	}
+	return room.Reach.InVolume(ctx, d.Node, v, ready)
+}
+
+// volumeToCheck returns the volume that data will go into, and whether its place can be checked before the
+// services are stopped. A plugin may mount a volume on one node at a time.
+func volumeToCheck(found state.Volume, d ports.DataRestore, held state.BackupData) (v state.Volume, now bool, err error) {
+	switch {
+	case found.Looked != state.Absent:
+		return found, found.Driver == "local", nil
+	case reach.OptionsWithheld(held):
+		return found, false, notMakeable(d, optionsUnknown)
+	}
+	v = contents.VolumeAsHeld(d, held)
+	return v, v.BindDevice() != "", nil
+}
+
+// dataRestoreID is what one source of a restore is called on its host.
+func dataRestoreID(d ports.DataRestore) string {
+	return d.RestoreID + "." + d.Kind + "." + state.FileName(d.Name)
+}
+
+// noStranger leaves of what unused tells the containers that are no service's: nothing
+// takes those away, so that the services would be stopped in vain.
+func noStranger(err error) error {
+	var used *ports.DataUsedError
+	if errors.As(err, &used) && len(used.Strangers) == 0 {
+		return nil
+	}
+	return err
+}
+
+// LookData tells how the place of a volume or directory stands. A volume that is not there has no place.
+func (room *Room) LookData(ctx context.Context, d ports.DataRestore) (out ports.DataPlace, err error) {
+	h, err := room.Reach.Host(d.Node)
+	if err != nil {
+		return out, err
+	}
+	if d.Kind == state.DataDatabase {
+		seen, err := dumpRecord(h, d).Progress(ctx)
+		return ports.DataPlace{Replaced: seen.Phase != "", Filled: !d.Gone}, err
+	}
+	err = room.inExistingPlace(ctx, h, d, func(place reach.DataPlace) error {
+		seen, err := h.LookData(ctx, hostRestore(d, place))
+		out = ports.DataPlace(seen)
+		return err
+	})
+	return out, err
+}
+
+// ForgetData gives up what a restore has begun in one place.
+func (room *Room) ForgetData(ctx context.Context, d ports.DataRestore) (replaced bool, err error) {
+	h, err := room.Reach.Host(d.Node)
+	if err != nil {
+		return false, err
+	}
+	if d.Kind == state.DataDatabase {
+		left, err := dumpRecord(h, d).Forget(ctx)
+		return left.Phase != "", err
+	}
+	if d.Unmakes && d.Kind == state.DataVolume && path.Base(d.Path) == "_data" {
+		if err := room.removeEmptyVolume(ctx, d); err != nil {
+			return false, err
+		}
+	}
+	err = room.inExistingPlace(ctx, h, d, func(place reach.DataPlace) (err error) {
+		replaced, err = h.ForgetData(ctx, hostRestore(d, place))
+		return err
+	})
+	return replaced, err
+}
+
+// removeEmptyVolume removes the volume at a restore's Path if that holds nothing. Without the host's record of the
+// restore, a later plan would take it for one that has its data.
+func (room *Room) removeEmptyVolume(ctx context.Context, d ports.DataRestore) error {
+	name := path.Base(path.Dir(d.Path))
+	v, err := room.Reach.Volume(ctx, d.Node, name)
+	if err != nil || v.Looked == state.Absent || !v.Plain() {
+		return err
+	}
+	d.Volume, d.Path = name, ""
+	if place, err := room.LookData(ctx, d); err != nil || place.Filled || place.Replaced {
+		return err
+	}
+	return room.Reach.GuardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) error { return c.RemoveVolume(ctx, name) })
+}
+
+// inExistingPlace is inPlace that makes no volume, and does not call use where there is none.
+func (room *Room) inExistingPlace(ctx context.Context, h *host.Host, d ports.DataRestore, use func(reach.DataPlace) error) error {
+	switch {
+	case d.Kind != state.DataVolume:
+		return use(reach.DataPlace{Path: d.Path})
+	case d.Path != "": // from the host's own record
+		return room.Reach.InRestoredVolume(ctx, h, d.Node, dataRestoreID(d), func(m host.MountedVolume) error { return use(reach.DataPlace{Path: d.Path, Mounted: m}) })
+	}
+	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	if err != nil || v.Looked == state.Absent {
+		return err
+	}
+	return room.Reach.InVolume(ctx, d.Node, v, use)
+}
+
+// hostRestore is the restore as its host knows it.
+func hostRestore(d ports.DataRestore, place reach.DataPlace) host.DataRestore {
+	return host.DataRestore{ID: dataRestoreID(d), Cluster: d.Cluster, Token: d.Token, LatestToken: d.LatestToken, MachineID: d.Host.MachineID,
+		Place: place.Path, Mounted: place.Mounted, Fill: !d.Replace}
+}

@@ -1,0 +1,137 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// salvagedSource is the readable part of a source. The run keeps it, since to find it all of the source is read.
+type salvagedSource struct {
+	*repository.Salvaged
+	loss    string // names the lost files and their older versions; "" if none is lost
+	refusal error  // set if the part must not be restored
+}
+
+// restoreReadable is Host.RestoreData that gets past the damage of a snapshot of files. A stream does that by itself.
+func (room *Room) restoreReadable(ctx context.Context, repo *repository.Repository, h *host.Host, d ports.DataRestore, held state.BackupData, r host.DataRestore,
+	progress func(ports.StoreProgress)) (host.DataRestored, error) {
+	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
+	known, _ := room.salvaged.Load(salvageKey(d))
+	s, isKnown := known.(salvagedSource)
+	if !isKnown {
+		done, err := h.RestoreData(ctx, r, openCounted(repo.OpenSource, d.Backup, held, progress))
+		if r.Snapshot == nil || !reach.IsAny(err, []error{host.ErrUnpack, repoerr.ErrDigest, repoerr.ErrUnavailable}) {
+			return done, err
+		}
+		if held.Inside != nil { // its archive is completed from other repositories, or fails
+			r.Snapshot = nil
+			return h.RestoreData(ctx, r, openCounted(repo.OpenSource, d.Backup, held, progress))
+		}
+		if s, err = room.salvage(ctx, repo, d, held, err, reads); err != nil {
+			return done, err
+		}
+	}
+	place, err := h.LookData(ctx, r)
+	if err == nil {
+		err = s.permit(d, place.Filled)
+	}
+	if err != nil {
+		return host.DataRestored{}, err
+	}
+	r.Snapshot.Tree.Source, r.IsIncomplete = s.Tree(held), len(s.Lost) > 0
+	r.Snapshot = &host.ResticSnapshot{ID: s.ID, Tree: r.Snapshot.Tree, Folder: held.Folder, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
+		return s.Serve(ctx, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
+			return run(ctx, host.ResticLink{Password: password, Conn: conn})
+		})
+	}}
+	return h.RestoreData(ctx, r, nil)
+}
+
+// verifyReadable checks a snapshot of files that can't be unpacked yet.
+func (room *Room) verifyReadable(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData) error {
+	err := repo.VerifySource(ctx, d.Backup, held)
+	if !errors.Is(err, repoerr.ErrDigest) {
+		return err
+	}
+	s, err := room.salvage(ctx, repo, d, held, err, nil)
+	if err != nil {
+		return err
+	}
+	return s.permit(d, true)
+}
+
+func salvageKey(d ports.DataRestore) [4]string {
+	return [4]string{d.Repository, d.Backup, d.Kind, d.Name}
+}
+
+// salvage finds the readable part of a source after a failure. Without damage it returns that failure.
+func (room *Room) salvage(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData, failure error, reads func(int64)) (s salvagedSource, err error) {
+	if s.Salvaged, err = repo.SalvageSource(ctx, d.Backup, held, failure, reads); err != nil {
+		return s, err
+	}
+	switch {
+	case s.IsAllLost():
+		s.refusal = s.LossError(ctx, held)
+	case slices.ContainsFunc(s.Lost, func(l repository.Loss) bool { return isDatabasePart(held, l) }):
+		s.refusal = diag.Diagnostic{Severity: diag.Error, Code: diag.BackupDamaged, Summary: "A database in " + held.ID() + " is damaged",
+			Detail: s.LossText(held) + " A database is not restored with a file missing.", Remedy: s.LastWholeCopy(ctx, held)}
+	case len(s.Lost) > 0:
+		s.loss = s.LossText(held) + " " + s.OlderVersions(ctx, held, putBackCommand)
+	}
+	if ctx.Err() == nil {
+		room.salvaged.Store(salvageKey(d), s)
+	}
+	return s, ctx.Err()
+}
+
+// putBackCommand returns the command that puts files of a backup into their source.
+func putBackCommand(backup string, d state.BackupData, paths []string) string {
+	command := "requeen apply -restore=" + backup + " -only=" + words.Argument(d.ID())
+	for _, name := range paths {
+		command += " -files=" + words.Argument(name)
+	}
+	return command
+}
+
+// permit returns nil if the readable part may be unpacked.
+func (s *salvagedSource) permit(d ports.DataRestore, isFilled bool) error {
+	switch {
+	case s.loss == "":
+		return s.refusal
+	case d.Incomplete == nil:
+		return errors.New(s.loss)
+	}
+	return d.Incomplete(s.loss, isFilled && d.Replace)
+}
+
+// isDatabasePart reports whether a lost file or directory may belong to a database.
+func isDatabasePart(held state.BackupData, l repository.Loss) bool {
+	overlaps := func(dir string) bool {
+		dir, lost := path.Join("/", dir), "/"+l.Path
+		return dir == "/" || state.Within(lost, dir) || state.Within(dir, lost)
+	}
+	isOwner := func(db state.Database) bool {
+		if db.Kind == database.SQLite { // the backup does not record its files
+			return l.IsDirectory
+		}
+		return overlaps(db.Directory)
+	}
+	_, hasSQLiteName := database.MayBeSQLite(l.Path)
+	isThumbnails := strings.EqualFold(path.Base(l.Path), "Thumbs.db")
+	isSQLite := hasSQLiteName && !isThumbnails || database.IsSQLite(l.Head) || slices.ContainsFunc(database.SQLiteLogs, l.HasSibling)
+	return isSQLite || slices.ContainsFunc(held.Databases, isOwner) || slices.ContainsFunc(held.Instances, func(i state.Instance) bool { return overlaps(i.Directory) })
+}

@@ -1,0 +1,35 @@
+package restore
+
+import (
+	"testing"
+
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestLostPartsOfDatabasesAreRecognised(t *testing.T) {
+	none := state.BackupData{}
+	stopped := state.BackupData{Instances: []state.Instance{{Kind: "postgresql", Directory: "./pg/data"}}}
+	redis := state.BackupData{Databases: []state.Database{{Kind: "redis", Directory: "."}}}
+	sqlite := state.BackupData{Databases: []state.Database{{Kind: state.SQLite}}}
+	for _, c := range []struct {
+		held state.BackupData
+		loss repository.Loss
+		want bool
+	}{
+		{stopped, repository.Loss{Path: "pg/data/base/1"}, true},
+		{stopped, repository.Loss{Path: "pg", IsDirectory: true}, true},
+		{stopped, repository.Loss{Path: "pg/data.txt"}, false},
+		{redis, repository.Loss{Path: "dump.rdb"}, true},
+		{sqlite, repository.Loss{Path: "uploads/1.jpg"}, false},
+		{sqlite, repository.Loss{Path: "state", IsDirectory: true}, true},
+		{none, repository.Loss{Path: "app.sqlite3"}, true},
+		{none, repository.Loss{Path: "store-wal"}, true},
+		{none, repository.Loss{Path: "store", Head: []byte("SQLite format 3\x00")}, true},
+		{none, repository.Loss{Path: "photos/Thumbs.db"}, false},
+	} {
+		if got := isDatabasePart(c.held, c.loss); got != c.want {
+			t.Errorf("%s: got %v", c.loss.Path, got)
+		}
+	}
+}

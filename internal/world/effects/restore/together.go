@@ -1,0 +1,170 @@
+package restore
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// volumesAtOnce is how many volumes an engine is asked to make side by side.
+const volumesAtOnce = 4
+
+func guardOf(d ports.DataRestore) host.Guard {
+	return hostRestore(d, reach.DataPlace{}).Guard()
+}
+
+// UnpackTogether lays the data of one node's empty places beside them. All are of one repository.
+func (room *Room) UnpackTogether(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) ([]ports.Unpacked, error) {
+	h, err := room.Reach.Host(list[0].Node)
+	if err != nil {
+		return nil, err
+	}
+	repo, err := room.Reach.RepositoryWith(ctx, list[0].Repository, func(o *repository.Options) { o.Cache = &room.Reach.Cache })
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = repo.Close() }()
+	var total atomic.Int64
+	counter := func() func(ports.StoreProgress) { // each transfer counts from 0
+		var counted atomic.Int64
+		return func(p ports.StoreProgress) {
+			progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: total.Add(p.Bytes - counted.Swap(p.Bytes))})
+		}
+	}
+	all, held := make([]host.Unpacking, len(list)), make([]state.BackupData, len(list))
+	for i, d := range list {
+		if all[i], held[i], err = room.unpacking(ctx, repo, d, counter()); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := h.EnsureHelper(ctx); err != nil { // before a volume is made
+		return nil, err
+	}
+	made, err := room.placeVolumes(ctx, list, held, all)
+	var begun host.Begun
+	var adopted []string
+	if err == nil {
+		adopted = room.adoptCopies(ctx, repo, list, lists.Map(all, func(u host.Unpacking) host.DataRestore { return u.DataRestore }), counter())
+		begun, err = h.BeginTogether(ctx, all)
+	}
+	room.removeUnrecorded(ctx, list, made, slices.Concat(adopted, begun.IDs()))
+	if err != nil {
+		return nil, err
+	}
+	laid, err := h.UnpackTogether(ctx, begun)
+	out := make([]ports.Unpacked, len(list))
+	for i, u := range all {
+		if slices.Contains(laid, u.ID) {
+			out[i] = ports.Unpacked{Place: u.Place, File: u.File, ObjectSHA256: u.SHA256, Files: u.Files, Bytes: held[i].Bytes}
+		}
+	}
+	return out, err
+}
+
+// unpacking returns how a source is unpacked. A volume has no place yet.
+func (room *Room) unpacking(ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress)) (host.Unpacking, state.BackupData, error) {
+	held, stored, err := room.Contents.HeldData(ctx, repo, d)
+	if err != nil {
+		return host.Unpacking{}, held, err
+	}
+	u := host.Unpacking{DataRestore: hostRestore(d, reach.DataPlace{Path: d.Path}), Open: openCounted(repo.OpenStream, d.Backup, held, progress)}
+	u.File, u.Backup, u.SHA256, u.Bytes, u.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
+	u.Unused = func(context.Context) error { return nil } // nothing is moved
+	switch {
+	case contents.IsTree(stored) && room.Reach.Direct[d.Repository]:
+		u.Snapshot = directSnapshot(repo, d.Backup, stored, progress)
+	case contents.IsTree(stored):
+		u.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
+	}
+	return u, held, room.makeParents(ctx, d, held)
+}
+
+// placeVolumes makes the missing volumes that have no options, and sets the places of plain volumes.
+func (room *Room) placeVolumes(ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking) (isMade []bool, err error) {
+	isMade = make([]bool, len(list))
+	var volumes []int
+	for i, d := range list {
+		if d.Kind != state.DataVolume {
+			continue
+		}
+		if all[i].Place = ""; contents.VolumeAsHeld(d, held[i]).Plain() {
+			volumes = append(volumes, i)
+		}
+	}
+	if len(volumes) == 0 {
+		return isMade, nil
+	}
+	return isMade, room.Reach.GuardedEngine(ctx, list[0].Node, guardOf(list[0]), func(ctx context.Context, c *engine.Client) error {
+		parallel.Each(volumes, volumesAtOnce, func(i int) { // a volume's own step reports its error
+			v, err := c.Volume(ctx, list[i].Volume)
+			if isMade[i] = err == nil && v.Looked == state.Absent; isMade[i] {
+				v, err = volumeOf(ctx, c, list[i], held[i])
+			}
+			if err == nil && v.Plain() {
+				all[i].Place = v.Mountpoint
+			}
+		})
+		return nil
+	})
+}
+
+// removeUnrecorded removes the volumes that were made a moment ago, and whose restores have not begun. Without the
+// host's record a later plan would take such a volume for one that has its data.
+func (room *Room) removeUnrecorded(ctx context.Context, list []ports.DataRestore, isMade []bool, begun []string) {
+	for i, d := range list {
+		if isMade[i] && !slices.Contains(begun, dataRestoreID(d)) {
+			err := room.Reach.OnEngineFor(context.WithoutCancel(ctx), d.Node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error {
+				return c.RemoveVolume(ctx, d.Volume)
+			})
+			if reach.EngineSilent(err) {
+				return
+			}
+		}
+	}
+}
+
+// FillTogether moves unpacked data into those of their places that are empty and unused.
+func (room *Room) FillTogether(ctx context.Context, list []ports.DataRestore, laid []ports.Unpacked) (isFilled []bool, err error) {
+	h, err := room.Reach.Host(list[0].Node)
+	if err != nil {
+		return nil, err
+	}
+	places := make([]engine.Place, len(list))
+	for i, d := range list {
+		places[i] = engine.Place{Volume: d.Volume, Path: laid[i].Place}
+	}
+	var filled []string
+	err = h.Guarded(ctx, guardOf(list[0]), func(ctx context.Context) error {
+		users, err := room.usersOfEach(ctx, list[0].Node, list[0].Host.MachineID, places, false)
+		if err != nil {
+			return err
+		}
+		var unused []host.DataRestore
+		for i, d := range list {
+			if len(users[i]) > 0 {
+				continue
+			}
+			if err := d.Replacing(); err != nil {
+				return err
+			}
+			r := hostRestore(d, reach.DataPlace{Path: laid[i].Place})
+			r.File, r.Backup, r.SHA256 = laid[i].File, d.Backup, laid[i].ObjectSHA256
+			unused = append(unused, r)
+		}
+		if len(unused) > 0 {
+			filled, err = h.FillTogether(ctx, unused)
+		}
+		return err
+	})
+	return lists.Map(list, func(d ports.DataRestore) bool { return slices.Contains(filled, dataRestoreID(d)) }), err
+}

@@ -1,0 +1,117 @@
+// Package schedule puts schedules and their ssh keys on hosts, and takes them away.
+package schedule
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/systemd"
+)
+
+// Room does the steps of schedules.
+type Room struct{ Reach *reach.Reach }
+
+// ReadySchedule finds what a schedule takes along, and puts the programs on the host.
+func (room *Room) ReadySchedule(ctx context.Context, s ports.ScheduleAt) error {
+	with, err := room.Reach.Schedule(s.Backup)
+	if err != nil {
+		return err
+	}
+	h, err := room.Reach.Host(s.Node)
+	if err != nil {
+		return err
+	}
+	if _, err := h.CarryHelpers(ctx, s.Helpers); err != nil {
+		return err
+	}
+	if _, err = h.EnsureHelper(ctx); err == nil && with.Incremental {
+		_, err = h.Restic(ctx)
+	}
+	return err
+}
+
+// PutSchedule puts a schedule with all that it needs on the host, without a rehearsal.
+func (room *Room) PutSchedule(ctx context.Context, s ports.ScheduleAt) error {
+	return room.putSchedule(ctx, s, nil)
+}
+
+func (room *Room) putSchedule(ctx context.Context, s ports.ScheduleAt, rehearsal *host.Rehearsal) error {
+	h, err := room.Reach.Host(s.Node)
+	if err != nil {
+		return err
+	}
+	if s.Host.MachineID == "" {
+		return errors.New(s.Node + " did not tell which machine it is, and keys go to no other")
+	}
+	with, err := room.Reach.Schedule(s.Backup)
+	if err != nil {
+		return err
+	}
+	schedule := room.scheduled(s, with)
+	if schedule.Helpers, err = h.CarryHelpers(ctx, s.Helpers); err != nil {
+		return err
+	}
+	schedule.Rehearsal = rehearsal
+	if with.Incremental {
+		if schedule.Units.Restic, err = h.Restic(ctx); err != nil {
+			return err
+		}
+	}
+	return h.PutSchedule(ctx, schedule)
+}
+
+// scheduled is a schedule as its host gets it.
+func (room *Room) scheduled(s ports.ScheduleAt, with reach.Schedule) host.Schedule {
+	written := room.writes(with, s.Textfile)
+	return host.Schedule{
+		Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token, Declared: s.Declared, Version: s.Version,
+		Config: with.Config, Values: with.Values, Keep: with.Keep, SignKeys: with.SignKeys, StoresIn: with.StoresIn, Protection: with.Protection,
+		Units: systemd.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTime / time.Second),
+			Paths: written,
+			Flags: systemd.ScheduleFlags{Node: s.Node, FreshSeconds: s.FreshSeconds, Exported: s.Exported, Textfile: s.Textfile}},
+	}
+}
+
+// TakeSchedule takes a schedule away from the host.
+func (room *Room) TakeSchedule(ctx context.Context, s ports.ScheduleAt) error {
+	return room.Reach.OnHost(s.Node, func(h *host.Host) error { return h.TakeSchedule(ctx, s.Cluster, s.Backup, s.Host.MachineID, s.Token) })
+}
+
+// openTo tells what of the host is open to a run: where it writes, since a repository or
+// the metrics lie there, and what it reads.
+func openTo(with reach.Schedule, written []string) systemd.ScheduleOpen {
+	return systemd.ScheduleOpen{
+		Home:     anyWithin(written, "/home", "/root", "/run/user"),
+		System:   anyWithin(written, "/usr", "/etc", "/boot", "/efi"),
+		Tmp:      anyWithin(append(written, with.Directories...), "/tmp", "/var/tmp"),
+		Commands: with.Commands,
+		Drills:   with.Drills,
+	}
+}
+
+// writes are the paths on the host that a run writes to.
+func (room *Room) writes(with reach.Schedule, textfile string) []string {
+	list := lists.Filter([]string{textfile, with.Overview}, func(file string) bool { return file != "" })
+	for _, label := range with.Repositories {
+		if u, err := url.Parse(room.Reach.Repositories[label].URL); err == nil && u.Scheme == "file" {
+			list = append(list, u.Path)
+		}
+	}
+	return list
+}
+
+// anyWithin tells whether one of the paths is one of the directories, or lies in it.
+func anyWithin(paths []string, dirs ...string) bool {
+	return slices.ContainsFunc(paths, func(p string) bool {
+		return slices.ContainsFunc(dirs, func(d string) bool { return strings.HasPrefix(path.Clean(p)+"/", d+"/") })
+	})
+}

@@ -1,0 +1,153 @@
+package shape
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/effects/recovery"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// JoinNode joins a host that is in no swarm. While nobody else changes anything on
+// the host its directory is looked into once more: a join that fails erases what is
+// in it (safety rule 2).
+func (room *Room) JoinNode(ctx context.Context, s ports.Shape) error {
+	h, err := room.Reach.Host(s.Node)
+	if err != nil {
+		return err
+	}
+	if joins, err := room.takesPart(ctx, s); joins || err != nil {
+		return err
+	}
+	m, err := reachedFrom(ctx, h, s)
+	if err != nil {
+		return err
+	}
+	var token string
+	err = room.Reach.Ask(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		worker, manager, err := c.JoinTokens(ctx)
+		if token = worker; s.Role == state.RoleManager {
+			token = manager
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	listen := cmp.Or(room.Reach.ListenAddr, engine.DefaultListenAddr)
+	_, port, err := net.SplitHostPort(listen)
+	if err != nil {
+		return err
+	}
+	guard := host.Guard{Cluster: s.Cluster, Token: s.Token, MachineID: s.Host.MachineID}
+	return room.Recoveries.AsksToJoin(ctx, s.Node, guard, port, engine.JoinRequest{RemoteAddrs: []string{m.Address}, Token: token,
+		ListenAddr: listen, DataPathAddr: room.Reach.DataPathAddr, Availability: s.Availability}, func(ctx context.Context) error { return holdsNothing(ctx, h, s) })
+}
+
+// takesPart tells whether the host's engine is in this swarm already, or about to
+// be: of a join that was cut, or has not ended.
+func (room *Room) takesPart(ctx context.Context, s ports.Shape) (bool, error) {
+	info, err := room.account(ctx, s)
+	if err != nil {
+		return false, err
+	}
+	other := info.ClusterID != "" && info.ClusterID != s.SwarmID
+	switch {
+	case info.Swarmless():
+		return false, nil
+	case info.Pending():
+		return true, nil
+	case info.Active():
+		if info.ClusterID == "" { // a worker is not told
+			n, err := room.entry(ctx, s, info.NodeID)
+			if err != nil {
+				return false, err
+			}
+			other = n == nil
+		}
+		if !other {
+			return true, nil
+		}
+	}
+	text := fmt.Sprintf("Its engine says %s of the swarm", info.LocalNodeState)
+	if other {
+		text = "Its engine is in another swarm"
+	}
+	return false, diag.Diagnostic{Severity: diag.Error, Code: diag.WrongCluster, Node: s.Node, Summary: s.Node + " can't join the swarm",
+		Detail: text + ", and a host that joins has to be in none. Nothing was changed.",
+		Remedy: "Look at it (docker info on " + s.Node + "); if what it has of a swarm is not needed: docker swarm leave --force there, then plan again."}
+}
+
+// reachedFrom gives the first manager that answers at its port from the host.
+func reachedFrom(ctx context.Context, h *host.Host, s ports.Shape) (ports.Manager, error) {
+	var tried []string
+	for _, m := range s.Through {
+		if m.Address == "" {
+			continue
+		}
+		answer, err := h.DialTCP(ctx, m.Address)
+		switch {
+		case ctx.Err() != nil:
+			return m, err
+		case err != nil:
+			tried = append(tried, err.Error())
+		case answer == ssh.TCPOpen:
+			return m, nil
+		default:
+			tried = append(tried, fmt.Sprintf("%s at %s: %s", m.Name, m.Address, answer))
+		}
+	}
+	if len(tried) == 0 {
+		return ports.Manager{}, fmt.Errorf("%w: no manager's address is known", ports.ErrNoManager)
+	}
+	return ports.Manager{}, diag.Diagnostic{Severity: diag.Error, Node: s.Node, Summary: "From " + s.Node + " no manager can be connected to",
+		Detail: strings.Join(tried, "; ") + ". It was not joined.",
+		Remedy: "Let it through to the managers' port (TCP 2377, and TCP and UDP 7946 and UDP 4789 for the networks), then run requeen apply again."}
+}
+
+func holdsNothing(ctx context.Context, h *host.Host, s ports.Shape) error {
+	names, err := recovery.StateOn(ctx, h, s)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	return diag.Diagnostic{Severity: diag.Error, Node: s.Node, Summary: s.Node + " holds state of a swarm",
+		Detail: fmt.Sprintf("%s has %s, and a join that fails erases it. It was not joined.", reach.SwarmDir(s.Host), strings.Join(names, ", ")),
+		Remedy: "If that state is not needed, move the directory aside while the engine is stopped; then run requeen apply again."}
+}
+
+// NodeReady goes by the host's own engine for its node ID, and by the swarm's list
+// for the rest.
+func (room *Room) NodeReady(ctx context.Context, s ports.Shape) (ready bool, seen string, err error) {
+	info, err := room.account(ctx, s)
+	switch {
+	case err != nil:
+		return false, "", err
+	case info.Swarmless(), info.Failed() && info.NodeID == "":
+		return false, "", &ports.NotJoinedError{Node: s.Node, Text: info.SwarmError}
+	case info.NodeID == "":
+		return false, s.Node + "'s engine has no node ID yet", nil
+	}
+	n, err := room.entry(ctx, s, info.NodeID)
+	switch {
+	case err != nil:
+		return false, "", err
+	case n == nil:
+		return false, fmt.Sprintf("the swarm does not list %s as %s yet", s.Node, info.NodeID), nil
+	case s.Role == state.RoleWorker:
+		if ready, seen = inRole(n, s, state.RoleWorker); ready {
+			ready, seen = n.Ready(), s.Routine.Mark(fmt.Sprintf("the swarm sees %s as %s", s.Node, n.Status))
+		}
+		return ready, seen, nil
+	}
+	ready, seen = inRole(n, s, state.RoleManager)
+	return ready, seen, nil
+}
