@@ -177,10 +177,6 @@ const syncTimeout = 10 * time.Minute
 // syncDisks makes the work of the engines survive a power cut: they don't sync all files of containers, volumes and
 // pulled images. It comes last, when the applications run.
 func (r *runner) syncDisks(ctx context.Context) error {
-	syncer, canSync := r.ports.Hosts.(ports.DiskSyncer)
-	if !canSync {
-		return nil
-	}
 	var nodes []string
 	for _, s := range r.Plan.Steps {
 		changesEngine := s.OfRecovery() || s.RestoresData() || s.BringsObjects() || s.Kind == plan.Join || s.Kind == plan.Init
@@ -197,7 +193,7 @@ func (r *runner) syncDisks(ctx context.Context) error {
 	}
 	call, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	err := syncer.SyncDisks(call, lists.Map(nodes, r.Host))
+	err := r.Optional.SyncDisks(call, lists.Map(nodes, r.Host))
 	if err == nil || errors.Is(err, ports.ErrDisk) || ctx.Err() != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/journal"
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -109,8 +108,7 @@ func (f *failurePolicy) concernsAll(ctx context.Context, s plan.Step, failure er
 	var run *RunError
 	isOfJournal := errors.As(failure, &run) && runerr.TraitsOf(run).OfJournal
 	cannotContinue := f.Seen.Swarm == nil || f.Plan.Move != nil || isOfJournal
-	_, canStartSome := f.ports.Recoverer.(ports.EarlyStarter)
-	return mustEnd || cannotContinue || !canStartSome
+	return mustEnd || cannotContinue || f.Optional.EarlyStarter == nil
 }
 
 // continueWithoutHost goes on without a host that was only to be let back into a swarm that answers, and

@@ -19,7 +19,6 @@ import (
 	"github.com/requeen/requeen/apply/internal/shape"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/journal"
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -28,17 +27,17 @@ import (
 )
 
 func newRunner(p Ports, req Request) *runner {
-	run := &runstate.Run{Observer: p.Observer, Clock: p.Clock, Sink: p.Sink, Request: req, Plan: req.Plan, Seen: &state.State{}}
+	run := &runstate.Run{Observer: p.Observer, Clock: p.Clock, Sink: p.Sink, Optional: runstate.OptionalOf(p), Request: req, Plan: req.Plan, Seen: &state.State{}}
 	shared := &step.Shared{Run: run, Locks: locks.New(run, p)}
 	r := &runner{rooms: &rooms{Shared: shared, ports: p}, kinds: step.Table{}}
 	r.onFailure = &failurePolicy{rooms: r.rooms, runStep: r.runStep}
 	r.services = &scaling.Services{Shared: shared, Data: p.Data, Applications: p.Applications, ImageHolders: p.ImageHolders, Homes: map[string]state.Home{}, SlotHomes: map[string][]state.Home{}}
 
-	r.backups = &backup.Room{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data, Applications: p.Applications}
+	r.backups = &backup.Room{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
 	r.restores = &restore.Room{Shared: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,
 		Containers: p.Containers, Objects: p.Objects, StageFailed: r.onFailure.afterStaging}
 	r.recoveries = &recovery.Room{Shared: shared, Restores: r.restores, Recoverer: p.Recoverer}
-	r.shapes = &shape.Room{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts, Recoverer: p.Recoverer}
+	r.shapes = &shape.Room{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts}
 	r.schedules = &schedule.Room{Shared: shared, Scheduler: p.Scheduler}
 	r.Locks.CheckHolds = r.recoveries.StillStopped
 
@@ -227,8 +226,7 @@ func (e *LockNeededError) Unwrap() error { return e.Diag }
 // can't know that: it may be applied on another machine, and a copied program may lack its libraries. Any other
 // trouble with a host is left to the step that meets it.
 func (r *runner) readyRestic(ctx context.Context) error {
-	keeper, ok := r.ports.Data.(ports.ResticKeeper)
-	if !ok || len(r.Changes) > 0 {
+	if len(r.Changes) > 0 {
 		return nil
 	}
 	for _, s := range r.Plan.Steps {
@@ -236,7 +234,7 @@ func (r *runner) readyRestic(ctx context.Context) error {
 			continue
 		}
 		for _, node := range resticNodes(s, r.Seen) {
-			if err := keeper.ReadyRestic(ctx, node); err != nil && runerr.CodeOf(err, "") == diag.ResticMissing {
+			if err := r.Optional.ReadyRestic(ctx, node); err != nil && runerr.CodeOf(err, "") == diag.ResticMissing {
 				return err
 			}
 		}

@@ -95,8 +95,8 @@ type reading struct {
 func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 	r.sideBySide = len(nodes) > 1
 	atOnce := plan.DataNodesAtOnce
-	if operator, is := r.t.room.Data.(ports.Operator); is && r.sideBySide {
-		atOnce = max(atOnce, operator.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s plan.DataSource) bool { return !s.Incremental })))
+	if r.sideBySide {
+		atOnce = max(atOnce, r.t.Optional.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s plan.DataSource) bool { return !s.Incremental })))
 	}
 	names, meetings := slices.Sorted(maps.Keys(nodes)), &rendezvous{id: r.t.Clock.Now().UTC().Format(state.IDTime), changed: make(chan struct{})}
 	parties := lists.Map(names, func(name string) *party { return meetings.join(r.storePrefixes(nodes[name])) })
@@ -306,14 +306,10 @@ func dataSeen(_ context.Context, t *dataTask) (string, error) {
 // mountsOf begins to observe the mounts of a node's sources, and returns the function that waits for them. A backup
 // without these notes is as good as an older one, so an error is none of the backup's.
 func (r *reading) mountsOf(ctx context.Context, sources []plan.DataSource) func() []state.LiveMount {
-	inspector, canInspect := r.t.room.Applications.(ports.MountInspector)
-	if !canInspect {
-		return func() []state.LiveMount { return nil }
-	}
 	node := sources[0].Node
 	machineID := r.request(sources[0]).Host.MachineID
 	mounts := sync.OnceValue(func() []state.LiveMount {
-		list, _ := inspector.LiveMounts(ctx, node, machineID, func(m state.LiveMount) bool { return innermostSource(sources, m) != "" })
+		list, _ := r.t.Optional.LiveMounts(ctx, node, machineID, func(m state.LiveMount) bool { return innermostSource(sources, m) != "" })
 		return list
 	})
 	go mounts()

@@ -99,13 +99,11 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource, others port
 			r.progress(group[i].ID(), p)
 		}
 	}
-	if together, can := r.t.room.Data.(ports.DataTogether); can && len(group) > 1 {
-		results = together.StoreTogether(call, requests, progress)
+	if len(group) > 1 {
+		results = r.t.Optional.StoreTogether(call, requests, progress)
 	} else {
-		for i, req := range requests {
-			stored, err := r.t.room.Data.StoreData(call, req, func(p ports.StoreProgress) { progress(i, p) })
-			results = append(results, ports.DataResult{Stored: stored, Err: err})
-		}
+		stored, err := r.t.room.Data.StoreData(call, requests[0], func(p ports.StoreProgress) { progress(0, p) })
+		results = []ports.DataResult{{Stored: stored, Err: err}}
 	}
 	for i, result := range results {
 		if result.Err != nil && ctx.Err() == nil && call.Err() != nil {

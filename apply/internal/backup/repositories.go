@@ -190,12 +190,11 @@ func (r *Room) keepingPayload(s plan.Step) error {
 
 // pruneSnapshots removes the incremental data that no backup needs. What it leaves only takes room, so it fails no step.
 func (t *repositoryTask) pruneSnapshots(ctx context.Context, released bool) {
-	pruner, prunes := t.room.Archive.(ports.SnapshotPruner)
-	if !prunes || t.Locks.MayAct() != nil {
+	if t.Locks.MayAct() != nil {
 		return
 	}
 	notes, err := whileMoving(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) ([]string, error) {
-		return pruner.PruneSnapshots(call, t.Step.Repository, released, tell)
+		return t.Optional.PruneSnapshots(call, t.Step.Repository, released, tell)
 	})
 	for _, note := range notes {
 		t.Note(t.Step, "%s", note)

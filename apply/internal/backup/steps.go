@@ -18,11 +18,10 @@ import (
 // Room is the state that this package keeps during a run.
 type Room struct {
 	*step.Shared
-	Services     *scaling.Services
-	Hosts        ports.Hosts
-	Archive      ports.Archive
-	Data         ports.Data
-	Applications ports.Applications
+	Services *scaling.Services
+	Hosts    ports.Hosts
+	Archive  ports.Archive
+	Data     ports.Data
 
 	meter *meter.Meter // nil until the first transfer
 }
@@ -132,8 +131,7 @@ func (r *Room) Ready(ctx context.Context, continueWithOthers func(context.Contex
 // ReadShares checks the earlier data of each node that is to be backed up, while all services still run. A storage
 // that fails is left to the step that writes to it.
 func (r *Room) ReadShares(ctx context.Context) {
-	reader, can := r.Data.(ports.ShareReader)
-	if !can || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Quick }) { // somebody waits for a quick backup
+	if slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Quick }) { // somebody waits for a quick backup
 		return
 	}
 	isRead := map[[2]string]bool{}
@@ -144,17 +142,17 @@ func (r *Room) ReadShares(ctx context.Context) {
 		for _, d := range s.Data.Sources {
 			if key := [2]string{s.Repository, d.Node}; d.Incremental && !isRead[key] {
 				isRead[key] = true
-				r.readShare(ctx, reader, s, d.Node)
+				r.readShare(ctx, s, d.Node)
 			}
 		}
 	}
 }
 
-func (r *Room) readShare(ctx context.Context, reader ports.ShareReader, s plan.Step, node string) {
+func (r *Room) readShare(ctx context.Context, s plan.Step, node string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.Locks.WhileLocked(ctx, cancel)
-	err := reader.ReadShare(ctx, s.Repository, node, func(ports.StoreProgress) {
+	err := r.Optional.ReadShare(ctx, s.Repository, node, func(ports.StoreProgress) {
 		if r.StopAsked() {
 			cancel()
 		}

@@ -217,11 +217,10 @@ const longSleep = 30 * time.Second
 
 // Awake looks at everything that this run rests on, if the machine has slept since it did so last.
 func (r *Set) Awake(ctx context.Context) error {
-	clock, tells := r.Clock.(ports.Sleeper)
-	if !tells || clock.Slept()-r.sleptBefore < longSleep {
+	if r.Optional.Slept()-r.sleptBefore < longSleep {
 		return nil
 	}
-	slept := clock.Slept()
+	slept := r.Optional.Slept()
 	if err := r.StillHolds(ctx); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/apply/restoring"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
@@ -20,8 +19,7 @@ import (
 
 // SendHelpers sends the helper to the nodes whose data a recovery restores, while the swarm comes up.
 func (r *Room) SendHelpers(ctx context.Context) {
-	prefetcher, can := r.Applications.(ports.Prefetcher)
-	if !can || r.Plan.Recovery == nil || len(r.Changes) > 0 {
+	if r.Plan.Recovery == nil || len(r.Changes) > 0 {
 		return
 	}
 	waves := restoring.Waves(lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
@@ -31,7 +29,7 @@ func (r *Room) SendHelpers(ctx context.Context) {
 	atOnce := r.nodesAtOnce()
 	var sending sync.WaitGroup
 	sending.Go(func() {
-		parallel.Each(slices.Sorted(maps.Keys(waves)), atOnce, func(node string) { _ = prefetcher.SendHelper(ctx, node) })
+		parallel.Each(slices.Sorted(maps.Keys(waves)), atOnce, func(node string) { _ = r.Optional.SendHelper(ctx, node) })
 	})
 	r.stopSending = func() {
 		cancel()
@@ -62,10 +60,9 @@ func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
 		return
 	}
 	awaitsManager := slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join.Role == state.RoleManager })
-	if operator, is := r.Recoverer.(ports.Operator); is && awaitsManager {
-		if slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool { return !r.joinsAsWorker(h.Name) && operator.IsOperator(h) }) {
-			return
-		}
+	isOperatorsManager := func(h state.Host) bool { return !r.joinsAsWorker(h.Name) && r.Optional.IsOperator(h) }
+	if awaitsManager && slices.ContainsFunc(r.Seen.Hosts, isOperatorsManager) {
+		return
 	}
 	r.unpackOn(ctx, r.Plan.Recovery.ID, steps, func(ofNode []plan.Step) bool {
 		node := ofNode[0].Node

@@ -162,13 +162,12 @@ func (t *awaitTask) servicesUnknown() error {
 // whether there were any. A busy engine that had to start a container twice may clean up after the first start
 // during the second. The swarm still lists such a task as running.
 func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Finding) (found bool) {
-	inspector, canInspect := t.room.Applications.(ports.TaskInspector)
 	services := lists.Filter(list, func(f health.Finding) bool { return f.Node == "" && f.Debt == nil })
-	if !canInspect || len(services) == 0 {
+	if len(services) == 0 {
 		return false
 	}
 	for _, node := range t.EngineNodes() {
-		detached, err := inspector.DetachedTasks(ctx, node)
+		detached, err := t.Optional.DetachedTasks(ctx, node)
 		for _, f := range lists.Filter(services, func(f health.Finding) bool { return len(detached[f.Name]) > 0 }) {
 			const cause = "Docker has started its task without networks"
 			at := slices.IndexFunc(list, func(o health.Finding) bool { return o.ID() == f.ID() })
@@ -176,7 +175,7 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 			t.watch.Forget(f.Name)
 			s := t.Shape()
 			s.Node, s.Host = node, t.Host(node)
-			err = errors.Join(err, inspector.StopTasks(ctx, s, detached[f.Name]))
+			err = errors.Join(err, t.Optional.StopTasks(ctx, s, detached[f.Name]))
 		}
 		if err != nil {
 			t.Note(t.Step, "tasks on %s may run without their networks: %s", node, runerr.OneText(err))

@@ -119,18 +119,14 @@ func (t *task) successions() (list []state.Succession) {
 // makeMounts makes the step's volume or directories. A directory that a host refuses holds up no other
 // application: the wait for the services reports those that can't start.
 func makeMounts(ctx context.Context, t *task) error {
-	maker, can := t.room.Recoverer.(ports.MountMaker)
-	if !can {
-		return errors.New("nothing here can make directories or volumes")
-	}
 	d := t.dataRestore()
 	if source := t.Step.SharedVolume; source != "" {
 		d.Kind, d.Name, _ = strings.Cut(source, ".")
 		d.Volume = state.SourceSubject(d.Name)
-		return t.Acted(ctx, "Making "+source+" on "+t.Step.Node, maker.MakeVolume(ctx, d))
+		return t.Acted(ctx, "Making "+source+" on "+t.Step.Node, t.Optional.MakeVolume(ctx, d))
 	}
 	for _, e := range t.Step.Excluded {
-		err := maker.MakeDirectory(ctx, d, e)
+		err := t.Optional.MakeDirectory(ctx, d, e)
 		if err != nil && t.Ends(ctx, err) {
 			return t.Acted(ctx, "Making "+e.Path+" on "+t.Step.Node, err)
 		}
@@ -153,10 +149,6 @@ func (r *Room) cameWithAnother(s plan.Step, held state.BackupData) bool {
 
 // connectNeighbours makes the step's connections. One that fails keeps no application down, and fails the run at its end.
 func (t *task) connectNeighbours(ctx context.Context) error {
-	connector, can := t.room.Applications.(ports.Connector)
-	if !can {
-		return errors.New("nothing here can connect services or containers to networks")
-	}
 	for _, c := range t.Step.Adapt.Connections {
 		if t.room.Failures().Has(ApplicationPrefix + c.For) {
 			continue
@@ -167,7 +159,7 @@ func (t *task) connectNeighbours(ctx context.Context) error {
 			if a.Node != "" {
 				s.Node, s.Host = a.Node, t.Host(a.Node)
 			}
-			return connector.Connect(ctx, s, a)
+			return t.Optional.Connect(ctx, s, a)
 		})
 		switch {
 		case err == nil:

@@ -99,7 +99,7 @@ func (r *Room) dependents(ctx context.Context) Dependents {
 	places := lists.Map(directories, func(s plan.Step) ports.DataRestore { return r.task(s).dataRestore() })
 	var aliases map[string][]string
 	dirs := restoring.Standing{Services: r.Seen.Swarm.Applications}.Directories()
-	if starter, can := r.Recoverer.(ports.EarlyStarter); can && len(dirs) > 0 {
+	if starter := r.Optional.EarlyStarter; starter != nil && len(dirs) > 0 {
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 		defer cancel()
 		aliases, _ = starter.Aliases(call, places, dirs)

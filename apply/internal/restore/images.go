@@ -176,8 +176,7 @@ func containersNotReady(detail, alternative string, err error) error {
 // prefetchImages loads the images of the step and of those that follow it directly, unless they replace others. Their
 // steps then take the results, or meet an error again.
 func (t *task) prefetchImages(ctx context.Context) {
-	prefetcher, can := t.room.Applications.(ports.Prefetcher)
-	if !can || t.Step.ID <= t.room.lastPrefetched {
+	if t.Step.ID <= t.room.lastPrefetched {
 		return
 	}
 	parts, loads := map[string][]meter.Part{}, map[string][]ports.ImageLoad{} // by node
@@ -202,7 +201,7 @@ func (t *task) prefetchImages(ctx context.Context) {
 		defer cancel()
 		current, transfer := -1, m.Transfer("")
 		loaded, _ := step.UnlessStill(ctx, t.Step.Timeout(), func(ctx context.Context, moved func()) ([]ports.ImageLoaded, error) {
-			return prefetcher.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
+			return t.Optional.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
 				mu.Lock()
 				defer mu.Unlock()
 				if i > current {

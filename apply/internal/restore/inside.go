@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
@@ -19,10 +18,6 @@ import (
 
 // faultsInside names the containers that do not see a place which the run has restored, or can't use its files.
 func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
-	inspector, canInspect := t.room.Applications.(ports.MountInspector)
-	if !canInspect {
-		return nil
-	}
 	restored := lists.Filter(t.Plan.Steps, func(s plan.Step) bool {
 		return t.room.hasRestored(s) && s.DataRestore.Dump == nil
 	})
@@ -35,7 +30,7 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 				return s.Node == node && m.PlaceIn(s.DataRestore.Volume, s.DataRestore.Path) != ""
 			})
 		}
-		mounts, err := inspector.LiveMounts(ctx, node, t.Host(node).MachineID, func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 })
+		mounts, err := t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 })
 		if err != nil {
 			return []state.Debt{{Fault: fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, runerr.OneText(err))}}
 		}
@@ -122,14 +117,13 @@ func (t *awaitTask) listedBackup(id string) *state.Backup {
 
 // wrongImages returns, by the names of services, why their tasks do not count: they run another image than in the backup.
 func (t *awaitTask) wrongImages(ctx context.Context) map[string]string {
-	stager, canList := t.room.Applications.(ports.ImageStager)
 	known := lists.Filter(t.Plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
-	if !canList || len(known) == 0 {
+	if len(known) == 0 {
 		return nil
 	}
 	wrong := map[string]string{}
 	for _, node := range t.EngineNodes() {
-		storage, err := stager.Storage(ctx, node)
+		storage, err := t.Optional.Storage(ctx, node)
 		if err != nil {
 			t.Note(t.Step, "the images of the tasks on %s are not compared with the backup: %s", node, runerr.OneText(err))
 		}

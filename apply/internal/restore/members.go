@@ -56,20 +56,19 @@ func (m askedMember) isFinal(waited time.Duration) bool {
 // judgeStores waits until each member of the stores that the run has restored belongs and serves, or complains. It
 // leaves out a store with a service that does not run, which has a complaint already.
 func (t *awaitTask) judgeStores(ctx context.Context, findings []health.Finding) error {
-	asker, canAsk := t.room.Recoverer.(ports.MemberAsker)
 	for _, s := range t.Plan.Stores {
 		own := lists.Filter(findings, func(f health.Finding) bool { return slices.Contains(document.MemberServices(s.Returning), f.Name) })
-		if !canAsk || len(own) == 0 || len(health.Failing(own)) > 0 {
+		if len(own) == 0 || len(health.Failing(own)) > 0 {
 			continue
 		}
-		if err := t.judgeStore(ctx, asker, s); err != nil {
+		if err := t.judgeStore(ctx, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *awaitTask) judgeStore(ctx context.Context, asker ports.MemberAsker, s document.StoreReturn) error {
+func (t *awaitTask) judgeStore(ctx context.Context, s document.StoreReturn) error {
 	unfilled, err := t.refillMembers(ctx, s)
 	if err != nil {
 		return err
@@ -79,7 +78,7 @@ func (t *awaitTask) judgeStore(ctx context.Context, asker ports.MemberAsker, s d
 	began := t.Clock.Now()
 	isFinal := func(m askedMember) bool { return m.isFinal(t.Clock.Now().Sub(began)) }
 	err = health.Poll(ctx, t.Clock, t.Deadline, time.Second, func() (bool, error) {
-		if members = t.askMembers(ctx, asker, s, unfilled); t.StopAsked() {
+		if members = t.askMembers(ctx, s, unfilled); t.StopAsked() {
 			return false, runerr.ErrInterrupted
 		}
 		if faults = t.storeFaults(s, members); len(faults) > 0 && !slices.ContainsFunc(members, isFinal) {
@@ -110,8 +109,7 @@ func (t *awaitTask) judgeStore(ctx context.Context, asker ports.MemberAsker, s d
 // that. It returns the failures. A secondary that is not restored, or has a newer copy than another member, may
 // have the newest data, and stays as it is.
 func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (map[memberAt]error, error) {
-	keeper, canRefill := t.room.Recoverer.(ports.StandbyKeeper)
-	if !canRefill || !database.IsRefilled(s.Kind) {
+	if !database.IsRefilled(s.Kind) {
 		return nil, nil
 	}
 	stepOf := func(m document.StoreMember) plan.Step {
@@ -135,7 +133,7 @@ func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (
 			return nil, err
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of " + s.Store + " from their primary"})
-		unfilled[memberAt{m.Member.Service, m.Node}] = keeper.RefillStandby(ctx, t.room.task(step).dataRestore(), m.Member.Service)
+		unfilled[memberAt{m.Member.Service, m.Node}] = t.Optional.RefillStandby(ctx, t.room.task(step).dataRestore(), m.Member.Service)
 	}
 	return unfilled, nil
 }
@@ -144,7 +142,7 @@ func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (
 type memberAt struct{ service, node string }
 
 // askMembers asks each running task of a store's services, and its containers outside the swarm.
-func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s document.StoreReturn, unfilled map[memberAt]error) (list []askedMember) {
+func (t *awaitTask) askMembers(ctx context.Context, s document.StoreReturn, unfilled map[memberAt]error) (list []askedMember) {
 	all := s.Members()
 	for _, service := range document.MemberServices(all) {
 		own := lists.Filter(all, func(m document.StoreMember) bool { return m.Member.Service == service })
@@ -159,7 +157,9 @@ func (t *awaitTask) askMembers(ctx context.Context, asker ports.MemberAsker, s d
 			}
 		}
 	}
-	parallel.Indexes(len(list), parallel.All, func(i int) { list[i].standing, list[i].err = asker.AskMember(ctx, list[i].node, list[i].Membership) })
+	parallel.Indexes(len(list), parallel.All, func(i int) {
+		list[i].standing, list[i].err = t.Optional.AskMember(ctx, list[i].node, list[i].Membership)
+	})
 	hasOldPrimary := slices.ContainsFunc(list, func(m askedMember) bool { return m.isReturning && m.standing.Role == database.Primary })
 	for i, m := range list {
 		isLivingSecondary := !m.isReturning && m.standing.Role == database.Secondary

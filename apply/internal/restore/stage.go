@@ -45,8 +45,7 @@ func (r *Room) StageData(ctx context.Context) error {
 func (t *task) stageData(ctx context.Context) error {
 	source := Source(t.Step)
 	when := " of backup " + t.Step.DataRestore.Backup + " before anything is stopped"
-	stager, canStage := t.room.Recoverer.(ports.Stager)
-	if !canStage || t.Step.DataRestore.Dump != nil || t.room.mayLieInAnother(t.Step) {
+	if t.Step.DataRestore.Dump != nil || t.room.mayLieInAnother(t.Step) {
 		t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("checks " + source + when), Routine: t.Routine})
 		return t.room.Recoverer.ReadyData(ctx, t.dataRestore())
 	}
@@ -75,7 +74,7 @@ func (t *task) stageData(ctx context.Context) error {
 		}
 		transfer := t.room.restoringMeter().Transfer(source, restoredPart(t.Step, t.Step.Node))
 		defer transfer.End()
-		return struct{}{}, stager.StageData(call, t.dataRestore(), transfer.Counting(report))
+		return struct{}{}, t.Optional.StageData(call, t.dataRestore(), transfer.Counting(report))
 	})
 	return err
 }
@@ -134,22 +133,21 @@ func (r *Room) hasRestoreBegun(s plan.Step) bool {
 // StageImages brings images to their nodes and makes the swarm's networks, before a restore into a living swarm stops
 // anything. The steps then only give tags.
 func (r *Room) StageImages(ctx context.Context) error {
-	stager, canStage := r.Applications.(ports.ImageStager)
-	if !canStage || r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
+	if r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
 		return nil
 	}
 	stop := slices.IndexFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() })
 	if stop >= 0 && r.withheldFor(r.Plan.Steps[stop].DataRestore.ID) {
 		return nil
 	}
-	if err := r.pullImages(ctx, stager); err != nil || stop < 0 {
+	if err := r.pullImages(ctx); err != nil || stop < 0 {
 		return err
 	}
 	for _, s := range r.Plan.Steps[stop:] {
 		if r.StopAsked() {
 			return runerr.ErrInterrupted
 		}
-		if err := r.task(s).stage(ctx, stager); err != nil {
+		if err := r.task(s).stage(ctx); err != nil {
 			if err := r.StageFailed(ctx, s, err, r.stagedParts(s)...); err != nil {
 				return err
 			}
@@ -170,12 +168,12 @@ func (r *Room) stagedParts(s plan.Step) []string {
 }
 
 // stage does the part of a step that can fail and changes no application.
-func (t *task) stage(ctx context.Context, stager ports.ImageStager) error {
+func (t *task) stage(ctx context.Context) error {
 	switch s := t.Step; {
 	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.room.isGivenUp(s):
 	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, Source(s)):
 		t.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("loads " + Source(s) + " before anything is stopped"), Routine: t.Routine})
-		if err := t.loadOnNodes(ctx, stager.StageImage); err != nil {
+		if err := t.loadOnNodes(ctx, t.Optional.StageImage); err != nil {
 			return notStaged(Source(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+Source(s), err)
 		}
 	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
@@ -192,7 +190,7 @@ func notStaged(summary, remedy string, err error) error {
 }
 
 // pullImages pulls the images of the services that work now. The swarm pulls those of the others.
-func (r *Room) pullImages(ctx context.Context, stager ports.ImageStager) error {
+func (r *Room) pullImages(ctx context.Context) error {
 	for _, image := range lists.Filter(r.Plan.Images, func(image plan.ServiceImage) bool {
 		return image.Required && !r.Failures().HasService(image.Service)
 	}) {
@@ -202,9 +200,9 @@ func (r *Room) pullImages(ctx context.Context, stager ports.ImageStager) error {
 		r.Emit(ports.Event{Type: ports.Note, Text: "pulls " + image.Pull + " before anything is stopped"})
 		failed := scaling.EachNode(image.Nodes, func(_ int, node string) error {
 			pull := ports.RegistryImage{Node: node, Reference: image.Pull, Service: image.Service, Repository: image.Repository, Backup: image.Backup}
-			err := stager.PullImage(ctx, pull)
+			err := r.Optional.PullImage(ctx, pull)
 			if pull.Backup = r.newestBackupIn(image.Repository); err != nil && pull.Backup > image.Backup { // the old login may have expired
-				err = stager.PullImage(ctx, pull)
+				err = r.Optional.PullImage(ctx, pull)
 			}
 			return err
 		})

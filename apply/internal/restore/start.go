@@ -25,7 +25,7 @@ func releaseServices(ctx context.Context, t *task) error {
 		return err
 	}
 	t.sendToData()
-	if starter, can := t.room.Recoverer.(ports.EarlyStarter); can && len(t.stayStopped()) > 0 {
+	if starter := t.Optional.EarlyStarter; starter != nil && len(t.stayStopped()) > 0 {
 		return t.releaseOthers(ctx, starter)
 	}
 	return t.dataTell(ctx, "Scaling the services back", t.room.Recoverer.Release)
@@ -167,8 +167,8 @@ func waitReleased(ctx context.Context, t *task) (seen string, err error) {
 // startEarly lets the applications of a recovery run whose data are back, before a step restores those of others.
 // A restore into a living swarm starts none early: it can be given up as a whole.
 func (t *task) startEarly(ctx context.Context) error {
-	starter, can := t.room.Recoverer.(ports.EarlyStarter)
-	if !can || !t.Opens(t.Step.DataRestore.ID) || t.awaitsDatabase() {
+	starter := t.Optional.EarlyStarter
+	if starter == nil || !t.Opens(t.Step.DataRestore.ID) || t.awaitsDatabase() {
 		return nil
 	}
 	standing, directories := t.restoreStanding()

@@ -249,15 +249,11 @@ func guardRestoreFiles(ctx context.Context, t *task) error {
 
 // restoreFiles puts single files back. A failure ends the run: nothing waits for it, and the same command repeats it.
 func restoreFiles(ctx context.Context, t *task) (err error) {
-	restorer, can := t.room.Recoverer.(ports.FilesRestorer)
-	if !can {
-		return errors.New("nothing here can put single files back")
-	}
 	transfer := t.room.restoringMeter().Transfer("files of "+Source(t.Step), restoredPart(t.Step, t.Step.Node))
 	defer transfer.End()
 	r, report := t.Step.DataRestore, transfer.Counting(t.RestoreProgress(transfer.Name, transfer.Meter))
 	t.files, err = step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.FilesRestored, error) {
-		return restorer.RestoreFiles(call, t.dataRestore(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
+		return t.Optional.RestoreFiles(call, t.dataRestore(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
 			moved()
 			report(p)
 		})

@@ -20,12 +20,7 @@ import (
 // leastAtOnce is to how many nodes data and images are sent side by side, however little memory is free.
 const leastAtOnce = 4
 
-func (r *Room) nodesAtOnce() int {
-	if operator, is := r.Recoverer.(ports.Operator); is {
-		return max(leastAtOnce, operator.NodesAtOnce(true))
-	}
-	return leastAtOnce
-}
+func (r *Room) nodesAtOnce() int { return max(leastAtOnce, r.Optional.NodesAtOnce(true)) }
 
 var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts them in place")
 
@@ -87,7 +82,7 @@ func (r *Room) unpackOn(ctx context.Context, id string, steps []plan.Step, isRea
 		u.transferred.Go(func() {
 			for _, w := range waves {
 				u.turns <- struct{}{}
-				u.unpack(ctx, r.Recoverer, w)
+				u.unpack(ctx, r, w)
 				<-u.turns
 			}
 		})
@@ -141,12 +136,12 @@ func (r *Room) mayLieInAnother(s plan.Step) bool {
 }
 
 // unpack unpacks a wave. Large sources that can't go with the others are unpacked one by one.
-func (u *unpacking) unpack(ctx context.Context, to ports.Recoverer, w *wave) {
+func (u *unpacking) unpack(ctx context.Context, r *Room, w *wave) {
 	defer close(w.done)
 	parts := lists.Map(w.steps, func(s plan.Step) meter.Part { return restoredPart(s, s.Node) })
-	if together, can := to.(ports.TogetherRestorer); can && ctx.Err() == nil {
+	if ctx.Err() == nil {
 		transfer := u.meter.Transfer(meter.TransferName(parts), parts...)
-		w.unpacked, _ = together.UnpackTogether(ctx, w.requests, transfer.Counting(u.counter()))
+		w.unpacked, _ = r.Optional.UnpackTogether(ctx, w.requests, transfer.Counting(u.counter()))
 		transfer.End(lists.Filter(parts, func(p meter.Part) bool { return !w.isUnpacked(slices.Index(parts, p)) })...)
 	}
 	for i, d := range w.requests {
@@ -154,7 +149,7 @@ func (u *unpacking) unpack(ctx context.Context, to ports.Recoverer, w *wave) {
 			d.OnlyStage, d.Replacing = true, func() error { return errOnlyUnpacked }
 			d.Incomplete = nil // only its step may write the journal
 			transfer := u.meter.Transfer(Source(w.steps[i]), parts[i])
-			_, _ = to.RestoreData(ctx, d, transfer.Counting(u.counter()))
+			_, _ = r.Recoverer.RestoreData(ctx, d, transfer.Counting(u.counter()))
 			transfer.End()
 		}
 	}
@@ -194,8 +189,7 @@ func (t *task) fillWave(ctx context.Context, report func(ports.StoreProgress)) e
 			tasks, unpacked = append(tasks, t.room.task(s)), append(unpacked, w.unpacked[i])
 		}
 	}
-	together, can := t.room.Recoverer.(ports.TogetherRestorer)
-	if !can || len(tasks) == 0 {
+	if len(tasks) == 0 {
 		return nil
 	}
 	for _, other := range tasks {
@@ -206,7 +200,7 @@ func (t *task) fillWave(ctx context.Context, report func(ports.StoreProgress)) e
 	if err := t.Locks.MayAct(); err != nil {
 		return err
 	}
-	isFilled, _ := together.FillTogether(ctx, lists.Map(tasks, (*task).dataRestore), unpacked)
+	isFilled, _ := t.Optional.FillTogether(ctx, lists.Map(tasks, (*task).dataRestore), unpacked)
 	for i, is := range isFilled {
 		if is {
 			t.room.filled[tasks[i].Step.ID] = ports.DataRestored{Place: unpacked[i].Place, Files: unpacked[i].Files, Bytes: unpacked[i].Bytes}

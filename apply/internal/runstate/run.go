@@ -22,6 +22,7 @@ type Run struct {
 	Observer ports.Observer
 	Clock    ports.Clock
 	Sink     ports.Sink
+	Optional Optional
 
 	Request  Request
 	Plan     *plan.Plan

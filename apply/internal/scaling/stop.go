@@ -27,12 +27,11 @@ func (t *Task) PrepareStop(ctx context.Context, services []string) error {
 // Stop stops workloads through halt, the clients before their databases. A server that can't save is named, and
 // stopped all the same: it may be the reason for a restore. Waiting for clients and saves takes none of the step's time.
 func (t *Task) Stop(ctx context.Context, all ports.Workloads, halt func(context.Context, ports.Workloads) error) error {
-	stopper, canOrder := t.all.Data.(ports.Stopper)
-	if !canOrder || len(all.Services)+len(all.Containers) == 0 {
+	if len(all.Services)+len(all.Containers) == 0 {
 		return halt(ctx, all)
 	}
 	left := t.Deadline.Sub(t.Clock.Now())
-	return stopper.Stop(ctx, ports.Stop{Workloads: all, Nodes: t.EngineNodes(),
+	return t.Optional.Stop(ctx, ports.Stop{Workloads: all, Nodes: t.EngineNodes(),
 		Halt: func(ctx context.Context, some ports.Workloads) error {
 			if err := t.Locks.MayAct(); err != nil {
 				return err
@@ -133,13 +132,12 @@ func EachNode(nodes []string, f func(i int, node string) error) []error {
 // keepVolumes keeps the anonymous volumes of services whose tasks are about to be taken away, and names them. It
 // fails if such a volume is found and can't be kept. A node that does not answer stops nothing.
 func (t *Task) keepVolumes(ctx context.Context, services []string) error {
-	keepers, canKeep := t.all.ImageHolders.(ports.VolumeKeepers)
-	if !canKeep || len(services) == 0 {
+	if len(services) == 0 {
 		return nil
 	}
 	nodes := t.EngineNodes()
 	found, failed := parallel.Try(nodes, parallel.All, func(node string) ([]ports.AnonymousVolume, error) {
-		return keepers.KeepVolumes(ctx, node, services)
+		return t.Optional.KeepVolumes(ctx, node, services)
 	})
 	var refusal error
 	for i, node := range nodes {

@@ -98,12 +98,11 @@ func (t *task) scheduleThere(ctx context.Context) (*state.HostSchedule, error) {
 func putSchedule(ctx context.Context, t *task) error {
 	var findings diag.Diagnostics
 	err := t.schedules(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be put on "+t.Step.Node, func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
-		rehearser, rehearses := s.(ports.Rehearser)
-		if !rehearses {
+		if t.Optional.Rehearser == nil {
 			return s.PutSchedule(ctx, at)
 		}
 		t.rehearsed = ", and its rehearsal passed"
-		untried, err := rehearser.PutRehearsed(ctx, at)
+		untried, err := t.Optional.Rehearser.PutRehearsed(ctx, at)
 		if len(untried) > 0 {
 			t.rehearsed += "; not tried: " + words.List(untried) + ", which this machine can't reach now"
 		}
@@ -208,14 +207,10 @@ func guardAccess(ctx context.Context, t *task) error {
 }
 
 func (t *task) changeAccess(ctx context.Context, done, remedy string, act func(ports.Authorizer, context.Context, ports.AccessAt) error) error {
-	port, ok := t.room.Scheduler.(ports.Authorizer)
-	if !ok {
-		return errors.New("nothing here can change the logins of a schedule")
-	}
 	call, cancel := t.Within(ctx)
 	defer cancel()
 	s := t.Step.Schedule
-	err := act(port, call, ports.AccessAt{Access: *s.Access, Cluster: t.Plan.Cluster, Backup: s.Backup, Node: t.Step.Node,
+	err := act(t.Optional, call, ports.AccessAt{Access: *s.Access, Cluster: t.Plan.Cluster, Backup: s.Backup, Node: t.Step.Node,
 		MachineID: t.Host(t.Step.Node).MachineID, OnMachineID: t.Host(s.Access.On).MachineID, Token: t.Locks.HighestLock()})
 	if err == nil || ctx.Err() != nil {
 		return err

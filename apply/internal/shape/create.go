@@ -2,9 +2,7 @@ package shape
 
 import (
 	"context"
-	"errors"
 
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -13,11 +11,7 @@ var createSwarmKind = kind{
 	Probe: func(_ context.Context, t *task) (bool, string, error) { return t.hasCreated() },
 	Guard: guardEmpty,
 	Act: func(ctx context.Context, t *task) error {
-		creator, canCreate := t.room.Shaper.(ports.SwarmCreator)
-		if !canCreate {
-			return errors.New("nothing here can create a swarm")
-		}
-		return t.Insist(ctx, "Creating the swarm", func(ctx context.Context) error { return creator.CreateSwarm(ctx, t.Shape()) })
+		return t.Insist(ctx, "Creating the swarm", func(ctx context.Context) error { return t.Optional.CreateSwarm(ctx, t.Shape()) })
 	},
 	Wait: func(ctx context.Context, t *task) (string, error) {
 		return t.PollSeen(ctx, t.Step.Node+" leads", func(ctx context.Context) (bool, string, error) {

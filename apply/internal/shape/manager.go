@@ -77,13 +77,9 @@ func (t *task) guardPort(ctx context.Context) error {
 }
 
 func (t *task) checkPort(ctx context.Context) error {
-	checker, ok := t.room.Shaper.(ports.PortChecker)
-	if !ok {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 	defer cancel()
-	return checker.CheckPort(ctx, t.Shape())
+	return t.Optional.CheckPort(ctx, t.Shape())
 }
 
 func openPort(e *ports.PortClosedError) string {

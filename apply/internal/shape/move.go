@@ -15,8 +15,7 @@ import (
 
 // copyAhead brings the copies on the new node of a move to the state of a backup.
 func copyAhead(ctx context.Context, t *task) error {
-	copier, canCopy := t.room.Recoverer.(ports.AheadCopier)
-	if !canCopy || t.Step.Ahead == nil {
+	if t.Step.Ahead == nil {
 		return fmt.Errorf("step %d: nothing can be copied ahead", t.Step.ID)
 	}
 	for _, digest := range t.Step.Ahead.Pulls {
@@ -24,7 +23,7 @@ func copyAhead(ctx context.Context, t *task) error {
 			return runerr.ErrInterrupted
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "pulls " + digest})
-		if err := copier.PullAhead(ctx, t.Step.Node, digest); err != nil {
+		if err := t.Optional.PullAhead(ctx, t.Step.Node, digest); err != nil {
 			t.Note(t.Step, "%s could not be pulled ahead (%s). The swarm pulls it when the service starts", digest, runerr.OneText(err))
 		}
 	}
@@ -42,7 +41,7 @@ func copyAhead(ctx context.Context, t *task) error {
 		m.Expect(copies, meter.UnknownSize) // until the differences are known
 		transfer := m.Transfer("the copies on "+t.Step.Node, copies)
 		report := transfer.Counting(t.RestoreProgress("the copies", m))
-		copied, err := copier.CopyAhead(call, list, func(p ports.StoreProgress) {
+		copied, err := t.Optional.CopyAhead(call, list, func(p ports.StoreProgress) {
 			moved()
 			transfer.Measure(p.Total)
 			if report(p); t.StopAsked() {

@@ -21,11 +21,10 @@ import (
 // Room is the state that this package keeps during a run.
 type Room struct {
 	*step.Shared
-	Services  *scaling.Services
-	Restores  *restore.Room
-	Shaper    ports.Shaper
-	Hosts     ports.Hosts
-	Recoverer ports.Recoverer // copies ahead
+	Services *scaling.Services
+	Restores *restore.Room
+	Shaper   ports.Shaper
+	Hosts    ports.Hosts
 }
 
 type task struct {

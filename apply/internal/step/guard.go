@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -158,8 +157,8 @@ func (t *Task) sharesProbes() bool {
 // ObserveSwarm observes again. Steps in a row that share probes ask the engines and the repositories each time, and the
 // hosts every few seconds.
 func (t *Task) ObserveSwarm(ctx context.Context) error {
-	if engines, can := t.Observer.(ports.EngineObserver); can && t.isProbed {
-		return t.ObserveBy(ctx, engines.ObserveEngines)
+	if t.isProbed {
+		return t.ObserveBy(ctx, t.Optional.ObserveEngines)
 	}
 	err := t.Observe(ctx)
 	t.isProbed = err == nil && t.sharesProbes()

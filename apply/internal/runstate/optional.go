@@ -1,0 +1,79 @@
+package runstate
+
+import "github.com/requeen/requeen/apply/ports"
+
+// Optional has the ports that came after the released interfaces, which can't gain methods. The world of a
+// program that was written before may lack them. Each then has a stand-in, unless its comment says otherwise.
+type Optional struct {
+	ports.EngineObserver
+	ports.Sleeper
+	ports.DiskSyncer
+	ports.SnapshotPruner
+	ports.Operator
+	ports.ResticKeeper
+	ports.ShareReader
+	ports.Stopper
+	ports.DataTogether
+	ports.VolumeKeepers
+	ports.Stager
+	ports.TogetherRestorer
+	ports.FilesRestorer
+	ports.MountMaker
+	ports.AheadCopier
+	ports.MemberAsker
+	ports.StandbyKeeper
+	ports.ImageStager
+	ports.Prefetcher
+	ports.Connector
+	ports.TaskInspector
+	ports.MountInspector
+	ports.SwarmCreator
+	ports.PortChecker
+	ports.Authorizer
+	// EarlyStarter may be nil. The applications of a restore then start or fail together.
+	EarlyStarter ports.EarlyStarter
+	// Rehearser may be nil. A schedule is then put on its host without a rehearsal.
+	Rehearser ports.Rehearser
+}
+
+// OptionalOf finds the optional ports in the released ones.
+func OptionalOf(p ports.Ports) Optional {
+	none := &standIn{p}
+	return Optional{
+		EngineObserver:   within[ports.EngineObserver](p.Observer, none),
+		Sleeper:          within[ports.Sleeper](p.Clock, none),
+		DiskSyncer:       within[ports.DiskSyncer](p.Hosts, none),
+		SnapshotPruner:   within[ports.SnapshotPruner](p.Archive, none),
+		Operator:         within(p.Data, within[ports.Operator](p.Recoverer, none)),
+		ResticKeeper:     within[ports.ResticKeeper](p.Data, none),
+		ShareReader:      within[ports.ShareReader](p.Data, none),
+		Stopper:          within[ports.Stopper](p.Data, none),
+		DataTogether:     within[ports.DataTogether](p.Data, none),
+		VolumeKeepers:    within[ports.VolumeKeepers](p.ImageHolders, none),
+		Stager:           within[ports.Stager](p.Recoverer, none),
+		TogetherRestorer: within[ports.TogetherRestorer](p.Recoverer, none),
+		FilesRestorer:    within[ports.FilesRestorer](p.Recoverer, none),
+		MountMaker:       within[ports.MountMaker](p.Recoverer, none),
+		AheadCopier:      within[ports.AheadCopier](p.Recoverer, none),
+		MemberAsker:      within[ports.MemberAsker](p.Recoverer, none),
+		StandbyKeeper:    within[ports.StandbyKeeper](p.Recoverer, none),
+		ImageStager:      within[ports.ImageStager](p.Applications, none),
+		Prefetcher:       within[ports.Prefetcher](p.Applications, none),
+		Connector:        within[ports.Connector](p.Applications, none),
+		TaskInspector:    within[ports.TaskInspector](p.Applications, none),
+		MountInspector:   within[ports.MountInspector](p.Applications, none),
+		SwarmCreator:     within[ports.SwarmCreator](p.Shaper, none),
+		PortChecker:      within[ports.PortChecker](p.Shaper, none),
+		Authorizer:       within[ports.Authorizer](p.Scheduler, none),
+		EarlyStarter:     within[ports.EarlyStarter](p.Recoverer, nil),
+		Rehearser:        within[ports.Rehearser](p.Scheduler, nil),
+	}
+}
+
+// within returns a released port as an optional one, or the fallback if it lacks those methods.
+func within[Port any](released any, fallback Port) Port {
+	if port, has := released.(Port); has {
+		return port
+	}
+	return fallback
+}

@@ -1,0 +1,29 @@
+package runstate_test
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+)
+
+// A stand-in in the real world would drop a feature in silence, and one in the fake would keep the fault tests from the real path.
+func TestTheWorldHasEveryOptionalPort(t *testing.T) {
+	fake, actual := applytest.New(1).Process().Ports(), effects.New(reach.Options{}).Ports()
+	actual.Observer, actual.Clock, actual.Sink = fake.Observer, fake.Clock, fake.Sink // the command adds these
+	standIn := reflect.TypeOf(runstate.OptionalOf(ports.Ports{}).Stager)
+	for name, world := range map[string]ports.Ports{"effects": actual, "applytest": fake} {
+		for _, all := range []reflect.Value{reflect.ValueOf(world), reflect.ValueOf(runstate.OptionalOf(world))} {
+			for field, port := range all.Fields() {
+				isOfCommand := field.Name == "EngineObserver"
+				if port.IsNil() || port.Elem().Type() == standIn && !isOfCommand {
+					t.Errorf("%s lacks the port %s", name, field.Name)
+				}
+			}
+		}
+	}
+}
