@@ -112,7 +112,7 @@ func kindOf(d *draft.Draft) planKind {
 // own phases (phases.go) can end a plan early.
 //
 // A new kind of step is written by a phase of its room: see phases.go in internal/backup, internal/recovery,
-// internal/shape, internal/restore or internal/command/schedule. A new phase gets a line in one of the lists below. The kind
+// internal/shape, internal/restore or internal/schedule. A new phase gets a line in one of the lists below. The kind
 // itself is declared in document/kinds.go, and runs in apply's room of the same name; internal/README.md has the recipe.
 type phase func()
 
@@ -155,13 +155,8 @@ func (p *planner) opening() []phase {
 
 // recovering brings back a swarm that has no leader, or continues an interrupted recovery.
 //
-// ClimbLadder plans a new recovery whole, by the lowest rung that serves:
-//  1. start: start the stopped managers, then unlock them. FinishStart adds the workers, and the wait for the services.
-//  2. force: retain volumes; hold, save and prepare the best survivor.
-//  3. restore: prepare a backup's state; retain volumes; hold the manager that gets it.
-//
-// Force and restore go on alike: fence the other managers, swap the state, start, init, join the managers, rotate
-// the tokens and the key, join the workers, restore images, data and containers, and wait for the services.
+// ClimbLadder plans a new recovery whole, by the lowest rung that serves: start, force or restore.
+// internal/recovery/order.go lists the phases of the last two.
 // The other phases finish what an earlier run has begun. The checks, the first backups and the schedules follow in upkeep.
 func (p *planner) recovering() []phase {
 	return []phase{

@@ -51,38 +51,40 @@ func (p *forcing) rungForce(list []*cluster.Node) {
 		r.Repository = p.safetyRepository()
 	}
 	r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
-	defer p.containers.running(best.Host.SwarmDir.Store, nil)
-	p.takeover.retain(best.Host.SwarmDir.Store, nil)
-	if p.goOn(best, list) {
-		return
+	p.takeover = &takeover{ladder: p.ladder, target: best, survivors: list, content: best.Host.SwarmDir.Store}
+	if phase := best.Phase(r.ID); phase == state.RecoverySwapped || phase == state.RecoveryLifted {
+		p.takeover.restored = p.takeover.content
+		run(p.remainingPhases())
+	} else {
+		run(p.phases())
 	}
-	s := p.step(best, document.Hold, document.Interrupts, holdTimeout, "The quorum can't come back (%s). %s has the newest state that is left (%s). Stops its engine until the new cluster is made",
-		p.gone(), best.Declared.Name, position(log))
-	p.hosts.OthersEnd(s.ID, best)
-	p.takeover.saveStep(best)
-	p.step(best, document.Prepare, document.Safe, prepareTimeout, "Builds a new swarm state with %s as the only manager, at %s. The current state is not touched yet%s",
-		best.Declared.Name, r.Address, p.prepareWords(best))
-	p.takeover.takeOver(best, list, nil)
-	p.forceApplications(best)
+	p.containers.running(p.takeover.content, nil)
 }
 
-// goOn plans what is left of a recovery that was cut after the prepared directory
-// had taken its place.
-func (p *forcing) goOn(target *cluster.Node, list []*cluster.Node) bool {
-	id := p.Plan.Recovery.ID
-	phase := target.Phase(id)
-	if phase != state.RecoverySwapped && phase != state.RecoveryLifted {
-		return false
-	}
-	fenced := p.takeover.fence(target)
-	if phase == state.RecoverySwapped || target.State.State == cluster.NodeStopped {
+func (p *forcing) holdSurvivor() {
+	best := p.takeover.target
+	s := p.step(best, document.Hold, document.Interrupts, holdTimeout, "The quorum can't come back (%s). %s has the newest state that is left (%s). Stops its engine until the new cluster is made",
+		p.gone(), best.Declared.Name, position(best.Host.SwarmDir.Raft))
+	p.hosts.OthersEnd(s.ID, best)
+}
+
+func (p *forcing) saveSurvivor() { p.takeover.saveStep(p.takeover.target) }
+
+func (p *forcing) prepareFromSurvivor() {
+	best := p.takeover.target
+	p.step(best, document.Prepare, document.Safe, prepareTimeout, "Builds a new swarm state with %s as the only manager, at %s. The current state is not touched yet%s",
+		best.Declared.Name, p.Plan.Recovery.Address, p.prepareWords(best))
+}
+
+// startAndInit makes the cluster of a recovery that was interrupted after the prepared directory had taken its place.
+func (p *forcing) startAndInit() {
+	id, target := p.Plan.Recovery.ID, p.takeover.target
+	if target.Phase(id) == state.RecoverySwapped || target.State.State == cluster.NodeStopped {
 		p.step(target, document.Start, document.Safe, hosts.StartTimeout, "Continues recovery %s, which was interrupted. Starts %s's engine on its new swarm state", id, target.Declared.Name)
 	}
 	s := p.step(target, document.Init, document.Destructive, initTimeout, "%s", p.takeover.initWords(target))
 	p.Hazard(diag.StateReplaced, s.ID, target.Declared.Name, "Recovery %s was interrupted on %s. This plan makes its new cluster now", id, target.Declared.Name)
 	p.takeover.unfencedHazards(s.ID)
-	p.takeover.comeBack(target, fenced, list, target.Host.SwarmDir.Store)
-	return true
 }
 
 // endSwap ends the exchange of two directories in which a recovery was cut, and tells whether there is one.
@@ -181,8 +183,9 @@ func (p *forcing) heldSurvivor(n *cluster.Node) bool {
 	return true
 }
 
-// forceApplications brings the applications back after a new cluster was made of a survivor.
-func (p *forcing) forceApplications(survivor *cluster.Node) {
+// restoreApplications brings the applications back after a new cluster was made of a survivor.
+func (p *forcing) restoreApplications() {
+	survivor := p.takeover.target
 	if c := p.finder.FirstCopy(p.finder.NewestUsable(p.finder.ProtectsApplications)); c != nil {
 		p.restores.AfterForce(c, survivor, p.takeover.completeNodes(c.Backup, survivor.Host.SwarmDir.Store))
 	} else if store := survivor.Host.SwarmDir.Store; store != nil && len(store.Applications) > 0 {

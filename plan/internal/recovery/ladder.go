@@ -43,9 +43,7 @@ type ladder struct {
 type (
 	starting   struct{ *ladder } // starts and unlocks the managers that there are
 	forcing    struct{ *ladder } // prepares a new cluster from a survivor
-	restoring  struct{ *ladder } // prepares a new cluster from a backup
 	growing    struct{ *ladder } // joins nodes to a swarm that answers
-	takeover   struct{ *ladder } // puts a new cluster in the old one's place
 	containers struct{ *ladder } // finds out what a new cluster does to the containers that run
 )
 

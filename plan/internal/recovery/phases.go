@@ -24,8 +24,8 @@ type Planner struct {
 // NewPlanner returns the Planner of a draft.
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, restores *restore.Planner) *Planner {
 	l := &ladder{Draft: d, finder: finder, hosts: checks, restores: restores, data: restores.Data}
-	l.starting, l.forcing, l.restoring, l.growing = &starting{l}, &forcing{l}, &restoring{l}, &growing{l}
-	l.takeover, l.containers = &takeover{l}, &containers{l}
+	l.starting, l.forcing, l.restoring, l.growing = &starting{l}, &forcing{l}, &restoring{ladder: l}, &growing{l}
+	l.takeover, l.containers = &takeover{ladder: l}, &containers{l}
 	return &Planner{ladder: l}
 }
 

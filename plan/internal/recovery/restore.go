@@ -21,6 +21,12 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// restoring prepares a new cluster from a backup.
+type restoring struct {
+	*ladder
+	candidate *lineage.Candidate
+}
+
 // otherCopies says of a backup's repositories that come before the one that it is
 // restored from why they are not the ones, "" where there is none.
 func (p *restoring) otherCopies(c *lineage.Candidate) string {
@@ -358,6 +364,14 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 		r.Unfenced = p.takeover.unfenced(target, b.Raft.Members)
 	}
 	r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
+	p.candidate = c
+	p.takeover = &takeover{ladder: p.ladder, target: target, survivors: p.backupMembers(b), content: b.Opening.Content(), restored: b.Opening.Content(),
+		replaced: p.data.Places.ReplacedServices(c)}
+	run(p.phases())
+}
+
+func (p *restoring) prepareFromBackup() {
+	c, b, target := p.candidate, p.candidate.Backup, p.takeover.target
 	why := "No declared manager has the swarm's state (" + p.gone() + ")"
 	if p.Cluster.Furthest() != nil {
 		why = "No declared manager has a state as new as a backup (" + p.gone() + ")"
@@ -366,7 +380,7 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 		why = "You asked for this restore"
 	}
 	s := p.step(target, document.Prepare, document.Safe, prepareTimeout, "%s. Builds a new swarm state from backup %s (%s old, made on %s), with %s as the only manager, at %s. Nothing is stopped until this has worked%s. %s",
-		why, b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), b.Node, target.Declared.Name, r.Address, p.otherCopies(c), bootedWords(b, p.In.Now))
+		why, b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), b.Node, target.Declared.Name, p.Plan.Recovery.Address, p.otherCopies(c), bootedWords(b, p.In.Now))
 	s.Repository = c.Repository
 	switch o := b.Opening; {
 	case o != nil && o.Store != nil:
@@ -375,20 +389,29 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	case b.OpenedAt.IsZero():
 		p.Hazard(diag.NotOpenedYet, s.ID, target.Declared.Name, "Backup %s has never been test-decrypted", b.ID)
 	}
-	replaced := p.data.Places.ReplacedServices(c)
-	p.takeover.retain(b.Opening.Content(), replaced)
-	if target.Fresh() {
-		p.step(target, document.Hold, document.Interrupts, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", target.Declared.Name)
-	} else {
-		p.step(target, document.Hold, document.Interrupts, holdTimeout, "Stops %s's engine until the new cluster is made", target.Declared.Name)
+}
+
+func (p *restoring) holdTarget() {
+	reason := "Stops %s's engine until the new cluster is made"
+	if p.takeover.target.Fresh() {
+		reason = "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all"
 	}
-	if r.Asked && p.Cluster.Leads(target) {
-		p.takeover.saveStep(target)
+	p.step(p.takeover.target, document.Hold, document.Interrupts, holdTimeout, reason, p.takeover.target.Declared.Name)
+}
+
+// saveLeader stores the state of a swarm that answers before a restore replaces it.
+func (p *restoring) saveLeader() {
+	if p.Plan.Recovery.Asked && p.Cluster.Leads(p.takeover.target) {
+		p.takeover.saveStep(p.takeover.target)
 	}
-	p.takeover.takeOver(target, p.backupMembers(b), b.Opening.Content())
+}
+
+// restoreApplications names the restore's hazards, and brings images, data and containers back.
+func (p *restoring) restoreApplications() {
+	c, b, target := p.candidate, p.candidate.Backup, p.takeover.target
 	p.restoreHazards(b, target)
 	p.data.Places.LackingData(c, target)
-	p.containers.running(b.Opening.Content(), replaced)
+	p.containers.running(b.Opening.Content(), p.takeover.replaced)
 	p.restores.AfterRestore(c, target, p.takeover.completeNodes(b, b.Opening.Content()))
 }
 

@@ -18,6 +18,17 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// takeover puts a new cluster in the old one's place. A rung sets its fields before it runs its phases.
+type takeover struct {
+	*ladder
+	target    *cluster.Node   // leads the new cluster
+	survivors []*cluster.Node // the first has the log that the new cluster is made of
+	content   *state.Store    // of the new cluster; nil where it could not be read
+	restored  *state.Store    // the content, where workers are to be compared with it
+	replaced  []string        // the services whose data are replaced
+	fenced    []*cluster.Node
+}
+
 // saveUnsigned says of what a held host holds that it is stored nowhere: unsigned
 // it would be no backup, and a recovery does not wait for a key that may be lost. The
 // set-aside on the host is the copy.
@@ -31,8 +42,8 @@ const awaitTimeout = 30 * time.Second
 // awaitWorkers plans the wait for workers that come back by themselves, since a
 // manager has the address that they know. Nothing is done to them: their tasks run
 // on.
-func (p *takeover) awaitWorkers(log *state.RaftReport) {
-	if !p.anyAddressStays(log.Members) {
+func (p *takeover) awaitWorkers() {
+	if !p.anyAddressStays(p.survivors[0].Host.SwarmDir.Raft.Members) {
 		return
 	}
 	joins := map[string]bool{}
@@ -58,7 +69,7 @@ func (p *takeover) awaitWorkers(log *state.RaftReport) {
 // rotateTokens makes the join tokens anew where a restore has brought old ones
 // back, which may have been revoked since (safety rule 14), or where it is asked
 // for.
-func (p *takeover) rotateTokens(target *cluster.Node) {
+func (p *takeover) rotateTokens() {
 	want := p.Plan.Recovery.Rung == document.RungRestore
 	if asked := p.Cluster.Rules().RotateJoinTokens; asked != nil {
 		want = *asked
@@ -66,7 +77,7 @@ func (p *takeover) rotateTokens(target *cluster.Node) {
 	if !want {
 		return
 	}
-	p.step(target, document.RotateJoinTokens, document.Safe, hosts.NodeTimeout, "Replaces both join tokens, because others may know those from the backup's time. To print the new ones: docker swarm join-token")
+	p.step(p.target, document.RotateJoinTokens, document.Safe, hosts.NodeTimeout, "Replaces both join tokens, because others may know those from the backup's time. To print the new ones: docker swarm join-token")
 }
 
 // saveStep stores what a held host holds, where a repository can be used. Where
@@ -121,15 +132,13 @@ func (p *takeover) heldBefore(n *cluster.Node) bool {
 
 const retainTimeout = 60 * time.Second
 
-// retain plans, before anything is stopped, that the anonymous volumes stay which
-// the new cluster's first word would remove: nil where what it removes could not
-// be found out.
-func (p *takeover) retain(store *state.Store, replaced []string) {
-	if store == nil {
+// retainVolumes plans, before anything is stopped, that the anonymous volumes stay which the new cluster would remove.
+func (p *takeover) retainVolumes() {
+	if p.content == nil {
 		return
 	}
 	volumes := map[string]int{}
-	for _, e := range p.containers.endings(store, replaced) {
+	for _, e := range p.containers.endings(p.content, p.replaced) {
 		volumes[e.Node] += len(e.AnonymousVolumes)
 	}
 	for _, n := range p.Cluster.Nodes {
@@ -140,19 +149,21 @@ func (p *takeover) retain(store *state.Store, replaced []string) {
 	}
 }
 
-// takeOver is what force and restore share: fence, swap, start, init, and the
-// managers that come back. restored is the content of a backup, if one is restored and could be read.
-func (p *takeover) takeOver(target *cluster.Node, survivors []*cluster.Node, restored *state.Store) {
-	fenced := p.fence(target)
-	swap := p.step(target, document.Restore, document.Destructive, restoreTimeout, "Puts the new swarm state in place on %s. The old state is moved aside, not deleted", target.Declared.Name)
-	p.recoveryHazards(swap.ID, target, survivors)
-	if target.Fresh() {
-		p.step(target, document.Start, document.Safe, hosts.StartTimeout, "Allows %s's engine to start again, and starts it if it was stopped", target.Declared.Name)
-	} else {
-		p.step(target, document.Start, document.Safe, hosts.StartTimeout, "Starts %s's engine, which is in no swarm yet", target.Declared.Name)
+func (p *takeover) swapState() {
+	swap := p.step(p.target, document.Restore, document.Destructive, restoreTimeout, "Puts the new swarm state in place on %s. The old state is moved aside, not deleted", p.target.Declared.Name)
+	p.recoveryHazards(swap.ID, p.target, p.survivors)
+}
+
+func (p *takeover) startTarget() {
+	reason := "Starts %s's engine, which is in no swarm yet"
+	if p.target.Fresh() {
+		reason = "Allows %s's engine to start again, and starts it if it was stopped"
 	}
-	p.step(target, document.Init, document.Safe, initTimeout, "%s", p.initWords(target))
-	p.comeBack(target, fenced, survivors, restored)
+	p.step(p.target, document.Start, document.Safe, hosts.StartTimeout, reason, p.target.Declared.Name)
+}
+
+func (p *takeover) initCluster() {
+	p.step(p.target, document.Init, document.Safe, initTimeout, "%s", p.initWords(p.target))
 }
 
 // initWords say how the new cluster is made, with who might be alive after all.
@@ -168,13 +179,12 @@ func (p *takeover) initWords(target *cluster.Node) string {
 	return text + fmt.Sprintf(". First checks again that %s, which could not be stopped, %s really down. If one answers, the recovery stops", words.List(names), words.Plural(len(names), "is", "are"))
 }
 
-// fence plans the fencing of every other manager that can be reached.
-func (p *takeover) fence(target *cluster.Node) []*cluster.Node {
-	var fenced []*cluster.Node
+// fenceManagers plans the fencing of every other manager that can be reached.
+func (p *takeover) fenceManagers() {
 	list := p.Cluster.Managers()
 	sort.SliceStable(list, func(i, j int) bool { return !p.Cluster.Leads(list[i]) && p.Cluster.Leads(list[j]) })
 	for _, n := range list {
-		if n == target || !n.Fenceable() || p.heldBefore(n) {
+		if n == p.target || !n.Fenceable() || p.heldBefore(n) {
 			continue
 		}
 		if p.Plan.Recovery.Asked && p.Cluster.Leads(n) {
@@ -186,14 +196,14 @@ func (p *takeover) fence(target *cluster.Node) []*cluster.Node {
 		} else {
 			p.step(n, document.Fence, document.Interrupts, holdTimeout, "Stops %s and moves its old state aside, so that it can't clash with the new cluster", n.Declared.Name)
 		}
-		fenced = append(fenced, n)
+		p.fenced = append(p.fenced, n)
 	}
-	return fenced
 }
 
-// comeBack plans the managers that join again, and names those that can't.
-func (p *takeover) comeBack(target *cluster.Node, fenced, survivors []*cluster.Node, restored *state.Store) {
-	for _, n := range fenced {
+// joinManagers plans that the fenced managers join again.
+func (p *takeover) joinManagers() {
+	target, survivors := p.target, p.survivors
+	for _, n := range p.fenced {
 		if p.Cluster.Condition.Name == cluster.Stalled {
 			p.staysOut(n, target)
 			continue
@@ -207,10 +217,9 @@ func (p *takeover) comeBack(target *cluster.Node, fenced, survivors []*cluster.N
 	if old := oldEntry(target, survivors); old != "" && p.Plan.Recovery.FreshIdentity {
 		p.replaceEntry(target, old)
 	}
-	p.rotateTokens(target)
-	p.rotateKey(target, survivors)
-	p.rejoinWorkers(survivors[0].Host.SwarmDir.Raft, restored)
-	p.awaitWorkers(survivors[0].Host.SwarmDir.Raft)
+}
+
+func (p *takeover) reportLostManagers() {
 	for _, u := range p.Plan.Recovery.Unfenced {
 		if n := p.Cluster.Node(u.Node); n != nil && n.IsManager() {
 			p.managerGone(n)
@@ -287,7 +296,8 @@ func (p *takeover) managerGone(n *cluster.Node) {
 //
 // One whose root CA is another than the cluster's trusts no manager of it, whatever
 // its address (safety rule 13). One that a restored swarm does not list is refused (safety rule 12).
-func (p *takeover) rejoinWorkers(log *state.RaftReport, restored *state.Store) {
+func (p *takeover) rejoinWorkers() {
+	log, restored := p.survivors[0].Host.SwarmDir.Raft, p.restored
 	stays, areNodesKnown := p.anyAddressStays(log.Members), restored != nil && len(restored.Nodes) > 0
 	for _, n := range p.Cluster.Workers() {
 		d := n.Host.SwarmDir
@@ -345,13 +355,13 @@ func (p *takeover) anyAddressStays(members []state.Member) bool {
 // which others may know since (safety rule 14), or where a forced cluster asks for
 // it. Nobody but the engine can choose a key, so it is made only where there is a
 // place for it: a new key that nobody kept locks every manager out for good.
-func (p *takeover) rotateKey(target *cluster.Node, survivors []*cluster.Node) {
-	r := p.Plan.Recovery
+func (p *takeover) rotateKey() {
+	r, target := p.Plan.Recovery, p.target
 	want := r.Rung == document.RungRestore
 	if asked := p.Cluster.Rules().RotateUnlockKey; asked != nil {
 		want = *asked
 	}
-	if !want || !r.Autolock && !autolockedBefore(survivors) {
+	if !want || !r.Autolock && !autolockedBefore(p.survivors) {
 		return
 	}
 	old, why := "the old key", "as recovery { rotate_unlock_key } says"
