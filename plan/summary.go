@@ -102,9 +102,10 @@ func (p *planner) kept() string {
 		if s.Margin.Spare < lowest.Spare {
 			lowest = s.Margin
 		}
-		stops = stops || s.Kind == Stop
-		alone = alone || s.Kind == Stop && s.Margin.Managers == 1
-		counts = counts || s.Kind == Demote || s.Kind == Promote || s.Shapes() && s.Kind == Join && s.Join.Role == schema.RoleManager
+		effect := s.Kind.Effect()
+		stops = stops || effect == document.EngineStops
+		alone = alone || effect == document.EngineStops && s.Margin.Managers == 1
+		counts = counts || effect == document.RoleChanges || s.Shapes() && s.Role() == schema.RoleManager
 	}
 	switch {
 	case alone:

@@ -12,13 +12,8 @@ func (p *Plan) LetsBack(s Step) bool {
 	if !s.OfRecovery() || s.Node == p.Recovery.Node {
 		return false
 	}
-	switch s.Kind {
-	case Join, UpdateNode, RemoveNode:
-		return true
-	case Fence, Start:
-		return p.Recovery.Rung == RungGrow || slices.ContainsFunc(p.Steps, func(o Step) bool { return o.Kind == Init && o.ID < s.ID })
-	}
-	return false
+	isSwarmMade := p.Recovery.Rung == RungGrow || slices.ContainsFunc(p.Steps, func(o Step) bool { return o.Kind.Effect() == SwarmMade && o.ID < s.ID })
+	return kinds[s.Kind].letsBack == always || kinds[s.Kind].letsBack == onceSwarmIsMade && isSwarmMade
 }
 
 // restsOn tells whether the plan needs a node that a step has take part again: it backs up what

@@ -3,7 +3,6 @@ package document
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/state"
 )
@@ -106,12 +105,69 @@ const (
 	ForMove     Purpose = "move"     // applications go to other nodes
 )
 
+// Effect is the change that a step makes to nodes, services or data. The forecast, the check for a stale plan and the
+// run go by it.
+type Effect int
+
+// The effects. Each kind has exactly one.
+const (
+	NoEffect       Effect = iota + 1 // none of the others; the step's fields say what it does to services and containers
+	EngineStops                      // for a backup, until a later step starts the engine
+	EngineHeld                       // a recovery stops the engine, and keeps it from starting
+	EngineStarts                     // an engine that is started or unlocked takes part in the swarm again
+	SwarmMade                        // the host leads a new cluster
+	NodeJoins                        // the host becomes a node, in the role of Step.Join
+	NodeLeaves                       // the host is no node any more
+	EntryRemoved                     // the swarm no longer lists the node
+	NodeUpdated                      // the node gets labels or an availability
+	RoleChanges                      // the node gets the kind's role
+	ServiceForced                    // a service's tasks are replaced
+	ServicesStop                     // the step's services are scaled to 0
+	ServicesStart                    // the step's services get their scale back
+	DataArrive                       // a volume, a directory or files are restored on the node
+	ImageArrives                     // an image is loaded on the step's nodes
+	ContainersStop                   // containers outside the swarm are stopped, and started later
+)
+
+// site is where a step of a kind acts.
+type site int
+
+const (
+	onNode  site = iota // on the node's entry in the swarm, or as its purpose says
+	onHost              // on the node's own host, which must answer
+	onSwarm             // on the swarm or a service; the node only passes the request on
+)
+
+// letsBack is when a recovery's step on another node than the leader only lets that host back.
+type letsBack int
+
+const (
+	never letsBack = iota
+	always
+	onceSwarmIsMade
+)
+
+// Standing is how a recovery's step leaves its host if it fails.
+type Standing int
+
+// The standings. The zero value says nothing.
+const (
+	AsBefore      Standing = iota + 1 // the step stops no engine
+	OldStateStays                     // the engine may be stopped, and the old state is still on the host
+)
+
 // kindRow is what holds for every step of a kind, whatever the step is for.
 type kindRow struct {
 	// word says in one word or two what the step does. The node's name follows it.
 	word string
 	// purposes are those that a step of the kind can have.
 	purposes []Purpose
+	effect   Effect
+	site     site
+	// role is the one that the step gives its node.
+	role     string
+	letsBack letsBack
+	ifFails  Standing
 	// writes: a step that names a repository needs its lock.
 	writes bool
 	// quorum: the step stops, starts, adds or takes a manager, or prepares what a recovery
@@ -125,12 +181,8 @@ type kindRow struct {
 	replaces bool
 	// commands says what a step on data does that runs commands and stops no service.
 	commands string
-	// starts: an engine that the step starts or unlocks takes part in the swarm again.
-	starts bool
 	// onData: for a backup, the step is on applications' data and not on a manager.
 	onData bool
-	// holds: a recovery stops the engine with the step, and keeps it from starting.
-	holds bool
 	// unreviewed: a schedule may run the step, though nobody has read the plan.
 	unreviewed bool
 	// judges: the step changes nothing, and finds out whether all before it has worked.
@@ -151,64 +203,64 @@ var (
 
 // kinds has one row for each kind of step.
 var kinds = map[Kind]kindRow{
-	Stop:    {word: "stop", purposes: forBackup, writes: true, quorum: true, unreviewed: true},
-	Archive: {word: "copy", purposes: forBackup, writes: true, unseen: true, unreviewed: true},
-	Start:   {word: "start", purposes: forAnyStart, starts: true, quorum: true, unreviewed: true},
-	Unlock:  {word: "unlock", purposes: forAnyStart, starts: true, quorum: true, unreviewed: true},
-	Verify:  {word: "verify", purposes: forBackup, writes: true, unseen: true, unreviewed: true},
-	CleanUp: {word: "clean up", purposes: forBackup, writes: true, unseen: true, unreviewed: true},
+	Stop:    {word: "stop", effect: EngineStops, purposes: forBackup, writes: true, quorum: true, unreviewed: true},
+	Archive: {word: "copy", effect: NoEffect, purposes: forBackup, writes: true, unseen: true, unreviewed: true},
+	Start:   {word: "start", effect: EngineStarts, letsBack: onceSwarmIsMade, purposes: forAnyStart, quorum: true, unreviewed: true},
+	Unlock:  {word: "unlock", effect: EngineStarts, purposes: forAnyStart, quorum: true, unreviewed: true},
+	Verify:  {word: "verify", effect: NoEffect, purposes: forBackup, writes: true, unseen: true, unreviewed: true},
+	CleanUp: {word: "clean up", effect: NoEffect, purposes: forBackup, writes: true, unseen: true, unreviewed: true},
 
-	Retain:     {word: "retain volumes on", purposes: forRecovery, quorum: true, unseen: true},
-	Hold:       {word: "hold", purposes: forRecovery, holds: true, quorum: true},
-	Save:       {word: "save", purposes: forRecovery, writes: true, quorum: true, unseen: true},
-	Prepare:    {word: "prepare", purposes: forRecovery, quorum: true, unseen: true},
-	Fence:      {word: "fence", purposes: forRecovery, holds: true, quorum: true, replaces: true},
-	Restore:    {word: "restore", purposes: forRecovery, quorum: true, unseen: true, replaces: true},
-	Init:       {word: "init", purposes: forAnyNode, quorum: true, replaces: true},
-	Join:       {word: "join", purposes: forAnyNode, quorum: true, throughSwarm: true, replaces: true}, // a worker is no part of the quorum
-	RemoveNode: {word: "remove", purposes: forAnyNode, throughSwarm: true},
-	UpdateNode: {word: "update", purposes: forAnyNode, throughSwarm: true, unseen: true},
-	Await:      {word: "await", purposes: forRecovery, throughSwarm: true},
+	Retain:     {word: "retain volumes on", effect: NoEffect, purposes: forRecovery, quorum: true, unseen: true},
+	Hold:       {word: "hold", effect: EngineHeld, ifFails: OldStateStays, purposes: forRecovery, quorum: true},
+	Save:       {word: "save", effect: NoEffect, ifFails: OldStateStays, purposes: forRecovery, writes: true, quorum: true, unseen: true},
+	Prepare:    {word: "prepare", effect: NoEffect, ifFails: AsBefore, purposes: forRecovery, quorum: true, unseen: true},
+	Fence:      {word: "fence", effect: EngineHeld, ifFails: OldStateStays, letsBack: onceSwarmIsMade, purposes: forRecovery, quorum: true, replaces: true},
+	Restore:    {word: "restore", effect: NoEffect, ifFails: OldStateStays, purposes: forRecovery, quorum: true, unseen: true, replaces: true},
+	Init:       {word: "init", effect: SwarmMade, purposes: forAnyNode, quorum: true, replaces: true},
+	Join:       {word: "join", effect: NodeJoins, site: onHost, letsBack: always, purposes: forAnyNode, quorum: true, throughSwarm: true, replaces: true}, // a worker is no part of the quorum
+	RemoveNode: {word: "remove", effect: EntryRemoved, letsBack: always, purposes: forAnyNode, throughSwarm: true},
+	UpdateNode: {word: "update", effect: NodeUpdated, letsBack: always, purposes: forAnyNode, throughSwarm: true, unseen: true},
+	Await:      {word: "await", effect: NoEffect, purposes: forRecovery, throughSwarm: true},
 
-	RotateJoinTokens: {word: "rotate join tokens by", purposes: forRecovery, throughSwarm: true, unseen: true},
-	RotateUnlockKey:  {word: "rotate unlock key by", purposes: forRecovery, throughSwarm: true, unseen: true},
-	Check:            {word: "check by", purposes: forRecovery, throughSwarm: true, unseen: true, judges: true},
+	RotateJoinTokens: {word: "rotate join tokens by", effect: NoEffect, purposes: forRecovery, throughSwarm: true, unseen: true},
+	RotateUnlockKey:  {word: "rotate unlock key by", effect: NoEffect, purposes: forRecovery, throughSwarm: true, unseen: true},
+	Check:            {word: "check by", effect: NoEffect, purposes: forRecovery, throughSwarm: true, unseen: true, judges: true},
 
-	Promote:     {word: "promote", purposes: forShape, quorum: true},
-	Demote:      {word: "demote", purposes: forShape, quorum: true},
-	Leave:       {word: "take out", purposes: forShape, throughSwarm: true},
-	UpdateSwarm: {word: "update the swarm's settings by", purposes: forShape, throughSwarm: true, unseen: true},
-	TieService:  {word: "tie", purposes: forShape, throughSwarm: true, unseen: true},
-	Rebalance:   {word: "spread", purposes: forShape, throughSwarm: true, unseen: true},
+	Promote:     {word: "promote", effect: RoleChanges, role: state.RoleManager, purposes: forShape, quorum: true},
+	Demote:      {word: "demote", effect: RoleChanges, role: state.RoleWorker, purposes: forShape, quorum: true},
+	Leave:       {word: "take out", effect: NodeLeaves, site: onHost, purposes: forShape, throughSwarm: true},
+	UpdateSwarm: {word: "update the swarm's settings by", effect: NoEffect, site: onSwarm, purposes: forShape, throughSwarm: true, unseen: true},
+	TieService:  {word: "tie", effect: NoEffect, site: onSwarm, purposes: forShape, throughSwarm: true, unseen: true},
+	Rebalance:   {word: "spread", effect: ServiceForced, site: onSwarm, purposes: forShape, throughSwarm: true, unseen: true},
 
-	Quiesce:           {onData: true, word: "quiesce", commands: "run its commands before", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
-	ArchiveData:       {onData: true, word: "read", purposes: forBackup, writes: true, unseen: true, unreviewed: true},
-	Resume:            {onData: true, word: "resume", commands: "run its commands after", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
-	RestoreVolume:     {word: "restore data on", purposes: []Purpose{ForData}, unseen: true},
-	RestoreFiles:      {word: "put files back on", purposes: []Purpose{ForData}, unseen: true},
-	LoadImage:         {word: "load an image on", purposes: []Purpose{ForData}, unseen: true},
-	Adapt:             {word: "adapt services by", purposes: []Purpose{ForData}, throughSwarm: true, unseen: true},
-	MakeMounts:        {word: "make mounts on", purposes: []Purpose{ForData}, unseen: true},
-	StopContainers:    {word: "stop containers on", purposes: []Purpose{ForData}, unseen: true},
-	RestoreContainers: {word: "restore containers on", purposes: []Purpose{ForData}, unseen: true},
-	AwaitServices:     {word: "await services by", purposes: []Purpose{ForRecovery, ForData, ForObjects, ForShape}, throughSwarm: true, unseen: true, judges: true},
+	Quiesce:           {onData: true, word: "quiesce", effect: ServicesStop, commands: "run its commands before", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
+	ArchiveData:       {onData: true, word: "read", effect: NoEffect, purposes: forBackup, writes: true, unseen: true, unreviewed: true},
+	Resume:            {onData: true, word: "resume", effect: ServicesStart, commands: "run its commands after", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
+	RestoreVolume:     {word: "restore data on", effect: DataArrive, site: onHost, purposes: []Purpose{ForData}, unseen: true},
+	RestoreFiles:      {word: "put files back on", effect: DataArrive, site: onHost, purposes: []Purpose{ForData}, unseen: true},
+	LoadImage:         {word: "load an image on", effect: ImageArrives, purposes: []Purpose{ForData}, unseen: true},
+	Adapt:             {word: "adapt services by", effect: NoEffect, purposes: []Purpose{ForData}, throughSwarm: true, unseen: true},
+	MakeMounts:        {word: "make mounts on", effect: NoEffect, site: onHost, purposes: []Purpose{ForData}, unseen: true},
+	StopContainers:    {word: "stop containers on", effect: ContainersStop, purposes: []Purpose{ForData}, unseen: true},
+	RestoreContainers: {word: "restore containers on", effect: NoEffect, purposes: []Purpose{ForData}, unseen: true},
+	AwaitServices:     {word: "await services by", effect: NoEffect, purposes: []Purpose{ForRecovery, ForData, ForObjects, ForShape}, throughSwarm: true, unseen: true, judges: true},
 
-	CreateObjects: {word: "create by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
-	UpdateService: {word: "update a service by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
+	CreateObjects: {word: "create by", effect: NoEffect, purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
+	UpdateService: {word: "update a service by", effect: NoEffect, purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 
-	CopyAhead: {word: "copy ahead to", purposes: []Purpose{ForData}, unseen: true},
-	CatchUp:   {word: "catch up on", purposes: forMove, unseen: true},
-	StopOld:   {word: "stop the applications on", purposes: forMove, unseen: true},
-	StartNew:  {word: "start the applications on", purposes: forMove, unseen: true},
-	RetireOld: {word: "retire", purposes: forMove, unseen: true},
-	GoBack:    {word: "go back to", purposes: forMove, unseen: true},
+	CopyAhead: {word: "copy ahead to", effect: NoEffect, purposes: []Purpose{ForData}, unseen: true},
+	CatchUp:   {word: "catch up on", effect: NoEffect, purposes: forMove, unseen: true},
+	StopOld:   {word: "stop the applications on", effect: NoEffect, purposes: forMove, unseen: true},
+	StartNew:  {word: "start the applications on", effect: NoEffect, purposes: forMove, unseen: true},
+	RetireOld: {word: "retire", effect: NoEffect, purposes: forMove, unseen: true},
+	GoBack:    {word: "go back to", effect: NoEffect, purposes: forMove, unseen: true},
 
-	PruneBackups: {word: "prune", purposes: forKeeping, writes: true, unseen: true, unreviewed: true},
-	CopyBackup:   {word: "copy to", purposes: forKeeping, writes: true, unseen: true, unreviewed: true},
-	PutSchedule:  {word: "schedule", purposes: forSchedule, writes: true, unseen: true},
-	TakeSchedule: {word: "unschedule", purposes: forSchedule, writes: true, unseen: true},
-	Authorize:    {word: "authorize", purposes: forSchedule, writes: true, unseen: true},
-	Revoke:       {word: "revoke", purposes: forSchedule, writes: true, unseen: true},
+	PruneBackups: {word: "prune", effect: NoEffect, purposes: forKeeping, writes: true, unseen: true, unreviewed: true},
+	CopyBackup:   {word: "copy to", effect: NoEffect, purposes: forKeeping, writes: true, unseen: true, unreviewed: true},
+	PutSchedule:  {word: "schedule", effect: NoEffect, purposes: forSchedule, writes: true, unseen: true},
+	TakeSchedule: {word: "unschedule", effect: NoEffect, purposes: forSchedule, writes: true, unseen: true},
+	Authorize:    {word: "authorize", effect: NoEffect, purposes: forSchedule, writes: true, unseen: true},
+	Revoke:       {word: "revoke", effect: NoEffect, purposes: forSchedule, writes: true, unseen: true},
 }
 
 // Kinds are all kinds of steps, sorted by name.
@@ -220,12 +272,32 @@ func (k Kind) Word() string { return kinds[k].word }
 // Unseen reports whether every node stands after a step of the kind as before it.
 func (k Kind) Unseen() bool { return kinds[k].unseen }
 
+// Effect returns the change that a step of the kind makes.
+func (k Kind) Effect() Effect { return kinds[k].effect }
+
+// IsOnHost reports whether a step of the kind acts on its node's own host.
+func (k Kind) IsOnHost() bool { return kinds[k].site == onHost }
+
+// IsOnSwarm reports whether a step of the kind only goes through its node.
+func (k Kind) IsOnSwarm() bool { return kinds[k].site == onSwarm }
+
+// IfFails returns how a recovery's step of the kind leaves its host if it fails.
+func (k Kind) IfFails() Standing { return kinds[k].ifFails }
+
+// Role returns the role that the step gives its node, or "".
+func (s Step) Role() string {
+	if s.Kind.Effect() == NodeJoins && s.Join != nil {
+		return s.Join.Role
+	}
+	return kinds[s.Kind].role
+}
+
 // StartsEngine reports whether a step of the kind lets an engine take part in the swarm again.
-func (k Kind) StartsEngine() bool { return kinds[k].starts }
+func (k Kind) StartsEngine() bool { return k.Effect() == EngineStarts }
 
 // HoldsEngine reports whether a recovery stops an engine by a step of the kind, and keeps it
 // from starting.
-func (k Kind) HoldsEngine() bool { return kinds[k].holds }
+func (k Kind) HoldsEngine() bool { return k.Effect() == EngineHeld }
 
 // OnData reports whether a step of the kind is on applications' data where it is for a backup.
 func (k Kind) OnData() bool { return kinds[k].onData }
@@ -235,118 +307,3 @@ func (k Kind) Judges() bool { return kinds[k].judges }
 
 // Purposes are those that a step of the kind can have.
 func (k Kind) Purposes() []Purpose { return slices.Clone(kinds[k].purposes) }
-
-// Purpose returns what the step is for. The plan file does not say it: it follows from the
-// kind, and from what the step belongs to.
-func (s Step) Purpose() Purpose {
-	possible := kinds[s.Kind].purposes
-	switch {
-	case s.Kind == HoldClients || s.Kind == CheckRows:
-		return ForDrill
-	case s.RestoresData():
-		return ForData
-	case s.OfRecovery():
-		return ForRecovery
-	case s.Objects != nil && slices.Contains(possible, ForObjects):
-		return ForObjects
-	case len(possible) == 1:
-		return possible[0]
-	case s.Backup == "" && s.Run == "" && slices.Contains(possible, ForShape):
-		return ForShape
-	}
-	return ForBackup
-}
-
-// OfRecovery reports whether the step belongs to the plan's recovery, whatever it is for: one that makes
-// a backup at its end does.
-func (s Step) OfRecovery() bool { return s.Recovery != "" }
-
-// RestoresData reports whether the step is a part of putting applications' data back.
-func (s Step) RestoresData() bool { return s.DataRestore != nil }
-
-// RestoresSource reports whether the step brings a volume, a directory or an image back.
-func (s Step) RestoresSource() bool { return s.Kind == RestoreVolume || s.Kind == LoadImage }
-
-// Shapes reports whether the step is for the cluster's shape: it changes it, or has what
-// is declared up again.
-func (s Step) Shapes() bool { return s.Purpose() == ForShape }
-
-// ChangesPlacement reports whether the step changes on which nodes services may run.
-func (s Step) ChangesPlacement() bool {
-	return s.Shapes() && !s.BringsBack() && s.Kind != UpdateSwarm && !s.Kind.Judges()
-}
-
-// Schedules reports whether the step is for a schedule on a host. It changes nothing of
-// the swarm.
-func (s Step) Schedules() bool { return s.Purpose() == ForSchedule }
-
-// BringsObjects reports whether the step brings single objects of a backup back.
-func (s Step) BringsObjects() bool { return s.Purpose() == ForObjects }
-
-// OnRepository reports whether the step is on a repository, and on no node.
-func (s Step) OnRepository() bool { return s.Purpose() == ForKeeping }
-
-// GivesScaleBack reports whether the step gives services the scale that an interrupted run has taken.
-func (s Step) GivesScaleBack() bool { return s.Kind == Resume && s.Data != nil && s.Backup == "" }
-
-// BeginsBackup reports whether a new backup of the swarm begins on a host with the step.
-func (s Step) BeginsBackup() bool {
-	return s.Run == "" && (s.Kind == Stop || s.Kind == Archive && s.Live)
-}
-
-// Writes reports whether the step needs the lock of its repository: it stores or removes
-// there, leads to that, or removes from a host what another run may be storing. What only
-// reads a backup, or brings an engine back, does not.
-func (s Step) Writes() bool { return s.Repository != "" && kinds[s.Kind].writes }
-
-// MayRunUnreviewed reports whether a schedule may run the step, though nobody has read
-// the plan: a declared backup needs it, of the swarm or of its applications' data.
-func (s Step) MayRunUnreviewed() bool {
-	return (s.Purpose() == ForBackup || s.Purpose() == ForKeeping) && s.Risk != Destructive && kinds[s.Kind].unreviewed
-}
-
-// touchesQuorum reports whether the step runs in turn with all others that touch the
-// quorum. A worker that joins is no part of it.
-func (s Step) touchesQuorum() bool {
-	return kinds[s.Kind].quorum && (s.Kind != Join || s.Join == nil || s.Join.Role != state.RoleWorker)
-}
-
-// Destroys tells whether a step needs more than that nobody minds it: what it replaces
-// or removes can be missed. Data that are put into a place count also where nothing is
-// there now: something may be when the step runs.
-func (s Step) Destroys() bool {
-	return s.Risk == Destructive || s.Kind == RestoreVolume && s.DataRestore != nil && s.DataRestore.Replace
-}
-
-// Replaces tells whether something is another one once the step has begun, so that the
-// only way is on: a recovery sets state aside, swaps a directory, makes the new cluster
-// or lets a host join. What a recovery prepares, holds and saves before can be undone.
-func (s Step) Replaces() bool {
-	return s.Destroys() || s.OfRecovery() && kinds[s.Kind].replaces
-}
-
-// Replaced tells whether a run of the plan has begun to replace or destroy anything,
-// going by the steps that its journal says were intended. Until then an approval, the
-// plan's age and what has changed since count as for a plan of which nothing ran.
-func (p *Plan) Replaced(intended []int) bool {
-	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Replaces() && slices.Contains(intended, s.ID) })
-}
-
-// KeepsSwarm tells whether a run has begun to replace a swarm by a restore that was asked for, and has
-// stopped managers at most: while the others are a quorum that swarm can be kept.
-func (p *Plan) KeepsSwarm(intended []int) bool {
-	return p.Recovery != nil && p.Recovery.Asked && p.Replaced(intended) && !slices.ContainsFunc(p.Steps, func(s Step) bool {
-		return s.OfRecovery() && (s.Kind == Restore || s.Kind == Init) && slices.Contains(intended, s.ID)
-	})
-}
-
-// Creates reports whether the plan makes a new swarm of empty hosts. It has no SwarmID then.
-func (p *Plan) Creates() bool {
-	return len(p.Steps) > 0 && p.Steps[0].Kind == Init && !p.Steps[0].OfRecovery()
-}
-
-// Opened tells whether a recovery or restore of data is the plan's own, and not one that
-// was cut before and that the plan goes on with: its ID begins with when it was planned.
-func (p *Plan) Opened(id string) bool {
-	return strings.HasPrefix(id, p.PlannedAt.UTC().Format(state.IDTime))
-}

@@ -25,8 +25,8 @@ func TestEveryKindHasARow(t *testing.T) {
 		}
 		declared++
 		text := v.Values[0].(*ast.BasicLit).Value
-		if row, ok := kinds[Kind(text[1:len(text)-1])]; !ok || row.word == "" || len(row.purposes) == 0 {
-			t.Errorf("%s has no row in kinds, or one without a word or a purpose", v.Names[0].Name)
+		if row, ok := kinds[Kind(text[1:len(text)-1])]; !ok || row.word == "" || len(row.purposes) == 0 || row.effect == 0 {
+			t.Errorf("%s has no row in kinds, or one without a word, a purpose or an effect", v.Names[0].Name)
 		}
 		return true
 	})

@@ -26,18 +26,17 @@ func (c *comparison) any(fits func(document.Step) bool) bool {
 
 // demoted tells whether the plan itself took a manager out of the quorum.
 func (c *comparison) demoted(id string) bool {
-	return c.any(func(s document.Step) bool { return s.Kind == document.Demote && s.Entry == id })
+	return c.any(func(s document.Step) bool {
+		return s.Kind.Effect() == document.RoleChanges && s.Role() == schema.RoleWorker && s.Entry == id
+	})
 }
 
 // made tells whether the plan itself made a node a manager: it was promoted, or it is
 // what a host has become that joined.
 func (c *comparison) made(m *state.SwarmNode) bool {
 	return c.any(func(s document.Step) bool {
-		switch {
-		case s.Kind == document.Promote:
-			return s.Entry == m.ID
-		case s.Kind != document.Join || s.Join == nil || s.Join.Role != schema.RoleManager:
-			return false
+		if isManager := s.Role() == schema.RoleManager; !isManager || s.Kind.Effect() == document.RoleChanges {
+			return isManager && s.Entry == m.ID
 		}
 		h := c.st.Host(s.Node)
 		if h == nil {
@@ -51,7 +50,7 @@ func (c *comparison) made(m *state.SwarmNode) bool {
 // removes tells whether the plan has taken an entry out of the list, and with it
 // perhaps the newest object.
 func (c *comparison) removes() bool {
-	return c.any(func(s document.Step) bool { return s.Kind == document.RemoveNode })
+	return c.any(func(s document.Step) bool { return s.Kind.Effect() == document.EntryRemoved })
 }
 
 // autolock is what the swarm's auto-lock may be, by the steps that were begun.
@@ -93,9 +92,9 @@ func (c *comparison) identities(f document.HostPrint) []hostIdentity {
 			continue
 		}
 		var next hostIdentity
-		switch s.Kind {
-		case document.Leave:
-		case document.Join, document.Init:
+		switch s.Kind.Effect() {
+		case document.NodeLeaves:
+		case document.NodeJoins, document.SwarmMade:
 			next = hostIdentity{clusterID: c.plan.SwarmID, new: true}
 		default:
 			continue
@@ -115,7 +114,7 @@ func (c *comparison) identities(f document.HostPrint) []hostIdentity {
 // changes an entry of the swarm's list does not.
 func (c *comparison) needsHost(name string) bool {
 	for _, s := range c.steps[name] {
-		if !c.ran(s) && (!s.Shapes() || s.Kind == document.Init || s.Kind == document.Join || s.Kind == document.Leave || s.BringsBack()) {
+		if !c.ran(s) && (!s.Shapes() || s.Kind.Effect() == document.SwarmMade || s.Kind.IsOnHost() || s.BringsBack()) {
 			return true
 		}
 	}
@@ -133,7 +132,7 @@ func (c *comparison) entries() {
 	}
 	waiting := map[string]bool{}
 	for _, s := range c.plan.Steps {
-		if s.Shapes() && s.Entry != "" && !c.ran(s) && (s.Kind != document.RemoveNode || !c.begun(s)) {
+		if s.Shapes() && s.Entry != "" && !c.ran(s) && (s.Kind.Effect() != document.EntryRemoved || !c.begun(s)) {
 			waiting[s.Entry] = true
 		}
 	}

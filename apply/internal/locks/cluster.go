@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // lockCluster takes the cluster's lock where the table has it. While no manager answers it is pending.
@@ -120,7 +121,7 @@ func (r *Set) stepsThatBrought() []plan.Step {
 }
 
 func bringsSwarm(s plan.Step) bool {
-	return s.Kind == plan.Init || s.Kind.StartsEngine()
+	return s.Kind.Effect() == document.SwarmMade || s.Kind.StartsEngine()
 }
 
 // LeaveOld lets go of the lock in a swarm whose managers are stopped, and that is about to be

@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Room is the state that this package keeps during a run.
@@ -157,19 +158,14 @@ func (r *Room) saves() bool {
 
 // standing says how the host is left when a step of a recovery fails.
 func (t *task) standing() string {
-	switch t.Step.Kind {
-	case plan.Prepare:
-		if !t.room.HeldAny() {
-			return "Nothing was stopped."
-		}
-		return stillThere
-	case plan.Hold, plan.Save, plan.Restore, plan.Fence:
-		return stillThere
+	switch standing := t.Step.Kind.IfFails(); {
+	case standing == 0:
+		return ""
+	case standing == document.AsBefore && !t.room.HeldAny():
+		return "Nothing was stopped."
 	}
-	return ""
+	return "The old state is still on the host. If Docker is stopped there, it stays so until the recovery continues."
 }
-
-const stillThere = "The old state is still on the host. If Docker is stopped there, it stays so until the recovery continues."
 
 // HeldAny tells whether the recovery has begun to stop an engine, or an earlier run holds one: it
 // may be down then.
@@ -183,7 +179,7 @@ func (r *Room) HeldAny() bool {
 // letBack tells whether the recovery has started a node's engine again.
 func (r *Room) letBack(node string) bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return s.OfRecovery() && s.Node == node && (s.Kind.StartsEngine() || s.Kind == plan.Join) && r.Journal.Done(s.ID)
+		return s.OfRecovery() && s.Node == node && (s.Kind.StartsEngine() || s.Kind.Effect() == document.NodeJoins) && r.Journal.Done(s.ID)
 	})
 }
 

@@ -53,8 +53,7 @@ const missingFor = 15 * time.Second
 
 // TouchesHost tells whether the step is one for the node's own engine.
 func (t *Task) TouchesHost() bool {
-	kinds := []plan.Kind{plan.Join, plan.Leave, plan.RestoreVolume, plan.RestoreFiles, plan.MakeMounts}
-	return slices.Contains(kinds, t.Step.Kind) || len(t.Step.Containers) > 0 || t.Step.BringsBack()
+	return t.Step.Kind.IsOnHost() || len(t.Step.Containers) > 0 || t.Step.BringsBack()
 }
 
 func (t *Task) otherSwarm() []plan.Change {

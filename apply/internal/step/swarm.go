@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Shape is what a port is told of the step.
@@ -20,18 +22,11 @@ func (t *Task) Shape() ports.Shape {
 		Token: t.Locks.HighestLock(), Through: t.Through(), Engines: t.EngineNodes(), Service: t.Step.Service, Routine: t.Routine,
 		Mark: fmt.Sprintf("%.12s-%d", digestHex(t.Request.Digest), t.Step.ID)}
 	s.Host = t.Host(t.Step.Node)
-	switch t.Step.Kind {
-	case plan.Join:
-		s.Role, s.Availability = t.Step.Join.Role, t.Step.Join.Availability
-	case plan.Promote:
-		s.Role = state.RoleManager
-	case plan.Start, plan.Unlock:
-		s.Role = state.RoleWorker
-		if n := t.Listed(t.Step.NodeID); n != nil {
-			s.Role = n.Role
-		}
-	case plan.Demote:
-		s.Role = state.RoleWorker
+	switch s.Role = t.Step.Role(); t.Step.Kind.Effect() {
+	case document.NodeJoins:
+		s.Availability = t.Step.Join.Availability
+	case document.EngineStarts:
+		s.Role = cmp.Or(t.Listed(t.Step.NodeID), &state.SwarmNode{Role: state.RoleWorker}).Role
 	}
 	if change := t.Step.Change; change != nil {
 		s.Availability, s.Labels = change.Availability, change.Labels
@@ -95,8 +90,7 @@ func (t *Task) Through() []ports.Manager {
 
 // onNode tells whether the step is on its node, and not only goes through it.
 func (t *Task) onNode() bool {
-	isOfSwarm := t.Step.Kind == plan.UpdateSwarm || t.Step.Kind == plan.Rebalance || t.Step.Tie != nil
-	return !isOfSwarm && !t.Step.RestoresData() && !t.Step.BringsObjects()
+	return !t.Step.Kind.IsOnSwarm() && !t.Step.RestoresData() && !t.Step.BringsObjects()
 }
 
 // AskSwarm asks one question within callTimeout. Where no manager answers it looks for those that may.

@@ -41,22 +41,20 @@ func (w *World) followNode(s document.Step) {
 	if isOnHost := s.Entry == "" || s.Join != nil; isOnHost {
 		n = w.named(s.Node)
 	}
-	switch {
-	case s.Kind == document.Join:
+	switch effect := s.Kind.Effect(); {
+	case effect == document.NodeJoins:
 		n = w.join(s, n)
 	case n == nil:
 		return
-	case s.Kind == document.UpdateNode:
+	case effect == document.NodeUpdated:
 		w.update(s, n)
-	case s.Kind == document.Promote:
-		n.Role = state.RoleManager
-	case s.Kind == document.Demote:
-		n.Role = state.RoleWorker
-	case s.Kind == document.Leave || s.Kind == document.RemoveNode:
+	case effect == document.RoleChanges:
+		n.Role = s.Role()
+	case effect == document.NodeLeaves || effect == document.EntryRemoved:
 		w.leave(s, n)
 	case s.Kind.StartsEngine() && n.Down():
 		n.Status = "ready"
-	case s.Kind == document.Stop:
+	case effect == document.EngineStops:
 		w.restart(n)
 		return
 	default:
@@ -102,7 +100,7 @@ func (w *World) update(s document.Step, n *Node) {
 
 // leave takes a node out of the swarm. The containers of a living host without a block stay there.
 func (w *World) leave(s document.Step, n *Node) {
-	staysAlive := s.Kind == document.RemoveNode && n.Declared == nil && !n.isLost
+	staysAlive := s.Kind.Effect() == document.EntryRemoved && n.Declared == nil && !n.isLost
 	if n.isGone = true; !staysAlive {
 		return
 	}
@@ -149,19 +147,19 @@ func (w *World) followServices(step document.Step) {
 		}
 	}
 	restart := func(s *service) { s.isRestarted = true }
-	switch {
+	switch effect := step.Kind.Effect(); {
 	case step.Tie != nil:
 		each([]string{step.Tie.Service}, func(s *service) { s.retie(step.Tie.Home) })
 	case step.Await != nil:
 		each(step.Await.Services, (*service).forceIfRestored)
 		w.forceGivenUp()
-	case step.Kind == document.Rebalance:
+	case effect == document.ServiceForced:
 		each([]string{step.Service}, func(s *service) { s.force(true) })
-	case step.Kind == document.Quiesce && step.RestoresData():
+	case effect == document.ServicesStop && step.RestoresData():
 		each(step.DataRestore.Services, restart)
-	case step.Kind == document.Quiesce:
+	case effect == document.ServicesStop:
 		each(step.Data.Services, restart)
-	case step.Kind == document.Resume && step.RestoresData():
+	case effect == document.ServicesStart && step.RestoresData():
 		each(step.DataRestore.Services, (*service).followData)
 	case step.GivesScaleBack():
 		each(step.Data.Services, func(s *service) { s.tie = "" }) // once its tasks run
@@ -205,10 +203,10 @@ func (w *World) adapt(a *document.Adaptation) {
 
 // followRestore notes the data and images that a step brings to a node.
 func (w *World) followRestore(s document.Step) {
-	switch s.Kind {
-	case document.RestoreVolume, document.RestoreFiles:
+	switch s.Kind.Effect() {
+	case document.DataArrive:
 		w.restored = append(w.restored, restored{s.Node, s})
-	case document.LoadImage:
+	case document.ImageArrives:
 		for _, name := range append([]string{s.Node}, s.With...) {
 			w.loadsImages[name] = true
 		}
@@ -272,7 +270,7 @@ func (w *World) followContainers(s document.Step) {
 			continue
 		case !c.Start:
 			f.Outcome, f.After, f.Text = document.Stops, nil, "is stopped on "+s.Node+"."
-		case s.Kind == document.StopContainers:
+		case s.Kind.Effect() == document.ContainersStop:
 			f.Text = fmt.Sprintf("restarts on %s, with data from backup %s.", s.Node, s.DataRestore.Backup)
 		default:
 			f.Text = fmt.Sprintf("starts on %s as it was in backup %s.", s.Node, c.Backup)
