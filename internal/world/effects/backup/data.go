@@ -94,3 +94,46 @@ func occupied(err error) error {
 	}
 	return err
 }
+
+// StoreData is StoreTogether of one source.
+func (room *Room) StoreData(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	result := room.StoreTogether(ctx, []ports.DataRequest{req}, func(_ int, p ports.StoreProgress) { progress(p) })[0]
+	return result.Stored, result.Err
+}
+
+// StoreTogether stores sources of one node.
+func (room *Room) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) []ports.DataResult {
+	results := room.Reach.Sources.StoreTogether(ctx, list, progress)
+	for i, r := range results {
+		if errors.Is(r.Err, repoerr.ErrNoSpace) {
+			results[i].Err = fmt.Errorf("%w: %w", ports.ErrRepositoryFull, r.Err)
+		}
+	}
+	return results
+}
+
+// ReadyRestic is ports.ResticKeeper's.
+func (room *Room) ReadyRestic(ctx context.Context, node string) error {
+	if lack := room.Reach.Pool.LocalRestic().LackHere(); lack.Exists() {
+		return host.ResticError(lack)
+	}
+	if node == "" {
+		return nil
+	}
+	h, err := room.Reach.Host(node)
+	if err != nil {
+		return err
+	}
+	_, err = h.Restic(ctx)
+	return err
+}
+
+// ReadShare is ports.ShareReader's.
+func (room *Room) ReadShare(ctx context.Context, name, node string, progress func(ports.StoreProgress)) error {
+	repo, err := room.Reach.RepositoryToStore(ctx, name, reach.Reporting(progress))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = repo.Close() }()
+	return repo.ReadShare(ctx, node)
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 )
 
 // cutFor is how old what lies without a manifest must be to be a leftover: the run has
@@ -89,4 +90,14 @@ func (room *Room) Sweep(ctx context.Context, name string) error {
 	defer repo.Close()
 	_, err = repo.Sweep(ctx, nil, cutFor, room.Reach.Now())
 	return err
+}
+
+// PruneSnapshots removes the incremental data that no backup needs.
+func (room *Room) PruneSnapshots(ctx context.Context, name string, released bool, progress func(ports.StoreProgress)) ([]string, error) {
+	repo, err := room.Reach.RepositoryWith(ctx, name, reach.Reporting(progress))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = repo.Close() }()
+	return repo.PruneSnapshots(ctx, released)
 }

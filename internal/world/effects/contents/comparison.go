@@ -2,6 +2,8 @@ package contents
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -75,11 +77,7 @@ func (reader *Reader) DetachedNeighbours(ctx context.Context, repository, backup
 
 // VolumeCreated returns when a node's volume was created.
 func (reader *Reader) VolumeCreated(ctx context.Context, node, name string) (at time.Time, err error) {
-	err = reader.Reach.OnEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
-		at, err = c.VolumeCreated(ctx, name)
-		return err
-	})
-	return at, err
+	return reach.FromEngine(ctx, reader.Reach, node, reach.CallTimeout, func(c *engine.Client, ctx context.Context) (time.Time, error) { return c.VolumeCreated(ctx, name) })
 }
 
 // Definitions returns those of one node's containers, nil where its engine does not answer.
@@ -93,4 +91,38 @@ func (reader *Reader) Definitions(ctx context.Context, list []state.BackupContai
 		return err
 	})
 	return read
+}
+
+// Lacks names what of one inventory is not in the other, "" if all is. More than
+// was wanted is no lack: tasks of the restored services make networks and nodes
+// come back.
+func Lacks(have, want state.Inventory) string {
+	var parts []string
+	add := func(what string, have, want []string) {
+		gone := lists.Filter(want, func(id string) bool { return !slices.Contains(have, id) })
+		if len(gone) > 0 {
+			parts = append(parts, fmt.Sprintf("%d of %d %s are not in the swarm (%s)", len(gone), len(want), what, strings.Join(first(gone, 5), ", ")))
+		}
+	}
+	add("services", have.Services, want.Services)
+	add("secrets", have.Secrets, want.Secrets)
+	add("configs", have.Configs, want.Configs)
+	add("networks", have.Networks, want.Networks)
+	for _, id := range slices.Sorted(maps.Keys(want.Nodes)) {
+		n, there := have.Nodes[id]
+		switch {
+		case !there:
+			parts = append(parts, "node "+id+" is not in the swarm")
+		case !maps.Equal(n.Labels, want.Nodes[id].Labels):
+			parts = append(parts, "node "+id+" does not have its labels")
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+func first(list []string, n int) []string {
+	if len(list) > n {
+		return append(slices.Clone(list[:n]), "…")
+	}
+	return list
 }

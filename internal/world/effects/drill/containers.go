@@ -17,11 +17,9 @@ import (
 
 // RunningContainers returns the IDs of a node's running containers, by the name of their service or their own.
 func (room *Room) RunningContainers(ctx context.Context, node string) (ids map[string][]string, err error) {
-	err = room.Reach.OnEngineFor(ctx, node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		ids, err = c.WorkloadContainers(ctx, false)
-		return err
+	return reach.FromEngine(ctx, room.Reach, node, reach.ForceTimeout, func(c *engine.Client, ctx context.Context) (map[string][]string, error) {
+		return c.WorkloadContainers(ctx, false)
 	})
-	return ids, err
 }
 
 // LastLines returns the end of the longest log of a service or container, or nil. Its newest task may have only begun.

@@ -2,6 +2,8 @@ package reach
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
@@ -49,11 +51,7 @@ func (r *Reach) InVolume(ctx context.Context, node string, v state.Volume, use f
 
 // Volume inspects a volume of a node.
 func (r *Reach) Volume(ctx context.Context, node, name string) (v state.Volume, err error) {
-	err = r.OnEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
-		v, err = c.Volume(ctx, name)
-		return err
-	})
-	return v, err
+	return FromEngine(ctx, r, node, CallTimeout, func(c *engine.Client, ctx context.Context) (state.Volume, error) { return c.Volume(ctx, name) })
 }
 
 // InRestoredVolume calls use while the volume is mounted in which a host's record has a restore. Where the
@@ -74,4 +72,44 @@ func (r *Reach) InRestoredVolume(ctx context.Context, h *host.Host, node, restor
 		return use(host.MountedVolume{Name: name})
 	}
 	return r.InVolume(ctx, node, v, func(p DataPlace) error { return use(p.Mounted) })
+}
+
+// The options of a volume's driver may hold a password, and what StoreData returns is journalled. So it
+// returns their names alone; their values stay in memory until the backup's encrypted list is written.
+
+// WithheldOption stands for the value of an option.
+const WithheldOption = "(withheld)"
+
+type volumeKey struct{ node, name string }
+
+// withholdOptions remembers the options of a volume, and returns them without their values.
+func (r *Reach) withholdOptions(node string, v state.Volume) map[string]string {
+	if len(v.Options) == 0 {
+		return nil
+	}
+	r.volumeOptions.Set(volumeKey{node, v.Name}, v.Options)
+	names := map[string]string{}
+	for name := range v.Options {
+		names[name] = WithheldOption
+	}
+	return names
+}
+
+// OptionsOf returns the options of a source with their values. A run that continues another asks the engine
+// again. Where that fails the backup is still made, and a restore needs the volume to exist.
+func (r *Reach) OptionsOf(ctx context.Context, d state.BackupData) map[string]string {
+	if !OptionsWithheld(d) {
+		return d.Options
+	}
+	if options := r.volumeOptions.Get(volumeKey{d.Node, d.Volume}); options != nil {
+		return options
+	}
+	if v, err := r.Volume(ctx, d.Node, d.Volume); err == nil && len(v.Options) > 0 {
+		return v.Options
+	}
+	return d.Options
+}
+
+func OptionsWithheld(d state.BackupData) bool {
+	return slices.Contains(slices.Collect(maps.Values(d.Options)), WithheldOption)
 }

@@ -6,12 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/base/process"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/source"
@@ -110,9 +114,30 @@ func (r *Reach) OnEngineFor(ctx context.Context, node string, limit time.Duratio
 
 // FromEngine is onEngineFor for a method of the client that has a result.
 func FromEngine[T any](ctx context.Context, r *Reach, node string, limit time.Duration, method func(*engine.Client, context.Context) (T, error)) (result T, err error) {
-	err = r.OnEngineFor(ctx, node, limit, func(ctx context.Context, c *engine.Client) (err error) {
-		result, err = method(c, ctx)
-		return err
-	})
-	return result, err
+	return FromEngine(ctx, r, node, limit, func(c *engine.Client, ctx context.Context) (T, error) { return method(c, ctx) })
+}
+
+// Operator is the machine that runs requeen.
+type Operator struct{}
+
+const (
+	// baseMemory is set aside for the run itself, and for the restic that checks a snapshot.
+	baseMemory = 160 << 20
+	// archiveMemory is what one node's full archive takes: a compressor, the parts of an upload, and ssh.
+	archiveMemory = 48 << 20
+)
+
+// NodesAtOnce lets the transfers take half of the free memory.
+func (Operator) NodesAtOnce(areArchives bool) int {
+	perNode := restic.MemoryPerHost()
+	if areArchives {
+		perNode = max(perNode, archiveMemory)
+	}
+	return int((process.FreeMemory()/2 - baseMemory) / perNode)
+}
+
+// IsOperator reports whether a host has this machine's ID.
+func (Operator) IsOperator(h state.Host) bool {
+	id, err := os.ReadFile("/etc/machine-id")
+	return err == nil && h.MachineID != "" && strings.TrimSpace(string(id)) == h.MachineID
 }

@@ -16,8 +16,10 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/contents"
+	"github.com/requeen/requeen/internal/world/effects/keyring"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/effects/swarmcopy"
 	"github.com/requeen/requeen/internal/world/host"
@@ -265,4 +267,72 @@ func (room *Room) besidePaths(ctx context.Context, held ports.Withheld) func([]s
 		}
 		return all
 	}
+}
+
+// everSeen adds to what a restore was planned with the members and the term that the log
+// on its target tells now: managers may have joined since the newest backup, and one that
+// is away must not be taken for a member when it returns (safety rule 1). This only adds
+// caution, so that a log which can't be read holds no restore up.
+func (room *Room) everSeen(ctx context.Context, private *privatedir.Directory, op ports.Operation) ports.Operation {
+	if d := op.Host.SwarmDir; !d.HasRaft || d.ClusterID != op.SwarmID || private.EnsureRoom(2*d.Bytes) != nil {
+		return op
+	}
+	var log state.RaftReport
+	err := room.Reach.OnHost(op.Node, func(h *host.Host) error {
+		stream, err := h.OpenLive(ctx, reach.Surgery(op).SwarmDir)
+		if err != nil {
+			return err
+		}
+		dir := filepath.Join(private.Dir(), "target")
+		_, err = archive.ExtractTar(stream, dir)
+		if err = errors.Join(err, stream.Close()); err != nil {
+			return err
+		}
+		var key []byte
+		if nodeKey, err := keyring.NodeKeyOn(ctx, h, op); err == nil {
+			key, _ = room.Keys.KeyThatOpens(nodeKey, op)
+		}
+		log, err = raftdir.Survey(ctx, filepath.Join(dir, "swarm"), raftdir.SurveyOptions{UnlockKey: key})
+		return err
+	})
+	if err != nil {
+		return op
+	}
+	return withSeen(op, log)
+}
+
+func withSeen(op ports.Operation, log state.RaftReport) ports.Operation {
+	op.TermAbove = max(op.TermAbove, log.Term, log.VotedTerm)
+	op.RaftIDs = slices.Concat(op.RaftIDs, log.EverSeen)
+	return op
+}
+
+// survivor is what a held host holds, in private storage. The safety copy is made of it, and then
+// the directory that replaces it: its engine is down in between, so it is read once.
+type survivor struct {
+	private *privatedir.Directory
+	copied  swarmcopy.Copy
+}
+
+// keepSurvivor leaves a copy that was stored for survivorRead. Where that never comes, private
+// storage ends with the process.
+func (room *Room) keepSurvivor(op ports.Operation, private *privatedir.Directory, copied swarmcopy.Copy) bool {
+	if os.Remove(copied.Tar) != nil { // its room is for what is made of the copy
+		return false
+	}
+	room.survivors.Set(op.ID+" "+op.Node, survivor{private, copied})
+	return true
+}
+
+// survivorRead gives what keepSurvivor left, once, and the swarm directory there; nil where this
+// process has read nothing of the host yet.
+func (room *Room) survivorRead(op ports.Operation) (private *privatedir.Directory, source string, err error) {
+	s := room.survivors.Take(op.ID + " " + op.Node)
+	if s.private == nil {
+		return nil, "", nil
+	}
+	if err := s.private.EnsureRoom(op.Host.SwarmDir.Bytes + swarmcopy.LoaderRoom); err != nil {
+		return nil, "", errors.Join(err, s.private.Close())
+	}
+	return s.private, filepath.Join(s.copied.Dir, "swarm"), nil
 }

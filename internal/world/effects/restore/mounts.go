@@ -6,15 +6,12 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
 )
 
 // MakeDirectory makes an excluded directory again.
 func (room *Room) MakeDirectory(ctx context.Context, d ports.DataRestore, e state.ExcludedPath) error {
-	h, err := room.Reach.Host(d.Node)
-	if err != nil {
-		return err
-	}
-	return h.MakeDirectory(ctx, guardOf(d), e)
+	return room.Reach.OnHost(d.Node, func(h *host.Host) error { return h.MakeDirectory(ctx, guardOf(d), e) })
 }
 
 // makeParents makes the missing directories above a found directory with their former owners, each once in a run.

@@ -2,10 +2,15 @@ package schedule
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
 func accessOf(a ports.AccessAt, machineID string) host.AccessOf {
@@ -47,4 +52,69 @@ func (room *Room) Revoke(ctx context.Context, a ports.AccessAt) error {
 		return err
 	}
 	return room.Reach.OnHost(a.On, func(on *host.Host) error { return on.RemoveRoute(ctx, accessOf(a, a.OnMachineID), a.Node) })
+}
+
+// loginFailure is why a schedule has got no login at the server of a repository. It matters only if the rehearsal
+// fails there: root on the host may have a login of its own.
+type loginFailure struct{ repository, detail, remedy string }
+
+// authorizeAtServers gives a schedule's key the login that this machine has at the SFTP servers of repositories.
+func (room *Room) authorizeAtServers(ctx context.Context, h *host.Host, s ports.ScheduleAt, labels []string) ([]loginFailure, error) {
+	if len(labels) == 0 {
+		return nil, nil
+	}
+	of := host.AccessOf{Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token}
+	public, err := h.MakeKey(ctx, of)
+	if err != nil {
+		return nil, err
+	}
+	var failures []loginFailure
+	for _, label := range labels {
+		var login host.ServerLogin
+		var notAdded error
+		err := room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
+			server, ok := r.Server()
+			if !ok {
+				return fmt.Errorf("repository %s is on no SFTP server", label)
+			}
+			notAdded = server.AddKey(ctx, "requeen-schedule-"+systemd.ScheduleName(of.Cluster, of.Backup)+"@"+state.MachineMark(of.MachineID), public)
+			found, err := server.Login(ctx)
+			login = host.ServerLogin(found)
+			return err
+		})
+		if err != nil {
+			failures = append(failures, loginFailure{repository: label, detail: "requeen can't pass its own login on: " + words.Sentence(err.Error())})
+			continue
+		}
+		if err := h.PutServerRoute(ctx, of, login); err != nil { // also without the key: somebody may have added it by hand
+			failures = append(failures, failedLogin(label, s.Node, public, login, notAdded, err))
+		}
+	}
+	return failures, nil
+}
+
+func failedLogin(label, node, public string, l host.ServerLogin, notAdded, refused error) loginFailure {
+	if l.Port == 22 && strings.HasSuffix(strings.ToLower(l.Host), ".your-storagebox.de") {
+		return loginFailure{label, "On port 22, a Storage Box ignores keys in OpenSSH's format, such as the schedule's.",
+			fmt.Sprintf("Turn on SSH support for the box, and check that your own key logs you in on port 23. Write that port into the repository's url, as in sftp://%s@%s:23/~/DIRECTORY.", l.User, l.Host)}
+	}
+	byHand := fmt.Sprintf("Add the key in the settings of the user %s on %s, or type this there as root, with the file that sshd reads:\n$ printf '\\n%%s\\n' 'restrict %s' >>~%[1]s/.ssh/authorized_keys\n", l.User, l.Host, public)
+	if notAdded != nil {
+		return loginFailure{label, "requeen can't add the schedule's key there: " + words.Sentence(notAdded.Error()), byHand}
+	}
+	return loginFailure{label, "The schedule's key is in the login's .ssh/authorized_keys, but " + words.Sentence(refused.Error()),
+		fmt.Sprintf("Check that %s reaches port %d of %s. If it does, the server reads its keys from another place. %s", node, l.Port, l.Host, byHand)}
+}
+
+// explainLogins puts each failure into the rehearsal's finding about its repository.
+func explainLogins(result *host.RehearsalResult, failures []loginFailure) {
+	for _, f := range failures {
+		switch at, isUnusable := result.Unusable[f.repository]; {
+		case !isUnusable || at < 0 || at >= len(result.Findings):
+		case f.remedy == "":
+			result.Findings[at].Detail += " " + f.detail
+		default:
+			result.Findings[at].Detail, result.Findings[at].Remedy = f.detail, f.remedy+" Then run: requeen apply"
+		}
+	}
 }

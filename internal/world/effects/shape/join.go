@@ -3,6 +3,7 @@ package shape
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -150,4 +151,72 @@ func (room *Room) NodeReady(ctx context.Context, s ports.Shape) (ready bool, see
 	}
 	ready, seen = inRole(n, s, state.RoleManager)
 	return ready, seen, nil
+}
+
+// CheckPort needs a listener: a firewall that rejects looks like a port at which nothing listens. Where there
+// can be none, only silence shows that the port is closed.
+func (room *Room) CheckPort(ctx context.Context, s ports.Shape) error {
+	if len(s.Through) == 0 {
+		return ports.ErrNoManager
+	}
+	from, err := room.Reach.Host(s.Through[0].Name)
+	if err != nil {
+		return err
+	}
+	dir := s.Host.SwarmDir
+	if joins := s.Entry == ""; joins || dir.AdvertiseAddr+dir.ListenAddr == "" {
+		dir = state.SwarmDir{ListenAddr: room.Reach.ListenAddr}
+	}
+	address, port := s.Host.Address, dir.Port()
+	var answer ssh.TCPAnswer
+	var undialled error
+	dial := func() { answer, undialled = from.DialTCP(ctx, net.JoinHostPort(address, port)) }
+	node, unheard := room.Reach.Host(s.Node)
+	if unheard == nil {
+		unheard = node.WhileListening(ctx, state.SwarmDir{ListenAddr: dir.ListenAddr}.Port(), dial) // NAT may forward another port to it
+	}
+	if unheard != nil {
+		dial()
+	}
+	switch {
+	case answer == ssh.TCPOpen:
+		return nil
+	case answer == ssh.TCPSilent, answer == ssh.TCPRefused && unheard == nil:
+		return &ports.PortClosedError{From: s.Through[0].Name, Node: s.Node, Address: address, Port: port}
+	}
+	return fmt.Errorf("port %s of %s could not be checked: %w", port, s.Node, cmp.Or(undialled, unheard, errors.ErrUnsupported))
+}
+
+// CreateSwarm makes a swarm without auto-lock: a later step turns that on, and delivers the key.
+func (room *Room) CreateSwarm(ctx context.Context, s ports.Shape) error {
+	h, err := room.Reach.Host(s.Node)
+	if err != nil {
+		return err
+	}
+	r := engine.InitRequest{DataPathPort: room.Reach.NewSwarm.DataPathPort, DefaultAddrPool: room.Reach.NewSwarm.DefaultAddrPool, SubnetSize: room.Reach.NewSwarm.SubnetSize}
+	r.ListenAddr, r.DataPathAddr = cmp.Or(room.Reach.ListenAddr, engine.DefaultListenAddr), room.Reach.DataPathAddr
+	_, port, err := net.SplitHostPort(r.ListenAddr)
+	if err != nil {
+		return err
+	}
+	r.AdvertiseAddr, r.Labels = net.JoinHostPort(room.Reach.Nodes[s.Node].Address, port), map[string]string{state.CreatedLabel: s.Cluster}
+	guard := host.Guard{Cluster: s.Cluster, Token: s.Token, MachineID: s.Host.MachineID}
+	err = room.Reach.GuardedEngine(ctx, s.Node, guard, func(ctx context.Context, c *engine.Client) error {
+		info, err := c.Info(ctx)
+		if err != nil {
+			return err
+		}
+		if !info.Swarmless() { // an init that took too long has made the swarm without its spec
+			return c.UpdateSwarm(ctx, state.SwarmChange{}, r.Labels)
+		}
+		if err := holdsNothing(ctx, h, s); err != nil {
+			return err
+		}
+		_, err = c.Init(ctx, r)
+		return err
+	})
+	if reach.MayAnswerElsewhere(err) {
+		return fmt.Errorf("%w: %w", ports.ErrNoManager, err)
+	}
+	return err
 }

@@ -2,9 +2,12 @@ package restore
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
@@ -56,4 +59,52 @@ func (room *Room) AdaptService(ctx context.Context, a ports.Adaptation) (changes
 		return err
 	})
 	return changes, reach.NoService(a.Shape, err)
+}
+
+// atATime is how many objects a manager is told of while the host's guard stands.
+const atATime = 100
+
+// BringBack gives the swarm what the backup holds, through a manager.
+func (room *Room) BringBack(ctx context.Context, o ports.ObjectsBack, told func(done int)) error {
+	held, err := room.Contents.ObjectsOf(ctx, o.Repository, o.Backup)
+	if err != nil {
+		return err
+	}
+	var wanted []engine.Wanted
+	for _, object := range o.Objects {
+		wanted = append(wanted, engine.Wanted{ID: object.ID, As: object.As, Version: object.Version, Replaces: object.Replaces, OtherSubnet: object.OtherSubnet, Subnets: object.Subnets, Home: state.Home(object.Home), Image: object.Image})
+	}
+	done := 0
+	for list := range slices.Chunk(slices.Concat(engine.OwnFirst(held, o.Kind, wanted)), atATime) {
+		err := room.Reach.Change(ctx, o.Shape, func(ctx context.Context, c *engine.Client) error { return c.BringBack(ctx, held, o.Kind, list) })
+		if errors.Is(err, engine.ErrTaken) {
+			return &ports.NameTakenError{Text: err.Error()}
+		}
+		if err != nil {
+			return err
+		}
+		done += len(list)
+		told(done)
+	}
+	return nil
+}
+
+// RefillStandby implements ports.StandbyKeeper.
+func (room *Room) RefillStandby(ctx context.Context, d ports.DataRestore, name string) error {
+	source := state.BackupData{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path}
+	return room.Reach.Sources.RefillStandby(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
+}
+
+// CheckStandby implements ports.StandbyKeeper.
+func (room *Room) CheckStandby(ctx context.Context, node, name string) error {
+	standing, err := room.AskMember(ctx, node, state.Membership{Kind: state.PostgreSQL, Service: name})
+	if standing.Fault != "" {
+		return errors.New(standing.Fault)
+	}
+	return err
+}
+
+// AskMember implements ports.MemberAsker.
+func (room *Room) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
+	return room.Reach.Sources.AskMember(ctx, node, m)
 }
