@@ -1,5 +1,7 @@
 package cli
 
+//go:generate go test -run TestCommandsPageIsFresh -update .
+
 import (
 	"fmt"
 	"strings"
@@ -222,4 +224,16 @@ func flagOf(cmd *cobra.Command, name string) *pflag.Flag {
 		}
 	}
 	return nil
+}
+
+func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
+
+// unindent takes the first line's indentation from every line.
+func unindent(text string) string {
+	lines := strings.Split(text, "\n")
+	indent := lines[0][:len(lines[0])-len(strings.TrimLeft(lines[0], " "))]
+	for i := range lines {
+		lines[i] = strings.TrimPrefix(lines[i], indent)
+	}
+	return strings.Join(lines, "\n")
 }

@@ -14,10 +14,6 @@ import (
 
 func rootPage() *page { return pageOf(newRootCommand(newApp(nil, io.Discard, io.Discard))) }
 
-func TestCommandsPageIsFresh(t *testing.T) {
-	golden(t, "../../docs/reference/commands.md", commandsReference(rootPage()))
-}
-
 // TestCommandsAreWhole holds every command to what a person looks for in its
 // help.
 func TestCommandsAreWhole(t *testing.T) {

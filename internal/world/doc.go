@@ -1,7 +1,7 @@
 // Package world has all that touches hosts and engines.
 //
 //   - observe asks hosts and repositories, and finds out whether a swarm answers or has stalled.
-//   - effects does one step: the order of a stop, loading images, room for a restore.
+//   - effects does one step, in the rooms of plan and apply. It also has the order of a stop, the unlock key, and a drill's boot.
 //   - source makes consistent copies: when to pause, read again or dump.
 //   - engine is Docker's API: how a container, service, network or volume is recorded, created again, named and started.
 //   - host is all that happens on a host, with ssh and its host keys, the shell scripts, and the units of systemd.

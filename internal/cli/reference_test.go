@@ -1,11 +1,12 @@
 package cli
 
-//go:generate go test -run TestCommandsPageIsFresh -update .
-
 import (
 	"fmt"
 	"slices"
 	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 const referenceHead = `# The commands
@@ -16,6 +17,22 @@ Every flag is written ` + "`-name`" + ` or ` + "`--name`" + `, and its value ` +
 after any command shows what stands here. The same as man pages: ` + "`requeen man -out DIR`" + `.
 
 `
+
+const labHead = `# The lab's commands
+
+<!-- Made from the commands' own help by go generate ./internal/cli; don't edit. -->
+`
+
+func TestCommandsPageIsFresh(t *testing.T) {
+	root := rootPage()
+	isLab := func(p *page) bool { return p.Name == "lab" }
+	lab := lists.Find(root.Commands, isLab)
+	root.Commands = slices.DeleteFunc(root.Commands, isLab)
+	golden(t, "../../docs/reference/commands.md", commandsReference(root))
+	var b strings.Builder
+	lab.each(func(p *page) { referencePage(&b, p, nil) })
+	golden(t, "../lab/commands.md", labHead+b.String())
+}
 
 // commandsReference is docs/reference/commands.md: every command, in the order of the help.
 func commandsReference(root *page) string {
@@ -114,15 +131,3 @@ func markdown(text string) string {
 
 // anchor is the fragment that a heading gets: lower case, blanks as hyphens.
 func anchor(heading string) string { return strings.ReplaceAll(strings.ToLower(heading), " ", "-") }
-
-func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
-
-// unindent takes the first line's indentation from every line.
-func unindent(text string) string {
-	lines := strings.Split(text, "\n")
-	indent := lines[0][:len(lines[0])-len(strings.TrimLeft(lines[0], " "))]
-	for i := range lines {
-		lines[i] = strings.TrimPrefix(lines[i], indent)
-	}
-	return strings.Join(lines, "\n")
-}
