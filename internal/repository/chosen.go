@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -38,7 +39,7 @@ func (r *Repository) CopyChosen(ctx context.Context, id string, d state.BackupDa
 		choice.OnlyCounts = to == nil
 		chosen, err := repo.Choose(ctx, snapshot, o.Snapshot.Folder, choice)
 		if err == nil && choice.Err() == nil && to != nil {
-			err = chosen.WriteArchive(ctx, out, func(in io.Reader) io.Reader { return &counting{ctx: ctx, r: in, tell: r.opts.Reads} })
+			err = chosen.WriteArchive(ctx, out, func(in io.Reader) io.Reader { return &wait.Reader{Ctx: ctx, R: in, Report: r.opts.Reads} })
 		}
 		if err != nil {
 			return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, err)

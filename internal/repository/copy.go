@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/recipients"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -244,7 +245,7 @@ func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredOb
 	}
 	sum := &summing{w: out, hash: sha256.New()}
 	tell := func(n int64) { progress(CopyProgress{Object: o.Name, Bytes: n, Total: o.Size}) }
-	_, err = io.Copy(sum, &counting{ctx: ctx, r: in, tell: tell})
+	_, err = io.Copy(sum, &wait.Reader{Ctx: ctx, R: in, Report: tell})
 	if err == nil {
 		err = from.compare(w.id, o, sum.size, sum.hex())
 	}

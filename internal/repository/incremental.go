@@ -265,13 +265,18 @@ func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot
 	return stored, err
 }
 
+// snapshotObject returns an object of a backup, and the password of its snapshot.
+func (r *Repository) snapshotObject(ctx context.Context, id, name string) (o state.StoredObject, password string, _ error) {
+	b, o, err := r.object(ctx, id, name)
+	if err == nil {
+		password, err = r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	}
+	return o, password, err
+}
+
 // ServeSnapshot lets the restic that run starts on a host read the snapshot of a backup's object.
 func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads func(int64), run restic.Remote) error {
-	b, o, err := r.object(ctx, id, name)
-	if err != nil {
-		return err
-	}
-	password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	o, password, err := r.snapshotObject(ctx, id, name)
 	if err != nil {
 		return err
 	}
@@ -298,11 +303,7 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 
 // ShareSnapshot is ServeSnapshot for a host that reads from the storage itself, with all rights of its credentials.
 func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, written func(int64), run restic.Remote) error {
-	b, o, err := r.object(ctx, id, name)
-	if err != nil {
-		return err
-	}
-	password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	o, password, err := r.snapshotObject(ctx, id, name)
 	if err != nil {
 		return err
 	}

@@ -113,11 +113,7 @@ func (r *Repository) withDamagedSources(ctx context.Context, repo restic.Reposit
 // VerifySource checks one source before it is restored, with the identity. It reads a small source to its end. Of a
 // large one it checks the structure, unless damage is known: the day's share would be that of the whole node.
 func (r *Repository) VerifySource(ctx context.Context, id string, d state.BackupData) error {
-	b, o, err := r.object(ctx, id, d.Object)
-	if err != nil {
-		return err
-	}
-	password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	o, password, err := r.snapshotObject(ctx, id, d.Object)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -103,7 +104,7 @@ func (r *Repository) decodeArchive(ctx context.Context, id string, object state.
 		return nil, err
 	}
 	out := &objectReader{repo: r, id: id, want: object, recipients: recipients, in: in, sum: &summing{w: io.Discard, hash: sha256.New()}}
-	out.raw = io.TeeReader(&source{r: &counting{ctx: ctx, r: in, tell: r.opts.Reads}}, out.sum)
+	out.raw = io.TeeReader(&source{r: &wait.Reader{Ctx: ctx, R: in, Report: r.opts.Reads}}, out.sum)
 	if err := out.open(ids); err != nil {
 		_ = out.Close()
 		return nil, err

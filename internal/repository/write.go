@@ -108,7 +108,7 @@ func (w *Writer) put(ctx context.Context, name string, shared bool, src io.Reade
 		return stored, err
 	}
 	sum := &summing{w: out, hash: sha256.New()}
-	if err := r.seal(sum, &counting{ctx: ctx, r: src, tell: progress}); err != nil {
+	if err := r.seal(sum, &wait.Reader{Ctx: ctx, R: src, Report: progress}); err != nil {
 		out.Cancel()
 		return stored, err
 	}
@@ -229,26 +229,6 @@ func (s *summing) Write(p []byte) (int, error) {
 
 func (s *summing) hex() string { return hex.EncodeToString(s.hash.Sum(nil)) }
 
-// counting tells how much was read, and ends with its context.
-type counting struct {
-	ctx  context.Context
-	r    io.Reader
-	tell func(int64)
-	n    int64
-}
-
-func (c *counting) Read(p []byte) (int, error) {
-	if err := c.ctx.Err(); err != nil {
-		return 0, err
-	}
-	n, err := c.r.Read(p)
-	c.n += int64(n)
-	if n > 0 && c.tell != nil {
-		c.tell(c.n)
-	}
-	return n, err
-}
-
 // checkStored reads an object's stored bytes and compares them.
 func (r *Repository) checkStored(ctx context.Context, id string, want state.StoredObject) error {
 	in, err := r.store.Open(ctx, r.objectKey(id, want))
@@ -257,7 +237,7 @@ func (r *Repository) checkStored(ctx context.Context, id string, want state.Stor
 	}
 	defer in.Close()
 	sum := &summing{w: io.Discard, hash: sha256.New()}
-	if _, err := io.Copy(sum, &counting{ctx: ctx, r: in, tell: r.opts.Reads}); err != nil {
+	if _, err := io.Copy(sum, &wait.Reader{Ctx: ctx, R: in, Report: r.opts.Reads}); err != nil {
 		return err
 	}
 	return r.compare(id, want, sum.size, sum.hex())

@@ -113,12 +113,10 @@ func (c *comparison) identities(f document.HostPrint) []hostIdentity {
 // needsHost tells whether a step that is still to run does something on a host. What
 // changes an entry of the swarm's list does not.
 func (c *comparison) needsHost(name string) bool {
-	for _, s := range c.steps[name] {
-		if !c.ran(s) && (!s.Shapes() || s.Kind.Effect() == document.SwarmMade || s.Kind.IsOnHost() || s.BringsBack()) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.steps[name], func(s document.Step) bool {
+		isOnHost := !s.Shapes() || s.Kind.Effect() == document.SwarmMade || s.Kind.IsOnHost() || s.BringsBack()
+		return isOnHost && !c.ran(s)
+	})
 }
 
 // entries compares the entries of the steps on the shape that are still to run.

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"context"
 	"errors"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"io"
 )
 
@@ -21,7 +22,7 @@ type Options struct {
 // Unpack reads an archive to its end, and takes the swarm directory in it into dir, a private
 // one that is empty.
 func Unpack(ctx context.Context, r io.Reader, dir string, o Options) (Found, error) {
-	in, closeAll, err := plain(&counted{ctx: ctx, r: r, tell: o.Read})
+	in, closeAll, err := plain(&wait.Reader{Ctx: ctx, R: r, Report: o.Read})
 	defer closeAll()
 	if err != nil {
 		return Found{}, err
@@ -76,24 +77,4 @@ func entryOf(h *tar.Header) entry {
 		e.name = ""
 	}
 	return e
-}
-
-// counted tells how much was read, and ends with its context.
-type counted struct {
-	ctx  context.Context
-	r    io.Reader
-	n    int64
-	tell func(int64)
-}
-
-func (c *counted) Read(p []byte) (int, error) {
-	if err := c.ctx.Err(); err != nil {
-		return 0, err
-	}
-	n, err := c.r.Read(p)
-	c.n += int64(n)
-	if c.tell != nil {
-		c.tell(c.n)
-	}
-	return n, err
 }

@@ -5,6 +5,7 @@ package wait
 import (
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"time"
 )
@@ -95,4 +96,23 @@ func UntilDone[T any](ctx context.Context, f func() (T, error)) (T, error) {
 	case <-ctx.Done():
 		return none, ctx.Err()
 	}
+}
+
+// Reader reports how many bytes were read so far, and ends with its context. Ctx and Report may be nil.
+type Reader struct {
+	Ctx    context.Context
+	R      io.Reader
+	Report func(int64)
+	n      int64
+}
+
+func (r *Reader) Read(p []byte) (int, error) {
+	if r.Ctx != nil && r.Ctx.Err() != nil {
+		return 0, r.Ctx.Err()
+	}
+	n, err := r.R.Read(p)
+	if r.n += int64(n); n > 0 && r.Report != nil {
+		r.Report(r.n)
+	}
+	return n, err
 }

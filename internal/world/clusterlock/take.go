@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/process"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -64,10 +65,8 @@ func Take(ctx context.Context, at Place, o Options) (*Held, error) {
 		case seen.alive:
 			return nil, &HeldError{other.Lock}
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, lookEvery) != nil {
 			return nil, ctx.Err()
-		case <-time.After(lookEvery):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
@@ -136,9 +137,7 @@ func (c *Client) attachChecked(ctx context.Context, id, only string, attach, det
 	mayPass := false
 	for try := range attachTries {
 		if try > 0 {
-			select {
-			case <-time.After(attachPause):
-			case <-ctx.Done():
+			if wait.Sleep(ctx, attachPause) != nil {
 				return cmp.Or(failure, ctx.Err())
 			}
 		}

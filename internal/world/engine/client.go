@@ -47,16 +47,6 @@ func (c *Client) Close() error {
 	return c.api.Close()
 }
 
-// Ping tells whether the engine answers at all. An engine that has lost its
-// quorum, or is locked, answers.
-func (c *Client) Ping(ctx context.Context) error {
-	call := runlog.Begin("engine", c.Node, "ping")
-	_, err := c.api.Ping(ctx)
-	err = c.fail(ctx, "ping", err)
-	call.End(err)
-	return err
-}
-
 // agree settles the API version once. The vendor's client does so by itself,
 // but drops the error of a failed attempt and then asks with its newest
 // version, which an older engine refuses.

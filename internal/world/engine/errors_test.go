@@ -224,3 +224,13 @@ func TestNoDialer(t *testing.T) {
 }
 
 func second[T any](_ T, err error) error { return err }
+
+// Ping tells whether the engine answers at all. An engine that has lost its
+// quorum, or is locked, answers.
+func (c *Client) Ping(ctx context.Context) error {
+	call := runlog.Begin("engine", c.Node, "ping")
+	_, err := c.api.Ping(ctx)
+	err = c.fail(ctx, "ping", err)
+	call.End(err)
+	return err
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -92,10 +93,8 @@ func (c *Client) awaitAssigned(ctx context.Context, id string, count int, deadli
 		if err != nil || lists.Count(tasks, func(t swarm.Task) bool { return t.NodeID != "" }) >= count {
 			return err == nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 50*time.Millisecond) != nil {
 			return false, ctx.Err()
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 	return false, nil

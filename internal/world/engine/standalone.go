@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
 
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -119,10 +120,8 @@ func (c *Client) awaitCondition(ctx context.Context, id, condition string) {
 		if err != nil || !one.State.Running || condition == onceHealthy && !stateOf(one).Unhealthy && !one.State.Restarting {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, dependencyPoll) != nil {
 			return
-		case <-time.After(dependencyPoll):
 		}
 	}
 }

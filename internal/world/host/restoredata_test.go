@@ -406,3 +406,10 @@ func TestDataAreFetchedAgainAfterAnotherSyncHasFailed(t *testing.T) {
 	}
 	d.isRestored()
 }
+
+// RemoveDataAside removes a directory that a restore of data set aside, and with the
+// last of them what the host keeps of the restore. What has another name, is a link or
+// a mount point, or belongs to a restore that is not over is refused (ErrGuard).
+func (h *Host) RemoveDataAside(ctx context.Context, cluster string, token uint64, machineID, restore, dir string) error {
+	return h.RemoveMountedAside(ctx, Guard{Cluster: cluster, Token: token, MachineID: machineID}, restore, dir, MountedVolume{})
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -128,9 +129,7 @@ func moving(parent context.Context, quiet time.Duration, moved func() time.Time)
 	go func() {
 		began := time.Now()
 		for left := quiet; left > 0; left = quiet - min(time.Since(began), time.Since(moved())) {
-			select {
-			case <-time.After(left):
-			case <-ctx.Done():
+			if wait.Sleep(ctx, left) != nil {
 				return
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -45,9 +46,7 @@ func (l *look) stall(ctx context.Context, rows []row, s *state.State) {
 	if behind = slices.DeleteFunc(behind, func(h *state.Host) bool { return !lacks(first[h], last) }); len(behind) <= spare {
 		return
 	}
-	select {
-	case <-time.After(l.o.StallTime):
-	case <-ctx.Done():
+	if wait.Sleep(ctx, l.o.StallTime) != nil {
 		return
 	}
 	second := l.logs(ctx, behind)

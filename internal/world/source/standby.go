@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
@@ -43,10 +44,8 @@ func (r *Reader) awaitServers(ctx context.Context, req ports.DataRequest, place 
 		if list = lists.Filter(list, func(db foundDatabase) bool { return db.Kind == state.PostgreSQL && db.Name == name }); err != nil || len(list) > 0 {
 			return list, err
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, time.Second) != nil {
 			return nil, ctx.Err()
-		case <-time.After(time.Second):
 		}
 	}
 	return nil, ports.ErrNoServer

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
@@ -50,12 +51,9 @@ func (p *takeover) awaitWorkers() {
 	for _, s := range p.Plan.Steps {
 		joins[s.Node] = joins[s.Node] || s.Kind == document.Join
 	}
-	var list []*cluster.Node
-	for _, n := range p.Cluster.Workers() {
-		if n.Fenceable() && n.Host.Service.Runs() && n.Host.SwarmDir.NodeID != "" && !joins[n.Declared.Name] {
-			list = append(list, n)
-		}
-	}
+	list := lists.Filter(p.Cluster.Workers(), func(n *cluster.Node) bool {
+		return n.Fenceable() && n.Host.Service.Runs() && n.Host.SwarmDir.NodeID != "" && !joins[n.Declared.Name]
+	})
 	if len(list) == 0 {
 		return
 	}
@@ -169,10 +167,7 @@ func (p *takeover) initCluster() {
 // initWords say how the new cluster is made, with who might be alive after all.
 func (p *takeover) initWords(target *cluster.Node) string {
 	text := fmt.Sprintf("Makes the new cluster at %s, led by %s", p.Plan.Recovery.Address, target.Declared.Name)
-	var names []string
-	for _, u := range p.Plan.Recovery.Unfenced {
-		names = append(names, cmp.Or(u.Node, u.Address))
-	}
+	names := lists.Map(p.Plan.Recovery.Unfenced, func(u document.Unfenced) string { return cmp.Or(u.Node, u.Address) })
 	if len(names) == 0 {
 		return text
 	}
@@ -249,17 +244,10 @@ func (p *takeover) keeps(n *cluster.Node, survivors []*cluster.Node) bool {
 	if d.Role != schema.RoleManager || !p.certified(n, survivors[0].Host.SwarmDir.Raft.RootCASHA256) {
 		return false
 	}
-	for _, s := range survivors {
-		if slices.Contains(s.Host.SwarmDir.Raft.ManagerNodes, d.NodeID) {
-			return true
-		}
-		for _, m := range s.Host.SwarmDir.Raft.Members {
-			if m.NodeID == d.NodeID {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(survivors, func(s *cluster.Node) bool {
+		log := s.Host.SwarmDir.Raft
+		return slices.Contains(log.ManagerNodes, d.NodeID) || slices.ContainsFunc(log.Members, func(m state.Member) bool { return m.NodeID == d.NodeID })
+	})
 }
 
 // joinBack plans that a fenced host joins a cluster whose root CA has a digest.
@@ -341,14 +329,9 @@ func (p *takeover) anyAddressStays(members []state.Member) bool {
 			at = append(at, net.JoinHostPort(p.Cluster.Node(s.Node).Declared.Address, "0"))
 		}
 	}
-	for _, m := range members {
-		for _, a := range at {
-			if cluster.SameHost(m.Addr, state.HostOf(a)) {
-				return true
-			}
-		}
-	}
-	return len(members) == 0
+	return len(members) == 0 || slices.ContainsFunc(members, func(m state.Member) bool {
+		return slices.ContainsFunc(at, func(a string) bool { return cluster.SameHost(m.Addr, state.HostOf(a)) })
+	})
 }
 
 // rotateKey makes the unlock key anew where a restore has brought an old one back,
@@ -380,10 +363,5 @@ func (p *takeover) rotateKey() {
 // autolockedBefore tells whether what a recovery is made of was of an auto-locked
 // swarm: a prepared directory, which a cut run has put in place, is not sealed.
 func autolockedBefore(survivors []*cluster.Node) bool {
-	for _, s := range survivors {
-		if log := s.Host.SwarmDir.Raft; log != nil && log.Autolock {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(survivors, func(s *cluster.Node) bool { return s.Host.SwarmDir.Raft != nil && s.Host.SwarmDir.Raft.Autolock })
 }

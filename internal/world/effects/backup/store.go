@@ -175,19 +175,11 @@ func (room *Room) openBack(ctx context.Context, repo *repository.Repository, b *
 }
 
 func (room *Room) fetch(ctx context.Context, private *privatedir.Directory, req ports.StoreRequest, progress func(ports.StoreProgress)) (swarmcopy.Copy, error) {
-	c := swarmcopy.Copy{Tar: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
-	if err := private.EnsureRoom(2*req.Status.CopyBytes + swarmcopy.LoaderRoom); err != nil {
-		return c, err
-	}
 	h, err := room.Reach.Host(req.Run.Node)
 	if err != nil {
-		return c, err
+		return swarmcopy.Copy{}, err
 	}
-	stream, err := h.OpenCopy(ctx, req.Run.ID)
-	if err != nil {
-		return c, err
-	}
-	c, err = swarmcopy.Take(c, stream, req.Run.Node, reach.Counting(stream, "fetch", req.Status.CopyBytes, progress))
+	c, err := swarmcopy.Take(private, req.Run.Node, req.Status.CopyBytes, progress, func() (io.ReadCloser, error) { return h.OpenCopy(ctx, req.Run.ID) })
 	if err != nil || !req.Status.Live {
 		return c, err
 	}
@@ -205,8 +197,7 @@ func settle(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest) error
 	if err != nil || !changed {
 		return err
 	}
-	packed, done := io.Pipe()
-	go func() { _ = done.CloseWithError(swarmcopy.WriteDirectory(done, filepath.Join(c.Dir, "swarm"))) }()
+	packed := swarmcopy.Packed(filepath.Join(c.Dir, "swarm"))
 	file, err := os.OpenFile(c.Tar, os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return errors.Join(err, packed.Close())
@@ -223,7 +214,7 @@ func (room *Room) prove(ctx context.Context, c swarmcopy.Copy, req ports.StoreRe
 	progress(ports.StoreProgress{Stage: "prove", Bytes: c.Size, Total: c.Size})
 	dir := filepath.Join(c.Dir, "swarm")
 	var key []byte
-	nodeKey, err := os.ReadFile(filepath.Join(dir, "certificates", "swarm-node.key"))
+	nodeKey, err := swarmcopy.NodeKey(dir)
 	if err == nil && raftdir.KeySealed(nodeKey) {
 		if key, err = room.keyFor(ctx, req, nodeKey); err != nil {
 			return state.RaftReport{}, nil, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -100,17 +101,9 @@ func Damaged(backup, why string) error {
 
 // FetchHeld copies a held host's swarm directory into private storage.
 func (reader *Reader) FetchHeld(ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress)) (swarmcopy.Copy, error) {
-	c := swarmcopy.Copy{Tar: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
-	if err := private.EnsureRoom(2*op.Host.SwarmDir.Bytes + swarmcopy.LoaderRoom); err != nil {
-		return c, err
-	}
 	h, err := reader.Reach.Host(op.Node)
 	if err != nil {
-		return c, err
+		return swarmcopy.Copy{}, err
 	}
-	stream, err := h.OpenHeld(ctx, reach.Surgery(op))
-	if err != nil {
-		return c, err
-	}
-	return swarmcopy.Take(c, stream, op.Node, reach.Counting(stream, "fetch", op.Host.SwarmDir.Bytes, progress))
+	return swarmcopy.Take(private, op.Node, op.Host.SwarmDir.Bytes, progress, func() (io.ReadCloser, error) { return h.OpenHeld(ctx, reach.Surgery(op)) })
 }

@@ -6,10 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -46,7 +43,7 @@ type Proved struct {
 // What is not proved is an error: it could not be restored.
 func (f Foreign) Prove(ctx context.Context) (Proved, error) {
 	p := Proved{dir: f.Found.Dir}
-	nodeKey, err := os.ReadFile(filepath.Join(p.dir, "certificates", "swarm-node.key"))
+	nodeKey, err := swarmcopy.NodeKey(p.dir)
 	if err == nil && raftdir.KeySealed(nodeKey) {
 		if p.key, err = opening(nodeKey, f.Keys); err != nil {
 			return p, err
@@ -203,8 +200,7 @@ func (p Proved) Store(ctx context.Context, repo *repository.Repository, escrow b
 			err = errors.Join(err, writer.Abort(context.WithoutCancel(ctx)))
 		}
 	}()
-	packed, done := io.Pipe()
-	go func() { _ = done.CloseWithError(swarmcopy.WriteDirectory(done, p.dir)) }()
+	packed := swarmcopy.Packed(p.dir)
 	stored, err := writer.Put(ctx, "swarm.tar", packed, nil)
 	if err = errors.Join(err, packed.Close()); err != nil {
 		return b, err

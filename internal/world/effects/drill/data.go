@@ -16,7 +16,6 @@ import (
 	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/contents"
-	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
@@ -116,7 +115,7 @@ func (q dataDrill) source(ctx context.Context, h *host.Host, s state.BackupData,
 		return out, damaged
 	}
 	defer object.Close()
-	listed := archive.NewListing(&reach.CountingReader{R: object, Report: read.Store})
+	listed := archive.NewListing(&wait.Reader{R: object, Report: read.Store})
 	var done host.DataDrilled
 	var refused error
 	if s.Kind != state.DataImage && s.Dump == nil { // an image or a dump is read to its end, and no more

@@ -96,7 +96,7 @@ func (room *Room) drillStored(ctx context.Context, repo string, b state.Backup, 
 	if err != nil {
 		return d, err
 	}
-	nodeKey, err := os.ReadFile(filepath.Join(source, "certificates", "swarm-node.key"))
+	nodeKey, err := swarmcopy.NodeKey(source)
 	if err != nil {
 		return d, fmt.Errorf("the node key can't be read: %w", err)
 	}
@@ -143,8 +143,7 @@ func (room *Room) drill(ctx context.Context, node, made, source, out string, key
 		d.Took = room.Reach.Now().Sub(began).Round(time.Millisecond)
 		return err == nil && d.Problem == "", err
 	})
-	var refused *unbootable
-	if errors.As(err, &refused) {
+	if refused, is := errors.AsType[*unbootable](err); is {
 		d.Problem, err = refused.Error(), nil
 	}
 	if err == nil {
@@ -185,14 +184,13 @@ type unbootable struct{ error }
 // boots starts an engine on a prepared directory, has it make a cluster of that, and calls f once it leads, which
 // tells whether everything came back. It gives the engine's version, once that answered.
 func boots(ctx context.Context, h *host.Host, service, dir string, f func(context.Context, *engine.Client) (bool, error)) (version string, err error) {
-	var size swarmcopy.Counter
-	if err := swarmcopy.WriteDirectory(&size, dir); err != nil {
+	size, err := swarmcopy.PackedSize(dir)
+	if err != nil {
 		return "", err
 	}
-	archive, packed := io.Pipe()
-	go func() { _ = packed.CloseWithError(swarmcopy.WriteDirectory(packed, dir)) }()
+	archive := swarmcopy.Packed(dir)
 	defer func() { _ = archive.CloseWithError(context.Canceled) }()
-	drill, err := h.BeginDrill(ctx, service, int64(size), archive)
+	drill, err := h.BeginDrill(ctx, service, size, archive)
 	if err != nil {
 		return "", err
 	}

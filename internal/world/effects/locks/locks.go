@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -106,10 +105,7 @@ func (l *lockLabel) Change(ctx context.Context, change func(string) (string, boo
 		}
 		refusals = append(refusals, words.OfNode{Node: m.Name, Text: err.Error()})
 	}
-	if len(refusals) == 0 {
-		return fmt.Errorf("%w: none was seen", ports.ErrNoManager)
-	}
-	return fmt.Errorf("%w: %s", ports.ErrNoManager, strings.Join(words.Once(refusals), "; "))
+	return reach.NoManager(refusals)
 }
 
 // anyDeclared lets every declared manager be asked where those that were seen do not

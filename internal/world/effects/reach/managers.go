@@ -81,10 +81,7 @@ func EachManager(ctx context.Context, s ports.Shape, f func(ports.Manager) error
 	if closed != nil && !waits {
 		return closed
 	}
-	if len(refusals) == 0 {
-		return fmt.Errorf("%w: none was seen", ports.ErrNoManager)
-	}
-	return fmt.Errorf("%w: %s", ports.ErrNoManager, strings.Join(words.Once(refusals), "; "))
+	return NoManager(refusals)
 }
 
 // MayAnswerElsewhere tells whether another manager, or this one later, may answer what this
@@ -160,4 +157,9 @@ func SwarmDir(h state.Host) string {
 		return ""
 	}
 	return path.Join(h.Engine.DataRoot, "swarm")
+}
+
+// NoManager returns the error of a call that no manager has taken.
+func NoManager(refusals []words.OfNode) error {
+	return fmt.Errorf("%w: %s", ports.ErrNoManager, cmp.Or(strings.Join(words.Once(refusals), "; "), "none was seen"))
 }

@@ -141,3 +141,15 @@ func (Operator) IsOperator(h state.Host) bool {
 	id, err := os.ReadFile("/etc/machine-id")
 	return err == nil && h.MachineID != "" && strings.TrimSpace(string(id)) == h.MachineID
 }
+
+// WithSwarmID is FromEngine that also returns the ID of the engine's swarm.
+func WithSwarmID[T any](ctx context.Context, r *Reach, node string, limit time.Duration, method func(*engine.Client, context.Context) (T, error)) (swarmID string, result T, err error) {
+	err = r.OnEngineFor(ctx, node, limit, func(ctx context.Context, c *engine.Client) error {
+		info, err := c.Info(ctx)
+		if swarmID = info.ClusterID; err == nil {
+			result, err = method(c, ctx)
+		}
+		return err
+	})
+	return swarmID, result, err
+}

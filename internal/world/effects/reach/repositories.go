@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -79,18 +80,5 @@ func Reporting(progress func(ports.StoreProgress)) func(*repository.Options) {
 
 // Counting reports how much was read from r.
 func Counting(r io.Reader, stage string, total int64, progress func(ports.StoreProgress)) io.Reader {
-	return &CountingReader{R: r, Report: func(n int64) { progress(ports.StoreProgress{Stage: stage, Bytes: n, Total: total}) }}
-}
-
-type CountingReader struct {
-	R      io.Reader
-	n      int64
-	Report func(int64)
-}
-
-func (c *CountingReader) Read(p []byte) (int, error) {
-	n, err := c.R.Read(p)
-	c.n += int64(n)
-	c.Report(c.n)
-	return n, err
+	return &wait.Reader{R: r, Report: func(n int64) { progress(ports.StoreProgress{Stage: stage, Bytes: n, Total: total}) }}
 }

@@ -29,7 +29,7 @@ func TestAHangingLoginHasTheTimeOfACall(t *testing.T) {
 	defer pool.Close()
 	began := time.Now()
 	err = New(Options{Pool: pool}).OnEngineFor(t.Context(), "m1", 100*time.Millisecond,
-		func(ctx context.Context, c *engine.Client) error { return c.Ping(ctx) })
+		func(ctx context.Context, c *engine.Client) error { _, err := c.Info(ctx); return err })
 	if took := time.Since(began); err == nil || took > 15*time.Second {
 		t.Errorf("after %s: %v", took, err)
 	}

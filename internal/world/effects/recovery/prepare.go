@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -74,7 +73,7 @@ func unfit(op ports.Operation, err error) error {
 
 // rewrite makes the prepared directory and remembers what the swarm must hold.
 func (room *Room) rewrite(ctx context.Context, source, out string, op ports.Operation) (raftdir.Prepared, error) {
-	nodeKey, err := os.ReadFile(filepath.Join(source, "certificates", "swarm-node.key"))
+	nodeKey, err := swarmcopy.NodeKey(source)
 	if errors.Is(err, fs.ErrNotExist) {
 		return raftdir.Prepared{}, &raftdir.Error{Kind: raftdir.ErrMissing, File: "certificates/swarm-node.key", What: "it is not there",
 			Why: "without this key nothing in the raft log can be read"}
@@ -153,17 +152,13 @@ func preparedText(op ports.Operation, done raftdir.Prepared) string {
 
 // stage sends a prepared directory to the host.
 func (room *Room) stage(ctx context.Context, op ports.Operation, dir string) error {
-	var size swarmcopy.Counter
-	if err := swarmcopy.WriteDirectory(&size, dir); err != nil {
+	size, err := swarmcopy.PackedSize(dir)
+	if err != nil {
 		return err
 	}
-	return room.Reach.OnHost(op.Node, func(h *host.Host) error {
-		r, wr := io.Pipe()
-		go func() { _ = wr.CloseWithError(swarmcopy.WriteDirectory(wr, dir)) }()
-		err := h.Stage(ctx, reach.Surgery(op), int64(size), r)
-		_ = r.CloseWithError(context.Canceled)
-		return err
-	})
+	packed := swarmcopy.Packed(dir)
+	defer func() { _ = packed.CloseWithError(context.Canceled) }()
+	return room.Reach.OnHost(op.Node, func(h *host.Host) error { return h.Stage(ctx, reach.Surgery(op), size, packed) })
 }
 
 // Save stores what a held host holds as a safety copy: it satisfies no max_age,
@@ -189,7 +184,7 @@ func (room *Room) Save(ctx context.Context, op ports.Operation, progress func(po
 		return b, err
 	}
 	dir := filepath.Join(copied.Dir, "swarm")
-	nodeKey, err := os.ReadFile(filepath.Join(dir, "certificates", "swarm-node.key"))
+	nodeKey, err := swarmcopy.NodeKey(dir)
 	if err != nil {
 		return b, err
 	}

@@ -12,10 +12,12 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/keyring"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/raftdir"
 )
 
@@ -167,41 +169,35 @@ func (room *Room) Resealed(ctx context.Context, ops []ports.Operation) (all bool
 	if err != nil {
 		return false, "", err
 	}
-	sealed := 0
-	for _, op := range ops {
-		is, manages, err := room.sealedWith(ctx, op, key)
-		switch {
-		case err != nil:
-			return false, "", err
-		case manages && !is:
-			return false, op.Node + "'s node key is still sealed with the old key", nil
-		case manages:
-			sealed++
-		}
+	unsealed, sealed, err := room.CountSealed(ctx, lists.Filter(ops, func(op ports.Operation) bool { return room.Reach.Nodes[op.Node].Manager }), key)
+	switch {
+	case err != nil:
+		return false, "", err
+	case unsealed != "":
+		return false, unsealed + "'s node key is still sealed with the old key", nil
 	}
 	return true, ops[0].Routine.Mark(fmt.Sprintf("node keys sealed with the new key: %d", sealed)), nil
 }
 
-// sealedWith tells whether a host is an active manager, and its node key sealed with
-// the unlock key.
-func (room *Room) sealedWith(ctx context.Context, op ports.Operation, key []byte) (sealed, manages bool, err error) {
-	if !room.Reach.Nodes[op.Node].Manager {
-		return false, false, nil
+// CountSealed counts the active managers whose node key is sealed with an unlock key, up to the first whose key is not.
+func (room *Room) CountSealed(ctx context.Context, ops []ports.Operation, key []byte) (unsealed string, sealed int, _ error) {
+	for _, op := range ops {
+		var nodeKey []byte
+		err := room.Reach.OnHost(op.Node, func(h *host.Host) (err error) {
+			nodeKey, err = keyring.NodeKeyOn(ctx, h, op)
+			return err
+		})
+		if err != nil {
+			return "", 0, err
+		}
+		info, asked := reach.FromEngine(ctx, room.Reach, op.Node, reach.CallTimeout, (*engine.Client).Info)
+		if manages := asked == nil && info.Active() && info.ControlAvailable; !manages { // nobody stops an engine that does not run
+			continue
+		}
+		if !raftdir.KeySealed(nodeKey) || raftdir.KeyOpens(nodeKey, key) != nil {
+			return op.Node, sealed, nil
+		}
+		sealed++
 	}
-	return room.SealedOn(ctx, op, key)
-}
-
-// SealedOn is sealedWith for a host that may be a manager, whatever is declared.
-func (room *Room) SealedOn(ctx context.Context, op ports.Operation, key []byte) (sealed, manages bool, err error) {
-	h, err := room.Reach.Host(op.Node)
-	if err != nil {
-		return false, false, err
-	}
-	nodeKey, err := keyring.NodeKeyOn(ctx, h, op)
-	if err != nil {
-		return false, false, err
-	}
-	info, asked := reach.FromEngine(ctx, room.Reach, op.Node, reach.CallTimeout, (*engine.Client).Info)
-	manages = asked == nil && info.Active() && info.ControlAvailable // nobody stops an engine that does not run
-	return raftdir.KeySealed(nodeKey) && raftdir.KeyOpens(nodeKey, key) == nil, manages, nil
+	return "", sealed, nil
 }

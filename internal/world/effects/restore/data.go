@@ -40,18 +40,24 @@ type Room struct {
 	salvaged sync.Map
 }
 
+// openSource opens the repository of a restore, and finds the source in its backup.
+func (room *Room) openSource(ctx context.Context, d ports.DataRestore) (repo *repository.Repository, held state.BackupData, stored state.StoredObject, err error) {
+	if repo, err = room.Reach.RepositoryToRestore(ctx, d.Repository); err == nil {
+		if held, stored, err = room.Contents.HeldData(ctx, repo, d); err != nil {
+			_ = repo.Close()
+		}
+	}
+	return repo, held, stored, err
+}
+
 // ReadyData reads an archive to its end and keeps nothing of it, and looks whether its
 // place can take it. A snapshot of files is checked as by verify: to decrypt it here would take longer than its restore.
 func (room *Room) ReadyData(ctx context.Context, d ports.DataRestore) error {
-	repo, err := room.Reach.RepositoryToRestore(ctx, d.Repository)
+	repo, held, stored, err := room.openSource(ctx, d)
 	if err != nil {
 		return err
 	}
 	defer repo.Close()
-	held, stored, err := room.Contents.HeldData(ctx, repo, d)
-	if err != nil {
-		return err
-	}
 	if d.Dump == nil {
 		if err := room.readyPlace(ctx, d, held); err != nil {
 			return err
@@ -71,15 +77,11 @@ func (room *Room) ReadyData(ctx context.Context, d ports.DataRestore) error {
 // RestoreData brings one volume or directory back.
 func (room *Room) RestoreData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (ports.DataRestored, error) {
 	var out ports.DataRestored
-	repo, err := room.Reach.RepositoryToRestore(ctx, d.Repository)
+	repo, held, stored, err := room.openSource(ctx, d)
 	if err != nil {
 		return out, err
 	}
 	defer repo.Close()
-	held, stored, err := room.Contents.HeldData(ctx, repo, d)
-	if err != nil {
-		return out, err
-	}
 	h, err := room.Reach.Host(d.Node)
 	if err != nil {
 		return out, err

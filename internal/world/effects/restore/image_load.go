@@ -8,9 +8,9 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/contents"
-	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
 )
@@ -102,7 +102,7 @@ func (room *Room) streamImage(ctx context.Context, repo *repository.Repository, 
 	}
 	err = room.Reach.Sources.MovesImage(ctx, l.Node, layers.moved.Load, func(ctx context.Context, c *engine.Client) error {
 		load := func(archive io.Reader) (string, error) {
-			return c.LoadImage(ctx, &reach.CountingReader{R: archive, Report: func(n int64) {
+			return c.LoadImage(ctx, &wait.Reader{R: archive, Report: func(n int64) {
 				layers.moved.Add(1)
 				report(n)
 			}})

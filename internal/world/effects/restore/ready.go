@@ -182,13 +182,12 @@ func (room *Room) canStage(ctx context.Context, d ports.DataRestore) bool {
 	if v, err := room.Reach.Volume(ctx, d.Node, d.Volume); err != nil || v.Looked != state.Absent {
 		return err == nil && v.Driver == "local"
 	}
-	repo, err := room.Reach.RepositoryToRestore(ctx, d.Repository)
+	repo, held, _, err := room.openSource(ctx, d)
 	if err != nil {
 		return false
 	}
 	defer func() { _ = repo.Close() }()
-	held, _, err := room.Contents.HeldData(ctx, repo, d)
-	return err == nil && contents.VolumeAsHeld(d, held).Driver == "local"
+	return contents.VolumeAsHeld(d, held).Driver == "local"
 }
 
 // treeOf returns the files of a source for a restore that fetches only those which differ. A part of a server's
@@ -197,4 +196,40 @@ func treeOf(repo *repository.Repository, backup string, held state.BackupData, p
 	hasServer := len(held.Instances) > 0 || slices.ContainsFunc(held.Databases, func(db state.Database) bool { return db.Kind != state.SQLite })
 	return &host.Tree{Source: repo.Tree(backup, held), Copies: hasServer,
 		Progress: func(bytes int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: bytes}) }}
+}
+
+// MakeDirectory makes an excluded directory again.
+func (room *Room) MakeDirectory(ctx context.Context, d ports.DataRestore, e state.ExcludedPath) error {
+	return room.Reach.OnHost(d.Node, func(h *host.Host) error { return h.MakeDirectory(ctx, guardOf(d), e) })
+}
+
+// makeParents makes the missing directories above a found directory with their former owners, each once in a run.
+func (room *Room) makeParents(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
+	if held.Layout == nil || d.Path != held.Subject() {
+		return nil
+	}
+	for _, p := range held.Layout.Parents {
+		key := [2]string{d.Node, p.Path}
+		if _, isThere := room.parents.Load(key); isThere {
+			continue
+		}
+		if err := room.MakeDirectory(ctx, d, state.ExcludedPath{Path: p.Path, Owner: p.Owner, Mode: p.Mode}); err != nil {
+			return err
+		}
+		room.parents.Store(key, true)
+	}
+	return nil
+}
+
+// MakeVolume makes a shared volume on a node that does not restore its data.
+func (room *Room) MakeVolume(ctx context.Context, d ports.DataRestore) error {
+	repo, held, _, err := room.openSource(ctx, d)
+	if err != nil {
+		return err
+	}
+	defer repo.Close()
+	return room.Reach.GuardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) error {
+		_, err := volumeOf(ctx, c, d, held)
+		return err
+	})
 }

@@ -11,16 +11,25 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
-// Counter counts what is written to it, in bytes.
-type Counter int64
+// Packed returns a directory as a tar archive. Closing the reader ends the packing.
+func Packed(dir string) *io.PipeReader {
+	packed, done := io.Pipe()
+	go func() { _ = done.CloseWithError(WriteDirectory(done, dir)) }()
+	return packed
+}
 
-// Write takes p, always all of it.
-func (c *Counter) Write(p []byte) (int, error) {
-	*c += Counter(len(p))
-	return len(p), nil
+// PackedSize returns the size of that archive.
+func PackedSize(dir string) (int64, error) { return io.Copy(io.Discard, Packed(dir)) }
+
+// NodeKey reads the node key of a swarm directory.
+func NodeKey(dir string) ([]byte, error) {
+	return os.ReadFile(filepath.Join(dir, "certificates", "swarm-node.key"))
 }
 
 // WriteDirectory writes a prepared directory as a tar archive whose names begin
@@ -102,15 +111,22 @@ type Copy struct {
 	Size     int64
 }
 
-// Take writes a host's stream into private storage and extracts it; counted reads
-// from stream.
-func Take(c Copy, stream io.Closer, node string, counted io.Reader) (Copy, error) {
-	file, err := os.OpenFile(c.Tar, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o600)
-	if err != nil {
-		stream.Close()
+// Take writes a host's archive of about size bytes into private storage, and extracts it.
+func Take(private *privatedir.Directory, node string, size int64, progress func(ports.StoreProgress), open func() (io.ReadCloser, error)) (Copy, error) {
+	c := Copy{Tar: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
+	if err := private.EnsureRoom(2*size + LoaderRoom); err != nil {
 		return c, err
 	}
-	c.Size, _, err = archive.CopySparse(file, counted)
+	stream, err := open()
+	if err != nil {
+		return c, err
+	}
+	file, err := os.OpenFile(c.Tar, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o600)
+	if err != nil {
+		_ = stream.Close()
+		return c, err
+	}
+	c.Size, _, err = archive.CopySparse(file, reach.Counting(stream, "fetch", size, progress))
 	if err = errors.Join(err, stream.Close(), file.Close()); err != nil {
 		return c, fmt.Errorf("%s: reading the copy of the swarm directory: %w", node, err)
 	}
