@@ -25,11 +25,12 @@ func (c *Cluster) OldCopies() (list []OldCopy) {
 		if len(homes) == 0 || len(away) > 0 || h.IsUndecided {
 			continue
 		}
+		place := PlaceNamed(h.ID)
 		for _, n := range c.Nodes {
 			isThere := func(host state.HomeHost) bool { return c.NodeAt(host) == n }
 			hasLost := slices.ContainsFunc(h.Others, isThere)
-			hasFiles := n.Host.Storage != nil && n.Content(PlaceNamed(h.ID)) == ContentData && !n.HasNoCopy(h.ID)
-			if !hasFiles || slices.ContainsFunc(slices.Concat(homes, h.Spares), isThere) || c.isUsedOn(n, PlaceNamed(h.ID)) {
+			hasFiles := n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(h.ID)
+			if !hasFiles || slices.ContainsFunc(slices.Concat(homes, h.Spares), isThere) || c.isUsedOn(n, place) {
 				continue
 			}
 			known := lists.Pointer(list, func(o *OldCopy) bool { return o.ID == h.ID && o.Node == n })

@@ -287,8 +287,8 @@ func (p *Refill) StartSteps() {
 	}
 	for i := range to.Services {
 		a := &to.Services[i]
-		isTaken := slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool { return slices.Contains(to.Arriving, n.Declared) })
 		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.IsAdrift(a)
+		isTaken := isDown && slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool { return slices.Contains(to.Arriving, n.Declared) })
 		getsNode := isTaken || len(to.Arriving) == 0 || data.Adaptation(a, to, nil) != ""
 		if !getsNode || !isDown || !serves(before, a) {
 			continue
