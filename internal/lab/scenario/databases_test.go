@@ -15,7 +15,7 @@ import (
 // databases is a swarm that runs the lab's databases on its worker, with the configuration that init writes.
 type databases struct{ *shop }
 
-// TestDatabases backs up databases that are written to, restores them, and recovers what ran after bad releases.
+// TestDatabases backs up databases that are written to, and restores them.
 func TestDatabases(t *testing.T) {
 	s := databases{&shop{swarm: newSwarm(t, lab.Options{Name: "dbs", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}}
 	_, err := s.lab.DeployDatabases(s.ctx, func(line string) { t.Log(line) })
@@ -40,8 +40,6 @@ func TestDatabases(t *testing.T) {
 		s.fallsBackWithoutALogin()
 		s.survivesInterruptions(databaseKinds[0])
 		s.failsWithoutAPause()
-	} else { // make torture has TestWhatRuns
-		s.recoversWhatRan()
 	}
 }
 

@@ -37,10 +37,11 @@
 //	a month of edits, outages and deployments     TestThreeManagers
 //	full archives, images, a newer engine         TestApplications
 //	incremental data, single files                TestDataIncremental
-//	databases, counted rows, stuck updates        TestDatabases
+//	databases, counted rows                       TestDatabases
 //	containers, panels, rollback, undo, drill     TestRoundTrip
 //	two nodes, slots, subpaths, other engines     TestRoundTripOfTwoNodes
-//	move                                          TestRoundTrip, TestMoveOfAServer
+//	move                                          TestMoveOfAServer
+//	stores with several members                   TestMembers
 //	schedule                                      TestSchedule
 //	bucket and break-in                           TestBreakIn
 //	the README's commands, notifications          TestFirstHour

@@ -15,7 +15,9 @@ func TestThreeManagers(t *testing.T) {
 	r.tell("a backup", func(s *swarm) { s.opensByHand(s.backsUp()) })
 	r.tell("a backup is killed and continued", func(s *swarm) { s.killedAfter(6) })
 	r.tell("a backup is booted", (*swarm).drills)
-	r.tell("every engine is stopped", (*swarm).allStopped)
+	if torture() { // make test-lab has TestEveryNodeIsStopped
+		r.tell("every engine is stopped", (*swarm).allStopped)
+	}
 	r.tell("the quorum is lost", (*swarm).twoReplaced)
 	r.tell("every disk is new", (*swarm).refusesOnEmptyDisks)
 	r.tell("auto-lock", (*swarm).lockedRotates)
@@ -37,5 +39,7 @@ func TestThreeManagers(t *testing.T) {
 			k.lost()
 		}
 	})
-	r.tell("a month", func(s *swarm) { s.month(shortMonth) }) // the last, since it adds hosts
+	if !torture() { // make torture has TestLongMonth
+		r.tell("a month", func(s *swarm) { s.month(shortMonth) }) // the last, since it adds hosts
+	}
 }

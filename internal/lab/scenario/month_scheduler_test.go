@@ -40,7 +40,10 @@ func (e *editedSwarm) drainsLimited() {
 	e.prints(r, "docker service rollback halfway")
 	e.requiresReplicas("built 0, halfway 0, once 1, pinned 0, port 1, tries 1")
 
-	e.onManager("docker service rm built && docker service rollback --quiet --detach halfway")
+	e.onManager("docker service rm built")
+	// The answer is lost if the leader's engine ends just then. A second rollback would undo one that has worked.
+	e.succeeds(e.hostOf(e.blocks("manager")[0]), `image=$(docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' halfway) &&
+		{ [ "$image" = `+goodImage+` ] || docker service rollback --quiet --detach halfway; }`)
 	e.sets(n.Name, "availability", cty.StringVal("active"))
 	e.awaitsReplicas("halfway 1, once 1, pinned 0, port 1, tries 1")
 	p, _ = e.plans()

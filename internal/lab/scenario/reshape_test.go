@@ -29,10 +29,10 @@ func shapes(t *testing.T, o lab.Options) {
 	}{
 		{"one manager grows to three and two workers", (*shaped).grows, false},
 		{"labels and availability changed by hand are put back", (*shaped).putBack, false},
-		{"a dead worker is removed", (*shaped).deadWorker, false},
+		{"a dead worker is removed", (*shaped).deadWorker, true},
 		{"a manager gets another address", (*shaped).readdressed, true},
-		{"a manager moves to another host", (*shaped).moves, false},
-		{"an edit that would lose the quorum is refused", (*shaped).quorumLost, false},
+		{"a manager moves to another host", (*shaped).moves, true},
+		{"an edit that would lose the quorum is refused", (*shaped).quorumLost, true},
 		{"three managers shrink to one", (*shaped).shrinks, false},
 	} {
 		if story.isRare && !torture() {
@@ -222,11 +222,15 @@ func (g *shaped) quorumLost() {
 }
 
 func (g *shaped) shrinks() {
-	g.nodes["m2"].role, g.nodes["m4"].role = "worker", "worker"
+	third, workers := "m4", []string{"w1 worker Ready"}
+	if !torture() { // no manager has moved, and no worker has died
+		third, workers = "m3", append(workers, "w2 worker Ready")
+	}
+	g.nodes["m2"].role, g.nodes[third].role = "worker", "worker"
 	steps := g.applies()
 	slices.Sort(steps)
-	if !slices.Equal(steps, []string{"demote m2", "demote m4"}) {
+	if !slices.Equal(steps, []string{"demote m2", "demote " + third}) {
 		g.t.Errorf("the plan has the steps %v", steps)
 	}
-	g.wants(roles, "m1 manager Ready", "m2 worker Ready", "m4 worker Ready", "w1 worker Ready")
+	g.wants(roles, append([]string{"m1 manager Ready", "m2 worker Ready", third + " worker Ready"}, workers...)...)
 }

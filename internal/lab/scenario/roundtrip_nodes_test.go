@@ -83,9 +83,10 @@ func TestRoundTripOfTwoNodes(t *testing.T) {
 	s.edit(initApplications, "\n  applications {\n    images  = \"all\"\n    exclude = [\"volume.willow\"]\n  }")
 	s.edit("\nbackup \"state\" {", weeklyWillow+"\nbackup \"state\" {")
 
-	for _, e := range []episode{{"rollback", s.rollsBack}, {"recovery", s.recoversOnOtherEngines}} {
-		t.Run(e.name, func(t *testing.T) { s.plays(t, e) })
+	if torture() {
+		t.Run("rollback", func(t *testing.T) { s.plays(t, episode{"rollback", s.rollsBack}) })
 	}
+	t.Run("recovery", func(t *testing.T) { s.plays(t, episode{"recovery", s.recoversOnOtherEngines}) })
 }
 
 func (s *roundTrip) recoversOnOtherEngines(backedUp facts) {

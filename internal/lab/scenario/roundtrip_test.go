@@ -44,6 +44,9 @@ func TestRoundTrip(t *testing.T) {
 	s.initialisesIncrementally()
 
 	for i, e := range []episode{{"rollback", s.rollsBack}, {"drill", s.drills}, {"other volume", s.fillsOthers}, {"deletion", s.bringsBack}, {"recovery", s.recovers}, {"move", s.moves}} {
+		if isRare := slices.Contains([]string{"other volume", "deletion", "move"}, e.name); isRare && !torture() {
+			continue
+		}
 		t.Run(e.name, func(t *testing.T) {
 			s.t = t
 			s.setsExclusions(i == 0 || (seed.Value()+i)%2 == 0)

@@ -37,7 +37,11 @@ type storage struct {
 func (s *shop) usesEveryStorage() {
 	s.deployBooks()
 	gateway := objectstore.StartProtected(s.t, "127.0.0.1")
-	for _, provider := range objectstore.Providers {
+	providers := objectstore.Providers
+	if !torture() { // one with versions, and one without
+		providers = []objectstore.Provider{objectstore.Backblaze, objectstore.Garage}
+	}
+	for _, provider := range providers {
 		s.t.Run(provider.Name, func(t *testing.T) { s.newStorage(t).atProvider(gateway, provider).runsEveryOperation() })
 	}
 	s.t.Run("SFTP", func(t *testing.T) {

@@ -127,7 +127,8 @@ const engineWords = `
 	systemctl show docker -p ActiveState,SubState,ActiveEnterTimestamp | tr '\n' ' '; echo
 	journalctl -u docker -o cat --no-pager >/run/engine-words
 	grep -iE 'raft|leader|demot' /run/engine-words | cut -c1-300 | tail -7
-	grep -E 'level=(error|fatal)|^docker.service|systemd' /run/engine-words | grep -vE 'kernel parameter|bridge default vlan|ipvs' | cut -c1-300 | tail -12`
+	grep -E 'level=(error|fatal)|^docker.service|systemd' /run/engine-words | grep -vE 'kernel parameter|bridge default vlan|ipvs' | cut -c1-300 | tail -12
+	grep -m1 -A10 -E '^(panic|fatal error): ' /run/engine-words || true`
 
 // enginesSay tells of a test that failed what the engines said of their raft last, what they
 // complained of, and whether their units are up.

@@ -15,9 +15,6 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// TestShortMonth is the month of TestThreeManagers alone.
-func TestShortMonth(t *testing.T) { newMonthSwarm(t, "ms").month(shortMonth) }
-
 // TestLongMonth has each edit and each event, in the order that the seed draws.
 func TestLongMonth(t *testing.T) { newMonthSwarm(t, "ml").month(longMonth) }
 
