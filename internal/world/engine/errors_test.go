@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/runlog"
 	"github.com/requeen/requeen/internal/state"
 )
 
