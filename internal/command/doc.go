@@ -5,10 +5,10 @@
 //   - backup is backup list, show, find, diff, rows, files, dump, get, import, copy, pin, remove and verify.
 //   - catalog resolves the ID argument of those.
 //   - cleanup is host cleanup.
-//   - drill runs and judges a test restore.
+//   - drill has the course and the verdict of a test restore; world/host makes its sandbox.
 //   - initialize makes the configuration that init writes.
 //   - move has the order of a move and of its return.
-//   - notify has hooks, heartbeats and messages.
+//   - notify sends hooks, heartbeats and messages; rules/verdict decides when.
 //   - schedule is backup run: waiting, skipping, the rehearsal, and the values that a schedule takes along.
 //   - status observes for status, and writes the findings of report/status.
 package command

@@ -1,5 +1,5 @@
 // Package report has the judgements that read a plan, or ask the planner.
 //
 //   - status has the findings of status, and what host cleanup may delete.
-//   - loss finds out what each loss of hosts would cost.
+//   - loss is status -if-lost: it chooses the losses, and asks rules/forecast and the planner what each would cost.
 package report

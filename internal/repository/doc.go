@@ -20,5 +20,6 @@
 //     reader or to a privatedir.Directory, which is in memory or is not at all
 //   - take "could not look" for "is not there" (safety rule 4)
 //
-// Its parts are the packages below it: store and one for each storage, lock, encryption and archive.
+// Below it, store has a package for each storage, with file for local directories. restic holds incremental data, archive
+// packs full ones, and tarball reads the archives that backup import takes. bucketpolicy writes access policies for buckets.
 package repository
