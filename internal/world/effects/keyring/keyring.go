@@ -242,6 +242,8 @@ func (ring *Ring) RememberReplaced(ctx context.Context, op ports.Operation) erro
 	if len(keys) == 0 {
 		return NoUnlockKey(op.Node, asked)
 	}
+	ring.mu.Lock()
+	defer ring.mu.Unlock()
 	ring.replaced.Set(op.SwarmID, keys)
 	return nil
 }

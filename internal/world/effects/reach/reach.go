@@ -114,7 +114,11 @@ func (r *Reach) OnEngineFor(ctx context.Context, node string, limit time.Duratio
 
 // FromEngine is onEngineFor for a method of the client that has a result.
 func FromEngine[T any](ctx context.Context, r *Reach, node string, limit time.Duration, method func(*engine.Client, context.Context) (T, error)) (result T, err error) {
-	return FromEngine(ctx, r, node, limit, func(c *engine.Client, ctx context.Context) (T, error) { return method(c, ctx) })
+	err = r.OnEngineFor(ctx, node, limit, func(ctx context.Context, c *engine.Client) (err error) {
+		result, err = method(c, ctx)
+		return err
+	})
+	return result, err
 }
 
 // Operator is the machine that runs requeen.

@@ -1,7 +1,6 @@
 package reach
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"testing"
@@ -28,8 +27,7 @@ func TestAHangingLoginHasTheTimeOfACall(t *testing.T) {
 	}
 	defer pool.Close()
 	began := time.Now()
-	err = New(Options{Pool: pool}).OnEngineFor(t.Context(), "m1", 100*time.Millisecond,
-		func(ctx context.Context, c *engine.Client) error { _, err := c.Info(ctx); return err })
+	_, err = FromEngine(t.Context(), New(Options{Pool: pool}), "m1", 100*time.Millisecond, (*engine.Client).Info)
 	if took := time.Since(began); err == nil || took > 15*time.Second {
 		t.Errorf("after %s: %v", took, err)
 	}
