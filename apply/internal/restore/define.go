@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -127,7 +128,7 @@ func makeMounts(ctx context.Context, t *task) error {
 	}
 	for _, e := range t.Step.Excluded {
 		err := t.Optional.MakeDirectory(ctx, d, e)
-		if err != nil && t.Ends(ctx, err) {
+		if err != nil && (t.Ends(ctx, err) || errors.Is(err, runstate.ErrNoPort)) {
 			return t.Acted(ctx, "Making "+e.Path+" on "+t.Step.Node, err)
 		}
 		if err != nil {

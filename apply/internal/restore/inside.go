@@ -118,12 +118,12 @@ func (t *awaitTask) listedBackup(id string) *state.Backup {
 // wrongImages returns, by the names of services, why their tasks do not count: they run another image than in the backup.
 func (t *awaitTask) wrongImages(ctx context.Context) map[string]string {
 	known := lists.Filter(t.Plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
-	if len(known) == 0 {
+	if t.Optional.ImageStager == nil || len(known) == 0 {
 		return nil
 	}
 	wrong := map[string]string{}
 	for _, node := range t.EngineNodes() {
-		storage, err := t.Optional.Storage(ctx, node)
+		storage, err := t.Optional.ImageStager.Storage(ctx, node)
 		if err != nil {
 			t.Note(t.Step, "the images of the tasks on %s are not compared with the backup: %s", node, runerr.OneText(err))
 		}

@@ -109,7 +109,7 @@ func (t *awaitTask) judgeStore(ctx context.Context, s document.StoreReturn) erro
 // that. It returns the failures. A secondary that is not restored, or has a newer copy than another member, may
 // have the newest data, and stays as it is.
 func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (map[memberAt]error, error) {
-	if !database.IsRefilled(s.Kind) {
+	if t.Optional.StandbyKeeper == nil || !database.IsRefilled(s.Kind) {
 		return nil, nil
 	}
 	stepOf := func(m document.StoreMember) plan.Step {
@@ -133,7 +133,7 @@ func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (
 			return nil, err
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of " + s.Store + " from their primary"})
-		unfilled[memberAt{m.Member.Service, m.Node}] = t.Optional.RefillStandby(ctx, t.room.task(step).dataRestore(), m.Member.Service)
+		unfilled[memberAt{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx, t.room.task(step).dataRestore(), m.Member.Service)
 	}
 	return unfilled, nil
 }

@@ -45,7 +45,7 @@ func (r *Room) StageData(ctx context.Context) error {
 func (t *task) stageData(ctx context.Context) error {
 	source := Source(t.Step)
 	when := " of backup " + t.Step.DataRestore.Backup + " before anything is stopped"
-	if t.Step.DataRestore.Dump != nil || t.room.mayLieInAnother(t.Step) {
+	if t.Optional.Stager == nil || t.Step.DataRestore.Dump != nil || t.room.mayLieInAnother(t.Step) {
 		t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("checks " + source + when), Routine: t.Routine})
 		return t.room.Recoverer.ReadyData(ctx, t.dataRestore())
 	}
@@ -74,7 +74,7 @@ func (t *task) stageData(ctx context.Context) error {
 		}
 		transfer := t.room.restoringMeter().Transfer(source, restoredPart(t.Step, t.Step.Node))
 		defer transfer.End()
-		return struct{}{}, t.Optional.StageData(call, t.dataRestore(), transfer.Counting(report))
+		return struct{}{}, t.Optional.Stager.StageData(call, t.dataRestore(), transfer.Counting(report))
 	})
 	return err
 }
@@ -133,7 +133,7 @@ func (r *Room) hasRestoreBegun(s plan.Step) bool {
 // StageImages brings images to their nodes and makes the swarm's networks, before a restore into a living swarm stops
 // anything. The steps then only give tags.
 func (r *Room) StageImages(ctx context.Context) error {
-	if r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
+	if r.Optional.ImageStager == nil || r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
 		return nil
 	}
 	stop := slices.IndexFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() })
@@ -173,7 +173,7 @@ func (t *task) stage(ctx context.Context) error {
 	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.room.isGivenUp(s):
 	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, Source(s)):
 		t.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("loads " + Source(s) + " before anything is stopped"), Routine: t.Routine})
-		if err := t.loadOnNodes(ctx, t.Optional.StageImage); err != nil {
+		if err := t.loadOnNodes(ctx, t.Optional.ImageStager.StageImage); err != nil {
 			return notStaged(Source(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+Source(s), err)
 		}
 	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
@@ -200,9 +200,9 @@ func (r *Room) pullImages(ctx context.Context) error {
 		r.Emit(ports.Event{Type: ports.Note, Text: "pulls " + image.Pull + " before anything is stopped"})
 		failed := scaling.EachNode(image.Nodes, func(_ int, node string) error {
 			pull := ports.RegistryImage{Node: node, Reference: image.Pull, Service: image.Service, Repository: image.Repository, Backup: image.Backup}
-			err := r.Optional.PullImage(ctx, pull)
+			err := r.Optional.ImageStager.PullImage(ctx, pull)
 			if pull.Backup = r.newestBackupIn(image.Repository); err != nil && pull.Backup > image.Backup { // the old login may have expired
-				err = r.Optional.PullImage(ctx, pull)
+				err = r.Optional.ImageStager.PullImage(ctx, pull)
 			}
 			return err
 		})

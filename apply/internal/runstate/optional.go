@@ -15,14 +15,11 @@ type Optional struct {
 	ports.Stopper
 	ports.DataTogether
 	ports.VolumeKeepers
-	ports.Stager
 	ports.TogetherRestorer
 	ports.FilesRestorer
 	ports.MountMaker
 	ports.AheadCopier
 	ports.MemberAsker
-	ports.StandbyKeeper
-	ports.ImageStager
 	ports.Prefetcher
 	ports.Connector
 	ports.TaskInspector
@@ -32,6 +29,10 @@ type Optional struct {
 	ports.Authorizer
 	// EarlyStarter may be nil. The applications of a restore then start or fail together.
 	EarlyStarter ports.EarlyStarter
+	// Stager, ImageStager and StandbyKeeper may be nil. Nothing is then prepared before a stop, or filled from a primary.
+	Stager        ports.Stager
+	ImageStager   ports.ImageStager
+	StandbyKeeper ports.StandbyKeeper
 	// Rehearser may be nil. A schedule is then put on its host without a rehearsal.
 	Rehearser ports.Rehearser
 }
@@ -50,14 +51,14 @@ func OptionalOf(p ports.Ports) Optional {
 		Stopper:          within[ports.Stopper](p.Data, none),
 		DataTogether:     within[ports.DataTogether](p.Data, none),
 		VolumeKeepers:    within[ports.VolumeKeepers](p.ImageHolders, none),
-		Stager:           within[ports.Stager](p.Recoverer, none),
+		Stager:           within[ports.Stager](p.Recoverer, nil),
 		TogetherRestorer: within[ports.TogetherRestorer](p.Recoverer, none),
 		FilesRestorer:    within[ports.FilesRestorer](p.Recoverer, none),
 		MountMaker:       within[ports.MountMaker](p.Recoverer, none),
 		AheadCopier:      within[ports.AheadCopier](p.Recoverer, none),
 		MemberAsker:      within[ports.MemberAsker](p.Recoverer, none),
-		StandbyKeeper:    within[ports.StandbyKeeper](p.Recoverer, none),
-		ImageStager:      within[ports.ImageStager](p.Applications, none),
+		StandbyKeeper:    within[ports.StandbyKeeper](p.Recoverer, nil),
+		ImageStager:      within[ports.ImageStager](p.Applications, nil),
 		Prefetcher:       within[ports.Prefetcher](p.Applications, none),
 		Connector:        within[ports.Connector](p.Applications, none),
 		TaskInspector:    within[ports.TaskInspector](p.Applications, none),

@@ -16,14 +16,11 @@ type standIn struct{ released ports.Ports }
 
 type report = func(ports.StoreProgress)
 
-var errNoPort = errors.New("nothing here can do that")
+// ErrNoPort is a stand-in's refusal.
+var ErrNoPort = errors.New("nothing here can do that")
 
 func (s *standIn) ObserveEngines(ctx context.Context) (*state.State, error) {
 	return s.released.Observer.Observe(ctx)
-}
-
-func (s *standIn) StageData(ctx context.Context, d ports.DataRestore, _ report) error {
-	return s.released.Recoverer.ReadyData(ctx, d)
 }
 
 func (s *standIn) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) (results []ports.DataResult) {
@@ -43,19 +40,15 @@ func (*standIn) SyncDisks(context.Context, []state.Host) error                  
 func (*standIn) ReadyRestic(context.Context, string) error                          { return nil }
 func (*standIn) ReadShare(context.Context, string, string, report) error            { return nil }
 func (*standIn) SendHelper(context.Context, string) error                           { return nil }
-func (*standIn) PullImage(context.Context, ports.RegistryImage) error               { return nil }
 func (*standIn) CheckPort(context.Context, ports.Shape) error                       { return nil }
 func (*standIn) StopTasks(context.Context, ports.Shape, []string) error             { return nil }
-func (*standIn) RefillStandby(context.Context, ports.DataRestore, string) error     { return nil }
-func (*standIn) CheckStandby(context.Context, string, string) error                 { return errNoPort }
-func (*standIn) MakeVolume(context.Context, ports.DataRestore) error                { return errNoPort }
-func (*standIn) PullAhead(context.Context, string, string) error                    { return errNoPort }
-func (*standIn) DropAhead(context.Context, ports.DataRestore) error                 { return errNoPort }
-func (*standIn) CreateSwarm(context.Context, ports.Shape) error                     { return errNoPort }
-func (*standIn) Authorize(context.Context, ports.AccessAt) error                    { return errNoPort }
-func (*standIn) Revoke(context.Context, ports.AccessAt) error                       { return errNoPort }
-func (*standIn) Connect(context.Context, ports.Shape, state.Attachment) error       { return errNoPort }
-func (*standIn) Storage(context.Context, string) (state.Storage, error)             { return state.Storage{}, nil }
+func (*standIn) MakeVolume(context.Context, ports.DataRestore) error                { return ErrNoPort }
+func (*standIn) PullAhead(context.Context, string, string) error                    { return ErrNoPort }
+func (*standIn) DropAhead(context.Context, ports.DataRestore) error                 { return ErrNoPort }
+func (*standIn) CreateSwarm(context.Context, ports.Shape) error                     { return ErrNoPort }
+func (*standIn) Authorize(context.Context, ports.AccessAt) error                    { return ErrNoPort }
+func (*standIn) Revoke(context.Context, ports.AccessAt) error                       { return ErrNoPort }
+func (*standIn) Connect(context.Context, ports.Shape, state.Attachment) error       { return ErrNoPort }
 func (*standIn) DetachedTasks(context.Context, string) (map[string][]string, error) { return nil, nil }
 
 func (*standIn) PruneSnapshots(context.Context, string, bool, report) ([]string, error) {
@@ -70,32 +63,28 @@ func (*standIn) LiveMounts(context.Context, string, string, func(state.LiveMount
 	return nil, nil
 }
 
-func (*standIn) StageImage(context.Context, ports.ImageLoad, report) (ports.ImageLoaded, error) {
-	return ports.ImageLoaded{}, nil
-}
-
 func (*standIn) LoadImages(context.Context, []ports.ImageLoad, func(int, ports.StoreProgress)) ([]ports.ImageLoaded, error) {
-	return nil, errNoPort
+	return nil, ErrNoPort
 }
 
 func (*standIn) UnpackTogether(context.Context, []ports.DataRestore, report) ([]ports.Unpacked, error) {
-	return nil, errNoPort
+	return nil, ErrNoPort
 }
 
 func (*standIn) FillTogether(context.Context, []ports.DataRestore, []ports.Unpacked) ([]bool, error) {
-	return nil, errNoPort
+	return nil, ErrNoPort
 }
 
 func (*standIn) RestoreFiles(context.Context, ports.DataRestore, []string, int64, report) (ports.FilesRestored, error) {
-	return ports.FilesRestored{}, errNoPort
+	return ports.FilesRestored{}, ErrNoPort
 }
 
 func (*standIn) MakeDirectory(context.Context, ports.DataRestore, state.ExcludedPath) error {
-	return errNoPort
+	return ErrNoPort
 }
 
 func (*standIn) CopyAhead(context.Context, []ports.DataRestore, report) (ports.CopiedAhead, error) {
-	return ports.CopiedAhead{}, errNoPort
+	return ports.CopiedAhead{}, ErrNoPort
 }
 
 func (*standIn) AskMember(context.Context, string, state.Membership) (database.Standing, error) {
