@@ -1,4 +1,5 @@
-// Package command has the course and the words of each command. Their flags and help are in cli.
+// Package command has the course and the words of each command. Their flags and help are in cli. A rule or an edit lies
+// lower, with its subject: schema reads and rewrites configuration files, and repository reads backups.
 //
 //   - operation is plan and apply, and the session of every command: flags that don't go together, questions, -as-of,
 //     continuing a run, the undo backup, and the exit status of an apply.

@@ -20,6 +20,7 @@
 //     reader or to a privatedir.Directory, which is in memory or is not at all
 //   - take "could not look" for "is not there" (safety rule 4)
 //
-// Below it, store has a package for each storage, with file for local directories. restic holds incremental data, archive
-// packs full ones, and tarball reads the archives that backup import takes. bucketpolicy writes access policies for buckets.
+// It also decides what is read back and when, and which old versions -as-of reads. The packages below it are tools:
+// store has one for each storage, with file for local directories; restic has that program's format; archive packs full
+// copies, and tarball reads those that backup import takes; encryption also signs; bucketpolicy writes access policies.
 package repository

@@ -7,5 +7,5 @@
 //   - protection has the settings that protect a backup block, and which change of each is less protection.
 //   - retention has the keep rules. plan/keeping has the backups that stay in spite of them.
 //   - census finds backups that have vanished.
-//   - specdiff compares two specs.
+//   - specdiff compares two specs, for backup diff and after a restore. world/swarmobjects chooses their fields.
 package rules

@@ -2,7 +2,7 @@
 //
 //   - observe asks hosts and repositories. It detects a stalled swarm; cluster judges the other conditions.
 //   - effects joins the packages below into steps, in the rooms of plan and apply. Its own parts are keyring (the unlock key),
-//     scaling (the order of a stop), contents (opening and checking a backup), locks, and reach (connections).
+//     scaling (the order of a stop), contents (opening and checking a backup), locks, and reach (connections, and how many at once).
 //   - source makes consistent copies: when to pause, read again or dump.
 //   - engine is Docker's API: how a container, service, network or volume is recorded, created again, named and started.
 //   - host is all that happens on a host: ssh and its host keys, the units of systemd, and the shell scripts. Those probe the host,
