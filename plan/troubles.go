@@ -2,7 +2,6 @@ package plan
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/rules/health"
@@ -34,8 +33,7 @@ func (p *planner) mayEnd(f health.Finding) bool {
 		return slices.ContainsFunc(p.Plan.Applications, isRestored) || !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(p.Plan.GivenUp, id) })
 	}
 	isStarted := func(s Step) bool {
-		bringsLackingData := f.Name == "" && s.Kind.Effect() == document.DataArrive && strings.Contains(f.Cause, s.DataRestore.Kind+"."+s.DataRestore.Name)
-		return bringsLackingData || s.GivesScaleBack() && slices.Contains(s.Data.Services, f.Name) || s.RestoresData() && slices.Contains(s.DataRestore.Services, f.Name) ||
+		return s.GivesScaleBack() && slices.Contains(s.Data.Services, f.Name) || s.RestoresData() && slices.Contains(s.DataRestore.Services, f.Name) ||
 			s.Await != nil && (s.Await.All || slices.Contains(s.Await.Services, f.Name))
 	}
 	isChanged := func(o Forecast) bool { return o.Name == f.Name && !o.Outcome.IsTrouble() }

@@ -114,9 +114,6 @@ func (t *awaitTask) oweFault(ctx context.Context, d state.Debt) {
 	t.Owe(ctx, d)
 }
 
-// filesOf is the word by which a fault names the lost files of a step's source. Putting files back ends such a fault, and no other.
-func filesOf(s plan.Step) string { return Source(s) + "/" }
-
 // oweLacks records the parts that the plan does not restore, and the files that are lost without an approval. A service that waits for a lost node is judged by itself.
 func (t *awaitTask) oweLacks(ctx context.Context) {
 	lacks := lists.Filter(t.Step.Await.Lacks, func(text string) bool {
@@ -124,7 +121,7 @@ func (t *awaitTask) oweLacks(ctx context.Context) {
 	})
 	for _, s := range volumeSteps(t.Plan.Steps) {
 		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.room.hasRestored(s) && !slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy) {
-			lacks = append(lacks, filesOf(s)+" lacks files. "+strings.ReplaceAll(loss[0].Text, state.FaultSeparator, "\n"))
+			lacks = append(lacks, strings.ReplaceAll(loss[0].Text, state.FaultSeparator, "\n"))
 		}
 	}
 	if len(lacks) > 0 {

@@ -272,8 +272,7 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 	return err
 }
 
-func waitFiles(ctx context.Context, t *task) (string, error) {
-	t.EndFaults(ctx, []string{filesOf(t.Step)})
+func waitFiles(_ context.Context, t *task) (string, error) {
 	if len(t.Step.DataRestore.Routes) > 0 && t.files.Added+t.files.Replaced == 0 {
 		return "no redirect or login is missing", nil
 	}

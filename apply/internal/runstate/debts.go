@@ -34,7 +34,7 @@ func (r *Run) Owe(ctx context.Context, debts ...state.Debt) {
 // EndFaults removes the faults that earlier runs have recorded for some parts, which this run has restored.
 func (r *Run) EndFaults(ctx context.Context, parts []string) {
 	hasFault := func(d state.Debt) bool { return d.Fault != "" }
-	if len(parts) > 0 && r.Seen.Swarm != nil && r.Seen.Swarm.Owed != nil && slices.ContainsFunc(r.Seen.Swarm.Owed.Debts, hasFault) {
+	if len(parts) > 0 && r.Seen.Swarm.Owed != nil && slices.ContainsFunc(r.Seen.Swarm.Owed.Debts, hasFault) {
 		r.recordOwed(ctx, state.Owed{Restored: parts})
 	}
 }

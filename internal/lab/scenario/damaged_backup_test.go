@@ -79,18 +79,14 @@ func TestDamagedBackup(t *testing.T) {
 	s.replaceManager()
 	putBack := "-restore=" + older + " -only=volume.crm_files -files=7.jpg "
 	s.prints(s.applies(1), "is damaged", `"7.jpg"`, putBack, "volume.ledger_files comes from the older backup "+older)
-	const lack = "volume.crm_files/ lacks files"
-	s.prints(s.applies(1), lack, putBack)
+	const accept = "-approve=RQ451:restore"
+	s.prints(s.applies(1), "volume.crm_files is incomplete", putBack, accept)
 	s.prints(s.applies(1, "-restore="+newest, "-only=volume.ledger_files"), "requeen apply -restore="+older+" -only=volume.ledger_files")
 	holds("500", "first")
-	if r := s.does(append([]string{"plan"}, strings.Fields(putBack)...)...); strings.Contains(oneLine(r.both()), "apply will fail") {
-		t.Error("the plan that puts the file back says that it fails")
-	}
-	s.applies(0, strings.Fields(putBack)...)
+	s.prints(s.applies(1, strings.Fields(putBack)...), "1 file is back", accept) // it may be one of many
 	holds("501", "first")
-	if r := s.run("apply", "-auto-approve"); strings.Contains(oneLine(r.both()), lack) {
-		t.Error("the file is back, and still counts as lost")
-	}
+	s.does("apply", "-auto-approve", accept)
+	s.applies(0)
 	s.succeeds("m1", "docker ps | grep ledger.1")
 
 	s.edit("\nbackup ", fmt.Sprintf("\nrepository \"second\" {\n url = %q\n identity = %q\n recipients = %s\n}\nbackup ", "file://"+second, s.identity(), s.recipientsOf(newest)))
