@@ -114,7 +114,8 @@ func (t *awaitTask) oweFault(ctx context.Context, d state.Debt) {
 	t.Owe(ctx, d)
 }
 
-// oweLacks records the parts that the plan does not restore, and the files that are lost without an approval. A service that waits for a lost node is judged by itself.
+// oweLacks records the parts that the plan does not restore, and the files that are lost without an approval.
+// A service that waits for a lost node is judged by itself.
 func (t *awaitTask) oweLacks(ctx context.Context) {
 	lacks := lists.Filter(t.Step.Await.Lacks, func(text string) bool {
 		return !slices.ContainsFunc(t.Plan.Applications, func(f plan.Forecast) bool { return strings.HasPrefix(text, f.Name+" "+f.Text) })
