@@ -56,7 +56,7 @@ func TestARestoreThatGoesOnKnowsTheScale(t *testing.T) {
 	}}
 	c := l.client()
 	r := state.RestoreRecord{ID: "20260309T020000Z-aaaaaa", Backup: "20260309T010000Z-bbbbbb", Repository: "nas", Replace: true, Sources: []string{"volume.pgdata"}}
-	withhold := func() state.RestoreRecord { // as effects.World.Withhold does
+	withhold := func() state.RestoreRecord { // as scaling.Scaler.Withhold does
 		t.Helper()
 		record, err := c.RecordRestore(t.Context(), r, []string{"web"})
 		if err == nil {
@@ -87,7 +87,7 @@ func TestARestoreThatGoesOnKnowsTheScale(t *testing.T) {
 	}
 }
 
-// restoring is a living service in a swarm that keeps labels, with what effects.World.Withhold does to it.
+// restoring is a living service in a swarm that keeps labels, with what scaling.Scaler.Withhold does to it.
 func restoring(t *testing.T, mode string) (l *living, withhold func(r state.RestoreRecord, inPlaceOf ...string) state.RestoreRecord) {
 	t.Helper()
 	l = newLiving(t, "", mode, "")

@@ -220,7 +220,7 @@ func (ring *Ring) KeyBeforeStop(ctx context.Context, h *host.Host, op ports.Oper
 	return err
 }
 
-// KeyFromManagers is keyThatOpens in a swarm that answers: where no known key fits, its managers are asked.
+// KeyFromManagers is KeyThatOpens in a swarm that answers: where no known key fits, its managers are asked.
 func (ring *Ring) KeyFromManagers(ctx context.Context, nodeKey []byte, op ports.Operation) ([]byte, error) {
 	key, unknown := ring.KeyThatOpens(nodeKey, op)
 	if unknown == nil {

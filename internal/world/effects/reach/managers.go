@@ -32,7 +32,7 @@ func (r *Reach) Ask(ctx context.Context, s ports.Shape, f func(context.Context, 
 	})
 }
 
-// Change is asks for what changes the swarm: the guard of the manager's host stands
+// Change is Ask for a call that changes the swarm: the guard of the manager's host stands
 // meanwhile.
 func (r *Reach) Change(ctx context.Context, s ports.Shape, f func(context.Context, *engine.Client) error) error {
 	return EachManager(ctx, s, func(m ports.Manager) error {
@@ -121,7 +121,7 @@ func (r *Reach) Managers(last string) []string {
 	return names
 }
 
-// GuardedEngine is onEngineFor for what changes something: the host's guard stands
+// GuardedEngine is OnEngineFor for what changes something: the host's guard stands
 // while the engine is told, so that a run which was overtaken changes nothing (safety
 // rule 20).
 func (r *Reach) GuardedEngine(ctx context.Context, node string, guard host.Guard, f func(context.Context, *engine.Client) error) error {

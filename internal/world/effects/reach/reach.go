@@ -86,7 +86,7 @@ func (r *Reach) OnEngine(ctx context.Context, node string, f func(context.Contex
 	return r.OnEngineFor(ctx, node, CallTimeout, f)
 }
 
-// OnEngineFor is onEngine for calls that take longer than a look.
+// OnEngineFor is OnEngine for calls that take longer than a look.
 func (r *Reach) OnEngineFor(ctx context.Context, node string, limit time.Duration, f func(context.Context, *engine.Client) error) error {
 	h, err := r.Host(node)
 	if err != nil {
@@ -112,7 +112,7 @@ func (r *Reach) OnEngineFor(ctx context.Context, node string, limit time.Duratio
 	return nil
 }
 
-// FromEngine is onEngineFor for a method of the client that has a result.
+// FromEngine is OnEngineFor for a method of the client that has a result.
 func FromEngine[T any](ctx context.Context, r *Reach, node string, limit time.Duration, method func(*engine.Client, context.Context) (T, error)) (result T, err error) {
 	err = r.OnEngineFor(ctx, node, limit, func(ctx context.Context, c *engine.Client) (err error) {
 		result, err = method(c, ctx)
