@@ -179,7 +179,8 @@ func (r *Room) HeldAny() bool {
 // letBack tells whether the recovery has started a node's engine again.
 func (r *Room) letBack(node string) bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return s.OfRecovery() && s.Node == node && (s.Kind.StartsEngine() || s.Kind.Effect() == document.NodeJoins) && r.Journal.Done(s.ID)
+		startsEngine := s.Kind.StartsEngine() || s.Kind.Effect() == document.NodeJoins
+		return s.OfRecovery() && s.Node == node && startsEngine && r.Journal.Done(s.ID)
 	})
 }
 

@@ -120,8 +120,9 @@ func (t *awaitTask) oweLacks(ctx context.Context) {
 	lacks := lists.Filter(t.Step.Await.Lacks, func(text string) bool {
 		return !slices.ContainsFunc(t.Plan.Applications, func(f plan.Forecast) bool { return strings.HasPrefix(text, f.Name+" "+f.Text) })
 	})
+	isLossApproved := slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy)
 	for _, s := range volumeSteps(t.Plan.Steps) {
-		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.room.hasRestored(s) && !slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy) {
+		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.room.hasRestored(s) && !isLossApproved {
 			lacks = append(lacks, strings.ReplaceAll(loss[0].Text, state.FaultSeparator, "\n"))
 		}
 	}

@@ -211,20 +211,14 @@ func TestFiftyNodes(t *testing.T) {
 		}
 	}
 	w.backUp(48)
-	const plans = 10
 	began := processorTime(t)
-	for range plans {
-		plantest.PlanOf(t, w.Input)
-	}
-	onePlan := (processorTime(t) - began) / plans
-	began = processorTime(t)
 	table, err := loss.Of(w.Input, "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	spent, text := processorTime(t)-began, printed(table.Losses)
-	t.Logf("%s of processor time, and %s for an ordinary plan:\n%s", spent, onePlan, text)
-	if spent > 54*3*onePlan || strings.Count(text, "\n") > 23 || len(table.Losses) != 54 || strings.Contains(text, "refused") {
-		t.Error("want 54 losses with a way back, on one screen, and each for the cost of three ordinary plans at most")
+	t.Logf("%s of processor time:\n%s", spent, text)
+	if spent > 2*time.Second || strings.Count(text, "\n") > 23 || len(table.Losses) != 54 || strings.Contains(text, "refused") {
+		t.Error("want 54 losses with a way back, on one screen and in two seconds")
 	}
 }

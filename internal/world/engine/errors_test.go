@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/requeen/requeen/internal/base/runlog"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -226,12 +225,10 @@ func TestNoDialer(t *testing.T) {
 
 func second[T any](_ T, err error) error { return err }
 
-// Ping tells whether the engine answers at all. An engine that has lost its
-// quorum, or is locked, answers.
+// Ping is the simplest call that takes the way of all others.
 func (c *Client) Ping(ctx context.Context) error {
-	call := runlog.Begin("engine", c.Node, "ping")
-	_, err := c.api.Ping(ctx)
-	err = c.fail(ctx, "ping", err)
-	call.End(err)
-	return err
+	return c.do(ctx, "ping", func(ctx context.Context) error {
+		_, err := c.api.Ping(ctx)
+		return err
+	})
 }
