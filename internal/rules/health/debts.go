@@ -45,9 +45,21 @@ func dataFaultOf(d state.Debt) state.Debt {
 // withoutFaultsOf removes the faults that name one of some parts.
 func withoutFaultsOf(faults string, parts []string) string {
 	return strings.Join(lists.Filter(strings.Split(faults, state.FaultSeparator), func(fault string) bool {
-		names := strings.FieldsFunc(fault, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,='"`, r) })
-		return !slices.ContainsFunc(names, func(name string) bool { return slices.Contains(parts, strings.TrimRight(name, ".:")) })
+		return !slices.ContainsFunc(namesIn(fault), func(name string) bool { return slices.Contains(parts, name) })
 	}), state.FaultSeparator)
+}
+
+// namesIn returns the words of a fault that may name a part. A plain word, such as "backup", does so only after "volume".
+func namesIn(fault string) (names []string) {
+	previous := ""
+	for _, word := range strings.FieldsFunc(fault, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,='"`, r) }) {
+		name := strings.TrimRight(word, ".:")
+		if strings.EqualFold(previous, state.DataVolume) || strings.TrimFunc(name, unicode.IsLetter) != "" {
+			names = append(names, name)
+		}
+		previous = word
+	}
+	return names
 }
 
 // joined returns one debt for two of one workload.
