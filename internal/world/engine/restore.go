@@ -159,12 +159,13 @@ func usersAmong(list []container.Summary, p Place, names map[string]string) (use
 	return users
 }
 
-// UsersIn returns the containers that are up in some control groups, and the groups that are of no container.
+// UsersIn returns the containers in some control groups, and the groups that are of no container that is up. A task
+// counts in any state: one that crashes at every start has processes before and after the engine calls it running.
 func (c *Client) UsersIn(ctx context.Context, cgroups []string) (users []User, others []string, _ error) {
-	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	for _, cgroup := range cgroups {
 		s := lists.Pointer(list, func(s *container.Summary) bool { return strings.Contains(cgroup, s.ID) })
-		if s == nil {
+		if s == nil || s.State == container.StateExited && s.Labels[labelServiceName] == "" {
 			others = append(others, cgroup)
 		} else if !isHolder(*s) {
 			users = append(users, User{Name: nameOf(*s), Service: s.Labels[labelServiceName]})

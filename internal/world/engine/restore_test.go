@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -50,6 +51,23 @@ func TestWithholdAndReleaseService(t *testing.T) {
 		func(c *Client) error { return c.ReleaseService(t.Context(), "web", "", "", "r0") })
 	if len(sent) != 0 {
 		t.Errorf("one that waits for another restore begins without its data: sent %v", sent)
+	}
+}
+
+func TestATaskThatStartsOrEndsIsNoStrangeProcess(t *testing.T) {
+	r := newReplay(t, "1.51", map[string]answer{"GET /containers/json": {body: `[
+		{"Id": "c1", "Names": ["/db.1.x"], "State": "created", "Labels": {"com.docker.swarm.service.name": "db"}},
+		{"Id": "c2", "Names": ["/db.1.y"], "State": "exited", "Labels": {"com.docker.swarm.service.name": "db"}},
+		{"Id": "c3", "Names": ["/job"], "State": "exited"}]`}})
+	users, others, err := r.client().UsersIn(t.Context(), []string{"docker-c1.scope", "docker-c2.scope", "docker-c3.scope", "cron.service"})
+	if diff := cmp.Diff([]User{{Name: "db.1.x", Service: "db"}, {Name: "db.1.y", Service: "db"}}, users); diff != "" || err != nil {
+		t.Errorf("%v (-want +got):\n%s", err, diff)
+	}
+	if diff := cmp.Diff([]string{"docker-c3.scope", "cron.service"}, others); diff != "" {
+		t.Errorf("the others (-want +got):\n%s", diff)
+	}
+	if asked := r.asked[len(r.asked)-1]; !strings.Contains(asked, "all=1") {
+		t.Errorf("only running containers are listed: %s", asked)
 	}
 }
 
