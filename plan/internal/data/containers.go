@@ -3,6 +3,7 @@ package data
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -296,18 +297,21 @@ func (r Restore) loadsImageOf(c Container) bool {
 	})
 }
 
-// renamedVolumes returns the volumes that hold the data of a container's anonymous ones now, where they differ.
-func (p *Planner) renamedVolumes(b *state.Backup, c Container) (names map[string]string) {
-	for _, held := range b.Data {
-		if held.Anonymous == "" {
-			continue
-		}
-		if place, _ := p.Cluster.PlaceOf(b, held); place.Volume != held.Anonymous && c.uses(held, place) {
-			if names == nil {
-				names = map[string]string{}
-			}
+// renamedVolumes returns the volumes that hold the data of a container's anonymous ones now, where they differ. A
+// definition may come from another backup than the data, and have other names at the same paths.
+func (p *Planner) renamedVolumes(b *state.Backup, c Container) map[string]string {
+	names := map[string]string{}
+	for _, held := range lists.Filter(b.Data, func(d state.BackupData) bool { return d.Anonymous != "" }) {
+		if place, _ := p.Cluster.PlaceOf(b, held); c.uses(held, place) {
 			names[held.Anonymous] = place.Volume
+			owner, target, _ := strings.Cut(state.SourceSubject(held.Name), ":")
+			mounts := lists.Find(b.Containers, func(o state.BackupContainer) bool { return o.Name == owner && o.Node == c.Held.Node }).Mounts
+			names[lists.Find(mounts, func(m state.DataMount) bool { return m.AnonymousAt == target }).Source] = place.Volume
 		}
+	}
+	maps.DeleteFunc(names, func(former, now string) bool { return former == "" || former == now })
+	if len(names) == 0 {
+		return nil
 	}
 	return names
 }

@@ -118,6 +118,28 @@ func TestContainersInARecovery(t *testing.T) {
 	}
 }
 
+func TestAContainerFromAnEarlierBackupMountsTheRestoredAnonymousVolume(t *testing.T) {
+	former, restored := strings.Repeat("a", 64), strings.Repeat("b", 64)
+	mounting := func(name string) []state.BackupContainer {
+		return []state.BackupContainer{plantest.HeldContainer("db", "m1", []state.DataMount{{Type: state.MountVolume, Source: name, AnonymousAt: "/data"}})}
+	}
+	p := plantest.Protected(t, plantest.Of("made anew", "", func(st *state.State) {
+		newest, earlier := plantest.WithFound(st, time.Hour, "volume.db:/data m1"), plantest.WithFound(st, 25*time.Hour)
+		newest.Data[0].Anonymous, newest.Data[0].Containers = restored, []string{"db"}
+		newest.Containers, earlier.Containers = mounting(restored), mounting(former)
+		newest.Containers[0].Missing, newest.Opening = true, &state.Opening{Store: &state.Store{}}
+		plantest.Lost(st)
+		for _, name := range []string{"m1", "m2", "m3"} {
+			plantest.Wiped(st, name)
+		}
+		plantest.Keep(st, newest, earlier)
+	}).With(plantest.Ruled(3, plantest.AllRungs, "")), "")
+	made := lists.Find(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreContainers }).Containers
+	if len(made) != 1 || made[0].Volumes[former] != restored {
+		t.Errorf("the steps %s make %+v", containerSteps(p), made)
+	}
+}
+
 func TestContainersInALivingSwarm(t *testing.T) {
 	db := state.LocalContainer{ID: "1", Name: "db", Origin: "first db", Running: true, Mounts: volumeMount("pg")}
 	for name, c := range map[string]struct {
