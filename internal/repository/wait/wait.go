@@ -48,54 +48,39 @@ var HungFor = 10 * time.Second
 // says, and services may be at rest meanwhile. late, where it is given, gets what f gives
 // when nobody waits for it any more.
 func UnlessHung[T any](ctx context.Context, f func() (T, error), late func(T)) (T, error) {
-	type answer struct {
-		value T
-		err   error
-	}
-	done := make(chan answer, 1)
-	go func() {
-		value, err := f()
-		done <- answer{value, err}
-	}()
-	select {
-	case a := <-done:
-		return a.value, a.err
-	case <-ctx.Done():
-	}
-	patience := time.NewTimer(HungFor)
-	defer patience.Stop()
-	select {
-	case a := <-done:
-		return a.value, a.err
-	case <-patience.C:
-	}
-	if late != nil {
-		go func() {
-			if a := <-done; a.err == nil {
-				late(a.value)
-			}
-		}()
-	}
-	var none T
-	return none, fmt.Errorf("it does not answer, and is not waited for: %w", context.Cause(ctx))
+	return Result(ctx, HungFor, f, late, func() error { return fmt.Errorf("it does not answer, and is not waited for: %w", context.Cause(ctx)) })
 }
 
 // UntilDone returns what f does, or the context's error as soon as there is one. f runs on then, so it has
 // to be harmless, and to end by itself.
 func UntilDone[T any](ctx context.Context, f func() (T, error)) (T, error) {
-	var value, none T
-	done := make(chan error, 1)
+	return Result(ctx, 0, f, nil, ctx.Err)
+}
+
+// Result returns the result of f, or a failure if f still runs some time after ctx has ended. A result that is there
+// counts, however late it is.
+func Result[T any](ctx context.Context, patience time.Duration, f func() (T, error), late func(T), failure func() error) (none T, _ error) {
+	var value T
+	var err error
+	ended, end := context.WithCancel(context.Background())
 	go func() {
-		var err error
+		defer end()
 		value, err = f()
-		done <- err
 	}()
 	select {
-	case err := <-done:
-		return value, err
+	case <-ended.Done():
 	case <-ctx.Done():
-		return none, ctx.Err()
+		_ = Sleep(ended, patience)
 	}
+	if ended.Err() != nil {
+		return value, err
+	}
+	context.AfterFunc(ended, func() {
+		if late != nil && err == nil {
+			late(value)
+		}
+	})
+	return none, failure()
 }
 
 // Reader reports how many bytes were read so far, and ends with its context. Ctx and Report may be nil.

@@ -142,25 +142,5 @@ func moving(parent context.Context, quiet time.Duration, moved func() time.Time)
 // not: nothing that is looked at may hold the others up. An answer that is
 // there counts, however late it is.
 func within[T any](ctx context.Context, f func(context.Context) (T, error)) (T, error) {
-	type answer struct {
-		value T
-		err   error
-	}
-	done := make(chan answer, 1)
-	go func() {
-		v, err := f(ctx)
-		done <- answer{v, err}
-	}()
-	select {
-	case a := <-done:
-		return a.value, a.err
-	case <-ctx.Done():
-	}
-	select {
-	case a := <-done:
-		return a.value, a.err
-	default:
-		var none T
-		return none, context.Cause(ctx)
-	}
+	return wait.Result(ctx, 0, func() (T, error) { return f(ctx) }, nil, func() error { return context.Cause(ctx) })
 }
