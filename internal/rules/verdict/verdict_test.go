@@ -227,6 +227,16 @@ func TestANewApplicationIsNotProtectedYetAndWakesNobody(t *testing.T) {
 	}
 }
 
+func TestANewApplicationIsNotProtectedByTheCopyOfASharedSource(t *testing.T) {
+	s, _, blog := shopAndBlog(t)
+	s.now = s.now.Add(time.Hour)
+	blog.createdAt = s.now // deployed anew
+	s.deploy("wiki", "m1", false, 5, 5).volume = blog.volume
+	if s.stateOf("wiki") != verdict.NotProtected || s.stateOf("blog") != verdict.Protected {
+		t.Errorf("wiki is %v, and blog is %v", s.stateOf("wiki"), s.stateOf("blog"))
+	}
+}
+
 func TestAnExcludedApplicationIsLeftOut(t *testing.T) {
 	s, _, blog := shopAndBlog(t)
 	s.cfg.Backups[0].Applications.Exclude = []string{blog.source()}
