@@ -75,7 +75,7 @@ services:
     restart: unless-stopped
     environment: [POSTGRES_PASSWORD]
     volumes: [/var/lib/postgresql/data, "../files/password:/run/secrets/shop_password:ro"]
-    healthcheck: {test: "psql -h /var/run/postgresql -c 'select 1'", interval: 1s}
+    healthcheck: {test: "psql -h /var/run/postgresql -c 'select 1'", interval: 1s, retries: 120}
     networks: {default: {ipv4_address: 172.29.8.50}}
   migration:
     <<: *local
