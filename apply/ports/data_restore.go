@@ -58,8 +58,8 @@ type DataRestore struct {
 
 	// Dump is set where a dump is restored. Release then only lets its service run.
 	Dump *state.Dump
-	// RunsOn is the node of the container that is fed with it.
-	RunsOn string
+	// RunsOn is the node of the container that is fed with it, and RunsOnMachine that node's machine ID.
+	RunsOn, RunsOnMachine string
 	// Gone reports that its service has no data of value: the restore goes on if they can't be set aside.
 	Gone bool
 	// Routes limit RestoreFiles to the middlewares that these route files miss.

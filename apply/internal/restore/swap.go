@@ -152,6 +152,7 @@ func (t *task) feedDump(ctx context.Context, report func(ports.StoreProgress)) (
 		if d.RunsOn, err = t.awaitServer(ctx, service); err != nil {
 			return ports.DataRestored{}, err
 		}
+		d.RunsOnMachine = t.Host(d.RunsOn).MachineID
 		restored, err := t.room.Recoverer.RestoreData(ctx, d, report)
 		var starting *ports.StartingError
 		if !errors.As(err, &starting) {

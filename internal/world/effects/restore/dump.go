@@ -84,7 +84,14 @@ func (room *Room) restoreDump(ctx context.Context, d ports.DataRestore, record h
 		return failed(err)
 	}
 	done, err := record.Finish(ctx)
-	out.Asides = done.Asides
+	if out.Asides = done.Asides; err != nil || d.RunsOn == d.Node {
+		return out, err
+	}
+	// The server's host gets a record too, which makes that host the home of the database.
+	record.Guard.MachineID = d.RunsOnMachine
+	if record.Host, err = room.Reach.Host(d.RunsOn); err == nil {
+		_, err = record.Finish(ctx)
+	}
 	return out, err
 }
 
