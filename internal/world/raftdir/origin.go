@@ -2,10 +2,13 @@ package raftdir
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	gogotypes "github.com/gogo/protobuf/types"
 	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // Origin is what the swarm in a copy tells of the manager that the copy was made on.
@@ -54,33 +57,14 @@ func (o *Origin) of(n *api.Node) {
 }
 
 func newestChange(all *api.StoreSnapshot) (newest time.Time) {
-	see := func(m api.Meta) {
+	for _, m := range slices.Concat(metas(all.Clusters), metas(all.Nodes), metas(all.Services), metas(all.Tasks), metas(all.Networks), metas(all.Secrets), metas(all.Configs)) {
 		for _, stamp := range []*gogotypes.Timestamp{m.CreatedAt, m.UpdatedAt} {
 			if at, err := gogotypes.TimestampFromProto(stamp); err == nil && at.After(newest) {
 				newest = at.UTC()
 			}
 		}
 	}
-	for _, o := range all.Clusters {
-		see(o.Meta)
-	}
-	for _, o := range all.Nodes {
-		see(o.Meta)
-	}
-	for _, o := range all.Services {
-		see(o.Meta)
-	}
-	for _, o := range all.Tasks {
-		see(o.Meta)
-	}
-	for _, o := range all.Networks {
-		see(o.Meta)
-	}
-	for _, o := range all.Secrets {
-		see(o.Meta)
-	}
-	for _, o := range all.Configs {
-		see(o.Meta)
-	}
 	return newest
 }
+
+func metas[T api.StoreObject](objects []T) []api.Meta { return lists.Map(objects, T.GetMeta) }

@@ -121,21 +121,13 @@ func surveySwarm(ctx context.Context, h *history, r *state.RaftReport) error {
 		return err
 	}
 	defer s.close()
-	r.Members = memberList(s)
-	if r.ManagerNodes, err = s.managerNodes(); err != nil {
-		return err
-	}
-	if r.Objects, err = s.count(); err != nil {
-		return err
-	}
-	c, err := s.cluster()
+	c, err := describeSwarm(s, r)
 	if errors.Is(err, ErrWrongCluster) { // it joined, and was lost before it had caught up
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	describeCluster(c, r)
 	if s.autolockInTail != nil { // which a recovery keeps
 		r.Autolock, r.Unlocks = *s.autolockInTail, !*s.autolockInTail
 	}

@@ -84,18 +84,10 @@ func verifySwarm(ctx context.Context, id *identity, h *history, r *state.RaftRep
 	}
 	defer s.close()
 	r.RaftID = strconv.FormatUint(s.self.RaftID, 16)
-	r.Members = memberList(s)
-	if r.ManagerNodes, err = s.managerNodes(); err != nil {
-		return err
-	}
-	if r.Objects, err = s.count(); err != nil {
-		return err
-	}
-	c, err := s.cluster()
+	c, err := describeSwarm(s, r)
 	if err != nil {
 		return err
 	}
-	describeCluster(c, r)
 	if c.ID != id.clusterID {
 		return &Error{
 			Kind: ErrWrongCluster, File: fileRaft, What: fmt.Sprintf("it holds the cluster %s, and %s is of the cluster %s", c.ID, fileNodeCert, id.clusterID),
@@ -114,7 +106,17 @@ func verifySwarm(ctx context.Context, id *identity, h *history, r *state.RaftRep
 	return checkMember(s, id)
 }
 
-func describeCluster(c *api.Cluster, r *state.RaftReport) {
+func describeSwarm(s *swarm, r *state.RaftReport) (c *api.Cluster, err error) {
+	r.Members = memberList(s)
+	if r.ManagerNodes, err = s.managerNodes(); err != nil {
+		return nil, err
+	}
+	if r.Objects, err = s.count(); err != nil {
+		return nil, err
+	}
+	if c, err = s.cluster(); err != nil {
+		return nil, err
+	}
 	if created, err := gogotypes.TimestampFromProto(c.Meta.CreatedAt); err == nil {
 		r.ClusterCreated = created
 	}
@@ -123,6 +125,7 @@ func describeCluster(c *api.Cluster, r *state.RaftReport) {
 	r.RootRotating = c.RootCA.RootRotation != nil
 	r.ExternalCA = len(c.Spec.CAConfig.ExternalCAs) > 0 || len(c.RootCA.CAKey) == 0
 	r.Autolock = c.Spec.EncryptionConfig.AutoLockManagers
+	return c, nil
 }
 
 // checkNode proves that the store has this node as a manager that is to stay
