@@ -86,8 +86,14 @@ type LocalContainer struct {
 const ProjectLabel = "com.docker.compose.project"
 
 // Application returns the name of the application that the container belongs to: its stack, its service,
-// its Compose project, or the container itself.
-func (c *LocalContainer) Application() string { return cmp.Or(c.Stack, c.Service, c.Project, c.Name) }
+// its Compose project, or the container itself. One that a restore has set aside belongs to its successor.
+func (c *LocalContainer) Application() string {
+	name := c.Name
+	if c.Temporary {
+		name = restoresName.ReplaceAllString(name, "")
+	}
+	return cmp.Or(c.Stack, c.Service, c.Project, name)
+}
 
 // LocalImage is an image of one engine.
 type LocalImage struct {

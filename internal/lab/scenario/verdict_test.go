@@ -98,7 +98,7 @@ func (s watchedServer) losesItsDatabase() {
 	rowsAre("0")
 	s.prints(s.run("status"), "RQ188", "data_postgres runs on "+s.worker+" without volume.data_postgres, which is on m1")
 	s.night(1, 0, "data is at risk: data_postgres runs on "+s.worker+" without volume.data_postgres, which is on m1")
-	if r := s.run("status"); r.status != 2 || !strings.Contains(r.stdout, "at risk") {
+	if r := s.run("status"); r.status != 2 || !strings.Contains(r.stdout, "At risk: data") {
 		s.t.Errorf("status ends with %d:\n%s", r.status, r.both())
 	}
 	s.applies(0, "-restore=latest")
