@@ -64,8 +64,8 @@ func Result[T any](ctx context.Context, patience time.Duration, f func() (T, err
 	var err error
 	ended, end := context.WithCancel(context.Background())
 	go func() {
-		defer end()
 		value, err = f()
+		end()
 	}()
 	select {
 	case <-ended.Done():

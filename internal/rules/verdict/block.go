@@ -127,7 +127,7 @@ func (j *judge) swarmObjects() {
 // or a directory that was copied for other applications does not count.
 func (j *judge) isNew(name string, b *state.Backup) bool {
 	hasData := slices.ContainsFunc(j.applications[name].Sources, func(c Copy) bool {
-		held := b.Source(c.Source)
+		held := j.copyIn(c.BackupID, c.Source).BackupData
 		isOfOthers := held != nil && held.Application != "" && c.Source != name && !slices.Contains(applicationsOf(held), name)
 		return c.BackupID != "" && !isOfOthers
 	})

@@ -260,7 +260,7 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 	)
 	for _, c := range list {
 		work = append(work, document.ContainerWork{Name: c.Held.Name, Start: c.Held.Running, Source: c.Held.ID(),
-			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r.From.Backup, c), LoadsImage: r.loadsImageOf(c)})
+			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r, c), LoadsImage: r.loadsImageOf(c)})
 		if !c.IsThere() {
 			made = append(made, c.Held.Name)
 			p.Images.goneImageHazard(r.From.Backup, c, work[len(work)-1])
@@ -299,14 +299,18 @@ func (r Restore) loadsImageOf(c Container) bool {
 
 // renamedVolumes returns the volumes that hold the data of a container's anonymous ones now, where they differ. A
 // definition may come from another backup than the data, and have other names at the same paths.
-func (p *Planner) renamedVolumes(b *state.Backup, c Container) map[string]string {
-	names := map[string]string{}
+func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
+	b, storage, names := r.From.Backup, c.Node.Host.Storage, map[string]string{}
 	for _, held := range lists.Filter(b.Data, func(d state.BackupData) bool { return d.Anonymous != "" }) {
 		if place, _ := p.Cluster.PlaceOf(b, held); c.uses(held, place) {
 			names[held.Anonymous] = place.Volume
 			owner, target, _ := strings.Cut(state.SourceSubject(held.Name), ":")
 			mounts := lists.Find(b.Containers, func(o state.BackupContainer) bool { return o.Name == owner && o.Node == c.Held.Node }).Mounts
-			names[lists.Find(mounts, func(m state.DataMount) bool { return m.AnonymousAt == target }).Source] = place.Volume
+			former := lists.Find(mounts, func(m state.DataMount) bool { return m.AnonymousAt == target }).Source
+			isSuperseded := storage != nil && storage.Volume(former) == nil && c.Node.Has(place, held) == state.Present
+			if brings(r.List, held.ID()) || isSuperseded {
+				names[former] = place.Volume
+			}
 		}
 	}
 	maps.DeleteFunc(names, func(former, now string) bool { return former == "" || former == now })
