@@ -165,7 +165,7 @@ func (c *Client) UsersIn(ctx context.Context, cgroups []string) (users []User, o
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	for _, cgroup := range cgroups {
 		s := lists.Pointer(list, func(s *container.Summary) bool { return strings.Contains(cgroup, s.ID) })
-		if s == nil || s.State == container.StateExited && s.Labels[labelServiceName] == "" {
+		if isEndedContainer := s != nil && s.State == container.StateExited && s.Labels[labelServiceName] == ""; s == nil || isEndedContainer {
 			others = append(others, cgroup)
 		} else if !isHolder(*s) {
 			users = append(users, User{Name: nameOf(*s), Service: s.Labels[labelServiceName]})
