@@ -48,16 +48,22 @@ func TestAgreesWithSwarmkit(t *testing.T) {
 	log.L.Logger.SetOutput(io.Discard)
 	cfg := plantest.LoadText(t, strings.NewReplacer(`"w1"`, `"new"`, "10.0.0.21", "10.0.1.99").Replace(plantest.Config(1)))
 	var sum tally
-	for i := range *swarms {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
+	run := func(name string, source rand.Source) {
+		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := &draw{manager: startManager(t), random: rand.New(rand.NewPCG(uint64(seed.Value()), uint64(i)))}
+				d := &draw{manager: startManager(t), random: rand.New(source)}
 				d.build()
 				d.compare(cfg, &sum)
 				sum.refusals = lists.AppendNew(sum.refusals, d.refusals...)
 			})
 		})
 	}
+	for i := range *swarms {
+		run(fmt.Sprint(i), rand.NewPCG(uint64(seed.Value()), uint64(i)))
+	}
+	// These draws have cases that most seeds lack.
+	run("a global job's pending task no longer fits its node", rand.NewPCG(2, 22))
+	run("the only running task is given up beside a pending one", rand.NewPCG(14, 103))
 	t.Logf("%d swarms, %d changed services: %d disagreements; %d say may, of which %d fell short; %d can't judge", *swarms, sum.changed, sum.disagreements, sum.unsure, sum.short, sum.unjudged)
 	if sum.unsure+sum.unjudged > sum.changed/5 || sum.short == 0 {
 		t.Error("the forecast is unsure too often")

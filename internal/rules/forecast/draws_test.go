@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	gogotypes "github.com/gogo/protobuf/types"
@@ -11,6 +12,7 @@ import (
 	"github.com/moby/swarmkit/v2/api/genericresource"
 	"github.com/moby/swarmkit/v2/manager/state/store"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -246,6 +248,8 @@ func (d *draw) changes() (list []change) {
 	if second := d.anyWorker(); second != first && d.sometimes(3) {
 		list = append(list, d.change(second))
 	}
+	isPause := func(c change) bool { return c.step.Change != nil && c.step.Change.Availability == "pause" }
+	list = append(lists.Filter(list, isPause), slices.DeleteFunc(slices.Clone(list), isPause)...) // the planner pauses nodes first
 	for i := range list {
 		list[i].step.ID = i + 1
 		d.note("step: %s %s %v", list[i].step.Kind, list[i].step.Node, list[i].step.Change)

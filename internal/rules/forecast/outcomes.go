@@ -237,9 +237,10 @@ func (r *Result) down(tasks []*task) {
 	}
 	isStuck := slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(&task{}, n) })
 	isGivenUp := len(wanted) > 0 && !slices.ContainsFunc(wanted, func(t *task) bool { return !t.isGivenUp })
+	ended := lists.Find(wanted, func(t *task) bool { return t.isGivenUp && t.was != nil })
 	switch {
-	case isGivenUp && (r.IsChanged || !isStuck && r.Keeper != nil && !r.Keeper.Down()):
-		r.Text, r.Remedy = fmt.Sprintf("is down, because %s.", policyWords(wanted[0])), s.wayToRun(wanted)
+	case isGivenUp && (r.IsChanged || !isStuck && r.Keeper != nil && !r.Keeper.Down()), isStuck && ended != nil:
+		r.Text, r.Remedy = fmt.Sprintf("is down, because %s.", policyWords(cmp.Or(ended, wanted[0]))), s.wayToRun(wanted)
 	case isGivenUp && isStuck: // it keeps its homes as at 0 replicas
 		idle := Result{Forecast: document.Forecast{Name: r.Name, Application: r.Application}, Service: r.Service, Step: r.Step, Tie: r.Tie, service: s}
 		r.Outcome, r.Text = "", ""

@@ -224,8 +224,9 @@ func (s *service) answer(n *Node) {
 	}
 	for _, t := range s.all() {
 		isOrphaned := s.IsJob() && n.isGone && len(t.on) == 0 && (t.node == n || t.isGivenUp && t.last == n)
+		isRejected := s.IsJob() && t.node == n && !t.isGivenUp && n.TakesTasks() && !s.fits(n) // also while the task is pending
 		switch {
-		case t.on[n] && !s.mayStay(t, n), isOrphaned:
+		case t.on[n] && !s.mayStay(t, n), isOrphaned, isRejected:
 			s.evict(t, n)
 		case s.Mode == state.ModeGlobal && t.node == n && t.isOutdated && s.isWantedOn(n): // also while the update is paused
 			s.replace(t)
