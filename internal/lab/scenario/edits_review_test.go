@@ -68,9 +68,9 @@ func (e *editedSwarm) convergesBy(cutOver func()) {
 			afterMove = append(afterMove, left.Before[0])
 		case len(restores) > 0: // the swarm has started these services empty, before any edit
 			e.followsForecast(p, 1)
-			for _, match := range restores {
+			for i, match := range restores {
 				p, _ = e.plans(strings.Fields(match[1])...)
-				e.followsForecast(p, 0)
+				e.followsForecast(p, min(len(restores)-1-i, 1)) // each apply fails while another service lacks its data
 			}
 		case p.Move != nil:
 			e.followsForecast(p, 0)

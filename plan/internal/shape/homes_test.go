@@ -308,3 +308,19 @@ func TestDataAreBroughtOnlyFromABackupWithTheirLastWrites(t *testing.T) {
 		t.Error("the home has been written to since the backup")
 	}
 }
+
+// A second record of the same loss would outlast the approval that the plan prints for the service.
+func TestAStrayOfALostNodeIsOneTrouble(t *testing.T) {
+	w := recordedOnW1(t)
+	w.kill("w1")
+	w.remove("w1")
+	w.redeploy("keys", "w2")
+	w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`)
+	p := w.plan()
+	if len(p.Troubles) != 1 || p.Troubles[0].Name != "redis" || !p.Troubles[0].Fails {
+		t.Errorf("the plan has the troubles %+v", p.Troubles)
+	}
+	for _, s := range lists.Filter(p.Steps, func(s plan.Step) bool { return s.Await != nil && len(s.Await.Lacks) > 0 }) {
+		t.Errorf("step %d records the loss again: %q", s.ID, s.Await.Lacks)
+	}
+}
