@@ -48,7 +48,8 @@ func (e *editedSwarm) suffersAsForeseen(dead schema.Node) {
 		faults = e.departuresFromRow(dead, after)
 		return err == nil && len(faults) == 0, nil
 	}) != nil {
-		e.t.Fatalf("the row of %s was wrong:\n%s", dead.Name, strings.Join(faults, "\n"))
+		tasks := e.on(e.witnessOf(dead), "docker node ls && docker service ps --no-trunc $(docker service ls --quiet)")
+		e.t.Fatalf("the row of %s was wrong:\n%s\n%s", dead.Name, strings.Join(faults, "\n"), tasks)
 	}
 }
 
