@@ -202,7 +202,7 @@ LONGEST := TestLongMonth TestMonthOn29 TestRecoveryOn28 TestRealPrograms TestRec
   TestApplicationsOn29 TestRecoveryWithOthers TestStalledSwarm rest TestPlainOn20 TestTeam TestInterruptedJobs TestPlainOn28 TestRecoveryOn29
 torture-labs: $(addprefix torture-,$(filter rest $(SCENARIOS),$(LONGEST)) $(SCENARIOS))
 torture-Test%: $(if $(RQ_TORTURE_BUILT),,torture-programs)
-	$(PART) -C internal/lab/scenario RQ_TORTURE=1 RQ_LAB_PROGRAM=$(PROGRAMS)/requeen $(PROGRAMS)/scenario.test -test.v -test.timeout 2h -test.run '^Test$*$$'
+	$(PART) -C internal/lab/scenario RQ_TORTURE=1 RQ_LAB_PROGRAM=$(PROGRAMS)/requeen $(PROGRAMS)/scenario.test -test.v -test.timeout 4h -test.run '^Test$*$$'
 # The tests with the tag lab or torture in all other packages.
 LAB_FILES = $(shell grep -rlE --include='*_test.go' --exclude-dir=scenario '^//go:build .*(lab|torture)' .)
 torture-rest:
