@@ -244,7 +244,7 @@ func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.
 			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
 		isStray := func(f health.Finding) bool { return f.State == health.WithoutData && slices.Contains(f.Data, held.ID()) }
-		if !slices.ContainsFunc(p.Findings(), isStray) { // each apply fails for a stray anyway, until its data are restored or given up
+		if !slices.ContainsFunc(p.Findings(), isStray) { // an apply fails for a stray anyway, for as long as it runs without these data
 			p.refill.after.Wait.Lacks = append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
 		}
 	}
