@@ -223,14 +223,11 @@ func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, h
 // wasLostWith reports whether a volume or directory belongs on one of the hosts. It warns of one that was there,
 // and whose service has started elsewhere since.
 func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
-	if held.Dump != nil {
+	if held.Dump != nil || !p.isLost(held.NodeID) {
 		return false
 	}
 	d, placed := p.Cluster.PlaceOf(b, held)
 	if !placed || held.Shared || held.Kind == state.DataImage {
-		return false
-	}
-	if !p.isLost(held.NodeID) {
 		return false
 	}
 	n := p.Cluster.Node(d.Node)
