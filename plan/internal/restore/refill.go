@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/rules/forecast"
-	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
@@ -239,11 +238,7 @@ func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.
 		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
 			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))}
-		p.Plan.Hazards = append(p.Plan.Hazards, h)
-		isStray := func(f health.Finding) bool { return f.State == health.WithoutData && slices.Contains(f.Data, held.ID()) }
-		if !slices.ContainsFunc(p.Findings(), isStray) { // an apply fails for a stray anyway, for as long as it runs without these data
-			p.refill.after.Wait.Lacks = append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
-		}
+		p.Plan.Hazards, p.refill.after.Wait.Lacks = append(p.Plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
 	}
 	return belongs
 }

@@ -309,8 +309,8 @@ func TestDataAreBroughtOnlyFromABackupWithTheirLastWrites(t *testing.T) {
 	}
 }
 
-// A second record of the same loss would outlast the approval that the plan prints for the service.
-func TestAStrayOfALostNodeIsOneTrouble(t *testing.T) {
+// The service's trouble ends when the service stops or is removed. The record of the loss lasts until a restore or an approval.
+func TestTheLossOfAStraysDataIsRecorded(t *testing.T) {
 	w := recordedOnW1(t)
 	w.kill("w1")
 	w.remove("w1")
@@ -320,7 +320,10 @@ func TestAStrayOfALostNodeIsOneTrouble(t *testing.T) {
 	if len(p.Troubles) != 1 || p.Troubles[0].Name != "redis" || !p.Troubles[0].Fails {
 		t.Errorf("the plan has the troubles %+v", p.Troubles)
 	}
-	for _, s := range lists.Filter(p.Steps, func(s plan.Step) bool { return s.Await != nil && len(s.Await.Lacks) > 0 }) {
-		t.Errorf("step %d records the loss again: %q", s.ID, s.Await.Lacks)
+	recordsLoss := func(s plan.Step) bool {
+		return s.Await != nil && strings.Contains(strings.Join(s.Await.Lacks, " "), "-only=volume.keys")
+	}
+	if !slices.ContainsFunc(p.Steps, recordsLoss) {
+		t.Error("no step records the loss")
 	}
 }
