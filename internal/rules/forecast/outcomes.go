@@ -238,8 +238,10 @@ func (r *Result) down(tasks []*task) {
 	isStuck := slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(&task{}, n) })
 	isGivenUp := len(wanted) > 0 && !slices.ContainsFunc(wanted, func(t *task) bool { return !t.isGivenUp })
 	ended := lists.Find(wanted, func(t *task) bool { return t.isGivenUp && t.was != nil })
+	hasLivingKeeper := r.Keeper != nil && !r.Keeper.Down()
+	isDownByPolicy := isGivenUp && (r.IsChanged || !isStuck && hasLivingKeeper)
 	switch {
-	case isGivenUp && (r.IsChanged || !isStuck && r.Keeper != nil && !r.Keeper.Down()), isStuck && ended != nil:
+	case isDownByPolicy, isStuck && ended != nil: // the other tasks are pending
 		r.Text, r.Remedy = fmt.Sprintf("is down, because %s.", policyWords(cmp.Or(ended, wanted[0]))), s.wayToRun(wanted)
 	case isGivenUp && isStuck: // it keeps its homes as at 0 replicas
 		idle := Result{Forecast: document.Forecast{Name: r.Name, Application: r.Application}, Service: r.Service, Step: r.Step, Tie: r.Tie, service: s}
@@ -251,7 +253,7 @@ func (r *Result) down(tasks []*task) {
 		r.Outcome, r.Text = "", ""
 	case r.Keeper != nil && s.isWantedOn(r.Keeper): // a filter refuses it there
 		r.Text += " It needs " + r.whereData() + "."
-	case r.Keeper != nil && !r.Keeper.Down():
+	case hasLivingKeeper:
 		r.Outcome = document.Waits
 		r.Text = fmt.Sprintf("is down until %s is active again, because it needs %s there.", r.Keeper.Name, words.Some(r.Data))
 	case len(r.Data) > 0 && (r.Keeper != nil || s.tie != ""):
