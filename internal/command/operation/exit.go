@@ -44,11 +44,6 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 			s.Printf("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
 		}
 	}
-	if hasEndedWell := err == nil && unjudged == nil; hasEndedWell && s.promised().hasOldCopies {
-		if err := s.SettleHomes(ctx); err != nil {
-			s.Warn("Old copies of data are not set aside yet", err)
-		}
-	}
 	failing := health.Failing(j)
 	s.ownTroubles = lists.Filter(j, func(f health.Finding) bool { return f.Blame() == health.Itself && document.IsTrouble(f) })
 	s.showTroubles(failing)

@@ -29,8 +29,6 @@ type promises struct {
 	hasRun     bool       // a step may have changed something since the plan's observation
 	// accepted are the data whose services keep the copies that they run with, by the approvals of the command.
 	accepted []string
-	// hasOldCopies reports that the judged homes name copies to set aside.
-	hasOldCopies bool
 }
 
 // promised returns those of the command, to which the sides of a move add.
@@ -207,7 +205,6 @@ func (s *Session) adjusted(q judging, record state.Owed) state.Owed {
 // settle records the homes of the data, and leaves in the swarm's record what the findings show as still owed.
 func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged health.Expected, findings []health.Finding) {
 	c := s.judged(q, st)
-	s.promised().hasOldCopies = slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return len(h.Others) > 0 && len(h.Away) == 0 && !h.IsUndecided })
 	s.promised().accepted = lists.Filter(s.promised().accepted, func(id string) bool { // a task that does not run has no copy to accept
 		return !slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return h.ID == id && len(h.Away) > 0 })
 	})
