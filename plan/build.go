@@ -188,6 +188,7 @@ func (p *planner) upkeep() []phase {
 		p.backups.PlanAfterRecovery,
 		p.shape.FindRefill,
 		p.recovery.ReportNoLeader,
+		p.backups.FollowRecovery,
 		p.backups.ReportWaiting,
 		p.backups.PlanDue,
 		p.moves.AnnounceMove,

@@ -102,6 +102,8 @@ func (p *planner) describe() {
 		p.Plan.Asked = p.asked
 	}
 	p.causeFirst()
+	p.markFollowUps()
+	p.backups.AnnounceFollowing()
 	p.expires()
 	p.Plan.Fingerprint = fingerprint(p.Cluster, p.Plan, p.Needs)
 	p.hazards()

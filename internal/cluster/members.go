@@ -193,6 +193,9 @@ func (c *Cluster) toRemove(m *state.SwarmNode) Unmet {
 // GoalJoined is the goal that a node is in the swarm.
 func GoalJoined(name string) Goal { return Goal{Aspect: InSwarm, Subject: name} }
 
+// GoalManager is the goal that a declared manager is part of a recovered swarm.
+func GoalManager(name string) Goal { return Goal{Value: name + " is a manager of the swarm"} }
+
 // GoalRemoved is the goal that an entry is out of the swarm.
 func GoalRemoved(c *Cluster, m *state.SwarmNode) Goal {
 	return Goal{OutOfSwarm, m.ID, c.Entry(m)}

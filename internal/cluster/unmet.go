@@ -16,6 +16,8 @@ type Unmet struct {
 	HCL string `json:"hcl,omitempty"`
 	// Fails reports that an apply of the plan ends as a failure, also if all its steps succeed.
 	Fails bool `json:"fails,omitempty"`
+	// IsFollowUp reports that the goal is left for after a recovery or a restore, and does not fail that run.
+	IsFollowUp bool `json:"is_follow_up,omitempty"`
 	// About is the goal itself, which logic asks. A plan file has its text alone.
 	About Goal `json:"-"`
 	// Because is what of the observation the reason repeats.

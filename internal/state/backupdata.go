@@ -88,6 +88,7 @@ type BackupData struct {
 	// LostTables are the marks of the tables that only grew and were emptied. The backups that showed their growth may be deleted.
 	LostTables []string `json:"lost_tables,omitempty"`
 	// AcceptedAt is the time of the last backup whose loss a person has accepted. No older copy is compared.
+	// In the first copy after a restore, it equals TakenAt.
 	AcceptedAt time.Time `json:"accepted_at,omitzero"`
 	// Crashing are the services and containers whose database ran on it and can't start.
 	Crashing []string `json:"crashing,omitempty"`
@@ -97,6 +98,8 @@ type BackupData struct {
 	AwayOn string `json:"away_on,omitempty"`
 	// IsAccepted reports of a new copy that a person has given up the earlier ones for it. No file has it.
 	IsAccepted bool `json:"-"`
+	// RestoredFrom is set in the first copy after a restore: the ID of the restored backup. No file has it.
+	RestoredFrom string `json:"-"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`
 	// Lasting measures its files without logs and caches. It is absent where they were not measured.

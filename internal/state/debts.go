@@ -16,6 +16,17 @@ type Owed struct {
 	// Restored are the IDs, volumes and paths of the parts that a run has just restored. That ends the earlier faults
 	// which name them. No label has it.
 	Restored []string `json:"-"`
+	// Reverted are the parts that were restored to an older state than their newest backup's, and still need a backup.
+	Reverted []RevertedPart `json:"reverted,omitempty"`
+}
+
+// RevertedPart is a source or an application that was restored from another backup than the one that a recovery uses.
+type RevertedPart struct {
+	ID string `json:"id"` // as -only names it
+	// From is the ID of the restored backup. It is absent if only single files were restored.
+	From string `json:"from,omitempty"`
+	// OutdatedAt is when the backup was taken that a recovery would have used. Any later backup has the restored state.
+	OutdatedAt time.Time `json:"outdated_at"`
 }
 
 // Debt is a service or a container that a run has changed, and that has not been as its plan said since.
@@ -76,7 +87,7 @@ func (d Debt) ID() string {
 
 // Label returns the value of OwedLabel. Later releases only add fields, so it has no version.
 func (o Owed) Label() string {
-	if len(o.Debts)+len(o.GivenUp) == 0 {
+	if len(o.Debts)+len(o.GivenUp)+len(o.Reverted) == 0 {
 		return ""
 	}
 	text, _ := json.Marshal(o) // of texts, numbers and times: it never fails

@@ -96,6 +96,8 @@ type DataSource struct {
 	AwayOn string `json:"away_on,omitempty"`
 	// IsAccepted reports that a person has given up the copy that the newest backup has, for this one.
 	IsAccepted bool `json:"is_accepted,omitempty"`
+	// RestoredFrom is the ID of the older backup that was restored since the last one. The copy is compared with it.
+	RestoredFrom string `json:"restored_from,omitempty"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`
 

@@ -64,6 +64,10 @@ type Plan struct {
 	// FirstBackups are the backup blocks whose first backup of the new cluster, or with the new hosts, follows once its services
 	// run. requeen apply plans it then, since only then can it find their data.
 	FirstBackups []string `json:"first_backups,omitempty"`
+	// RestoreBackups follow a rollback or a restore of older data, so that a recovery uses the restored state.
+	RestoreBackups []FollowingBackup `json:"restore_backups,omitempty"`
+	// BackupStops are the services that the backups after the steps scale to 0 while they read their data.
+	BackupStops []string `json:"backup_stops,omitempty"`
 	// LaterSchedules are the schedules that the same apply installs after the steps and the first backups.
 	LaterSchedules []LaterSchedule `json:"later_schedules,omitempty"`
 	// AsOf is the value of -as-of with which the steps read the repositories. Backups and schedules follow without it.

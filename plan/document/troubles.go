@@ -51,7 +51,7 @@ func TroubleOf(f health.Finding) Trouble {
 // OpenGoals returns the unmet goals for which an apply fails whatever the applications do. Whether a service has its
 // data is judged after the steps.
 func (p *Plan) OpenGoals() []cluster.Unmet {
-	return lists.Filter(p.Unmet, func(u cluster.Unmet) bool { return u.Code != diag.DataLeftBehind })
+	return lists.Filter(p.Unmet, func(u cluster.Unmet) bool { return u.Code != diag.DataLeftBehind && !u.IsFollowUp })
 }
 
 // WillFail reports whether an apply of the plan ends with status 1, even if all its steps succeed.

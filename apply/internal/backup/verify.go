@@ -330,11 +330,19 @@ func (t *task) leftOut(b state.Backup) []ports.LeftOut {
 // run is stored.
 const oldCopyTime = 5 * time.Minute
 
-// markAccepted marks the copies for which a person has given up the earlier ones.
+// markAccepted marks the copies for which a person has given up the earlier ones, by an approval or by a restore.
 func (t *task) markAccepted(list []ports.StoredData) {
+	planned := map[string]plan.DataSource{}
+	for _, s := range t.Plan.Steps {
+		if s.Data == nil || s.Backup != t.Step.Backup {
+			continue
+		}
+		for _, source := range s.Data.Sources {
+			planned[source.ID()] = source
+		}
+	}
 	for i := range list {
 		d := &list[i].Data
-		isAccepted := func(o plan.DataSource) bool { return o.IsAccepted && o.ID() == d.ID() }
-		d.IsAccepted = slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Data != nil && slices.ContainsFunc(s.Data.Sources, isAccepted) })
+		d.IsAccepted, d.RestoredFrom = planned[d.ID()].IsAccepted, planned[d.ID()].RestoredFrom
 	}
 }

@@ -206,43 +206,6 @@ func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) e
 	return nil
 }
 
-// FirstBackups makes the backups with which a recovery or the replacement of a host ends. They are planned only now: the data that they
-// take are found in the running swarm. Like a schedule's, such a plan needs no review.
-func (s *Session) FirstBackups(ctx context.Context, opts ApplyOptions, recovery *plan.Plan) error {
-	w := Request{first: true, Backup: true}
-	for _, name := range recovery.FirstBackups {
-		w.Targets = append(w.Targets, plan.TargetBackup+name)
-	}
-	p, err := s.PlanToRun(ctx, w, s.JSON)
-	if err != nil {
-		return err
-	}
-	raw, digest, err := planfile.Encode(p)
-	if err != nil {
-		return err
-	}
-	if err := BackupOnly(p); err != nil {
-		return err
-	}
-	if len(p.Steps) > 0 {
-		text := "The applications are back. Their backup follows."
-		if recovery.Creates() {
-			text = "The swarm is created. Its first backup follows."
-		}
-		s.Printf("\n%s\n", text)
-		opts.Digest, opts.Approve = "", nil // they were for the recovery
-		if err := s.runPlan(ctx, opts, p, digest, raw, false); err != nil {
-			return err
-		}
-	}
-	for _, name := range recovery.FirstBackups {
-		if err := NotMade(p, name, false); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Prune plans which backups no keep rule covers, asks and deletes them.
 func (s *Session) Prune(ctx context.Context, dryRun bool) error {
 	opts := ApplyOptions{Request: Request{prune: true}}

@@ -121,8 +121,8 @@ func (s *Session) leavePast(ctx context.Context, p *plan.Plan, isBack bool) erro
 	if s.AsOf == "" {
 		return nil
 	}
-	if s.readAsOf(""); p.Rollback != nil {
-		_, _ = s.Observe(ctx) // showUndo looks for its backup
+	if s.readAsOf(""); p.Recovery == nil {
+		_, _ = s.Observe(ctx) // showUndo and recordReverted need the present backups
 	}
 	if !isBack || s.NoLock || s.drilled != nil {
 		return nil

@@ -22,7 +22,8 @@ import (
 )
 
 // conclude decides the exit status of an apply, given the result of its steps. It fails if a step has failed, if a goal
-// of the plan is not reached, if an application is not as a run has said, or if a service runs without its data.
+// of the plan is neither reached nor follow-up work, if an application is not as a run has said, or if
+// a service runs without its data.
 func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) error {
 	if s.JSON { // the line of an error stays the last one
 		defer s.ShowEnding()
@@ -30,6 +31,9 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 	p := s.applying
 	if p == nil || IsInterruption(err) || errors.As(err, new(*apply.NotApprovedError)) {
 		return err
+	}
+	if err == nil {
+		s.AddTasks(followUps(p)...)
 	}
 	goals := p.OpenGoals()
 	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: s.givenUp(), hasFailed: err != nil, needsSwarm: len(goals) == 0})
@@ -58,6 +62,20 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 		return unjudged
 	}
 	return cmp.Or(s.missingParts(), notAsPlanned(failing))
+}
+
+// followUps returns a task for each goal that a recovery or a restore leaves to the next apply.
+func followUps(p *plan.Plan) (tasks []plan.Hazard) {
+	for _, u := range lists.Filter(p.Unmet, func(u plan.Unmet) bool { return u.IsFollowUp }) {
+		task := plan.Hazard{Code: u.Code, Node: u.Node, Text: "Not reached yet: " + u.Goal + ".", Remedy: "To continue"}
+		if onlyWaited := u.Code == diag.NotHealthy || u.Code == diag.NodeDiffers || u.Code == diag.SwarmDiffers; onlyWaited {
+			tasks = append(tasks, task.AsTask(document.TaskRequired, "requeen apply"))
+			continue
+		}
+		task.Remedy = u.Remedy
+		tasks = append(tasks, task.AsTask(document.TaskRequired))
+	}
+	return tasks
 }
 
 // missingParts returns the error for the parts that differ from their backup, nil for none.

@@ -212,7 +212,11 @@ func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged
 		judged.GivenUp = nil // so they stay given up until a later run records their homes
 		_, _ = fmt.Fprintf(s.Err, "The swarm has not recorded where the services' data are, so the next run does: %s\n", diag.Hide(err.Error()))
 	}
-	settled := func(record state.Owed) state.Owed { return health.Settle(s.adjusted(q, record), judged, findings) }
+	settled := func(record state.Owed) state.Owed {
+		left := health.Settle(s.adjusted(q, record), judged, findings)
+		left.Reverted = lists.Filter(left.Reverted, func(part state.RevertedPart) bool { return !c.HasBackupAfter(part, s.Now()) })
+		return left
+	}
 	observed := *cmp.Or(st.Swarm.Owed, &state.Owed{})
 	if settled(observed).Label() == observed.Label() {
 		return

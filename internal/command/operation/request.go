@@ -38,7 +38,7 @@ type Request struct {
 	// made are the backup blocks whose backup an interrupted run of the same request has just made.
 	made  []string
 	Quick []string // the applications of a quick backup
-	first bool     // the first backups after a recovery
+	first bool     // a backup before or after the steps of another plan
 	// Schedules are those that follow a recovery: nothing else is planned.
 	Schedules []plan.LaterSchedule
 	prune     bool // the removal of backups that no rule keeps, and nothing else

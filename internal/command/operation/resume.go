@@ -131,7 +131,7 @@ func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c InterruptedRun)
 	err := s.runPlan(ctx, opts, c.Plan, c.Digest, c.PlanBytes, true)
 	opts.atWork = false
 	if err == nil {
-		s.hasContinued = true
+		s.hasContinued, s.hasRecovered = true, s.hasRecovered || c.Plan.Recovery != nil
 		s.restored = s.restored || meant.RestoredBy(c.cut(), since)
 		s.finished = append(s.finished, meant.BackedUpBy(c.cut(), s.made, since)...)
 	}

@@ -29,7 +29,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// runPlan runs a plan and shows what happens. The first backups and the schedules that it announces follow.
+// runPlan runs a plan and shows what happens. The backups and the schedules that it announces follow.
 func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
 	defer s.readFor(p)()
 	result, err := s.runSteps(ctx, opts, p, digest, raw, typed)
@@ -38,8 +38,11 @@ func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, 
 	}
 	unmarked := s.leavePast(ctx, p, isBack(p, err))
 	schedulesFollow := len(p.LaterSchedules) > 0 && !opts.unattended && isBack(p, err)
-	if err == nil && len(p.FirstBackups) > 0 && !s.NoLock {
-		err = cmp.Or(s.FirstBackups(ctx, opts, p), unmarked)
+	if hasRestored(p, err) || result.LacksData {
+		s.recordReverted(ctx, p, result)
+	}
+	if err == nil && len(p.FollowingBackups()) > 0 && !s.NoLock {
+		err = cmp.Or(s.backUpAfter(ctx, opts, p), unmarked)
 		stopsEngine := func(b schema.Backup) bool {
 			return slices.Contains(p.FirstBackups, b.Name) && b.Consistency != schema.ConsistencyLive
 		}

@@ -115,6 +115,7 @@ type Session struct {
 	// drilled is set where pool enters a sandbox. It is the only backup that the session sees.
 	drilled *state.Backup
 
+	hasRecovered bool // an interrupted recovery was finished
 	hasContinued bool // an interrupted run was finished
 	interrupted  bool // while a plan was run, see MayBegin
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/testing/forgetest"
 )
 
@@ -216,10 +215,7 @@ func (s *swarm) appliedTwice() {
 	r.commit("Back to the newest backup")
 	s.loses(managerNames...)
 	r.approves("back", r.planned())
-	// No manager is back under its old ID, so the plan leaves the first backup to the next one, and says that it fails for that.
-	if err := r.runs("apply"); err == nil || !strings.Contains(r.Output.String(), operation.StepsDoneBut+`backup "state"`) {
-		s.t.Fatalf("want the steps done, and the backup left to the next plan: %v", err)
-	}
+	must(s.t, r.runs("apply"))
 	s.allBack()
 	first := r.plan().Recovery.ID
 	r.elsewhere("a restore while its swarm answers", "RQ403")

@@ -76,7 +76,7 @@ func (s *swarm) recoveryCutOff(c aCut, lost []string) {
 	s.t.Logf("apply, cut from %s: exit %d\n%s", node, r.status, r.both())
 	must(s.t, s.lab.Heal(s.ctx, node))
 	switch {
-	case r.stepsStatus() == 0: // it outlasted the cut
+	case r.status == 0: // it outlasted the cut
 	case strings.Contains(r.both(), "The swarm answers, without"):
 		s.does("apply", "-auto-approve") // what the message says
 	default:

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/lab"
 )
 
@@ -50,7 +49,7 @@ func (s *swarm) onlyReplaced() {
 }
 
 // oneOfTwo has one of two managers come back with a new disk. Two can spare none
-// for a backup, so that the next plan has nothing to do and says why.
+// for a backup, so the first one is made while both run.
 func (s *swarm) oneOfTwo() {
 	before, worker := s.holdings("m1"), s.containers("w1")
 	s.loses("m2")
@@ -64,7 +63,7 @@ func (s *swarm) oneOfTwo() {
 	if next.Recovery != nil || len(next.Steps) > 0 {
 		s.t.Errorf("after the recovery there is more to do: %+v", next)
 	}
-	if len(next.Unmet) != 1 || next.Unmet[0].Code != diag.QuorumWouldBeLost {
-		s.t.Errorf("want the backup to be refused for the quorum's sake, have %+v", next.Unmet)
+	if len(next.Unmet) > 0 {
+		s.t.Errorf("want the first backup to be made, have %+v", next.Unmet)
 	}
 }

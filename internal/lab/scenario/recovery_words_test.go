@@ -97,7 +97,9 @@ func (s *swarm) recovers(rung, node string) recoveryPlan {
 	s.t.Helper()
 	p := s.plans(rung, node)
 	begin := time.Now()
-	s.does("apply", "-digest", p.Digest, "recovery.plan")
+	if r := s.run("apply", "-digest", p.Digest, "recovery.plan"); r.status != 0 {
+		s.t.Fatalf("the recovery exits %d:\n%s", r.status, r.both())
+	}
 	s.t.Logf("%s took %.1f s", rung, time.Since(begin).Seconds())
 	return p
 }

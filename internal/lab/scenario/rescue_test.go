@@ -44,7 +44,7 @@ func (s *swarm) initsAnew() string {
 func (s *swarm) rescues() int {
 	s.t.Helper()
 	p := s.planFile("recovery.plan")
-	return s.run("apply", "-digest", p.Digest, "recovery.plan").stepsStatus()
+	return s.run("apply", "-digest", p.Digest, "recovery.plan").status
 }
 
 func (s *swarm) rescuesDamagedLog() {

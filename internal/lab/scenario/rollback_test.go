@@ -78,8 +78,7 @@ func TestRollback(t *testing.T) {
 	s.prints(s.does(undo...), "is suspect")
 	s.runs("new", "0", broken)
 
-	// The backups that undo a rollback are not the latest.
-	s.killedAt("update-service", "apply", "-restore=latest", "-only=application.data,application.notes", "-auto-approve", rollbackApproval)
+	s.killedAt("update-service", "apply", restore, "-only=application.data,application.notes", "-auto-approve", rollbackApproval)
 	s.refuses([]string{"RQ238", "does not continue", "Did you mean volume.data_files?"}, "apply", "-exclude=volume.files", "-auto-approve")
 	s.prints(s.run("plan"), "RQ282", "-only=application.data -only=application.notes")
 	s.undoOf(s.does("apply", "-auto-approve"))

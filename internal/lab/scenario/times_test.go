@@ -43,9 +43,12 @@ func TestTimesAndTrial(t *testing.T) {
 	before := time.Now().UTC().Format(time.DateTime) + " UTC"
 
 	s.backsUpOneApplication(whole, before)
+	newer := s.backups()[0].ID
 	s.applies(0, "-restore="+before, "-only=volume.web")
 	s.hasPage("m1", "web", "old")
 	s.applies(0, "-restore=latest", "-only=volume.web")
+	s.hasPage("m1", "web", "old")
+	s.applies(0, "-restore="+newer, "-only=volume.web")
 	s.hasPage("m1", "web", "newer")
 	s.backsUpHourly()
 	s.triesARecovery()

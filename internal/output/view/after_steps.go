@@ -1,7 +1,9 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/words"
@@ -11,6 +13,13 @@ import (
 // afterSteps says what the same apply does after the steps, "" for nothing.
 func afterSteps(p *plan.Plan) string {
 	text := firstBackups(p)
+	for _, b := range p.RestoreBackups {
+		subject := cmp.Or(words.Some(b.Only), strconv.Quote(b.Block))
+		text += " " + plain("Afterwards the same apply backs up "+subject+", so that the restored state is the latest one, which a recovery uses.")
+	}
+	if len(p.BackupStops) > 0 {
+		text += " " + plain("That backup stops "+words.Some(p.BackupStops)+" while it reads the data.")
+	}
 	if p.AsOf != "" {
 		text = plain("The steps read the backups as of "+p.AsOf+".") + " " + text
 	}
@@ -33,6 +42,9 @@ func firstBackups(p *plan.Plan) string {
 	}
 	if p.Recovery == nil {
 		return plain("Once the data are back, the same apply backs up " + words.List(words.Quoted(p.FirstBackups)) + ".")
+	}
+	if !p.Recovery.MakesCluster() {
+		return plain("After the recovery, the same apply backs up " + words.List(words.Quoted(p.FirstBackups)) + ".")
 	}
 	return plain(fmt.Sprintf("Once the services run, the same apply makes the first %s of the new cluster: %s.",
 		words.Plural(len(p.FirstBackups), "backup", "backups"), words.List(words.Quoted(p.FirstBackups))))

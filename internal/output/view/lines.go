@@ -126,6 +126,10 @@ type PlanSummaryLine struct {
 	Services []plan.ServiceForecast `json:"services,omitempty"`
 	// FirstBackups are the backup blocks whose first backup of the new cluster, or with the new hosts, follows the steps.
 	FirstBackups []string `json:"first_backups,omitempty"`
+	// RestoreBackups follow a rollback or a restore of older data, so that a recovery uses the restored state.
+	RestoreBackups []document.FollowingBackup `json:"restore_backups,omitempty"`
+	// BackupStops are the services that the backups after the steps scale to 0 while they read their data.
+	BackupStops []string `json:"backup_stops,omitempty"`
 	// LaterSchedules are the schedules that the same apply installs after the steps and the first backups.
 	LaterSchedules []plan.LaterSchedule `json:"later_schedules,omitempty"`
 	// Move is set where the plan is for a move to other nodes.
@@ -175,7 +179,7 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Applications, p.Troubles, p.WillFail(), p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
+		p.Applications, p.Troubles, p.WillFail(), p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.RestoreBackups, p.BackupStops, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
 }
 
 // DiagnosticLines are what ended a command as lines.

@@ -53,6 +53,8 @@ func applyEnd(p *plan.Plan) string {
 		return "apply will fail, because " + strings.Join(reasons, ", and ") + "."
 	case p.WillFail():
 		return "apply will fail, because not everything can come back."
+	case lists.Count(p.Unmet, func(u plan.Unmet) bool { return u.IsFollowUp }) > 0:
+		return "apply will succeed if all goes as planned, and leaves the goals that are not reached for later."
 	case len(p.Troubles) > 0 || hasTrouble(p) && p.Recovery == nil:
 		return "apply will succeed if all goes as planned."
 	}

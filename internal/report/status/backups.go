@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
@@ -32,6 +33,16 @@ func (j *judge) backups() {
 		j.databases(f, &b)
 		j.backup(f, b)
 		j.r.Backups = append(j.r.Backups, b)
+	}
+	j.reverted()
+}
+
+// reverted reports the restores that no backup has followed.
+func (j *judge) reverted() {
+	ids := lists.Map(j.cluster.Reverted(j.in.Now), func(part state.RevertedPart) string { return part.ID })
+	if len(ids) > 0 {
+		j.find(NeedsHand, "", "", "No backup was made after the restore of "+words.Some(ids)+", so a recovery would undo that restore.",
+			"To make one now: requeen apply -backup")
 	}
 }
 

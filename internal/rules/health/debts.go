@@ -16,6 +16,11 @@ import (
 func Merge(record *state.Owed, more state.Owed) state.Owed {
 	record = cmp.Or(record, &state.Owed{})
 	all := state.Owed{Debts: slices.Clone(record.Debts), GivenUp: lists.Set(slices.Concat(record.GivenUp, more.GivenUp))}
+	all.Reverted = slices.Clone(record.Reverted)
+	for _, next := range more.Reverted {
+		isEarlier := func(old state.RevertedPart) bool { return old.ID == next.ID }
+		all.Reverted = append(slices.DeleteFunc(all.Reverted, isEarlier), next)
+	}
 	for i, d := range all.Debts {
 		all.Debts[i].Fault = withoutFaultsOf(d.Fault, more.Restored)
 	}
@@ -85,7 +90,7 @@ func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
 	for _, f := range findings {
 		isOpen[f.ID()] = f.Debt != nil
 	}
-	left := state.Owed{Debts: lists.Filter(record.Debts, func(d state.Debt) bool {
+	left := state.Owed{Reverted: record.Reverted, Debts: lists.Filter(record.Debts, func(d state.Debt) bool {
 		wasJudged := slices.ContainsFunc(judged.Debts, func(o state.Debt) bool { return o.Name == d.Name && reflect.DeepEqual(o, d) })
 		return !wasJudged || isOpen[d.ID()] || d.Run != "" && d.Run == judged.ActiveRun
 	})}

@@ -36,6 +36,10 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		if d.Missing || d.Kind == state.DataImage || d.IsLeftBehind {
 			continue
 		}
+		if continuesRestoredCopy(*d, earlier) {
+			d.IsAccepted, d.AcceptedAt = true, d.TakenAt
+			continue
+		}
 		if d.IsAccepted && h.newest != nil {
 			d.AcceptedAt = h.newest.TakenAt.Add(time.Second)
 			continue
@@ -79,13 +83,17 @@ func historyOf(block string, earlier []state.Backup, accepted func(source string
 	list := lists.Filter(earlier, func(b state.Backup) bool {
 		return b.Backup == block && b.Kind != state.KindQuick && b.Problem == nil && len(b.Suspect) == 0
 	})
-	slices.SortStableFunc(list, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
+	newestFirst := func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }
+	if len(list) > 0 {
+		newest := slices.MinFunc(list, newestFirst)
+		h.newest, list = &newest, append(list, restoredCopies(block, earlier)...)
+	}
+	slices.SortStableFunc(list, newestFirst)
 	hasNewer := map[string]bool{}
 	h.all = map[string][]pastCopy{}
 	h.unaccepted, h.copies, h.acceptedAt = map[string]*state.BackupData{}, map[string][]pastCopy{}, map[string]time.Time{}
 	for at := range list {
 		b := &list[at]
-		h.newest = &list[0]
 		good := map[string]*state.BackupData{}
 		for i := range b.Data {
 			d := &b.Data[i]

@@ -150,8 +150,8 @@ func (w *Walk) through(d *Disaster, p *plan.Plan, o *Outcome) {
 		return
 	}
 	o.End, o.Live, o.last, o.Climbs = next.End, next.Live, next.last, o.Climbs || next.Climbs
-	// What differs from the declared shape is known once a swarm answers.
-	if len(p.Unmet) == 0 && next.steps > 0 && !d.noLock && (p.Recovery == nil || !next.shapes) {
+	// What differs from the declared shape is known once a swarm answers. First backups have a plan of their own.
+	if len(p.Unmet)+len(p.FirstBackups) == 0 && next.steps > 0 && !d.noLock && (p.Recovery == nil || !next.shapes) {
 		w.Fail("a plan that reaches all leaves another", "%s, then %s", p.Summary, next.summary)
 	}
 	for _, c := range cuts {

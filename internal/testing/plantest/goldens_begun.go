@@ -35,6 +35,6 @@ func begunCases() []Golden {
 	return []Golden{
 		begunOver("begun-over", "Somebody typed docker swarm init on the only manager: the plan says what to type, and does nothing by itself.", "").want("", "RQ212"),
 		begunOver("begun-over-restore", "The swarm that was begun over the old one is replaced by a restore that is asked for.", "latest").
-			want("prepare m1, hold m1, save m1, restore m1, start m1, init m1, rotate-join-tokens m1, await w1, await-services m1", "RQ209", "RQ125", "RQ146", "RQ134"),
+			want("prepare m1, hold m1, save m1, restore m1, start m1, init m1, rotate-join-tokens m1, await w1, await-services m1", "RQ125", "RQ146", "RQ134"),
 	}
 }

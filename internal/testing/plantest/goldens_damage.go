@@ -70,19 +70,19 @@ func damageCases() []Golden {
 		with("damaged-member", "m2's log has a bad record since a power cut: the others have all of it, and m2 gets it from them.", Failing).want("fence m2, join m2"),
 		with("rolled-back-member", "m2's machine was put back to an older snapshot, and its engine ends at each start.", crashed).want("fence m2, join m2"),
 		DamagedAlone("damaged-alone", "The only manager's log is damaged, and the backup is older than what can be read of it.", AllRungs, reaches(900)).
-			want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ209", "RQ120", "RQ122"),
+			want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ120", "RQ122"),
 		DamagedAlone("damaged-alone-backup", "The only manager's log is damaged, and the backup reaches further than what can be read of it.", AllRungs, reaches(950)).
-			want("prepare m1, hold m1, restore m1, start m1, init m1, rotate-join-tokens m1, await w1, await-services m1", "RQ209", "RQ125", "RQ134"),
+			want("prepare m1, hold m1, restore m1, start m1, init m1, rotate-join-tokens m1, await w1, await-services m1", "RQ125", "RQ134"),
 		DamagedAlone("damaged-alone-stopped", "The only manager's log is damaged and its engine was stopped: no start is tried.", AllRungs, func(st *state.State) {
 			reaches(900)(st)
 			Down(st, "m1")
-		}).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ209", "RQ120", "RQ122"),
+		}).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ120", "RQ122"),
 		DamagedAlone("uncertified-alone", "A power cut left the only manager's node certificate empty. Its log is whole, and newer than the backup: nothing else is lost.", AllRungs, func(st *state.State) {
 			reaches(900)(st)
 			Uncertified(st, "m1")
 			st.Host("m1").Engine.SwarmError = NoCertificate
 			st.Host("m1").SwarmDir.Raft.Damage = nil
-		}).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ209", "RQ120"),
+		}).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ120"),
 		DamagedAlone("uncertified-alone-external", "The same, where the swarm's CA is outside of the swarm: the plan says what can be done.", AllRungs, func(st *state.State) {
 			reaches(900)(st)
 			Uncertified(st, "m1")

@@ -43,7 +43,7 @@ func elsewhereCases() []Golden {
 			}
 			Cut(st, "m1", state.RecoveryHeld)
 			ofStaging(st, "m1")
-		}).With(Ruled(3, ForceAlone, "")).want("start m2+m3", "RQ217", "RQ209"),
+		}).With(Ruled(3, ForceAlone, "")).want("start m2+m3", "RQ217"),
 		Edited(Alone("elsewhere-survivor", "The only log that is left lies on a host that another cluster's recovery holds: nothing is forced out of it.", Wiped).With(Ruled(3, ForceAlone, "")), func(st *state.State) {
 			Cut(st, "m1", state.RecoveryHeld)
 			ofStaging(st, "m1")

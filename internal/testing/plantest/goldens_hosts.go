@@ -94,7 +94,7 @@ func identityCases() []Golden {
 			b := Aged(time.Hour)
 			b.Raft = *Log("m2", 7, 940)
 			Keep(st, b)
-		}).want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, await-services m2", "RQ209", "RQ145", "RQ124", "RQ125", "RQ134"),
+		}).want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, await-services m2", "RQ145", "RQ124", "RQ125", "RQ134"),
 		Of("two-swarms", "m3 belongs to another swarm, and nothing says which one is meant.", func(st *state.State) { Abroad(st, "m3") }).
 			want("", "RQ212"),
 		func() Golden {
@@ -132,13 +132,13 @@ func conditionCases() []Golden {
 			st.Host("m1").Engine.SwarmError = none
 			Down(st, "m2")
 			Down(st, "m3")
-		}).want("start m2+m3", "RQ209"),
+		}).want("start m2+m3"),
 		Of("all-stopped", "Every engine is down, and the state is on every disk.", func(st *state.State) {
 			Silent(st, "no manager answers")
 			for _, m := range []string{"m1", "m2", "m3"} {
 				Down(st, m)
 			}
-		}).want("start m1+m2+m3", "RQ209"),
+		}).want("start m1+m2+m3"),
 		Of("all-unknown", "No host can be reached: unknown is not absent.", func(st *state.State) {
 			Silent(st, "no manager could be asked")
 			for _, m := range []string{"m1", "m2", "m3"} {
@@ -157,21 +157,21 @@ func conditionCases() []Golden {
 				Locked(st, m)
 				oldRecovery(st, m)
 			}
-		}).With(Ruled(3, AllRungs, AKey)).want("unlock m1+m2+m3", "RQ209"),
+		}).With(Ruled(3, AllRungs, AKey)).want("unlock m1+m2+m3"),
 		Of("all-stopped-recovered", "Every engine of a swarm that was once recovered is down.", func(st *state.State) {
 			Silent(st, "no manager answers")
 			for _, m := range []string{"m1", "m2", "m3"} {
 				Down(st, m)
 				oldRecovery(st, m)
 			}
-		}).want("start m1+m2+m3", "RQ209"),
+		}).want("start m1+m2+m3"),
 		Of("all-orphaned", "The engines know no swarm, but the state is on every disk.", func(st *state.State) {
 			Silent(st, "no engine is in a swarm")
 			for _, m := range []string{"m1", "m2", "m3"} {
 				h := st.Host(m)
 				h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "inactive"}
 			}
-		}).want("start m1+m2+m3", "RQ209"),
+		}).want("start m1+m2+m3"),
 		Of("all-absent", "No manager's disk holds state; the repository holds a fresh backup.", func(st *state.State) {
 			Silent(st, "no engine is in a swarm")
 			for _, m := range []string{"m1", "m2", "m3"} {

@@ -32,15 +32,15 @@ func lossCases() []Golden {
 	const force = "hold m1, save m1, prepare m1, fence m2, fence m3, restore m1, start m1, init m1, join m2, update-node m2, remove-node m2, join m3, update-node m3, remove-node m3, await w1"
 	return []Golden{
 		everywhere("force-expired", "Every manager was off for longer than its certificate lasts: no start helps, and the others join anew.", Expire).
-			want(force, "RQ209", "RQ120"),
+			want(force, "RQ120"),
 		everywhere("force-expired-locked", "The same of an auto-locked swarm, whose engines wait for a key that serves nothing.", func(st *state.State, name string) {
 			Locked(st, name)
 			st.Host(name).SwarmDir.CertificateExpiry = ObservedAt.Add(-time.Hour)
-		}).want(force, "RQ209", "RQ120"),
+		}).want(force, "RQ120"),
 		everywhere("force-expired-stopped", "The same, and the engines are down: starting them would serve nothing.", func(st *state.State, name string) {
 			Down(st, name)
 			st.Host(name).SwarmDir.CertificateExpiry = ObservedAt.Add(-time.Hour)
-		}).want(force, "RQ209", "RQ120"),
+		}).want(force, "RQ120"),
 		everywhere("expired-by-clock", "The hosts' clocks are a year ahead, so that their engines take good certificates for expired: that is no loss.", func(st *state.State, name string) {
 			Expire(st, name)
 			h := st.Host(name)
@@ -53,7 +53,7 @@ func lossCases() []Golden {
 			st.Host("m1").SwarmDir.Raft.Members = st.Host("m1").SwarmDir.Raft.Members[:2]
 			Wiped(st, "m2")
 			st.Hosts = append(st.Hosts[:2], st.Hosts[3:]...)
-		}).With(Ruled(2, AllRungs, "")).want("hold m1, save m1, prepare m1, fence m2, restore m1, start m1, init m1, join m2, update-node m2, remove-node m2, await w1", "RQ209", "RQ120"),
+		}).With(Ruled(2, AllRungs, "")).want("hold m1, save m1, prepare m1, fence m2, restore m1, start m1, init m1, join m2, update-node m2, remove-node m2, await w1", "RQ120"),
 		Edited(everywhere("restore-clock-behind", "No disk holds state, and the clock of the machine that plans is a day behind: its backups seem to be of the future.", Wiped), func(st *state.State) {
 			for i := range st.Hosts {
 				st.Hosts[i].ClockSkew = 24 * time.Hour

@@ -58,6 +58,6 @@ func partsCases() []Golden {
 			for _, m := range []string{"m1", "m2", "m3"} {
 				Down(st, m)
 			}
-		}).With(Config(3, LocalRepository, scheduled(`at = "03:10"`, `on = "m1"`))).want("start m1+m2+m3", "RQ209"),
+		}).With(Config(3, LocalRepository, scheduled(`at = "03:10"`, `on = "m1"`))).want("start m1+m2+m3"),
 	}
 }

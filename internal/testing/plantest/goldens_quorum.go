@@ -51,6 +51,6 @@ func newManagerCases() []Golden {
 		Of("stalled-early", "The swarm has committed nothing for a moment, and may go on.", stalledFor(time.Minute, "m2")).With(Ruled(3, ForceAlone, "")).want("", "RQ221", "RQ209", "RQ301"),
 		Of("stalled-leader", "The followers that the leader does not reach are a quorum.", stalledFor(3*time.Minute, "m2", "m3")).With(Ruled(3, ForceAlone, "")).want("", "RQ229", "RQ209"),
 		Of("stalled", "The swarm has committed nothing for minutes: it goes back to one manager.", stalledFor(3*time.Minute, "m2")).With(Ruled(3, ForceAlone, "")).
-			want("hold m1, save m1, prepare m1, fence m2, restore m1, start m1, init m1, start m2, await w1", "RQ224", "RQ224", "RQ209", "RQ301", "RQ120", "RQ121", "RQ134"),
+			want("hold m1, save m1, prepare m1, fence m2, restore m1, start m1, init m1, start m2, await w1", "RQ224", "RQ224", "RQ301", "RQ120", "RQ121", "RQ134"),
 	}
 }

@@ -89,16 +89,16 @@ func ladderCases() []Golden {
 			Down(st, "m1")
 			Down(st, "m2")
 			Lose(st, "m3")
-		}).want("start m1+m2", "RQ209", "RQ301"),
+		}).want("start m1+m2", "RQ301"),
 		Of("unlock-with-key", "Every manager is locked, and the configuration has the key.", sealed).With(Ruled(3, ForceAlone, AKey)).
-			want("unlock m1+m2+m3", "RQ209"),
+			want("unlock m1+m2+m3"),
 		Of("start-and-unlock", "Auto-locked managers are down after a power cut.", func(st *state.State) {
 			Lost(st)
 			Autolock(st)
 			for _, m := range []string{"m1", "m2", "m3"} {
 				Down(st, m)
 			}
-		}).With(Ruled(3, ForceAlone, AKey)).want("start m1+m2+m3, unlock m1+m2+m3", "RQ209"),
+		}).With(Ruled(3, ForceAlone, AKey)).want("start m1+m2+m3, unlock m1+m2+m3"),
 		Of("start-not-allowed", "Engines that are down would be a quorum, and starting them is not allowed.", func(st *state.State) {
 			Lost(st)
 			Down(st, "m1")
@@ -125,17 +125,17 @@ func forceCases() []Golden {
 				st.Host("m3").SwarmDir.Raft = Log("m3", 6, 970)
 				st.Host("m3").SwarmDir.Raft.Commit = 950 // what it led with at the end reached nobody
 			}).want("hold m2, save m2, prepare m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, join m3, await w1, stop m3, archive m3, start m3, verify m3", "RQ120", "RQ103"),
-		Alone("force-unreachable", "m2 and m3 can't be reached, and nobody says that they are gone for good: approving that is asked for.", Lose).With(Ruled(3, ForceAlone, "")).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ224", "RQ224", "RQ209", "RQ301", "RQ301", "RQ120", "RQ121", "RQ121", "RQ122", "RQ134"),
-		Alone("force-acknowledged", "m2 and m3 can't be reached and are said to be dead.", Lose).With(Ruled(3, dead, "")).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ224", "RQ224", "RQ209", "RQ301", "RQ301", "RQ120", "RQ122", "RQ134"),
+		Alone("force-unreachable", "m2 and m3 can't be reached, and nobody says that they are gone for good: approving that is asked for.", Lose).With(Ruled(3, ForceAlone, "")).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ224", "RQ224", "RQ301", "RQ301", "RQ120", "RQ121", "RQ121", "RQ122", "RQ134"),
+		Alone("force-acknowledged", "m2 and m3 can't be reached and are said to be dead.", Lose).With(Ruled(3, dead, "")).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ224", "RQ224", "RQ301", "RQ301", "RQ120", "RQ122", "RQ134"),
 		Edited(Alone("force-host-key", "m2 shows another host key, so it is alive, whatever assume_dead says.", Lose).With(Ruled(3, dead, "")), func(st *state.State) {
 			st.Host("m2").Problem = &state.Problem{Code: "RQ303", Text: "the host key is not the one on record"}
-		}).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ224", "RQ224", "RQ209", "RQ301", "RQ303", "RQ120", "RQ121", "RQ122", "RQ134"),
+		}).want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ224", "RQ224", "RQ301", "RQ303", "RQ120", "RQ121", "RQ122", "RQ134"),
 		Edited(Alone("force-wiped", "m2's and m3's disks are empty: they join anew and get their labels.", Wiped).With(Ruled(3, ForceAlone, "")), func(st *state.State) {
 			st.Host("m1").Engine.Containers = 2
 			b := Aged(time.Hour)
 			b.Raft = *Log("m2", 7, 990)
 			Keep(st, b)
-		}).want("hold m1, save m1, prepare m1, fence m2, fence m3, restore m1, start m1, init m1, join m2, update-node m2, remove-node m2, join m3, update-node m3, remove-node m3, await w1", "RQ209", "RQ102", "RQ120", "RQ122", "RQ123"),
+		}).want("hold m1, save m1, prepare m1, fence m2, fence m3, restore m1, start m1, init m1, join m2, update-node m2, remove-node m2, join m3, update-node m3, remove-node m3, await w1", "RQ102", "RQ120", "RQ122", "RQ123"),
 		Edited(Alone("force-autolocked", "An auto-locked survivor with an uncommitted entry, an expired certificate and another address than declared.", Wiped).With(Ruled(3, ForceAlone, AKey)),
 			func(st *state.State) {
 				d := &st.Host("m1").SwarmDir
@@ -144,7 +144,7 @@ func forceCases() []Golden {
 				for i := range d.Raft.Members {
 					d.Raft.Members[i].Addr = strings.Replace(d.Raft.Members[i].Addr, "10.0.0.", "192.0.2.", 1)
 				}
-			}).want("hold m1, save m1, prepare m1, fence m2, fence m3, restore m1, start m1, init m1, join m2, join m3, fence w1, join w1", "RQ209", "RQ120", "RQ121", "RQ121", "RQ122"),
+			}).want("hold m1, save m1, prepare m1, fence m2, fence m3, restore m1, start m1, init m1, join m2, join m3, fence w1, join w1", "RQ120", "RQ121", "RQ121", "RQ122"),
 		Edited(Alone("force-autolocked-no-key", "An auto-locked survivor, and nobody here knows the key.", Wiped).With(Ruled(3, ForceAlone, "")),
 			func(st *state.State) { st.Host("m1").SwarmDir.Locked = true }).want("", "RQ205", "RQ209"),
 	}
@@ -193,7 +193,7 @@ func cutCases() []Golden {
 				Down(st, m)
 				st.Host(m).SwarmDir.HasStateFile = true
 			}
-		}).want("start m1+m2+m3", "RQ209"),
+		}).want("start m1+m2+m3"),
 		at("cut-staged", "A recovery was cut once the directory was staged and m2 fenced.", func(st *state.State) {
 			Cut(st, "m1", state.RecoveryStaged)
 			Cut(st, "m2", state.RecoveryFenced)
@@ -249,9 +249,9 @@ func restoreCases() []Golden {
 	}).With(Ruled(3, AllRungs, ""))
 	g.Restore = "latest"
 	return []Golden{
-		absent("restore", "Every manager's disk is empty: the newest backup goes onto the host that it was taken on.", nil).want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, await-services m2", "RQ209", "RQ125", "RQ134"),
-		absent("restore-never-opened", "The backup was never opened.", func(_ *state.State, b *state.Backup) { b.OpenedAt = time.Time{} }).want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, await-services m2", "RQ209", "RQ124", "RQ125", "RQ134"),
-		onto(absent("restore-elsewhere", "The backup of m2 goes onto m3: no node ID and no raft ID is on two hosts.", nil), "m3").want("prepare m3, hold m3, fence m1, fence m2, restore m3, start m3, init m3, join m1, update-node m1, remove-node m1, join m2, update-node m2, remove-node m2, update-node m3, remove-node m3, rotate-join-tokens m3, await w1, adapt m3, await-services m3", "RQ209", "RQ125", "RQ134"),
+		absent("restore", "Every manager's disk is empty: the newest backup goes onto the host that it was taken on.", nil).want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, await-services m2", "RQ125", "RQ134"),
+		absent("restore-never-opened", "The backup was never opened.", func(_ *state.State, b *state.Backup) { b.OpenedAt = time.Time{} }).want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, await-services m2", "RQ124", "RQ125", "RQ134"),
+		onto(absent("restore-elsewhere", "The backup of m2 goes onto m3: no node ID and no raft ID is on two hosts.", nil), "m3").want("prepare m3, hold m3, fence m1, fence m2, restore m3, start m3, init m3, join m1, update-node m1, remove-node m1, join m2, update-node m2, remove-node m2, update-node m3, remove-node m3, rotate-join-tokens m3, await w1, adapt m3, await-services m3", "RQ125", "RQ134"),
 		absent("restore-no-identity", "The backup can't be opened without an identity.", nil).
 			With(strings.Replace(Ruled(3, AllRungs, ""), "  identity   = \"/root/identity.txt\"\n", "", 1)).want("", "RQ225", "RQ110"),
 		absent("restore-newer-engine", "The backup was taken with a newer engine.", func(_ *state.State, b *state.Backup) { b.EngineVersion = "29.1.0" }).want("", "RQ225"),
@@ -259,7 +259,7 @@ func restoreCases() []Golden {
 		absent("restore-autolocked", "The backup is of an auto-locked swarm and no key is configured.", func(_ *state.State, b *state.Backup) { b.Autolocked, b.KeySHA256 = true, "ab12" }).want("", "RQ205"),
 		absent("restore-unknown-manager", "m3 can't be reached and is not said to be dead: unknown is not absent.", func(st *state.State, _ *state.Backup) { Lose(st, "m3") }).want("", "RQ209", "RQ301"),
 		absent("restore-dead-manager", "m3 can't be reached and is said to be dead.", func(st *state.State, _ *state.Backup) { Lose(st, "m3") }).
-			With(Ruled(3, AllRungs+"  assume_dead = [\"m3\"]\n", "")).want("prepare m2, hold m2, fence m1, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, rotate-join-tokens m2, await w1, await-services m2", "RQ224", "RQ209", "RQ301", "RQ125", "RQ134"),
+			With(Ruled(3, AllRungs+"  assume_dead = [\"m3\"]\n", "")).want("prepare m2, hold m2, fence m1, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, rotate-join-tokens m2, await w1, await-services m2", "RQ224", "RQ301", "RQ125", "RQ134"),
 		g.want("prepare m2, hold m2, fence m3, hold m1, save m1, fence m1, restore m2, start m2, init m2, join m3, join m1, rotate-join-tokens m2, await w1, await-services m2, stop m1, archive m1, start m1, verify m1", "RQ125", "RQ134", "RQ103"),
 	}
 }

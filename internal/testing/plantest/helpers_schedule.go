@@ -39,7 +39,7 @@ func laterScheduleCases() []Golden {
 	return []Golden{
 		withNightly(AllWiped("schedule-announced", "A restore has no schedule step, and says that the same apply installs the schedule.")).
 			want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, "+
-				"join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, adapt m2, await-services m2", "RQ209", "RQ125", "RQ134"),
+				"join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, adapt m2, await-services m2", "RQ125", "RQ134"),
 		later("schedule-later", "After a recovery only its schedule is planned: no backup that is due, and no removal that was not announced.", false,
 			func(st *state.State) { st.Host("m1").Schedules = []state.HostSchedule{Placed("old")} }).want("schedule w1"),
 		later("schedule-later-held", "An old manager is still held, which keeps no schedule from another host.", false,

@@ -123,7 +123,7 @@ func (p *Planner) ReportWaiting() {
 		u := cluster.Unmet{Code: diag.NotHealthy, About: n.Goal(), Remedy: "Bring the swarm back first, then plan again.",
 			Reason: fmt.Sprintf("%s. The cluster is %s, and a new backup needs a leader that answers.", words.Capital(n.Reason), p.Cluster.Condition.Name)}
 		if p.Plan.Recovery.MakesCluster() && n.Repo != nil && !p.In.NoLock {
-			u.Reason = words.Capital(n.Reason) + ". Once its managers are back, the next plan picks one to copy."
+			u.Reason = words.Capital(n.Reason) + ". The next plan makes it."
 		}
 		if p.recovery.BringsLeader() {
 			u.Remedy = "Run requeen apply to bring the swarm back, then plan again."
@@ -134,7 +134,7 @@ func (p *Planner) ReportWaiting() {
 
 // PlanAfterRecovery ends a recovery with a backup of the new cluster: none of the old
 // epoch counts for it. It is of the last manager that came back with its own node
-// ID, which follows; where there is none, the next plan takes it.
+// ID, which follows; where there is none, FollowRecovery plans it.
 func (p *Planner) PlanAfterRecovery() {
 	r := p.Plan.Recovery
 	if !r.MakesCluster() || p.In.NoLock {
@@ -170,7 +170,7 @@ func (p *Planner) PlanAfterRecovery() {
 			continue
 		}
 		if from == nil || !spare || n.Block.From != "" && n.Block.From != schema.FromFollower && n.Block.From != from.Declared.Name {
-			continue // which ReportWaiting says
+			continue
 		}
 		n.Met = true
 		p.backupSteps(n, choice{&cluster.Voter{ID: from.Host.SwarmDir.NodeID, Node: from},

@@ -47,9 +47,11 @@ type Input struct {
 	// Prune plans the removal of backups that no rule keeps, and nothing else
 	// (backup prune).
 	Prune bool
-	// First plans the first backups after a recovery (Plan.FirstBackups): they stop no manager, and no
+	// First plans the backups that follow a run (Plan.FollowingBackups): they stop no manager, and no
 	// backup is removed.
 	First bool
+	// HasRecovered reports that the same command has just finished an interrupted recovery.
+	HasRecovered bool
 	// Schedules plans these schedules, which follow a recovery (Plan.LaterSchedules), and nothing else.
 	Schedules []document.LaterSchedule
 	// Move is what the plan does for a move.

@@ -93,7 +93,7 @@ func (p *ladder) stays(n *cluster.Node, reason, remedy string) {
 }
 
 func goalManager(n *cluster.Node) cluster.Goal {
-	return cluster.Goal{Value: n.Declared.Name + " is a manager of the swarm"}
+	return cluster.GoalManager(n.Declared.Name)
 }
 
 // ofSeveralEpochs tells whether managers hold state of more than one.

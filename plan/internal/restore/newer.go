@@ -110,6 +110,12 @@ func (p *Planner) applicationsIn(b *state.Backup, services []state.Application) 
 			names = append(names, c.Application)
 		}
 	}
+	for _, a := range services { // after a rollback, only a quick backup has the specs of an application without data
+		name := cmp.Or(a.Stack, a.Name)
+		if b.Kind == state.KindQuick && state.Includes(b.Only, name) && len(p.In.Only)+len(p.In.Exclude) == 0 {
+			names = append(names, name)
+		}
+	}
 	return lists.Set(names)
 }
 

@@ -71,6 +71,10 @@ func TestARecoveryTakesEachApplicationFromItsNewestGoodBackup(t *testing.T) {
 		"shared": {want: mixed, edit: func(b *twoBackups) {
 			b.hourly.Data[0].Application, b.hourly.Data[0].OtherApplications = "blog", []string{"shop"}
 		}},
+		"rolled back without data": {want: "shop_web hourly, blog night", edit: func(b *twoBackups) {
+			b.hourly.Kind, b.hourly.Data, b.night.Data = state.KindQuick, nil, b.night.Data[1:]
+			b.parts.Held = []state.Spec{plantest.HeldObject("service", "v1", "shop_web", "image=shop:0", "mode=replicated")}
+		}},
 		"deployed": {want: "shop_key hourly, shop_web hourly, " + mixed + ", shop_mail hourly", edit: (*twoBackups).deploy},
 		"removed":  {want: "stop shop_web, " + mixed, edit: func(b *twoBackups) { b.parts.Held = nil }},
 		"another mode": {want: nightly, passedOver: "mode of a service", edit: func(b *twoBackups) {

@@ -1,0 +1,33 @@
+package verdict
+
+import (
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// continuesRestoredCopy reports whether the first copy after a restore has lost nothing of the copy that was restored.
+// The backups in between hold a state that was given up on purpose, so they are not compared.
+func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
+	if d.RestoredFrom == "" {
+		return false
+	}
+	restored := lists.Find(earlier, func(b state.Backup) bool { return b.ID == d.RestoredFrom })
+	restored.Kind, restored.Suspect, d.RestoredFrom = state.KindRegular, nil, ""
+	acceptAll := func(string) bool { return true }
+	return !MarkSuspect([]state.BackupData{d}, restored.Backup, []state.Backup{restored}, acceptAll)[0].IsSuspect()
+}
+
+// restoredCopies returns the backups outside a block's own history, reduced to their first copies after a restore.
+// The block's next backup is compared with these copies.
+func restoredCopies(block string, earlier []state.Backup) (list []state.Backup) {
+	isFirstAfterRestore := func(d state.BackupData) bool { return !d.TakenAt.IsZero() && d.AcceptedAt.Equal(d.TakenAt) }
+	for _, b := range earlier {
+		if isOutside := b.Kind == state.KindQuick || b.Backup != block; !isOutside || b.Problem != nil {
+			continue
+		}
+		if b.Data = lists.Filter(b.Data, isFirstAfterRestore); len(b.Data) > 0 {
+			list = append(list, b)
+		}
+	}
+	return list
+}

@@ -1,0 +1,57 @@
+package document
+
+import (
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// FollowingBackup is a backup that the same apply plans and makes after the steps. It stops no manager, and deletes
+// no other backup.
+type FollowingBackup struct {
+	Block string `json:"block"` // the backup block's label
+	// Only are the applications of a quick backup, as application.shop. It is absent for a backup of the whole block.
+	Only []string `json:"only,omitempty"`
+}
+
+// FollowingBackups returns all backups that follow the steps.
+func (p *Plan) FollowingBackups() []FollowingBackup {
+	first := lists.Map(p.FirstBackups, func(block string) FollowingBackup { return FollowingBackup{Block: block} })
+	return append(first, p.RestoreBackups...)
+}
+
+// RevertedBy returns the parts that a plan restores into a running swarm, and that a recovery would take from another backup.
+func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.RevertedPart) {
+	if p.Recovery != nil || p.Move != nil {
+		return nil
+	}
+	add := func(part state.RevertedPart, restored string) {
+		mayHideNewer := p.AsOf != ""
+		if b := c.RecoveryBackupOf(part.ID, now); b != nil && (b.ID != restored || mayHideNewer) {
+			part.OutdatedAt = b.TakenAt
+			parts = lists.AppendNew(parts, part)
+		}
+	}
+	if r := p.Rollback; r != nil {
+		for _, id := range state.ApplicationParts(r.Applications) {
+			add(state.RevertedPart{ID: id, From: r.Backup}, r.Backup)
+		}
+	}
+	for _, s := range p.Steps {
+		if s.Kind != RestoreVolume && s.Kind != RestoreFiles {
+			continue
+		}
+		d := s.DataRestore
+		part := state.RevertedPart{ID: d.Kind + "." + d.Name}
+		if d.Inside != nil {
+			part.ID = d.Inside.OuterID()
+		}
+		if s.Kind == RestoreVolume {
+			part.From = d.Backup
+		}
+		add(part, d.Backup)
+	}
+	return parts
+}

@@ -1,0 +1,41 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
+)
+
+// markFollowUps marks the unmet goals that do not fail a recovery or a restore. Such a run is judged by the quorum and
+// the applications. Backups, nodes and settings are left to status and the next apply.
+func (p *planner) markFollowUps() {
+	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u Unmet) bool { return u.About == p.GoalLeader() })
+	if staysWithoutLeader || !p.recoversOrRestores() {
+		return
+	}
+	for i, u := range p.Plan.Unmet {
+		p.Plan.Unmet[i].IsFollowUp = !u.Fails && isUpkeep(u)
+	}
+}
+
+func (p *planner) recoversOrRestores() bool {
+	if len(p.Plan.Steps) == 0 {
+		return p.In.HasRecovered
+	}
+	awaitsAll := slices.ContainsFunc(p.Plan.Steps, func(s Step) bool { return s.Await != nil && s.Await.All })
+	finishesRecovery := p.In.HasRecovered || awaitsAll && p.restores.UnfinishedFrom() != nil
+	return p.recovery.BringsLeader() || p.In.Restore != "" || finishesRecovery
+}
+
+// isUpkeep reports whether a goal is about a backup, a node or the swarm's settings.
+func isUpkeep(u Unmet) bool {
+	switch u.About.Aspect {
+	case cluster.KnownSwarm, cluster.Led, cluster.Restored:
+		return false
+	case cluster.Anything:
+		isOfNode := u.Node != "" && u.About == cluster.GoalManager(u.Node)
+		return isOfNode || slices.Contains([]string{diag.NodeDiffers, diag.NodeUndeclared, diag.SwarmDiffers}, u.Code)
+	}
+	return true
+}

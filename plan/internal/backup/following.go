@@ -1,0 +1,145 @@
+package backup
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
+)
+
+// FollowRecovery lets the backups that only wait for a recovery follow it in the same run, if they interrupt nothing.
+func (p *Planner) FollowRecovery() {
+	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.About == p.GoalLeader() })
+	if p.Plan.Recovery == nil || p.In.NoLock || staysWithoutLeader {
+		return
+	}
+	for _, n := range p.Wanted() {
+		isWaiting := n.Due && !n.Met && !n.Unmet
+		interrupts := slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return len(s.Quiesce) > 0 || s.Before != nil })
+		if isWaiting && !interrupts && !p.mayLackData(n) {
+			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
+		}
+	}
+}
+
+// mayLackData reports whether some data of a block may still have to be restored after the recovery. A backup would
+// make their empty volumes the latest copies.
+func (p *Planner) mayLackData(n *cluster.Need) bool {
+	if n.Block.Applications == nil && len(n.Sources) == 0 {
+		return false
+	}
+	if p.Plan.Recovery.MakesCluster() { // PlanAfterRecovery has taken the blocks whose applications come back
+		return n.Block.Applications != nil || slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return !p.WantsPart(s.ID()) })
+	}
+	hasOnlyEarlierEpochs := n.Newest == nil && len(n.Repo.Backups) > 0
+	return hasOnlyEarlierEpochs || len(p.Cluster.PendingRestores()) > 0
+}
+
+// AnnounceFollowing adds the backups that keep a recovery from undoing the plan's restores, and names the services that
+// the backups after the steps stop.
+func (p *Planner) AnnounceFollowing() {
+	reverted := document.RevertedBy(p.Plan, p.Cluster, p.In.Now)
+	for _, n := range p.Needs {
+		parts := lists.Filter(reverted, func(part state.RevertedPart) bool {
+			return p.Cluster.RecoveryBackupOf(part.ID, p.In.Now).Backup == n.Block.Name && p.existsAfterSteps(part.ID)
+		})
+		switch isInSteps := n.Met && n.Adopted == ""; {
+		case slices.Contains(p.Plan.FirstBackups, n.Block.Name):
+			p.Plan.BackupStops = lists.AppendNew(p.Plan.BackupStops, quiescedBy(*n, nil)...)
+		case len(parts) > 0 && !isInSteps:
+			p.followRestore(n, parts)
+		}
+	}
+}
+
+// existsAfterSteps reports whether a backup can find a restored part. It does not find data that no application uses.
+func (p *Planner) existsAfterSteps(part string) bool {
+	createsUsers := func(s document.Step) bool { return s.BringsObjects() || s.Kind == document.RestoreContainers }
+	return p.Cluster.Has(part) || slices.ContainsFunc(p.Plan.Steps, createsUsers)
+}
+
+// followRestore announces the backup of some restored parts, or says why it is left to the operator.
+func (p *Planner) followRestore(n *cluster.Need, parts []state.RevertedPart) {
+	only := p.applicationsOf(n, parts)
+	stops := quiescedBy(*n, only)
+	runsOtherCommand := slices.ContainsFunc(sourcesOf(*n, only), func(s *cluster.Source) bool {
+		return s.Before != nil && !slices.ContainsFunc(parts, func(part state.RevertedPart) bool { return part.ID == s.ID() })
+	})
+	var obstacle string
+	switch others := lists.Filter(stops, func(service string) bool { return !p.stopsForRestore(service) }); {
+	case p.In.NoLock:
+		obstacle = "-lock=false writes to no repository"
+	case n.Repo == nil || p.signNeeded(n) != nil:
+		obstacle = "it can't be stored in repository " + n.Block.Repository
+	case len(others) > 0:
+		obstacle = "it would stop " + words.Some(others)
+	case runsOtherCommand:
+		obstacle = "it would run the before command of other data"
+	default:
+		p.Plan.RestoreBackups = append(p.Plan.RestoreBackups, document.FollowingBackup{Block: n.Block.Name, Only: only})
+		p.Plan.BackupStops = lists.AppendNew(p.Plan.BackupStops, stops...)
+		return
+	}
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
+		Text:   "No backup follows this restore, because " + obstacle + ". Until the next backup, a recovery would undo the restore.",
+		Remedy: "Back up the restored state"}.AsTask(document.TaskRequired, "requeen backup run "+n.Block.Name))
+}
+
+func (p *Planner) stopsForRestore(service string) bool {
+	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.Quiesce && s.RestoresData() && slices.Contains(s.DataRestore.Services, service)
+	})
+}
+
+// applicationsOf returns the applications of a quick backup that holds some parts, or nil if only the whole block does.
+// Other applications are left out, because their latest backup may be the next one to be restored.
+func (p *Planner) applicationsOf(n *cluster.Need, parts []state.RevertedPart) (only []string) {
+	if n.Block.Applications == nil {
+		return nil
+	}
+	for _, part := range parts {
+		owners := p.ownersOf(n, part.ID)
+		if len(owners) == 0 {
+			return nil
+		}
+		if isCovered := len(only) > 0 && state.Includes(only, owners...); !isCovered {
+			only = append(only, selection.ApplicationPrefix+owners[0])
+		}
+	}
+	return lists.Set(only)
+}
+
+// ownersOf returns the applications of a block whose quick backups hold a part.
+func (p *Planner) ownersOf(n *cluster.Need, part string) []string {
+	if name, isApplication := strings.CutPrefix(part, selection.ApplicationPrefix); isApplication {
+		return []string{name}
+	}
+	held := p.Cluster.RecoveryBackupOf(part, p.In.Now).Source(part)
+	live := lists.Find(n.Sources, func(s *cluster.Source) bool { return s.ID() == part })
+	source := cmp.Or(live, &cluster.Source{Users: cluster.Users{Applications: []string{held.Application}}})
+	owners := slices.Clone(source.Applications)
+	for _, path := range source.Owned {
+		owners = append(owners, path.Applications...)
+	}
+	return lists.Filter(owners, func(name string) bool { return name != "" && state.Includes(n.Block.Included(), name) })
+}
+
+// quiescedBy returns the services that a backup of some applications, or of the whole block, scales to 0.
+func quiescedBy(n cluster.Need, only []string) (services []string) {
+	for _, s := range sourcesOf(n, only) {
+		services = lists.AppendNew(services, s.Quiesce...)
+	}
+	return services
+}
+
+func sourcesOf(n cluster.Need, only []string) []*cluster.Source {
+	n.MakeQuick(only)
+	return n.Sources
+}
