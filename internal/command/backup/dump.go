@@ -106,7 +106,7 @@ func (h heldDatabase) open(ctx context.Context, d state.BackupData) (io.ReadClos
 }
 
 // databasesNamed returns the databases of a backup that a name may mean, and all for "". The label of a dump counts
-// first, then the name of a service, then that of a source.
+// first, then the name of a service, then that of a source. A copy away from its home needs its full name.
 func databasesNamed(b state.Backup, name string) []heldDatabase {
 	var byLabel, byService, bySource []heldDatabase
 	sources := catalog.SourcesNamed(&b, name)
@@ -124,8 +124,9 @@ func databasesNamed(b state.Backup, name string) []heldDatabase {
 		}
 		for _, db := range d.Databases {
 			held := heldDatabase{backup: b.ID, source: d, db: db}
+			isFullName := slices.Contains([]string{d.ID(), d.Name, held.fullName()}, name)
 			switch {
-			case d.Missing:
+			case d.Missing, d.IsLeftBehind && name != "" && !isFullName:
 			case slices.Contains([]string{"", db.Name, state.DatabasePart + "." + db.Name, held.fullName()}, name):
 				byService = append(byService, held)
 			case slices.Contains(sources, &b.Data[i]):

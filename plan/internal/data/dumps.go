@@ -45,8 +45,7 @@ func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 // directory or an old copy, and is not named.
 func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || p.Cluster.IsPending(held.ID()) {
-		isOld := p.Cluster.IsOldCopy(b, held) && !p.Cluster.IsPending(held.ID())
-		return (isOnlyTheHosts(b, held) || isOld) && !slices.Contains(p.In.Only, held.ID())
+		return !p.IsSelectable(b, held) || isOnlyTheHosts(b, held) && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		hasDatabase := !d.Missing && isCopied(held.Dump, d.Databases)

@@ -33,7 +33,7 @@ type filesBack struct {
 // FilesStep plans the step that puts paths of the one wanted source back, or returns why it can't.
 func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []string) *cluster.Unmet {
 	f := filesBack{Draft: p.Draft, goal: goal, backup: c.Backup, paths: paths}
-	wanted := lists.Filter(c.Backup.Data, func(d state.BackupData) bool {
+	wanted := lists.Filter(p.Selectable(c.Backup).Data, func(d state.BackupData) bool {
 		return p.WantsPart(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
 	})
 	if len(wanted) == 0 {

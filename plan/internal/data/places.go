@@ -98,8 +98,9 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 	if refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list)); len(refusals) > 0 {
 		return nil, refusedData(c.Backup, refusals)
 	}
+	selectable := p.Selectable(c.Backup)
 	absent := slices.DeleteFunc(slices.Clone(p.In.Only), func(part string) bool {
-		return part == selection.PartSwarm || selection.IsObject(part) || selection.Holds(c.Backup, func(id string) bool { return state.NamedBy([]string{part}, id) })
+		return part == selection.PartSwarm || selection.IsObject(part) || selection.Holds(selectable, func(id string) bool { return state.NamedBy([]string{part}, id) })
 	})
 	if len(absent) > 0 {
 		return nil, &cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},

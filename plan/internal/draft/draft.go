@@ -31,12 +31,13 @@ type Draft struct {
 	Busy    []string               // the nodes on which another run is at work
 	Err     error                  // the first invariant that a step breaks
 
-	findings []health.Finding // see Findings
+	findings  []health.Finding // see Findings
+	typedOnly []string         // In.Only before databases and applications are expanded to their sources
 }
 
 // New joins the configuration with the observation, and returns a plan without steps.
 func New(in Input) *Draft {
-	p := &Draft{In: in}
+	p := &Draft{In: in, typedOnly: slices.Clone(in.Only)}
 	id := cluster.Identify(in.Config, in.State)
 	if in.Restore != "" && p.WantsPart(selection.PartSwarm) {
 		p.Cluster = cluster.JoinAs(in.Config, in.State, id.ReplaceBegun())

@@ -89,7 +89,7 @@ func (p *Search) lackedParts(parts *state.Parts, needsServices bool) []string {
 		case strings.HasPrefix(part, "stack.") && needsServices:
 			return !hasService
 		case strings.HasPrefix(part, state.ContainerPart+"."):
-			return !hasPart(b, part)
+			return !hasPart(p.Selectable(b), part)
 		}
 		return slices.Contains(unknown, part)
 	})

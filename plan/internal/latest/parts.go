@@ -43,7 +43,7 @@ func (p *Finder) withDatabaseSources(parts []string) (list []string, services ma
 
 func (p *Finder) heldDatabases(part string) []state.BackupData {
 	c := p.NewestUsable(func(b *state.Backup) bool {
-		held := databasesNamed(b, part)
+		held := p.databasesNamed(b, part)
 		hasOtherSource := slices.ContainsFunc(held, func(d state.BackupData) bool { return d.Replaces != "" && d.Replaces != d.ID() })
 		mayLackOthers := b.IsPartial() && strings.ContainsAny(part, "*?[")
 		return len(held) > 0 && !hasOtherSource && !mayLackOthers
@@ -54,17 +54,17 @@ func (p *Finder) heldDatabases(part string) []state.BackupData {
 	if c == nil {
 		return nil
 	}
-	return databasesNamed(c.Backup, part)
+	return p.databasesNamed(c.Backup, part)
 }
 
 // databasesNamed returns the sources of a backup that database.NAME means: the dump of that label, else those with
 // the files of that service's database, else its dumps. A pattern also means the dumps of other services.
-func databasesNamed(b *state.Backup, part string) []state.BackupData {
+func (p *Finder) databasesNamed(b *state.Backup, part string) []state.BackupData {
 	isNamed := func(name string) bool { return state.NamedBy([]string{part}, state.DatabasePart+"."+name) }
 	if d := b.Source(part); d != nil {
 		return []state.BackupData{*d}
 	}
-	var list []state.BackupData
+	var served []state.BackupData
 	isCopied := map[string]bool{}
 	for _, d := range b.Data {
 		named := slices.DeleteFunc(slices.Clone(d.Databases), func(db state.Database) bool { return !isNamed(db.Name) })
@@ -72,15 +72,28 @@ func databasesNamed(b *state.Backup, part string) []state.BackupData {
 			isCopied[db.Name] = true
 		}
 		if len(named) > 0 {
-			list = append(list, d)
+			served = append(served, d)
 		}
 	}
+	list := lists.Filter(p.Selectable(b).Data, func(d state.BackupData) bool {
+		return slices.ContainsFunc(served, func(o state.BackupData) bool {
+			return o.ID() == d.ID() || !p.IsSelectable(b, o) && isHomeCopy(d, o)
+		})
+	})
 	for _, d := range b.Data {
 		if d.Dump != nil && (isNamed(d.Name) || isNamed(d.Dump.Service)) && !isCopied[d.Dump.Service] {
 			list = append(list, d)
 		}
 	}
 	return list
+}
+
+// isHomeCopy reports whether a source has the data of a server that ran on another copy. A backup recognises a
+// database only where its server runs, so the home's copy does not list that database.
+func isHomeCopy(held, other state.BackupData) bool {
+	isOnlyHome := !strings.Contains(held.Name, "@")
+	isIdleHome := held.Application == other.Application && len(held.Databases) == 0
+	return held.Kind == other.Kind && held.Subject() == other.Subject() && (isOnlyHome || isIdleHome)
 }
 
 // hasPart reports whether a manifest has a container, a source, or an application's path in a source.
@@ -108,6 +121,7 @@ func (p *Finder) noteLastHolder(b *state.Backup) {
 
 // hasNamedData reports whether a manifest has all the containers and sources that -only names.
 func (p *Finder) hasNamedData(b *state.Backup) bool {
+	b = p.Selectable(b)
 	return !slices.ContainsFunc(p.storedParts(), func(part string) bool { return !selection.IsObject(part) && !hasPart(b, part) })
 }
 
@@ -194,7 +208,7 @@ func (p *Finder) latestOfApplications() (*lineage.Candidate, string) {
 
 // flawedCopies returns the IDs of the applications' sources that are missing or doubtful in a backup.
 func (p *Finder) flawedCopies(b *state.Backup) (ids []string) {
-	for _, held := range b.Data {
+	for _, held := range p.Selectable(b).Data {
 		isOthersLoss := b.Grade(held.ID()) == state.GradeSuspect && held.For(p.WantsApplication).Grade().IsTrusted()
 		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.NamedBy(p.In.Exclude, held.ID()) {
 			continue

@@ -67,7 +67,7 @@ func (p *Planner) restoreDataAsked() {
 		list[i].Fills = d.Held.Inside != nil && !p.WantsPart(d.Held.ID())
 	}
 	slices.SortStableFunc(list, func(x, y data.Restored) int { return fillRank(y) - fillRank(x) })
-	if !selection.Holds(c.Backup, p.WantsPart) {
+	if !selection.Holds(p.Selectable(c.Backup), p.WantsPart) {
 		p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
 			Remedy: "Name something that it holds with -only, or leave out -exclude."})
 		return

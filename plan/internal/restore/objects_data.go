@@ -85,7 +85,7 @@ func (b objectData) mayFill(held state.BackupData) bool {
 func (b objectData) gone() (ids []string) {
 	var unchecked []string
 	services := b.services()
-	for _, held := range b.from.Backup.Data {
+	for _, held := range b.Selectable(b.from.Backup).Data {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return b.fillsFor(a, held) })
 		switch {
 		case b.WantsPart(held.ID()) || !b.mayFill(held) || held.Dump != nil:

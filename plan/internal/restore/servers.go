@@ -27,7 +27,7 @@ type olderServer struct {
 
 // olderServers returns the servers of the wanted sources that a backup has borrowed from earlier ones.
 func (p *Planner) olderServers(c *lineage.Candidate) (list []olderServer) {
-	for _, d := range c.Backup.Data {
+	for _, d := range p.Selectable(c.Backup).Data {
 		if d.Earlier == "" || !p.WantsPart(d.ID()) {
 			continue
 		}
