@@ -161,6 +161,7 @@ func (r *runner) finish(ctx context.Context) error {
 	if err := r.services.UntieFromNodes(ctx); err != nil {
 		return err
 	}
+	r.services.RestoreUpdateConfigs(ctx)
 	if len(r.restores.Failures()) > 0 {
 		r.closeSuperseded()
 		return r.restores.ApplicationsNotBack()

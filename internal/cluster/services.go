@@ -12,9 +12,13 @@ func (c *Cluster) AtRest() []string {
 }
 
 // RestTraces are the services that have their tasks, and are not rid of every trace of a
-// rest: docker service rollback would bring it back.
+// rest: docker service rollback would bring it back. Overridden update settings count once the update is over.
 func (c *Cluster) RestTraces() []string {
-	return c.servicesThat(func(s state.ServiceScale) bool { return (s.ScaledBack || s.FormerAtRest) && !c.awaitsHome(&s) })
+	return c.servicesThat(func(s state.ServiceScale) bool {
+		a := c.Application(s.Name)
+		hasNeedlessOverride := s.HasUpdateOverride && s.Scale == "" && a != nil && a.HasSettled()
+		return (s.ScaledBack || s.FormerAtRest || hasNeedlessOverride) && !c.awaitsHome(&s)
+	})
 }
 
 // awaitsHome reports whether a service is tied to a node that takes no tasks, or that the swarm does not have.

@@ -70,7 +70,7 @@ func TestAServiceComesBackToItsData(t *testing.T) {
 	if s, err := c.ServiceScale(t.Context(), "web"); err != nil || !s.ScaledBack || len(s.Constraints) > 0 {
 		t.Errorf("the next plan has to find it: %+v, %v", s, err)
 	}
-	l.answers["GET /tasks"] = answer{body: onM2}
+	l.answers["GET /tasks"] = answer{body: strings.Replace(onM2, "{", `{"Spec": `+encoded(t, last["TaskTemplate"])+",", 1)}
 	if err := c.ResumeService(t.Context(), "web", ""); err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func TestNoSpecLosesItsPlacement(t *testing.T) {
 		}
 		was := now[1]
 		was.Spec.TaskTemplate.Placement = nil
-		r := newReplay(t, "1.51", map[string]answer{"POST /services/s1/update": {body: `{}`}})
+		r := newReplay(t, "1.51", map[string]answer{"POST /services/s1/update": {body: `{}`}, "GET /tasks": {body: onM2}})
 		if err := r.client().replaceService(t.Context(), now[1], &was.Spec, swarmobjects.Swap{}, ""); err != nil {
 			t.Fatal(err)
 		}

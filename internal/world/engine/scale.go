@@ -3,9 +3,9 @@ package engine
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -212,7 +212,7 @@ func scaleBack(spec *swarm.ServiceSpec) error {
 }
 
 // dropLabel removes a label of requeen's from a service, and then from the spec to which
-// docker service rollback leads, by an update that changes nothing.
+// docker service rollback leads, by an update that changes nothing. Overridden update settings go with the label.
 func (c *Client) dropLabel(ctx context.Context, what, name, label string) error {
 	err := c.rescale(ctx, what, name, func(spec *swarm.ServiceSpec) error {
 		if _, there := spec.Labels[label]; !there && (label != state.ScaleLabel || homeIn(spec) == "") {
@@ -224,6 +224,9 @@ func (c *Client) dropLabel(ctx context.Context, what, name, label string) error 
 		}
 		return nil
 	})
+	if err == nil {
+		err = c.restoreUpdateConfig(ctx, name)
+	}
 	if err != nil {
 		return err
 	}
@@ -244,11 +247,11 @@ func resting(spec *swarm.ServiceSpec) bool {
 }
 
 // marked tells whether a spec has anything in it that requeen puts there while a service
-// is at rest.
+// is at rest or its tasks are replaced.
 func marked(spec *swarm.ServiceSpec) bool {
 	_, scale := spec.Labels[state.ScaleLabel]
 	_, waits := spec.Labels[state.ScaleWaitsLabel]
-	return scale || waits || homeIn(spec) != "" || constrained(spec)
+	return scale || waits || homeIn(spec) != "" || constrained(spec) || isOverridden(spec)
 }
 
 // formerAtRest tells whether docker service rollback would bring a rest back that is over.
@@ -278,13 +281,21 @@ func (c *Client) updateService(ctx context.Context, what, name string, next func
 		if err != nil {
 			return err
 		}
+		current := found.known
+		current.Spec = swarm.ServiceSpec{} // decoded again, since next changes the other copy in place
+		if err := json.Unmarshal(found.spec, &current.Spec); err != nil {
+			return &Error{Call: what, Cause: err}
+		}
 		spec, err := next(found.known)
 		if errors.Is(err, errUnchanged) {
 			return nil
 		} else if err != nil {
 			return &Error{Call: what, Cause: err}
 		}
-		s := found.known
-		return write(ctx, c, what, "/services/"+s.ID+"/update", s.Version, url.Values{}, found.spec, spec)
+		text, err := carry(found.spec, spec)
+		if err != nil {
+			return &Error{Call: what, Cause: err}
+		}
+		return c.sendService(ctx, what, current, spec, text, "")
 	})
 }

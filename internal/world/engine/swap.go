@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"net/url"
 
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
@@ -98,8 +97,5 @@ func (c *Client) replaceService(ctx context.Context, there swarm.Service, spec *
 	if err != nil {
 		return &Error{Call: "update service " + spec.Name, Cause: err}
 	}
-	return c.do(ctx, "update service "+spec.Name, func(ctx context.Context) error {
-		_, err := c.askWith(ctx, withLogin(login), http.MethodPost, "/services/"+there.ID+"/update", url.Values{"version": {there.Version.String()}}, text)
-		return err
-	})
+	return c.sendService(ctx, "update service "+spec.Name, there, *spec, text, login)
 }

@@ -107,6 +107,11 @@ func carry[T any](told json.RawMessage, next T) (json.RawMessage, error) {
 	if err := json.Unmarshal(told, &known); err != nil {
 		return nil, err
 	}
+	return carryChange(told, known, next)
+}
+
+// carryChange makes the change from known to next in the text told.
+func carryChange[T any](told json.RawMessage, known, next T) (json.RawMessage, error) {
 	was, err := json.Marshal(known)
 	if err != nil {
 		return nil, err

@@ -103,7 +103,7 @@ func application(s *swarm.Service) state.Application {
 	case m.Replicated != nil && m.Replicated.Replicas != nil:
 		a.Replicas = *m.Replicated.Replicas
 	}
-	a.StartsFirst = s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.Order == swarm.UpdateOrderStartFirst
+	a.StartsFirst = startsFirst(WithOwnUpdateConfig(s.Spec).UpdateConfig)
 	if p := s.Spec.TaskTemplate.Placement; p != nil {
 		a.Constraints, a.MaxPerNode = slices.Clone(p.Constraints), p.MaxReplicas
 	}

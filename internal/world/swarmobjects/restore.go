@@ -11,10 +11,11 @@ import (
 )
 
 // Awake gives every service the scale that it is to have where it was at rest for its data, and
-// takes the labels away that say so. It also undoes SetHostname.
+// takes the labels away that say so. It also undoes SetHostname and WithStopFirst.
 func (o *Objects) Awake() *Objects {
 	for i := range o.Services {
 		spec := &o.Services[i].Spec
+		*spec = WithOwnUpdateConfig(*spec)
 		if spec.TaskTemplate.ContainerSpec != nil {
 			SetHostname(spec, DeployedHostname(spec))
 		}

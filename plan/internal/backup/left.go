@@ -301,6 +301,11 @@ func (p *Planner) ResumeServices() {
 		reasons = append(reasons, words.Sentence(fmt.Sprintf("Updates %s without touching %s tasks. Until then, docker service rollback would bring back a temporary change by requeen",
 			words.List(traces), words.Plural(len(traces), "its", "their"))))
 	}
+	for _, name := range traces {
+		if p.Cluster.Observed.Swarm.Service(name).HasUpdateOverride {
+			reasons = append(reasons, name+" gets its own update settings back, which an earlier run has overridden with stop-first.")
+		}
+	}
 	p.Add(via, document.Step{Kind: document.Resume, Repository: repository, Data: &document.DataWork{Services: append(names, traces...)}, Risk: document.Safe, TimeoutSeconds: draft.Seconds(ResumeTimeout),
 		Reason: strings.Join(reasons, " ")})
 }

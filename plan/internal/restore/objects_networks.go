@@ -93,16 +93,18 @@ func (b objectWriter) connect(r *data.Restore) {
 	if len(b.connections) == 0 {
 		return
 	}
+	var notices []string
 	risk, pairs, note := document.Safe, []string{}, ""
 	for _, c := range b.connections {
 		a := c.Attachment
 		if pairs = append(pairs, a.Name+" to the network "+a.Network); a.Node == "" && b.Cluster.Application(a.Name).Ran() {
 			risk, note, r.Wait.Services = document.Interrupts, " A service gets new tasks for that.", lists.AppendNew(r.Wait.Services, a.Name)
+			notices = lists.AppendNew(notices, b.StopFirstNotice(a.Name, b.StartsFirst(a.Name)))
 		}
 	}
 	r.Objects.Rest.Steps = append(r.Objects.Rest.Steps, data.Definition{Node: b.through, Step: document.Step{Kind: document.Adapt, Risk: risk, TimeoutSeconds: draft.Seconds(createTimeout),
 		DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup}, Adapt: &document.Adaptation{Connections: b.connections},
-		Reason: "Connects " + words.List(pairs) + ", as in the backup." + note}})
+		Reason: "Connects " + words.List(pairs) + ", as in the backup." + note + strings.Join(notices, "")}})
 }
 
 // otherSubnets is what differs where a living network has other subnets than in the backup.

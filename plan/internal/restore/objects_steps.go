@@ -140,6 +140,12 @@ func (b objectWriter) warnOfObjects() {
 func (b objectWriter) update(o objectMade) data.Definition {
 	d := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest(), Image: b.Plan.ImageOf(o.Name).Pin}},
 		"Changes service %s back to what it was in backup %s. Its containers are replaced if the change needs it", o.Name, b.parts.Backup)
+	rollsBackUnsafely := o.Fields["update-config.failure-action"].Value == "rollback" && o.now.Fields["rollback-config.order"].Value == "start-first"
+	notice := b.StopFirstNotice(o.Name, o.Fields["update-config.order"].Value == "start-first" || rollsBackUnsafely)
+	if notice != "" && rollsBackUnsafely {
+		notice += " If the update fails, Swarm pauses it instead of rolling it back."
+	}
+	d.Step.Reason += notice
 	d.Changes = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
 	return d
 }

@@ -85,7 +85,8 @@ func (s *shaping) rebalance() {
 			break // no declared manager is left to ask
 		}
 		s.on(via, document.Step{Kind: document.Rebalance, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(rebalanceTimeout), Service: service},
-			"Restarts the tasks of service %s by its own update rules, so that they are spread over %s, too. A swarm does not do that by itself", service, words.Some(names))
+			"Restarts the tasks of service %s by its own update rules, so that they are spread over %s, too. A swarm does not do that by itself.%s",
+			service, words.Some(names), s.StopFirstNotice(service, s.StartsFirst(service)))
 	}
 	for _, n := range s.news {
 		step := document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &document.NodeChange{Labels: n.labels}}

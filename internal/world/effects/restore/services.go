@@ -77,6 +77,9 @@ func (room *Room) BringBack(ctx context.Context, o ports.ObjectsBack, told func(
 	done := 0
 	for list := range slices.Chunk(slices.Concat(engine.OwnFirst(held, o.Kind, wanted)), atATime) {
 		err := room.Reach.Change(ctx, o.Shape, func(ctx context.Context, c *engine.Client) error { return c.BringBack(ctx, held, o.Kind, list) })
+		if errors.Is(err, engine.ErrUpdating) { // a step updates one service
+			return &ports.UpdatingError{Service: o.Objects[0].Name}
+		}
 		if errors.Is(err, engine.ErrTaken) {
 			return &ports.NameTakenError{Text: err.Error()}
 		}

@@ -1,0 +1,76 @@
+package scaling
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// updateTimeout is how long the end of a run waits for Swarm to finish and monitor its updates.
+const updateTimeout = 10 * time.Minute
+
+// RestoreUpdateConfigs gives services their own update settings back, which the run's updates have overridden with
+// stop-first. A service whose update does not end keeps the override, and a later plan has a step for that service.
+func (r *Services) RestoreUpdateConfigs(ctx context.Context) {
+	if r.Data == nil || !slices.ContainsFunc(r.Plan.Steps, mayReplaceTasks) || !r.mayHaveOverrides() {
+		return
+	}
+	t := r.task(plan.Step{Kind: plan.Resume, TimeoutSeconds: 60})
+	var awaited []string
+	err := health.Poll(ctx, r.Clock, r.Clock.Now().Add(updateTimeout), max(r.Request.PollEvery, time.Second), func() (bool, error) {
+		if err := t.ObserveSwarm(ctx); err != nil {
+			return false, err
+		}
+		updating := lists.Filter(r.overridden(), func(a state.Application) bool { return a.IsUpdating() && !a.IsUnplaced() })
+		for _, a := range updating {
+			if !slices.Contains(awaited, a.Name) {
+				awaited = append(awaited, a.Name)
+				r.Emit(ports.Event{Type: ports.Note, Text: "waiting until Swarm has finished the update of " + a.Name})
+			}
+		}
+		return len(updating) == 0 || t.StopAsked(), r.Locks.MayAct()
+	})
+	for _, a := range r.overridden() {
+		failure, cause := err, "its update is not over"
+		if err == nil && a.HasSettled() {
+			t := r.task(t.Step) // with a deadline of its own
+			if failure = t.TellService(ctx, "Restoring the update settings of "+a.Name, a.Name, r.Data.ResumeService); failure == nil {
+				continue
+			}
+		}
+		if failure != nil {
+			cause = failure.Error()
+		}
+		r.Emit(ports.Event{Type: ports.Note, Text: a.Name + " keeps the update order stop-first for now (" + cause +
+			"). To restore its own update settings later: requeen apply"})
+	}
+}
+
+func mayReplaceTasks(s plan.Step) bool {
+	return slices.Contains([]plan.Kind{plan.UpdateService, plan.Adapt, plan.Rebalance, plan.TieService, plan.AwaitServices}, s.Kind)
+}
+
+// mayHaveOverrides reports whether another observation is worthwhile. A wait for the services has observed the swarm
+// after the updates before it.
+func (r *Services) mayHaveOverrides() bool {
+	steps := lists.Filter(r.Plan.Steps, mayReplaceTasks)
+	return steps[len(steps)-1].Kind != plan.AwaitServices || len(r.overridden()) > 0
+}
+
+// overridden returns the services with overridden update settings. One that is stopped or tied to a node gets its
+// settings back when it is resumed.
+func (r *Services) overridden() []state.Application {
+	if r.Seen.Swarm == nil {
+		return nil
+	}
+	return lists.Filter(r.Seen.Swarm.Applications, func(a state.Application) bool {
+		s := r.Seen.Swarm.Service(a.Name)
+		return s != nil && s.HasUpdateOverride && s.Scale == "" && s.Waits == "" && s.Home == ""
+	})
+}
