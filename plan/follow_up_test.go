@@ -51,6 +51,10 @@ func TestABackupFollowsTheRestoreOfAnOlderState(t *testing.T) {
 			t.Errorf("%s: the latest backup is restored, but %+v follows", only, have)
 		}
 	}
+	have := plantest.BadRelease(t, "volume.shop_files=blog", "", nil).RestoreBackups
+	if len(have) != 1 || !slices.Equal(have[0].Only, []string{"application.blog"}) {
+		t.Errorf("want a backup of the application that gets another's data, have %+v", have)
+	}
 	undo := plantest.BadRelease(t, "application.shop", "", func(in *plan.Input) {
 		restoreOlder(in)
 		list := in.State.Repositories[0].Backups

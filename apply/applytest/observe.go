@@ -90,6 +90,10 @@ func (w *World) swarm() *state.Swarm {
 		if h.nodeID == "" {
 			continue // its old entry is removed with its return
 		}
+		hasTakenID := func(o *host) bool { return o.nodeID == h.nodeID && !o.off }
+		if h.off && slices.ContainsFunc(w.hosts, hasTakenID) {
+			continue // a swarm has one entry for each ID
+		}
 		n := state.SwarmNode{ID: h.nodeID, Hostname: cmp.Or(h.hostname, h.name), Role: "manager", Availability: "drain", Status: "down", Addr: h.address,
 			ManagerAddr: h.address + ":2377", Reachability: "unreachable", EngineVersion: "28.5.2"}
 		if !slices.Contains(w.epochs[epoch], h.nodeID) {

@@ -44,6 +44,12 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			continue
 		}
 		d := s.DataRestore
+		if _, into := state.SplitRenamed(d.Name); into != "" { // no backup has these data in their new place
+			for _, target := range lists.Filter(c.Sources, s.restoresInto) {
+				add(state.RevertedPart{ID: target.ID()}, "")
+			}
+			continue
+		}
 		part := state.RevertedPart{ID: d.Kind + "." + d.Name}
 		if d.Inside != nil {
 			part.ID = d.Inside.OuterID()
@@ -54,4 +60,11 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		add(part, d.Backup)
 	}
 	return parts
+}
+
+// restoresInto reports whether a step puts data into a source's volume or directory.
+func (s Step) restoresInto(source *cluster.Source) bool {
+	isVolume := source.Volume != "" && source.Volume == s.DataRestore.Volume
+	isDirectory := source.Path != "" && s.DataRestore.Path != "" && state.Within(s.DataRestore.Path, source.Path)
+	return source.Node == s.Node && (isVolume || isDirectory)
 }

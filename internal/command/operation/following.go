@@ -23,8 +23,11 @@ import (
 // data are found in the running swarm. Like a schedule's, such a plan needs no review.
 func (s *Session) FirstBackups(ctx context.Context, opts ApplyOptions, done *plan.Plan) (err error) {
 	text := "The applications are back. Their backup follows."
-	if done.Creates() {
+	switch {
+	case done.Creates():
 		text = "The swarm is created. Its first backup follows."
+	case done.Recovery != nil && !slices.ContainsFunc(done.Steps, plan.Step.RestoresData):
+		text = "The swarm is back. Its backup follows."
 	}
 	opts.Digest, opts.Approve = "", nil // they were for the steps
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }

@@ -80,7 +80,7 @@ func (s *shop) recoversBesideADeadManager() {
 		s.t.Error("the recovery has made no backup")
 	}
 	s.prints(s.exitsWith(2, "status"), "w1")
-	s.prints(s.exitsWith(1, "apply", "-auto-approve"), "w1")
+	s.prints(s.run("apply", "-auto-approve"), "w1 is not a manager of the swarm")
 }
 
 // exitsWith runs requeen and expects exactly this exit status.

@@ -105,7 +105,9 @@ func (p *Planner) DataSummary() string {
 		if r == nil {
 			continue
 		}
-		backup = r.Backup
+		if len(sources) == 0 || s.RestoresSource() { // a source may come from a newer backup than the other steps name
+			backup = r.Backup
+		}
 		switch s.Kind {
 		case document.RestoreVolume, document.LoadImage:
 			if sources = append(sources, "restore "+r.Kind+"."+r.Name+" on "+s.Node); len(sources) == 1 {
