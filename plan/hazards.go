@@ -64,7 +64,6 @@ func (p *planner) hazards() {
 	p.shape.ZoneHazard()
 	p.shape.VersionHazard()
 	p.cloneHazard()
-	p.shape.OldCopyHazards()
 	for _, s := range p.Plan.Steps {
 		p.stepHazards(s)
 		p.helperHazards(s)

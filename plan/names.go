@@ -148,6 +148,7 @@ const (
 	CatchUp           = document.CatchUp
 	StopOld           = document.StopOld
 	StartNew          = document.StartNew
+	SetAside          = document.SetAside
 	RetireOld         = document.RetireOld
 	GoBack            = document.GoBack
 	LoadImage         = document.LoadImage

@@ -15,13 +15,13 @@ once the recovery has finished, the swarm has a leader, and a newer backup has b
 test-decrypted. If it may have changes that were never backed up, requeen deletes it
 only with -without-copy.
 
-Old application data, replaced by a restore or left behind by a service: it may exist
+Old application data, replaced by a restore or set aside by a move: it may exist
 nowhere else, so requeen deletes it only with -without-copy. A directory with files that
 your configuration excludes from backups always stays.
 
 Containers that protect anonymous volumes (requeen-RECOVERY-CONTAINER): requeen deletes
-only the containers, the volumes stay. Check them on that host, then use docker volume
-rm. Note that docker volume prune deletes all volumes without a container.
+only the containers, the volumes stay. Note that docker volume prune deletes all
+volumes without a container.
 
 Exit status: 0, even if something stays; 1 after an error.`,
 		Example: `  requeen host cleanup

@@ -14,11 +14,10 @@ import (
 type OldCopy struct {
 	Home
 	Node *Node
-	// HasLost reports that the service has worked with it, and is at home now. The next apply sets it aside.
-	HasLost bool
 }
 
-// OldCopies returns the copies that nothing uses, of data whose services are all at home.
+// OldCopies returns the copies that nothing uses, of data whose services are all at home. Such a copy may still have
+// the newest writes. Shared storage is never a copy.
 func (c *Cluster) OldCopies() (list []OldCopy) {
 	for _, h := range c.Homes() {
 		homes, away := c.hostsOf(h.ID)
@@ -27,30 +26,59 @@ func (c *Cluster) OldCopies() (list []OldCopy) {
 		}
 		place := PlaceNamed(h.ID)
 		for _, n := range c.Nodes {
-			isThere := func(host state.HomeHost) bool { return c.NodeAt(host) == n }
-			hasLost := slices.ContainsFunc(h.Others, isThere)
-			hasFiles := n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(h.ID)
-			if !hasFiles || slices.ContainsFunc(slices.Concat(homes, h.Spares), isThere) || c.isUsedOn(n, place) {
-				continue
-			}
-			known := lists.Pointer(list, func(o *OldCopy) bool { return o.ID == h.ID && o.Node == n })
-			if known == nil {
+			isListed := slices.ContainsFunc(list, func(o OldCopy) bool { return o.ID == h.ID && o.Node == n })
+			if !isListed && n.hasOwnFiles(h.ID) && !c.isAmong(n, slices.Concat(homes, h.Spares)) && !c.isUsedOn(n, place) {
 				list = append(list, OldCopy{Home: h, Node: n})
-				known = &list[len(list)-1]
 			}
-			known.HasLost = known.HasLost || hasLost && c.isSettled(h)
 		}
 	}
 	return list
 }
 
-// isSettled reports whether a service runs at its home, or is not to run while its home is there.
-func (c *Cluster) isSettled(h Home) bool {
-	a := c.Application(h.Service)
-	isAbsent := func(host state.HomeHost) bool {
-		return c.NodeAt(host) == nil || c.NodeAt(host).Content(PlaceNamed(h.ID)) != ContentData
+// hasOwnFiles reports whether the node is seen to have files in a volume or directory on its own disks.
+func (n *Node) hasOwnFiles(id string) bool {
+	place := PlaceNamed(id)
+	return n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(id) && IsOnOwnDisk(n.Host.Storage, place)
+}
+
+func (c *Cluster) isAmong(n *Node, hosts []state.HomeHost) bool {
+	return slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return c.NodeAt(host) == n })
+}
+
+// homeCopiesIn returns the services' volumes and directories that lie in a source, and whose home is its node.
+func (c *Cluster) homeCopiesIn(d *Source) (list []state.MovedCopy) {
+	n := c.Node(d.Node)
+	if n == nil || n.Host.Storage == nil {
+		return nil
 	}
-	return a != nil && (a.Ran() || !a.IsToRun()) && len(h.Hosts) > 0 && !slices.ContainsFunc(h.Hosts, isAbsent) && len(c.Observed.Swarm.Restores) == 0
+	for _, h := range c.Homes() {
+		place := PlaceNamed(h.ID)
+		isInSource := place.liesIn(d.Volume) || place.liesIn(d.Path)
+		isFile := cmp.Or(n.Host.Storage.Path(place.Path), &state.LocalPath{}).Kind == state.PathFile
+		if isInSource && !isFile && c.Application(h.Service) != nil && c.isAmong(n, h.Hosts) {
+			list = append(list, state.MovedCopy{Source: h.ID, Node: d.Node})
+		}
+	}
+	return list
+}
+
+// WhyCopyStays returns, as a clause, why a move must not set aside a copy that its plan names, or "" if it may.
+func (c *Cluster) WhyCopyStays(m *state.Move, old state.MovedCopy) string {
+	from, to := c.Node(old.Node), c.Node(m.Successors()[old.Node])
+	homes, _ := c.hostsOf(old.Source)
+	switch {
+	case !slices.Contains(m.OldCopies, old):
+		return "it has not moved"
+	case from == nil || from.Host.Storage == nil:
+		return "its host can't be checked"
+	case from.HasNoCopy(old.Source):
+		return "it has no files"
+	case to == nil || !c.isAmong(to, homes) || !to.hasOwnFiles(old.Source):
+		return "the data were not seen on the new node"
+	case !slices.ContainsFunc(c.OldCopies(), func(o OldCopy) bool { return o.ID == old.Source && o.Node == from }):
+		return "a service, a container or a declared source may still need it"
+	}
+	return ""
 }
 
 // isUsedOn reports whether a place of a node has files of something else: of a container that runs or is outside the swarm,

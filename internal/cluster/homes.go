@@ -108,7 +108,8 @@ func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
 		h.Away = without(d.assigned, h.Hosts)
 	}
 	strays := without(d.running, h.Hosts)
-	h.Others = lists.Filter(without(lists.AppendNew(h.Others, strays...), h.Hosts), func(host state.HomeHost) bool {
+	latestFirst := lists.AppendNew(slices.Clone(strays), h.Others...)
+	h.Others = lists.Filter(without(latestFirst, h.Hosts), func(host state.HomeHost) bool {
 		return slices.Contains(h.Away, host) || f.NodeAt(host) != nil && !f.NodeAt(host).HasNoCopy(d.id)
 	})
 	h.Spares = lists.Filter(without(h.Spares, slices.Concat(h.Hosts, h.Others)), func(host state.HomeHost) bool { return f.NodeAt(host) != nil })

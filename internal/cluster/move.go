@@ -204,6 +204,9 @@ func (c *Cluster) addMovedSources(m *Move) {
 			m.Behind = append(m.Behind, d.ID())
 		default:
 			m.Sources, m.Users = append(m.Sources, d.ID()), append(m.Users, d.Applications...)
+			if !m.Whole { // the old swarm of a whole move keeps its data, for a return
+				m.OldCopies = lists.AppendNew(m.OldCopies, c.homeCopiesIn(d)...)
+			}
 			if d.Found && d.origin.ID() != d.ID() {
 				m.Divided = lists.AppendNew(m.Divided, d.origin.ID())
 				m.Inner = append(m.Inner, d.ID())

@@ -23,7 +23,6 @@ type DataHome struct {
 	// Spares are the homes of replicas that the service has no more. They are homes again once it is scaled up.
 	Spares []HomeHost `json:"spares,omitempty"`
 	// Others have a copy that the service has worked with: a former home, or a host to which the swarm has moved the service.
-	// Such a copy is set aside once the service is at home, and that is decided.
 	Others []HomeHost `json:"others,omitempty"`
 	// Since is in the form of a restore's ID. Only a restore with a later ID changes the home.
 	Since string `json:"since,omitempty"`

@@ -52,7 +52,17 @@ type Move struct {
 	Inner []string `json:"inner,omitempty"`
 	// Divided are the IDs of those directories.
 	Divided []string `json:"divided,omitempty"`
+	// OldCopies are the services' volumes and directories that are set aside on the old nodes once the new side runs.
+	OldCopies []MovedCopy `json:"old_copies,omitempty"`
 }
+
+// MovedCopy is a service's volume or directory on the node from which it moves.
+type MovedCopy struct {
+	Source string `json:"source"` // such as volume.pgdata
+	Node   string `json:"node"`   // the old node's name
+}
+
+func (c MovedCopy) String() string { return c.Source + " on " + c.Node }
 
 // MovedNode is a node that applications leave, as it was before.
 type MovedNode struct {

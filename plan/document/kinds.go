@@ -74,6 +74,7 @@ const (
 	CatchUp   Kind = "catch-up"   // the copy ahead is renewed, and the new side checked
 	StopOld   Kind = "stop-old"   // the applications are stopped, and backed up
 	StartNew  Kind = "start-new"  // they are restored on the new side, and waited for
+	SetAside  Kind = "set-aside"  // the old copies of the moved data are renamed
 	RetireOld Kind = "retire-old" // the old side loses its schedule, and its nodes leave a swarm that stays
 	GoBack    Kind = "go-back"    // the new side is stopped, and the old one started
 
@@ -252,6 +253,7 @@ var kinds = map[Kind]kindRow{
 	CatchUp:   {word: "catch up on", effect: NoEffect, purposes: forMove, unseen: true},
 	StopOld:   {word: "stop the applications on", effect: NoEffect, purposes: forMove, unseen: true},
 	StartNew:  {word: "start the applications on", effect: NoEffect, purposes: forMove, unseen: true},
+	SetAside:  {word: "set the old copies aside on", effect: NoEffect, purposes: forMove, unseen: true},
 	RetireOld: {word: "retire", effect: NoEffect, purposes: forMove, unseen: true},
 	GoBack:    {word: "go back to", effect: NoEffect, purposes: forMove, unseen: true},
 

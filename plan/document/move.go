@@ -28,6 +28,14 @@ type Move struct {
 	Continues string `json:"continues,omitempty"`
 	// Losses are the data and containers that the new side does not get. The approval covers no others.
 	Losses []string `json:"losses,omitempty"`
+	// SetAside are the copies that the set-aside step renames. The approval covers no others.
+	SetAside []OldCopy `json:"set_aside,omitempty"`
+}
+
+// OldCopy is a service's volume or directory on the node from which it moves.
+type OldCopy struct {
+	Source string `json:"source"` // such as volume.pgdata
+	Node   string `json:"node"`   // the old node's name
 }
 
 // IsCutOver reports whether the plan is that of a cut-over. m may be nil.

@@ -171,6 +171,6 @@ func keptVolumeWords(node string, v ports.AnonymousVolume, isRestored bool) stri
 	if v.Expires {
 		until = "for at least a week"
 	}
-	return fmt.Sprintf("%s starts again with %[7]s at %[2]s. The old one stays on %[3]s %[4]s. "+
-		"To get its files: docker cp %[5]s:%[2]s DIR. To delete it: docker rm -v %[5]s; docker volume rm %[6]s", v.Service, v.Target, node, until, v.Keeper, v.Name, next)
+	return fmt.Sprintf("%s starts again with %[6]s at %[2]s. The old one, %[7]s, stays on %[3]s %[4]s. "+
+		"To get its files: docker cp %[5]s:%[2]s DIR", v.Service, v.Target, node, until, v.Keeper, next, v.Name)
 }

@@ -113,7 +113,8 @@ func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
 	if m.Whole {
 		return nil
 	}
-	return c.during.SettleHomes(ctx) // so that the restores on the new side never count
+	_, err = c.during.RecordHomes(ctx) // so that the restores on the new side never count
+	return err
 }
 
 // beginReturn is called before the first effect of a return. An interrupt that has caused it does not end it.

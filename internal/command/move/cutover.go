@@ -19,7 +19,7 @@ type Sides interface {
 	Restore(ctx context.Context, m *state.Move) error
 	// StartNew returns once all runs on the new side. It replaces no data that the new side may have written to.
 	StartNew(ctx context.Context, m *state.Move) error
-	// RetireOld takes the schedule from the old side, and its nodes out of a swarm that stays.
+	// RetireOld sets the old copies aside, and takes the schedule from the old side and its nodes out of a swarm that stays.
 	RetireOld(ctx context.Context, m *state.Move) error
 	// StopNew stops the new side so that it stays stopped.
 	StopNew(ctx context.Context, m *state.Move) error

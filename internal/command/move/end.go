@@ -109,7 +109,10 @@ func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []pl
 		}
 	}
 	if len(m.Applications) > 0 {
-		add(document.TaskOptional, fmt.Sprintf("Delete the old data on %s once you trust the move (%s)", old, words.Few(m.Sources, 8)), "requeen host cleanup -without-copy "+strings.Join(m.Origins(), " "))
+		if len(c.reviewed.Move.SetAside) > 0 {
+			add(document.TaskOptional, fmt.Sprintf("Delete the data that were set aside on %s once you trust the move", old),
+				"requeen host cleanup -without-copy "+strings.Join(m.Origins(), " "))
+		}
 		if seen := newSide.Seen(); seen != nil && len(cluster.Differences(newSide.Config(), seen)) > 0 {
 			add(document.TaskRequired, "Make the changes of nodes that have waited for the move", "requeen apply")
 		}

@@ -275,7 +275,6 @@ func (c *cutOver) targetEntries(st *state.State, m *state.Move) map[string]state
 
 // RetireOld implements Sides.
 func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
-	c.begin(plan.RetireOld)
 	if !c.stoppedAt.IsZero() {
 		c.downtime = c.before.Now().Sub(c.stoppedAt)
 	}
@@ -283,10 +282,15 @@ func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 		return err
 	}
 	if !m.Whole { // the old swarm of a whole move keeps its data, for a return
-		if err := c.during.SettleHomes(ctx); err != nil {
+		moved, err := c.during.RecordHomes(ctx)
+		if err != nil {
+			return err
+		}
+		if err := c.setOldCopiesAside(ctx, m, moved); err != nil {
 			return err
 		}
 	}
+	c.begin(plan.RetireOld)
 	if len(m.Applications) > 0 {
 		return c.old.SetContainersAside(ctx, m)
 	}

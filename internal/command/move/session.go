@@ -4,6 +4,7 @@
 //  1. Each apply copies the newest backup ahead to the new nodes (ahead.go).
 //  2. cutover.go is the order of a cut-over and of its return. It knows the sides only as an interface.
 //  3. forward.go catches up, stops the old side, makes the last backup, restores it and starts the new side.
+//     aside.go then renames the old copies that the plan names.
 //  4. back.go returns after a failure, or for abandon. end.go makes the first backup, and says what is left to do.
 //
 // Each part is an ordinary plan (stage.go, plan/internal/shape/move_stages.go).
@@ -13,6 +14,7 @@ import (
 	"context"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
@@ -44,11 +46,11 @@ type session interface {
 	Outcome() operation.Outcome
 	PlanToRun(ctx context.Context, w operation.Request, quiet bool) (*plan.Plan, error)
 	PutSchedules(ctx context.Context, due []plan.LaterSchedule) (missing []string, err error)
+	RecordHomes(ctx context.Context) (*cluster.Cluster, error)
 	ResumeUnattended(ctx context.Context) error
 	RunStage(ctx context.Context, run operation.InterruptedRun, interrupt <-chan struct{}, stop func(context.Context) error) (result apply.Result, err error)
 	Seen() *state.State
 	SendMessages()
-	SettleHomes(ctx context.Context) error
 	Side(cfg *schema.Config) *operation.Session
 	Sink(p *plan.Plan) apply.Sink
 }

@@ -3,17 +3,14 @@ package operation
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
@@ -86,38 +83,12 @@ func (s *Session) recordHomes(ctx context.Context, c *cluster.Cluster) error {
 	return nil
 }
 
-// SettleHomes observes the hosts' data, records their homes, and sets the copies aside that have lost against those.
-func (s *Session) SettleHomes(ctx context.Context) error {
+// RecordHomes observes the hosts' data, records their homes, and returns the observed cluster. It changes no data.
+func (s *Session) RecordHomes(ctx context.Context) (*cluster.Cluster, error) {
 	st, err := s.ObserveWith(ctx, observe.Options{Storage: true})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	c := cluster.Join(s.cfg, st)
-	if err := s.recordHomes(ctx, c); err != nil || !c.Usable() {
-		return err
-	}
-	isOthersTurn := c.AtWork() != nil || st.Swarm.Move.IsOpen() && !st.Swarm.Move.IsDecided()
-	for _, old := range c.OldCopies() {
-		if old.HasLost && !isOthersTurn {
-			s.setAside(ctx, st, old)
-		}
-	}
-	return nil
-}
-
-// setAside takes the live name from an old copy. A failure loses nothing: the copy is no home, and the next apply tries again.
-func (s *Session) setAside(ctx context.Context, st *state.State, old cluster.OldCopy) {
-	node := old.Node.Declared.Name
-	at := ports.Shape{Cluster: s.cfg.Cluster.Name, Node: node, Token: max(HighestToken(st), 1), Host: old.Node.Host}
-	paths, err := s.runWorld().Restores.SetAside(ctx, at, layout.NewID(s.Now().UTC(), rand.Reader), old.ID)
-	text := fmt.Sprintf("The copy of %s that %s has left on %s is set aside: %s", old.ID, old.Service, node, words.List(paths))
-	switch {
-	case err != nil:
-		s.Warn(fmt.Sprintf("The copy of %s that %s has left on %s could not be set aside", old.ID, old.Service, node), err)
-	case len(paths) == 0:
-	case s.JSON:
-		s.writeNote(node, text, "")
-	default:
-		s.Printf("%s\n", text)
-	}
+	return c, s.recordHomes(ctx, c)
 }

@@ -68,6 +68,14 @@ func (e *editedSwarm) requiresSetAside(c dataCopy) {
 	e.t.Errorf("host cleanup offers no copy of %s on %s that has the write %s", c.of.name, c.node.Name, c.marker)
 }
 
+// requiresUntouched requires that a copy still has its files under the live name.
+func (e *editedSwarm) requiresUntouched(c dataCopy) {
+	e.t.Helper()
+	if _, err := e.lab.Run(e.ctx, e.hostOf(c.node), fmt.Sprintf("grep -rqx %s %s", c.marker, c.of.directory())); err != nil {
+		e.t.Errorf("%s on %s no longer has the write %s: %v", c.of.directory(), c.node.Name, c.marker, err)
+	}
+}
+
 func (e *editedSwarm) requiresOn(a journalApplication, want schema.Node) {
 	e.t.Helper()
 	e.awaitsAnswers(a)
@@ -94,7 +102,7 @@ func (e *editedSwarm) staysAway(c choice) {
 	e.expected.chosen[a.name] = c
 	e.requiresGreen()
 	e.requiresOn(a, away)
-	e.requiresSetAside(home)
+	e.requiresUntouched(home)
 	e.backsUpOnSchedule()
 	e.unties(a)
 }
@@ -209,7 +217,7 @@ func (e *editedSwarm) losesBothCopies() {
 	home := e.nodeOf(inboxService)
 	e.displaces(inboxService)
 	other := e.nodeOf(inboxService)
-	e.expected.sentBack[inboxService.name] = other.Address // by hand, so that no run sets the copy aside before the backup
+	e.expected.sentBack[inboxService.name] = other.Address // by hand, so that no run sees the service there
 	e.updates(inboxService, "--constraint-add node.id=="+e.nodeID(home), "completed")
 	e.requiresOn(inboxService, home)
 	e.unties(inboxService)

@@ -240,7 +240,7 @@ func (e *editedSwarm) killsCutOver() {
 		}
 		wasKilled = true
 		p, _ := e.plans("-cut-over")
-		e.kills(p, 6*len(p.Steps)) // each step is a run of its own
+		e.kills(p, 6*(len(p.Steps)-1)) // each step but set-aside is a run of its own
 	})
 }
 

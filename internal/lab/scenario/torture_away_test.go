@@ -40,6 +40,7 @@ func TestRecoveryOfServicesThatWereAway(t *testing.T) {
 	const wayBack = "docker service update --constraint-rm node.hostname==w1 --constraint-add node.hostname==m1 bound"
 	s.refuses([]string{"runs on w1 without volume.bound, which is on m1", wayBack}, "apply", "-auto-approve")
 	s.on("m1", wayBack)
-	s.prints(s.does("apply", "-auto-approve"), "The copy of volume.bound that bound has left on w1 is set aside")
+	s.does("apply", "-auto-approve")
+	s.on("w1", "test -s /var/lib/docker/volumes/bound/_data/born")
 	hasItsData("bound")
 }

@@ -97,7 +97,7 @@ func (m *team) movesInThreeJobs() {
 	m.writesRows("db1", 3000) // the old side runs again
 	log := filepath.Join(m.forge.Temp, "apply.log")
 	must(m.t, os.WriteFile(log, nil, 0o600))
-	m.killsJob(func() bool { return strings.Contains(m.read(log), "Step 3 of 4") })
+	m.killsJob(func() bool { return strings.Contains(m.read(log), "Step 3 of ") })
 	if m.forge.runs("drift") == nil {
 		m.t.Error("the daily job is green while the database is stopped")
 	}

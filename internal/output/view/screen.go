@@ -121,7 +121,10 @@ func wrap(text string, width int) []string {
 	if command == "" {
 		return wrapWords(text, width)
 	}
-	all := slices.Concat(wrap(before, width), []string{commandIndent + command}, wrap(strings.TrimSpace(after), width))
+	if after = strings.TrimSpace(after); strings.HasPrefix(after, "$ ") { // it stays a marked command
+		after = "\n" + after
+	}
+	all := slices.Concat(wrap(before, width), []string{commandIndent + command}, wrap(after, width))
 	return slices.DeleteFunc(all, func(line string) bool { return line == "" })
 }
 

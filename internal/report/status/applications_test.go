@@ -106,7 +106,7 @@ func TestApplications(t *testing.T) {
 			status.Attention, diag.DataLeftBehind, "docker service update --constraint-add node.hostname==w1 db"},
 		"another node has an old copy": {changes{protect, backUp, func(in *status.Input) {
 			host(in, "m2").Storage = &state.Storage{Volumes: []state.LocalVolume{{Name: "db", Driver: "local"}}, Copies: []state.LocalCopy{{ID: "volume.db", Bytes: 2048, ChangedAt: in.Now}}}
-		}}, status.Fine, "", "m2 has an old copy of volume.db. The data of db are on w1. The copy has 2.0 KiB"},
+		}}, status.Fine, "", "m2 has another copy of volume.db, which has 2.0 KiB, and was last changed at"},
 		"its program fails":           {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
 		"scaled to 0 since":           {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", "db has 0 replicas"},
 		"it has crashed for long":     {changes{protect, backUp, crashesForLong}, status.Fine, diag.ServiceWontRun, "docker service logs db"},

@@ -46,7 +46,11 @@ func judgeLeftBehind(a *Aside, st *state.State) {
 	case isAbandonedStage(a, st):
 		a.Superfluous, a.Why = true, "it is empty: requeen was interrupted before it set aside the copy in "+a.DataOf
 	case a.Unfinished:
-		a.Why, a.Remedy = "requeen was interrupted while it set aside the copy that a service has left behind in "+a.DataOf, "To finish that: requeen apply"
+		a.Why = "requeen was interrupted while it set aside the copy that a service has left behind in " + a.DataOf +
+			", so either directory may hold some of the files"
+		if st.Swarm != nil && st.Swarm.Move.IsOpen() {
+			a.Remedy = "To finish that: requeen apply -cut-over"
+		}
 	default:
 		a.Superseded, a.Remedy = true, withoutCopyRemedy
 		a.Why = "it is the copy that a service has left behind in " + a.DataOf + ", and may hold writes that no backup has. Removing a volume also removes the data set aside for it"

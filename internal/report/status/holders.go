@@ -74,7 +74,7 @@ func (j *judge) volumeHolder(l Holder) {
 	text := fmt.Sprintf("Container %s on %s protects %s from deletion. Recovery %s created it%s.",
 		l.Name, l.Node, volumeWords(l.Volumes), l.Recovery, made)
 	if l.Superfluous {
-		j.find(Note, "", l.Node, text+" "+words.Capital(l.Why)+".", "To delete the container and keep the volumes: requeen host cleanup. Check the volumes on that host before you delete them with docker volume rm.")
+		j.find(Note, "", l.Node, text+" "+words.Capital(l.Why)+".", "To delete the container and keep the volumes: requeen host cleanup")
 		return
 	}
 	j.find(Note, "", l.Node, text+" It is kept: "+l.Why+".", l.Remedy)

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/forecast"
+	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -41,39 +41,39 @@ func (j *judge) untiedServices() {
 		if j.in.Config.Cluster.StrictStatus {
 			severity = NeedsHand
 		}
-		j.find(severity, diag.DataLeftBehind, "", text, tyingRemedy(names, j.in.State.Tie(&u.Homes[0].SwarmNode)))
+		j.find(severity, diag.DataLeftBehind, "", text, j.tyingRemedy(names, &u.Homes[0].SwarmNode))
 	}
 }
 
-// tyingRemedy returns the lines for a stack's file, and the command that gives some services a constraint now.
-func tyingRemedy(services []string, tie string) string {
-	lines := "Only a constraint in the stack's file outlasts a deployment:\n$ deploy: {placement: {constraints: [" + tie + "]}}\n"
+// tyingRemedy returns the lines for a stack's file, and the command that gives the first service a constraint now.
+func (j *judge) tyingRemedy(services []string, home *state.SwarmNode) string {
+	lines := "Only a constraint in the stack's file outlasts a deployment:\n" +
+		"$ deploy: {placement: {constraints: [" + j.in.State.Tie(home) + "]}}\n"
+	command := health.TieCommand(j.in.State, j.cluster.Application(services[0]), home)
 	if len(services) == 1 {
-		return lines + "To tie it now, on a manager: docker service update --constraint-add " + tie + " " + services[0]
+		return lines + "To tie it now, on a manager: " + command
 	}
-	return lines + "To tie them now, on a manager:\n$ for s in " + strings.Join(services, " ") + "; do docker service update -d --constraint-add " + tie + " $s; done"
+	return lines + "To tie them now, update each of them on a manager, beginning with: " + command
 }
 
-// oldCopies notes the copies that services have left under their live names.
+// oldCopies notes the copies of services' data on nodes that are not their home. The notes have no remedy: requeen
+// can't know whether such a copy has writes that somebody needs.
 func (j *judge) oldCopies() {
-	all := j.cluster.OldCopies()
-	if len(all) > mostSingle {
-		rest := lists.Map(all[mostSingle:], func(old cluster.OldCopy) string { return old.ID + "@" + old.Node.Declared.Name })
-		defer j.find(Note, "", "", "Further old copies are "+words.List(rest)+".", "")
-	}
-	for _, old := range all[:min(len(all), mostSingle)] {
-		node, place := old.Node.Declared.Name, cluster.PlaceNamed(old.ID)
-		text := fmt.Sprintf("%s has an old copy of %s. The data of %s are on %s.", node, old.ID, old.Service, words.Some(lists.Map(old.Hosts, func(h state.HomeHost) string { return h.Name })))
+	var further []string
+	for i, old := range j.cluster.OldCopies() {
+		node, measures := old.Node.Declared.Name, "could not be measured"
 		if measured := old.Node.Host.Storage.Copy(old.ID); measured != nil && !measured.ChangedAt.IsZero() {
-			text += " The copy " + measured.Words() + "."
+			measures = measured.Words()
 		}
-		remedy := fmt.Sprintf("If you need none of it, on %s:\n$ docker ps -aq --filter volume=%s | xargs -r docker rm; docker volume rm %[2]s", node, place.Volume)
-		switch {
-		case old.HasLost:
-			remedy = "To set it aside: requeen apply"
-		case place.Path != "":
-			remedy = fmt.Sprintf("If you need none of it, empty %s on %s.", place.Path, node)
+		if i >= mostSingle {
+			further = append(further, fmt.Sprintf("%s on %s %s.", old.ID, node, measures))
+			continue
 		}
-		j.find(Note, "", "", text, remedy)
+		homes := words.Some(lists.Map(old.Hosts, func(h state.HomeHost) string { return h.Name }))
+		j.find(Note, "", "", fmt.Sprintf("%s has another copy of %s, which %s. The home of %s is %s.",
+			node, old.ID, measures, old.Service, homes), "")
+	}
+	if len(further) > 0 {
+		j.find(Note, "", "", "There are further unused copies. "+strings.Join(further, " "), "")
 	}
 }

@@ -111,6 +111,9 @@ func (r *Result) hasReturned() bool {
 	st, others := w.cluster.Observed, words.Some(names(r.Homes))
 	r.Outcome, r.IsChanged, r.HasData = document.WithoutData, false, true
 	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.", r.Strays[0].Name, words.Some(r.Data), others)
+	if len(lists.Set(names(s.nodesBefore()))) > 1 { // a tie to one node would take the other replicas from their data
+		return true
+	}
 	r.offer(health.WayToStay(st, s.Application, &r.Strays[0].SwarmNode, "on "+others), health.WayToOtherCopy(st, s.Application, &r.Homes[0].SwarmNode, r.Homes[0].Name))
 	return true
 }

@@ -70,35 +70,27 @@ func isSameMount(a *state.Application, one, other string) bool {
 	})
 }
 
-// wayToVolumes returns how each replica of a service starts on the node with its volume. The swarm has no constraint
-// for a single task, so the replicas start one by one while only their own node takes tasks.
+// wayToVolumes returns how the replicas of a service get back to the nodes with their volumes. Replicas that have their
+// data keep running.
 func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) string {
 	homes := j.homesOfSlots(a, volumes, int(a.Replicas))
 	if a.Mode != state.ModeReplicated || len(homes) == 0 || slices.Contains(homes, nil) {
-		return "Let the nodes with its volumes take tasks, and then: requeen status"
+		return letHomesTakeTasks
 	}
 	entries := lists.Map(homes, j.st.NodeArgument)
 	if len(lists.Set(entries)) == 1 {
 		return WayBack(j.st, a, homes[0], "where it runs now")
 	}
-	var obstacles []string
-	for _, home := range homes {
-		obstacles = lists.AppendNew(obstacles, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints))...)
+	hasHomeForEach := len(lists.Set(entries)) == int(a.Replicas)
+	if hasHomeForEach && !slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot) {
+		return j.wayToAnyHome(a, homes, volumes)
 	}
-	freed := *a
-	freed.Constraints = lists.Filter(a.Constraints, func(c string) bool { return !slices.Contains(obstacles, c) })
-	able, stop := lists.Filter(j.fitting(&freed), (*state.SwarmNode).TakesTasks), "docker service scale "+a.Name+"=0"
-	if len(obstacles) > 0 {
-		stop += "; docker service update -d" + constraintRemovals(obstacles) + " " + a.Name
-	}
-	each := "for node in " + strings.Join(lists.Set(lists.Map(able, j.st.NodeArgument)), " ") + "; do docker node update --availability %s $node; done"
-	return fmt.Sprintf("To start each task on the node with its volume, on a manager:\n$ %[6]s; n=0; for home in %[2]s; do %[3]s; docker node update --availability active $home; "+
-		"docker service scale -d %[1]s=$((n+=1)); sleep 3; done; %[4]s; docker service scale -d %[1]s=%[5]d", a.Name, strings.Join(entries, " "), fmt.Sprintf(each, "pause"), fmt.Sprintf(each, "active"), a.Replicas, stop)
+	return j.wayToOwnHome(a, homes, volumes)
 }
 
 // WayBack returns the remedy that ties a service to the node with its data. where says where its newer writes stay.
 func WayBack(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
-	return "To send it back, which leaves its newer writes " + where + ", on a manager: docker service update" + tying(st, a, home)
+	return "To send it back, which leaves its newer writes " + where + ", on a manager: " + TieCommand(st, a, home)
 }
 
 // WayToOneReplica is WayBack for a service that has one replica at its home, and others without the data.
@@ -108,17 +100,35 @@ func WayToOneReplica(st *state.State, a *state.Application, home *state.SwarmNod
 
 // WayToStay returns the remedy that ties a service to the home to which the swarm has brought it back.
 func WayToStay(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
-	return "To tie it there, which leaves its newer writes " + where + ", on a manager: docker service update" + tying(st, a, home)
+	return "To tie it there, which leaves its newer writes " + where + ", on a manager: " + TieCommand(st, a, home)
 }
 
 // WayToOtherCopy returns the remedy that sends a service to a node on which it has worked away from its home.
 func WayToOtherCopy(st *state.State, a *state.Application, n *state.SwarmNode, name string) string {
-	return "To start it on the copy of " + name + ", which you can then accept, on a manager: docker service update" + tying(st, a, n)
+	return "To start it on the copy of " + name + ", which you can then accept, on a manager: " + TieCommand(st, a, n)
+}
+
+// TieCommand returns the command that ties a service to a node.
+func TieCommand(st *state.State, a *state.Application, home *state.SwarmNode) string {
+	return "docker service update" + tying(st, a, home)
 }
 
 // tying returns the arguments of docker service update that tie a service to a node.
 func tying(st *state.State, a *state.Application, home *state.SwarmNode) string {
-	return constraintRemovals(placement.Unfulfilled(home, state.OwnConstraints(a.Constraints))) + " --constraint-add " + st.Tie(home) + " " + a.Name
+	return constraining(a, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints)), st.Tie(home))
+}
+
+// constraining returns the arguments of docker service update that change the constraints of a service with data.
+// If the update replaces a task, the old one has to stop first, or two servers could write to one volume.
+func constraining(a *state.Application, removed []string, added ...string) string {
+	arguments := constraintRemovals(removed)
+	for _, constraint := range added {
+		arguments += " --constraint-add " + words.Argument(constraint)
+	}
+	if a.StartsFirst {
+		arguments += " --update-order stop-first"
+	}
+	return arguments + " " + a.Name
 }
 
 // WayToHomes returns how each replica of a service starts on the node with its volume. The volumes name their nodes by ID.

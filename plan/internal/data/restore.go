@@ -214,7 +214,7 @@ func (p *Planner) findsNot(step int, d Restored) {
 			p.Plan.Steps[step-1].Risk = document.Destructive
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: step, Node: d.Place.Node,
 				Text: fmt.Sprintf("%s works on %s, on a volume of its own there. What it has written since the backup stays on %[2]s. After the restore it starts on %[3]s, with the restored data.", s.Name, on, d.Place.Node),
-				Remedy: fmt.Sprintf("To take that along, stop it (docker service scale %s=0), declare %s on %s once more, and back it up (requeen apply -backup). Then declare it on %s again, and plan this anew.",
+				Remedy: fmt.Sprintf("To take that along, keep the clients of %s from writing, declare %s on %s once more, and back it up (requeen apply -backup). Then declare it on %s again, and plan this anew.",
 					s.Name, d.Held.ID(), on, d.Place.Node)})
 			if len(away) > 0 || !to.TakesTasks() && !to.Down() {
 				p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy += " " + start

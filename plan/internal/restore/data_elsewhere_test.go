@@ -66,7 +66,7 @@ func TestServicesThatMayNotFindTheirRestoredData(t *testing.T) {
 		"w1 is drained still": {on: "w1", services: []state.ServiceScale{postgresOn("m2")}, drained: true,
 			says: []string{"docker node update --availability active w1, then docker service update"}},
 		"it moves while it works": {on: "m3", services: []state.ServiceScale{postgresOn("w1")},
-			says: []string{"What it has written since the backup stays on w1", "docker service scale db_postgres=0", "declare volume.pgdata on w1 once more, and back it up"}},
+			says: []string{"What it has written since the backup stays on w1", "keep the clients of db_postgres from writing", "declare volume.pgdata on w1 once more, and back it up"}},
 		"it moves, and is tied": {on: "m3", services: []state.ServiceScale{tied(postgresOn("w1"), "w1")},
 			says: []string{"--constraint-rm node.hostname==w1 --constraint-add node.hostname==m3"}},
 		"it is tied to the dead node": {on: "m3", services: []state.ServiceScale{tied(postgresOn(), "w1")}, dead: true,

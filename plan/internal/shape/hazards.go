@@ -231,15 +231,3 @@ func (p *Planner) SnapshotHazard(s document.Step) {
 	p.Hazard(diag.LargeSnapshot, s.ID, s.Node, "The quorum depends on %s from this step on, and it must first get the swarm's snapshot of %s within %d s. That takes a link of %d Mbit/s. On a slower one the swarm stops taking writes",
 		s.Where(), words.DecimalSize(size), draft.Seconds(limit), size*8/int64(draft.Seconds(limit))/1_000_000)
 }
-
-// OldCopyHazards announces the copies of data that the end of an apply sets aside.
-func (p *Planner) OldCopyHazards() {
-	if !p.Cluster.Usable() {
-		return
-	}
-	for _, old := range p.Cluster.OldCopies() {
-		if node := old.Node.Declared.Name; old.HasLost {
-			p.Hazard(diag.OldCopySetAside, 0, node, "The copy of %s that %s has left on %s is set aside", old.ID, old.Service, node)
-		}
-	}
-}

@@ -174,40 +174,59 @@ func TestTheHomesCopyKeepsItsNameInBackups(t *testing.T) {
 	if got := strings.Join(plannedSources(w.plan()), "; "); got != "volume.keys on w2 accepted; volume.keys@w1 on w1 left" {
 		t.Errorf("once that is accepted: %s", got)
 	}
-	if old := w.cluster().OldCopies(); len(old) != 1 || old[0].Node.Declared.Name != "w1" || !old[0].HasLost {
+	if old := w.cluster().OldCopies(); len(old) != 1 || old[0].Node.Declared.Name != "w1" {
 		t.Errorf("the old copies are %+v", old)
 	}
 }
 
-func TestNoCopyIsSetAsideThatMayStillCount(t *testing.T) {
+func TestAMoveSetsNoCopyAsideThatMayStillCount(t *testing.T) {
+	old := state.MovedCopy{Source: "volume.keys", Node: "w1"}
 	for name, change := range map[string]func(*team){
-		"the service is away":                func(w *team) { w.redeploy("keys", "w2") },
-		"the home has lost its volume":       func(w *team) { w.st.Host("w1").Storage.Volumes = nil },
-		"the home is dead":                   func(w *team) { w.kill("w1") },
-		"another service has its home there": func(w *team) { w.deploy("other", "keys", nil, "w2") },
+		"the service is on the old node":     func(w *team) { w.redeploy("keys", "w1") },
+		"the home has lost its volume":       func(w *team) { w.st.Host("w2").Storage.Volumes = nil },
+		"the home is dead":                   func(w *team) { w.kill("w2") },
+		"another service has its home there": func(w *team) { w.deploy("other", "keys", nil, "w1") },
 		"a stopped container mounts it": func(w *team) {
-			w.st.Host("w2").Storage.Containers = []state.LocalContainer{{Name: "job", Mounts: []state.DataMount{{Type: state.MountVolume, Source: "keys"}}}}
+			w.st.Host("w1").Storage.Containers = []state.LocalContainer{{Name: "job", Mounts: []state.DataMount{{Type: state.MountVolume, Source: "keys"}}}}
 		},
-		"no run has seen the service there": func(w *team) { w.st.Swarm.Homes[0].Others = nil },
+		"it is shared storage":     func(w *team) { w.st.Host("w1").Storage.Volumes[0].Shared = true },
+		"the move did not take it": func(w *team) { w.st.Swarm.Move.OldCopies = nil },
 	} {
 		w := recordedOnW1(t)
+		w.restored("w2", "volume.keys")
 		w.redeploy("keys", "w2")
 		w.record()
-		spec := w.redeploy("keys", "w1")
-		hasLost := func(old cluster.OldCopy) bool { return old.HasLost }
-		if slices.ContainsFunc(w.cluster().OldCopies(), hasLost) || !document.AnyFails(w.plan().Troubles) {
-			t.Fatal("the swarm has ended the alarm, and nobody has decided")
+		move := &state.Move{Phase: state.MoveRetiring, Nodes: []state.MovedNode{{Name: "w1", To: "w2"}}, OldCopies: []state.MovedCopy{old}}
+		w.st.Swarm.Move = move
+		if why := w.cluster().WhyCopyStays(move, old); why != "" {
+			t.Fatalf("the moved copy stays, because %s", why)
 		}
-		spec.TaskTemplate.Placement.Constraints = []string{"node.hostname==w1"}
-		if !slices.ContainsFunc(w.cluster().OldCopies(), hasLost) {
-			t.Fatal("the copy on w2 stays after the service has gone back")
+		if change(w); w.cluster().WhyCopyStays(move, old) == "" {
+			t.Errorf("%s: the copy is set aside", name)
 		}
-		if !slices.ContainsFunc(w.plan().Hazards, func(h plan.Hazard) bool { return h.Code == diag.OldCopySetAside && h.Node == "w2" }) {
-			t.Fatal("the plan does not say that the copy on w2 is set aside")
-		}
-		if change(w); slices.ContainsFunc(w.cluster().OldCopies(), hasLost) {
-			t.Errorf("%s: %+v", name, w.cluster().OldCopies())
-		}
+	}
+}
+
+func TestGoingBackLeavesTheOtherCopyAlone(t *testing.T) {
+	w := recordedOnW1(t)
+	w.redeploy("keys", "w2")
+	w.record()
+	spec := w.redeploy("keys", "w1")
+	if !document.AnyFails(w.plan().Troubles) {
+		t.Fatal("the swarm has ended the alarm, and nobody has decided")
+	}
+	spec.TaskTemplate.Placement.Constraints = []string{"node.hostname==w1"}
+	if p := w.plan(); len(p.Troubles) > 0 || strings.Contains(plantest.AllWords(p), "aside") {
+		t.Errorf("the troubles are %+v, and the plan says:\n%s", p.Troubles, plantest.AllWords(p))
+	}
+	w.record()
+	spec.TaskTemplate.Placement.Constraints = nil
+	if p := w.plan(); len(p.Troubles) > 0 || len(w.cluster().OldCopies()) != 1 {
+		t.Errorf("without the tie the troubles are %+v, and the other copies %+v", p.Troubles, w.cluster().OldCopies())
+	}
+	w.remove("w2")
+	if p := w.plan(); shapeSteps(p) == "" || len(p.Unmet) > 0 {
+		t.Errorf("the other copy keeps its node in the swarm: %+v", p.Unmet)
 	}
 }
 
@@ -234,6 +253,26 @@ func TestAnOldCopyIsNotRestored(t *testing.T) {
 	w.boot("w4", "w4", "10.0.0.24", "worker", `replaces = ["w1"]`)
 	if p := w.plan(); restoredSources(p) != "keys on w4" || outcomesOf(p) != "redis restored w4" {
 		t.Errorf("two dead workers: %s; %s; %+v", restoredSources(p), outcomesOf(p), p.Unmet)
+	}
+}
+
+func TestAnOldCopyOnTheSuccessorIsReplacedOnlyOnRequest(t *testing.T) {
+	w := recordedOnW1(t)
+	w.redeploy("keys", "w2")
+	w.record()
+	w.redeploy("keys", "w1").TaskTemplate.Placement.Constraints = []string{"node.hostname==w1"}
+	w.record()
+	withOldCopy(w)
+	w.kill("w1")
+	w.remove("w1")
+	w.write("node \"w2\" {\n  address = \"10.0.0.22\"\n  role = \"worker\"\n  replaces = [\"w1\"]\n}\n")
+	if p := w.plan(); unmetCodes(p) != diag.DataStayBehind || !strings.Contains(plantest.AllWords(p), "-only=volume.keys") {
+		t.Errorf("want a refusal that prints the restore:\n%s", plantest.AllWords(p))
+	}
+	in := w.input()
+	in.Restore, in.Only = "latest", []string{"volume.keys"}
+	if p := w.build(in); restoredSources(p) != "keys on w2" {
+		t.Errorf("the plan restores %q; %s; %+v\n%s", restoredSources(p), outcomesOf(p), p.Troubles, plantest.AllWords(p))
 	}
 }
 
@@ -276,8 +315,33 @@ func TestNoReplicaIsSentAwayFromItsOwnVolume(t *testing.T) {
 	w.st.Host("w1").Storage.Volumes[0].Name, w.st.Host("w2").Storage.Volumes[0].Name = "part-1", "part-2"
 	w.record()
 	w.redeploy("part-{{.Task.Slot}}", "w2", "w2").TaskTemplate.Placement.Constraints = []string{"node.hostname==w2"}
-	if p := w.plan(); len(p.Troubles) != 1 || !strings.Contains(p.Troubles[0].Remedy, "--constraint-rm node.hostname==w2 kv; n=0; for home in w1 w2;") {
-		t.Errorf("the troubles are %+v", p.Troubles)
+	w.requiresRemedy(t, "replica 1 on w1", "--constraint-rm node.hostname==w2 kv", "pause w2", "docker stop kv.1.", "active w2")
+	w.st.Host("w2").Storage.Volumes = append(w.st.Host("w2").Storage.Volumes, state.LocalVolume{Name: "part-1", Driver: "local"})
+	w.record()
+	w.redeploy("part-{{.Task.Slot}}", "w1", "w2")
+	if p := w.plan(); len(p.Troubles) != 1 || p.Troubles[0].Remedy != "" || p.Troubles[0].GiveUp == "" {
+		t.Errorf("once the replica is back, want only an approval: %+v", p.Troubles)
+	}
+}
+
+func TestReplicasGoBackWithOneUpdate(t *testing.T) {
+	w := newTeam(t)
+	w.deploy("db", "rows", nil, "w1", "w2")
+	w.record()
+	w.redeploy("rows", "m1", "w2").UpdateConfig = &swarm.UpdateConfig{Order: swarm.UpdateOrderStartFirst}
+	w.requiresRemedy(t, "--constraint-add 'node.hostname!=m1'", "--update-order stop-first db")
+}
+
+// requiresRemedy requires one trouble, whose remedy has some parts, is no shell loop and scales nothing.
+func (w *team) requiresRemedy(t *testing.T, parts ...string) {
+	t.Helper()
+	troubles := w.plan().Troubles
+	if len(troubles) != 1 {
+		t.Fatalf("the troubles are %+v", troubles)
+	}
+	has := func(part string) bool { return strings.Contains(troubles[0].Remedy, part) }
+	if lists.Count(parts, has) < len(parts) || has("; do ") || has("scale") {
+		t.Errorf("want %q in the remedy:\n%s", parts, troubles[0].Remedy)
 	}
 }
 

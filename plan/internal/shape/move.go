@@ -172,12 +172,10 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets()}
 	p.Plan.Expires, p.Plan.Applications = p.Plan.PlannedAt.Add(document.Expiry), forecast.Move(p.Cluster, m, p.In.Move.Arriving)
 	joins, starts, retires := "", fmt.Sprintf("Restores what has changed on %s, and starts the applications there", next), "Makes a backup"
-	oldData := "The services' old data on " + old + " are set aside, not deleted"
 	switch {
 	case m.Whole:
-		oldData = "The data on " + old + " stay as they are"
 		starts = fmt.Sprintf("Recovers the swarm on %s, and transfers only what has changed since the copy", next)
-		retires = fmt.Sprintf("Removes the schedule from %s. Makes the first backup of %s, and installs the schedule there", old, next)
+		retires = fmt.Sprintf("Removes the schedule from %s. Makes the first backup of %s, and installs the schedule there. The data on %[1]s stay as they are", old, next)
 	case m.ReplacesNodes():
 		joins = fmt.Sprintf("Lets %s join the swarm without tasks. ", next)
 		retires = fmt.Sprintf("Takes %s out of the swarm. Makes a backup, and moves the schedule if it was there", old)
@@ -193,7 +191,20 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 		}
 		p.moveStep(document.StartNew, m.Targets(), document.Interrupts, "%s. Data that are in their way there are moved aside. Waits for all that ran before. %s", starts, failure)
 	}
-	p.moveStep(document.RetireOld, m.Origins(), document.Safe, "%s. %s", retires, oldData)
+	p.setAsideStep(m.OldCopies)
+	p.moveStep(document.RetireOld, m.Origins(), document.Safe, "%s", retires)
+}
+
+// setAsideStep adds the step that renames the old copies. It names every copy, however many there are.
+func (p *Mover) setAsideStep(copies []state.MovedCopy) {
+	if len(copies) == 0 {
+		return
+	}
+	p.Plan.Move.SetAside = lists.Map(copies, func(c state.MovedCopy) document.OldCopy { return document.OldCopy(c) })
+	nodes := lists.Set(lists.Map(copies, func(c state.MovedCopy) string { return c.Node }))
+	p.moveStep(document.SetAside, nodes, document.Safe,
+		"Sets aside %s, so that no task starts on outdated data. The files are renamed, not deleted",
+		words.List(lists.Map(copies, state.MovedCopy.String)))
 }
 
 func stoppedWords(m *state.Move) string {

@@ -57,11 +57,12 @@ func TestMovedDataAreOneHistory(t *testing.T) {
 }
 
 func TestCutOver(t *testing.T) {
-	const all = "catch-up w2, stop-old w1, start-new w2, retire-old w1"
+	const all = "catch-up w2, stop-old w1, start-new w2, set-aside w1, retire-old w1"
 	replaced := strings.Replace(plantest.Ruled(3, plantest.AllRungs, ""), "  swarm {", movingBlock, 1) + newWorker
 	taken := strings.Replace(strings.TrimSuffix(replaced, newWorker), "node \"m2\" {\n", "node \"m2\" {\n  takes = [\"shop\"]\n", 1)
 	interrupted := func(m state.Move) func(*plan.Input) {
 		m.ID, m.Block, m.Nodes = "move1", "state", []state.MovedNode{{Name: "w1", To: "w2"}}
+		m.OldCopies = []state.MovedCopy{{Source: "volume.shop_files", Node: "w1"}}
 		return func(in *plan.Input) { in.State.Swarm.Move = &m }
 	}
 	onWorker := func(c state.LocalContainer) func(*plan.Input) {
@@ -86,7 +87,8 @@ func TestCutOver(t *testing.T) {
 		code        string // of a hazard or refusal, "" for none
 	}{
 		"a node":         {config: replaced, steps: all, says: "Stops 1 service and 1 container (shop_web and notes)"},
-		"an application": {config: taken, steps: "catch-up m2, stop-old w1, start-new m2, retire-old w1", says: "Stops 1 service (shop_web)"},
+		"an application": {config: taken, steps: "catch-up m2, stop-old w1, start-new m2, set-aside w1, retire-old w1", says: "Stops 1 service (shop_web)"},
+		"the old copy":   {config: replaced, steps: all, says: "Sets aside volume.shop_files on w1, so"},
 		"an excluded volume": {config: strings.Replace(replaced, "applications {}", "applications {\n    exclude = [\"volume.notes\"]\n  }", 1),
 			steps: all, code: "RQ151", says: "does not hold volume.notes"},
 		"no block for the applications": {config: plantest.Ruled(3, plantest.AllRungs, "") + newWorker, code: "RQ290", says: "applications {}"},
@@ -108,14 +110,14 @@ func TestCutOver(t *testing.T) {
 			}},
 		"a writer of another application": {config: taken, code: "RQ290", says: "volume.shop_files also belongs to importer",
 			edit: onWorker(state.LocalContainer{Name: "importer", Running: true, Mounts: []state.DataMount{{Type: state.MountVolume, Source: "shop_files"}}})},
-		"a folder in a panel's directory":  {config: taken, steps: "catch-up m2, stop-old w1, start-new m2, retire-old w1", says: "Stops 1 service (shop_web)", edit: inPanel("/etc/panel")},
+		"a folder in a panel's directory":  {config: taken, steps: "catch-up m2, stop-old w1, start-new m2, set-aside w1, retire-old w1", says: "Stops 1 service (shop_web)", edit: inPanel("/etc/panel")},
 		"a folder that another mounts too": {config: taken, code: "RQ290", says: "directory./etc/panel/shop also belongs to other", edit: inPanel("/etc/panel/shop")},
 		"interrupted in the stop":          {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStopping}), steps: "go-back w1, " + all},
-		"interrupted in the start":         {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true}), steps: "start-new w2, retire-old w1", says: "stays open"},
+		"interrupted in the start":         {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true}), steps: "start-new w2, set-aside w1, retire-old w1", says: "stays open"},
 		"interrupted in a return": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveReturning, HasStarted: true}),
 			steps: "go-back w1, " + all, code: "RQ152", says: "What was written on w2"},
 		"a recovery without some data": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true, LacksData: true}),
-			steps: "start-new w2, retire-old w1", code: "RQ152", says: "data that w2 did not get"},
+			steps: "start-new w2, set-aside w1, retire-old w1", code: "RQ152", says: "data that w2 did not get"},
 		"another plan in an open move": {config: replaced, code: "RQ291", edit: func(in *plan.Input) {
 			interrupted(state.Move{Phase: state.MoveRestoring})(in)
 			in.Move = plan.MoveRequest{}

@@ -1,0 +1,45 @@
+package move
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/plan"
+)
+
+// setOldCopiesAside runs the set-aside step on the copies that the approved plan names. A failure is only a warning:
+// it loses nothing, whereas a cut-over that stays open blocks all backups.
+func (c *cutOver) setOldCopiesAside(ctx context.Context, m *state.Move, moved *cluster.Cluster) error {
+	if len(c.reviewed.Move.SetAside) == 0 {
+		return nil
+	}
+	c.begin(plan.SetAside)
+	restores, token := effects.New(c.during.Effects()).Restores, max(operation.HighestToken(moved.Observed), 1)
+	for _, planned := range c.reviewed.Move.SetAside {
+		old := state.MovedCopy(planned)
+		if why := moved.WhyCopyStays(m, old); why != "" {
+			c.note(fmt.Sprintf("leaves %s as it is, because %s", old, why))
+			continue
+		}
+		at := ports.Shape{Cluster: moved.Declared.Cluster.Name, Node: old.Node, Token: token, Host: moved.Node(old.Node).Host}
+		paths, err := restores.SetAside(ctx, at, layout.NewID(c.during.Now().UTC(), rand.Reader), old.Source)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+			c.during.Warn(fmt.Sprintf("The old copy of %s could not be set aside", old), err)
+		case len(paths) > 0:
+			c.note(fmt.Sprintf("%s is set aside (%s): %s", old, diag.OldCopySetAside, words.List(paths)))
+		}
+	}
+	return nil
+}

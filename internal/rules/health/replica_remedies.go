@@ -1,0 +1,90 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+)
+
+const letHomesTakeTasks = "Let the nodes with its volumes take tasks, and then: requeen status"
+
+// wayToAnyHome returns the remedy for replicas that mount the same name on several homes. Once the other nodes are
+// excluded, the swarm replaces only the tasks there, and prefers the homes that have no task.
+func (j *judge) wayToAnyHome(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) string {
+	obstacles, candidates := j.obstaclesTo(a, homes)
+	var exclusions []string
+	for _, n := range candidates {
+		if !j.hasVolume(n, volumes) {
+			exclusions = append(exclusions, strings.Replace(j.st.Tie(n), "==", "!=", 1))
+		}
+	}
+	return "To keep its replicas on the nodes with its data, which leaves the newer writes where they are, on a manager: " +
+		"docker service update" + constraining(a, obstacles, exclusions...)
+}
+
+// wayToOwnHome returns the remedy that sends one replica to its own home. The swarm has no constraint for a single
+// task, so the replica is restarted while the other nodes are paused. A paused node keeps its running tasks.
+func (j *judge) wayToOwnHome(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) string {
+	task, home := j.firstStray(a, homes, volumes)
+	if home == nil {
+		return letHomesTakeTasks
+	}
+	obstacles, candidates := j.obstaclesTo(a, homes)
+	var before, after string
+	if len(obstacles) > 0 {
+		before = "$ docker service update --detach" + constraining(a, obstacles) + "\n"
+	}
+	for _, n := range candidates {
+		if n.ID != home.ID && n.TakesTasks() {
+			before += "$ docker node update --availability pause " + j.st.NodeArgument(n) + "\n"
+			after += "$ docker node update --availability active " + j.st.NodeArgument(n) + "\n"
+		}
+	}
+	text := fmt.Sprintf("Restart only replica %d on %s, which leaves its newer writes where they are. ", task.Slot, home.Hostname)
+	if before != "" {
+		text += "First make that node the swarm's only choice, on a manager:\n" + before
+	}
+	text += fmt.Sprintf("On %s:\n$ docker stop %s.%d.%s\n", j.nodes[task.NodeID].Hostname, a.Name, task.Slot, task.ID)
+	if after != "" {
+		text += "Once the replica has started again, on a manager:\n" + after
+	}
+	return text + "To see what is left to do: requeen status"
+}
+
+// firstStray returns the first task that is not on the node with its volume, and that node. homes are in the order
+// of the slots. The node is nil if there is no such task.
+func (j *judge) firstStray(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) (state.PlannedTask, *state.SwarmNode) {
+	hasVolumePerSlot := slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot)
+	isVacant := func(home *state.SwarmNode) bool {
+		return !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == home.ID })
+	}
+	for _, task := range a.Tasks {
+		slotHasHome := hasVolumePerSlot && task.Slot >= 1 && task.Slot <= len(homes)
+		switch n := j.nodes[task.NodeID]; {
+		case n == nil:
+		case slotHasHome && homes[task.Slot-1].ID != n.ID:
+			return task, homes[task.Slot-1]
+		case !hasVolumePerSlot && !j.hasVolume(n, volumes):
+			return task, lists.Find(homes, isVacant)
+		}
+	}
+	return state.PlannedTask{}, nil
+}
+
+// obstaclesTo returns the constraints that keep a service from its homes, and the nodes that fit it without those.
+func (j *judge) obstaclesTo(a *state.Application, homes []*state.SwarmNode) (obstacles []string, candidates []*state.SwarmNode) {
+	for _, home := range homes {
+		obstacles = lists.AppendNew(obstacles, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints))...)
+	}
+	freed := *a
+	freed.Constraints = lists.Filter(a.Constraints, func(c string) bool { return !slices.Contains(obstacles, c) })
+	return obstacles, j.fitting(&freed)
+}
+
+func (j *judge) hasVolume(n *state.SwarmNode, volumes []state.NodeVolume) bool {
+	return slices.ContainsFunc(volumes, func(v state.NodeVolume) bool { return v.Node == j.nameOf(n) })
+}
