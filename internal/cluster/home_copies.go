@@ -72,7 +72,7 @@ func (c *Cluster) WhyCopyStays(m *state.Move, old state.MovedCopy) string {
 	case from == nil || from.Host.Storage == nil:
 		return "its host can't be checked"
 	case from.HasNoCopy(old.Source):
-		return "it has no files"
+		return "it is empty, missing, or an anonymous volume" // an observation omits those that nothing mounts
 	case to == nil || !c.isAmong(to, homes) || !to.hasOwnFiles(old.Source):
 		return "the data were not seen on the new node"
 	case !slices.ContainsFunc(c.OldCopies(), func(o OldCopy) bool { return o.ID == old.Source && o.Node == from }):
