@@ -36,6 +36,10 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		if d.Missing || d.Kind == state.DataImage || d.IsLeftBehind {
 			continue
 		}
+		if d.Dump != nil && d.AwayOn != "" { // it has the name of the home's dumps, but not their database
+			d.Suspect, d.Replaces = "was dumped on "+d.AwayOn+", away from the home of its data", d.ID()
+			continue
+		}
 		if continuesRestoredCopy(*d, earlier) {
 			d.IsAccepted, d.AcceptedAt = true, d.TakenAt
 			continue

@@ -114,6 +114,11 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 	if d.Dump != nil {
 		s.Dump = data.DumpOf(d.Dump)
 		s.Dump.Mounts = p.Cluster.DataMounts(d.Dump.Service)
+		for _, home := range p.Cluster.Homes().OfService(d.Dump.Service) {
+			if away := p.Cluster.AwayOn(home.ID); away != nil {
+				s.AwayOn = away.Declared.Name
+			}
+		}
 	}
 	if d.IsOptional {
 		if o := p.Cluster.DataObstacle(d); o.Code != "" {

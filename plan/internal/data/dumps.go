@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -48,7 +49,8 @@ func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func
 		return !p.IsSelectable(b, held) || isOnlyTheHosts(b, held) && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-		hasDatabase := !d.Missing && isCopied(held.Dump, d.Databases)
+		served := cmp.Or(b.Source(d.ID()+"@"+d.AwayOn), &d) // only the copy on which a server ran lists its database
+		hasDatabase := !d.Missing && isCopied(held.Dump, served.Databases)
 		return hasDatabase && wanted(d.ID()) && !p.supersedes(b, held, d)
 	})
 }

@@ -36,6 +36,14 @@ func TestADumpComesBackWithItsService(t *testing.T) {
 			edit: func(_ *state.State, b *state.Backup) {
 				b.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByBaseBackup}}
 			}},
+		"the server ran away from its files": {only: "stack.shop", want: "image, volume.shop_1 on w1, create at home, await-services",
+			edit: func(_ *state.State, b *state.Backup) {
+				away := b.Data[0]
+				away.Name, away.Node, away.NodeID, away.IsLeftBehind = "shop_1@m2", "m2", plantest.IDOf("m2"), true
+				away.Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByBaseBackup}}
+				b.Data[0].AwayOn = "m2"
+				b.Data = append(b.Data, away)
+			}},
 		"its files were read while it ran": {only: "stack.shop", want: "quiesce, image, volume.shop_1 on w1, create at home, database.orders on m1, resume, await-services",
 			edit: func(_ *state.State, b *state.Backup) {
 				b.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByReading}}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
@@ -45,5 +46,46 @@ func TestOnlyItsFullNameRestoresACopyAwayFromHome(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestLatestMeansTheLastDumpFromTheHome(t *testing.T) {
+	w := recordedOnW1(t)
+	const block = "  database \"orders\" {\n    service = \"redis\"\n    kind = \"postgresql\"\n  }\n"
+	w.config = strings.Replace(w.config, "  swarm {", block+"  swarm {", 1)
+	dump := func(node string, age time.Duration) (id string) {
+		in := w.input()
+		in.Backup = true
+		b := plantest.WithFound(w.st, age, "database.orders "+node)
+		for _, s := range w.build(in).Steps {
+			if s.Data == nil {
+				continue
+			}
+			for _, source := range s.Data.Sources {
+				if source.Dump != nil {
+					b.Data[0].Dump, b.Data[0].AwayOn, b.Data[0].Found = source.Dump, source.AwayOn, false
+				}
+			}
+		}
+		b.Data = verdict.MarkSuspect(b.Data, b.Backup, nil, func(string) bool { return false })
+		plantest.Keep(w.st, append(w.st.Repositories[0].Backups, b)...)
+		return b.ID
+	}
+	atHome := dump("w1", 10*time.Minute)
+	w.redeploy("keys", "w2")
+	away := dump("w2", time.Minute)
+	w.redeploy("keys", "w1")
+	for asked, want := range map[string]string{"latest": atHome, away: away} {
+		in := w.input()
+		in.Restore, in.Only = asked, []string{"database.orders"}
+		p, restored := w.build(in), ""
+		for _, s := range p.Steps {
+			if s.Kind == plan.RestoreVolume {
+				restored = s.DataRestore.Backup
+			}
+		}
+		if restored != want {
+			t.Errorf("%s restores %q, want %s; refusals: %+v", asked, restored, want, p.Unmet)
+		}
 	}
 }
