@@ -75,7 +75,7 @@ func judgeAside(a *Aside, cfg *schema.Config, st *state.State, h state.Host) {
 		return
 	}
 	if a.Recovery == "" && leads {
-		keep("requeen did not put it there, so requeen does not delete it", "Check what it is, then delete it by hand.")
+		keep("requeen did not put it there, so requeen does not delete it", "Check what it is. To end this note, move it elsewhere.")
 		return
 	}
 	for _, r := range h.Recoveries {

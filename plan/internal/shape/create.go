@@ -62,7 +62,7 @@ func whyNotEmpty(n *cluster.Node) *cluster.Unmet {
 	const otherwise = "Leave out -create to continue with that swarm."
 	for _, aside := range h.SetAsides {
 		if aside.HasRaft {
-			return notNew(fmt.Sprintf("%s has the state of a swarm in %s.", name, aside.Path), "If it is not needed, delete it. Then plan again.")
+			return notNew(fmt.Sprintf("%s has the state of a swarm in %s.", name, aside.Path), "To create a new swarm anyway, move it elsewhere. Then plan again.")
 		}
 	}
 	switch d := h.SwarmDir; {
