@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/placement"
@@ -132,6 +133,9 @@ func (s *service) result() Result {
 	}
 	if r.IsForced = s.isForced && r.Outcome != ""; r.IsForced {
 		r.Text += " If its restart policy starts no next task, requeen replaces all its tasks."
+		if s.StartsFirst && applications.WritesDurableData(s.Application) {
+			r.Text += " The service has data, so each old task stops first, despite start-first."
+		}
 	}
 	if r.IsLeftBehind = r.leavesForGood(); r.IsLeftBehind {
 		r.IsChanged = true
