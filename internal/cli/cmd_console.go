@@ -3,7 +3,6 @@ package cli
 import (
 	"bufio"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 
@@ -32,7 +31,7 @@ When it reads from a pipe, the exit status is 1 if an expression failed.`,
 }
 
 func (a *app) console() error {
-	c, ds := schema.OpenConsole(".", schema.Options{Inputs: a.Inputs, Environ: os.Environ()})
+	c, ds := schema.OpenConsole(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ()})
 	terminal.ScreenOf(a.Err).Diagnostics(ds)
 	person := terminal.IsTerminal(a.In)
 	prompt := func(text string) {

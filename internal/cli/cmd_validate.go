@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -36,7 +35,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 		Example: "  requeen validate\n  requeen validate -repository\n  requeen -chdir=clusters/prod validate -json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, ds := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: os.Environ(), WarnMissing: true})
+			cfg, ds := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ(), WarnMissing: true})
 			if cfg != nil {
 				ds = append(ds, notify.CheckNotify(cfg, diag.Error)...)
 			}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"os"
 	"slices"
 	"strings"
 
@@ -53,7 +52,7 @@ func (a *app) completeNodes(cmd *cobra.Command) {
 			if a.enter() != nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
-			cfg, _ := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: os.Environ()})
+			cfg, _ := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ()})
 			if cfg == nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}

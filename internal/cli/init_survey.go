@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/initialize"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/schema"
 )
@@ -91,10 +89,10 @@ func lacksRoot(h *state.Host) bool {
 // look observes nodes that no configuration declares yet.
 func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node, o observe.Options) (*state.State, error) {
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: cluster}, Nodes: nodes}
-	if key := os.Getenv(initialize.UnlockKeyVariable); key != "" {
+	if key := a.Getenv(initialize.UnlockKeyVariable); key != "" {
 		cfg.Cluster.UnlockKey = schema.NewSecret(key)
 	}
-	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER"), Restic: os.Getenv("RQ_RESTIC")})
+	pool, err := a.Connect(observe.Targets(cfg))
 	if err != nil {
 		return nil, err
 	}

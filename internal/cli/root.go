@@ -10,7 +10,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -64,7 +63,8 @@ type app struct {
 
 func newApp(in io.Reader, out, errOut io.Writer) *app {
 	a := new(app)
-	a.Options = operation.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut}, Now: time.Now, Version: version, Extend: a.extend}
+	a.Options = operation.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut}, Dependencies: operation.SystemDependencies(),
+		Version: version, Extend: a.extend}
 	s := &a.Session
 	a.backups, a.cleanup, a.drill, a.monitor, a.notifier = backup.New(s), cleanup.New(s), drill.New(s), statuscommand.New(s), notify.New(s)
 	a.schedule = schedule.New(s, a.notifier)
@@ -82,13 +82,19 @@ func (a *app) extend(s *operation.Session) operation.Extensions {
 
 // run executes one command line and gives its exit status.
 func run(args []string, in io.Reader, out, errOut io.Writer) int {
+	return Run(context.Background(), operation.SystemDependencies(), args, in, out, errOut)
+}
+
+// Run executes one command line with the given dependencies, and returns its exit status.
+func Run(ctx context.Context, dependencies operation.Dependencies, args []string, in io.Reader, out, errOut io.Writer) int {
 	a := newApp(in, out, errOut)
+	a.Dependencies = dependencies
 	defer a.Close()
 	root := newRootCommand(a)
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(errOut)
-	err := a.execute(root, args)
+	err := a.execute(ctx, root, args)
 	defer a.ShowEnding()
 	var status terminal.ExitStatus
 	switch {
@@ -104,7 +110,7 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	return diag.ExitError
 }
 
-func (a *app) execute(root *cobra.Command, args []string) error {
+func (a *app) execute(ctx context.Context, root *cobra.Command, args []string) error {
 	if isCompletion(args) {
 		return a.complete(root, args)
 	}
@@ -113,7 +119,7 @@ func (a *app) execute(root *cobra.Command, args []string) error {
 	}
 	a.Arguments = args
 	root.SetArgs(normalizeArgs(root, args))
-	return root.ExecuteContext(context.Background())
+	return root.ExecuteContext(ctx)
 }
 
 func newRootCommand(a *app) *cobra.Command {
@@ -206,7 +212,7 @@ func (a *app) told(err error) error {
 
 // logs begins the log that RQ_LOG asks for. It ends with the program.
 func (a *app) logs() error {
-	name := os.Getenv("RQ_LOG")
+	name := a.Getenv("RQ_LOG")
 	switch strings.ToLower(name) {
 	case "", "0", "false", "off":
 		return nil

@@ -26,6 +26,8 @@ type Options struct {
 	Name    string // the repository block's label, for messages
 	URL     string // file:///…, sftp://…, s3://…, gs://… or azblob://…
 	Cluster string // the cluster block's label
+	// OpenStore opens the storage of the URL. If it is nil, the URL's scheme selects one.
+	OpenStore store.Opener
 	// AsOf opens the repository as it was, only to read: a time in RFC 3339, a snapshot's absolute path, or LeftOut.
 	AsOf string
 

@@ -35,7 +35,11 @@ func openStore(o Options) (store.Store, error) {
 	if strings.HasPrefix(o.AsOf, "/") {
 		u.Path, u.RawPath, o.Seen, o.NoNewBackups = o.AsOf, "", "", true
 	}
-	s := storages[u.Scheme](store.Options{URL: u, Shown: redact(o.URL), Seen: o.Seen, NoNewBackups: o.NoNewBackups, Patient: o.Patient})
+	open := o.OpenStore
+	if open == nil {
+		open = storages[u.Scheme]
+	}
+	s := open(store.Options{URL: u, Shown: redact(o.URL), Seen: o.Seen, NoNewBackups: o.NoNewBackups, Patient: o.Patient})
 	if o.AsOf != "" {
 		s = openPast(s, o)
 	}

@@ -40,9 +40,9 @@ type RepositoryCheck struct {
 func (s *Commands) CheckRepositories(ctx context.Context, cfg *schema.Config) []RepositoryCheck {
 	journal := s.JournalRoot()
 	var list []RepositoryCheck
-	for _, r := range observe.Repositories(ctx, cfg, observe.Options{Now: s.Now, SeenRepositories: catalog.SeenRepositories(journal), TryLocks: true}) {
+	for _, r := range observe.Repositories(ctx, cfg, observe.Options{Now: s.Now, OpenStore: s.OpenStore, SeenRepositories: catalog.SeenRepositories(journal), TryLocks: true}) {
 		if r.Looked == state.Present && r.Problem == nil {
-			r.Problem = tryStore(ctx, cfg, r.Name, journal)
+			r.Problem = s.tryStore(ctx, cfg, r.Name, journal)
 		}
 		list = append(list, RepositoryCheck{Name: r.Name, URL: r.URL, Usable: r.Looked == state.Present && r.Problem == nil, Backups: len(r.Backups),
 			Problem: r.Problem, FirstUse: r.FirstUse, NoConditionalWrites: r.NoConditionalWrites})
@@ -55,7 +55,7 @@ func (s *Commands) CheckRepositories(ctx context.Context, cfg *schema.Config) []
 func (s *Commands) MakeRepository(ctx context.Context, cfg *schema.Config, declared schema.Repository) bool {
 	ctx, cancel := context.WithTimeout(ctx, catalog.StoreTime)
 	defer cancel()
-	r, err := repository.Open(ctx, catalog.RepositoryOptions(cfg, declared, s.JournalRoot()))
+	r, err := repository.Open(ctx, s.RepositoryOptions(cfg, declared, s.JournalRoot()))
 	if err != nil {
 		return false
 	}
@@ -65,10 +65,10 @@ func (s *Commands) MakeRepository(ctx context.Context, cfg *schema.Config, decla
 }
 
 // tryStore is what keeps backups from being stored in a repository that can be read.
-func tryStore(ctx context.Context, cfg *schema.Config, name, journal string) *state.Problem {
+func (s *Commands) tryStore(ctx context.Context, cfg *schema.Config, name, journal string) *state.Problem {
 	ctx, cancel := context.WithTimeout(ctx, catalog.StoreTime)
 	defer cancel()
-	r, err := repository.Open(ctx, catalog.RepositoryOptions(cfg, *cfg.Repository(name), journal))
+	r, err := repository.Open(ctx, s.RepositoryOptions(cfg, *cfg.Repository(name), journal))
 	if err == nil {
 		err = errors.Join(r.TryStore(ctx), r.Close())
 	}

@@ -247,7 +247,7 @@ func (s *Commands) placesOf(ctx context.Context, opts GetOptions) (catalog.Catal
 			return catalog.Catalog{}, err
 		}
 	}
-	repo, err := repository.Open(ctx, repository.Options{Name: "of -url", URL: opts.URL, AsOf: s.AsOf, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
+	repo, err := repository.Open(ctx, repository.Options{OpenStore: s.OpenStore, Name: "of -url", URL: opts.URL, AsOf: s.AsOf, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
 	if err == nil {
 		s.SuggestAsOf(repo.Name(), repo.TimeBeforeLoss(ctx))
 	}

@@ -131,7 +131,7 @@ type imported struct {
 // stored makes what was proved a backup, unless it is one already.
 func (s *Commands) stored(ctx context.Context, p contents.Proved) (done imported, err error) {
 	declared := s.Config().Repository(s.importRepository())
-	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.Config(), *declared, s.JournalRoot()))
+	repo, err := repository.Open(ctx, s.RepositoryOptions(s.Config(), *declared, s.JournalRoot()))
 	if err != nil {
 		return done, err
 	}

@@ -150,7 +150,7 @@ func (s *Driller) Boot(ctx context.Context, on, repo string, b state.Backup) (st
 		return state.Drill{}, err
 	}
 	others := slices.DeleteFunc(observe.Targets(s.Config()), func(t ssh.Target) bool { return t.Name == target.Name })
-	pool, err := host.NewPool(append(others, target), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER"), Restic: os.Getenv("RQ_RESTIC")})
+	pool, err := s.Connect(append(others, target))
 	if err != nil {
 		return state.Drill{}, err
 	}

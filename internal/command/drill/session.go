@@ -24,8 +24,8 @@ import (
 type session interface {
 	Config() *schema.Config
 	Effects() reach.Options
-	Host(node string) (*host.Host, bool)
-	Isolated(cfg *schema.Config, pool *host.Pool, b *state.Backup, images []string) *operation.Session
+	Host(node string) (host.Machine, bool)
+	Isolated(cfg *schema.Config, pool host.Machines, b *state.Backup, images []string) *operation.Session
 	JournalRoot() string
 	Open() (err error)
 	OpenRepositories(ctx context.Context, only, into string) (catalog.Catalog, error)

@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/process"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
@@ -141,7 +140,7 @@ func (s *Driller) withRunKey() *Driller {
 // openHolder opens the first of a block's repositories that has a backup.
 func (s *Driller) openHolder(ctx context.Context, block *schema.Backup, id string) (repo *repository.Repository, err error) {
 	for _, name := range block.Places() {
-		if repo, err = repository.Open(ctx, catalog.RepositoryOptions(s.Config(), *s.Config().Repository(name), s.JournalRoot())); err != nil {
+		if repo, err = repository.Open(ctx, s.RepositoryOptions(s.Config(), *s.Config().Repository(name), s.JournalRoot())); err != nil {
 			continue
 		}
 		if _, err = repo.Get(ctx, id); err == nil {

@@ -18,7 +18,7 @@ import (
 // session is the part of an operation.Session that this package uses.
 type session interface {
 	Config() *schema.Config
-	Host(node string) (*host.Host, bool)
+	Host(node string) (host.Machine, bool)
 	JournalRoot() string
 	Outcome() operation.Outcome
 	ScheduledOn() string

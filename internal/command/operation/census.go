@@ -15,7 +15,6 @@ import (
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/rules/census"
 	"github.com/requeen/requeen/internal/state"
@@ -155,7 +154,7 @@ func (s *Session) markNewLoss(ctx context.Context, p pendingCensus) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, censusTime)
 	defer cancel()
-	options := catalog.RepositoryOptions(s.cfg, *declared, s.journal)
+	options := s.RepositoryOptions(s.cfg, *declared, s.journal)
 	options.Upkeep = s.upkeep
 	repo, err := repository.Open(ctx, options)
 	if err != nil {
@@ -176,7 +175,7 @@ func (s *Session) noteLosses(ctx context.Context, p pendingCensus, isAccepted bo
 	}
 	ctx, cancel := context.WithTimeout(ctx, censusTime)
 	defer cancel()
-	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, *s.cfg.Repository(name), s.journal))
+	repo, err := repository.Open(ctx, s.RepositoryOptions(s.cfg, *s.cfg.Repository(name), s.journal))
 	if err != nil {
 		return err
 	}

@@ -139,7 +139,7 @@ func (c *comparison) detached(a state.Attachment) {
 func (c *comparison) mounts(ctx context.Context) (err error) {
 	wanted := lists.Filter(c.Mounts, func(m document.KeptMount) bool { return !state.NamedBy(c.excluded, m.Source) })
 	for _, list := range words.Alike(wanted, func(m document.KeptMount) string { return m.Node }) {
-		h, hasConnection := c.session.pool.Host(list[0].Node)
+		h, hasConnection := c.session.pool.Machine(list[0].Node)
 		if !hasConnection {
 			continue
 		}

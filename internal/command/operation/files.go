@@ -82,7 +82,7 @@ func (s *Session) choosesFiles(ctx context.Context, p *plan.Plan, st *state.Stat
 }
 
 func (s *Session) countChosen(ctx context.Context, step plan.Step, choice *archive.Choice) error {
-	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, *s.cfg.Repository(step.Repository), s.journal))
+	repo, err := repository.Open(ctx, s.RepositoryOptions(s.cfg, *s.cfg.Repository(step.Repository), s.journal))
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
@@ -59,7 +58,7 @@ func (s *Session) withServer(ctx context.Context, st *state.State, label string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, loginTime)
 	defer cancel()
-	options := catalog.RepositoryOptions(s.cfg, *s.cfg.Repository(label), "")
+	options := s.RepositoryOptions(s.cfg, *s.cfg.Repository(label), "")
 	options.AsOf = "" // schedules log in to the present
 	r, err := repository.Open(ctx, options)
 	if err != nil {
@@ -137,7 +136,7 @@ func (s *Session) tryNewHosts(ctx context.Context, st *state.State) {
 
 // shareLacks returns the file:// repositories of a backup whose directories its schedule's host does not have.
 func (s *Session) shareLacks(ctx context.Context, b *schema.Backup) (lacks []plan.LoginLack) {
-	h, ok := s.pool.Host(b.Schedule.On)
+	h, ok := s.pool.Machine(b.Schedule.On)
 	for _, label := range b.Places() {
 		u, err := url.Parse(s.cfg.Repository(label).URL)
 		if !ok || err != nil || u.Scheme != "file" {
@@ -158,7 +157,7 @@ func (s *Session) tryStores(ctx context.Context, st *state.State) map[string]str
 		if seen := st.Repository(declared.Name); onlyReads || seen == nil || len(seen.Backups) == 0 {
 			continue
 		}
-		r, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, declared, ""))
+		r, err := repository.Open(ctx, s.RepositoryOptions(s.cfg, declared, ""))
 		if err == nil {
 			err = errors.Join(r.TryStore(ctx), r.Close())
 		}
@@ -178,7 +177,7 @@ func writesDirectly(b *schema.Backup, node string) bool {
 func (s *Session) loginLack(ctx context.Context, b *schema.Backup, label string, server repository.Server, node string) plan.LoginLack {
 	lack := plan.LoginLack{Backup: b.Name, Repository: label, Node: node, IsDirect: label == b.Repository && writesDirectly(b, node)}
 	runsSchedule := b.Schedule != nil && b.Schedule.On == node
-	h, ok := s.pool.Host(node)
+	h, ok := s.pool.Machine(node)
 	if !ok || !lack.IsDirect && !runsSchedule {
 		return lack
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/contents"
@@ -52,7 +51,7 @@ func (s *Session) nameTables(ctx context.Context, st *state.State, at backupAt) 
 	if b == nil || cfg == nil {
 		return false
 	}
-	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, *cfg, s.journal))
+	repo, err := repository.Open(ctx, s.RepositoryOptions(s.cfg, *cfg, s.journal))
 	if err == nil {
 		*b, err = contents.WithTableNames(ctx, repo, *b)
 		_ = repo.Close()

@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -96,7 +95,7 @@ func (s *Session) checkAccepted(ctx context.Context, source string) error {
 
 // sourcesIn returns the IDs of the sources in a repository's backups.
 func (s *Session) sourcesIn(ctx context.Context, r schema.Repository) (ids []string, isListed bool) {
-	options := catalog.RepositoryOptions(s.cfg, r, s.journal)
+	options := s.RepositoryOptions(s.cfg, r, s.journal)
 	options.NoNewBackups = true
 	repo, err := repository.Open(ctx, options)
 	if err != nil {

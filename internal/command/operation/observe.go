@@ -41,7 +41,7 @@ func (s *Session) ObserveHolders(ctx context.Context) (*state.State, error) {
 // ObserveWith is Observe with options that say what else is looked at.
 func (s *Session) ObserveWith(ctx context.Context, o observe.Options) (*state.State, error) {
 	o.Now, o.SeenRepositories, o.DataRoots, o.Slow, o.Deaf = s.Now, catalog.SeenRepositories(s.journal), maps.Clone(s.roots), s.waitsFor, &s.deaf
-	o.Manifests, o.Upkeep = &s.manifests, s.upkeep
+	o.Manifests, o.Upkeep, o.OpenStore = &s.manifests, s.upkeep, s.OpenStore
 	o.Drilled = s.drilled
 	earlier := s.readCensus()
 	st, err := observe.Read(ctx, s.cfg, s.pool, o)
@@ -173,5 +173,5 @@ func (s *Session) planOfFile(w Request) (*plan.Plan, error) {
 
 // ObserveRepositories contacts no host.
 func (s *Session) ObserveRepositories(ctx context.Context) []state.Repository {
-	return observe.Repositories(ctx, s.cfg, observe.Options{Now: s.Now, SeenRepositories: catalog.SeenRepositories(s.journal), Manifests: &s.manifests})
+	return observe.Repositories(ctx, s.cfg, observe.Options{Now: s.Now, OpenStore: s.OpenStore, SeenRepositories: catalog.SeenRepositories(s.journal), Manifests: &s.manifests})
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
@@ -104,7 +103,7 @@ func (s *Session) CanOpen(r schema.Repository, b *state.Backup) bool {
 }
 
 func (s *Session) openBackup(ctx context.Context, r schema.Repository, b state.Backup) (*state.Opening, []state.Spec) {
-	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, r, s.journal))
+	repo, err := repository.Open(ctx, s.RepositoryOptions(s.cfg, r, s.journal))
 	if err != nil {
 		return &state.Opening{Problem: &state.Problem{Text: err.Error()}}, nil
 	}

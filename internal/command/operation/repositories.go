@@ -27,7 +27,7 @@ func (s *Session) OpenRepositories(ctx context.Context, only, into string) (cata
 		if only != "" && only != r.Name {
 			continue
 		}
-		options := catalog.RepositoryOptions(s.cfg, r, s.journal)
+		options := s.RepositoryOptions(s.cfg, r, s.journal)
 		options.NoNewBackups, options.HostPasswords = r.Name != into, s.hostPasswords
 		if r.Name == into {
 			options.AsOf = ""
@@ -63,7 +63,7 @@ func (s *Session) OpenToRead(ctx context.Context, only string) (catalog.Catalog,
 func (s *Session) newSalvage(cfg *schema.Config) *repository.Salvage {
 	salvage := &repository.Salvage{Notify: func(line string) { _, _ = fmt.Fprintln(s.Err, line) }}
 	for _, r := range cfg.Repositories {
-		salvage.Copies = append(salvage.Copies, catalog.RepositoryOptions(cfg, r, s.journal))
+		salvage.Copies = append(salvage.Copies, s.RepositoryOptions(cfg, r, s.journal))
 	}
 	return salvage
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/repository"
@@ -89,7 +88,7 @@ func (s *Session) runUndoBackup(ctx context.Context, p *plan.Plan, block string)
 func (s *Session) pinWherever(ctx context.Context, b *state.Backup) (err error) {
 	isPinned := false
 	for _, name := range s.cfg.Backup(b.Backup).Places() {
-		repo, failure := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, *s.cfg.Repository(name), s.journal))
+		repo, failure := repository.Open(ctx, s.RepositoryOptions(s.cfg, *s.cfg.Repository(name), s.journal))
 		if failure == nil {
 			failure = repo.Pin(ctx, b.ID, *b.Pinned)
 			_ = repo.Close()

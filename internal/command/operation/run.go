@@ -16,7 +16,6 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/repository"
@@ -280,7 +279,7 @@ func (s *Session) Effects() reach.Options {
 	o.OnHostname = s.noteHostname
 	o.Escrow, o.Schedule, o.ScheduledOn = escrow(s.cfg), s.extensions().Schedules.Content, s.scheduledOn
 	for _, r := range s.cfg.Repositories {
-		options := catalog.RepositoryOptions(s.cfg, r, s.journal)
+		options := s.RepositoryOptions(s.cfg, r, s.journal)
 		options.Upkeep = s.upkeep
 		o.Repositories[r.Name] = options
 	}

@@ -3,7 +3,6 @@ package operation
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"sync"
@@ -13,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
-	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
@@ -26,7 +24,7 @@ import (
 // Options are what all operations of a session share.
 type Options struct {
 	terminal.Terminal
-	Now     func() time.Time
+	Dependencies
 	Version string // of this program
 	Chdir   string // the value of -chdir, for the commands that messages suggest
 	// Arguments are those of a command that takes -as-of and was typed without it, until it was suggested.
@@ -57,7 +55,7 @@ type Session struct {
 	extendOnce sync.Once
 
 	cfg     *schema.Config
-	pool    *host.Pool // nil where recorded stands for every look
+	pool    host.Machines // nil where recorded stands for every look
 	journal string
 	// recorded is what a file says was there; no host, engine or repository is
 	// reached then, and no command run.
@@ -125,7 +123,7 @@ func (s *Session) Load(environ ...string) error {
 	if s.cfg != nil {
 		return nil
 	}
-	cfg, ds := schema.Load(".", schema.Options{Inputs: s.Inputs, Environ: append(os.Environ(), environ...)})
+	cfg, ds := schema.Load(".", schema.Options{Inputs: s.Inputs, Environ: append(s.Environ(), environ...)})
 	if ds.HasErrors() {
 		return ds
 	}
@@ -149,13 +147,7 @@ func (s *Session) Open() (err error) {
 	if s.State != "" {
 		return s.readRecorded()
 	}
-	s.pool, err = host.NewPool(observe.Targets(s.cfg.DuringMove()), host.Options{
-		SSHConfig: os.Getenv("RQ_SSH_CONFIG"),
-		Helper:    os.Getenv("RQ_HELPER"),
-		Restic:    os.Getenv("RQ_RESTIC"),
-		Zstd:      archive.Unzstd,
-		PackZstd:  func(to io.Writer, from io.Reader) error { return archive.Compress(to, from, 1) },
-	})
+	s.pool, err = s.Connect(observe.Targets(s.cfg.DuringMove()))
 	return err
 }
 
@@ -186,7 +178,7 @@ func (s *Session) JournalRoot() string {
 	if dir := cmp.Or(s.journal, s.Journal); dir != "" {
 		return dir
 	}
-	if dir := os.Getenv("XDG_STATE_HOME"); dir != "" {
+	if dir := s.Getenv("XDG_STATE_HOME"); dir != "" {
 		return filepath.Join(dir, "requeen")
 	}
 	home, err := os.UserHomeDir()
@@ -227,7 +219,7 @@ func (s *Session) Unload() {
 func (s *Session) Config() *schema.Config { return s.cfg }
 
 // Host returns the connection to a node, after Open.
-func (s *Session) Host(node string) (*host.Host, bool) { return s.pool.Host(node) }
+func (s *Session) Host(node string) (host.Machine, bool) { return s.pool.Machine(node) }
 
 // Seen returns the last observation, or nil.
 func (s *Session) Seen() *state.State { return s.seen }

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 
 // newSession returns a session that has read no configuration yet, and at which nobody types.
 func newSession(out, errOut io.Writer) *Session {
-	return &Session{Options: Options{Terminal: terminal.Terminal{In: strings.NewReader(""), Out: out, Err: errOut}, Now: time.Now, Version: "0.1.0",
+	return &Session{Options: Options{Terminal: terminal.Terminal{In: strings.NewReader(""), Out: out, Err: errOut}, Dependencies: SystemDependencies(), Version: "0.1.0",
 		Extend: func(*Session) Extensions { return Extensions{Schedules: fixture.Silent{}, Listener: fixture.Silent{}} }}}
 }
 

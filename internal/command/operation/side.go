@@ -77,7 +77,7 @@ func (s *Session) ObserveArriving(ctx context.Context) *state.State {
 }
 
 // Isolated returns a silent session that reaches only the hosts of pool, and sees only one backup. It asks no registry for the images.
-func (s *Session) Isolated(cfg *schema.Config, pool *host.Pool, b *state.Backup, images []string) *Session {
+func (s *Session) Isolated(cfg *schema.Config, pool host.Machines, b *state.Backup, images []string) *Session {
 	side := s.Side(cfg)
 	side.pool, side.drilled, side.registries = pool, b, map[string]state.RegistryAnswer{}
 	side.NoLock, side.JSON, side.Out = false, false, io.Discard

@@ -108,7 +108,7 @@ func (s *Session) seenMargin() (plan.Margin, string) {
 	accounts, asleep := make([][]state.SwarmNode, len(s.cfg.Nodes)), make([]string, len(s.cfg.Nodes))
 	var all sync.WaitGroup
 	for i, n := range s.cfg.Nodes {
-		if h, ok := s.pool.Host(n.Name); ok && n.Role == "manager" {
+		if h, ok := s.pool.Machine(n.Name); ok && n.Role == "manager" {
 			all.Go(func() {
 				nodes, working := askNodes(func(ctx context.Context) (net.Conn, error) {
 					at, err := h.EngineSocket(ctx, "")

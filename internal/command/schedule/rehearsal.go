@@ -16,7 +16,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -108,7 +107,7 @@ func (s *Runner) findProbe(ctx context.Context, backup, label, probe string) err
 	if declared == nil {
 		return errElsewhere // an interrupt came before the configuration was replaced
 	}
-	r, err := repository.Open(ctx, catalog.RepositoryOptions(s.Config(), *declared, ""))
+	r, err := repository.Open(ctx, s.RepositoryOptions(s.Config(), *declared, ""))
 	if err != nil {
 		return err
 	}
@@ -125,7 +124,7 @@ func (s *Runner) tryRepository(ctx context.Context, b *schema.Backup, label, pro
 	if err := s.findProbe(ctx, b.Name, label, probe); err != nil {
 		return err
 	}
-	r, err := repository.Open(ctx, catalog.RepositoryOptions(s.Config(), *s.Config().Repository(label), s.JournalRoot()))
+	r, err := repository.Open(ctx, s.RepositoryOptions(s.Config(), *s.Config().Repository(label), s.JournalRoot()))
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 		case opts.After == "exited": // the run itself has notified of the same
 		case s.Config() == nil:
 			inputs, environ, _ := opts.values()
-			s.notifier.ReportUnloaded(opts.Name, opts.On, opts.Given != "", schema.Options{Inputs: slices.Concat(s.Inputs, inputs), Environ: append(os.Environ(), environ...)}, err)
+			s.notifier.ReportUnloaded(opts.Name, opts.On, opts.Given != "", schema.Options{Inputs: slices.Concat(s.Inputs, inputs), Environ: append(s.Environ(), environ...)}, err)
 		default:
 			s.notifier.ReportRun(opts.Name, began, err)
 		}

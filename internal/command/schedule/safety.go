@@ -38,7 +38,7 @@ func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name strin
 	ctx, cancel := context.WithTimeout(ctx, catalog.StoreTime)
 	defer cancel()
 	result := state.Safety{Result: state.SafetyUnknown, Reason: "the repository could not be opened", IsTransient: true}
-	if r, err := repository.Open(ctx, catalog.RepositoryOptions(cfg, declared, "")); err == nil {
+	if r, err := repository.Open(ctx, s.RepositoryOptions(cfg, declared, "")); err == nil {
 		result = r.ProbeSafety(ctx)
 		_ = r.Close() // nothing is left to write
 	}

@@ -29,7 +29,7 @@ import (
 type session interface {
 	BeginCensus(ctx context.Context, repo *repository.Repository)
 	Config() *schema.Config
-	Host(node string) (*host.Host, bool)
+	Host(node string) (host.Machine, bool)
 	InterruptedRuns() ([]operation.InterruptedRun, error)
 	JournalRoot() string
 	Judge(ctx context.Context, t status.Thresholds) (*status.Report, error)

@@ -45,6 +45,9 @@ type Store interface {
 	Close() error
 }
 
+// Opener opens a storage.
+type Opener func(Options) Store
+
 // Options are what a storage is opened with. Opening contacts and creates nothing.
 type Options struct {
 	URL   *url.URL // as repourl has checked it

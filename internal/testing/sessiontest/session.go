@@ -5,7 +5,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/output/terminal"
@@ -17,7 +16,7 @@ import (
 // New returns a session that has read no configuration yet, at which nobody types, and whose journals are temporary.
 func New(t *testing.T, out, errOut io.Writer) *operation.Session {
 	return &operation.Session{Options: operation.Options{Terminal: terminal.Terminal{In: strings.NewReader(""), Out: out, Err: errOut},
-		Now: time.Now, Version: "0.1.0", Journal: t.TempDir(),
+		Dependencies: operation.SystemDependencies(), Version: "0.1.0", Journal: t.TempDir(),
 		Extend: func(*operation.Session) operation.Extensions {
 			return operation.Extensions{Schedules: fixture.Silent{}, Listener: fixture.Silent{}}
 		}}}

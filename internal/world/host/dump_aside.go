@@ -19,6 +19,11 @@ type DumpRecord struct {
 	ID, Name string // of the restore with its source, and of the database block
 }
 
+// DumpRecord returns the host's record of the restore of a dump.
+func (h *Host) DumpRecord(g Guard, id, name string) DumpRecord {
+	return DumpRecord{Host: h, Guard: g, ID: id, Name: name}
+}
+
 // DumpProgress is how far such a restore has come.
 type DumpProgress struct {
 	// Phase is state.RestoreSwapping from when the database may have been changed, then state.RestoreDone; "" before.

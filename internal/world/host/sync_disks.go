@@ -25,6 +25,16 @@ type Disks struct {
 	DataRoot string // of the engine
 }
 
+// DiskSyncer is the interface of Disks.
+type DiskSyncer interface {
+	Sync(ctx context.Context, began time.Time) error
+	Load(ctx context.Context, ids []string, load func() error) error
+	TornImages(ctx context.Context) ([]string, error)
+}
+
+// Disks returns the file systems of the host and of its engine's data root.
+func (h *Host) Disks(dataRoot string) DiskSyncer { return Disks{Host: h, DataRoot: dataRoot} }
+
 func (d Disks) run(ctx context.Context, args ...string) (string, error) {
 	out, err := d.Host.Output(ctx, ssh.Command{Script: scripts.SyncDisks, Args: append([]string{d.Host.pool.stateDir(), d.DataRoot}, args...), Root: true})
 	if exit, is := errors.AsType[*ssh.ExitError](err); is && exit.Status == statusNotSynced {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -46,6 +47,8 @@ type Options struct {
 	Paths    []string // that Storage also asks for
 	// Usage measures what each repository holds. That lists all its objects, which no plan or scheduled run should do.
 	Usage bool
+	// OpenStore is repository.Options.OpenStore.
+	OpenStore store.Opener
 	// SeenRepositories is repository.Options.Seen.
 	SeenRepositories string
 	// Manifests and Upkeep are those of repository.Options.

@@ -39,7 +39,7 @@ func Targets(cfg *schema.Config) []ssh.Target {
 //
 // The error is the context's, when it ended before the look did: the state then
 // holds what was known by that time, the rest unknown.
-func Read(ctx context.Context, cfg *schema.Config, pool *host.Pool, o Options) (*state.State, error) {
+func Read(ctx context.Context, cfg *schema.Config, pool host.Machines, o Options) (*state.State, error) {
 	if cfg == nil || pool == nil {
 		return nil, errors.New("observe: a configuration and a pool of hosts are needed")
 	}
@@ -47,10 +47,10 @@ func Read(ctx context.Context, cfg *schema.Config, pool *host.Pool, o Options) (
 }
 
 // wire joins the ports to the packages that reach the world.
-func wire(pool *host.Pool) ports {
+func wire(pool host.Machines) ports {
 	return ports{
 		machine: func(name string) (machine, bool) {
-			h, ok := pool.Host(name)
+			h, ok := pool.Machine(name)
 			return wiredHost{h}, ok
 		},
 		engine: func(node string, dial func(context.Context) (net.Conn, error)) (engineAPI, error) {
@@ -69,11 +69,11 @@ func wire(pool *host.Pool) ports {
 }
 
 // wiredHost is a host with its answers in this package's form.
-type wiredHost struct{ *host.Host }
+type wiredHost struct{ host.Machine }
 
 // Probe asks the host.
 func (w wiredHost) Probe(ctx context.Context, what probe) (facts, error) {
-	f, err := w.Host.Probe(ctx, host.ProbeOptions{Service: what.service, DataRoot: what.dataRoot, EngineRoot: what.engineRoot, Cluster: what.cluster, Zones: what.zones})
+	f, err := w.Machine.Probe(ctx, host.ProbeOptions{Service: what.service, DataRoot: what.dataRoot, EngineRoot: what.engineRoot, Cluster: what.cluster, Zones: what.zones})
 	return facts{host: f.Host, dataRoot: f.DataRoot, rootTold: f.RootTold, otherRoots: f.OtherRoots, rootGone: f.RootGone, socket: f.Socket, noSocket: f.SocketProblem, certificate: f.CertificatePEM, stateFile: f.StateFile}, err
 }
 
@@ -81,7 +81,7 @@ func openRepository(ctx context.Context, cluster string, d schema.Repository, o 
 	r, err := repository.Open(ctx, repository.Options{
 		Name: d.Name, URL: d.URL, AsOf: d.AsOf, Cluster: cluster,
 		Recipients: d.Recipients, Plaintext: d.Plaintext, IdentityFile: d.Identity,
-		VerifyKeys: d.VerifyKeys, Seen: o.SeenRepositories, Manifests: o.Manifests, Upkeep: o.Upkeep,
+		VerifyKeys: d.VerifyKeys, Seen: o.SeenRepositories, Manifests: o.Manifests, Upkeep: o.Upkeep, OpenStore: o.OpenStore,
 	})
 	if err != nil {
 		return nil, err

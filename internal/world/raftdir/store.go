@@ -26,8 +26,8 @@ type swarm struct {
 	autolockInTail *bool
 }
 
-// close frees the store's event queue.
-func (s *swarm) close() { _ = s.store.Close() }
+// close frees the event queues of the store and of the membership.
+func (s *swarm) close() { _, _ = s.store.Close(), s.members.PeersBroadcast.Close() }
 
 // rebuild restores the snapshot and applies every committed entry, as a
 // manager does when it starts. Entries above the commit index are decoded and

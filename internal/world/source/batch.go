@@ -38,7 +38,7 @@ const sourcesAtOnce = 3
 type batch struct {
 	*Reader
 	node, machineID string
-	host            *host.Host
+	host            host.Machine
 	program         string // the helper's path on the host
 	helper          *helper
 	in              *repository.Incremental

@@ -141,7 +141,7 @@ type helper struct {
 	lastID   int
 }
 
-func startHelper(ctx context.Context, h *host.Host, machineID, program string) (*helper, error) {
+func startHelper(ctx context.Context, h host.Machine, machineID, program string) (*helper, error) {
 	session, kill := context.WithCancel(context.WithoutCancel(ctx)) // it removes its files once its input ends
 	stdin, input := io.Pipe()
 	output, stdout := io.Pipe()

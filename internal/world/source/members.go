@@ -87,7 +87,7 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 }
 
 // serverOf returns the server of a member on a host.
-func (r *Reader) serverOf(ctx context.Context, h *host.Host, m state.Membership) (state.LocalDatabase, engine.Started, error) {
+func (r *Reader) serverOf(ctx context.Context, h host.Machine, m state.Membership) (state.LocalDatabase, engine.Started, error) {
 	found, err := h.Databases(ctx, "")
 	for _, server := range lists.Filter(found.Servers, func(s state.LocalDatabase) bool { return s.Kind == m.Kind }) {
 		var started engine.Started

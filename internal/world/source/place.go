@@ -122,7 +122,7 @@ func (r *Reader) storePlace(ctx context.Context, req ports.DataRequest, place da
 
 // measure returns the function by which a repository learns the size of a place. Services may be at rest
 // meanwhile, so the host gets much time only where no earlier archive shows the size. It counts excluded files too.
-func measure(h *host.Host, path string, hasExcludes bool) func(context.Context, bool) int64 {
+func measure(h host.Machine, path string, hasExcludes bool) func(context.Context, bool) int64 {
 	return func(ctx context.Context, isFirst bool) int64 {
 		if isFirst {
 			return h.DiskUsage(ctx, path, 2*time.Minute)

@@ -15,7 +15,7 @@ import (
 
 // Doors lead to the hosts, engines and repositories of a run.
 type Doors interface {
-	Host(node string) (*host.Host, error)
+	Host(node string) (host.Machine, error)
 	// Predecessors returns the names of the nodes that a node has replaced.
 	Predecessors(node string) []string
 	EngineSocket(ctx context.Context, node string) (string, error)

@@ -53,7 +53,7 @@ func (r *Reader) awaitServers(ctx context.Context, req ports.DataRequest, place 
 
 // askPostgreSQL returns the standing of a server that had a role at its backup.
 // In a drill, a standby whose primary is outside the sandbox can't be asked.
-func (r *Reader) askPostgreSQL(ctx context.Context, h *host.Host, server state.LocalDatabase, role string) (database.Standing, error) {
+func (r *Reader) askPostgreSQL(ctx context.Context, h host.Machine, server state.LocalDatabase, role string) (database.Standing, error) {
 	var output strings.Builder
 	_, err := r.inDatabase(ctx, h.Target().Name, server, engine.Exec{Args: database.StandbyCommand(server.Directory, false), Stdout: &output})
 	switch {

@@ -170,5 +170,5 @@ func ReachableIn(nodes []state.SwarmNode, from, node, nodeID string) (bool, stri
 
 // RemoveRun removes what a run left on a host.
 func (room *Room) RemoveRun(ctx context.Context, node, runID string, token uint64) error {
-	return room.Reach.OnHost(node, func(h *host.Host) error { return h.RemoveRun(ctx, runID, token) })
+	return room.Reach.OnHost(node, func(h host.Machine) error { return h.RemoveRun(ctx, runID, token) })
 }

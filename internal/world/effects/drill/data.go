@@ -97,7 +97,7 @@ func (room *Room) drillData(ctx context.Context, d *state.Drill, q dataDrill, pr
 }
 
 // source has one archive unpacked and judged. damaged tells that what is stored of it is not what was written.
-func (q dataDrill) source(ctx context.Context, h *host.Host, s state.BackupData, progress func(ports.StoreProgress)) (out state.DrillData, damaged bool) {
+func (q dataDrill) source(ctx context.Context, h host.Machine, s state.BackupData, progress func(ports.StoreProgress)) (out state.DrillData, damaged bool) {
 	out = state.DrillData{Source: s.ID()}
 	job := host.DataDrill{Backup: q.backup, Source: s.ID(), Bytes: s.Bytes, Files: s.Files, IsEstimated: s.Estimated}
 	if at := slices.IndexFunc(q.commands, func(c ports.DrillCommand) bool { return c.Source == s.ID() }); at >= 0 {

@@ -183,7 +183,7 @@ type unbootable struct{ error }
 
 // boots starts an engine on a prepared directory, has it make a cluster of that, and calls f once it leads, which
 // tells whether everything came back. It gives the engine's version, once that answered.
-func boots(ctx context.Context, h *host.Host, service, dir string, f func(context.Context, *engine.Client) (bool, error)) (version string, err error) {
+func boots(ctx context.Context, h host.Machine, service, dir string, f func(context.Context, *engine.Client) (bool, error)) (version string, err error) {
 	size, err := swarmcopy.PackedSize(dir)
 	if err != nil {
 		return "", err

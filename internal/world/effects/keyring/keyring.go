@@ -20,7 +20,6 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
-	"github.com/requeen/requeen/internal/world/host/ssh"
 	"github.com/requeen/requeen/internal/world/raftdir"
 )
 
@@ -56,7 +55,7 @@ func (ring *Ring) UnlockKey(ctx context.Context, run ports.Run) (key []byte, nod
 	if err != nil {
 		return nil, "", err
 	}
-	nodeKey, err := h.Output(ctx, ssh.Command{Script: `cat "$1"`, Args: []string{run.Host.SwarmDir.Path + "/certificates/swarm-node.key"}, Root: true})
+	nodeKey, err := h.NodeKey(ctx, run.Host.SwarmDir.Path, false)
 	if err != nil {
 		return nil, "", err
 	}
@@ -204,7 +203,7 @@ func (ring *Ring) ForgetKey(swarmID string) { ring.keys.Take(swarmID) }
 // KeyBeforeStop looks whether a key is at hand that opens the host's node key, and asks
 // the managers of a swarm that is to be replaced once more where none is: its unlock key
 // may have been rotated since the run began, and nobody tells it once they are stopped.
-func (ring *Ring) KeyBeforeStop(ctx context.Context, h *host.Host, op ports.Operation) error {
+func (ring *Ring) KeyBeforeStop(ctx context.Context, h host.Machine, op ports.Operation) error {
 	if !op.Host.SwarmDir.Locked {
 		return nil
 	}
@@ -249,8 +248,8 @@ func (ring *Ring) RememberReplaced(ctx context.Context, op ports.Operation) erro
 }
 
 // NodeKeyOn is the node key as it lies on the host's disk, empty where there is none.
-func NodeKeyOn(ctx context.Context, h *host.Host, op ports.Operation) ([]byte, error) {
-	text, err := h.Output(ctx, ssh.Command{Script: `cat "$1" 2>/dev/null || true`, Args: []string{reach.Surgery(op).SwarmDir + "/certificates/swarm-node.key"}, Root: true})
+func NodeKeyOn(ctx context.Context, h host.Machine, op ports.Operation) ([]byte, error) {
+	text, err := h.NodeKey(ctx, reach.Surgery(op).SwarmDir, true)
 	return []byte(text), err
 }
 

@@ -56,7 +56,7 @@ func (r *Reach) Volume(ctx context.Context, node, name string) (v state.Volume, 
 
 // InRestoredVolume calls use while the volume is mounted in which a host's record has a restore. Where the
 // record names none, or the volume was removed, nothing is mounted.
-func (r *Reach) InRestoredVolume(ctx context.Context, h *host.Host, node, restore string, use func(host.MountedVolume) error) error {
+func (r *Reach) InRestoredVolume(ctx context.Context, h host.Machine, node, restore string, use func(host.MountedVolume) error) error {
 	name, err := h.RestoredVolume(ctx, restore)
 	if err != nil {
 		return err

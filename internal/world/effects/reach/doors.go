@@ -27,7 +27,7 @@ func ownDoors(pool *host.Pool) source.Doors { return doors{New(Options{Pool: poo
 // doors are a World's source.Doors.
 type doors struct{ r *Reach }
 
-func (d doors) Host(node string) (*host.Host, error) { return d.r.Host(node) }
+func (d doors) Host(node string) (host.Machine, error) { return d.r.Host(node) }
 
 func (d doors) Predecessors(node string) []string { return d.r.Nodes[node].Replaces }
 

@@ -125,7 +125,7 @@ func (r *Reach) Managers(last string) []string {
 // while the engine is told, so that a run which was overtaken changes nothing (safety
 // rule 20).
 func (r *Reach) GuardedEngine(ctx context.Context, node string, guard host.Guard, f func(context.Context, *engine.Client) error) error {
-	return r.OnHost(node, func(h *host.Host) error {
+	return r.OnHost(node, func(h host.Machine) error {
 		return h.Guarded(ctx, guard, func(ctx context.Context) error { return r.OnEngineFor(ctx, node, ForceTimeout, f) })
 	})
 }

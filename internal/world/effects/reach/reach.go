@@ -49,7 +49,7 @@ func IsAny(err error, kinds []error) bool {
 const ForceTimeout = 60 * time.Second
 
 // OnHost calls f with the node's host.
-func (r *Reach) OnHost(node string, f func(*host.Host) error) error {
+func (r *Reach) OnHost(node string, f func(host.Machine) error) error {
 	h, err := r.Host(node)
 	if err != nil {
 		return err
@@ -73,8 +73,8 @@ func EngineSilent(err error) bool {
 // leader blocks for 20 s, and by then another manager has been asked.
 const CallTimeout = 8 * time.Second
 
-func (r *Reach) Host(node string) (*host.Host, error) {
-	h, ok := r.Pool.Host(node)
+func (r *Reach) Host(node string) (host.Machine, error) {
+	h, ok := r.Pool.Machine(node)
 	if !ok {
 		return nil, fmt.Errorf("%s: the configuration gives no connection to this node", node)
 	}
@@ -205,7 +205,7 @@ type File struct {
 
 // Options are what the effects know of the configuration.
 type Options struct {
-	Pool         *host.Pool
+	Pool         host.Machines
 	Nodes        map[string]Node               // by the node's name
 	Repositories map[string]repository.Options // by the repository's name
 	Manifests    *repository.Manifests         // that the run has read, for storing a backup; may be nil

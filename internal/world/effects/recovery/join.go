@@ -197,8 +197,8 @@ func (room *Room) joinToken(ctx context.Context, source, role string) (string, e
 
 // unsealOnHost opens the node key of a manager of an auto-locked swarm: sealed, the
 // join fails and the engine erases the swarm directory. The swarm seals it again.
-func (room *Room) unsealOnHost(ctx context.Context, h *host.Host, op ports.Operation) error {
-	nodeKey, err := h.Output(ctx, ssh.Command{Script: `cat "$1"`, Args: []string{reach.Surgery(op).SwarmDir + "/certificates/swarm-node.key"}, Root: true})
+func (room *Room) unsealOnHost(ctx context.Context, h host.Machine, op ports.Operation) error {
+	nodeKey, err := h.NodeKey(ctx, reach.Surgery(op).SwarmDir, false)
 	if err != nil {
 		return err
 	}

@@ -158,7 +158,7 @@ func (room *Room) stage(ctx context.Context, op ports.Operation, dir string) err
 	}
 	packed := swarmcopy.Packed(dir)
 	defer func() { _ = packed.CloseWithError(context.Canceled) }()
-	return room.Reach.OnHost(op.Node, func(h *host.Host) error { return h.Stage(ctx, reach.Surgery(op), size, packed) })
+	return room.Reach.OnHost(op.Node, func(h host.Machine) error { return h.Stage(ctx, reach.Surgery(op), size, packed) })
 }
 
 // Save stores what a held host holds as a safety copy: it satisfies no max_age,
@@ -273,7 +273,7 @@ func (room *Room) everSeen(ctx context.Context, private *privatedir.Directory, o
 		return op
 	}
 	var log state.RaftReport
-	err := room.Reach.OnHost(op.Node, func(h *host.Host) error {
+	err := room.Reach.OnHost(op.Node, func(h host.Machine) error {
 		stream, err := h.OpenLive(ctx, reach.Surgery(op).SwarmDir)
 		if err != nil {
 			return err

@@ -65,7 +65,7 @@ func (room *Room) ReadyRecovery(ctx context.Context, op ports.Operation) error {
 // Hold stops the engine and keeps it from starting. What it holds is read afterwards,
 // so that a key which opens it has to be at hand before.
 func (room *Room) Hold(ctx context.Context, op ports.Operation) error {
-	return room.Reach.OnHost(op.Node, func(h *host.Host) error {
+	return room.Reach.OnHost(op.Node, func(h host.Machine) error {
 		if err := room.Keys.KeyBeforeStop(ctx, h, op); err != nil && (op.Backup == "" || op.ReplacesLocked) {
 			return err
 		}
@@ -75,7 +75,7 @@ func (room *Room) Hold(ctx context.Context, op ports.Operation) error {
 
 // Fence holds the host and sets its raft state aside.
 func (room *Room) Fence(ctx context.Context, op ports.Operation) (aside string, err error) {
-	err = room.Reach.OnHost(op.Node, func(h *host.Host) (err error) {
+	err = room.Reach.OnHost(op.Node, func(h host.Machine) (err error) {
 		// Without a key it is fenced all the same: it must not run beside the new cluster.
 		_ = room.Keys.KeyBeforeStop(ctx, h, op)
 		aside, err = h.Fence(ctx, reach.Surgery(op))
@@ -86,7 +86,7 @@ func (room *Room) Fence(ctx context.Context, op ports.Operation) (aside string, 
 
 // Swap puts the prepared directory in place.
 func (room *Room) Swap(ctx context.Context, op ports.Operation) (aside string, err error) {
-	err = room.Reach.OnHost(op.Node, func(h *host.Host) (err error) {
+	err = room.Reach.OnHost(op.Node, func(h host.Machine) (err error) {
 		aside, err = h.Swap(ctx, reach.Surgery(op))
 		return err
 	})
@@ -95,7 +95,7 @@ func (room *Room) Swap(ctx context.Context, op ports.Operation) (aside string, e
 
 // Lift lets the engine start, and starts it.
 func (room *Room) Lift(ctx context.Context, op ports.Operation) error {
-	return room.Reach.OnHost(op.Node, func(h *host.Host) error { return h.Lift(ctx, reach.Surgery(op)) })
+	return room.Reach.OnHost(op.Node, func(h host.Machine) error { return h.Lift(ctx, reach.Surgery(op)) })
 }
 
 // sideBySide runs f for every operation at once.
@@ -117,7 +117,7 @@ func held(op ports.Operation) bool {
 // their swarm or gave it up: docker-state.json tells them of it when they start.
 func (room *Room) StartEngines(ctx context.Context, ops []ports.Operation) error {
 	return sideBySide(ops, func(op ports.Operation) error {
-		return room.Reach.OnHost(op.Node, func(h *host.Host) error {
+		return room.Reach.OnHost(op.Node, func(h host.Machine) error {
 			if held(op) {
 				return h.Lift(ctx, reach.Surgery(op)) // a restart that was cut
 			}
@@ -316,7 +316,7 @@ func (room *Room) Retain(ctx context.Context, op ports.Operation, container stri
 // GiveUp undoes on the host what a recovery that has replaced nothing has done there.
 func (room *Room) GiveUp(ctx context.Context, op ports.Operation) error {
 	s := reach.Surgery(op)
-	if err := room.Reach.OnHost(op.Node, func(h *host.Host) error { return h.GiveUp(ctx, s) }); err != nil {
+	if err := room.Reach.OnHost(op.Node, func(h host.Machine) error { return h.GiveUp(ctx, s) }); err != nil {
 		return err
 	}
 	// An engine that does not tell its containers keeps them, and their volumes with

@@ -5,21 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
-	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
 // leavesFailedJoin takes a host out of a join that its engine gave up, so that it can
 // be joined again: an engine whose request for a certificate met no leader stays in the
 // state "error" and never tries again (measured on 28.5.2). A host that holds a node's
 // certificate or raft state is not touched, for leaving erases them.
-func (room *Room) leavesFailedJoin(ctx context.Context, h *host.Host, op ports.Operation) error {
+func (room *Room) leavesFailedJoin(ctx context.Context, h host.Machine, op ports.Operation) error {
 	if err := holdsNoNode(ctx, h, op); err != nil {
 		return err
 	}
@@ -41,8 +39,8 @@ func (room *Room) leavesFailedJoin(ctx context.Context, h *host.Host, op ports.O
 }
 
 // holdsNoNode refuses where leaving would erase what makes the host a node.
-func holdsNoNode(ctx context.Context, h *host.Host, op ports.Operation) error {
-	names, err := StateOn(ctx, h, ports.Shape{Host: op.Host})
+func holdsNoNode(ctx context.Context, h host.Machine, op ports.Operation) error {
+	names, err := h.SwarmFiles(ctx, reach.SwarmDir(op.Host))
 	if err != nil {
 		return err
 	}
@@ -73,24 +71,4 @@ func (room *Room) forgetUnfinished(ctx context.Context, op ports.Operation) erro
 		}
 		return nil
 	})
-}
-
-// holdsScript names what of a swarm is in the directory.
-const holdsScript = `for f in certificates/swarm-node.crt certificates/swarm-node.key certificates/swarm-root-ca.crt raft docker-state.json; do
-	if [ -e "$1/$f" ] || [ -L "$1/$f" ]; then echo "holds=$f"; fi
-done`
-
-// StateOn gives what of a swarm lies in the host's swarm directory.
-func StateOn(ctx context.Context, h *host.Host, s ports.Shape) ([]string, error) {
-	out, err := h.Output(ctx, ssh.Command{Script: holdsScript, Args: []string{reach.SwarmDir(s.Host)}, Root: true})
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, line := range strings.Split(out, "\n") {
-		if name, ok := strings.CutPrefix(line, "holds="); ok {
-			names = append(names, name)
-		}
-	}
-	return names, nil
 }

@@ -183,7 +183,7 @@ func (room *Room) Resealed(ctx context.Context, ops []ports.Operation) (all bool
 func (room *Room) CountSealed(ctx context.Context, ops []ports.Operation, key []byte) (unsealed string, sealed int, _ error) {
 	for _, op := range ops {
 		var nodeKey []byte
-		err := room.Reach.OnHost(op.Node, func(h *host.Host) (err error) {
+		err := room.Reach.OnHost(op.Node, func(h host.Machine) (err error) {
 			nodeKey, err = keyring.NodeKeyOn(ctx, h, op)
 			return err
 		})

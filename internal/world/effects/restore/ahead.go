@@ -40,7 +40,7 @@ type aheadCopy struct {
 
 // copyUpdate brings the copies of one node to the state of their backups.
 type copyUpdate struct {
-	host     *host.Host
+	host     host.Machine
 	guard    host.Guard
 	repo     *repository.Repository
 	progress func(ports.StoreProgress)

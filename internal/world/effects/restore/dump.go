@@ -20,8 +20,8 @@ import (
 // It is less than the time for which a run tries again.
 const youngContainer = 150 * time.Second
 
-func dumpRecord(h *host.Host, d ports.DataRestore) host.DumpRecord {
-	return host.DumpRecord{Host: h, Guard: host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}, ID: dataRestoreID(d), Name: state.FileName(d.Name)}
+func dumpRecord(h host.Machine, d ports.DataRestore) host.DumpRecord {
+	return h.DumpRecord(host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}, dataRestoreID(d), state.FileName(d.Name))
 }
 
 // restoreDump sets the current data of a database aside, and feeds it with an archive's dump.
@@ -89,8 +89,9 @@ func (room *Room) restoreDump(ctx context.Context, d ports.DataRestore, record h
 	}
 	// The server's host gets a record too, which makes that host the home of the database.
 	record.Guard.MachineID = d.RunsOnMachine
-	if record.Host, err = room.Reach.Host(d.RunsOn); err == nil {
-		_, err = record.Finish(ctx)
+	server, err := room.Reach.Host(d.RunsOn)
+	if err == nil {
+		_, err = server.DumpRecord(record.Guard, record.ID, record.Name).Finish(ctx)
 	}
 	return out, err
 }

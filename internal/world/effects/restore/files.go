@@ -78,7 +78,7 @@ const filesSuffix = ".single-files"
 
 // mergedMiddlewares returns an archive with the host's panels.MiddlewaresFile and the entries that some route files miss
 // in it, or nil if there are none. writeOld writes an archive with the backup's file.
-func mergedMiddlewares(ctx context.Context, h *host.Host, routes []string, writeOld func(io.Writer) error) ([]byte, error) {
+func mergedMiddlewares(ctx context.Context, h host.Machine, routes []string, writeOld func(io.Writer) error) ([]byte, error) {
 	files := h.ReadFiles(ctx, slices.Concat(routes, []string{panels.MiddlewaresFile}))
 	current, hasAnswered := files[panels.MiddlewaresFile]
 	if isTruncated := len(current) >= 1<<20; !hasAnswered || isTruncated {

@@ -238,7 +238,7 @@ func (t imageTag) setAside(ctx context.Context, c imageEngine) (string, error) {
 
 // SendHelper puts the helper on a node's host.
 func (room *Room) SendHelper(ctx context.Context, node string) error {
-	return room.Reach.OnHost(node, func(h *host.Host) error {
+	return room.Reach.OnHost(node, func(h host.Machine) error {
 		h.SeparateBulk() // the steps of the recovery run meanwhile
 		_, err := h.EnsureHelper(ctx)
 		return err

@@ -141,7 +141,7 @@ func (room *Room) removeEmptyVolume(ctx context.Context, d ports.DataRestore) er
 }
 
 // inExistingPlace is inPlace that makes no volume, and does not call use where there is none.
-func (room *Room) inExistingPlace(ctx context.Context, h *host.Host, d ports.DataRestore, use func(reach.DataPlace) error) error {
+func (room *Room) inExistingPlace(ctx context.Context, h host.Machine, d ports.DataRestore, use func(reach.DataPlace) error) error {
 	switch {
 	case d.Kind != state.DataVolume:
 		return use(reach.DataPlace{Path: d.Path})
@@ -200,7 +200,7 @@ func treeOf(repo *repository.Repository, backup string, held state.BackupData, p
 
 // MakeDirectory makes an excluded directory again.
 func (room *Room) MakeDirectory(ctx context.Context, d ports.DataRestore, e state.ExcludedPath) error {
-	return room.Reach.OnHost(d.Node, func(h *host.Host) error { return h.MakeDirectory(ctx, guardOf(d), e) })
+	return room.Reach.OnHost(d.Node, func(h host.Machine) error { return h.MakeDirectory(ctx, guardOf(d), e) })
 }
 
 // makeParents makes the missing directories above a found directory with their former owners, each once in a run.

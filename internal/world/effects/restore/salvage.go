@@ -27,7 +27,7 @@ type salvagedSource struct {
 }
 
 // restoreReadable is Host.RestoreData that gets past the damage of a snapshot of files. A stream does that by itself.
-func (room *Room) restoreReadable(ctx context.Context, repo *repository.Repository, h *host.Host, d ports.DataRestore, held state.BackupData, r host.DataRestore,
+func (room *Room) restoreReadable(ctx context.Context, repo *repository.Repository, h host.Machine, d ports.DataRestore, held state.BackupData, r host.DataRestore,
 	progress func(ports.StoreProgress)) (host.DataRestored, error) {
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
 	known, _ := room.salvaged.Load(salvageKey(d))

@@ -29,7 +29,7 @@ func (room *Room) syncDisks(ctx context.Context, seen state.Host) error {
 	if err != nil || room.Reach.Isolated {
 		return err
 	}
-	if err = (host.Disks{Host: h, DataRoot: dataRootOf(seen)}).Sync(ctx, room.Began); errors.Is(err, host.ErrNotSynced) {
+	if err = h.Disks(dataRootOf(seen)).Sync(ctx, room.Began); errors.Is(err, host.ErrNotSynced) {
 		return fmt.Errorf("%w: %w", ports.ErrDisk, err)
 	}
 	return err
@@ -46,7 +46,7 @@ func (room *Room) tornImages(ctx context.Context, l ports.ImageLoad) ([]string, 
 	if err != nil || room.Reach.Isolated {
 		return nil, err
 	}
-	ids, err := host.Disks{Host: h, DataRoot: dataRootOf(l.Host)}.TornImages(ctx)
+	ids, err := h.Disks(dataRootOf(l.Host)).TornImages(ctx)
 	if err == nil {
 		known.Store(&ids)
 	}
@@ -68,7 +68,7 @@ func (room *Room) loadDurably(ctx context.Context, l ports.ImageLoad, stored, to
 		return load()
 	}
 	known := &room.layers.of(l.Node).torn
-	err = host.Disks{Host: h, DataRoot: dataRootOf(l.Host)}.Load(ctx, stored, func() (err error) {
+	err = h.Disks(dataRootOf(l.Host)).Load(ctx, stored, func() (err error) {
 		if id, err = load(); err != nil || len(torn) == 0 {
 			return err
 		}
@@ -92,7 +92,7 @@ func (room *Room) loadDurably(ctx context.Context, l ports.ImageLoad, stored, to
 	if err != nil { // asking syncs the failed load, so that a later reboot is not taken for its cause
 		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), failedLoadSync)
 		defer cancel()
-		_, unsynced := host.Disks{Host: h, DataRoot: dataRootOf(l.Host)}.TornImages(asking)
+		_, unsynced := h.Disks(dataRootOf(l.Host)).TornImages(asking)
 		room.layers.of(l.Node).noteSync(errors.Join(unsynced, err))
 	}
 	return id, err

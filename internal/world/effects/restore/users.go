@@ -65,7 +65,7 @@ func (room *Room) usersOfEach(ctx context.Context, node, machineID string, place
 }
 
 // mountingUsers returns who has mounted each place. hasProcess reports that one of them is in no container of the engine.
-func mountingUsers(ctx context.Context, h *host.Host, c *engine.Client, machineID string, places []string) (users [][]engine.User, hasProcess bool, _ error) {
+func mountingUsers(ctx context.Context, h host.Machine, c *engine.Client, machineID string, places []string) (users [][]engine.User, hasProcess bool, _ error) {
 	mounters, err := h.Mounters(ctx, machineID, places)
 	users = make([][]engine.User, len(mounters))
 	for i, processes := range mounters {

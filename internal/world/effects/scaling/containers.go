@@ -121,7 +121,7 @@ func (s StoppedContainers) Keep(ctx context.Context, list []engine.Recreation) e
 			return err
 		}
 	}
-	return s.scaler.Reach.OnHost(s.node, func(h *host.Host) error {
+	return s.scaler.Reach.OnHost(s.node, func(h host.Machine) error {
 		return h.KeepStopped(ctx, lists.Map(list, func(r engine.Recreation) string { return r.Name }), lines.String())
 	})
 }
@@ -167,7 +167,7 @@ func (s StoppedContainers) Start(ctx context.Context, names []string, runID stri
 }
 
 // recreate makes containers from their kept definitions, and updates their failures.
-func (s StoppedContainers) recreate(ctx context.Context, h *host.Host, names []string, failures map[string]error) error {
+func (s StoppedContainers) recreate(ctx context.Context, h host.Machine, names []string, failures map[string]error) error {
 	lines, err := h.Stopped(ctx, names)
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ func (room *Room) Revoke(ctx context.Context, a ports.AccessAt) error {
 	if err := node.Revoke(ctx, accessOf(a, a.MachineID)); err != nil || a.On == "" {
 		return err
 	}
-	return room.Reach.OnHost(a.On, func(on *host.Host) error { return on.RemoveRoute(ctx, accessOf(a, a.OnMachineID), a.Node) })
+	return room.Reach.OnHost(a.On, func(on host.Machine) error { return on.RemoveRoute(ctx, accessOf(a, a.OnMachineID), a.Node) })
 }
 
 // loginFailure is why a schedule has got no login at the server of a repository. It matters only if the rehearsal
@@ -59,7 +59,7 @@ func (room *Room) Revoke(ctx context.Context, a ports.AccessAt) error {
 type loginFailure struct{ repository, detail, remedy string }
 
 // authorizeAtServers gives a schedule's key the login that this machine has at the SFTP servers of repositories.
-func (room *Room) authorizeAtServers(ctx context.Context, h *host.Host, s ports.ScheduleAt, labels []string) ([]loginFailure, error) {
+func (room *Room) authorizeAtServers(ctx context.Context, h host.Machine, s ports.ScheduleAt, labels []string) ([]loginFailure, error) {
 	if len(labels) == 0 {
 		return nil, nil
 	}

@@ -88,7 +88,7 @@ func (room *Room) scheduled(s ports.ScheduleAt, with reach.Schedule) host.Schedu
 
 // TakeSchedule takes a schedule away from the host.
 func (room *Room) TakeSchedule(ctx context.Context, s ports.ScheduleAt) error {
-	return room.Reach.OnHost(s.Node, func(h *host.Host) error { return h.TakeSchedule(ctx, s.Cluster, s.Backup, s.Host.MachineID, s.Token) })
+	return room.Reach.OnHost(s.Node, func(h host.Machine) error { return h.TakeSchedule(ctx, s.Cluster, s.Backup, s.Host.MachineID, s.Token) })
 }
 
 // openTo tells what of the host is open to a run: where it writes, since a repository or

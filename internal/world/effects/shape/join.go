@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
-	"github.com/requeen/requeen/internal/world/effects/recovery"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
@@ -89,7 +88,7 @@ func (room *Room) takesPart(ctx context.Context, s ports.Shape) (bool, error) {
 }
 
 // reachedFrom gives the first manager that answers at its port from the host.
-func reachedFrom(ctx context.Context, h *host.Host, s ports.Shape) (ports.Manager, error) {
+func reachedFrom(ctx context.Context, h host.Machine, s ports.Shape) (ports.Manager, error) {
 	var tried []string
 	for _, m := range s.Through {
 		if m.Address == "" {
@@ -115,8 +114,8 @@ func reachedFrom(ctx context.Context, h *host.Host, s ports.Shape) (ports.Manage
 		Remedy: "Let it through to the managers' port (TCP 2377, and TCP and UDP 7946 and UDP 4789 for the networks), then run requeen apply again."}
 }
 
-func holdsNothing(ctx context.Context, h *host.Host, s ports.Shape) error {
-	names, err := recovery.StateOn(ctx, h, s)
+func holdsNothing(ctx context.Context, h host.Machine, s ports.Shape) error {
+	names, err := h.SwarmFiles(ctx, reach.SwarmDir(s.Host))
 	if err != nil || len(names) == 0 {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects/recovery"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/host"
 )
@@ -225,7 +225,7 @@ func (room *Room) HasLeft(ctx context.Context, s ports.Shape) (left bool, seen s
 	if err != nil {
 		return false, "", err
 	}
-	names, err := recovery.StateOn(ctx, h, s)
+	names, err := h.SwarmFiles(ctx, reach.SwarmDir(s.Host))
 	if err != nil || len(names) > 0 {
 		return false, fmt.Sprintf("%s's swarm directory still has %s", s.Node, strings.Join(names, ", ")), err
 	}

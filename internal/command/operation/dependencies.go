@@ -1,0 +1,70 @@
+package operation
+
+import (
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/schema"
+)
+
+// Dependencies are how a command reaches hosts, storages, the clock and the environment. Engines are reached through
+// their hosts. The working directory, local files and signals are always those of the process.
+type Dependencies struct {
+	Now     func() time.Time
+	Environ func() []string
+	// Connect prepares the connections to some hosts. It contacts none of them.
+	Connect func([]ssh.Target) (host.Machines, error)
+	// OpenStore is repository.Options.OpenStore.
+	OpenStore store.Opener
+}
+
+// SystemDependencies returns the real clock and environment, ssh, and the storages that repository URLs name.
+func SystemDependencies() Dependencies {
+	return Dependencies{Now: time.Now, Environ: os.Environ, Connect: connectBySSH}
+}
+
+func connectBySSH(targets []ssh.Target) (host.Machines, error) {
+	pool, err := host.NewPool(targets, host.Options{
+		SSHConfig: os.Getenv("RQ_SSH_CONFIG"),
+		Helper:    os.Getenv("RQ_HELPER"),
+		Restic:    os.Getenv("RQ_RESTIC"),
+		Zstd:      archive.Unzstd,
+		PackZstd:  func(to io.Writer, from io.Reader) error { return archive.Compress(to, from, 1) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	return pool, nil
+}
+
+// LookupEnv is os.LookupEnv in the command's environment.
+func (d Dependencies) LookupEnv(name string) (value string, isSet bool) {
+	for _, entry := range slices.Backward(d.Environ()) {
+		if value, isSet := strings.CutPrefix(entry, name+"="); isSet {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+// Getenv is os.Getenv in the command's environment.
+func (d Dependencies) Getenv(name string) string {
+	value, _ := d.LookupEnv(name)
+	return value
+}
+
+// RepositoryOptions returns the options that open a declared repository.
+func (d Dependencies) RepositoryOptions(cfg *schema.Config, r schema.Repository, journal string) repository.Options {
+	options := catalog.RepositoryOptions(cfg, r, journal)
+	options.OpenStore = d.OpenStore
+	return options
+}

@@ -1,0 +1,184 @@
+package host
+
+import (
+	"context"
+	"io"
+	"net"
+	"time"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// Machines are the hosts of one command. Pool implements the interface with ssh.
+type Machines interface {
+	Machine(node string) (Machine, bool)
+	LocalRestic() state.Restic
+	Close() error
+}
+
+// Machine finds a host by its node's name.
+func (p *Pool) Machine(node string) (Machine, bool) {
+	if h, ok := p.hosts[node]; ok {
+		return h, true
+	}
+	return nil, false
+}
+
+// Machine is everything that other packages do with a host. The methods are documented on Host.
+type Machine interface {
+	Connection
+	Inspector
+	SwarmCopier
+	SwarmReplacer
+	DataReader
+	DataWriter
+	HelperRunner
+	Scheduler
+	CommandRunner
+}
+
+// Connection is the login to a host, and what is reached through it.
+type Connection interface {
+	Target() ssh.Target
+	Connect(ctx context.Context) error
+	HostKey() string
+	Answers() bool
+	IsBehindJump(ctx context.Context) bool
+	Patience() time.Duration
+	Ready(ctx context.Context) error
+	Took() time.Time
+	SeparateBulk()
+	EngineSocket(ctx context.Context, service string) (string, error)
+	DialSocket(ctx context.Context, path string) (net.Conn, error)
+	DialTCP(ctx context.Context, addr string) (ssh.TCPAnswer, error)
+	DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPAnswer, error)
+	WhileListening(ctx context.Context, port string, f func()) error
+	Guarded(ctx context.Context, g Guard, f func(context.Context) error) error
+}
+
+// Inspector reads a host, and changes nothing.
+type Inspector interface {
+	Probe(ctx context.Context, o ProbeOptions) (Facts, error)
+	SwarmFiles(ctx context.Context, swarmDir string) ([]string, error)
+	NodeKey(ctx context.Context, swarmDir string, isOptional bool) (string, error)
+	OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, error)
+	Paths(ctx context.Context, paths []string) PathReport
+	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
+	DiskUsage(ctx context.Context, path string, limit time.Duration) int64
+	MeasureCopies(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
+	ReadFiles(ctx context.Context, paths []string) map[string][]byte
+	Beside(ctx context.Context, machineID, place string, dirs []string) (map[string]string, error)
+	BesideEach(ctx context.Context, machineID string, places, dirs []string) (map[string]map[string]string, error)
+	Mounters(ctx context.Context, machineID string, places []string) ([][]Mounter, error)
+	Inside(ctx context.Context, machineID string, mounts []state.LiveMount) ([]state.LiveMount, error)
+	Servers(ctx context.Context) []state.LocalDatabase
+	Databases(ctx context.Context, directory string) (Databases, error)
+	ErlangNodes(ctx context.Context, directories []string) ([]ErlangNode, error)
+	ListeningPorts(ctx context.Context) (map[string][]int, error)
+	RegistryLogin(ctx context.Context, reference string) string
+	Program(ctx context.Context, name string) (state.Program, error)
+	HasRoom(ctx context.Context, dir string, bytes int64) error
+}
+
+// SwarmCopier copies a manager's swarm directory for a backup.
+type SwarmCopier interface {
+	BeginBackup(ctx context.Context, b BackupRun) error
+	BackupStatus(ctx context.Context, id string) (run state.HostRun, found bool, err error)
+	OpenCopy(ctx context.Context, id string) (io.ReadCloser, error)
+	SealedKey(ctx context.Context, id string) ([]byte, error)
+	RemoveRun(ctx context.Context, id string, token uint64) error
+	StartEngine(ctx context.Context, e EngineStart) error
+	NoteDisk(ctx context.Context, swarmDir string) error
+}
+
+// SwarmReplacer stops an engine and replaces its swarm directory in a recovery.
+type SwarmReplacer interface {
+	Hold(ctx context.Context, s Surgery) error
+	Fence(ctx context.Context, s Surgery) (aside string, err error)
+	OpenHeld(ctx context.Context, s Surgery) (io.ReadCloser, error)
+	Stage(ctx context.Context, s Surgery, size int64, archive io.Reader) error
+	Swap(ctx context.Context, s Surgery) (aside string, err error)
+	Lift(ctx context.Context, s Surgery) error
+	GiveUp(ctx context.Context, s Surgery) error
+	ReplaceNodeKey(ctx context.Context, s Surgery, key []byte) error
+	SetCertificatesAside(ctx context.Context, s Surgery) error
+	RemoveAside(ctx context.Context, r AsideRemoval) error
+}
+
+// DataReader reads the applications' data.
+type DataReader interface {
+	OpenSource(ctx context.Context, machineID string, source DataSource) (*DataStream, error)
+	OpenPaused(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error)
+	ChangedFiles(ctx context.Context, top string, dirs []string, after time.Time) ([]string, error)
+	CountSQLite(ctx context.Context, dir string, files []string) (counts database.Counts, err error)
+}
+
+// DataWriter replaces the applications' data.
+type DataWriter interface {
+	ReadyData(ctx context.Context, r DataRestore) error
+	RestoreData(ctx context.Context, r DataRestore, open func(context.Context) (io.ReadCloser, error)) (DataRestored, error)
+	LookData(ctx context.Context, r DataRestore) (DataPlace, error)
+	ForgetData(ctx context.Context, r DataRestore) (replaced bool, err error)
+	RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestored, error)
+	SetDataAside(ctx context.Context, r DataRestore) (asides []string, err error)
+	RestoredVolume(ctx context.Context, restore string) (string, error)
+	RemoveMountedAside(ctx context.Context, g Guard, restore, dir string, in MountedVolume) error
+	ExcludedFileIn(ctx context.Context, aside, place string, patterns []string) (name string, _ error)
+	MakeLinks(ctx context.Context, g Guard, links []state.Link) error
+	MakeDirectory(ctx context.Context, g Guard, e state.ExcludedPath) error
+	KeepStopped(ctx context.Context, names []string, lines string) error
+	Stopped(ctx context.Context, names []string) (string, error)
+	ForgetStopped(ctx context.Context, names []string) error
+	DumpRecord(g Guard, id, name string) DumpRecord
+	Disks(dataRoot string) DiskSyncer
+}
+
+// HelperRunner runs requeen's own binary and restic on a host.
+type HelperRunner interface {
+	EnsureHelper(ctx context.Context) (string, error)
+	Restic(ctx context.Context) (string, error)
+	ResticPassword(ctx context.Context, machineID, name, fresh string) (string, error)
+	ResticPasswords(ctx context.Context, prefix string) ([]string, error)
+	RunReadHelper(ctx context.Context, machineID, helper string, stdin io.Reader, stdout io.Writer) error
+	BackUp(ctx context.Context, b ResticBackup, link ResticLink) (isIncomplete bool, _ error)
+	BackUpStream(ctx context.Context, s ResticStream, link ResticLink) error
+	BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err error)
+	UnpackTogether(ctx context.Context, b Begun) ([]string, error)
+	FillTogether(ctx context.Context, all []DataRestore) ([]string, error)
+	CopyKeys(ctx context.Context, cluster string) ([]string, error)
+	KeepCopies(ctx context.Context, g Guard, keys []string) error
+	AdoptCopies(ctx context.Context, g Guard, orders []Copy) ([]string, error)
+	UpdateCopies(ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64)) error
+}
+
+// Scheduler installs schedules and their ssh keys.
+type Scheduler interface {
+	PutSchedule(ctx context.Context, s Schedule) error
+	TakeSchedule(ctx context.Context, cluster, backup, machineID string, token uint64) error
+	ScheduleFiles(ctx context.Context, cluster, backup string) (map[string][]byte, error)
+	CarryHelpers(ctx context.Context, systems []string) ([]byte, error)
+	Rehearse(ctx context.Context, s Schedule) (r RehearsalResult, err error)
+	MarkSchedule(ctx context.Context, s Schedule, verdict string) error
+	RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandResult, error)
+	RecordProtection(ctx context.Context, cluster, machineID string, record state.AppliedProtection) error
+	MakeKey(ctx context.Context, a AccessOf) (string, error)
+	RemoveKey(ctx context.Context, a AccessOf) error
+	PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys []string) error
+	RemoveRoute(ctx context.Context, a AccessOf, node string) error
+	Grant(ctx context.Context, a AccessOf, user, from, public string) ([]string, error)
+	Revoke(ctx context.Context, a AccessOf) error
+	PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) error
+	TrySFTP(ctx context.Context, server ssh.Target) (SFTPTrial, error)
+}
+
+// CommandRunner runs shell commands and drills.
+type CommandRunner interface {
+	Run(ctx context.Context, c ssh.Command) error
+	Output(ctx context.Context, c ssh.Command) (string, error)
+	RunCommand(ctx context.Context, g Guard, args []string, seconds int) error
+	BeginDrill(ctx context.Context, service string, size int64, archive io.Reader) (*Drill, error)
+	DrillData(ctx context.Context, d DataDrill, archive io.Reader) (DataDrilled, error)
+	BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, error)
+}
