@@ -1,0 +1,144 @@
+package simulator
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+const (
+	// mostRemedies is how many printed commands may be needed for one problem.
+	mostRemedies = 3
+	// lockExpiry is longer than the locks of a killed run last.
+	lockExpiry = 6 * time.Minute
+)
+
+// check does what a team does until apply and status succeed, and checks invariants 4 and 5 on the way.
+func (r *Run) check() {
+	r.repairEnvironment()
+	problems := r.applyAndAsk()
+	if slices.ContainsFunc(r.services, func(s *service) bool { return r.dataProblem(s) != "" }) {
+		r.isRepeating = true
+		r.backUp()
+		r.clones++
+		problems = r.applyAndAsk()
+		r.isRepeating = false
+	}
+	var typed []string
+	for round := 0; len(problems) > 0 && r.violation == nil; round++ {
+		if first := problems[0]; round == mostRemedies {
+			r.report(UnsafeAdvice, r.mentionedIn(first.Text), first.Code, "the printed commands do not lead to success: "+first.Text)
+			return
+		}
+		typed = append(typed, r.followRemedies(problems, typed)...)
+		problems = r.applyAndAsk()
+	}
+	for _, s := range r.services {
+		if r.isDown(s) && !slices.ContainsFunc(r.notes, func(f finding) bool { return mentions(f.Text, s.name) }) {
+			r.report(FalseSuccess, s, "down", "apply and status succeed, and do not say that "+s.name+" is down")
+		}
+	}
+	r.harms = nil
+	for _, h := range r.hosts {
+		h.isEmpty = false
+	}
+}
+
+// repairEnvironment ends the faults that no command of requeen can end.
+func (r *Run) repairEnvironment() {
+	r.fault = Fault{}
+	if r.isStorageDown {
+		r.isStorageDown = false
+		r.backend.SetStorageDown(false)
+	}
+	for _, h := range lists.Filter(r.hosts, func(h *host) bool { return h.isOff }) {
+		r.powerOn(h)
+		r.settle()
+	}
+	if slices.Contains(r.harms, "fault") {
+		r.backend.Wait(lockExpiry)
+	}
+}
+
+// applyAndAsk runs apply and status, and returns their problems.
+func (r *Run) applyAndAsk() []finding {
+	applied := r.apply()
+	r.backend.Settle()
+	problems := r.status()
+	if applied.Status != 0 {
+		text := applied.Stderr
+		if !strings.Contains(text, "Error:") {
+			text = applied.Stdout
+		}
+		problems = append(problems, finding{Code: codePattern.FindString(text), Text: text, Remedy: text})
+	}
+	return problems
+}
+
+// remedyPattern matches a command up to the end of its sentence, or a line of HCL.
+var remedyPattern = regexp.MustCompile(`(?m)(docker (?:service (?:update|rollback|scale|rm)|node (?:update|rm|demote)) .*?)(?:[.,;] |\.?$)` +
+	`|(requeen (?:plan|apply|abandon|backup run \w+)(?: '?-\S*[^\s.,;:)])*)|(availability = "active")`)
+
+// followRemedies types the first command of each problem that was not tried before, and at most one for each service.
+func (r *Run) followRemedies(problems []finding, tried []string) (typed []string) {
+	var served []*service
+	for _, f := range problems {
+		commands := lists.Map(remedyPattern.FindAllStringSubmatch(f.Remedy, -1), func(m []string) string { return m[1] + m[2] + m[3] })
+		commands = without(commands, slices.Concat(tried, []string{"requeen apply", "requeen plan"})) // each round ends with those
+		s := r.mentionedIn(f.Text)
+		if len(commands) == 0 || slices.Contains(typed, commands[0]) || slices.Contains(served, s) {
+			continue
+		}
+		typed, served = append(typed, commands[0]), append(served, s)
+		before := r.storedWrites()
+		r.follow(commands[0])
+		r.settle()
+		if lost := without(before, r.storedWrites()); len(lost) > 0 {
+			r.report(UnsafeAdvice, s, "loss", fmt.Sprintf("%q has destroyed the only copy of %s", commands[0], lost[0]))
+		}
+	}
+	return typed
+}
+
+func (r *Run) follow(command string) {
+	r.log("--- as printed: " + command)
+	words := strings.Fields(strings.ReplaceAll(command, "'", ""))
+	switch {
+	case words[0] == "docker":
+		if err := r.typeDocker(words[1:]); err != nil {
+			r.report(UnsafeAdvice, r.mentionedIn(command), "typed", fmt.Sprintf("%q fails: %v", command, err))
+		}
+	case words[0] == "availability":
+		for _, h := range r.hosts {
+			r.declareAvailability(h, "active")
+		}
+	case words[1] == "backup":
+		r.requeen(Fault{}, words[1:]...)
+	case words[1] == "abandon":
+		r.requeen(Fault{}, append(words[1:], "-auto-approve")...)
+	default:
+		r.apply(without(words[2:], []string{"-auto-approve"})...)
+	}
+}
+
+var scalePattern = regexp.MustCompile(`(?:scale \S+=|--replicas[ =])(\d+)`)
+
+// typeDocker runs any docker command on a manager, and updates the model.
+func (r *Run) typeDocker(args []string) error {
+	manager, command := r.manager(), strings.Join(args, " ")
+	if manager == nil {
+		return fmt.Errorf("no manager answers for docker %s", command)
+	}
+	if s := r.mentionedIn(args[len(args)-1]); s != nil {
+		if match := scalePattern.FindStringSubmatch(command); match != nil {
+			s.replicas, _ = strconv.Atoi(match[1]) // of digits
+		}
+		s.isRemoved = s.isRemoved || args[1] == "rm"
+	}
+	return r.backend.Docker(manager.name, args...)
+}

@@ -1,0 +1,210 @@
+package simulator
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/planfile"
+)
+
+const acceptFlag = "-approve=" + diag.DataLeftBehind + ":"
+
+// requeen runs a command, and checks that it has changed only what the approved plans name.
+func (r *Run) requeen(fault Fault, args ...string) Result {
+	tasks, copies := r.backend.Tasks(), r.copies()
+	r.last = r.backend.Requeen(Invocation{Args: args, StateDir: filepath.Join(r.dir, fmt.Sprint("state-", r.clones)),
+		Fault: fault, BeforeStop: r.acknowledge})
+	r.log("$ requeen " + strings.Join(args, " "))
+	if !slices.Contains(args, "-json") {
+		r.log(r.last.output())
+	}
+	if r.last.Hit != "" {
+		r.log("the fault has hit: " + r.last.Hit)
+		r.harms = lists.AppendNew(r.harms, "fault")
+	}
+	r.log(fmt.Sprint("exit ", r.last.Status))
+	r.statuses = append(r.statuses, r.last.Status)
+	r.checkExitStatus(args)
+	r.checkNoSurprise(tasks, copies)
+	r.checkDeletionAdvice()
+	return r.last
+}
+
+func (r *Run) takeFault() (fault Fault) {
+	fault, r.fault = r.fault, Fault{}
+	return fault
+}
+
+// savedPlan is a plan file that somebody has reviewed.
+type savedPlan struct {
+	*plan.Plan
+	file, digest, configuration string
+	flags                       []string
+	// backedUp is each service's field of that name, as of the review.
+	backedUp     map[*service][]string
+	hasSucceeded bool
+}
+
+// plan saves a plan. It returns nil if requeen has refused to make one.
+func (r *Run) plan(flags []string) *savedPlan {
+	p := &savedPlan{file: fmt.Sprint("plan-", r.nextNumber()), configuration: r.configuration(), flags: flags, backedUp: map[*service][]string{}}
+	r.requeen(Fault{}, append([]string{"plan", "-out", p.file}, flags...)...)
+	text, err := os.ReadFile(filepath.Join(r.dir, p.file))
+	if err != nil {
+		return nil
+	}
+	p.Plan, p.digest, err = planfile.Decode(text)
+	r.must(err)
+	for _, s := range r.services {
+		p.backedUp[s] = s.backedUp
+	}
+	return p
+}
+
+// apply plans a request, and applies the plan with every approval that it needs.
+func (r *Run) apply(flags ...string) Result {
+	approvals := lists.Filter(flags, func(flag string) bool { return strings.HasPrefix(flag, "-approve=") })
+	p := r.plan(without(flags, approvals))
+	if p == nil {
+		if len(flags) == 0 {
+			r.expectNoAlarm(r.last, r.last.output())
+		}
+		return r.last
+	}
+	if codes := apply.NeedsApproval(p.Plan); len(codes) > 0 && len(flags)+len(r.harms) == 0 {
+		r.report(FalseAlarm, r.mentionedIn(r.last.output()), codes[0], "the plan asks for an approval after harmless events")
+	}
+	return r.applyPlan(p, approvals)
+}
+
+func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
+	args := []string{"apply", "-digest", p.digest, p.file}
+	if len(approvals) > 0 || len(r.unfinished) > 0 && p != r.saved { // a plan file continues no other run
+		args = slices.Concat([]string{"apply", "-auto-approve"}, p.flags, approvals)
+		for _, approved := range append(r.unfinished, p.Plan) {
+			args = lists.AppendNew(args, lists.Map(apply.NeedsApproval(approved), func(code string) string { return "-approve=" + code })...)
+		}
+	}
+	r.unfinished = append(r.unfinished, p.Plan)
+	before := map[*service][]string{}
+	for _, s := range r.services {
+		before[s] = s.acknowledged
+	}
+	result := r.requeen(r.takeFault(), args...)
+	for _, s := range r.services {
+		r.noteApprovedChanges(p, s, before[s], result)
+		if slices.Contains(approvals, acceptFlag+s.source()) {
+			r.acceptCurrentData(s)
+		}
+	}
+	r.checkApply(p, result)
+	if result.Status == 0 {
+		p.hasSucceeded, r.unfinished = true, nil
+	} else if len(p.Steps) > 0 {
+		r.harm()
+	}
+	return result
+}
+
+// replacesData reports whether a plan has a step that restores all of a service's data from a backup.
+func replacesData(p *plan.Plan, s *service) bool {
+	return p.Move == nil && s.isDurable() && slices.ContainsFunc(p.Steps, func(step plan.Step) bool {
+		d := step.DataRestore
+		if step.Kind != plan.RestoreVolume || d == nil {
+			return false
+		}
+		return s.volume() != "" && d.Volume == s.volume() || d.Path == s.directory()
+	})
+}
+
+// noteApprovedChanges updates the model after a plan has run. To approve a restore gives up the writes since its
+// backup, and no others.
+func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, result Result) {
+	requested := lists.Find(p.flags, func(flag string) bool { return strings.HasPrefix(flag, "-restore=") })
+	if requested != "" || p.Recovery != nil {
+		r.followDefinition(s)
+	}
+	if !replacesData(p.Plan, s) || p.hasSucceeded {
+		return
+	}
+	restored := p.backedUp[s]
+	if requested != "" && requested != "-restore=latest" { // any backup has these, unless they were given up
+		restored = s.inFirstBackup
+	}
+	s.acknowledged, s.diverged, s.cause = intersection(s.acknowledged, restored), nil, r.event
+	s.backedUp = intersection(s.backedUp, s.acknowledged)
+	if requested != "" {
+		s.discarded = nil
+	}
+	if len(r.tasksOf(s)) == 0 || r.dataProblem(s) != "" || result.Status != 0 {
+		return
+	}
+	r.acceptCurrentData(s)
+	if requested != "" && result.Hit == "" && len(r.harms) == 0 {
+		s.discarded = without(before, s.acknowledged)
+	}
+}
+
+// followDefinition takes over that a restore has brought a service back, removed it, or changed its scale or release.
+func (r *Run) followDefinition(s *service) {
+	if manager := r.manager(); manager != nil {
+		s.isRemoved = r.backend.Docker(manager.name, "service", "inspect", s.name) != nil
+	}
+	if count := len(r.tasksOf(s)); count > 0 {
+		s.replicas, s.isBroken = count, false
+	}
+}
+
+// noteBackup runs a command that makes a backup, and records which writes that must hold.
+func (r *Run) noteBackup(command func() Result) {
+	held := map[*service][]string{}
+	for _, s := range r.services {
+		if r.backsUpData && len(r.tasksOf(s)) > 0 && r.dataProblem(s) == "" {
+			held[s] = slices.Clone(s.acknowledged)
+		}
+	}
+	if command().Status == 0 {
+		for s, writes := range held {
+			s.backedUp, s.isKnown = writes, true
+		}
+	}
+}
+
+// backUp is what a schedule runs.
+func (r *Run) backUp() {
+	r.noteBackup(func() Result { return r.requeen(r.takeFault(), "backup", "run", backupName) })
+	r.expectNoAlarm(r.last, r.last.Stderr)
+}
+
+// finding is a problem or a note of status -json.
+type finding struct{ Severity, Code, Text, Remedy string }
+
+// status runs status, and returns the problems. A service that could leave its data is a true problem, but is left
+// out: to follow its remedy would prevent most of the accidents that scripts are about.
+func (r *Run) status() (problems []finding) {
+	result := r.requeen(Fault{}, "status", "-json")
+	var report struct{ Findings []finding }
+	r.must(json.Unmarshal([]byte(result.Stdout), &report))
+	r.notes = report.Findings
+	var text string
+	for _, f := range report.Findings {
+		r.log(fmt.Sprintf("  %s %s: %s -> %s", f.Severity, f.Code, f.Text, f.Remedy))
+		if result.Status != 0 && f.Severity != "note" && !r.isPrecaution(f) {
+			problems, text = append(problems, f), text+f.Code+" "+f.Text+"\n"
+		}
+	}
+	if len(problems) > 0 {
+		r.expectNoAlarm(result, text)
+	} else if result.Status == 0 {
+		r.checkSuccess("status")
+	}
+	return problems
+}

@@ -1,0 +1,99 @@
+package simulator
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+const (
+	clusterName = "sim"
+	backupName  = "state"
+)
+
+func (r *Run) configurationFile() string { return filepath.Join(r.dir, "cluster.rq.hcl") }
+
+func (r *Run) configuration() string {
+	text, err := os.ReadFile(r.configurationFile())
+	r.must(err)
+	return string(text)
+}
+
+func (r *Run) writeConfiguration(text string) {
+	r.must(os.WriteFile(r.configurationFile(), []byte(text), 0o600))
+}
+
+// configure writes a configuration and applies it, which makes the first backup.
+func (r *Run) configure(a arguments) {
+	kind := a.words[0]
+	args := []string{"init", "-name", clusterName, "-from", "ssh://root@" + r.hosts[0].address,
+		"-repository", "file://" + filepath.Join(r.dir, "repository"), "-new-identity", "identity.txt"}
+	if kind == "scheduled" {
+		args = append(args, "-schedule", "03:10")
+	}
+	r.must(os.MkdirAll(filepath.Join(r.dir, "repository"), 0o700))
+	r.expectSuccess(r.requeen(Fault{}, args...))
+	r.backsUpData, r.harms = kind != "swarm-only", nil
+	switch kind {
+	case "minimal":
+		r.writeMinimalConfiguration("swarm { consistency = \"live\" }\n  applications {}")
+	case "swarm-only":
+		r.writeMinimalConfiguration(`swarm { from = "follower" }`)
+	}
+	r.noteBackup(func() Result { return r.apply() })
+	r.expectSuccess(r.last)
+	r.firstBackup = backupID.FindString(r.requeen(Fault{}, "backup", "list").Stdout)
+	for _, s := range r.services {
+		s.inFirstBackup = s.backedUp
+	}
+}
+
+var backupID = regexp.MustCompile(`\d{8}T\d{6}Z-[0-9a-f]{6}`)
+
+// blockPattern matches a top-level block, as init and this package write it.
+func blockPattern(header string) *regexp.Regexp {
+	return regexp.MustCompile(`(?ms)^` + regexp.QuoteMeta(header) + ` [^\n]*\n.*?^}\n`)
+}
+
+// writeMinimalConfiguration keeps only the repository and the recovery of init's configuration.
+func (r *Run) writeMinimalConfiguration(contents string) {
+	text := fmt.Sprintf("cluster %q {\n}\n", clusterName)
+	for _, h := range r.hosts {
+		role := "worker"
+		if h.isManager {
+			role = "manager"
+		}
+		text += fmt.Sprintf("node %q {\n  address = %q\n  role = %q\n}\n", h.name, h.address, role)
+	}
+	text += fmt.Sprintf("backup %q {\n  repository = \"backups\"\n  max_age = \"24h\"\n  %s\n}\n", backupName, contents)
+	r.writeConfiguration(text + blockPattern("repository").FindString(r.configuration()) + blockPattern("recovery").FindString(r.configuration()))
+}
+
+func nodeHeader(name string) string { return fmt.Sprintf("node %q", name) }
+
+// setAttribute replaces an attribute of a top-level block. An empty value removes the attribute.
+func (r *Run) setAttribute(header, name, value string) {
+	r.log(fmt.Sprintf("in %s: %s = %s", header, name, value))
+	old := regexp.MustCompile(`(?m)^  ` + name + ` *= (\{[^}]*\}|.*).*\n`)
+	r.writeConfiguration(blockPattern(header).ReplaceAllStringFunc(r.configuration(), func(block string) string {
+		if block = old.ReplaceAllString(block, ""); value == "" {
+			return block
+		}
+		return fmt.Sprintf("%s  %s = %s\n}\n", strings.TrimSuffix(block, "}\n"), name, value)
+	}))
+}
+
+func (r *Run) declareSuccessor(lost, successor *host) {
+	header := nodeHeader(successor.name)
+	r.writeConfiguration(strings.Replace(r.configuration(), nodeHeader(lost.name), header, 1))
+	r.setAttribute(header, "address", fmt.Sprintf("%q", successor.address))
+	r.setAttribute(header, "replaces", fmt.Sprintf("[%q]", lost.name))
+	r.setAttribute("cluster", "prune_nodes", "true")
+}
+
+func (r *Run) declareAvailability(h *host, availability string) {
+	h.isDrained = availability == "drain"
+	r.setAttribute(nodeHeader(h.name), "availability", fmt.Sprintf("%q", availability))
+}

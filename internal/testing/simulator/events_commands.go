@@ -1,0 +1,129 @@
+package simulator
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// commandEvents are what people and pipelines do with requeen.
+var commandEvents = []event{
+	{usage: "configure init|scheduled|minimal|swarm-only", run: (*Run).configure},
+	{usage: "apply TEXT", weight: 4, run: func(r *Run, a arguments) { r.apply(a.words...) }},
+	{usage: "backup", weight: 8, run: func(r *Run, _ arguments) { r.backUp() }},
+	{usage: "status", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.status() }},
+	{usage: "check", weight: 1, run: func(r *Run, _ arguments) { r.check() }},
+	{usage: "requeen TEXT", isInstant: true, run: func(r *Run, a arguments) { r.requeen(r.takeFault(), a.words...) }},
+	{usage: "restore latest|first source|database|application|service|wildcard|files|missing|swarm SERVICE", weight: 10,
+		requires: canRestore, run: (*Run).restore},
+	{usage: "accept SERVICE", weight: 2, run: func(r *Run, a arguments) { r.apply(acceptFlag + a.service.source()) },
+		requires: func(r *Run, a arguments) bool { return hasOneTask(r, a) && r.dataProblem(a.service) != "" }},
+	{usage: "declare HOST drain|active", weight: 3, isHarmful: true, isInstant: true,
+		requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && a.host.isDrained != (a.words[0] == "drain") },
+		run:      func(r *Run, a arguments) { r.declareAvailability(a.host, a.words[0]) }},
+	{usage: "set cluster|node|backup NAME NAME TEXT", isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
+		r.setAttribute(fmt.Sprintf("%s %q", a.words[0], a.words[1]), a.words[2], strings.Join(a.words[3:], " "))
+	}},
+	{usage: "undeclare HOST", isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
+		r.writeConfiguration(blockPattern(nodeHeader(a.host.name)).ReplaceAllString(r.configuration(), ""))
+		r.setAttribute("cluster", "prune_nodes", "true")
+	}},
+	{usage: "move SERVICE HOST", weight: 2, requires: canMove, run: (*Run).move},
+	{usage: "save-plan TEXT", weight: 2, isInstant: true, run: func(r *Run, a arguments) { r.saved = r.plan(a.words) }},
+	{usage: "apply-saved", weight: 6, requires: func(r *Run, _ arguments) bool { return r.saved != nil }, run: (*Run).applySaved},
+	{usage: "weaken-retention", weight: 1, requires: canWeakenRetention, run: (*Run).weakenRetention},
+	{usage: "clone", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.clones++ }},
+	{usage: "fail NUMBER TEXT", weight: 3, isInstant: true, run: func(r *Run, a arguments) {
+		r.fault = Fault{Nth: a.number, Pattern: strings.Join(a.words, " ")}
+	}},
+	{usage: "kill NUMBER TEXT", weight: 3, isInstant: true, run: func(r *Run, a arguments) {
+		r.fault = Fault{Nth: a.number, Pattern: strings.Join(a.words, " "), Kills: true}
+	}},
+}
+
+func canRestore(r *Run, a arguments) bool {
+	s := a.service
+	switch a.words[1] {
+	case "source", "wildcard":
+		return len(s.inFirstBackup) > 0
+	case "database":
+		return len(s.inFirstBackup) > 0 && s.kind == kindDatabase
+	case "files":
+		return len(s.inFirstBackup) > 0 && s.kind != kindDatabase
+	case "application":
+		return r.backsUpData
+	}
+	return true
+}
+
+func (r *Run) restore(a arguments) {
+	s, flags := a.service, []string{"-restore=latest"}
+	if a.words[0] == "first" {
+		flags[0] = "-restore=" + r.firstBackup
+	}
+	switch selector := a.words[1]; selector {
+	case "source":
+		flags = append(flags, "-only="+s.source())
+	case "wildcard":
+		flags = append(flags, "-only="+s.source()+"*")
+	case "files":
+		flags = append(flags, "-only="+s.source(), "-files="+s.inFirstBackup[0])
+	case "missing":
+		flags = append(flags, "-only=missing")
+	case "database", "application", "service":
+		flags = append(flags, "-only="+selector+"."+s.name)
+	}
+	r.apply(flags...)
+}
+
+func canMove(r *Run, a arguments) bool {
+	return canMisplace(r, a) && len(a.service.backedUp) > 0 && a.service.kind != kindShare && len(r.harms) == 0
+}
+
+// move takes a service and its data to another node, as the manual describes it.
+func (r *Run) move(a arguments) {
+	r.harm() // until the cut-over
+	r.setAttribute(nodeHeader(a.host.name), "takes", fmt.Sprintf("[%q]", a.service.name))
+	fault := r.takeFault()
+	r.apply()
+	r.settle()
+	r.fault = fault
+	if result := r.apply("-cut-over"); result.Hit != "" && result.Status != 0 {
+		r.backend.Wait(lockExpiry)
+		r.apply("-cut-over")
+	}
+	r.setAttribute(nodeHeader(a.host.name), "takes", "")
+}
+
+// applySaved runs the saved plan with the configuration of its time, as a pipeline's job does.
+func (r *Run) applySaved(arguments) {
+	current := r.configuration()
+	r.writeConfiguration(r.saved.configuration)
+	isRerun, tasks := r.saved.hasSucceeded, r.describeTasks()
+	if current != r.saved.configuration || isRerun {
+		r.harm()
+	}
+	r.applyPlan(r.saved, nil)
+	if r.backend.Settle(); isRerun && current != r.saved.configuration && r.last.Status == 0 && tasks != r.describeTasks() {
+		r.report(Surprise, nil, "rerun", "a plan that was already applied has undone a later change")
+	}
+	r.writeConfiguration(current)
+}
+
+var keepBlock = regexp.MustCompile(`(?s)keep \{.*?\}`)
+
+func canWeakenRetention(r *Run, _ arguments) bool {
+	return len(r.harms) == 0 && r.fault == Fault{} && strings.Contains(r.configuration(), "\n  schedule {")
+}
+
+// weakenRetention applies a shorter retention from another branch. Drift detection on the main branch must notice that.
+func (r *Run) weakenRetention(arguments) {
+	current := r.configuration()
+	r.harm()
+	r.writeConfiguration(keepBlock.ReplaceAllString(current, "keep { last = 1 }"))
+	applied := r.apply()
+	r.writeConfiguration(current)
+	if applied.Status == 0 && r.requeen(Fault{}, "plan", "-refresh-only", "-detailed-exitcode").Status == 0 {
+		r.report(FalseSuccess, nil, r.event, "no drift is reported, although the installed schedule keeps fewer backups")
+	}
+}

@@ -1,0 +1,108 @@
+package simulator
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+// hostEvents are what happens to hosts, the swarm and the storage.
+var hostEvents = []event{
+	{usage: "hosts 1|3 0|1|2|3", run: (*Run).createHosts},
+	{usage: "prefer HOST", weight: 2, run: func(r *Run, a arguments) { r.backend.Prefer(a.host.name) }},
+	{usage: "drain-briefly HOST", weight: 3, needsManager: true, requires: takesTasks, run: func(r *Run, a arguments) {
+		r.docker("node update --availability drain " + a.host.name)
+		r.backend.Settle()
+		r.docker("node update --availability active " + a.host.name)
+	}},
+	{usage: "reboot HOST", weight: 2, requires: isInSwarm, run: func(r *Run, a arguments) {
+		r.backend.PowerOff(a.host.name)
+		r.backend.Settle()
+		r.backend.PowerOn(a.host.name)
+	}},
+	{usage: "power-off HOST", weight: 1, isHarmful: true, requires: isInSwarm, run: func(r *Run, a arguments) {
+		a.host.isOff = true
+		r.backend.PowerOff(a.host.name)
+	}},
+	{usage: "power-on HOST", weight: 2, requires: func(_ *Run, a arguments) bool { return a.host.isOff },
+		run: func(r *Run, a arguments) { r.powerOn(a.host) }},
+	{usage: "reinstall HOST", weight: 3, isHarmful: true, requires: isInSwarm, run: func(r *Run, a arguments) {
+		r.backend.Reinstall(a.host.name)
+		a.host.isEmpty, a.host.lacksShare = true, false
+		r.provision(a.host)
+	}},
+	{usage: "replace HOST", weight: 1, isHarmful: true, run: (*Run).replaceHost,
+		requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && !a.host.isManager }},
+	{usage: "wipe-managers", weight: 2, isHarmful: true, run: func(r *Run, _ arguments) {
+		for _, h := range lists.Filter(r.hosts, func(h *host) bool { return h.isManager && !h.isOff }) {
+			h.isEmpty = true
+			r.backend.WipeSwarmDirectory(h.name)
+		}
+	}},
+	{usage: "rejoin HOST", weight: 1, isHarmful: true, needsManager: true, run: func(r *Run, a arguments) {
+		r.must(r.backend.Docker(a.host.name, "swarm", "leave"))
+		r.backend.Settle()
+		r.docker("node rm --force " + a.host.name)
+		r.must(r.backend.Join(a.host.name, false))
+	}, requires: func(r *Run, a arguments) bool { return takesTasks(r, a) && !a.host.isManager }},
+	{usage: "set-hostname HOST NAME", isHarmful: true, run: func(r *Run, a arguments) { r.backend.SetHostname(a.host.name, a.words[0]) }},
+	{usage: "unmount-share HOST", weight: 1, isHarmful: true, run: func(r *Run, a arguments) {
+		a.host.lacksShare = true
+		r.backend.PowerOff(a.host.name)
+		r.backend.SetShareMounted(a.host.name, false)
+		r.backend.PowerOn(a.host.name)
+	}, requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && r.usesShare() }},
+	{usage: "erase-labels", weight: 1, needsManager: true, run: func(r *Run, _ arguments) {
+		r.must(r.backend.EraseSwarmLabels(r.manager().name))
+	}},
+	{usage: "storage down|up", weight: 1, isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
+		r.isStorageDown = a.words[0] == "down"
+		r.backend.SetStorageDown(r.isStorageDown)
+	}},
+}
+
+func isInSwarm(_ *Run, a arguments) bool  { return !a.host.isOff && !a.host.isEmpty }
+func takesTasks(r *Run, a arguments) bool { return isInSwarm(r, a) && !a.host.isDrained }
+
+// createHosts makes a swarm of the managers m1, m2, … and the workers w1, w2, …
+func (r *Run) createHosts(a arguments) {
+	for i, prefix := range []string{"m", "w"} {
+		count, _ := strconv.Atoi(a.words[i]) // one of the choices
+		for number := range count {
+			h := &host{name: fmt.Sprint(prefix, number+1), isManager: prefix == "m"}
+			h.address, r.hosts = r.backend.AddHost(h.name), append(r.hosts, h)
+			r.must(r.backend.Join(h.name, h.isManager))
+		}
+	}
+}
+
+// provision gives a host the directories and the share that services mount, as configuration management would.
+func (r *Run) provision(h *host) {
+	for _, s := range r.services {
+		switch {
+		case s.kind == kindBind:
+			r.backend.MakeDirectory(h.name, s.directory())
+		case s.kind == kindAgent:
+			r.backend.MakeDirectory(h.name, "/var/log")
+		case s.kind == kindShare && !h.lacksShare:
+			r.backend.SetShareMounted(h.name, true)
+		}
+	}
+}
+
+func (r *Run) powerOn(h *host) {
+	h.isOff = false
+	r.backend.PowerOn(h.name)
+}
+
+// replaceHost loses a worker for good, and declares a successor with another name and address.
+func (r *Run) replaceHost(a arguments) {
+	r.backend.PowerOff(a.host.name)
+	successor := &host{name: a.host.name + "b", isEmpty: true, isDrained: a.host.isDrained}
+	successor.address = r.backend.AddHost(successor.name)
+	r.hosts[slices.Index(r.hosts, a.host)] = successor
+	r.provision(successor)
+	r.declareSuccessor(a.host, successor)
+}

@@ -1,0 +1,164 @@
+package simulator
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+)
+
+// serviceEvents are what people do with the docker command.
+var serviceEvents = []event{
+	{usage: "deploy NAME files|database|bind|share|cache|web|agent|cron tied|free|labelled HOST", weight: 3,
+		needsManager: true, requires: canDeploy, run: (*Run).deploy},
+	{usage: "redeploy SERVICE", weight: 4, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
+		r.update(a.service, fmt.Sprint("--update-order stop-first --env-add RELEASE=", r.nextNumber()))
+	}},
+	{usage: "start-first SERVICE", weight: 1, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
+		if r.update(a.service, "--update-order start-first"); a.service.kind == kindDatabase {
+			r.harm()
+		}
+	}},
+	{usage: "scale SERVICE 0|1|2", weight: 2, needsManager: true, requires: canScale, run: func(r *Run, a arguments) {
+		a.service.replicas, _ = strconv.Atoi(a.words[0]) // one of the choices
+		r.update(a.service, "--replicas "+a.words[0])
+	}},
+	{usage: "break SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: isRunning, run: func(r *Run, a arguments) {
+		a.service.isBroken = true
+		r.update(a.service, "--update-order stop-first --env-add EXIT=1")
+	}},
+	{usage: "misplace SERVICE HOST", weight: 3, needsManager: true, requires: canMisplace, run: func(r *Run, a arguments) {
+		r.constrain(a.service, "node.hostname=="+a.host.name)
+	}},
+	{usage: "misplace-briefly SERVICE HOST", weight: 1, needsManager: true, requires: canMisplace, run: func(r *Run, a arguments) {
+		home := r.tasksOf(a.service)[0].Host
+		r.constrain(a.service, "node.hostname=="+a.host.name)
+		r.settle()
+		r.constrain(a.service, "node.hostname=="+home)
+	}},
+	{usage: "move-by-hand SERVICE HOST", weight: 1, needsManager: true, isHarmful: true, run: (*Run).moveByHand,
+		requires: func(r *Run, a arguments) bool { return canMisplace(r, a) && hasVolume(r, a) }},
+	{usage: "recreate-volume SERVICE", weight: 1, needsManager: true, requires: hasVolume, run: func(r *Run, a arguments) {
+		r.removeVolume(a.service, "service scale --detach "+a.service.name+"=0")
+		r.update(a.service, "--replicas 1")
+	}},
+	{usage: "remove SERVICE", weight: 1, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
+		a.service.isRemoved = true
+		r.docker("service rm " + a.service.name)
+	}},
+	{usage: "delete SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: hasVolume, run: func(r *Run, a arguments) {
+		a.service.isRemoved = true
+		r.removeVolume(a.service, "service rm "+a.service.name)
+	}},
+	{usage: "docker TEXT", needsManager: true, isHarmful: true, run: func(r *Run, a arguments) { r.must(r.typeDocker(a.words)) }},
+}
+
+func isDeployed(_ *Run, a arguments) bool { return !a.service.isRemoved }
+func isRunning(r *Run, a arguments) bool  { return len(r.tasksOf(a.service)) > 0 && isDeployed(r, a) }
+
+func hasOneTask(r *Run, a arguments) bool {
+	return len(r.tasksOf(a.service)) == 1 && a.service.replicas == 1 && a.service.kind != kindAgent && isDeployed(r, a)
+}
+
+func hasVolume(r *Run, a arguments) bool { return a.service.volume() != "" && hasOneTask(r, a) }
+
+func canMisplace(r *Run, a arguments) bool {
+	return hasOneTask(r, a) && takesTasks(r, a) && r.tasksOf(a.service)[0].Host != a.host.name
+}
+
+// canScale leaves out a second server on a database's volume, which no backup tool can make safe.
+func canScale(r *Run, a arguments) bool {
+	return isDeployed(r, a) && a.service.kind != kindAgent && (a.service.kind != kindDatabase || a.words[0] != "2")
+}
+
+func (r *Run) usesShare() bool {
+	return slices.ContainsFunc(r.services, func(s *service) bool { return s.kind == kindShare })
+}
+
+func canDeploy(r *Run, a arguments) bool {
+	return r.service(a.words[0]) == nil && takesTasks(r, a) && (a.words[1] != kindShare || !r.usesShare())
+}
+
+// firstWrites is how many files a new service begins with.
+const firstWrites = 5
+
+// deploy starts a service on a host. A free one then loses its constraint, which restarts no task.
+func (r *Run) deploy(a arguments) {
+	s := &service{name: a.words[0], kind: a.words[1], replicas: 1, constraint: "node.hostname==" + a.host.name}
+	r.services = append(r.services, s)
+	for _, h := range r.hosts {
+		r.provision(h)
+	}
+	if a.words[2] == "labelled" && s.kind != kindAgent {
+		s.constraint = "node.labels." + s.name + "==true"
+		r.docker("node update --label-add " + s.name + "=true " + a.host.name)
+	}
+	flags := "--constraint " + s.constraint
+	switch {
+	case s.kind == kindAgent:
+		flags, s.constraint = "--mode global --mount type=bind,source=/var/log,target=/host,readonly", ""
+	case s.kind == kindCron:
+		flags += " --restart-delay 24h --env EXIT=0"
+	case s.volume() != "":
+		flags += " --mount source=" + s.volume() + ",target=/data"
+	case s.directory() != "":
+		flags += " --mount type=bind,source=" + s.directory() + ",target=/data"
+	}
+	r.docker(fmt.Sprintf("service create --detach --no-resolve-image --dns 127.0.0.1 --name %s %s %s",
+		s.name, flags, r.backend.Image(s.kind == kindDatabase)))
+	r.backend.Settle()
+	for _, t := range r.tasksOf(s) {
+		if s.directory() != "" {
+			for range firstWrites {
+				t.Files = append(t.Files, r.acknowledge(t))
+			}
+			r.backend.Write(t, t.Files[len(t.Files)-firstWrites:]...)
+		}
+	}
+	if a.words[2] == "free" {
+		r.constrain(s, "")
+	}
+}
+
+func (r *Run) update(s *service, flags string) {
+	r.docker("service update --detach " + flags + " " + s.name)
+}
+
+// constrain replaces a service's constraint.
+func (r *Run) constrain(s *service, constraint string) {
+	flags := "--update-order stop-first"
+	for _, old := range append([]string{"node.labels." + s.name + "==true", s.constraint}, r.hostnameConstraints()...) {
+		if old != "" && old != constraint {
+			flags += " --constraint-rm " + old
+		}
+	}
+	if s.constraint = constraint; constraint != "" {
+		flags += " --constraint-add " + constraint
+	}
+	r.update(s, flags)
+}
+
+func (r *Run) hostnameConstraints() (list []string) {
+	for _, h := range r.hosts {
+		list = append(list, "node.hostname=="+h.name)
+	}
+	return list
+}
+
+// removeVolume ends a service's task by a docker command, and removes the volume that it had.
+func (r *Run) removeVolume(s *service, stop string) {
+	on := r.tasksOf(s)[0].Host
+	r.docker(stop)
+	r.backend.Settle()
+	r.must(r.backend.Docker(on, "container", "prune", "--force"))
+	r.must(r.backend.Docker(on, "volume", "rm", s.volume()))
+}
+
+func (r *Run) moveByHand(a arguments) {
+	s, from := a.service, r.tasksOf(a.service)[0].Host
+	r.update(s, "--replicas 0")
+	r.backend.Settle()
+	r.must(r.backend.Docker(a.host.name, "volume", "create", s.volume()))
+	r.backend.CopyDirectory(from, a.host.name, s.directory())
+	r.constrain(s, "node.hostname=="+a.host.name)
+	r.update(s, "--replicas 1")
+}

@@ -1,0 +1,154 @@
+package simulator
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// mentions reports whether a text has a name as a word, or as the first part of a volume's name.
+func mentions(text, name string) bool {
+	isSeparator := func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') }
+	return slices.Contains(strings.FieldsFunc(text, isSeparator), name)
+}
+
+// mentionedIn returns the service that a text names first, or nil.
+func (r *Run) mentionedIn(text string) *service {
+	for word := range strings.FieldsSeq(text) {
+		if s := lists.Find(r.services, func(s *service) bool { return mentions(word, s.name) }); s != nil {
+			return s
+		}
+	}
+	return nil
+}
+
+func (r *Run) checkExitStatus(args []string) {
+	allowed := []int{0, 1, StatusKilled}
+	if args[0] == "status" || slices.Contains(args, "-detailed-exitcode") {
+		allowed = append(allowed, 2)
+	}
+	if !slices.Contains(allowed, r.last.Status) {
+		r.report(FalseSuccess, nil, r.event, fmt.Sprintf("%s has no documented exit status %d", args[0], r.last.Status))
+	}
+}
+
+// checkSuccess checks invariants 1 and 5 for a command that has exited 0. A configuration that backs up no data
+// promises nothing about data.
+func (r *Run) checkSuccess(command string) {
+	invariant := FalseSuccess
+	if r.isRepeating {
+		invariant = ClearedProblem
+	}
+	for _, s := range r.services {
+		if problem := r.dataProblem(s); problem != "" && r.backsUpData && s.isKnown {
+			r.report(invariant, s, cmp.Or(s.cause, r.event), command+" exits 0, but "+problem)
+		} else if len(r.tasksOf(s)) > 0 && s.isDurable() {
+			r.acceptCurrentData(s)
+		}
+	}
+}
+
+var codePattern = regexp.MustCompile(`RQ\d+`)
+
+func (r *Run) expectSuccess(result Result) {
+	if result.Status != 0 {
+		r.report(FalseAlarm, r.mentionedIn(result.Stderr), codePattern.FindString(result.Stderr), "the command fails: "+result.Stderr)
+	}
+}
+
+// expectNoAlarm checks invariant 2, and notes which services a justified alarm has named.
+func (r *Run) expectNoAlarm(result Result, alarm string) {
+	if result.Status == 0 {
+		return
+	}
+	if len(r.harms) == 0 {
+		r.report(FalseAlarm, r.mentionedIn(alarm), codePattern.FindString(alarm), "an alarm follows harmless events: "+alarm)
+	}
+	for _, s := range r.services {
+		s.wasReported = s.wasReported || len(s.diverged) > 0 && mentions(alarm, s.name)
+	}
+}
+
+// isPrecaution reports whether a finding truthfully warns of a service's definition, and not of an accident.
+func (r *Run) isPrecaution(f finding) bool {
+	s := r.mentionedIn(f.Text)
+	if s == nil || s.directory() == "" {
+		return false
+	}
+	return strings.Contains(f.Text, "can leave its data") || strings.Contains(f.Text, "start-first")
+}
+
+func (r *Run) checkApply(p *savedPlan, result Result) {
+	alarm := cmp.Or(result.Stderr, result.Stdout)
+	if result.Status == 0 {
+		r.checkSuccess("apply")
+		for _, s := range r.services {
+			s.isKnown = s.isKnown || len(r.tasksOf(s)) > 0 && result.Hit == ""
+		}
+		return
+	}
+	if isRefusal := len(p.flags) > 0 && len(p.Steps) == 0; isRefusal {
+		return
+	}
+	r.expectNoAlarm(result, alarm)
+	isComplete := r.manager() != nil && !slices.ContainsFunc(r.services, func(s *service) bool { return r.isDown(s) || r.dataProblem(s) != "" })
+	if p.Recovery != nil && p != r.saved && isComplete && len(without(r.harms, []string{"wipe-managers", "reinstall"})) == 0 {
+		r.report(FalseAlarm, r.mentionedIn(alarm), "recovery", "a complete recovery fails: "+alarm)
+	}
+}
+
+// checkNoSurprise checks invariant 3, given the tasks and the files from before a command.
+func (r *Run) checkNoSurprise(tasks []Task, copies map[string][]string) {
+	running := lists.Map(r.backend.Tasks(), func(t Task) string { return t.ID })
+	for _, t := range tasks {
+		announces := func(p *plan.Plan) bool { return announcesStop(p, t) }
+		stopsManager := !r.backsUpData && r.host(t.Host).isManager // as the configuration asks of each backup
+		if !slices.Contains(running, t.ID) && !slices.ContainsFunc(r.unfinished, announces) && !stopsManager {
+			r.report(Surprise, r.service(t.Service), r.event, fmt.Sprintf("no plan has said that %s stops on %s", t.Service, t.Host))
+		}
+	}
+	for hostName, files := range r.copies() {
+		for _, file := range without(copies[hostName], files) {
+			s := lists.Find(r.services, func(s *service) bool { return s.directory() == path.Dir(file) })
+			announces := func(p *plan.Plan) bool { return announcesDataChange(p, s, hostName) }
+			if s != nil && !slices.ContainsFunc(r.unfinished, announces) {
+				r.report(Surprise, s, r.event, fmt.Sprintf("no step has said that %s changes on %s", s.source(), hostName))
+			}
+		}
+	}
+}
+
+func announcesStop(p *plan.Plan, t Task) bool {
+	stops := func(f document.Forecast) bool { return f.Name == t.Service && f.Outcome != document.Starts }
+	names := func(step plan.Step) bool { return step.Kind != plan.ArchiveData && mentions(step.Reason, t.Service) }
+	return p.Recovery != nil || slices.ContainsFunc(p.Applications, stops) || slices.ContainsFunc(p.Steps, names)
+}
+
+func announcesDataChange(p *plan.Plan, s *service, hostName string) bool {
+	return slices.ContainsFunc(p.Steps, func(step plan.Step) bool {
+		encoded, _ := json.Marshal(step) // it was decoded from JSON
+		namesHost := s.kind == kindShare || step.Node == hostName || mentions(step.Reason, hostName)
+		return step.Kind != plan.ArchiveData && namesHost && strings.Contains(string(encoded), cmp.Or(s.volume(), s.directory()))
+	})
+}
+
+var deletionAdvice = regexp.MustCompile(`(?:docker volume rm|rm -rf?|, empty) ([\w/]+)`)
+
+// checkDeletionAdvice checks the part of invariant 4 that needs no command to be typed.
+func (r *Run) checkDeletionAdvice() {
+	for _, match := range deletionAdvice.FindAllStringSubmatch(r.last.output(), -1) {
+		for _, s := range r.services {
+			if s.isDurable() && (match[1] == s.volume() || match[1] == s.directory()) {
+				r.report(UnsafeAdvice, s, "deletion", "the output recommends deleting data: "+match[0])
+			}
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package simulator_test
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/requeen/requeen/internal/cli"
+	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/testing/simulator"
+	"github.com/requeen/requeen/internal/testing/simulator/simcluster"
+	"github.com/requeen/requeen/internal/world/privatedir"
+)
+
+func TestMain(m *testing.M) {
+	privatedir.RunJanitorIfAsked()
+	logrus.SetOutput(io.Discard)
+	logrus.SetLevel(logrus.PanicLevel)
+	// The runtime starts its goroutine for signals at their first use, which must not be inside a bubble.
+	_, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	stop()
+	m.Run()
+}
+
+// inMemory is the backend that runs requeen in this process, on a simulated cluster.
+type inMemory struct {
+	*simcluster.Cluster
+	t *testing.T
+}
+
+// simulate calls play with a run on a new cluster. Runs can't be parallel, since they share the working directory.
+func simulate(t *testing.T, play func(*simulator.Run) error) (run *simulator.Run, err error) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		t.Chdir(dir)
+		time.Sleep(time.Until(time.Date(2026, time.January, 5, 10, 0, 0, 0, time.UTC))) // sets the fake clock
+		cluster := simcluster.New(dir)
+		run = simulator.NewRun(inMemory{cluster, t}, dir)
+		err = play(run)
+		must(t, cluster.Close())
+	})
+	return run, err
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// Requeen runs the production code from the arguments to the exit status. A goroutine can't be killed, so a killed
+// command runs to its end without any access to the cluster, and its local state is put back as it was at the kill.
+func (b inMemory) Requeen(call simulator.Invocation) simulator.Result {
+	ctx, cancel := context.WithCancel(b.t.Context())
+	defer cancel()
+	must(b.t, os.MkdirAll(call.StateDir, 0o700))
+	stateAtKill := call.StateDir + ".killed"
+	process := b.NewProcess(call.Fault, func() {
+		_ = os.CopyFS(stateAtKill, os.DirFS(call.StateDir)) // a temporary file may vanish meanwhile
+		cancel()
+	})
+	dependencies := operation.Dependencies{Now: time.Now, Connect: process.Connect, OpenStore: process.OpenStore,
+		Environ: func() []string { return []string{"XDG_STATE_HOME=" + call.StateDir} }}
+	var stdout, stderr lockedBuffer
+	b.BeforeStop = call.BeforeStop
+	status := cli.Run(ctx, dependencies, call.Args, strings.NewReader(""), &stdout, &stderr)
+	synctest.Wait()
+	b.BeforeStop = nil
+	if process.Hit() != "" && call.Fault.Kills {
+		must(b.t, os.RemoveAll(call.StateDir))
+		must(b.t, os.Rename(stateAtKill, call.StateDir))
+		return simulator.Result{Status: simulator.StatusKilled, Hit: process.Hit()}
+	}
+	return simulator.Result{Status: status, Stdout: stdout.text.String(), Stderr: stderr.text.String(), Hit: process.Hit()}
+}
+
+type lockedBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}

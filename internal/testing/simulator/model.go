@@ -1,0 +1,189 @@
+package simulator
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+// The kinds of services.
+const (
+	kindFiles    = "files"    // has a named volume
+	kindDatabase = "database" // PostgreSQL on a named volume
+	kindBind     = "bind"     // has a directory of its host
+	kindShare    = "share"    // has the network share
+	kindCache    = "cache"    // has a volume whose loss does no harm
+	kindWeb      = "web"      // has no data
+	kindAgent    = "agent"    // is global, and reads a directory of each host
+	kindCron     = "cron"     // exits 0, and is started again after a day
+)
+
+// service is what the model knows of a service. It never asks requeen. A write is a file with a unique number.
+type service struct {
+	name, kind string
+	constraint string
+	replicas   int
+	isBroken   bool // by a bad release
+	isRemoved  bool
+	// isKnown is set once a successful apply or backup has met the service. requeen can't know what happened before.
+	isKnown bool
+
+	// acknowledged are the writes that every task must see.
+	acknowledged []string
+	// diverged are the writes of tasks that lacked acknowledged ones. They must be visible too, unless an alarm has
+	// told the user of the second copy.
+	diverged    []string
+	wasReported bool
+	// backedUp are the acknowledged writes as of the newest good backup, and inFirstBackup as of the first one.
+	backedUp, inFirstBackup []string
+	// discarded are the writes that a requested restore has undone. No recovery may bring them back.
+	discarded []string
+	// cause is the event after which a task first lacked writes.
+	cause string
+}
+
+func (s *service) isDurable() bool {
+	return slices.Contains([]string{kindFiles, kindDatabase, kindBind, kindShare}, s.kind)
+}
+
+func (s *service) shouldRun() bool {
+	return s.replicas > 0 && !s.isBroken && !s.isRemoved && s.kind != kindCron
+}
+
+// volume returns the name of the service's volume, or "".
+func (s *service) volume() string {
+	switch s.kind {
+	case kindFiles, kindDatabase:
+		return s.name + "_data"
+	case kindCache:
+		return s.name + "_cache"
+	}
+	return ""
+}
+
+// directory returns where a host has the service's data, or "".
+func (s *service) directory() string {
+	switch {
+	case s.volume() != "":
+		return VolumePath(s.volume())
+	case s.kind == kindBind:
+		return "/srv/" + s.name
+	case s.kind == kindShare:
+		return SharePath
+	}
+	return ""
+}
+
+// source is requeen's name for the service's data.
+func (s *service) source() string {
+	if s.volume() != "" {
+		return "volume." + s.volume()
+	}
+	return "directory." + s.directory()
+}
+
+const writePrefix = "write-"
+
+func isWrite(file string) bool { return strings.HasPrefix(path.Base(file), writePrefix) }
+
+func without(list, others []string) []string {
+	return lists.Filter(list, func(name string) bool { return !slices.Contains(others, name) })
+}
+
+func intersection(list, others []string) []string { return without(list, without(list, others)) }
+
+func (r *Run) tasksOf(s *service) []Task {
+	return lists.Filter(r.backend.Tasks(), func(t Task) bool { return t.Service == s.name })
+}
+
+// acknowledge returns the name of a task's next write, and adds it to the model. It returns "" if the task has no data.
+func (r *Run) acknowledge(t Task) string {
+	s := r.service(t.Service)
+	if s.directory() == "" {
+		return ""
+	}
+	name := fmt.Sprintf("%s%04d", writePrefix, r.nextNumber())
+	switch {
+	case !s.isDurable():
+	case len(without(s.acknowledged, t.Files)) == 0:
+		s.acknowledged = append(s.acknowledged, name)
+	default:
+		s.diverged, s.cause = append(s.diverged, name), cmp.Or(s.cause, r.event)
+	}
+	return name
+}
+
+// settle waits for the swarm, and has each task write once.
+func (r *Run) settle() {
+	r.backend.Settle()
+	tasks := r.backend.Tasks()
+	slices.SortStableFunc(tasks, func(a, b Task) int { return strings.Compare(a.Service+a.Host, b.Service+b.Host) })
+	for i, t := range tasks {
+		if isReplica := i > 0 && tasks[i-1].Service == t.Service; isReplica { // it may see the last write
+			t.Files = lists.Find(r.backend.Tasks(), func(now Task) bool { return now.ID == t.ID }).Files
+		}
+		if name := r.acknowledge(t); name != "" {
+			r.backend.Write(t, name)
+		}
+	}
+	for _, s := range r.services {
+		if r.dataProblem(s) != "" || r.isDown(s) {
+			r.harm()
+		}
+	}
+	r.log("tasks: " + r.describeTasks())
+}
+
+func (r *Run) isDown(s *service) bool { return s.shouldRun() && len(r.tasksOf(s)) == 0 }
+
+// dataProblem describes what is wrong with the data that a service's tasks see, or returns "".
+func (r *Run) dataProblem(s *service) string {
+	for _, t := range r.tasksOf(s) {
+		lacking, returned := without(s.acknowledged, t.Files), intersection(s.discarded, t.Files)
+		if len(lacking) == 0 && !s.wasReported {
+			lacking = without(s.diverged, t.Files)
+		}
+		switch {
+		case len(lacking) > 0:
+			return fmt.Sprintf("%s on %s lacks %d acknowledged writes, the first being %s", s.name, t.Host, len(lacking), lacking[0])
+		case len(returned) > 0:
+			return fmt.Sprintf("%s on %s has %s again, which a restore had undone", s.name, t.Host, returned[0])
+		}
+	}
+	return ""
+}
+
+// acceptCurrentData makes the writes that all tasks of a service see its acknowledged ones.
+func (r *Run) acceptCurrentData(s *service) {
+	for i, t := range r.tasksOf(s) {
+		if i == 0 {
+			s.acknowledged = lists.Filter(t.Files, isWrite)
+		}
+		s.acknowledged, s.discarded = intersection(s.acknowledged, t.Files), without(s.discarded, t.Files)
+		s.diverged, s.wasReported, s.cause = nil, false, ""
+	}
+	s.backedUp = intersection(s.backedUp, s.acknowledged)
+}
+
+// copies returns the paths of the writes on each host that is up.
+func (r *Run) copies() map[string][]string {
+	all := map[string][]string{}
+	for _, h := range r.hosts {
+		if !h.isOff {
+			all[h.name] = lists.Filter(r.backend.Files(h.name), isWrite)
+		}
+	}
+	return all
+}
+
+// storedWrites returns the writes that are on any disk, under any name.
+func (r *Run) storedWrites() (names []string) {
+	for _, files := range r.copies() {
+		names = append(names, lists.Map(files, path.Base)...)
+	}
+	return lists.Set(names)
+}

@@ -1,0 +1,188 @@
+package simulator
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/plan"
+)
+
+// Invariant names one of the properties that every script must keep.
+type Invariant string
+
+// The invariants, and the failure of a script's own expectation.
+const (
+	FalseSuccess   Invariant = "false-success"
+	FalseAlarm     Invariant = "false-alarm"
+	Surprise       Invariant = "surprise"
+	UnsafeAdvice   Invariant = "unsafe-advice"
+	ClearedProblem Invariant = "cleared-problem"
+	Unexpected     Invariant = "unexpected"
+)
+
+// Violation is a broken invariant.
+type Violation struct {
+	Invariant Invariant
+	// Kind is that of the service concerned, and Cause the event that has led to the violation. Either may be empty.
+	Kind, Cause string
+	Text        string
+}
+
+// Signature identifies the class of a violation.
+func (v *Violation) Signature() string { return fmt.Sprintf("%s/%s/%s", v.Invariant, v.Kind, v.Cause) }
+
+func (v *Violation) Error() string { return v.Signature() + ": " + v.Text }
+
+// ErrNotApplicable reports an event that can't happen in the current state. It has changed nothing.
+var ErrNotApplicable = errors.New("the event is not applicable")
+
+// Run is a script in progress.
+type Run struct {
+	// Script has the events so far, and Log everything that requeen has printed.
+	Script []string
+	Log    strings.Builder
+	// Outcomes has a line for each event, with what must be the same on every backend.
+	Outcomes []string
+
+	backend   Backend
+	dir       string
+	hosts     []*host
+	services  []*service
+	violation *Violation
+
+	event         string // the verb of the current line
+	lastNumber    int
+	clones        int
+	fault         Fault // for the next apply or backup
+	last          Result
+	statuses      []int     // of the current event's commands
+	notes         []finding // all findings of the last status
+	isStorageDown bool
+	backsUpData   bool
+	firstBackup   string
+	saved         *savedPlan
+	// unfinished are the approved plans of failed runs, which a later command may continue.
+	unfinished []*plan.Plan
+
+	// harms are the events since the last green check that may justify an alarm.
+	harms []string
+	// isRepeating is set while commands that have failed are typed again.
+	isRepeating bool
+}
+
+type host struct {
+	name, address                        string
+	isManager, isOff, isDrained, isEmpty bool
+	// lacksShare is set while the share is not mounted there.
+	lacksShare bool
+}
+
+// NewRun begins a script. dir is the working directory of requeen.
+func NewRun(backend Backend, dir string) *Run { return &Run{backend: backend, dir: dir} }
+
+// Play runs a script up to its first error. It ignores empty lines and those that begin with #.
+func (r *Run) Play(script string) error {
+	for i, line := range strings.Split(script, "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		if err := r.Do(line); err != nil {
+			return fmt.Errorf("line %d (%s): %w", i+1, line, err)
+		}
+	}
+	return nil
+}
+
+// Do runs one event, after which every task writes. It returns a *Violation if an invariant is broken.
+func (r *Run) Do(line string) error {
+	words := strings.Fields(line)
+	e := lists.Find(events, func(e event) bool { return e.verb() == words[0] })
+	if e.usage == "" {
+		return fmt.Errorf("there is no event %q; README.md of the simulator lists them", words[0])
+	}
+	args, err := r.resolve(e, words[1:])
+	if err != nil {
+		return err
+	}
+	if e.needsManager && r.manager() == nil || e.requires != nil && !e.requires(r, args) {
+		return ErrNotApplicable
+	}
+	r.event, r.statuses, r.Script = e.verb(), nil, append(r.Script, line)
+	r.log("\n=== " + line)
+	if e.isHarmful {
+		r.harm()
+	}
+	e.run(r, args)
+	if !e.isInstant {
+		r.settle()
+	}
+	r.Outcomes = append(r.Outcomes, fmt.Sprintf("%s: exit %v, %s", line, r.statuses, r.describeTasks()))
+	if r.violation != nil {
+		return r.violation
+	}
+	return nil
+}
+
+func (r *Run) log(text string) { r.Log.WriteString(strings.TrimRight(text, "\n") + "\n") }
+
+// harm notes that the current event may justify an alarm.
+func (r *Run) harm() { r.harms = lists.AppendNew(r.harms, r.event) }
+
+// report keeps the first violation. The service may be nil.
+func (r *Run) report(invariant Invariant, s *service, cause, text string) {
+	if r.violation != nil {
+		return
+	}
+	r.violation = &Violation{Invariant: invariant, Cause: cause, Text: text}
+	if s != nil {
+		r.violation.Kind = s.kind
+	}
+	r.log("!!! " + r.violation.Error())
+}
+
+// must reports the failure of a step that the script itself takes.
+func (r *Run) must(err error) {
+	if err != nil {
+		r.report(Unexpected, nil, r.event, err.Error())
+	}
+}
+
+func (r *Run) nextNumber() int {
+	r.lastNumber++
+	return r.lastNumber
+}
+
+func (r *Run) host(name string) *host {
+	return lists.Find(r.hosts, func(h *host) bool { return h.name == name })
+}
+
+func (r *Run) service(name string) *service {
+	return lists.Find(r.services, func(s *service) bool { return s.name == name })
+}
+
+// manager returns a manager that answers, or nil without a quorum.
+func (r *Run) manager() *host {
+	return lists.Find(r.hosts, func(h *host) bool {
+		return h.isManager && !h.isOff && r.backend.Docker(h.name, "node", "ls") == nil
+	})
+}
+
+// docker runs a command on a manager. Its arguments have no spaces.
+func (r *Run) docker(command string) {
+	r.log("$ docker " + command)
+	r.must(r.backend.Docker(r.manager().name, strings.Fields(command)...))
+}
+
+func (r *Run) describeTasks() string {
+	described := lists.Map(r.backend.Tasks(), func(t Task) string {
+		if s := r.service(t.Service); len(without(s.acknowledged, t.Files)) > 0 {
+			return t.Service + "@" + t.Host + " without its data"
+		}
+		return t.Service + "@" + t.Host
+	})
+	slices.Sort(described)
+	return strings.Join(described, ", ")
+}

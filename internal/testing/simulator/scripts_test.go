@@ -1,0 +1,87 @@
+package simulator_test
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/testing/simulator"
+)
+
+var (
+	scriptFiles = flag.String("scripts", "testdata/*.sim", "the pattern of the scripts that TestScripts runs")
+	printsLog   = flag.Bool("log", false, "print the commands and their output also for a script that passes")
+)
+
+type script struct{ name, text string }
+
+func readScripts(t *testing.T, pattern string) (scripts []script) {
+	t.Helper()
+	files, err := filepath.Glob(pattern)
+	must(t, err)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		scripts = append(scripts, script{strings.TrimSuffix(filepath.Base(file), ".sim"), string(text)})
+	}
+	return scripts
+}
+
+func TestScripts(t *testing.T) {
+	scripts := readScripts(t, *scriptFiles)
+	if len(scripts) == 0 {
+		t.Fatalf("no script matches %s", *scriptFiles)
+	}
+	for _, s := range scripts {
+		t.Run(s.name, func(t *testing.T) {
+			run, err := simulate(t, func(r *simulator.Run) error { return r.Play(s.text) })
+			if err != nil || *printsLog {
+				t.Log(run.Log.String())
+			}
+			must(t, err)
+		})
+	}
+}
+
+const knownFailures = "testdata/known/*.sim"
+
+// A known failure's script has lines "# known: VIOLATION" or "# known: VIOLATION after EVENTS". Both are regular
+// expressions: the first for the start of the violation, the second for the script with its lines joined by "; ".
+var knownLine = regexp.MustCompile(`(?m)^# known: (.*?)(?: after (.*))?$`)
+
+func (s script) explains(run *simulator.Run, err error) bool {
+	for _, match := range knownLine.FindAllStringSubmatch(s.text, -1) {
+		isSame := regexp.MustCompile(`(?s)(^|\): )(` + match[1] + `)`).MatchString(err.Error())
+		if isSame && regexp.MustCompile(match[2]).MatchString(strings.Join(run.Script, "; ")) {
+			return true
+		}
+	}
+	return false
+}
+
+// knownFailure returns the name of the known failure that explains an error, or "".
+func knownFailure(t *testing.T, run *simulator.Run, err error) string {
+	for _, s := range readScripts(t, knownFailures) {
+		if err != nil && s.explains(run, err) {
+			return s.name
+		}
+	}
+	return ""
+}
+
+// A failure that is fixed must leave the list, or it would hide new ones.
+func TestKnownFailuresStillFail(t *testing.T) {
+	for _, s := range readScripts(t, knownFailures) {
+		t.Run(s.name, func(t *testing.T) {
+			run, err := simulate(t, func(r *simulator.Run) error { return r.Play(s.text) })
+			if err == nil {
+				t.Error(`the script passes: remove its "known" lines, and move it to testdata`)
+			} else if !s.explains(run, err) {
+				t.Errorf("%s\nthe script fails in another way: %v", run.Log.String(), err)
+			}
+		})
+	}
+}

@@ -1,0 +1,123 @@
+package simulator
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+// serviceNames are words that no message of requeen contains.
+var serviceNames = []string{"shop", "wiki", "blog", "forum", "chat", "photos"}
+
+// faultTargets are the calls at which random search injects faults, with about how many of them one run makes.
+var faultTargets = []Fault{{Nth: 300}, {Pattern: "POST", Nth: 12}, {Pattern: "POST /services", Nth: 4}, {Pattern: "POST /swarm", Nth: 5},
+	{Pattern: "storage", Nth: 60}, {Pattern: "storage write", Nth: 10}, {Pattern: "RestoreData", Nth: 5}, {Pattern: "Guarded", Nth: 8}}
+
+// drawer draws the lines of a script. It chooses among the hosts and services that the run has by then.
+type drawer struct {
+	*rand.Rand
+	run *Run
+	// favourite is the service that most events are about, since bugs need several events on one service.
+	favourite string
+}
+
+func pick[T any](d drawer, choices ...T) T { return choices[d.IntN(len(choices))] }
+
+// Explore draws and runs a cluster, its services, a configuration and some events, and ends with a check.
+func (r *Run) Explore(seed uint64, length int) error {
+	d := drawer{Rand: rand.New(rand.NewPCG(seed, 0)), run: r, favourite: serviceNames[0]}
+	if err := d.setUp(); err != nil {
+		return err
+	}
+	// Each script leaves out half of the events, so that the others meet more often.
+	var pool []event
+	for _, e := range events {
+		if e.verb() == "backup" || d.IntN(2) == 0 {
+			pool = append(pool, slices.Repeat([]event{e}, e.weight)...)
+		}
+	}
+	for end := len(r.Script) + length; len(r.Script) < end; {
+		if err := r.doIfApplicable(d.line(pick(d, pool...))); err != nil {
+			return err
+		}
+	}
+	return r.Do("check")
+}
+
+func (r *Run) doIfApplicable(line string) error {
+	if err := r.Do(line); !errors.Is(err, ErrNotApplicable) {
+		return err
+	}
+	return nil
+}
+
+func (d drawer) setUp() error {
+	shape := pick(d, "1 0", "1 1", "1 1", "1 2", "1 2", "3 1")
+	if err := d.run.Do("hosts " + shape); err != nil {
+		return err
+	}
+	kinds := []string{kindFiles, kindFiles, kindDatabase, kindDatabase, kindDatabase, kindBind, kindShare}
+	var lines []string
+	for _, name := range serviceNames[:1+d.IntN(3)] {
+		lines = append(lines, fmt.Sprintf("deploy %s %s %s %s", name, pick(d, kinds...), pick(d, "tied", "free", "labelled"), d.argument("HOST")))
+		kinds = []string{kindFiles, kindDatabase, kindCache, kindWeb, kindWeb, kindAgent, kindCron}
+	}
+	if d.IntN(4) == 0 {
+		lines = append(lines, "start-first "+d.favourite)
+	}
+	configurations := []string{"init", "scheduled", "minimal"}
+	if shape == "3 1" { // it needs a follower
+		configurations = append(configurations, "swarm-only", "swarm-only")
+	}
+	return d.run.Replay(append(lines, "configure "+pick(d, configurations...)))
+}
+
+func (d drawer) line(e event) string {
+	if slices.Contains(e.parameters(), "NUMBER") {
+		target := pick(d, faultTargets...)
+		return strings.TrimSpace(fmt.Sprintf("%s %d %s", e.verb(), 1+d.IntN(target.Nth), target.Pattern))
+	}
+	return strings.TrimSpace(e.verb() + " " + strings.Join(lists.Map(e.parameters(), d.argument), " "))
+}
+
+func (d drawer) argument(parameter string) string {
+	switch parameter {
+	case "SERVICE":
+		return pick(d, d.favourite, pick(d, d.run.services...).name)
+	case "HOST":
+		return pick(d, d.run.hosts...).name
+	case "NAME":
+		return pick(d, serviceNames...)
+	case "TEXT":
+		return ""
+	}
+	return pick(d, strings.Split(parameter, "|")...)
+}
+
+// Replay runs the lines that are applicable, up to the first error.
+func (r *Run) Replay(lines []string) error {
+	for _, line := range lines {
+		if err := r.doIfApplicable(line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Shrink removes lines from a script until no single one can go. fails reports whether a script still shows the failure.
+func Shrink(script []string, fails func([]string) bool) []string {
+	for length := 0; length != len(script); {
+		length = len(script)
+		for i := len(script) - 2; i > 0; i-- {
+			shorter := slices.Delete(slices.Clone(script), i, i+1)
+			if !strings.HasPrefix(script[i], "configure") && fails(shorter) {
+				script = shorter
+			}
+		}
+	}
+	return script
+}

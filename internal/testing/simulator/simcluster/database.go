@@ -1,0 +1,64 @@
+package simcluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// databaseFiles are the files of an empty database. Every other file is a row.
+var databaseFiles = []string{"PG_VERSION", "global/pg_control", "pg_wal/000000010000000000000001"}
+
+func rowsIn(dir *inode) []string {
+	return slices.DeleteFunc(dir.fileNames(), func(name string) bool { return slices.Contains(databaseFiles, name) })
+}
+
+// startDatabase prepares the data directory of a server that starts. If another server runs on the same directory,
+// the newer half of the rows is lost.
+func (c *Cluster) startDatabase(dir *inode) {
+	for _, name := range databaseFiles {
+		dir.write(name, "17")
+	}
+	delete(dir.entries, "backup_label")
+	isServing := func(o *container) bool { return o.isRunning && o.isDatabase() && o.data() == dir }
+	if slices.ContainsFunc(c.hosts, func(m *machine) bool { return slices.ContainsFunc(m.containers, isServing) }) {
+		rows := rowsIn(dir)
+		for _, name := range rows[len(rows)/2:] {
+			delete(dir.entries, name)
+		}
+	}
+}
+
+func (m *machine) databaseServers() (servers []state.LocalDatabase) {
+	for _, o := range m.containers {
+		if o.isRunning && o.isDatabase() {
+			servers = append(servers, state.LocalDatabase{Kind: database.PostgreSQL, Container: o.id, User: "999:999",
+				Directory: o.mounts[0].Destination, Paths: []string{o.mounts[0].Source}, Program: "/usr/bin/postgres"})
+		}
+	}
+	return servers
+}
+
+// execute answers the commands of package database, which it recognises by the shell function that they call.
+func (o *container) execute(args []string) (stdout, stderr string, status int) {
+	calls := func(function string) bool {
+		return slices.ContainsFunc(args, func(script string) bool { return strings.HasSuffix(script, "\n"+function+` "$@"`) })
+	}
+	switch {
+	case !o.isDatabase():
+	case calls("survey"):
+		return "", "", 0
+	case calls("member"):
+		return "alone\n", "", 0
+	case calls("count"):
+		return fmt.Sprintf("rows %d 0 app.public.orders\nend\n", len(rowsIn(o.data()))), "", 0
+	case calls("copy"):
+		copied := mustGet(unpack(o.data().pack("", nil)))
+		copied.write("backup_label", "START WAL LOCATION")
+		return copied.pack("", nil).String(), database.WholeMark + "\n", 0
+	}
+	return "", "not found\n", 127
+}

@@ -1,0 +1,225 @@
+package simcluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/simulator"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// asidePrefix begins the names of the directories that hold replaced data.
+const asidePrefix = ".requeen-"
+
+func (l *login) OpenSource(ctx context.Context, _ string, source host.DataSource) (stream *host.DataStream, err error) {
+	err = l.do(ctx, "OpenSource", func(m *machine) error {
+		dir := m.find(source.Path)
+		if dir == nil {
+			return fmt.Errorf("%s does not exist", source.Path)
+		}
+		isExcluded := func(name string) bool {
+			return strings.Contains(name, asidePrefix) || host.IsExcluded(name, source.Exclude)
+		}
+		stream = &host.DataStream{ReadCloser: io.NopCloser(dir.pack("./", isExcluded))}
+		return nil
+	})
+	return stream, err
+}
+
+func (l *login) OpenPaused(ctx context.Context, machineID string, c host.PausedCopy) (io.ReadCloser, error) {
+	return l.OpenSource(ctx, machineID, host.DataSource{Path: c.Directory, Exclude: c.Exclude})
+}
+
+func (l *login) ChangedFiles(ctx context.Context, _ string, _ []string, _ time.Time) ([]string, error) {
+	return nil, l.ping(ctx, "ChangedFiles") // no time passes while a source is read
+}
+
+func (l *login) ReadyData(ctx context.Context, _ host.DataRestore) error {
+	return l.ping(ctx, "ReadyData")
+}
+
+func (m *machine) restoreRecord(id string) *state.HostRestore {
+	return lists.Pointer(m.records.DataRestores, func(r *state.HostRestore) bool { return r.ID == id })
+}
+
+func (m *machine) isRestored(id string) bool {
+	record := m.restoreRecord(id)
+	return record != nil && record.Phase == state.RestoreDone
+}
+
+func (m *machine) beginRestore(record state.HostRestore) {
+	if m.restoreRecord(record.ID) == nil {
+		m.records.DataRestores = append(m.records.DataRestores, record)
+		slices.SortFunc(m.records.DataRestores, func(a, b state.HostRestore) int { return strings.Compare(a.ID, b.ID) })
+	}
+}
+
+func (m *machine) asidesOf(restore string) (paths []string) {
+	for _, a := range m.records.SetAsides {
+		if a.Restore == restore {
+			paths = append(paths, a.Path)
+		}
+	}
+	return paths
+}
+
+// replace puts a directory in a restore's place, and sets the former content aside. A mount point can't be renamed,
+// so there the entries move.
+func (m *machine) replace(r host.DataRestore, dir *inode, isLeftBehind bool) {
+	old, aside := m.makeDirectory(r.Place), r.Place+asidePrefix+r.ID
+	if r.Place == simulator.SharePath && m.hasShare {
+		old.entries, dir.entries = dir.entries, old.entries
+		old, aside = dir, path.Join(r.Place, asidePrefix+r.ID)
+	} else {
+		m.find(path.Dir(r.Place)).entries[path.Base(r.Place)] = dir
+	}
+	if !old.isEmpty() {
+		m.find(path.Dir(aside)).entries[path.Base(aside)] = old
+		m.records.SetAsides = append(m.records.SetAsides, state.SetAside{Path: aside, DataOf: r.Place, Restore: r.ID, Cluster: r.Cluster,
+			ChangedAt: time.Now(), IsLeftBehind: isLeftBehind})
+	}
+	m.restoreRecord(r.ID).Phase = state.RestoreDone
+}
+
+func (l *login) RestoreData(ctx context.Context, r host.DataRestore, open func(context.Context) (io.ReadCloser, error)) (done host.DataRestored, err error) {
+	err = l.change(ctx, "RestoreData begin", r.MachineID, r.Guard().Token, func(m *machine) {
+		isEmpty := m.find(r.Place).isEmpty()
+		done.Before, done.Asides = m.isRestored(r.ID), m.asidesOf(r.ID)
+		if done.Kept = !done.Before && r.Fill && !isEmpty; !done.Kept {
+			m.beginRestore(state.HostRestore{ID: r.ID, Cluster: r.Cluster, Place: r.Place, Phase: state.RestoreBegun, WasEmpty: isEmpty})
+		}
+	})
+	if err != nil || done.Before || done.Kept {
+		return done, err
+	}
+	archive, err := open(ctx)
+	if err != nil {
+		return done, err
+	}
+	dir, err := unpack(archive)
+	if err := errors.Join(err, archive.Close()); err != nil {
+		return done, err
+	}
+	err = l.change(ctx, "RestoreData unpack", r.MachineID, r.Guard().Token, func(m *machine) { m.restoreRecord(r.ID).Phase = state.RestoreUnpacked })
+	if err != nil || r.OnlyStage {
+		return done, err
+	}
+	if err := r.Unused(ctx); err != nil {
+		return done, err
+	}
+	err = l.change(ctx, "RestoreData finish", r.MachineID, r.Guard().Token, func(m *machine) {
+		m.replace(r, dir, false)
+		done.Asides = m.asidesOf(r.ID)
+	})
+	return done, err
+}
+
+func (l *login) SetDataAside(ctx context.Context, r host.DataRestore) (asides []string, err error) {
+	if err := r.Unused(ctx); err != nil {
+		return nil, err
+	}
+	err = l.change(ctx, "SetDataAside", r.MachineID, r.Guard().Token, func(m *machine) {
+		if !m.isRestored(r.ID) && !m.find(r.Place).isEmpty() {
+			m.beginRestore(state.HostRestore{ID: r.ID, Cluster: r.Cluster, Place: r.Place, IsPartial: true})
+			m.replace(r, newDirectory(), true)
+		}
+		asides = m.asidesOf(r.ID)
+	})
+	return asides, err
+}
+
+func (l *login) LookData(ctx context.Context, r host.DataRestore) (host.DataPlace, error) {
+	return ask(ctx, l, "LookData", func(m *machine) host.DataPlace {
+		if m.isRestored(r.ID) {
+			return host.DataPlace{Replaced: true, Filled: true}
+		}
+		record, isFilled := m.restoreRecord(r.ID), !m.find(r.Place).isEmpty()
+		return host.DataPlace{Filled: isFilled, WasEmpty: isFilled && record != nil && record.WasEmpty}
+	})
+}
+
+func (l *login) ForgetData(ctx context.Context, r host.DataRestore) (isReplaced bool, err error) {
+	err = l.change(ctx, "ForgetData", r.MachineID, r.Guard().Token, func(m *machine) {
+		if isReplaced = m.isRestored(r.ID); !isReplaced {
+			m.records.DataRestores = slices.DeleteFunc(m.records.DataRestores, func(o state.HostRestore) bool { return o.ID == r.ID })
+		}
+	})
+	return isReplaced, err
+}
+
+// RestoreFiles adds the missing files. None is replaced, since a simulated file never changes.
+func (l *login) RestoreFiles(ctx context.Context, r host.FilesRestore) (done host.FilesRestored, err error) {
+	var archive bytes.Buffer
+	if err := r.Write(&archive); err != nil {
+		return done, err
+	}
+	if err := r.Replacing(); err != nil {
+		return done, err
+	}
+	err = l.change(ctx, "RestoreFiles", r.MachineID, r.Token, func(m *machine) {
+		m.beginRestore(state.HostRestore{ID: r.ID, Cluster: r.Cluster, Place: r.Place, Phase: state.RestoreDone, IsPartial: true})
+		place := m.makeDirectory(r.Place)
+		for name, file := range mustGet(unpack(&archive)).files() {
+			if place.find(name) != nil {
+				done.Unchanged++
+				continue
+			}
+			place.write(name, file.content).modified = file.modified
+			done.Added++
+		}
+	})
+	return done, err
+}
+
+func (l *login) RemoveMountedAside(ctx context.Context, g host.Guard, _, dir string, _ host.MountedVolume) error {
+	return l.change(ctx, "RemoveMountedAside", g.MachineID, g.Token, func(m *machine) { m.remove(dir) })
+}
+
+func (l *login) MakeDirectory(ctx context.Context, g host.Guard, e state.ExcludedPath) error {
+	return l.change(ctx, "MakeDirectory", g.MachineID, g.Token, func(m *machine) { m.makeDirectory(e.Path) })
+}
+
+func (*login) RestoredVolume(context.Context, string) (string, error) { return "", nil }
+func (*login) ExcludedFileIn(context.Context, string, string, []string) (string, error) {
+	return "", nil
+}
+func (*login) MakeLinks(context.Context, host.Guard, []state.Link) error { return nil }
+
+// disks never lose a write.
+type disks struct{ login *login }
+
+func (l *login) Disks(string) host.DiskSyncer                             { return disks{l} }
+func (d disks) Sync(ctx context.Context, _ time.Time) error               { return d.login.ping(ctx, "Sync") }
+func (disks) Load(_ context.Context, _ []string, load func() error) error { return load() }
+func (disks) TornImages(context.Context) ([]string, error)                { return nil, nil }
+
+// The helper can be installed, but does not run. So requeen stores full archives, and restores one source at a time.
+
+func (l *login) EnsureHelper(ctx context.Context) (string, error) {
+	return "/var/lib/requeen/helper", l.ping(ctx, "EnsureHelper")
+}
+
+func (l *login) helperError() error {
+	return &host.HelperError{Node: l.target.Name, Helper: "requeen", Err: errors.ErrUnsupported}
+}
+
+func (l *login) ResticPassword(context.Context, string, string, string) (string, error) {
+	return "", l.helperError()
+}
+
+func (l *login) BeginTogether(context.Context, []host.Unpacking) (host.Begun, error) {
+	return host.Begun{}, l.helperError()
+}
+
+func (*login) Restic(context.Context) (string, error)                    { return "/usr/bin/restic", nil }
+func (*login) ResticPasswords(context.Context, string) ([]string, error) { return nil, nil }
+func (*login) CopyKeys(context.Context, string) ([]string, error)        { return nil, nil }

@@ -1,0 +1,106 @@
+package simcluster
+
+import (
+	"context"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// Schedules and their keys are recorded, but no timer fires. A script runs "backup run" in their place.
+
+func (m *machine) removeSchedule(backup string) {
+	m.records.Schedules = lists.Filter(m.records.Schedules, func(s state.HostSchedule) bool { return s.Backup != backup })
+}
+
+func (l *login) PutSchedule(ctx context.Context, s host.Schedule) error {
+	return l.change(ctx, "PutSchedule", s.MachineID, s.Token, func(m *machine) {
+		installed := state.HostSchedule{Cluster: s.Cluster, Backup: s.Backup, Declared: s.Declared, Version: s.Version,
+			StoresIn: s.StoresIn, Protection: s.Protection, Timer: "active", Prints: map[string]string{}}
+		for name, value := range s.Values {
+			installed.Prints[name] = mustGet(host.Print(value))
+		}
+		if s.Rehearsal != nil {
+			installed.Rehearsal = state.RehearsalPending
+		}
+		m.removeSchedule(s.Backup)
+		m.records.Schedules = append(m.records.Schedules, installed)
+	})
+}
+
+func (l *login) TakeSchedule(ctx context.Context, _, backup, machineID string, token uint64) error {
+	return l.change(ctx, "TakeSchedule", machineID, token, func(m *machine) { m.removeSchedule(backup) })
+}
+
+func (*login) CarryHelpers(context.Context, []string) ([]byte, error) { return nil, nil }
+
+func (l *login) Rehearse(ctx context.Context, _ host.Schedule) (host.RehearsalResult, error) {
+	return host.RehearsalResult{}, l.ping(ctx, "Rehearse")
+}
+
+func (l *login) MarkSchedule(ctx context.Context, s host.Schedule, verdict string) error {
+	return l.change(ctx, "MarkSchedule", s.MachineID, s.Token, func(m *machine) {
+		installed := m.records.Schedule(s.Cluster, s.Backup)
+		installed.Rehearsal = verdict
+		if nodes, isPartial := strings.CutPrefix(verdict, state.RehearsalPartial+" "); isPartial {
+			installed.Rehearsal, installed.Untried = "", strings.Fields(nodes)
+		}
+	})
+}
+
+func (l *login) RecordProtection(ctx context.Context, _, _ string, record state.AppliedProtection) error {
+	return l.do(ctx, "RecordProtection", func(m *machine) error {
+		m.records.Protection = &record
+		return nil
+	})
+}
+
+func (l *login) MakeKey(ctx context.Context, a host.AccessOf) (string, error) {
+	key := state.ScheduleKey{Cluster: a.Cluster, Backup: a.Backup, Public: "ssh-ed25519 " + digest(a.MachineID+a.Backup)}
+	return key.Public, l.change(ctx, "MakeKey", a.MachineID, a.Token, func(m *machine) {
+		if access := &m.records.Access; access.Key(a.Cluster, a.Backup) == nil {
+			access.Keys = append(access.Keys, key)
+		}
+	})
+}
+
+func (l *login) RemoveKey(ctx context.Context, a host.AccessOf) error {
+	return l.change(ctx, "RemoveKey", a.MachineID, a.Token, func(m *machine) {
+		m.records.Access.Keys = lists.Filter(m.records.Access.Keys, func(k state.ScheduleKey) bool { return k.Backup != a.Backup })
+	})
+}
+
+// setRoutes replaces a key's routes to one node.
+func (l *login) setRoutes(ctx context.Context, a host.AccessOf, node string, routes ...state.Route) error {
+	return l.change(ctx, "PutRoute", a.MachineID, a.Token, func(m *machine) {
+		if key := m.records.Access.Key(a.Cluster, a.Backup); key != nil {
+			key.Routes = append(lists.Filter(key.Routes, func(r state.Route) bool { return r.Node != node }), routes...)
+		}
+	})
+}
+
+func (l *login) PutRoute(ctx context.Context, a host.AccessOf, r state.Route, hostKeys []string) error {
+	r.HostKeys = hostKeys
+	return l.setRoutes(ctx, a, r.Node, r)
+}
+
+func (l *login) RemoveRoute(ctx context.Context, a host.AccessOf, node string) error {
+	return l.setRoutes(ctx, a, node)
+}
+
+// setGrants replaces the authorized keys of one schedule.
+func (l *login) setGrants(ctx context.Context, a host.AccessOf, grants ...state.Grant) error {
+	return l.change(ctx, "Grant", a.MachineID, a.Token, func(m *machine) {
+		others := lists.Filter(m.records.Access.Grants, func(g state.Grant) bool { return g.Backup != a.Backup })
+		m.records.Access.Grants = append(others, grants...)
+	})
+}
+
+func (l *login) Grant(ctx context.Context, a host.AccessOf, user, from, public string) (hostKeys []string, _ error) {
+	line := state.AuthorizedLine(a.Cluster, a.Backup, from, public)
+	return []string{l.HostKey()}, l.setGrants(ctx, a, state.Grant{Cluster: a.Cluster, Backup: a.Backup, User: user, Line: line})
+}
+
+func (l *login) Revoke(ctx context.Context, a host.AccessOf) error { return l.setGrants(ctx, a) }

@@ -1,0 +1,82 @@
+package simcluster
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/simulator"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// Process is one command's access to the cluster.
+type Process struct {
+	cluster *Cluster
+	fault   simulator.Fault
+	onKill  func()
+
+	mu      sync.Mutex
+	matches int
+	hit     string
+}
+
+// NewProcess returns the dependencies of one command. If the fault kills the command, onKill is called, and all
+// further calls fail.
+func (c *Cluster) NewProcess(fault simulator.Fault, onKill func()) *Process {
+	return &Process{cluster: c, fault: fault, onKill: onKill}
+}
+
+// Hit returns the name of the call that the fault has hit, or "".
+func (p *Process) Hit() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.hit
+}
+
+var errInjected = errors.New("connection reset by peer")
+
+// call counts an outside call, and returns an error if the call is to fail.
+func (p *Process) call(name string) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.hit != "" && p.fault.Kills {
+		return errInjected
+	}
+	if !strings.Contains(name, p.fault.Pattern) {
+		return nil
+	}
+	if p.matches++; p.matches != p.fault.Nth {
+		return nil
+	}
+	if p.hit = name; p.fault.Kills {
+		p.onKill()
+	}
+	return errInjected
+}
+
+// Connect implements operation.Dependencies.Connect.
+func (p *Process) Connect(targets []ssh.Target) (host.Machines, error) {
+	all := logins{}
+	for _, target := range targets {
+		if target.Local {
+			return nil, fmt.Errorf("%s: local connections are not simulated", target.Name)
+		}
+		all[target.Name] = &login{process: p, target: target}
+	}
+	return all, nil
+}
+
+type logins map[string]host.Machine
+
+func (l logins) Machine(node string) (host.Machine, bool) {
+	m, ok := l[node]
+	return m, ok
+}
+
+var resticVersion = state.Restic{Version: "0.18.0", System: "linux/amd64"}
+
+func (logins) LocalRestic() state.Restic { return resticVersion }
+func (logins) Close() error              { return nil }

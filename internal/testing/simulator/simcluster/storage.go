@@ -1,0 +1,126 @@
+package simcluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository/store"
+)
+
+// storage holds the objects of all repositories.
+type storage struct {
+	objects map[string]object
+	isDown  bool
+}
+
+type object struct {
+	content  []byte
+	modified time.Time
+}
+
+// OpenStore implements operation.Dependencies.OpenStore, for URLs of any scheme.
+func (p *Process) OpenStore(o store.Options) store.Store {
+	return &bucket{process: p, root: o.URL.Host + o.URL.Path + "/"}
+}
+
+// bucket is one repository's part of the storage.
+type bucket struct {
+	process *Process
+	root    string
+}
+
+func (b *bucket) do(ctx context.Context, call, key string, f func(objects map[string]object) error) error {
+	if err := errors.Join(ctx.Err(), b.process.call("storage "+call+" "+key)); err != nil {
+		return err
+	}
+	c := b.process.cluster
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.storage.isDown {
+		return errors.New("the storage does not answer")
+	}
+	return f(c.storage.objects)
+}
+
+type upload struct {
+	bytes.Buffer
+	commit func([]byte) error
+}
+
+func (u *upload) Commit() error { return u.commit(u.Bytes()) }
+func (*upload) Cancel()         {}
+
+func (b *bucket) Create(ctx context.Context, key string) (store.Writer, error) {
+	return &upload{commit: func(content []byte) error {
+		return b.do(ctx, "write", key, func(objects map[string]object) error {
+			objects[b.root+key] = object{content, time.Now()}
+			return nil
+		})
+	}}, ctx.Err()
+}
+
+func (b *bucket) CreateOnce(ctx context.Context, key string, content []byte) error {
+	return b.do(ctx, "write", key, func(objects map[string]object) error {
+		if _, exists := objects[b.root+key]; exists {
+			return fs.ErrExist
+		}
+		objects[b.root+key] = object{bytes.Clone(content), time.Now()}
+		return nil
+	})
+}
+
+func (b *bucket) Open(ctx context.Context, key string) (io.ReadCloser, error) {
+	content, _, err := b.OpenRange(ctx, key, 0, -1)
+	return content, err
+}
+
+func (b *bucket) OpenRange(ctx context.Context, key string, offset, length int64) (r io.ReadCloser, size int64, err error) {
+	err = b.do(ctx, "read", key, func(objects map[string]object) error {
+		o, exists := objects[b.root+key]
+		if !exists {
+			return fs.ErrNotExist
+		}
+		if size = int64(len(o.content)); length < 0 {
+			length = size
+		}
+		r = io.NopCloser(io.NewSectionReader(bytes.NewReader(o.content), offset, length))
+		return nil
+	})
+	return r, size, err
+}
+
+func (b *bucket) List(ctx context.Context, prefix string) (list []store.Object, err error) {
+	err = b.do(ctx, "list", prefix, func(objects map[string]object) error {
+		for key, o := range objects {
+			if rest, isBelow := strings.CutPrefix(key, b.root+prefix); isBelow {
+				list = append(list, store.Object{Key: prefix + rest, Size: int64(len(o.content)), Modified: o.modified})
+			}
+		}
+		return nil
+	})
+	slices.SortFunc(list, func(a, b store.Object) int { return strings.Compare(a.Key, b.Key) })
+	return list, err
+}
+
+func (b *bucket) Names(ctx context.Context, prefix string) ([]string, error) {
+	list, err := b.List(ctx, prefix)
+	return lists.Set(lists.Map(list, func(o store.Object) string { return components(o.Key[len(prefix):])[0] })), err
+}
+
+func (b *bucket) Remove(ctx context.Context, key string) error {
+	return b.do(ctx, "remove", key, func(objects map[string]object) error {
+		delete(objects, b.root+key)
+		return nil
+	})
+}
+
+func (*bucket) Settle(context.Context, string) error { return nil }
+func (*bucket) Tidy(context.Context, string) error   { return nil }
+func (*bucket) Close() error                         { return nil }
