@@ -47,6 +47,9 @@ func isWithin(name, wing string) bool {
 
 // ajar are the parts of a door's vendor that another package may import, too.
 var ajar = map[string][]string{
+	"internal/testing/swarmtest":            {"github.com/moby/swarmkit"},
+	"internal/testing/simulator/simcluster": {"github.com/moby/swarmkit", "github.com/docker/docker", "go.etcd.io/"},
+
 	"internal/application/compose": {"gopkg.in/yaml.v3"},
 	"internal/application/traefik": {"gopkg.in/yaml.v3"},
 	"internal/repository/tarball":  {"github.com/klauspost/compress/zstd"},

@@ -30,6 +30,10 @@ var commandEvents = []event{
 	}},
 	{usage: "move SERVICE HOST", weight: 2, requires: canMove, run: (*Run).move},
 	{usage: "save-plan TEXT", weight: 2, isInstant: true, run: func(r *Run, a arguments) { r.saved = r.plan(a.words) }},
+	{usage: "plan-drain HOST", weight: 2, isHarmful: true, isInstant: true, requires: takesTasks, run: func(r *Run, a arguments) {
+		r.declareAvailability(a.host, "drain")
+		r.saved = r.plan(nil)
+	}},
 	{usage: "apply-saved", weight: 6, requires: func(r *Run, _ arguments) bool { return r.saved != nil }, run: (*Run).applySaved},
 	{usage: "weaken-retention", weight: 1, requires: canWeakenRetention, run: (*Run).weakenRetention},
 	{usage: "clone", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.clones++ }},

@@ -75,7 +75,7 @@ func (r *Run) usesShare() bool {
 }
 
 func canDeploy(r *Run, a arguments) bool {
-	return r.service(a.words[0]) == nil && takesTasks(r, a) && (a.words[1] != kindShare || !r.usesShare())
+	return r.service(a.words[0]) == nil && isInSwarm(r, a) && (a.words[1] != kindShare || !r.usesShare())
 }
 
 // firstWrites is how many files a new service begins with.

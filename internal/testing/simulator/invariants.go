@@ -49,11 +49,23 @@ func (r *Run) checkSuccess(command string) {
 	}
 	for _, s := range r.services {
 		if problem := r.dataProblem(s); problem != "" && r.backsUpData && s.isKnown {
-			r.report(invariant, s, cmp.Or(s.cause, r.event), command+" exits 0, but "+problem)
+			r.report(invariant, s, r.causeOfProblem(s), command+" exits 0, but "+problem)
 		} else if len(r.tasksOf(s)) > 0 && s.isDurable() {
 			r.acceptCurrentData(s)
 		}
 	}
+}
+
+func (r *Run) causeOfProblem(s *service) string {
+	for _, t := range r.tasksOf(s) {
+		switch {
+		case len(without(s.acknowledged, t.Files)) > 0:
+			return cmp.Or(s.cause, r.event)
+		case len(intersection(s.discarded, t.Files)) > 0:
+			return "undone-restore"
+		}
+	}
+	return "unreported-copy"
 }
 
 var codePattern = regexp.MustCompile(`RQ\d+`)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -22,6 +23,8 @@ import (
 
 func TestMain(m *testing.M) {
 	privatedir.RunJanitorIfAsked()
+	debug.SetGCPercent(-1) // the live heap is small, so collections would be frequent
+	debug.SetMemoryLimit(768 << 20)
 	logrus.SetOutput(io.Discard)
 	logrus.SetLevel(logrus.PanicLevel)
 	// The runtime starts its goroutine for signals at their first use, which must not be inside a bubble.

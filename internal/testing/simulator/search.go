@@ -36,7 +36,7 @@ func (r *Run) Explore(seed uint64, length int) error {
 	// Each script leaves out half of the events, so that the others meet more often.
 	var pool []event
 	for _, e := range events {
-		if e.verb() == "backup" || d.IntN(2) == 0 {
+		if slices.Contains([]string{"backup", "apply-saved"}, e.verb()) || d.IntN(2) == 0 {
 			pool = append(pool, slices.Repeat([]event{e}, e.weight)...)
 		}
 	}

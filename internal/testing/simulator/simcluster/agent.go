@@ -89,7 +89,7 @@ func (s *swarm) noteSilence(tx store.Tx, n *api.Node) {
 // register marks the node of a connected host as ready, and tells the host its role and its managers.
 func (s *swarm) register(tx store.Tx, n *api.Node, m *machine) {
 	delete(s.silentSince, n.ID)
-	if m.node.role != n.Role {
+	if isFormerMember := m.node.swarm != nil && m.node.swarm != s; m.node.role != n.Role || isFormerMember {
 		m.takeRole(s, n.Role)
 	}
 	m.node.peers = s.peers()

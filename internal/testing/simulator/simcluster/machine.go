@@ -105,7 +105,8 @@ func (l *login) refusal(kind error, code, detail string) error {
 		Summary: row.Title, Detail: detail, Remedy: row.Remedy}}
 }
 
-// do is one outside call. It runs f with the cluster's lock.
+// do is one outside call. It runs f with the cluster's lock. A call takes no time: the fake clock stands still while
+// any goroutine waits for a mutex, and requeen holds some during its calls.
 func (l *login) do(ctx context.Context, call string, f func(*machine) error) error {
 	if err := ctx.Err(); err != nil {
 		return err

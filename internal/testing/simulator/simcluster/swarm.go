@@ -158,13 +158,17 @@ func (s *swarm) leader() *api.RaftMember {
 	return lists.Find(s.raft.Members, s.isReachable)
 }
 
-// isConnected reports whether a host's agent reaches the swarm. A worker tries the managers that it knew last.
+// isConnected reports whether a host's agent reaches the swarm. A worker tries the managers that it knew last,
+// and so does a manager that a recovery has removed from the membership.
 func (s *swarm) isConnected(m *machine) bool {
 	if !m.isEngineUp || !m.node.isActive || m.node.clusterID != s.id {
 		return false
 	}
-	if m.node.swarm != nil {
-		return m.node.swarm == s
+	if m.node.swarm == s {
+		return true
+	}
+	if m.node.swarm != nil && !slices.Contains(s.raft.Removed, m.node.log.self.RaftID) {
+		return false
 	}
 	return slices.ContainsFunc(s.raft.Members, func(member *api.RaftMember) bool {
 		return s.isReachable(member) && slices.ContainsFunc(m.node.peers, func(p state.Peer) bool { return p.Addr == member.Addr })
