@@ -87,7 +87,7 @@ func requireEachFilter(t *testing.T, refusals string) {
 
 // observe returns the swarm through the engine's conversion and requeen's, as a file has it.
 func (d *draw) observe() *state.State {
-	nodes, services, tasks := d.objects()
+	nodes, services, tasks := d.Objects()
 	st := plantest.Observed(1)
 	leader, host := st.Swarm.Nodes[0], plantest.Host("new", d.newHost.Status.Addr, "worker")
 	host.Engine, host.SwarmDir = state.Engine{Answered: state.Present, LocalNodeState: "inactive", Description: describe(d.newHost).Description}, state.SwarmDir{Presence: state.Absent}
@@ -114,7 +114,7 @@ func describe(n *api.Node) state.SwarmNode { return engine.NodeOf(convert.NodeFr
 
 // running returns the hostnames of the nodes on which tasks of a service run, by the IDs of those tasks.
 func (d *draw) running(service string) map[string]string {
-	nodes, _, tasks := d.objects()
+	nodes, _, tasks := d.Objects()
 	on := map[string]string{}
 	for _, t := range tasks {
 		n := lists.Find(nodes, func(n *api.Node) bool { return n.ID == t.NodeID })
@@ -242,7 +242,7 @@ func (d *draw) dump(a *state.Application) string {
 	text, err := json.Marshal(a)
 	d.must(err)
 	lines := []string{string(text)}
-	nodes, _, tasks := d.objects()
+	nodes, _, tasks := d.Objects()
 	for _, n := range nodes {
 		lines = append(lines, fmt.Sprint(n.Description.Hostname, " ", n.Status.State, " ", n.Spec.Availability, " ", n.Spec.Annotations.Labels, " ", describe(n).Description.Resources))
 	}

@@ -1,25 +1,17 @@
 package forecast_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/moby/swarmkit/v2/api"
-	"github.com/moby/swarmkit/v2/manager/orchestrator/constraintenforcer"
-	"github.com/moby/swarmkit/v2/manager/orchestrator/global"
-	"github.com/moby/swarmkit/v2/manager/orchestrator/jobs"
-	"github.com/moby/swarmkit/v2/manager/orchestrator/replicated"
-	"github.com/moby/swarmkit/v2/manager/orchestrator/taskreaper"
-	"github.com/moby/swarmkit/v2/manager/scheduler"
-	"github.com/moby/swarmkit/v2/manager/state"
 	"github.com/moby/swarmkit/v2/manager/state/store"
 	"github.com/moby/swarmkit/v2/protobuf/ptypes"
+
+	"github.com/requeen/requeen/internal/testing/swarmtest"
 )
 
 // The images, which say how the stand-in for the agents runs a task.
@@ -30,54 +22,25 @@ const (
 	brokenImage = "broken" // ends with status 1 at once
 )
 
-// manager is swarmkit's store, orchestrators, constraint enforcer and scheduler, with a stand-in for the allocator and the agents.
+// manager is swarmkit in memory, with a stand-in for the agents.
 // It runs in a bubble of package synctest, whose clock jumps.
 type manager struct {
-	t       *testing.T
-	store   *store.MemoryStore
-	version atomic.Uint64
+	*swarmtest.Manager
+	t *testing.T
 	// refusals are the reasons that the scheduler has given for tasks without a node.
 	refusals []string
 }
 
-// ProposeValue commits at once. With GetVersion and ChangesBetween it stands for the raft log.
-func (m *manager) ProposeValue(_ context.Context, _ []api.StoreAction, commit func()) error {
-	m.version.Add(1)
-	commit()
-	return nil
-}
-
-func (m *manager) GetVersion() *api.Version { return &api.Version{Index: m.version.Load() + 1} }
-
-func (*manager) ChangesBetween(_, _ api.Version) ([]state.Change, error) { return nil, nil }
-
 func startManager(t *testing.T) *manager {
 	t.Helper()
-	m := &manager{t: t}
-	m.store = store.NewMemoryStore(m)
+	m := &manager{Manager: swarmtest.NewManager(1), t: t}
 	m.update(func(tx store.Tx) error {
 		return store.CreateCluster(tx, &api.Cluster{ID: "cluster", Spec: api.ClusterSpec{Annotations: api.Annotations{Name: store.DefaultClusterName},
 			Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: 5}}})
 	})
-	ctx := context.WithoutCancel(t.Context())
-	replicas, globals, jobRuns := replicated.NewReplicatedOrchestrator(m.store), global.NewGlobalOrchestrator(m.store), jobs.NewOrchestrator(m.store)
-	enforcer, reaper, placer := constraintenforcer.New(m.store), taskreaper.New(m.store), scheduler.New(m.store)
-	var running sync.WaitGroup
-	for _, run := range []func(context.Context) error{replicas.Run, globals.Run, placer.Run} {
-		running.Go(func() { m.must(run(ctx)) })
-	}
-	running.Go(func() { jobRuns.Run(ctx) })
-	running.Go(func() { reaper.Run(ctx) })
-	running.Go(enforcer.Run)
+	m.Start()
 	synctest.Wait()
-	t.Cleanup(func() {
-		for _, stop := range []func(){replicas.Stop, globals.Stop, jobRuns.Stop, enforcer.Stop, reaper.Stop, placer.Stop} {
-			stop()
-		}
-		running.Wait()
-		time.Sleep(time.Hour) // of the bubble, for the delays of restarts
-		m.must(m.store.Close())
-	})
+	t.Cleanup(func() { m.must(m.Stop()) })
 	return m
 }
 
@@ -88,17 +51,8 @@ func (m *manager) must(err error) {
 }
 
 func (m *manager) update(change func(store.Tx) error) {
-	m.must(m.store.Update(change))
+	m.must(m.Store.Update(change))
 	synctest.Wait()
-}
-
-func (m *manager) objects() (nodes []*api.Node, services []*api.Service, tasks []*api.Task) {
-	m.store.View(func(tx store.ReadTx) {
-		nodes, _ = store.FindNodes(tx, store.All) // All fails for no table
-		services, _ = store.FindServices(tx, store.All)
-		tasks, _ = store.FindTasks(tx, store.All)
-	})
-	return nodes, services, tasks
 }
 
 // settle lets the swarm work until nothing has changed for longer than any delay. A broken release never comes to rest.
@@ -106,7 +60,7 @@ func (m *manager) settle() {
 	const pause, longestDelay, mostRounds = 600 * time.Millisecond, 70 * time.Second, 60
 	seen, quiet := uint64(0), time.Duration(0)
 	for round := 0; quiet < longestDelay && round < mostRounds; {
-		if now := m.version.Load(); now != seen {
+		if now := m.Index(); now != seen {
 			seen, quiet, round = now, 0, round+1
 			m.update(m.workAsAgents)
 		}
@@ -123,7 +77,7 @@ func (m *manager) workAsAgents(tx store.Tx) error {
 			m.refusals = append(m.refusals, t.Status.Err)
 		}
 		if t.Status.State == api.TaskStateNew && t.DesiredState <= api.TaskStateCompleted {
-			allocate(t)
+			swarmtest.Allocate(t)
 			m.must(store.UpdateTask(tx, t))
 		} else if next := nextState(t); next != t.Status.State && isUp(store.GetNode(tx, t.NodeID)) {
 			m.report(tx, t, next)
@@ -133,17 +87,6 @@ func (m *manager) workAsAgents(tx store.Tx) error {
 }
 
 func isUp(n *api.Node) bool { return n != nil && n.Status.State == api.NodeStatus_READY }
-
-// allocate gives a new task its ports and networks. A network's ID is the name of its driver.
-func allocate(t *api.Task) {
-	if t.Endpoint != nil && t.Endpoint.Spec != nil {
-		t.Endpoint.Ports = t.Endpoint.Spec.Ports
-	}
-	for _, n := range t.Spec.Networks {
-		t.Networks = append(t.Networks, &api.NetworkAttachment{Network: &api.Network{ID: n.Target, DriverState: &api.Driver{Name: n.Target}}})
-	}
-	t.Status = api.TaskStatus{State: api.TaskStatePending, Timestamp: ptypes.MustTimestampProto(time.Now())}
-}
 
 // nextState returns the state that an agent brings a task to.
 func nextState(t *api.Task) api.TaskState {
