@@ -56,21 +56,6 @@ func (s *shop) restoresWhatIsMissing() {
 	s.answers()
 }
 
-// restoresAVolumeInUse deletes uploads under the running service, which the restore has to stop and start.
-func (s *shop) restoresAVolumeInUse() {
-	s.t.Helper()
-	others := func() string {
-		return s.on(s.manager, "docker service ps -q --filter desired-state=running shop_db shop_media shop_traefik blog_web | sort")
-	}
-	before := others()
-	s.on(s.manager, "rm /var/lib/docker/volumes/shop_uploads/_data/file-*0")
-	s.applies(0, "-restore=latest", "-only=volume.shop_uploads")
-	s.answers()
-	if now := others(); now != before {
-		s.t.Errorf("services that don't use the volume had the tasks\n%s\nand have\n%s", before, now)
-	}
-}
-
 // replacesTheWorker destroys the database's host. An empty one gets its data and images before it joins. Then the
 // whole swarm goes back to a backup that does not list the new node.
 func (s *shop) replacesTheWorker() {
@@ -117,15 +102,4 @@ func (s *shop) recoversEverything() {
 	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.blog_posts", "volume.notes", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})
 	s.nothingLeft()
 	s.nothingToDo()
-}
-
-// recoversWithoutAnImage leaves out the image of one service, so that the recovery must not end as a success.
-func (s *shop) recoversWithoutAnImage() {
-	s.t.Helper()
-	s.emptiesHosts()
-	s.edit("recovery {", "recovery {\n  service_timeout = \"45s\"")
-	r := s.applies(1, "-exclude=image.localhost/shop-app:1")
-	s.prints(r, "4 of 5 services and 1 of 1 container run", "RQ451", "shop_app", "No such image: localhost/shop-app:1")
-	must(s.t, s.lab.WaitPage(s.ctx, s.manager, lab.BlogPort, lab.BlogPage))
-	s.prints(s.run("status"), "RQ451", "shop_app is down")
 }

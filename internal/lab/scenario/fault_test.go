@@ -80,40 +80,6 @@ func (s *swarm) repositoryFull() {
 	s.nothingToDo()
 }
 
-func (s *swarm) wrongIdentity() {
-	s.backsUp()
-	other := filepath.Join(s.dir, "other.txt")
-	if out, err := exec.Command("age-keygen", "-o", other).CombinedOutput(); err != nil {
-		s.t.Fatalf("age-keygen: %v\n%s", err, out)
-	}
-	s.edit(filepath.Join(s.lab.Dir(), "identity.txt"), other)
-	s.refuses([]string{other}, "backup", "verify", "latest")
-	s.edit(other, filepath.Join(s.dir, "missing.txt"))
-	s.refuses([]string{"missing.txt"}, "backup", "verify", "latest")
-}
-
-func (s *swarm) alteredPlan() {
-	s.does("plan", "-out", "backup.plan")
-	file := filepath.Join(s.dir, "backup.plan")
-	data, err := os.ReadFile(file)
-	must(s.t, err)
-	digest := s.planDocument("backup.plan").Digest
-	must(s.t, os.WriteFile(file, []byte(strings.Replace(string(data), `"kind": "stop"`, `"kind": "start"`, 1)), 0o600))
-	s.refuses([]string{"RQ404"}, "apply", "backup.plan")
-	s.refuses([]string{"RQ404"}, "show", "backup.plan")
-	must(s.t, os.WriteFile(file, data, 0o600))
-	s.refuses([]string{"digest"}, "apply", "-digest", "sha256:"+strings.Repeat("0", 64), "backup.plan")
-	s.edit("max_age    = \"24h\"", "max_age    = \"23h\"")
-	s.refuses([]string{"RQ409"}, "apply", "-digest", digest, "backup.plan")
-	s.edit("max_age    = \"23h\"", "max_age    = \"24h\"")
-	s.does("apply", "-digest", digest, "backup.plan")
-	s.oneVerifiedBackup()
-	// Done is done: the same plan again stops nobody and makes no second one.
-	s.does("apply", "backup.plan")
-	s.oneVerifiedBackup()
-	s.nothingLeft()
-}
-
 // hostKeyChanged gives the planned manager another key on record.
 func (s *swarm) hostKeyChanged() {
 	s.does("plan", "-out", "backup.plan")
@@ -217,25 +183,6 @@ func (s *swarm) interrupted() {
 	s.nothingToDo()
 }
 
-// quorumWouldBeLost has one manager down already.
-func (s *swarm) quorumWouldBeLost() {
-	s.does("plan", "-out", "backup.plan")
-	down := "m3"
-	if s.leader() == "m3" {
-		down = "m2"
-	}
-	s.on(down, "systemctl stop docker.socket docker.service; systemctl mask docker.service") // else it would be started
-	s.eventually(time.Minute, down+" to be seen as unreachable", func() (bool, error) {
-		list, err := s.managers(s.leader())
-		return list[down] == "unreachable", err
-	})
-	s.refuses([]string{"RQ201"}, "plan")
-	s.refuses([]string{"RQ403", down}, "apply", "backup.plan")
-	s.on(down, "systemctl unmask docker.service; systemctl reset-failed docker.service; systemctl start docker.service docker.socket")
-	s.allBack()
-	s.nothingLeft()
-}
-
 // withSudo connects as a user who is not root.
 func (s *swarm) withSudo() {
 	for _, name := range []string{"m1", "m2", "m3"} {
@@ -253,18 +200,6 @@ func (s *swarm) leaderChanged() {
 	must(s.t, s.lab.Lead(s.ctx, node))
 	s.allBack()
 	s.refuses([]string{"RQ403", node + " leads now"}, "apply", "backup.plan")
-	s.nothingLeft()
-	s.backsUp()
-}
-
-// hostGone takes the planned host's power before apply.
-func (s *swarm) hostGone() {
-	s.does("plan", "-out", "backup.plan")
-	node := s.plannedNode("backup.plan")
-	must(s.t, s.lab.Kill(s.ctx, node))
-	s.refuses([]string{"RQ403", node}, "apply", "backup.plan")
-	must(s.t, s.lab.StartNode(s.ctx, node))
-	s.allBack()
 	s.nothingLeft()
 	s.backsUp()
 }

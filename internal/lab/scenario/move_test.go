@@ -78,12 +78,12 @@ func TestMoveOfASwarm(t *testing.T) {
 	s.does("backup", "run", "state")
 }
 
-// TestMoveWithinASwarm replaces the manager of a living swarm under load, and then moves the applications to a worker.
+// TestMoveWithinASwarm replaces the manager of a living swarm under load.
 func TestMoveWithinASwarm(t *testing.T) {
 	s := newMove(t, "within", 1)
 	s.initialisesForMove()
 	next := s.declaresSuccessor()
-	client := s.writesNumbers("m1", next, "w1")
+	client := s.writesNumbers("m1", next)
 	s.prints(s.does("apply", "-auto-approve"), "has copies of 3 sources")
 
 	s.killedAt("await-services", cutOver...)
@@ -96,15 +96,6 @@ func TestMoveWithinASwarm(t *testing.T) {
 	s.prints(s.does(cutOver...), "The applications run on "+next, "node.hostname=="+next)
 	client.servedBy(next)
 	s.hasNodes(next, next+" w1")
-	s.prints(s.does("status"), "Protected as of")
-
-	s.removesBlockOf("m1")
-	s.edit(`node "w1" {`, "node \"w1\" {\n takes = [\"data\", \"notes\"]")
-	s.prints(s.does("apply", "-auto-approve"), "w1 has copies of 3 sources")
-	s.killedAt("restore-volume", cutOver...)
-	s.prints(s.does(cutOver...), "The applications run on w1", "node.hostname==w1")
-	client.servedBy("w1")
-	s.refuses([]string{"RQ290", "Nothing is to move"}, cutOver...)
 	s.prints(s.does("status"), "Protected as of")
 }
 

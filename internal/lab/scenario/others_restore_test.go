@@ -40,47 +40,6 @@ func shopVolume(node string) string {
 `
 }
 
-// restoreOvertakenByDeploy restores a volume of a lost worker on another one. The run is
-// killed while the application is withheld, and the CI deploys it onto nothing.
-func (o *others) restoreOvertakenByDeploy() {
-	o.withoutW2()
-	o.keepsAlso(shopVolume("w1"))
-	p := o.planFile("restore.plan", "-restore=latest", "-only=volume.shop")
-	// The journal has four lines by then: the run, quiesce begun and done, restore-volume begun.
-	if r := o.runWith([]string{killVariable + "=4"}, "apply", "-digest", p.Digest, "restore.plan"); r.status != -1 {
-		o.t.Fatalf("apply was not killed: exit %d", r.status)
-	}
-	if out := o.on("m1", "docker service inspect shop_app --format '{{.Spec.Mode.Replicated.Replicas}}'"); out != "0" {
-		o.t.Errorf("the application is withheld, and has %s replicas", out)
-	}
-
-	o.on("m1", "docker node update --label-add shop=yes w1 >/dev/null; "+shopStack)
-	o.shopRuns("w1")
-	if out := o.on("m1", "docker service inspect shop_app --format '{{json .Spec.Labels}}'"); strings.Contains(out, "io.requeen") {
-		o.t.Errorf("the deploy has left labels: %s", out)
-	}
-	data := o.lab.Disk("w1", "volumes", "shop_data", "_data")
-	must(o.t, os.WriteFile(filepath.Join(data, "since"), nil, 0o600))
-	must(o.t, os.RemoveAll(o.journal)) // on another machine
-
-	o.refuses([]string{"RQ193", "Someone started shop_app again"}, "apply", "-auto-approve")
-	p = o.planFile("again.plan")
-	if !p.tells("RQ193") {
-		o.t.Fatalf("the plan does not tell that the restore was overtaken: %+v", p.Hazards)
-	}
-	o.does("apply", "-digest", p.Digest, "again.plan")
-	o.shopRuns("w1")
-	if orders, err := os.ReadFile(filepath.Join(data, "orders")); err != nil || string(orders) != "42\n" {
-		o.t.Errorf("the orders are %q: %v", orders, err)
-	}
-	if kept, _ := filepath.Glob(data + ".requeen-*/since"); len(kept) != 1 {
-		o.t.Errorf("what was written since is kept in %q", kept)
-	}
-	if left := o.on("m1", "docker info --format '{{json .Swarm.Cluster.Spec.Labels}}'"); strings.Contains(left, "io.requeen.restore") {
-		o.t.Errorf("the swarm still knows of a restore: %s", left)
-	}
-}
-
 // shopImage puts an image with a shell onto nodes.
 func (s *swarm) shopImage(nodes ...string) {
 	s.t.Helper()

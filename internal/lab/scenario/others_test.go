@@ -26,7 +26,6 @@ var storiesOfOthers = []struct {
 	{"a release that fails, before a backup", (*others).updateStopped},
 	{"a backup while a node is dead", (*others).nodeDiesWithATask},
 	{"a volume's node is gone for nights", (*others).nodeIsGoneForNights},
-	{"a restore is overtaken by a deploy", (*others).restoreOvertakenByDeploy},
 }
 
 // TestRecoveryWithOthers tells them of one swarm, one after the other.

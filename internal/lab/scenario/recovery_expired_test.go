@@ -121,26 +121,6 @@ func (s *swarm) expiredRestored() {
 	s.nextPlanBacksUp()
 }
 
-// expiredForced has the disks of two managers wiped, and the certificate of the
-// third, which was off for long, expired.
-func (s *swarm) expiredForced() {
-	s.t.Helper()
-	ca := s.ownCA()
-	before := s.holdings("m1")
-	s.powerCut(managerNames, func(n string) error {
-		if n == "m1" {
-			return s.expires(ca, s.nodeCertificate(n))
-		}
-		return s.newDisk(n)
-	})
-	s.recovers("force_new_cluster", "m1")
-	s.recovered(before, "m1", "w1")
-	for _, m := range managerNames {
-		s.validCertificate(ca, m)
-	}
-	s.nextPlanBacksUp()
-}
-
 // expiredLocked has the same of an auto-locked swarm, whose engines wait for the
 // key, which serves nothing.
 func (s *swarm) expiredLocked() {

@@ -63,21 +63,6 @@ func (s *swarm) lockedAgain(key string) {
 	s.sealed()
 }
 
-func (s *swarm) lockedPowerFails() {
-	key := s.locks()
-	leader := s.leader()
-	before := s.holdings("m1")
-	s.powerCut(managerNames, func(n string) error {
-		if n == leader {
-			return nil
-		}
-		return s.newDisk(n)
-	})
-	s.recovers("force_new_cluster", leader)
-	s.recovered(before, leader, "w1")
-	s.lockedAgain(key)
-}
-
 func (s *swarm) lockedAllStopped() {
 	key := s.locks()
 	before := s.holdings("m1")

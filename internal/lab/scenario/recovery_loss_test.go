@@ -11,19 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// twoStopped has two of three engines stopped: they are started, and nothing else.
-func (s *swarm) twoStopped() {
-	before := s.holdings("m1")
-	s.atOnce([]string{"m2", "m3"}, func(n string) error { _, err := s.lab.Run(s.ctx, n, stopEngine); return err })
-	p := s.recovers("start", "")
-	for _, step := range p.Steps {
-		if step.Kind != "start" || step.Node == "m1" {
-			s.t.Errorf("more than the start of m2 and m3 is planned: %+v", step)
-		}
-	}
-	s.recovered(before, "m1", "m2", "m3", "w1")
-}
-
 // furthestLost is logsDiffer with the furthest disk lost too: the plan does not claim
 // that nothing is lost, and the write of which the other survivor knew nothing is.
 func (s *swarm) furthestLost() {

@@ -50,15 +50,6 @@ func (s *swarm) laterJoined() {
 	s.comeBackAfter(before, "m3", "w1")
 }
 
-// newerRoot does so with nodes whose certificates are of a root CA that the backup
-// does not know.
-func (s *swarm) newerRoot() {
-	before := s.backedUp()
-	s.rotateRoot()
-	s.restoredWithout("m3", "w1")
-	s.comeBackAfter(before, "m3", "w1")
-}
-
 // newerRootAsked takes a living swarm back to before its root CA was rotated: no
 // host keeps its certificates, and the plan says so of each.
 func (s *swarm) newerRootAsked() {

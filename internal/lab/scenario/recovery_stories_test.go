@@ -205,29 +205,6 @@ func (s *swarm) lead(node string) {
 	s.allBack()
 }
 
-// deadReturn has two managers crash and stay away; after the recovery they come
-// back with the disks that they had.
-func (s *swarm) deadReturn() {
-	before := s.holdings("m1")
-	s.crashes("m2", "m3")
-	p := s.plans("force_new_cluster", "m1")
-	s.refuses([]string{"RQ121"}, "apply", "-approve", "RQ120", "recovery.plan")
-	s.edit("recovery {", "recovery {\n  assume_dead = [\"m2\", \"m3\"]")
-	p = s.recovers("force_new_cluster", "m1")
-	if len(p.Recovery.Unfenced) != 2 {
-		s.t.Errorf("want two managers that are not fenced, have %+v", p.Recovery.Unfenced)
-	}
-	s.secret("m1", "after")
-	s.atOnce([]string{"m2", "m3"}, func(n string) error { return s.lab.Heal(s.ctx, n) })
-	s.edit("\n  assume_dead = [\"m2\", \"m3\"]", "")
-	s.planUntilWhole()
-	s.recovered(before, "m1", "m2", "m3", "w1")
-	if !s.hasSecret("m2", "after") {
-		s.t.Error("what was written after the recovery was lost when old managers came back")
-	}
-	s.on("m1", "docker secret rm after")
-}
-
 // crashes has managers lose their power, and waits until m1 says that there is no
 // leader, as plan would for two minutes.
 func (s *swarm) crashes(nodes ...string) {

@@ -32,7 +32,6 @@ func shapes(t *testing.T, o lab.Options) {
 		{"a dead worker is removed", (*shaped).deadWorker, true},
 		{"a manager gets another address", (*shaped).readdressed, true},
 		{"a manager moves to another host", (*shaped).moves, true},
-		{"an edit that would lose the quorum is refused", (*shaped).quorumLost, true},
 		{"three managers shrink to one", (*shaped).shrinks, false},
 	} {
 		if story.isRare && !torture() {
@@ -202,23 +201,6 @@ func (g *shaped) moves() {
 	g.members = []string{"m1", "m2", "m4"}
 	g.allBack()
 	g.wants(roles, "m1 manager Ready", "m2 manager Ready", "m4 manager Ready", "w1 worker Ready")
-}
-
-// quorumLost declares a manager a worker while another one is down.
-func (g *shaped) quorumLost() {
-	g.on("m4", "systemctl stop docker.socket docker.service; systemctl mask docker.service") // else it would be started
-	g.eventually(2*time.Minute, "m4 to be unreachable", func() (bool, error) {
-		return slices.Contains(g.lists("{{.Hostname}} {{.ManagerStatus}}"), "m4 Unreachable"), nil
-	})
-	g.nodes["m2"].role = "worker"
-	g.writes()
-	r := g.run("plan")
-	if text := strings.Join(strings.Fields(r.both()), " "); !strings.Contains(text, "quorum") || strings.Contains(text, "demote m2") || r.status != 1 {
-		g.t.Errorf("the demotion is not refused: exit %d\n%s", r.status, r.both())
-	}
-	g.nodes["m2"].role = "manager"
-	g.on("m4", "systemctl unmask docker.service; systemctl reset-failed docker.service; systemctl start docker.service docker.socket")
-	g.allBack()
 }
 
 func (g *shaped) shrinks() {

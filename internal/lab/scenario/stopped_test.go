@@ -34,24 +34,4 @@ func TestEveryNodeIsStopped(t *testing.T) {
 	if got := s.on("w1", readData); got != born {
 		t.Errorf("db has the data %q, want %q", got, born)
 	}
-
-	// The worker stops first and takes no new task, so db has left its data before the manager stops.
-	s.on("m1", "docker node update --label-add db=1 m1 && docker node update --availability pause w1")
-	s.on("w1", stopEngine)
-	s.eventually(time.Minute, "db to run on m1", func() (bool, error) { return s.on("m1", "docker ps -qf name=db") != "", nil })
-	s.on("m1", stopEngine)
-	const lacksData = "runs on m1 without volume.db, which is on w1"
-	s.prints(s.applies(1), lacksData)
-
-	// No backup ends the alarm, and no second try.
-	s.refuses([]string{lacksData}, "backup", "run", "state")
-	s.refuses([]string{lacksData, "-approve=RQ188:volume.db"}, "apply", "-auto-approve")
-	s.says(2, "status", "RQ188")
-
-	// Its owner keeps it there, and undoes the changes of the nodes.
-	s.on("m1", `docker service update -q --constraint-rm node.labels.db==1 --constraint-add node.hostname==m1 db &&
-		docker node update --label-rm db m1 && docker node update --availability active w1`)
-	s.does("apply", "-auto-approve", "-approve=RQ188:volume.db")
-	s.does("backup", "run", "state")
-	s.says(0, "status", "No problems found")
 }

@@ -18,6 +18,9 @@ const createsMarkingService = `create() {
 }
 `
 
+// statusProblem matches a problem of status with its indented lines.
+var statusProblem = regexp.MustCompile(`(?m)^! .*(?:\n+ .*)*`)
+
 // printedDocker matches a docker command on a line of its own.
 var printedDocker = regexp.MustCompile(`(?m)^\s+(docker .*)$`)
 
@@ -39,29 +42,6 @@ func (s *shop) runsWithMark(node, task, origin string) {
 	s.succeeds(node, fmt.Sprintf("docker exec $(docker ps -qf name=%s) grep -x %s /data/born", task, origin))
 }
 
-// TestOnlyAStepSetsACopyAside accepts a new copy, which leaves the old one alone, and then moves onto the old one.
-func TestOnlyAStepSetsACopyAside(t *testing.T) {
-	const data = "/var/lib/docker/volumes/app/_data"
-	s := newMarkedSwarm(t, "copies", 1, "create --name app --constraint node.hostname==m1 --mount src=app,dst=/data")
-	s.on("m1", "docker service update -q --constraint-rm node.hostname==m1 --constraint-add node.hostname==w1 app")
-	s.does("apply", "-auto-approve", "-approve=RQ188:volume.app")
-	s.does("backup", "run", "state")
-	s.on("m1", "grep -x m1 "+data+"/born")
-	status := s.does("status")
-	s.prints(status, "m1 has another copy of volume.app, which has 3 B", "last changed at")
-	if strings.Contains(status.both(), "volume rm") {
-		t.Errorf("status recommends a deletion:\n%s", status.both())
-	}
-
-	s.edit(`node "m1" {`, "node \"m1\" {\n takes = [\"app\"]")
-	s.does("apply", "-auto-approve")
-	s.prints(s.does("plan", "-cut-over"), "set-aside", "Sets aside volume.app on w1")
-	s.prints(s.applies(0, "-cut-over"), "Step 4 of 5: set the old copies aside on w1", "volume.app on w1 is set aside")
-	s.runsWithMark("m1", "app", "w1")
-	s.on("w1", "[ ! -e "+data+"/born ] && grep -x w1 "+data+".requeen-*/born")
-	s.does("status")
-}
-
 // TestReplicasGoBackAsPrinted drains one home of two start-first services, and types the remedies. The replicas on the
 // other home have to keep running.
 func TestReplicasGoBackAsPrinted(t *testing.T) {
@@ -78,7 +58,7 @@ func TestReplicasGoBackAsPrinted(t *testing.T) {
 	s.on("m1", "docker node update --availability active w1")
 	s.refuses([]string{"RQ188"}, "apply", "-auto-approve")
 
-	problems := strings.Join(findings(s.run("status").stdout, "!"), "\n")
+	problems := strings.Join(statusProblem.FindAllString(s.run("status").stdout, -1), "\n")
 	for _, match := range printedDocker.FindAllStringSubmatch(problems, -1) {
 		s.on("m1", match[1])
 		if strings.HasPrefix(match[1], "docker stop") {

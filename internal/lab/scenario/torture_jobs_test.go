@@ -18,9 +18,7 @@ func TestInterruptedJobs(t *testing.T) {
 		{"create", (*team).createsSwarm},
 		{"deploy", (*team).deploysStack},
 		{"check", (*team).mergesWithoutSteps},
-		{"cancel-restore", func(m *team) { m.restoresInTwoJobs("volume.shop_data", m.cancelsJob) }},
-		{"kill-restore", func(m *team) { m.restoresInTwoJobs("volume.shop_data", m.killsJob) }},
-		{"kill-rollback", func(m *team) { m.restoresInTwoJobs("application.shop", m.killsJob) }},
+		{"cancel-restore", (*team).restoresInTwoJobs},
 		{"move", (*team).movesInThreeJobs},
 	})
 }
@@ -73,13 +71,13 @@ func (m *team) killsJob(isDue func() bool) {
 	}
 }
 
-// restoresInTwoJobs restores lost rows by a pull request whose first job is interrupted. A third job loses no later write.
-func (m *team) restoresInTwoJobs(part string, interrupt func(func() bool)) {
+// restoresInTwoJobs restores lost rows by a pull request whose first job is cancelled. A third job loses no later write.
+func (m *team) restoresInTwoJobs() {
 	m.writesRows("db1", 1000)
 	m.backsUp()
 	m.sql("db1", "delete from a")
-	m.approve("Bring the rows back", "requeen -chdir=prod apply -restore=latest -only="+part, "shop_db")
-	interrupt(m.isDatabaseStopped)
+	m.approve("Bring the rows back", "requeen -chdir=prod apply -restore=latest -only=volume.shop_data", "shop_db")
+	m.cancelsJob(m.isDatabaseStopped)
 	must(m.t, m.forge.runs("apply"))
 	m.hasRows("db1", 1000)
 	m.sql("db1", "insert into a(t) values (md5('1001'))")

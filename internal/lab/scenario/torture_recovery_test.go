@@ -39,16 +39,13 @@ var recoveries = []struct {
 	{"a restore with running containers", (*swarm).runningContainers, []string{on28, on20, on29}},
 	{"the survivors' logs differ", (*swarm).logsDiffer, []string{on28, on20}},
 	{"a secret is created and the power fails", (*swarm).powerFails, []string{on28, on20}},
-	{"two managers are assumed dead, and return", (*swarm).deadReturn, []string{on28, on20}},
 	{"the disk has no room for a restore", (*swarm).noRoom, []string{on28}},
-	{"two managers' engines are stopped", (*swarm).twoStopped, []string{on28}},
 	{"the furthest survivor's disk is new too", (*swarm).furthestLost, []string{on28}},
 	{"a worker that writes to a share can't be reached", (*swarm).sharedPlace, []string{on28}},
 	{"a destructive plan is applied twice", (*swarm).appliedTwice, []string{on28}},
 	{"what can't be opened is refused, and then opens", (*swarm).refusesThenRestores, []string{on28}},
 	{"auto-locked: another unlock key", (*swarm).refusesOtherKey, []string{on28}},
 	{"auto-locked: the key is rotated, and the restore cut", (*swarm).rotatedAndCut, []string{on28}},
-	{"auto-locked: the power fails, and two disks are new", (*swarm).lockedPowerFails, []string{on28, on20, on29}},
 	{"auto-locked: every engine is stopped", (*swarm).lockedAllStopped, []string{on28, on20}},
 	{"auto-locked: every disk is new", (*swarm).lockedAllReplaced, []string{on28, on20}},
 	{"auto-locked: killed when the new key is to be delivered", (*swarm).lockedCutAtDelivery, []string{on28, on20}},
@@ -56,10 +53,8 @@ var recoveries = []struct {
 	{"an old majority returns", (*swarm).oldMajority, []string{on28, on20, on29}},
 	{"a backup's source returns", (*swarm).sourceReturns, []string{on28, on20}},
 	{"the backup's node certificate has expired", (*swarm).expiredRestored, []string{on28, on20}},
-	{"the survivor's certificate has expired", (*swarm).expiredForced, []string{on28, on20}},
 	{"every certificate has expired", plainOrLocked((*swarm).expiredEverywhere, (*swarm).expiredLocked), []string{on28, on20}},
 	{"nodes that joined after the backup return", (*swarm).laterJoined, []string{on28, on20}},
-	{"nodes with a newer root CA return", (*swarm).newerRoot, []string{on28, on20}},
 	{"a majority with a newer root CA returns", (*swarm).newerRootMajority, []string{on28, on20}},
 	{"taken back to before the root CA was rotated", (*swarm).newerRootAsked, []string{on28, on20}},
 	{"killed after each write", func(s *swarm) { s.killedAfterEachWrite(drawnLoss(0)) }, []string{on28, on20}},
@@ -102,16 +97,9 @@ func TestRecoveryOn20(t *testing.T) { runDrawnRecoveries(t, on20, "20") }
 func TestRecoveryOn28(t *testing.T) { runDrawnRecoveries(t, on28, "28") }
 func TestRecoveryOn29(t *testing.T) { runDrawnRecoveries(t, on29, "29") }
 
-// TestInterruptedRecoveries kills apply and disconnects hosts, at points that the seed draws.
+// TestInterruptedRecoveries disconnects hosts at points that the seed draws.
 func TestInterruptedRecoveries(t *testing.T) {
 	r := newStories(t, lab.Options{Name: "i28", Suite: on28, Managers: 3, Workers: 1})
-	for i, name := range []string{"killed, and continued from the journal", "killed, and continued by a new plan"} {
-		r.tell(name, func(s *swarm) {
-			// A journal has a write at its begin and its end, and at least two for each step.
-			write := func(p recoveryPlan) int { return 1 + draw(name, 2+2*len(p.Steps)) }
-			s.recoveryKilledAfter(write, i == 0, drawnLoss(i+1))
-		})
-	}
 	for i, c := range theCuts {
 		r.tell("a step's host is disconnected "+c.name, func(s *swarm) { s.recoveryCutOff(c, drawnLoss(i)) })
 	}

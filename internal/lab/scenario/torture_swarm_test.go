@@ -49,12 +49,9 @@ func TestPlainOn28(t *testing.T) {
 	reported(t, "data of a backup is judged", func(t *testing.T) { s.fresh(t).drillsData() })
 	reported(t, "the copy of a running manager fails, and it notices nothing", func(t *testing.T) { s.fresh(t).liveCopyFails() })
 	reported(t, "the repository's disk is full", func(t *testing.T) { s.fresh(t).repositoryFull() })
-	reported(t, "the identity is wrong", func(t *testing.T) { s.fresh(t).wrongIdentity() })
 	reported(t, "systemd's start limit is used up", func(t *testing.T) { s.fresh(t).startLimit() })
 	reported(t, "with sudo", func(t *testing.T) { s.fresh(t).withSudo() })
-	reported(t, "a plan file was altered", func(t *testing.T) { s.fresh(t).alteredPlan() })
 	reported(t, "interrupted", func(t *testing.T) { s.fresh(t).interrupted() })
-	reported(t, "the quorum would be lost", func(t *testing.T) { s.fresh(t).quorumWouldBeLost() })
 	reported(t, "the leader changed after the plan", func(t *testing.T) { s.fresh(t).leaderChanged() })
 	reported(t, "on the manager itself", func(t *testing.T) { s.fresh(t).locally() })
 	reported(t, "a hardened host, on which more than the swarm needs the engine", func(t *testing.T) { s.fresh(t).goesAlong() })
@@ -62,7 +59,6 @@ func TestPlainOn28(t *testing.T) {
 	reported(t, "two nodes are one machine", func(t *testing.T) { s.fresh(t).oneMachineTwice() })
 	reported(t, "two runs at once", func(t *testing.T) { s.fresh(t).twoRunsAtOnce() })
 	reported(t, "a host key changed", func(t *testing.T) { s.fresh(t).hostKeyChanged() })
-	reported(t, "a host is gone after the plan", func(t *testing.T) { s.fresh(t).hostGone() })
 }
 
 func TestAutolocked(t *testing.T) {

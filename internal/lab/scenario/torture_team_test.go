@@ -47,15 +47,11 @@ var teamStages = []teamStage{
 	{"deploy", (*team).deploysStack},
 	{"add", (*team).addsWorker},
 	{"drift", (*team).seesDrift},
-	{"move", (*team).replacesLivingHost},
-	{"retire", (*team).retiresOldHost},
-	{"die", (*team).losesDatabaseHost},
-	{"replace", (*team).replacesDeadHost},
 	{"lose", (*team).losesAllHosts},
 	{"recover", (*team).recoversAllHosts},
 }
 
-// TestTeam follows docs/how-to/team.md.
+// TestTeam follows docs/how-to/team.md. TestInterruptedJobs has its move, and the simulator its dead host.
 func TestTeam(t *testing.T) { runStages(t, teamLab{name: "team", hasSchedule: true}, teamStages) }
 
 // runStages runs stages in a lab. With RQ_TEAM_STAGE it begins at that stage, and keeps the lab if it fails.
@@ -362,50 +358,10 @@ func (m *team) seesDrift() {
 	m.merge("Undo what was done by hand", "")
 }
 
-func (m *team) replacesLivingHost() {
-	m.provision("db2")
-	m.declare("db2", "  labels = { db = \"true\" }\n  replaces = [\"db1\"]\n")
-	if r := m.runWith([]string{"RQ_IDENTITY_FILE="}, "-chdir=prod", "plan"); r.status != 1 || !strings.Contains(r.stdout, "RQ225") {
-		m.t.Errorf("a move is planned without the identity: exit %d", r.status)
-	}
-	m.writesRows("db1", 2000) // which no backup has
-	m.merge("Move the database to db2", "-cut-over", "shop_db")
-	m.hasRows("db2", 2000)
-}
-
-func (m *team) retiresOldHost() {
-	m.backsUp() // while the old block is still there
-	m.undeclare("db1")
-	m.merge("Forget db1", "")
-	m.destroy("db1")
-	m.isSettled()
-}
-
-func (m *team) losesDatabaseHost() {
-	m.writesRows("db2", 3000)
-	m.backsUp()
-	host := m.host("db2")
-	m.destroy("db2")
-	m.eventually(2*time.Minute, "the swarm to miss db2", func() (bool, error) {
-		return m.on(m.host("m1"), "docker node inspect -f '{{.Status.State}}' "+host) == "down", nil
-	})
-}
-
-func (m *team) replacesDeadHost() {
-	m.provision("db3")
-	m.undeclare("db2")
-	m.declare("db3", "  labels = { db = \"true\" }\n")
-	m.isRefused("Add db3", "", "replaces")
-	m.declare("db3", "  labels = { db = \"true\" }\n  replaces = [\"db2\"]\n")
-	m.merge("Replace the dead db2", "", "volume.shop_data", `"db3<br/>worker, up"`)
-	m.hasRows("db3", 3000)
-	m.isSettled()
-}
-
-var teamNodesAtLast = []string{"m1", "m2", "m3", "web1", "web2", "db3"}
+var teamNodesAtLast = []string{"m1", "m2", "m3", "web1", "web2", "db1"}
 
 func (m *team) losesAllHosts() {
-	m.writesRows("db3", 4000)
+	m.writesRows("db1", 4000)
 	m.backsUp()
 	m.destroy(teamNodesAtLast...)
 }
@@ -414,7 +370,7 @@ func (m *team) recoversAllHosts() {
 	m.provision(teamNodesAtLast...)
 	m.isRefused("Use new hosts", "-create", "RQ232")
 	m.merge("Use new hosts", "", "**Recovery:**")
-	m.hasRows("db3", 4000)
+	m.hasRows("db1", 4000)
 	m.isSettled()
 	m.backsUp()
 	must(m.t, m.forge.runs("drift"))

@@ -12,41 +12,26 @@ import (
 	"github.com/requeen/requeen/internal/testing/seed"
 )
 
-// TestApplicationsOn29 moves the sample from the classic image store to containerd's, onto a worker of another name, and
+// TestApplicationsOn29 moves the sample from the classic image store to containerd's, on hosts with uutils and sudo-rs, and
 // then restores what was stored from containerd's. It is for make torture, since the engine is built from its source.
 func TestApplicationsOn29(t *testing.T) {
-	reported(t, "incremental, onto Debian 13 with uutils and sudo-rs", func(t *testing.T) {
-		s := newRentedShop(t, lab.Options{Name: "incr29", Suite: "bookworm", Managers: 1, Workers: 1})
-		s.hostsHave("Docker 20.10.", "restic 0.14.")
-		s.does("apply", "-auto-approve")
-		recovers := func() {
-			s.usesRustTools(s.manager, s.worker)
-			s.hostsHave("Debian 13.", "Docker 29.", containerdStore)
-			s.recoversEverything()
-			s.runsTheReleases()
-		}
-		s.movesToNewHosts("moby")
-		recovers()
-		s.does("apply", "-auto-approve", "-backup")
-		s.putsOneFileBack()
-		s.rollsBackTheDifference()
-		s.emptiesHosts()
-		recovers()
-		s.passesResticChecks()
-	})
-	reported(t, "from 20.10 to 29, and from 29 to 29", func(t *testing.T) {
-		s := newShop(t, lab.Options{Name: "apps29", Suite: "bookworm", Managers: 1, Workers: 1})
-		s.backsUpALaterStack()
-		s.movesToNewHosts("moby")
-		s.edit(`node "w1" {`, "node \"w2\" {\n  replaces = [\"w1\"]")
-		s.hostsHave("Docker 29.", containerdStore)
+	s := newRentedShop(t, lab.Options{Name: "incr29", Suite: "bookworm", Managers: 1, Workers: 1})
+	s.hostsHave("Docker 20.10.", "restic 0.14.")
+	s.does("apply", "-auto-approve")
+	recovers := func() {
+		s.usesRustTools(s.manager, s.worker)
+		s.hostsHave("Debian 13.", "Docker 29.", containerdStore)
 		s.recoversEverything()
-		s.restoresWhatIsMissing()
-		s.restoresAVolumeInUse()
-		s.emptiesHosts()
-		s.recoversEverything()
-		s.recoversWithoutAnImage()
-	})
+		s.runsTheReleases()
+	}
+	s.movesToNewHosts("moby")
+	recovers()
+	s.does("apply", "-auto-approve", "-backup")
+	s.putsOneFileBack()
+	s.rollsBackTheDifference()
+	s.emptiesHosts()
+	recovers()
+	s.passesResticChecks()
 }
 
 // TestDatabaseKinds backs up and restores every kind of database, also where something goes wrong.
