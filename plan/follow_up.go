@@ -15,7 +15,8 @@ func (p *planner) markFollowUps() {
 		return
 	}
 	for i, u := range p.Plan.Unmet {
-		p.Plan.Unmet[i].IsFollowUp = !u.Fails && isUpkeep(u)
+		isAskedFor := p.In.Backup && (u.About.Aspect == cluster.Stored || u.About.Aspect == cluster.Read)
+		p.Plan.Unmet[i].IsFollowUp = !u.Fails && !isAskedFor && isUpkeep(u)
 	}
 }
 

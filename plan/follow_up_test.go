@@ -82,3 +82,45 @@ func TestTheBackupAfterARestoreStopsNoOtherService(t *testing.T) {
 		t.Errorf("the backups %+v follow:\n%s", p.RestoreBackups, plantest.AllWords(p))
 	}
 }
+
+func TestABackupThatIsAskedForIsNoFollowUpWork(t *testing.T) {
+	in := lists.Find(plantest.Goldens(), func(g plantest.Golden) bool { return g.Name == "data-restore-lost-without" }).Input(t)
+	in.Backup, in.Restore = true, ""
+	p := plantest.PlanOf(t, in)
+	if p.Recovery == nil || !slices.ContainsFunc(p.OpenGoals(), func(u plan.Unmet) bool { return u.OfBackup("state") }) {
+		t.Errorf("want a recovery that fails for its backup; unmet: %+v", p.Unmet)
+	}
+}
+
+func TestTheBackupAfterARestoreIsTheLatestOnlyForWhatWasRestored(t *testing.T) {
+	for _, c := range []struct {
+		restored, excluded, asked string
+		isWhole, isUsed           bool
+	}{
+		{restored: "volume.shop_files", asked: "volume.shop_files", isUsed: true},
+		{restored: "volume.shop_files", asked: "volume.blog"},
+		{restored: "volume.shop_files", asked: "volume.blog", isWhole: true},
+		{restored: "volume.shop_files", asked: "volume.*", isWhole: true},
+		{restored: "volume.shop_files", asked: "volume.shop_*", isWhole: true, isUsed: true},
+		{restored: "volume.shop_files", asked: "application.shop"},
+		{restored: "application.shop", asked: "application.shop", isUsed: true},
+		{restored: "application.shop", asked: "volume.shop_files", isUsed: true},
+		{restored: "application.shop", asked: "stack.shop", isUsed: true},
+		{restored: "application.shop", excluded: "volume.*", asked: "volume.shop_files"},
+	} {
+		first := plantest.BadRelease(t, c.restored, c.excluded, restoreOlder)
+		p := plantest.BadRelease(t, c.asked, "", func(in *plan.Input) {
+			restoreOlder(in)
+			b, opened := &in.State.Repositories[0].Backups[1], in.State.Parts[0]
+			in.Restore, b.AfterRestore = "latest", &state.AfterRestore{Parts: first.CompletelyRestored()}
+			if !c.isWhole {
+				b.Kind, b.Only = state.KindQuick, []string{"application.blog", "application.shop"}
+			}
+			opened.Backup = b.ID
+			in.State.Parts = append(in.State.Parts, opened)
+		})
+		if len(p.Steps) == 0 || strings.Contains(p.Summary, "backup newer") != c.isUsed {
+			t.Errorf("%+v:\n%s", c, plantest.AllWords(p))
+		}
+	}
+}

@@ -68,6 +68,8 @@ type StoreRequest struct {
 	// Only are the applications of a partial backup, and Quick reports that it is made out of turn.
 	Only  []string
 	Quick bool
+	// AfterRestore is set if the backup is made only because a restore has ended.
+	AfterRestore *state.AfterRestore
 	// Omitted is what applications use and no backup block takes, nil for nothing.
 	Omitted *state.BackupOmissions
 	// Emptied tells that somebody has said that the swarm was emptied on purpose: that it

@@ -168,6 +168,8 @@ type Backup struct {
 	Stored []StoredObject `json:"stored"`
 	// Only is set where it holds the data of some applications only: their names or patterns, as application.shop.
 	Only []string `json:"only,omitempty"`
+	// AfterRestore is set if the backup is made only because a restore has ended.
+	AfterRestore *AfterRestore `json:"after_restore,omitempty"`
 	// Data is what it holds beside the swarm, in the order of the backup block.
 	Data []BackupData `json:"data,omitempty"`
 	// Containers are those outside the swarm.

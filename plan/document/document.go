@@ -185,6 +185,8 @@ type Step struct {
 	Only []string `json:"only,omitempty"`
 	// Quick reports that this backup is made out of turn, and counts for nothing in its block.
 	Quick bool `json:"quick,omitempty"`
+	// AfterRestore is set if the backup is made only because a restore has ended.
+	AfterRestore *state.AfterRestore `json:"after_restore,omitempty"`
 	// SharedVolume is the source whose volume a make-mounts step makes, without its data.
 	SharedVolume string `json:"shared_volume,omitempty"`
 	// Adapt says of an adapt step what it changes.

@@ -1,6 +1,9 @@
 package document
 
 import (
+	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -67,4 +70,20 @@ func (s Step) restoresInto(source *cluster.Source) bool {
 	isVolume := source.Volume != "" && source.Volume == s.DataRestore.Volume
 	isDirectory := source.Path != "" && s.DataRestore.Path != "" && state.Within(s.DataRestore.Path, source.Path)
 	return source.Node == s.Node && (isVolume || isDirectory)
+}
+
+// CompletelyRestored returns the applications and sources that a plan restores as a whole, as -only names them.
+func (p *Plan) CompletelyRestored() (parts []string) {
+	isExclusion := func(flag string) bool { return strings.HasPrefix(flag, "-exclude") }
+	if r := p.Rollback; r != nil && !slices.ContainsFunc(r.Parts, isExclusion) {
+		parts = state.ApplicationParts(r.Applications)
+	}
+	for _, s := range p.Steps {
+		if s.Kind != RestoreVolume {
+			continue
+		}
+		name, into := state.SplitRenamed(s.DataRestore.Name)
+		parts = append(parts, s.DataRestore.Kind+"."+cmp.Or(into, name))
+	}
+	return lists.Set(parts)
 }

@@ -148,7 +148,8 @@ func (t *task) storeRequest(st state.HostRun) ports.StoreRequest {
 		EngineVersion: t.Sequence.Facts.EngineVersion, Address: t.Sequence.Facts.Address, ToolVersion: t.Request.ToolVersion,
 		DataRoots: dataRoots(t.Seen), Data: t.Progress.DataOf(t.Sequence), Emptied: slices.Contains(t.Request.Approval.Codes, diag.SuspectBackup), Drill: t.Step.Drill,
 		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.Seen), Omitted: omissions(t.Plan), Containers: t.Step.StoredContainers, Excluded: t.Step.Excluded,
-		Homeless: t.Step.Homeless, TaskImages: t.Step.TaskImages, Only: t.Step.Only, Quick: t.Step.Quick}
+		Homeless: t.Step.Homeless, TaskImages: t.Step.TaskImages, Only: t.Step.Only, Quick: t.Step.Quick,
+		AfterRestore: t.Step.AfterRestore}
 	if t.Seen.Swarm != nil {
 		req.Services = t.Seen.Swarm.Applications
 	}

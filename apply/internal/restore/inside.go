@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -35,7 +36,7 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 			return []state.Debt{{Fault: fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, runerr.OneText(err))}}
 		}
 		return lists.Map(mounts, func(m state.LiveMount) state.Debt {
-			fault := mountFault(m, node, t.placesAtBackup(m, stepsOf(m)))
+			fault := mountFault(t.Seen.Swarm, m, node, t.placesAtBackup(m, stepsOf(m)))
 			if m.Service != "" {
 				return state.Debt{Name: m.Service, Fault: fault, IsFaultOfData: !m.IsOutdated}
 			}
@@ -78,10 +79,10 @@ func (t *awaitTask) placesAtBackup(m state.LiveMount, steps []plan.Step) (places
 }
 
 // mountFault says what is wrong with a mount, and how to fix that. It is "" for nothing.
-func mountFault(m state.LiveMount, node string, before []placeAtBackup) string {
+func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []placeAtBackup) string {
 	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
 	if m.Service != "" {
-		subject, restart = "Service "+m.Service, "On a manager:\n$ docker service update --force "+m.Service
+		subject, restart = "Service "+m.Service, "On a manager:\n$ "+health.RestartCommand(swarm, m.Service)
 	}
 	if m.Seen == nil {
 		return ""

@@ -53,6 +53,8 @@ type Selector struct {
 	WithDamaged bool
 	// Partial accepts the backups of some applications that serve, too. Without it none does.
 	Partial Want
+	// AfterRestore limits which of the backups that have followed a restore serve. Without it all do.
+	AfterRestore Want
 	// Before leaves out the backups from this time on, unless it is zero.
 	Before time.Time
 
@@ -194,6 +196,8 @@ func (s Selector) admits(b *state.Backup) bool {
 	case b.Kind == state.KindSafety && !s.WithSafety:
 		return false
 	case b.IsUndo(): // it holds what somebody has rolled back
+		return false
+	case b.AfterRestore != nil && s.AfterRestore != nil && !s.AfterRestore(b):
 		return false
 	case b.IsPartial() && (s.Partial == nil || !s.Partial(b)):
 		return false

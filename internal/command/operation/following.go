@@ -32,7 +32,7 @@ func (s *Session) FirstBackups(ctx context.Context, opts ApplyOptions, done *pla
 	opts.Digest, opts.Approve = "", nil // they were for the steps
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
 	for _, group := range words.Alike(done.FollowingBackups(), byApplications) {
-		failure := s.makeFollowing(ctx, opts, group, text)
+		failure := s.makeFollowing(ctx, opts, done, group, text)
 		if IsInterruption(failure) {
 			return failure
 		}
@@ -42,9 +42,13 @@ func (s *Session) FirstBackups(ctx context.Context, opts ApplyOptions, done *pla
 }
 
 // makeFollowing makes backups of the same applications in one run.
-func (s *Session) makeFollowing(ctx context.Context, opts ApplyOptions, backups []document.FollowingBackup, heading string) error {
+func (s *Session) makeFollowing(ctx context.Context, opts ApplyOptions, done *plan.Plan, backups []document.FollowingBackup, heading string) error {
 	targets := lists.Map(backups, func(b document.FollowingBackup) string { return plan.TargetBackup + b.Block })
-	p, err := s.PlanToRun(ctx, Request{first: true, Backup: true, Targets: targets, Quick: backups[0].Only}, s.JSON)
+	request := Request{first: true, Backup: true, Targets: targets, Quick: backups[0].Only}
+	if !slices.Contains(done.FirstBackups, backups[0].Block) {
+		request.afterRestore = &state.AfterRestore{Parts: done.CompletelyRestored()}
+	}
+	p, err := s.PlanToRun(ctx, request, s.JSON)
 	if err != nil {
 		return err
 	}
@@ -67,10 +71,10 @@ func (s *Session) makeFollowing(ctx context.Context, opts ApplyOptions, backups 
 }
 
 // backUpAfter makes the backups that follow a plan. Their failure is only a warning after a recovery or a restore, whose
-// result stands. A new swarm, in contrast, was asked for together with its first backup.
+// result stands. With -create or -backup, in contrast, the backup itself was asked for.
 func (s *Session) backUpAfter(ctx context.Context, opts ApplyOptions, p *plan.Plan) error {
 	err := s.FirstBackups(ctx, opts, p)
-	if err == nil || IsInterruption(err) || p.Creates() {
+	if err == nil || IsInterruption(err) || p.Creates() || opts.Backup {
 		return err
 	}
 	causes := terminal.Explain(err)

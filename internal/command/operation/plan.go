@@ -324,6 +324,7 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 		Config: s.cfg, State: withAccepted(st, s.promised().accepted), Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Create: w.Create, Made: w.made, Quick: w.Quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
 		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.Schedules, Here: s.hereAnd(st, now),
 		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.Move, AsOf: s.AsOf, HasRecovered: s.hasRecovered,
+		AfterRestore: w.afterRestore,
 	}
 	p, err := plan.Build(in)
 	if isReviewed := s.only == "" && !w.first && !s.isSide; err == nil && isReviewed {

@@ -39,6 +39,8 @@ type Request struct {
 	made  []string
 	Quick []string // the applications of a quick backup
 	first bool     // a backup before or after the steps of another plan
+	// afterRestore is set for the backup that follows a restore.
+	afterRestore *state.AfterRestore
 	// Schedules are those that follow a recovery: nothing else is planned.
 	Schedules []plan.LaterSchedule
 	prune     bool // the removal of backups that no rule keeps, and nothing else

@@ -44,7 +44,7 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 		if a.MaxAttempts > 0 && a.RestartCondition != "none" && a.Completed == 0 {
 			f.Cause = "its task has ended, and the swarm has used up its " + words.Count(int(a.MaxAttempts), "restart attempt", "restart attempts")
 		}
-		f.Remedy = "To start it again, on a manager: docker service update --force " + a.Name
+		f.Remedy = "To start it again, on a manager: " + RestartCommand(j.swarm, a.Name)
 	case len(r.unplaced)+r.missing >= f.Wanted-f.Running && j.judgeNodes(f, a, r.unplaced):
 	case noImage.MatchString(a.Failure):
 		image, _ := state.SplitImage(a.Image)

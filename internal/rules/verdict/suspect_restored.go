@@ -12,6 +12,9 @@ func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 		return false
 	}
 	restored := lists.Find(earlier, func(b state.Backup) bool { return b.ID == d.RestoredFrom })
+	if restored.Problem != nil || !restored.Holds(d.ID()) { // the usual comparison has to decide
+		return false
+	}
 	restored.Kind, restored.Suspect, d.RestoredFrom = state.KindRegular, nil, ""
 	acceptAll := func(string) bool { return true }
 	return !MarkSuspect([]state.BackupData{d}, restored.Backup, []state.Backup{restored}, acceptAll)[0].IsSuspect()

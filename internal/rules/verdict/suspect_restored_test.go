@@ -23,6 +23,9 @@ func TestARestoredCopyIsComparedWithTheBackupThatItCameFrom(t *testing.T) {
 	if !backUp(state.KindQuick, 1, "0") {
 		t.Error("a loss since the restore is not reported")
 	}
+	if !backUp(state.KindQuick, 0, "unlisted") {
+		t.Error("an empty copy is accepted after the restore of a backup that is not listed")
+	}
 	if backUp(state.KindQuick, 100, "0") {
 		t.Error("the restored copy is reported")
 	}

@@ -45,7 +45,7 @@ func (p *Planner) backupSteps(n *cluster.Need, c choice) {
 	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, reason string) {
 		s := document.Step{Kind: kind, Backup: n.Block.Name, Repository: n.Block.Repository, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Live: live}
 		if kind == document.Verify {
-			s.Only, s.Quick = n.Only(), len(n.Quick) > 0
+			s.Only, s.Quick, s.AfterRestore = n.Only(), len(n.Quick) > 0, p.In.AfterRestore
 			if s.StoredContainers = includedContainers(p.Cluster.ContainersOf(n.Block), n.Quick); len(s.StoredContainers) > 0 {
 				reason += ". Adds " + words.Count(len(s.StoredContainers), "container", "containers") + " outside the swarm"
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
@@ -176,7 +177,7 @@ func (f filesBack) mountHazards(n *cluster.Node, place *cluster.Source) {
 		}
 		where, restart := place.Node, "docker restart "+c.Name
 		if c.Service != "" {
-			where, restart = "a manager", "docker service update --force "+c.Service
+			where, restart = "a manager", health.RestartCommand(f.Cluster.Observed.Swarm, c.Service)
 		}
 		f.Plan.Hazards = append(f.Plan.Hazards, document.Hazard{Code: diag.FileMountedAlone, Node: place.Node, Remedy: "Restart it after the restore, on " + where,
 			Text: fmt.Sprintf("%s mounts %s alone. It keeps seeing the current file until it starts again.", cmp.Or(c.Service, c.Name), c.Mounts[at].Source)}.AsTask(document.TaskRequired, restart))

@@ -25,6 +25,8 @@ type Input struct {
 	// Quick limits the backups that are asked for to these applications, such as application.shop. Such a backup
 	// counts for nothing in its block.
 	Quick []string
+	// AfterRestore is set if the backup is made only because a restore has ended.
+	AfterRestore *state.AfterRestore
 	// Restore asks for a restore of this backup (an ID, "latest", or a time such as "yesterday"), also where
 	// the swarm is well; Onto names the manager, "" leaves it to the configuration.
 	Restore, Onto string

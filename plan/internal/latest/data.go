@@ -262,10 +262,13 @@ type PartsIn func(*state.Backup) []string
 func (p *Finder) NewerPartialHazards(restored *state.Backup, parts PartsIn) {
 	var named []string
 	isUnnamed := func(part string) bool { return !slices.Contains(named, part) }
+	all := p.selector.WithPartial()
+	all.AfterRestore = nil
 	for p.MeansLatest() {
-		c := p.NewestUsable(func(b *state.Backup) bool {
+		c := all.Likeliest(func(b *state.Backup) bool {
 			isNewer := b.Epoch == restored.Epoch && b.TakenAt.After(restored.TakenAt)
-			return b.IsPartial() && isNewer && p.Admits(b) && slices.ContainsFunc(parts(b), isUnnamed)
+			mayBePassedOver := b.IsPartial() || b.AfterRestore != nil
+			return mayBePassedOver && isNewer && p.Admits(b) && slices.ContainsFunc(parts(b), isUnnamed)
 		})
 		if c == nil {
 			return

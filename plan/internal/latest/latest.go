@@ -38,7 +38,10 @@ func NewFinder(d *draft.Draft) *Finder {
 	p.limitToTime()
 	p.In.Only, p.askedDatabases = p.withDatabaseSources(p.In.Only)
 	p.In.Exclude, _ = p.withDatabaseSources(p.In.Exclude)
-	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.storedParts()) }
+	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.partsAskedOf(b)) }
+	if p.In.Restore == "latest" && !p.WantsPart(selection.PartSwarm) {
+		p.selector.AfterRestore = p.asksOnlyForRestored
+	}
 	p.resolveTime()
 	return p
 }

@@ -96,7 +96,7 @@ func (room *Room) Store(ctx context.Context, req ports.StoreRequest, progress fu
 	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
-	manifest.Listening = listening()
+	manifest.Listening, manifest.AfterRestore = listening(), req.AfterRestore
 	if req.Quick {
 		manifest.Kind = state.KindQuick
 	}

@@ -1,0 +1,47 @@
+package latest
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/internal/selection"
+)
+
+// partsAskedOf returns the parts of -only by their names in a backup. The backup after a rollback has a stack as the
+// application of that name.
+func (p *Finder) partsAskedOf(b *state.Backup) []string {
+	return lists.Map(p.storedParts(), func(part string) string {
+		if name, isStack := strings.CutPrefix(part, "stack."); isStack && followsRollbackOf(b, name) {
+			return selection.ApplicationPrefix + name
+		}
+		return part
+	})
+}
+
+func followsRollbackOf(b *state.Backup, application string) bool {
+	return b.AfterRestore != nil && slices.Contains(b.AfterRestore.Parts, selection.ApplicationPrefix+application)
+}
+
+// asksOnlyForRestored reports whether latest may mean a backup that has followed a restore. The data that were not
+// restored may still have been damaged then, so they come from the backup that was the latest before.
+func (p *Finder) asksOnlyForRestored(b *state.Backup) bool {
+	asked := lists.Filter(p.storedParts(), func(part string) bool { return !slices.Contains(b.AfterRestore.Parts, part) })
+	asked = lists.Map(asked, p.storedID)
+	isWanted := func(id string) bool {
+		return (len(p.In.Only) == 0 || state.NamedBy(asked, id)) && !state.NamedBy(p.In.Exclude, id)
+	}
+	return !slices.ContainsFunc(asked, selection.IsApplication) && !selection.Holds(withoutRestored(b), isWanted)
+}
+
+// withoutRestored returns a backup without the sources and containers that the restore before it has brought back.
+func withoutRestored(b *state.Backup) *state.Backup {
+	rest := *b
+	rest.Data = lists.Filter(b.Data, func(d state.BackupData) bool {
+		isRolledBack := len(d.OtherApplications) == 0 && followsRollbackOf(b, d.Application)
+		return !isRolledBack && !d.IsLeftBehind && !slices.Contains(b.AfterRestore.Parts, d.ID())
+	})
+	rest.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool { return !followsRollbackOf(b, c.Application) })
+	return &rest
+}
