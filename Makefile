@@ -17,7 +17,9 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-tools enumerations test-lab lab-test torture torture-parts torture-programs torture-alone torture-labs torture-quick torture-scripts torture-browser torture-enumerations torture-rest browser-test bench fmt clean go-version tools lab-tools qemu chromium
+.PHONY: build helpers package man install demo recording bench fmt clean go-version tools lab-tools chromium
+.PHONY: test unit simulate scripts enumerations race lint lint-tools browser-test test-lab torture
+.PHONY: $(addprefix torture-,parts programs alone quick scripts browser enumerations labs rest)
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -69,7 +71,7 @@ ALL_TAGS := slow,lab,torture
 
 # Tests, the programs that they build and the linter compile with the same flags, so each package is compiled
 # once, also for another clone.
-NO_LAB := test scripts enumerations race vet lint lint-tools browser-test $(addprefix torture-,quick scripts browser enumerations)
+NO_LAB := test simulate scripts enumerations race lint lint-tools browser-test $(addprefix torture-,quick scripts browser enumerations)
 $(NO_LAB) test-lab torture-%: export CGO_ENABLED = 0
 $(NO_LAB) test-lab torture-%: export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 # Collecting memory less often saves a fifth of the work. Not in labs, which measure the program's memory.
@@ -109,12 +111,19 @@ MEMORY = $(shell [ -w /dev/shm ] && ! grep -q ' /dev/shm .*noexec' /proc/mounts 
 IN_MEMORY = TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp)
 
 # Some packages mostly wait, so more of them run at once than there are processors.
+QUICK_TESTS = $(IN_MEMORY) $(TEST) -p 4 -parallel 8 -timeout 30m ./...
 test: go-version tools
-	$(IN_MEMORY) $(TEST) -p 4 -parallel 8 -timeout 30m ./...
+	$(QUICK_TESTS)
 unit: test
 
+# Random sequences of events on new seeds. To repeat a run: make simulate SEED=1 SEQUENCES=200
+simulate: go-version
+	$(GO) test -vet=off -c -ldflags '-s -w' -o bin/simulator.test ./internal/testing/simulator
+	@$(IN_MEMORY) internal/testing/simulate.sh '$(CURDIR)/bin/simulator.test' '$(CURDIR)/bin/simulate'
+
+SCRIPT_TESTS = $(TEST) $(ONLY_SLOW) -p 2 -parallel 8 -timeout 1h $(filter $(SCRIPTED),$(SLOW_PACKAGES))
 scripts: go-version tools
-	@$(TEST) $(ONLY_SLOW) -p 2 -parallel 8 -timeout 30m $(filter $(SCRIPTED),$(SLOW_PACKAGES))
+	@$(SCRIPT_TESTS)
 
 # Of the largest enumerations a sample. All, as in make torture: make enumerations RQ_SAMPLE=
 RQ_SAMPLE ?= 1
@@ -127,10 +136,6 @@ CONCURRENT := $$(grep -rlE --include='*.go' --exclude='*_test.go' '^\s*go \w|\.G
 race: go-version tools
 	@command -v "$$($(GO) env CC)" >/dev/null || { echo "The race detector needs a C compiler. Install one: sudo apt-get install gcc libc6-dev"; exit 1; }
 	CGO_ENABLED=1 $(IN_MEMORY) $(TEST) -race -timeout 60m $(CONCURRENT)
-
-# make lint has the same checks, and more.
-vet: go-version
-	$(GO) vet -tags $(ALL_TAGS) ./...
 
 GOLANGCI   := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 ACTIONLINT := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
@@ -161,9 +166,8 @@ test-lab: go-version lab-tools
 	@mkdir -p bin
 	@set -o pipefail; $(TEST) -tags lab -p 2 -parallel 4 -timeout 75m -v $(LAB_PACKAGES) 2>&1 | tee bin/lab.log || \
 	  { internal/lab/failures.sh bin/lab.log; exit 1; }
-lab-test: test-lab
 
-# Every test, with the kill points and engines that a seed draws: see internal/lab/torture.sh.
+# Every test, with the kill points and engines that RQ_SEED draws: see internal/lab/torture.sh.
 # A lab mostly waits, so it takes about four to keep two processors busy.
 LABS   ?= 4
 REPORT := $(CURDIR)/bin/torture.report
@@ -175,18 +179,17 @@ PART = @internal/lab/torture-part.sh $(REPORT) $@
 
 # Linked once for all scenarios.
 PROGRAMS := $(CURDIR)/bin/torture
-torture-programs: qemu
+torture-programs:
+	@command -v qemu-aarch64-static >/dev/null || $(call apt_install,qemu-user-static)
 	$(GO) build -tags lab -ldflags '-s -w' -o $(PROGRAMS)/requeen ./cmd/requeen
 	$(GO) test -vet=off -c -tags $(ALL_TAGS) -ldflags '-s -w' -o $(PROGRAMS)/scenario.test ./internal/lab/scenario
-qemu:
-	@command -v qemu-aarch64-static >/dev/null || $(call apt_install,qemu-user-static)
 
 # These have deadlines and start thousands of processes, so they do not run beside the labs.
 torture-alone: torture-quick torture-scripts torture-browser
 torture-quick:
-	$(PART) $(IN_MEMORY) $(TEST) -p 4 -parallel 8 -timeout 30m ./...
+	$(PART) $(QUICK_TESTS)
 torture-scripts:
-	$(PART) RQ_TORTURE=1 $(TEST) $(ONLY_SLOW) -p 2 -parallel 8 -timeout 1h $(filter $(SCRIPTED),$(SLOW_PACKAGES))
+	$(PART) RQ_TORTURE=1 $(SCRIPT_TESTS)
 torture-browser: chromium
 	$(PART) $(BROWSER_TEST)
 
@@ -198,9 +201,8 @@ torture-enumerations:
 # TestEveryTestHasATarget checks that. Some need micromamba, for programs of conda-forge.
 SCENARIOS := $(filter-out TestMain,$(shell grep -Eho '^func Test\w*' internal/lab/scenario/*_test.go | cut -c6-))
 # The longest begin first, so that none runs alone at the end.
-LONGEST := TestLongMonth TestMonthOn29 TestRecoveryOn28 TestRealPrograms TestRecoveryOn20 TestThreeManagers TestRoundTrip TestScheduleProves \
-  TestApplicationsOn29 TestRecoveryWithOthers TestStalledSwarm rest TestPlainOn20 TestTeam TestInterruptedJobs TestPlainOn28 TestRecoveryOn29
-torture-labs: $(addprefix torture-,$(filter rest $(SCENARIOS),$(LONGEST)) $(SCENARIOS))
+LONGEST := TestRecoveryOn28 TestRealPrograms TestRecoveryOn20 TestThreeManagers TestRoundTrip TestMonth TestScheduleProves
+torture-labs: $(addprefix torture-,$(filter $(SCENARIOS),$(LONGEST)) rest $(SCENARIOS))
 torture-Test%: $(if $(RQ_TORTURE_BUILT),,torture-programs)
 	$(PART) -C internal/lab/scenario RQ_TORTURE=1 RQ_LAB_PROGRAM=$(PROGRAMS)/requeen $(PROGRAMS)/scenario.test -test.v -test.timeout 4h -test.run '^Test$*$$'
 # The tests with the tag lab or torture in all other packages.

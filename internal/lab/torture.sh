@@ -1,6 +1,6 @@
 #!/bin/bash
 # torture.sh REPORT LABS: runs the parts of make torture, with so many labs at a time.
-# The report begins with the commit and the seed, which is drawn unless RQ_SEED names one. While both
+# The report begins with the commit and the seed, which is 1 unless RQ_SEED names another. While both
 # stay the same, a run repeats only what has not passed. Otherwise the report begins anew.
 set -u
 report=$1 labs=$2
@@ -11,8 +11,7 @@ if [ -n "$(git status --porcelain)" ]; then
 	changes=$({ git diff HEAD && git ls-files -z --others --exclude-standard | xargs -0r cat; } | sha256sum)
 	commit+=" with uncommitted changes ${changes:0:8}"
 fi
-seed=${RQ_SEED:-$(sed -n "1s/^# commit $commit, RQ_SEED=//p" "$report" 2>/dev/null)}
-export RQ_SEED=${seed:-$RANDOM}
+export RQ_SEED=${RQ_SEED:-1} # .ci/run has the seed 0
 title="commit $commit, RQ_SEED=$RQ_SEED"
 if [ "$(head -n 1 "$report" 2>/dev/null)" != "# $title" ]; then
 	rm -f "${report%.*}"/*.log

@@ -1,5 +1,5 @@
 // Package seed is the one source of what tests draw. The seed is 0 unless RQ_SEED names another, so a
-// commit that passes once passes again; make torture varies it. Only tests may import this package.
+// commit that passes once passes again; make torture uses 1. Only tests may import this package.
 package seed
 
 import (
