@@ -14,6 +14,8 @@ import (
 const (
 	// mostRemedies is how many printed commands may be needed for one problem.
 	mostRemedies = 3
+	// plainApply follows every remedy.
+	plainApply = "requeen apply"
 	// lockExpiry is longer than the locks of a killed run last.
 	lockExpiry = 6 * time.Minute
 )
@@ -29,14 +31,11 @@ func (r *Run) check() {
 		problems = r.applyAndAsk()
 		r.isRepeating = false
 	}
-	var typed []string
-	for round := 0; len(problems) > 0 && r.violation == nil; round++ {
-		if first := problems[0]; round == mostRemedies {
-			r.report(UnsafeAdvice, r.mentionedIn(first.Text), first.Code, "the printed commands do not lead to success: "+first.Text)
-			return
+	tried := map[subject][]string{}
+	for len(problems) > 0 && r.violation == nil {
+		if r.followRemedies(problems, tried); r.violation == nil {
+			problems = r.applyAndAsk()
 		}
-		typed = append(typed, r.followRemedies(problems, typed)...)
-		problems = r.applyAndAsk()
 	}
 	for _, s := range r.services {
 		if r.isDown(s) && !slices.ContainsFunc(r.notes, func(f finding) bool { return mentions(f.Text, s.name) }) {
@@ -84,25 +83,36 @@ func (r *Run) applyAndAsk() []finding {
 var remedyPattern = regexp.MustCompile(`(?m)(docker (?:service (?:update|rollback|scale|rm)|node (?:update|rm|demote)) .*?)(?:[.,;] |\.?$)` +
 	`|(requeen (?:plan|apply|abandon|backup run \w+)(?: '?-\S*[^\s.,;:)])*)|(availability = "active")`)
 
-// followRemedies types the first command of each problem that was not tried before, and at most one for each service.
-func (r *Run) followRemedies(problems []finding, tried []string) (typed []string) {
-	var served []*service
-	for _, f := range problems {
-		commands := lists.Map(remedyPattern.FindAllStringSubmatch(f.Remedy, -1), func(m []string) string { return m[1] + m[2] + m[3] })
-		commands = without(commands, slices.Concat(tried, []string{"requeen apply", "requeen plan"})) // each round ends with those
-		s := r.mentionedIn(f.Text)
-		if len(commands) == 0 || slices.Contains(typed, commands[0]) || slices.Contains(served, s) {
-			continue
-		}
-		typed, served = append(typed, commands[0]), append(served, s)
-		before := r.storedWrites()
-		r.follow(commands[0])
-		r.settle()
-		if lost := without(before, r.storedWrites()); len(lost) > 0 {
-			r.report(UnsafeAdvice, s, "loss", fmt.Sprintf("%q has destroyed the only copy of %s", commands[0], lost[0]))
-		}
+// subject identifies a problem across rounds.
+type subject struct {
+	service *service
+	code    string
+}
+
+// followRemedies takes the first problem that prints a command which was not tried for it, and types that command.
+// If there is none, the first problem gets another attempt with its first command.
+func (r *Run) followRemedies(problems []finding, tried map[subject][]string) {
+	subjectOf := func(f finding) subject { return subject{r.mentionedIn(f.Text), f.Code} }
+	commandsOf := func(f finding) []string {
+		all := lists.Map(remedyPattern.FindAllStringSubmatch(f.Remedy, -1), func(m []string) string { return m[1] + m[2] + m[3] })
+		return without(all, []string{plainApply, "requeen plan"})
 	}
-	return typed
+	untried := func(f finding) []string { return without(commandsOf(f), tried[subjectOf(f)]) }
+	f := problems[max(0, slices.IndexFunc(problems, func(f finding) bool { return len(untried(f)) > 0 }))]
+	about, command := subjectOf(f), slices.Concat(untried(f), commandsOf(f), []string{plainApply})[0]
+	if len(tried[about]) == mostRemedies {
+		r.report(UnsafeAdvice, about.service, f.Code, "the printed commands do not lead to success: "+f.Text)
+		return
+	}
+	if tried[about] = append(tried[about], command); command == plainApply {
+		return
+	}
+	before := r.storedWrites()
+	r.follow(command)
+	r.settle()
+	if lost := without(before, r.storedWrites()); len(lost) > 0 {
+		r.report(UnsafeAdvice, about.service, "loss", fmt.Sprintf("%q has destroyed the only copy of %s", command, lost[0]))
+	}
 }
 
 func (r *Run) follow(command string) {

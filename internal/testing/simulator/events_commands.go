@@ -14,7 +14,7 @@ var commandEvents = []event{
 	{usage: "status", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.status() }},
 	{usage: "check", weight: 1, run: func(r *Run, _ arguments) { r.check() }},
 	{usage: "requeen TEXT", isInstant: true, run: func(r *Run, a arguments) { r.requeen(r.takeFault(), a.words...) }},
-	{usage: "restore latest|first source|database|application|service|wildcard|files|missing|swarm SERVICE", weight: 10,
+	{usage: "restore latest|first source|database|application|service|wildcard|files|missing|swarm SERVICE", weight: 8,
 		requires: canRestore, run: (*Run).restore},
 	{usage: "accept SERVICE", weight: 2, run: func(r *Run, a arguments) { r.apply(acceptFlag + a.service.source()) },
 		requires: func(r *Run, a arguments) bool { return hasOneTask(r, a) && r.dataProblem(a.service) != "" }},

@@ -36,7 +36,7 @@ func (r *Run) Explore(seed uint64, length int) error {
 	// Each script leaves out half of the events, so that the others meet more often.
 	var pool []event
 	for _, e := range events {
-		if slices.Contains([]string{"backup", "apply-saved"}, e.verb()) || d.IntN(2) == 0 {
+		if slices.Contains([]string{"backup", "restore", "apply-saved"}, e.verb()) || d.IntN(2) == 0 {
 			pool = append(pool, slices.Repeat([]event{e}, e.weight)...)
 		}
 	}
@@ -64,7 +64,7 @@ func (d drawer) setUp() error {
 	var lines []string
 	for _, name := range serviceNames[:1+d.IntN(3)] {
 		lines = append(lines, fmt.Sprintf("deploy %s %s %s %s", name, pick(d, kinds...), pick(d, "tied", "free", "labelled"), d.argument("HOST")))
-		kinds = []string{kindFiles, kindDatabase, kindCache, kindWeb, kindWeb, kindAgent, kindCron}
+		kinds = []string{kindFiles, kindDatabase, kindCache, kindCache, kindWeb, kindAgent, kindCron}
 	}
 	if d.IntN(4) == 0 {
 		lines = append(lines, "start-first "+d.favourite)

@@ -39,6 +39,7 @@ func TestRandomSequences(t *testing.T) {
 			}
 			if name := knownFailure(t, run, err); name != "" {
 				known[name]++
+				t.Logf("known failure %s: %s", name, signatureOf(err))
 			} else if err != nil {
 				reportFailure(t, seed, run, err)
 			}

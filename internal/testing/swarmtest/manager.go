@@ -79,7 +79,7 @@ func (m *Manager) Start() {
 // Stop ends the control loops and closes the store.
 func (m *Manager) Stop() error {
 	err := m.stop()
-	time.Sleep(time.Hour) // of the fake clock, so that delayed restarts end
+	time.Sleep(7 * 24 * time.Hour) // of the fake clock, so that delayed restarts end
 	return errors.Join(err, m.Store.Close())
 }
 
