@@ -34,7 +34,7 @@
 //	a killed run and its continuation             TestThreeManagers
 //	copies, pull requests, stopped services       TestThreeManagers
 //	nodes, roles and labels                       TestShapeOn28
-//	a month of edits, outages and deployments     TestThreeManagers
+//	the simulator's scripts on real engines       TestMonth
 //	full archives, images, a newer engine         TestApplications
 //	incremental data, single files                TestDataIncremental
 //	databases, counted rows                       TestDatabases

@@ -18,7 +18,7 @@ import (
 // labs share a lane: Linux's default limit of inotify instances allows about 14 hosts.
 var lanes = []string{
 	"TestRoundTrip",
-	"TestThreeManagers|TestShapeOn28",
+	"TestThreeManagers|TestShapeOn28|TestMonth",
 	"TestApplications|TestDatabases|TestDataIncremental|TestRoundTripOfTwoNodes",
 }
 

@@ -39,7 +39,4 @@ func TestThreeManagers(t *testing.T) {
 			k.lost()
 		}
 	})
-	if !torture() { // make torture has TestLongMonth
-		r.tell("a month", func(s *swarm) { s.month(shortMonth) }) // the last, since it adds hosts
-	}
 }

@@ -3,84 +3,64 @@
 package scenario
 
 import (
-	"context"
-	"math/rand/v2"
-	"slices"
-	"sync"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/testing/seed"
 )
 
-// event is something that happens in a month. The rules are checked after it, and it may check them on its way.
-// It ends with all nodes active and all applications deployed as at first.
-type event struct {
-	name string
-	run  func(*editedSwarm)
-}
+// monthDirectory has scripts of the simulator, each with a golden file of its outcomes in memory.
+const monthDirectory = "../../testing/simulator/testdata/lab"
 
-// monthLength is how many events a month takes from each list.
-type monthLength struct{ livingEdits, deadEdits, data, others int }
-
-var (
-	shortMonth = monthLength{1, 1, 2, 2}
-	longMonth  = monthLength{len(editsOfLivingNodes), len(editsOfDeadNodes), len(dataEvents), len(otherEvents)}
-)
-
-// drawn returns a month's events in a random order. Successive seeds take successive parts of each list, so
-// that a few short months have all events.
-func (l monthLength) drawn() []event {
-	some := func(list []event, n int) (events []event) {
-		for i := range n {
-			events = append(events, list[(seed.Value()*n+i)%len(list)])
-		}
-		return events
+// TestMonth runs the simulator's events and invariants on real engines. If the outcomes differ from those in memory,
+// the simulated cluster does not behave like Docker.
+func TestMonth(t *testing.T) {
+	scripts := []string{"move", "way-back"}
+	if torture() {
+		scripts = monthScripts(t)
 	}
-	events := slices.Concat(some(editsOfLivingNodes, l.livingEdits), some(editsOfDeadNodes, l.deadEdits),
-		some(dataEvents, l.data), some(otherEvents, l.others))
-	rand.New(rand.NewPCG(uint64(seed.Value()), 0)).Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
-	return events
+	newLabBackend(t, "month", "sid").replayAll(scripts...)
 }
 
-// month runs the drawn events as subtests, up to the first that does not end green. The swarm has three managers and the worker w1.
-func (s *swarm) month(length monthLength) { s.monthAfter((*editedSwarm).initialises, length) }
+func monthScripts(t *testing.T) []string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(monthDirectory, "*.sim"))
+	must(t, err)
+	if len(files) == 0 {
+		t.Fatalf("%s has no script", monthDirectory)
+	}
+	return lists.Map(files, func(file string) string { return strings.TrimSuffix(filepath.Base(file), ".sim") })
+}
 
-// monthAfter is a month whose configuration comes from begin.
-func (s *swarm) monthAfter(begin func(*editedSwarm), length monthLength) {
-	e := &editedSwarm{shop: &shop{swarm: s}, clones: s.t.TempDir(), removed: map[string]string{}, expected: newExpectations(), writer: newAcknowledger()}
-	s.altered = true
-	worker, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "worker", Join: true})
-	must(s.t, err)
-	e.deploys(worker.Name)
-	ctx, stop := context.WithCancel(s.ctx)
-	var writing sync.WaitGroup
-	writing.Go(func() { e.writer.run(ctx) })
-	defer writing.Wait()
-	defer stop()
-	e.awaitsAnswers()
-	e.backedUp = e.writer.sofar()
-	begin(e)
-	e.checksTies()
-	isGreen := true
-	parent := s.t
-	defer func() { s.t = parent }()
-	for i, event := range length.drawn() {
-		if !isGreen {
-			return
-		}
-		parent.Run(event.name, func(t *testing.T) {
-			s.t, e.random = t, rand.New(rand.NewPCG(uint64(seed.Value()), uint64(1+i))) // -run changes no draw
-			isGreen = false
-			event.run(e)
-			isGreen = e.checksRules()
+// replayAll runs each script as a subtest, on a swarm without services or backups.
+func (b *labBackend) replayAll(scripts ...string) {
+	parent, isUsed := b.t, false
+	must(parent, b.lab.Snapshot(b.ctx, lab.DefaultSnapshot))
+	for _, name := range scripts {
+		reported(parent, name, func(t *testing.T) {
+			if isUsed {
+				must(t, b.lab.Reset(b.ctx, lab.DefaultSnapshot))
+			}
+			isUsed = true
+			t.Cleanup(func() { enginesSay(t, b.lab) }) // the next reset removes their logs
+			b.replay(t, filepath.Join(monthDirectory, name))
 		})
 	}
 }
 
-// initialises takes the configuration that init writes, and lets it remove nodes.
-func (e *editedSwarm) initialises() {
-	e.does("init", "-name", e.lab.Name(), "-out", "written", "-from", "ssh://root@"+e.address("m1"), "-repository", "file://"+e.repository(), "-identity", e.identity())
-	e.adopts("written/cluster.rq.hcl")
-	e.enables("prune_nodes")
+func (b *labBackend) replay(t *testing.T, path string) {
+	script, err := os.ReadFile(path + ".sim")
+	must(t, err)
+	want, err := os.ReadFile(path + ".golden")
+	must(t, err)
+	run := b.newRun(t)
+	if err := run.Play(string(script)); err != nil {
+		t.Error(err)
+	}
+	if got := strings.Join(run.Outcomes, "\n") + "\n"; got != string(want) {
+		t.Errorf("the outcomes on real engines are:\n%s\nthose in memory are:\n%s", got, want)
+	}
 }

@@ -193,6 +193,8 @@ type result struct {
 
 func (r result) both() string { return r.stdout + r.stderr }
 
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
 func (s *swarm) command(env []string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(s.ctx, cmp.Or(s.program, program), args...)
 	cmd.Dir = s.dir
