@@ -189,7 +189,11 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 		if from != state.MoveStopping {
 			failure = "If one does not run, the cut-over stays open"
 		}
-		p.moveStep(document.StartNew, m.Targets(), document.Interrupts, "%s. Data that are in their way there are moved aside. Waits for all that ran before. %s", starts, failure)
+		isData := func(id string) bool { return !strings.HasPrefix(id, state.DataImage+".") }
+		if sources := lists.Filter(m.Sources, isData); len(sources) > 0 {
+			starts += ". Sets aside any files that are already there in " + words.List(sources)
+		}
+		p.moveStep(document.StartNew, m.Targets(), document.Interrupts, "%s. Waits for all that ran before. %s", starts, failure)
 	}
 	p.setAsideStep(m.OldCopies)
 	p.moveStep(document.RetireOld, m.Origins(), document.Safe, "%s", retires)
