@@ -26,6 +26,7 @@ func (r *Run) requeen(fault Fault, args ...string) Result {
 	if !slices.Contains(args, "-json") {
 		r.log(r.last.output())
 	}
+	r.hasMissedFault = r.hasMissedFault || fault.Nth > 0 && r.last.Hit == ""
 	if r.last.Hit != "" {
 		r.log("the fault has hit: " + r.last.Hit)
 		r.harms = lists.AppendNew(r.harms, "fault")

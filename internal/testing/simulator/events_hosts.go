@@ -34,7 +34,13 @@ var hostEvents = []event{
 		r.provision(a.host)
 	}},
 	{usage: "replace HOST", weight: 1, isHarmful: true, run: (*Run).replaceHost,
-		requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && !a.host.isManager }},
+		requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && a.host != r.hosts[0] }}, // that has the schedule
+	{usage: "readdress HOST NAME", isHarmful: true, run: func(r *Run, a arguments) {
+		successor := r.addSuccessor(a.host, a.words[0])
+		r.hosts = append(r.hosts, successor)
+		r.setAttribute(nodeHeader(a.host.name), "address", strconv.Quote(successor.address))
+		r.setAttribute("cluster", "prune_nodes", "true")
+	}},
 	{usage: "wipe-managers", weight: 2, isHarmful: true, run: func(r *Run, _ arguments) {
 		for _, h := range lists.Filter(r.hosts, func(h *host) bool { return h.isManager && !h.isOff }) {
 			h.isEmpty = true
@@ -97,12 +103,17 @@ func (r *Run) powerOn(h *host) {
 	r.backend.PowerOn(h.name)
 }
 
-// replaceHost loses a worker for good, and declares a successor with another name and address.
+// addSuccessor boots an empty host that is to take another one's place.
+func (r *Run) addSuccessor(old *host, name string) *host {
+	successor := &host{name: name, address: r.backend.AddHost(name), isEmpty: true, isManager: old.isManager, isDrained: old.isDrained}
+	r.provision(successor)
+	return successor
+}
+
+// replaceHost loses a host for good, and declares a successor with another name and address.
 func (r *Run) replaceHost(a arguments) {
 	r.backend.PowerOff(a.host.name)
-	successor := &host{name: a.host.name + "b", isEmpty: true, isDrained: a.host.isDrained}
-	successor.address = r.backend.AddHost(successor.name)
+	successor := r.addSuccessor(a.host, a.host.name+"b")
 	r.hosts[slices.Index(r.hosts, a.host)] = successor
-	r.provision(successor)
 	r.declareSuccessor(a.host, successor)
 }

@@ -57,6 +57,7 @@ type Run struct {
 	lastNumber    int
 	clones        int
 	fault         Fault // for the next apply or backup
+hasMissedFault bool
 	last          Result
 	statuses      []int     // of the current event's commands
 	notes         []finding // all findings of the last status
@@ -89,7 +90,11 @@ func (r *Run) Play(script string) error {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
-		if err := r.Do(line); err != nil {
+		err := r.Do(line)
+		if err == nil && r.hasMissedFault {
+			err = errors.New("the command has made no call that the fault selects")
+		}
+		if err != nil {
 			return fmt.Errorf("line %d (%s): %w", i+1, line, err)
 		}
 	}
@@ -108,7 +113,7 @@ func (r *Run) Do(line string) error {
 		return err
 	}
 	if e.needsManager && r.manager() == nil || e.requires != nil && !e.requires(r, args) {
-		return ErrNotApplicable
+		return fmt.Errorf("%w: see its conditions in the simulator's README.md", ErrNotApplicable)
 	}
 	r.event, r.statuses, r.Script = e.verb(), nil, append(r.Script, line)
 	r.log("\n=== " + line)
