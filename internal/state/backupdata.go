@@ -98,7 +98,7 @@ type BackupData struct {
 	AwayOn string `json:"away_on,omitempty"`
 	// IsAccepted reports of a new copy that a person has given up the earlier ones for it. No file has it.
 	IsAccepted bool `json:"-"`
-	// RestoredFrom is set in the first copy after a restore: the ID of the restored backup. No file has it.
+	// RestoredFrom is set in the first copy after a restore: see RevertedPart.From. No file has it.
 	RestoredFrom string `json:"-"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`

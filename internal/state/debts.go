@@ -24,6 +24,7 @@ type Owed struct {
 type RevertedPart struct {
 	ID string `json:"id"` // as -only names it
 	// From is the ID of the restored backup. It is absent if only single files were restored.
+	// @NODE follows if that backup has the restored copy as NAME@NODE.
 	From string `json:"from,omitempty"`
 	// OutdatedAt is when the backup was taken that a recovery would have used. Any later backup has the restored state.
 	OutdatedAt time.Time `json:"outdated_at"`

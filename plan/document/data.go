@@ -97,6 +97,7 @@ type DataSource struct {
 	// IsAccepted reports that a person has given up the copy that the newest backup has, for this one.
 	IsAccepted bool `json:"is_accepted,omitempty"`
 	// RestoredFrom is the ID of the older backup that was restored since the last one. The copy is compared with it.
+	// @NODE follows if that backup has the restored copy as NAME@NODE.
 	RestoredFrom string `json:"restored_from,omitempty"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`

@@ -60,9 +60,25 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		if s.Kind == RestoreVolume {
 			part.From = d.Backup
 		}
+		if id, node, hasNode := strings.Cut(part.ID, "@"); hasNode && s.fillsHome(c, id) {
+			if part.ID = id; part.From != "" {
+				part.From += "@" + node
+			}
+			add(part, "") // even the restored backup has other data under the home's name
+			continue
+		}
 		add(part, d.Backup)
 	}
 	return parts
+}
+
+// fillsHome reports whether a step restores into the copy that has a plain name afterwards. A complete restore makes
+// the node of a service that is away the home of its data.
+func (s Step) fillsHome(c *cluster.Cluster, id string) bool {
+	away := c.AwayOn(id)
+	movesHome := s.Kind == RestoreVolume && away != nil && away.Declared.Name == s.Node
+	isHome := func(source *cluster.Source) bool { return source.ID() == id && s.restoresInto(source) }
+	return movesHome || slices.ContainsFunc(c.Sources, isHome)
 }
 
 // restoresInto reports whether a step puts data into a source's volume or directory.

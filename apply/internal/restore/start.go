@@ -281,7 +281,9 @@ func (r *Room) followers(b restoredSource, home state.Home) (names []string) {
 	}
 	for _, name := range b.services { // one with volumes stays with them, as long as their node is there
 		v := r.Seen.Swarm.Service(name)
-		if v == nil || !workedThere(v) {
+		// The directory may come from a newer backup than the swarm's state, in which the service ran elsewhere.
+		isOnlyHome := func(h state.DataHome) bool { return h.Service == name && h.ID == b.id && len(h.Hosts) == 1 }
+		if v == nil || !workedThere(v) && !slices.ContainsFunc(r.Seen.Swarm.Homes, isOnlyHome) {
 			continue
 		}
 		if was := r.Services.HomeNode(v.Home); len(v.OwnVolumes) == 0 || was == nil || !was.Ready() {
@@ -303,6 +305,7 @@ func (b restoredSource) weight() int {
 
 // restoredSource is a volume or directory that a restore has put in its place.
 type restoredSource struct {
+	id       string
 	host     *state.Host
 	volume   string     // "" of a directory
 	from     state.Home // where it was read, "" where the backup does not tell
@@ -380,5 +383,5 @@ func (r *Room) heldAs(backup, source string) restoredSource {
 	if d.Found && d.Kind == state.DataVolume {
 		d.Volume = d.RestoredSubject()
 	}
-	return restoredSource{from: state.Home(d.NodeID), volume: d.Volume, oneOfSeveral: strings.Contains(d.Name, "@"), isDump: d.Dump != nil}
+	return restoredSource{id: d.ID(), from: state.Home(d.NodeID), volume: d.Volume, oneOfSeveral: strings.Contains(d.Name, "@"), isDump: d.Dump != nil}
 }

@@ -239,7 +239,7 @@ func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) 
 // paths finds the bind-mounted files and directories of a node, and the other file systems below them.
 func (f *finder) paths(n *Node) {
 	nested := lists.Filter(n.storage().Paths, func(p state.LocalPath) bool { return p.Nested || f.unmountedLayout(n, p) != nil })
-	for _, b := range f.binds(n) {
+	for _, b := range slices.Concat(f.binds(n), f.formerBinds(n)) {
 		f.path(n, b)
 		for _, p := range nested {
 			if p.Path == b.path || !state.Within(p.Path, b.path) {

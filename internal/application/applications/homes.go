@@ -70,3 +70,21 @@ func (f *finder) missingHomes() {
 		s.usedBy(serviceUser(f.services[h.Service]))
 	}
 }
+
+// formerBinds returns the directories that backups have stored from a node which is not their home. These copies stay
+// sources after Docker has removed the last container that mounted them.
+func (f *finder) formerBinds(n *Node) (list []bind) {
+	for _, d := range f.Listed {
+		if d.Kind != state.DataDirectory || d.Node != n.Name || d.Shared || n.storage().Path(d.Subject()) == nil {
+			continue
+		}
+		homes := f.homesOf(d.Kind, d.Subject())
+		if slices.ContainsFunc(homes, func(h Home) bool { return h.Node == n.Name }) {
+			continue
+		}
+		for _, h := range homes {
+			list = append(list, bind{d.Subject(), serviceUser(f.services[h.Service])})
+		}
+	}
+	return list
+}

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,7 +112,7 @@ func replacedAndLacking(p *plan.Plan, b *state.Backup) (ids []string) {
 		if in := step.DataRestore.Inside; in != nil {
 			id = in.OuterID()
 		}
-		if d := b.Source(id); d != nil && (d.Missing || len(d.MissedWrites) > 0) {
+		if d := cmp.Or(b.Source(id+"@"+step.Node), b.Source(id)); d != nil && (d.Missing || len(d.MissedWrites) > 0) {
 			ids = lists.AppendNew(ids, id)
 		}
 	}
@@ -151,12 +152,7 @@ func (s *Session) showUndo() {
 	if b == nil {
 		return
 	}
-	flags := slices.Clone(r.UndoParts)
-	for _, d := range b.Data {
-		if d.Missing && slices.Contains(r.Applications, d.Application) {
-			flags = append(flags, "-exclude="+d.ID())
-		}
-	}
+	flags := undoFlags(r, b)
 	command := view.Typed(s.Chdir, "apply -restore="+b.ID+" "+strings.Join(lists.Map(flags, words.Argument), " "))
 	limit := "holds the state of " + words.Time(b.FirstRead()) + ". Later writes are only in the data that were moved aside"
 	if s.JSON {
@@ -164,4 +160,30 @@ func (s *Session) showUndo() {
 		return
 	}
 	s.Printf("\nBackup %s %s.\nTo undo the rollback:\n  %s\n", b.ID, limit, command)
+}
+
+// undoFlags returns the flags that select what a rollback has replaced, in the backup that was made before it.
+// For a service that was away from its home, that is the copy on the node where the service ran.
+func undoFlags(r *plan.Rollback, b *state.Backup) []string {
+	flags := slices.Clone(r.UndoParts)
+	var excluded []string
+	for _, flag := range flags {
+		if pattern, isExclusion := strings.CutPrefix(flag, "-exclude="); isExclusion {
+			excluded = append(excluded, pattern)
+		}
+	}
+	isOther := func(application string) bool { return !slices.Contains(r.Applications, application) }
+	for _, d := range b.Data {
+		inUse := d.ID() + "@" + d.AwayOn
+		isOwn := !isOther(d.Application) && !slices.ContainsFunc(d.OtherApplications, isOther)
+		isNamed := slices.Contains(flags, "-only="+d.ID())
+		switch {
+		case b.Holds(inUse) && (isOwn || isNamed) && !state.NamedBy(excluded, inUse):
+			flags = slices.DeleteFunc(flags, func(flag string) bool { return flag == "-only="+d.ID() })
+			flags = lists.AppendNew(flags, "-only="+inUse)
+		case d.Missing && !isOther(d.Application):
+			flags = append(flags, "-exclude="+d.ID())
+		}
+	}
+	return flags
 }

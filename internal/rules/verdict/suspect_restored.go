@@ -1,6 +1,8 @@
 package verdict
 
 import (
+	"strings"
+
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -11,7 +13,13 @@ func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 	if d.RestoredFrom == "" {
 		return false
 	}
-	restored := lists.Find(earlier, func(b state.Backup) bool { return b.ID == d.RestoredFrom })
+	id, node, isOtherCopy := strings.Cut(d.RestoredFrom, "@")
+	restored := lists.Find(earlier, func(b state.Backup) bool { return b.ID == id })
+	if held := restored.Source(d.ID() + "@" + node); isOtherCopy && held != nil {
+		asHome := *held
+		asHome.Name, asHome.IsLeftBehind = d.Name, false
+		restored.Data = []state.BackupData{asHome}
+	}
 	if restored.Problem != nil || !restored.Holds(d.ID()) { // the usual comparison has to decide
 		return false
 	}

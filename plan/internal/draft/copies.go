@@ -2,6 +2,7 @@ package draft
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -11,9 +12,25 @@ import (
 // IsSelectable reports whether a selector may resolve to a source of a backup. Every kind of selector follows this
 // rule: a copy from another node than the home of its data is restored only if the user has typed its full name, for
 // this plan or for the interrupted restore that the plan continues.
+// Such a copy is restored instead of the home's if both would go to the same place.
 func (p *Draft) IsSelectable(b *state.Backup, held state.BackupData) bool {
-	isFullName := func(part string) bool { return part == held.ID() || selection.StoredName(part) == held.ID() }
-	return !p.Cluster.IsOldCopy(b, held) || slices.ContainsFunc(p.typedOnly, isFullName) || p.Cluster.IsPending(held.ID())
+	if p.Cluster.IsOldCopy(b, held) || p.yieldsToNamedCopy(b, held) {
+		isFullName := func(part string) bool { return part == held.ID() || selection.StoredName(part) == held.ID() }
+		return slices.ContainsFunc(p.typedOnly, isFullName) || p.Cluster.IsPending(held.ID())
+	}
+	return true
+}
+
+// yieldsToNamedCopy reports whether -only names another copy of a source, which goes to the same node.
+func (p *Draft) yieldsToNamedCopy(b *state.Backup, home state.BackupData) bool {
+	return slices.ContainsFunc(p.typedOnly, func(part string) bool {
+		if !strings.HasPrefix(part, home.ID()+"@") || !b.Holds(part) || !b.Source(part).IsLeftBehind {
+			return false
+		}
+		own, _ := p.Cluster.PlaceOf(b, home)
+		other, _ := p.Cluster.PlaceOf(b, *b.Source(part))
+		return own.Node == other.Node && own.Volume == other.Volume && own.Path == other.Path
+	})
 }
 
 // Selectable returns a backup with only the sources that a selector may resolve to.

@@ -40,7 +40,8 @@ func withoutRestored(b *state.Backup) *state.Backup {
 	rest := *b
 	rest.Data = lists.Filter(b.Data, func(d state.BackupData) bool {
 		isRolledBack := len(d.OtherApplications) == 0 && followsRollbackOf(b, d.Application)
-		return !isRolledBack && !d.IsLeftBehind && !slices.Contains(b.AfterRestore.Parts, d.ID())
+		isRestored := slices.Contains(b.AfterRestore.Parts, d.ID()) || slices.Contains(b.AfterRestore.Parts, d.ID()+"@"+d.Node)
+		return !isRolledBack && !d.IsLeftBehind && !isRestored
 	})
 	rest.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool { return !followsRollbackOf(b, c.Application) })
 	return &rest

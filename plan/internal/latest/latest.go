@@ -29,6 +29,8 @@ type Finder struct {
 	timed    timed
 	// askedDatabases are the services whose databases -only names, by the sources that hold them.
 	askedDatabases map[string][]string
+	// askedNodes are the nodes that -only has named with the home's copy of a source, by the source's plain ID.
+	askedNodes map[string]string
 }
 
 // NewFinder returns the Finder of a draft. In the draft's input it puts a backup's ID in place of a time, and sources
@@ -36,6 +38,7 @@ type Finder struct {
 func NewFinder(d *draft.Draft) *Finder {
 	p := &Finder{Draft: d, selector: d.Cluster.Selector(d.Cluster.PlacesFirst(), d.In.Now)}
 	p.limitToTime()
+	p.resolveHomeNames()
 	p.In.Only, p.askedDatabases = p.withDatabaseSources(p.In.Only)
 	p.In.Exclude, _ = p.withDatabaseSources(p.In.Exclude)
 	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.partsAskedOf(b)) }

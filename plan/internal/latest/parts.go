@@ -122,7 +122,7 @@ func (p *Finder) noteLastHolder(b *state.Backup) {
 // hasNamedData reports whether a manifest has all the containers and sources that -only names.
 func (p *Finder) hasNamedData(b *state.Backup) bool {
 	b = p.Selectable(b)
-	return !slices.ContainsFunc(p.storedParts(), func(part string) bool { return !selection.IsObject(part) && !hasPart(b, part) })
+	return p.isFromAskedNodes(b) && !slices.ContainsFunc(p.storedParts(), func(part string) bool { return !selection.IsObject(part) && !hasPart(b, part) })
 }
 
 // latestWithNamedData returns the newest backup, or the last one with the containers and sources that it lacks.

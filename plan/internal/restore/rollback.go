@@ -149,7 +149,7 @@ func (b *rollback) describe(r data.Restore) {
 		why = "no backup block takes the applications"
 	default:
 		d.BackupBlock = block.Name
-		if namesData := slices.ContainsFunc(b.only, func(part string) bool { return !selection.IsApplication(part) }); block.Applications != nil && !namesData {
+		if block.Applications != nil && !slices.ContainsFunc(b.only, func(part string) bool { return b.mayBeOutside(part, undone) }) {
 			d.BackupOnly = undone
 		}
 	}
@@ -162,6 +162,13 @@ func (b *rollback) describe(r data.Restore) {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",
 			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status -all"})
 	}
+}
+
+// mayBeOutside reports whether a quick backup of some applications may lack a part of -only.
+func (b *rollback) mayBeOutside(part string, applications []string) bool {
+	held := b.from.Backup.Source(part)
+	isOwnCopy := held != nil && held.IsLeftBehind && state.Includes(applications, held.Application)
+	return !selection.IsApplication(part) && !isOwnCopy
 }
 
 // planSteps completes the request, and plans it.

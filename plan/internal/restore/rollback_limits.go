@@ -103,12 +103,14 @@ func (b *rollback) refuseLacking() {
 }
 
 // keptData returns the IDs of the volumes and directories of some applications that a restore does not bring.
+// Further copies of restored data do not count, because the applications do not use them afterwards.
 func (b *objectsBack) keptData(r data.Restore, isOf func(application string) bool) (ids []string) {
 	for _, s := range b.Cluster.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
 			isDivided := d.Held.Inside != nil && s.Kind == state.DataVolume && d.Held.Inside.OuterID() == s.ID()
-			return d.Place.Node == s.Node && (isInside || isDivided || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
+			isWhereUsed := d.Place.Node == s.Node || s.IsLeftBehind || d.Node == b.Cluster.AwayOn(s.ID())
+			return isWhereUsed && (isInside || isDivided || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		held := b.from.Backup.Source(s.ID())
 		startsEmpty := held != nil && b.places.IsNeedless(*held) && r.Brings() && !b.In.SkipBackup // else no backup gets its later files

@@ -1,0 +1,43 @@
+package latest
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/internal/selection"
+)
+
+// resolveHomeNames replaces NAME@NODE in -only by NAME, if the backup has that node's copy under the plain name.
+func (p *Finder) resolveHomeNames() {
+	p.In.Only, p.askedNodes = slices.Clone(p.In.Only), map[string]string{}
+	for i, part := range p.In.Only {
+		fullName := selection.StoredName(part)
+		id, node, hasNode := strings.Cut(fullName, "@")
+		if !hasNode {
+			continue
+		}
+		c := p.NewestUsable(func(b *state.Backup) bool { return b.Holds(id) || b.Holds(fullName) })
+		if p.In.Restore != "latest" && p.In.Restore != "" {
+			c, _ = p.BackupByID(p.In.Restore)
+		}
+		if c == nil || c.Backup.Holds(fullName) {
+			continue
+		}
+		home := c.Backup.Source(id)
+		if home == nil || !home.Found || home.Node != node || c.Backup.HoldsPerNode(*home) {
+			continue // the plain name would select other data
+		}
+		p.In.Only[i], p.askedNodes[id] = id+strings.TrimPrefix(part, fullName), node
+	}
+}
+
+// isFromAskedNodes reports whether a backup has read the sources on the nodes that -only has named with them.
+func (p *Finder) isFromAskedNodes(b *state.Backup) bool {
+	for id, node := range p.askedNodes {
+		if held := b.Source(id); held != nil && held.Node != node {
+			return false
+		}
+	}
+	return true
+}
