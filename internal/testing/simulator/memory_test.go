@@ -22,7 +22,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	privatedir.RunJanitorIfAsked()
 	debug.SetGCPercent(-1) // the live heap is small, so collections would be frequent
 	debug.SetMemoryLimit(768 << 20)
 	logrus.SetOutput(io.Discard)
@@ -64,7 +63,7 @@ func must(t *testing.T, err error) {
 // Requeen runs the production code from the arguments to the exit status. A goroutine can't be killed, so a killed
 // command runs to its end without any access to the cluster, and its local state is put back as it was at the kill.
 func (b inMemory) Requeen(call simulator.Invocation) simulator.Result {
-	ctx, cancel := context.WithCancel(b.t.Context())
+	ctx, cancel := context.WithCancel(privatedir.WithPlace(b.t.Context(), b.t.TempDir()))
 	defer cancel()
 	must(b.t, os.MkdirAll(call.StateDir, 0o700))
 	stateAtKill := call.StateDir + ".killed"

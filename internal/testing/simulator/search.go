@@ -33,19 +33,46 @@ func (r *Run) Explore(seed uint64, length int) error {
 	if err := d.setUp(); err != nil {
 		return err
 	}
-	// Each script leaves out half of the events, so that the others meet more often.
-	var pool []event
-	for _, e := range events {
-		if slices.Contains([]string{"backup", "restore", "apply-saved"}, e.verb()) || d.IntN(2) == 0 {
-			pool = append(pool, slices.Repeat([]event{e}, e.weight)...)
-		}
-	}
+	// Each script leaves out most kinds of events, so that the others meet more often.
+	pool := weighted(func(e event) bool { return e.verb() == "backup" || d.IntN(3) == 0 })
 	for end := len(r.Script) + length; len(r.Script) < end; {
-		if err := r.doIfApplicable(d.line(pick(d, pool...))); err != nil {
+		choices := pool
+		if verbs := d.followUps(); verbs != nil && d.IntN(3) > 0 {
+			choices = weighted(func(e event) bool { return slices.Contains(verbs, e.verb()) })
+		}
+		if err := r.doIfApplicable(d.line(pick(d, choices...))); err != nil {
 			return err
 		}
 	}
 	return r.Do("check")
+}
+
+func weighted(isWanted func(event) bool) (pool []event) {
+	for _, e := range lists.Filter(events, isWanted) {
+		pool = append(pool, slices.Repeat([]event{e}, e.weight)...)
+	}
+	return pool
+}
+
+// followUps returns the events that put the last ones to a test, or nil if all are equally good.
+func (d drawer) followUps() []string {
+	switch r := d.run; {
+	case r.fault != Fault{}:
+		return []string{"apply", "backup", "restore", "move"}
+	case r.event == "save-plan" || r.event == "plan-drain":
+		return []string{"deploy", "remove", "redeploy", "scale"}
+	case r.saved != nil && !slices.Contains(r.Script, "apply-saved"):
+		return []string{"apply-saved"}
+	case r.event == "declare":
+		return []string{"apply"}
+	case r.event == "restore":
+		return []string{"reinstall", "wipe-managers", "status"}
+	case r.event == "reinstall" || r.event == "wipe-managers" || r.event == "replace":
+		return []string{"check"}
+	case r.event == "redeploy" || r.dataProblem(r.service(d.favourite)) != "":
+		return []string{"backup", "restore", "accept"}
+	}
+	return nil
 }
 
 func (r *Run) doIfApplicable(line string) error {
@@ -89,7 +116,11 @@ func (d drawer) argument(parameter string) string {
 	case "SERVICE":
 		return pick(d, d.favourite, pick(d, d.run.services...).name)
 	case "HOST":
-		return pick(d, d.run.hosts...).name
+		anyHost := pick(d, d.run.hosts...).name
+		if tasks := d.run.backend.Tasks(); len(tasks) > 0 {
+			return pick(d, anyHost, pick(d, tasks...).Host)
+		}
+		return anyHost
 	case "NAME":
 		return pick(d, serviceNames...)
 	case "TEXT":

@@ -3,6 +3,7 @@
 package privatedir
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -16,6 +17,14 @@ type Directory struct {
 	dir     string // what the owner file and the content are in
 	owner   ownerFile
 	janitor *janitor
+}
+
+type placeKey struct{}
+
+// WithPlace returns a context in which New makes its directories below place, without a janitor. The caller is
+// responsible for the privacy of that place, and for removing it.
+func WithPlace(ctx context.Context, place string) context.Context {
+	return context.WithValue(ctx, placeKey{}, place)
 }
 
 // privatePrefix begins the names of all such directories.

@@ -39,6 +39,9 @@ func New(ctx context.Context, prefix string) (*Directory, error) {
 	if os.Getenv(janitorVar) != "" {
 		return nil, noPrivate("This process was started as a janitor, but never called RunJanitorIfAsked", nil)
 	}
+	if place, isGiven := ctx.Value(placeKey{}).(string); isGiven {
+		return newIn(place, prefix)
+	}
 	place, err := choosePlace()
 	if err != nil {
 		return nil, err
@@ -287,3 +290,16 @@ func removeAbandoned(dir string) (bool, error) {
 
 // CheckSystem returns nil: Linux has such directories.
 func CheckSystem() error { return nil }
+
+// newIn is New for the place of WithPlace.
+func newIn(place, prefix string) (*Directory, error) {
+	dir, owner, err := makeOwned(place, prefix)
+	if err != nil {
+		return nil, noPrivate("The directory can't be made", err)
+	}
+	p := &Directory{dir: dir, owner: owner}
+	if err := os.Mkdir(p.Dir(), 0o700); err != nil {
+		return nil, errors.Join(err, p.Close())
+	}
+	return p, nil
+}
