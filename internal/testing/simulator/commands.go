@@ -133,6 +133,9 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	if requested != "" || p.Recovery != nil {
 		r.followDefinition(s)
 	}
+	if p.Recovery != nil && r.backsUpData { // writes that died with their host are among the later changes that it gives up
+		s.acknowledged = without(s.acknowledged, without(r.destroyed, s.backedUp))
+	}
 	if !replacesData(p.Plan, s) || p.hasSucceeded {
 		return
 	}

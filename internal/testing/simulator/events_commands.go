@@ -10,7 +10,7 @@ import (
 var commandEvents = []event{
 	{usage: "configure init|scheduled|minimal|swarm-only", run: (*Run).configure},
 	{usage: "apply TEXT", weight: 4, run: func(r *Run, a arguments) { r.apply(a.words...) }},
-	{usage: "backup", weight: 8, run: func(r *Run, _ arguments) { r.backUp() }},
+	{usage: "backup", weight: 4, run: func(r *Run, _ arguments) { r.backUp() }},
 	{usage: "status", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.status() }},
 	{usage: "check", weight: 1, run: func(r *Run, _ arguments) { r.check() }},
 	{usage: "requeen TEXT", isInstant: true, run: func(r *Run, a arguments) { r.requeen(r.takeFault(), a.words...) }},

@@ -29,9 +29,11 @@ var hostEvents = []event{
 	{usage: "power-on HOST", weight: 2, requires: func(_ *Run, a arguments) bool { return a.host.isOff },
 		run: func(r *Run, a arguments) { r.powerOn(a.host) }},
 	{usage: "reinstall HOST", weight: 3, isHarmful: true, requires: isInSwarm, run: func(r *Run, a arguments) {
+		stored := r.storedWrites()
 		r.backend.Reinstall(a.host.name)
 		a.host.isEmpty, a.host.lacksShare = true, false
 		r.provision(a.host)
+		r.destroyed = append(r.destroyed, without(stored, r.storedWrites())...)
 	}},
 	{usage: "replace HOST", weight: 1, isHarmful: true, run: (*Run).replaceHost,
 		requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && a.host != r.hosts[0] }}, // that has the schedule

@@ -53,18 +53,20 @@ type Run struct {
 	services  []*service
 	violation *Violation
 
-	event         string // the verb of the current line
-	lastNumber    int
-	clones        int
-	fault         Fault // for the next apply or backup
-hasMissedFault bool
-	last          Result
-	statuses      []int     // of the current event's commands
-	notes         []finding // all findings of the last status
-	isStorageDown bool
-	backsUpData   bool
-	firstBackup   string
-	saved         *savedPlan
+	event          string // the verb of the current line
+	lastNumber     int
+	clones         int
+	fault          Fault // for the next apply or backup
+	hasMissedFault bool
+	last           Result
+	statuses       []int     // of the current event's commands
+	notes          []finding // all findings of the last status
+	isStorageDown  bool
+	backsUpData    bool
+	firstBackup    string
+	saved          *savedPlan
+	// destroyed are the writes whose only copy was on a disk that is lost.
+	destroyed []string
 	// unfinished are the approved plans of failed runs, which a later command may continue.
 	unfinished []*plan.Plan
 

@@ -40,7 +40,11 @@ func (r *Run) Explore(seed uint64, length int) error {
 		if verbs := d.followUps(); verbs != nil && d.IntN(3) > 0 {
 			choices = weighted(func(e event) bool { return slices.Contains(verbs, e.verb()) })
 		}
-		if err := r.doIfApplicable(d.line(pick(d, choices...))); err != nil {
+		e := pick(d, choices...)
+		if isRepeated := e.verb() == r.event; isRepeated && d.IntN(4) > 0 {
+			continue
+		}
+		if err := r.doIfApplicable(d.line(e)); err != nil {
 			return err
 		}
 	}
