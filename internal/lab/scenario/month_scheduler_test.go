@@ -27,7 +27,7 @@ func TestForecastOnRealScheduler(t *testing.T) {
 	b.adopts("cluster.rq.hcl")
 	b.deployLimited()
 
-	b.prints(b.run("plan", "-out", "drain.plan"), "has 1 of 2 replicas", "host-mode port already in use", "lack its image")
+	b.prints(b.run("plan", "-out", "drain.plan"), "has 1 of 2 replicas", "host-mode port already in use", "m1 lacks its image")
 	text, err := os.ReadFile(filepath.Join(b.dir, "drain.plan"))
 	must(t, err)
 	p, digest, err := planfile.Decode(text)

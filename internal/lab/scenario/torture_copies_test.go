@@ -5,7 +5,6 @@ package scenario
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -74,21 +73,4 @@ func TestReplicasGoBackAsPrinted(t *testing.T) {
 		t.Errorf("the containers on w2 were %q, and are %q", serving, now)
 	}
 	s.on("m1", "cat /var/lib/docker/volumes/same/_data/born /var/lib/docker/volumes/part-?/_data/born")
-}
-
-var findingMark = regexp.MustCompile(`(?m)^ {0,2}([!?-]|Error:|Warning:) [^ ]`)
-
-// findings returns the parts of an output that begin with one of some marks, each with its further lines.
-func findings(output string, marks ...string) (parts []string) {
-	starts := findingMark.FindAllStringSubmatchIndex(output, -1)
-	for i, at := range starts {
-		end := len(output)
-		if i+1 < len(starts) {
-			end = starts[i+1][0]
-		}
-		if slices.Contains(marks, output[at[2]:at[3]]) {
-			parts = append(parts, output[at[0]:end])
-		}
-	}
-	return parts
 }
