@@ -259,7 +259,8 @@ type PartsIn func(*state.Backup) []string
 
 // NewerPartialHazards names the backups of some applications that latest, or a time, has passed over although their
 // data are newer. They are not mixed in: those data may belong to a later release than the restored services.
-func (p *Finder) NewerPartialHazards(restored *state.Backup, parts PartsIn) {
+func (p *Finder) NewerPartialHazards(restored *state.Backup, partsIn PartsIn) {
+	parts := func(b *state.Backup) []string { return partsIn(withoutDoubtful(b)) }
 	var named []string
 	isUnnamed := func(part string) bool { return !slices.Contains(named, part) }
 	all := p.selector.WithPartial()
