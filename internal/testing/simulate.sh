@@ -17,7 +17,8 @@ trap 'kill "${processes[@]}" 2>/dev/null; exit 130' INT TERM # background jobs i
 for ((core = 0; core < cores; core++)); do
 	from=$((total * core / cores)) to=$((total * (core + 1) / cores))
 	[ "$to" -gt "$from" ] || continue
-	GOMAXPROCS=1 "$binary" -test.run '^TestRandomSequences$' -seed $((first + from)) -sequences $((to - from)) -failures "$failures" &
+	GOMAXPROCS=1 "$binary" -test.run '^TestRandomSequences$' -seed $((first + from)) -sequences $((to - from)) \
+		-faults -failures "$failures" &
 	processes+=($!)
 done
 status=0

@@ -128,7 +128,7 @@ func (r *Run) follow(command string) {
 			r.declareAvailability(h, "active")
 		}
 	case words[1] == "backup":
-		r.requeen(Fault{}, words[1:]...)
+		r.noteBackup(func() Result { return r.requeen(Fault{}, words[1:]...) })
 	case words[1] == "abandon":
 		r.requeen(Fault{}, append(words[1:], "-auto-approve")...)
 	default:

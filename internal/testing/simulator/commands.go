@@ -148,6 +148,9 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	if requested != "" {
 		s.discarded = nil
 	}
+	if result.Status == 0 && r.event == "restore" && !slices.Contains(p.flags, "-only=missing") && len(r.harms) == 0 {
+		s.discarded = r.writesAfterBackup(requested, before)
+	}
 	if len(r.tasksOf(s)) == 0 || r.dataProblem(s) != "" || result.Status != 0 {
 		return
 	}
@@ -155,6 +158,15 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	if requested != "" && result.Hit == "" && len(r.harms) == 0 {
 		s.discarded = without(before, s.acknowledged)
 	}
+}
+
+// writesAfterBackup returns writes that a requested backup can't hold, so that its restore must remove them.
+func (r *Run) writesAfterBackup(requested string, writes []string) []string {
+	last := r.numberAtLastCommand
+	if requested == "-restore="+r.firstBackup {
+		last = r.numberAtFirstBackup
+	}
+	return lists.Filter(writes, func(name string) bool { return name > writeName(last) })
 }
 
 // followDefinition takes over that a restore has brought a service back, removed it, or changed its scale or release.
@@ -207,7 +219,7 @@ func (r *Run) status() (problems []finding) {
 	}
 	if len(problems) > 0 {
 		r.expectNoAlarm(result, text)
-	} else if result.Status == 0 {
+	} else {
 		r.checkSuccess("status")
 	}
 	return problems

@@ -45,6 +45,7 @@ func (r *Run) configure(a arguments) {
 	r.noteBackup(func() Result { return r.apply() })
 	r.expectSuccess(r.last)
 	r.firstBackup = backupID.FindString(r.requeen(Fault{}, "backup", "list").Stdout)
+	r.numberAtFirstBackup = r.lastNumber
 	for _, s := range r.services {
 		s.inFirstBackup = s.backedUp
 	}

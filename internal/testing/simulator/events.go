@@ -48,11 +48,11 @@ func (r *Run) resolve(e event, words []string) (args arguments, err error) {
 		switch words = words[1:]; {
 		case parameter == "SERVICE":
 			if args.service = r.service(word); args.service == nil {
-				return args, ErrNotApplicable
+				return args, fmt.Errorf("%w: there is no service %s", ErrNotApplicable, word)
 			}
 		case parameter == "HOST":
 			if args.host = r.host(word); args.host == nil {
-				return args, ErrNotApplicable
+				return args, fmt.Errorf("%w: there is no host %s", ErrNotApplicable, word)
 			}
 		case parameter == "NUMBER":
 			if args.number, err = strconv.Atoi(word); err != nil {

@@ -77,7 +77,10 @@ func (r *Run) restore(a arguments) {
 	case "database", "application", "service":
 		flags = append(flags, "-only="+selector+"."+s.name)
 	}
-	r.apply(flags...)
+	mustSucceed := a.words[1] == "source" && hasOneTask(r, a) && len(r.harms) == 0 && r.fault == Fault{}
+	if result := r.apply(flags...); mustSucceed {
+		r.expectSuccess(result)
+	}
 }
 
 func canMove(r *Run, a arguments) bool {

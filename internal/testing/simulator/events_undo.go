@@ -35,7 +35,7 @@ func (r *Run) returnTo(earlier Task, flags ...string) {
 	r.settle()
 	s, writes := r.service(earlier.Service), lists.Filter(earlier.Files, isWrite)
 	s.acknowledged = writes
-	r.apply(flags...)
+	r.expectSuccess(r.apply(flags...))
 	s.acknowledged, s.backedUp, s.discarded = writes, writes, without(r.storedWrites(), writes)
 	if problem := r.dataProblem(s); problem != "" {
 		r.report(Unexpected, s, r.event, problem)

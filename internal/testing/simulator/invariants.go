@@ -131,6 +131,9 @@ func (r *Run) checkNoSurprise(tasks []Task, copies map[string][]string) {
 		for _, file := range without(copies[hostName], files) {
 			s := lists.Find(r.services, func(s *service) bool { return s.directory() == path.Dir(file) })
 			announces := func(p *plan.Plan) bool { return announcesDataChange(p, s, hostName) }
+			if s == nil && !slices.Contains(r.storedWrites(), path.Base(file)) {
+				r.report(Surprise, nil, "deletion", fmt.Sprintf("%s was set aside on %s, and is deleted", file, hostName))
+			}
 			if s != nil && !slices.ContainsFunc(r.unfinished, announces) {
 				r.report(Surprise, s, r.event, fmt.Sprintf("no step has said that %s changes on %s", s.source(), hostName))
 			}

@@ -88,6 +88,8 @@ func (s *service) source() string {
 
 const writePrefix = "write-"
 
+func writeName(number int) string { return fmt.Sprintf("%s%04d", writePrefix, number) }
+
 func isWrite(file string) bool { return strings.HasPrefix(path.Base(file), writePrefix) }
 
 func without(list, others []string) []string {
@@ -106,7 +108,7 @@ func (r *Run) acknowledge(t Task) string {
 	if s.directory() == "" {
 		return ""
 	}
-	name := fmt.Sprintf("%s%04d", writePrefix, r.nextNumber())
+	name := writeName(r.nextNumber())
 	switch {
 	case !s.isDurable():
 	case len(without(s.acknowledged, t.Files)) == 0:

@@ -65,6 +65,8 @@ type Run struct {
 	backsUpData    bool
 	firstBackup    string
 	saved          *savedPlan
+	// No backup holds a write with a higher number than numberAtLastCommand, which is as of the previous events.
+	numberAtFirstBackup, numberAtLastCommand int
 	// destroyed are the writes whose only copy was on a disk that is lost.
 	destroyed []string
 	// unfinished are the approved plans of failed runs, which a later command may continue.
@@ -115,7 +117,8 @@ func (r *Run) Do(line string) error {
 		return err
 	}
 	if e.needsManager && r.manager() == nil || e.requires != nil && !e.requires(r, args) {
-		return fmt.Errorf("%w: see its conditions in the simulator's README.md", ErrNotApplicable)
+		return fmt.Errorf("%w (a manager answers: %t; tasks: %s; harmful events since the last check: %v)",
+			ErrNotApplicable, r.manager() != nil, r.describeTasks(), r.harms)
 	}
 	r.event, r.statuses, r.Script = e.verb(), nil, append(r.Script, line)
 	r.log("\n=== " + line)
@@ -123,6 +126,9 @@ func (r *Run) Do(line string) error {
 		r.harm()
 	}
 	e.run(r, args)
+	if len(r.statuses) > 0 {
+		r.numberAtLastCommand = r.lastNumber
+	}
 	if !e.isInstant {
 		r.settle()
 	}

@@ -1,6 +1,7 @@
 package simulator_test
 
 import (
+	"errors"
 	"flag"
 	"os"
 	"path/filepath"
@@ -52,10 +53,13 @@ const knownFailures = "testdata/known/*.sim"
 // expressions: the first for the start of the violation, the second for the script with its lines joined by "; ".
 var knownLine = regexp.MustCompile(`(?m)^# known: (.*?)(?: after (.*))?$`)
 
-func (s script) explains(run *simulator.Run, err error) bool {
+func (s script) explains(events []string, err error) bool {
+	if v, ok := errors.AsType[*simulator.Violation](err); !ok || v.Cause == "loss" || v.Cause == "deletion" {
+		return false
+	}
 	for _, match := range knownLine.FindAllStringSubmatch(s.text, -1) {
 		isSame := regexp.MustCompile(`(?s)(^|\): )(` + match[1] + `)`).MatchString(err.Error())
-		if isSame && regexp.MustCompile(match[2]).MatchString(strings.Join(run.Script, "; ")) {
+		if isSame && regexp.MustCompile(match[2]).MatchString(strings.Join(events, "; ")) {
 			return true
 		}
 	}
@@ -63,9 +67,9 @@ func (s script) explains(run *simulator.Run, err error) bool {
 }
 
 // knownFailure returns the name of the known failure that explains an error, or "".
-func knownFailure(t *testing.T, run *simulator.Run, err error) string {
+func knownFailure(t *testing.T, events []string, err error) string {
 	for _, s := range readScripts(t, knownFailures) {
-		if err != nil && s.explains(run, err) {
+		if err != nil && s.explains(events, err) {
 			return s.name
 		}
 	}

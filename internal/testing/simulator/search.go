@@ -28,13 +28,16 @@ type drawer struct {
 func pick[T any](d drawer, choices ...T) T { return choices[d.IntN(len(choices))] }
 
 // Explore draws and runs a cluster, its services, a configuration and some events, and ends with a check.
-func (r *Run) Explore(seed uint64, length int) error {
+func (r *Run) Explore(seed uint64, length int, injectsFaults bool) error {
 	d := drawer{Rand: rand.New(rand.NewPCG(seed, 0)), run: r, favourite: serviceNames[0]}
 	if err := d.setUp(); err != nil {
 		return err
 	}
 	// Each script leaves out most kinds of events, so that the others meet more often.
 	pool := weighted(func(e event) bool { return e.verb() == "backup" || d.IntN(3) == 0 })
+	if !injectsFaults {
+		pool = slices.DeleteFunc(pool, event.isFault)
+	}
 	for end := len(r.Script) + length; len(r.Script) < end; {
 		choices := pool
 		if verbs := d.followUps(); verbs != nil && d.IntN(3) > 0 {
@@ -50,6 +53,8 @@ func (r *Run) Explore(seed uint64, length int) error {
 	}
 	return r.Do("check")
 }
+
+func (e event) isFault() bool { return e.verb() == "fail" || e.verb() == "kill" }
 
 func weighted(isWanted func(event) bool) (pool []event) {
 	for _, e := range lists.Filter(events, isWanted) {
@@ -108,7 +113,7 @@ func (d drawer) setUp() error {
 }
 
 func (d drawer) line(e event) string {
-	if slices.Contains(e.parameters(), "NUMBER") {
+	if e.isFault() {
 		target := pick(d, faultTargets...)
 		return strings.TrimSpace(fmt.Sprintf("%s %d %s", e.verb(), 1+d.IntN(target.Nth), target.Pattern))
 	}

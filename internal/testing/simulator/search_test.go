@@ -16,6 +16,7 @@ import (
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first random sequence")
 	sequences = flag.Uint64("sequences", 10, "how many random sequences to run")
+	faults    = flag.Bool("faults", false, "also inject failures and kills, which makes a seed less repeatable")
 	shrinks   = flag.Bool("shrink", true, "shrink the script of each failure")
 	failures  = flag.String("failures", "", "write the script and the log of each failure into this directory")
 )
@@ -33,11 +34,12 @@ func TestRandomSequences(t *testing.T) {
 	began, known := time.Now(), map[string]int{}
 	for seed := *firstSeed; seed < *firstSeed+*sequences; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			run, err := simulate(t, func(r *simulator.Run) error { return r.Explore(seed, eventsPerSequence) })
-			if err != nil && knownFailure(t, run, err) == "" && *shrinks {
+			run, err := simulate(t, func(r *simulator.Run) error { return r.Explore(seed, eventsPerSequence, *faults) })
+			// A failure that is known only by its events is shrunk first, so that unrelated events do not excuse it.
+			if err != nil && *shrinks && knownFailure(t, nil, err) == "" {
 				run, err = shrink(t, run, err)
 			}
-			if name := knownFailure(t, run, err); name != "" {
+			if name := knownFailure(t, run.Script, err); name != "" {
 				known[name]++
 				t.Logf("known failure %s: %s", name, signatureOf(err))
 			} else if err != nil {

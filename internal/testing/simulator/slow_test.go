@@ -30,7 +30,7 @@ func TestKnownFailuresStillFail(t *testing.T) {
 			run, err := simulate(t, func(r *simulator.Run) error { return r.Play(s.text) })
 			if err == nil {
 				t.Error(`the script passes: remove its "known" lines, and move it to testdata`)
-			} else if !s.explains(run, err) {
+			} else if !s.explains(run.Script, err) {
 				t.Errorf("%s\nthe script fails in another way: %v", run.Log.String(), err)
 			}
 		})
