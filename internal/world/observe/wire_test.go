@@ -71,7 +71,7 @@ func TestReadThroughTheRealPackages(t *testing.T) {
 }
 
 func TestWiredEngine(t *testing.T) {
-	p := wire(nil)
+	p := wire(new(host.Pool))
 	if e, err := p.engine("m1", nil); e != nil || err == nil {
 		t.Errorf("%v, %v", e, err)
 	}
