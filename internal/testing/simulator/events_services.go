@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -29,6 +30,7 @@ var serviceEvents = []event{
 	{usage: "misplace SERVICE HOST", weight: 3, needsManager: true, requires: canMisplace, run: func(r *Run, a arguments) {
 		r.constrain(a.service, "node.hostname=="+a.host.name)
 	}},
+	{usage: "tie-by-id SERVICE", needsManager: true, requires: hasOneTask, run: (*Run).tieByNodeID},
 	{usage: "misplace-briefly SERVICE HOST", weight: 1, needsManager: true, requires: canMisplace, run: func(r *Run, a arguments) {
 		home := r.tasksOf(a.service)[0].Host
 		r.constrain(a.service, "node.hostname=="+a.host.name)
@@ -164,4 +166,21 @@ func (r *Run) moveByHand(a arguments) {
 	r.backend.CopyDirectory(from, a.host.name, s.directory())
 	r.constrain(s, "node.hostname=="+a.host.name)
 	r.update(s, "--replicas 1")
+}
+
+// tieByNodeID ties a service to the ID of its node, as panels do.
+func (r *Run) tieByNodeID(a arguments) {
+	var report struct {
+		Nodes []struct {
+			Name string
+			ID   string `json:"node_id"`
+		}
+	}
+	r.must(json.Unmarshal([]byte(r.requeen(Fault{}, "status", "-json").Stdout), &report))
+	on := r.tasksOf(a.service)[0].Host
+	for _, n := range report.Nodes {
+		if n.Name == on {
+			r.constrain(a.service, "node.id=="+n.ID)
+		}
+	}
 }
