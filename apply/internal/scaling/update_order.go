@@ -71,6 +71,10 @@ func (r *Services) overridden() []state.Application {
 	}
 	return lists.Filter(r.Seen.Swarm.Applications, func(a state.Application) bool {
 		s := r.Seen.Swarm.Service(a.Name)
-		return s != nil && s.HasUpdateOverride && s.Scale == "" && s.Waits == "" && s.Home == ""
+		if s == nil {
+			return false
+		}
+		awaitsResume := s.Scale != "" || s.Waits != "" || s.Home != ""
+		return s.HasUpdateOverride && !awaitsResume
 	})
 }

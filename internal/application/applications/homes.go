@@ -75,7 +75,8 @@ func (f *finder) missingHomes() {
 // sources after Docker has removed the last container that mounted them.
 func (f *finder) formerBinds(n *Node) (list []bind) {
 	for _, d := range f.Listed {
-		if d.Kind != state.DataDirectory || d.Node != n.Name || d.Shared || n.storage().Path(d.Subject()) == nil {
+		isLocalDirectory := d.Kind == state.DataDirectory && d.Node == n.Name && !d.Shared
+		if !isLocalDirectory || n.storage().Path(d.Subject()) == nil {
 			continue
 		}
 		homes := f.homesOf(d.Kind, d.Subject())
