@@ -13,8 +13,8 @@ type Owed struct {
 	Debts []Debt `json:"debts,omitempty"` // sorted by name and node
 	// GivenUp names the data, as -exclude does, without which approved plans have let services start.
 	GivenUp []string `json:"given_up,omitempty"`
-	// Restored are the IDs, volumes and paths of the parts that a run has just restored. That ends the earlier faults
-	// which name them. No label has it.
+	// Restored are the IDs of the parts that a run has just restored. That ends the earlier faults
+	// of those sources. No label has it.
 	Restored []string `json:"-"`
 	// Reverted are the parts that were restored to an older state than their newest backup's, and still need a backup.
 	Reverted []RevertedPart `json:"reverted,omitempty"`
@@ -48,8 +48,10 @@ type Debt struct {
 	MustStay bool `json:"must_stay,omitempty"`
 	// Volumes are those that its tasks have to find, with their nodes.
 	Volumes []NodeVolume `json:"volumes,omitempty"`
-	// Fault says in sentences how it differs from its backup, in its definition, its image or its mounts. It lasts for as
-	// long as one of FaultRuns does, which are the IDs of its tasks, or the start of a container.
+	// Faults are the ways in which it differs from its backup. Earlier releases have stored only their text.
+	Faults []Fault `json:"faults,omitempty"`
+	// Fault has the texts of all faults. A fault of its definition, its image or its mounts lasts for as long as one of
+	// FaultRuns does, which are the IDs of its tasks, or the start of a container.
 	Fault     string   `json:"fault,omitempty"`
 	FaultRuns []string `json:"fault_runs,omitempty"` // absent until they are known
 	// IsFaultOfData reports that no new task ends the fault, but only another restore or an approval.

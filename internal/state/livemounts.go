@@ -19,6 +19,8 @@ type LiveMount struct {
 	IsPlainVolume bool
 	// IsOutdated reports that the container has another file or directory there than the host has at Path now.
 	IsOutdated bool
+	// IsUnreadable reports that the container still runs with the mount, and that reading the mount fails or hangs.
+	IsUnreadable bool
 	// HostOwner is the owner's user ID on the host. UserOffset is what the host adds to the container's user IDs.
 	HostOwner, UserOffset int64
 	// Seen is what the container has there. It is nil where that can't be observed. Of an outdated mount, only files

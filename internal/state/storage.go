@@ -22,6 +22,8 @@ type Storage struct {
 	Copies []LocalCopy `json:"copies,omitempty"`
 	// Databases are the servers that run in its containers.
 	Databases []LocalDatabase `json:"databases,omitempty"`
+	// AreDatabasesUnknown reports that the search for database servers has failed.
+	AreDatabasesUnknown bool `json:"are_databases_unknown,omitempty"`
 }
 
 // LocalVolume is a named volume of one engine.
@@ -56,6 +58,8 @@ type LocalContainer struct {
 	HealthCheck bool `json:"health_check,omitempty"`
 	// SQLiteLog is the path in it of the log of a SQLite file that is mounted alone. It is looked for in services that quiesce lists.
 	SQLiteLog string `json:"sqlite_log,omitempty"`
+	// IsSQLiteLogUnknown reports that the container mounts a writable file alone, and the search for its log has failed.
+	IsSQLiteLogUnknown bool `json:"is_sqlite_log_unknown,omitempty"`
 	// ChangingHostname is set only in states that older releases have saved.
 	ChangingHostname bool `json:"changing_hostname,omitempty"`
 

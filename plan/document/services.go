@@ -67,6 +67,8 @@ type ServiceWait struct {
 	Volumes []VolumeAt `json:"volumes,omitempty"`
 	// Lacks say in sentences which data are not restored. The run ends as a failure for them.
 	Lacks []string `json:"lacks,omitempty"`
+	// Faults are the same as Lacks, with their kinds and sources. Plans of earlier releases have none.
+	Faults []state.Fault `json:"faults,omitempty"`
 }
 
 // VolumeAt is a volume of one node.

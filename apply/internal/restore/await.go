@@ -45,7 +45,8 @@ func (r *Room) AwaitServices(ctx context.Context, base *step.Task) (string, erro
 	for i, f := range list {
 		if why := wrong[f.Name]; why != "" && f.Node == "" {
 			list[i] = health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: why, Debt: &state.Debt{}}
-			t.oweFault(ctx, state.Debt{Name: f.Name, Fault: words.Sentence(words.Capital(why))})
+			fault := state.Fault{Kind: state.FaultImage, Text: words.Sentence(words.Capital(why))}
+			t.oweFault(ctx, state.Debt{Name: f.Name}.WithFaults(fault))
 		} else if f.Debt == nil {
 			t.Result.Awaited = append(t.Result.Awaited, f.ID())
 		}
@@ -110,32 +111,16 @@ func (t *awaitTask) owe(ctx context.Context) {
 
 // oweFault records how a service, or a node's container, differs from its backup.
 func (t *awaitTask) oweFault(ctx context.Context, d state.Debt) {
-	d.Action, d.Fault, d.MayBeUnhealthy = state.DebtRestored, diag.Hide(d.Fault), true
+	d = d.WithFaults(lists.Map(d.AllFaults(), withoutSecrets)...)
+	d.Action, d.MayBeUnhealthy = state.DebtRestored, true
 	t.Owe(ctx, d)
 }
 
-// oweLacks records the parts that the plan does not restore, and the files that are lost without an approval.
-// A service that waits for a lost node is judged by itself.
-func (t *awaitTask) oweLacks(ctx context.Context) {
-	lacks := lists.Filter(t.Step.Await.Lacks, func(text string) bool {
-		return !slices.ContainsFunc(t.Plan.Applications, func(f plan.Forecast) bool { return strings.HasPrefix(text, f.Name+" "+f.Text) })
-	})
-	isLossApproved := slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy)
-	for _, s := range volumeSteps(t.Plan.Steps) {
-		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.room.hasRestored(s) && !isLossApproved {
-			lacks = append(lacks, strings.ReplaceAll(loss[0].Text, state.FaultSeparator, "\n"))
-		}
-	}
-	if len(lacks) > 0 {
-		t.oweFault(ctx, state.Debt{Fault: strings.Join(lacks, state.FaultSeparator), IsFaultOfData: true})
-	}
-}
-
-// restoredParts returns the IDs, volumes and paths of the parts that the run has restored.
+// restoredParts returns the IDs of the parts that the run has restored.
 func (t *awaitTask) restoredParts() (parts []string) {
 	for _, s := range t.Plan.Steps {
 		if t.room.hasRestored(s) {
-			parts = append(parts, Source(s), cmp.Or(s.DataRestore.Volume, s.DataRestore.Path, Source(s)))
+			parts = append(parts, Source(s))
 		}
 		if s.Kind == plan.RestoreContainers {
 			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
@@ -236,7 +221,7 @@ func (t *awaitTask) keptOut(ctx context.Context) (texts []string) {
 				Source(s), s.Node, s.DataRestore.Backup, words.Argument(Source(s))))
 			for _, a := range t.Seen.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
-					t.oweFault(ctx, state.Debt{Name: a.Name, Fault: texts[len(texts)-1], IsFaultOfData: true})
+					t.oweFault(ctx, state.Debt{Name: a.Name}.WithFaults(state.NotRestored(texts[len(texts)-1], Source(s))))
 				}
 			}
 		}

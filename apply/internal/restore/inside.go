@@ -31,19 +31,29 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 				return s.Node == node && m.PlaceIn(s.DataRestore.Volume, s.DataRestore.Path) != ""
 			})
 		}
-		mounts, err := t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 })
-		if err != nil {
-			return []state.Debt{{Fault: fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, runerr.OneText(err))}}
+		isRestored := func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 }
+		mounts, err := t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, isRestored)
+		if err != nil || slices.ContainsFunc(mounts, func(m state.LiveMount) bool { return m.IsUnreadable }) {
+			mounts, err = t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, isRestored) // a container may have been ending
 		}
-		return lists.Map(mounts, func(m state.LiveMount) state.Debt {
-			fault := mountFault(t.Seen.Swarm, m, node, t.placesAtBackup(m, stepsOf(m)))
+		if err != nil {
+			text := fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, runerr.OneText(err))
+			return []state.Debt{state.Debt{}.WithFaults(state.Fault{Kind: state.FaultUnreadableMount, Node: node, Text: text})}
+		}
+		var debts []state.Debt
+		for _, m := range mounts {
+			debt := state.Debt{Name: m.Container, Node: node}
 			if m.Service != "" {
-				return state.Debt{Name: m.Service, Fault: fault, IsFaultOfData: !m.IsOutdated}
+				debt = state.Debt{Name: m.Service}
 			}
-			return state.Debt{Name: m.Container, Node: node, Fault: fault, IsFaultOfData: !m.IsOutdated}
-		})
+			if kind, text := mountFault(t.Seen.Swarm, m, node, t.placesAtBackup(m, stepsOf(m))); kind != "" {
+				fault := state.Fault{Kind: kind, Sources: lists.Map(stepsOf(m), Source), Node: node, Target: m.Target, Text: text}
+				debts = append(debts, debt.WithFaults(fault))
+			}
+		}
+		return debts
 	})
-	for _, d := range lists.Filter(slices.Concat(found...), func(d state.Debt) bool { return d.Fault != "" }) {
+	for _, d := range slices.Concat(found...) {
 		if texts = lists.AppendNew(texts, d.Fault); d.Name != "" {
 			t.oweFault(ctx, d)
 		}
@@ -78,32 +88,38 @@ func (t *awaitTask) placesAtBackup(m state.LiveMount, steps []plan.Step) (places
 	return places
 }
 
-// mountFault says what is wrong with a mount, and how to fix that. It is "" for nothing.
-func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []placeAtBackup) string {
+// mountFault says what is wrong with a mount, and how to fix that. The kind is "" if nothing is wrong.
+func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []placeAtBackup) (state.FaultKind, string) {
 	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
 	if m.Service != "" {
 		subject, restart = "Service "+m.Service, "On a manager:\n$ "+health.RestartCommand(swarm, m.Service)
 	}
+	if m.IsUnreadable {
+		return state.FaultUnreadableMount, fmt.Sprintf("%s on %s may not see the restored data, because its mount %s can't be read. "+
+			"Make sure that %s is readable on the host, then restart. %s", subject, node, m.Target, m.Path, restart)
+	}
+	// The container has ended, which the wait for it judges. Or it has changed its root or mounts through a link, which
+	// healthy images do at every start.
 	if m.Seen == nil {
-		return ""
+		return "", ""
 	}
 	hasItsOwner := slices.ContainsFunc(before, func(p placeAtBackup) bool { return p.Owner == m.Seen.Owner })
 	switch {
 	case m.IsOutdated:
-		return fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s", subject, node, m.Target, m.Path, restart)
+		return state.FaultOutdatedMount, fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s", subject, node, m.Target, m.Path, restart)
 	case m.Seen.Owner == state.ForeignOwner && m.IsPlainVolume && !hasItsOwner: // the host's root often owns another directory
-		return fmt.Sprintf("%s on %s can't use the volume %s, whose owner is no user of its container. Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
+		return state.FaultOwner, fmt.Sprintf("%s on %s can't use the volume %s, whose owner is no user of its container. Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
 			subject, node, m.Volume)
 	case len(before) == 0 || m.ChangedAt.After(m.StartedAt) || m.ChangedAt.After(before[0].restoredAt): // an application may empty a directory, or take it over
-		return ""
+		return "", ""
 	case before[0].HasFiles && !m.Seen.HasFiles:
-		return fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. To restore them again:\n$ requeen apply -restore=%s -only=%s",
+		return state.FaultNoFiles, fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. To restore them again:\n$ requeen apply -restore=%s -only=%s",
 			subject, node, m.Target, before[0].backup, words.Argument(before[0].source))
 	case !hasItsOwner && before[0].Owner != state.ForeignOwner:
-		return fmt.Sprintf("%s on %s sees another owner of %s than user %d, who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",
+		return state.FaultOwner, fmt.Sprintf("%s on %s sees another owner of %s than user %d, who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",
 			subject, node, m.Target, before[0].Owner, m.HostOwner, before[0].Owner+m.UserOffset, words.Argument(m.Path))
 	}
-	return ""
+	return "", ""
 }
 
 // listedBackup returns a backup of any repository, or an empty one.

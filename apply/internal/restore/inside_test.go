@@ -41,6 +41,8 @@ func TestARestoreFailsIfAContainerDoesNotSeeItsData(t *testing.T) {
 		"the host's root owns its folder": {state.LiveMount{Seen: sees(state.ForeignOwner, true)}, nil, ""},
 		"it has another, outdated volume": {state.LiveMount{Volume: "other", IsOutdated: true, Seen: sees(0, true)}, nil, ""},
 		"its files are not there":         {state.LiveMount{Seen: sees(33, false)}, sees(33, true), "has no files"},
+		"its mount hangs":                 {state.LiveMount{IsUnreadable: true}, nil, "can't be read"},
+		"it has just ended":               {state.LiveMount{}, sees(33, true), ""},
 		"it never had files":              {state.LiveMount{Seen: sees(33, false)}, sees(33, false), ""},
 		"it has removed its files":        {state.LiveMount{Seen: sees(33, false), ChangedAt: later}, sees(33, true), ""},
 		"it sees another owner":           {state.LiveMount{Seen: sees(7, true), HostOwner: 1007, UserOffset: 1000}, sees(33, true), "chown -hR --from=1007 1033"},

@@ -96,7 +96,6 @@ func (t *awaitTask) judgeStore(ctx context.Context, s document.StoreReturn) erro
 		t.Note(t.Step, "%s of %s %s", words.Count(serving, "member", "members"), s.Store, words.Plural(serving, "serves", "serve"))
 	}
 	for _, d := range append(faults, t.lostWrites(s, members)...) {
-		d.IsFaultOfData = true
 		t.oweFault(ctx, d)
 		if err := t.Record(journal.Record{Type: journal.Complain, Text: diag.Hide(d.Fault), Member: d.Name}); err != nil {
 			return err
@@ -220,8 +219,9 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (
 		default:
 			continue
 		}
-		d := state.Debt{Name: m.Service, Fault: fmt.Sprintf("Member %s on %s does not serve in %s, with %s: %s. %s",
-			m.Service, m.node, s.Store, cmp.Or(words.List(m.sources), "no data of its own"), words.Clause(why), t.memberRemedy(s, m))}
+		text := fmt.Sprintf("Member %s on %s does not serve in %s, with %s: %s. %s",
+			m.Service, m.node, s.Store, cmp.Or(words.List(m.sources), "no data of its own"), words.Clause(why), t.memberRemedy(s, m))
+		d := state.Debt{Name: m.Service}.WithFaults(state.Fault{Kind: state.FaultMember, Sources: m.sources, Node: m.node, Text: text})
 		if t.application(m.Service).Name == "" {
 			d.Node = m.node
 		}
@@ -256,8 +256,10 @@ func (t *awaitTask) lostWrites(s document.StoreReturn, members []askedMember) (f
 		if b == nil || now.err != nil || now.standing.Role == "" || now.standing.Position >= saved.Member.Position {
 			continue
 		}
-		faults = append(faults, state.Debt{Name: now.Service, Fault: fmt.Sprintf("Member %s on %s has lost writes to an older member of %s. Backup %s has them. Stop the older member, and then: requeen plan -restore=%[4]s -only=%s",
-			now.Service, now.node, s.Store, b.ID, words.Argument(saved.ID()))})
+		text := fmt.Sprintf("Member %s on %s has lost writes to an older member of %s. Backup %s has them. Stop the older member, and then: requeen plan -restore=%[4]s -only=%s",
+			now.Service, now.node, s.Store, b.ID, words.Argument(saved.ID()))
+		fault := state.Fault{Kind: state.FaultLostWrites, Sources: []string{saved.ID()}, Node: now.node, Text: text}
+		faults = append(faults, state.Debt{Name: now.Service}.WithFaults(fault))
 	}
 	return faults
 }

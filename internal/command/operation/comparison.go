@@ -51,7 +51,9 @@ func (c *comparison) about(name, node string, compare func()) {
 	before := len(c.tasks)
 	compare()
 	if texts := lists.Map(c.tasks[before:], func(h plan.Hazard) string { return h.Text + " " + h.Remedy }); len(texts) > 0 {
-		c.faults = append(c.faults, state.Debt{Name: name, Node: node, Action: state.DebtRestored, MayBeUnhealthy: true, Fault: strings.Join(texts, "\n")})
+		debt := state.Debt{Name: name, Node: node, Action: state.DebtRestored, MayBeUnhealthy: true}
+		fault := state.Fault{Kind: state.FaultDefinition, Sources: []string{debt.ID()}, Node: node, Text: strings.Join(texts, "\n")}
+		c.faults = append(c.faults, debt.WithFaults(fault))
 	}
 }
 

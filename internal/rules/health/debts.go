@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
-	"strings"
-	"unicode"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -22,7 +20,7 @@ func Merge(record *state.Owed, more state.Owed) state.Owed {
 		all.Reverted = append(slices.DeleteFunc(all.Reverted, isEarlier), next)
 	}
 	for i, d := range all.Debts {
-		all.Debts[i].Fault = withoutFaultsOf(d.Fault, more.Restored)
+		all.Debts[i] = withoutFaultsOf(d, more.Restored)
 	}
 	for _, next := range more.Debts {
 		old := lists.Pointer(all.Debts, func(d *state.Debt) bool { return d.Name == next.Name && d.Node == next.Node })
@@ -30,41 +28,13 @@ func Merge(record *state.Owed, more state.Owed) state.Owed {
 		case old == nil:
 			all.Debts = append(all.Debts, next)
 		case next.Action == state.DebtRestored && next.Run != "" && next.Run != old.Run:
-			*old = joined(dataFaultOf(*old), next)
+			*old = joined(state.Debt{}.WithFaults(dataFaults(*old)...), next) // those last until the restore is done
 		default:
 			*old = joined(*old, next)
 		}
 	}
 	slices.SortFunc(all.Debts, func(a, b state.Debt) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
 	return all
-}
-
-// dataFaultOf returns a debt that has only the faults in another one's data. No new restore ends those before it is done.
-func dataFaultOf(d state.Debt) state.Debt {
-	if !d.IsFaultOfData || d.Fault == "" {
-		return state.Debt{}
-	}
-	return state.Debt{Fault: d.Fault, IsFaultOfData: true}
-}
-
-// withoutFaultsOf removes the faults that name one of some parts.
-func withoutFaultsOf(faults string, parts []string) string {
-	return strings.Join(lists.Filter(strings.Split(faults, state.FaultSeparator), func(fault string) bool {
-		return !slices.ContainsFunc(namesIn(fault), func(name string) bool { return slices.Contains(parts, name) })
-	}), state.FaultSeparator)
-}
-
-// namesIn returns the words of a fault that may name a part. A plain word, such as "backup", does so only after "volume".
-func namesIn(fault string) (names []string) {
-	previous := ""
-	for _, word := range strings.FieldsFunc(fault, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,='"`, r) }) {
-		name := strings.TrimRight(word, ".:")
-		if strings.EqualFold(previous, state.DataVolume) || strings.TrimFunc(name, unicode.IsLetter) != "" {
-			names = append(names, name)
-		}
-		previous = word
-	}
-	return names
 }
 
 // joined returns one debt for two of one workload.
@@ -75,12 +45,7 @@ func joined(old, next state.Debt) state.Debt {
 	if len(next.Volumes) == 0 {
 		next.Volumes = old.Volumes
 	}
-	if next.IsFaultOfData = next.IsFaultOfData || old.IsFaultOfData; strings.Contains(old.Fault, next.Fault) {
-		next.Fault, next.FaultRuns = old.Fault, old.FaultRuns
-	} else if !strings.Contains(next.Fault, old.Fault) {
-		next.Fault = old.Fault + state.FaultSeparator + next.Fault
-	}
-	return next
+	return withEarlierFaults(old, next)
 }
 
 // Settle returns a record without the debts that the findings show as kept. judged is what the findings were made with:
@@ -95,7 +60,7 @@ func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
 		return !wasJudged || isOpen[d.ID()] || d.Run != "" && d.Run == judged.ActiveRun
 	})}
 	for i, d := range left.Debts {
-		if d.Fault != "" && !d.IsFaultOfData && len(d.FaultRuns) == 0 {
+		if hasTaskFault(d) && len(d.FaultRuns) == 0 {
 			left.Debts[i].FaultRuns = lists.Find(findings, func(f Finding) bool { return f.ID() == d.ID() }).runs
 		}
 	}

@@ -198,12 +198,17 @@ func GivingUp(s State, command string) string {
 
 // judgeFault makes a finding that of a workload which differs from its backup, while a debt has such a fault.
 func (f *Finding) judgeFault(debt *state.Debt) {
-	if debt == nil || debt.Fault == "" || f.Running == 0 || f.State == WithoutData {
+	if debt == nil || f.Running == 0 || f.State == WithoutData {
 		return
 	}
-	isReplaced := !debt.IsFaultOfData && len(debt.FaultRuns) > 0 && len(f.runs) > 0 && !slices.ContainsFunc(f.runs, func(run string) bool { return slices.Contains(debt.FaultRuns, run) })
-	if !isReplaced {
-		f.State, f.Cause, f.Remedy, f.GiveUp, f.Debt, f.IsFinal = Differs, debt.Fault, "", forgiving(debt), debt, true
+	isReplaced := len(debt.FaultRuns) > 0 && len(f.runs) > 0 && !slices.ContainsFunc(f.runs, func(run string) bool { return slices.Contains(debt.FaultRuns, run) })
+	faults := debt.AllFaults()
+	if isReplaced {
+		faults = dataFaults(*debt)
+	}
+	if len(faults) > 0 {
+		cause := strings.Join(state.FaultTexts(faults), state.FaultSeparator)
+		f.State, f.Cause, f.Remedy, f.GiveUp, f.Debt, f.IsFinal = Differs, cause, "", forgiving(debt), debt, true
 	}
 }
 

@@ -93,7 +93,7 @@ func (j *judge) all() (list []Finding) {
 		list = append(list, j.service(&j.swarm.Applications[i]))
 	}
 	list = append(list, j.containers()...)
-	if lacks := j.debts[state.Debt{}.ID()]; lacks != nil && lacks.Fault != "" {
+	if lacks := j.debts[state.Debt{}.ID()]; lacks != nil && len(lacks.AllFaults()) > 0 {
 		f := Finding{Running: 1, Wanted: 1}
 		f.judgeFault(lacks)
 		list = append(list, f)

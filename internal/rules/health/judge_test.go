@@ -199,7 +199,7 @@ func TestAVolumeWithAnOrdinaryNameEndsOnlyItsOwnFault(t *testing.T) {
 	const other = "The copy of volume.uploads is incomplete. An older backup has the files."
 	record := state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, IsFaultOfData: true,
 		Fault: other + state.FaultSeparator + "Service web on w1 can't use the volume backup, whose owner is no user of its container."}}}
-	if left := Merge(&record, state.Owed{Restored: []string{"backup", "copy", "files"}}).Debts[0].Fault; left != other {
+	if left := Merge(&record, state.Owed{Restored: []string{"volume.backup", "volume.copy", "volume.files"}}).Debts[0].Fault; left != other {
 		t.Errorf("the faults that stay: %q", left)
 	}
 }

@@ -55,8 +55,8 @@ func mounts(list []state.DataMount, place *cluster.Source) bool {
 }
 
 // ChooseContainers adds the wanted containers to a restore, those of the restores that it ends, and the data and images
-// that they lack. It returns sentences about those that can't come back.
-func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (lacks []string, u *cluster.Unmet) {
+// that they lack. It returns the faults of those that can't come back.
+func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (lacks []state.Fault, u *cluster.Unmet) {
 	b := r.From.Backup
 	for _, held := range b.Containers {
 		c := Container{Held: held, Node: p.Cluster.Successor(held.Node, held.NodeID)}
@@ -65,26 +65,27 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 			isTaken := slices.Contains(r.InPlaceOf, o.ID) || slices.Contains(r.TakesOver[o.ID], held.ID())
 			return isTaken && slices.Contains(o.Sources, held.ID())
 		})
+		leaveOut := func(text string) { lacks = append(lacks, state.NotRestored(text, held.ID())) }
 		isContinued := r.Purpose == Continuation && p.Cluster.IsPending(held.ID())
 		isAskedFor := p.NamesPart(held.ID()) || r.Purpose == Recovery && p.WantsPart(held.ID())
 		switch {
 		case state.NamedBy(p.In.Exclude, held.ID()):
 		case !isInReach(c.Node):
 			if isAskedFor || isOwed || isContinued {
-				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. Once that is fixed: requeen apply -restore=%s -only=%s.",
+				leaveOut(fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. Once that is fixed: requeen apply -restore=%s -only=%s.",
 					held.Name, held.Node, b.ID, held.ID()))
 			}
 		case !wanted(c) && !isOwed || isSettled():
 		case r.Purpose != Recovery && p.awaitsData(r, c):
 			if wanted(c) {
-				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: an interrupted restore has still to bring its data. To finish that: requeen apply.", held.Name))
+				leaveOut(fmt.Sprintf("Container %s is not restored: an interrupted restore has still to bring its data. To finish that: requeen apply.", held.Name))
 			}
 		case r.WithoutImages:
-			lacks = append(lacks, fmt.Sprintf("Container %s is not restored: the backup can't be read here. Once it can: requeen apply -restore=%s -only=%s.", held.Name, b.ID, held.ID()))
+			leaveOut(fmt.Sprintf("Container %s is not restored: the backup can't be read here. Once it can: requeen apply -restore=%s -only=%s.", held.Name, b.ID, held.ID()))
 		case held.Missing:
-			lacks = append(lacks, fmt.Sprintf("Container %s is not restored: it could not be read when backup %s was made.", held.Name, b.ID))
+			leaveOut(fmt.Sprintf("Container %s is not restored: it could not be read when backup %s was made.", held.Name, b.ID))
 		case slices.ContainsFunc(r.Containers, func(o Container) bool { return o.Node == c.Node && o.Held.Name == held.Name }):
-			lacks = append(lacks, fmt.Sprintf("Container %s of %s is not restored: %s gets another one of that name.", held.Name, held.Node, c.Node.Declared.Name))
+			leaveOut(fmt.Sprintf("Container %s of %s is not restored: %s gets another one of that name.", held.Name, held.Node, c.Node.Declared.Name))
 		default:
 			r.Containers = append(r.Containers, c)
 		}

@@ -144,7 +144,7 @@ func (p *Planner) KeptDumpHazard(b *state.Backup, held state.BackupData) {
 }
 
 // LackingDumps says which dumps a recovery does not feed although their servers may start without data.
-func (p *Planner) LackingDumps(r Restore) (texts []string) {
+func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
 	b, isBrought := r.From.Backup, func(id string) bool { return brings(r.List, id) }
 	for _, held := range b.Data {
 		switch isUnfed := held.Dump != nil && !isBrought(held.ID()); {
@@ -152,10 +152,11 @@ func (p *Planner) LackingDumps(r Restore) (texts []string) {
 		case p.Cluster.DumpedFiles(held) == state.Present:
 			p.KeptDumpHazard(b, held)
 		default:
-			texts = append(texts, fmt.Sprintf("%s is not restored, and %s may start without its data. If it does: requeen plan -restore=latest -only=%[1]s", held.ID(), held.Dump.Service))
+			text := fmt.Sprintf("%s is not restored, and %s may start without its data. If it does: requeen plan -restore=latest -only=%[1]s", held.ID(), held.Dump.Service)
+			faults = append(faults, state.NotRestored(text, held.ID()))
 		}
 	}
-	return texts
+	return faults
 }
 
 // DumpedVolumes returns the volumes on which the service of a dump that is not fed has to run again.

@@ -20,8 +20,8 @@ import (
 )
 
 // Forecast writes into the plan what a recovery does to each service and container. It returns the services to wait
-// for, and sentences on those that stay down or lack data because a manager is lost. r.From may be nil.
-func (p *Planner) Forecast(r Restore) (awaited, lacks []string) {
+// for, and the faults of those that stay down or lack data because a manager is lost. r.From may be nil.
+func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 	world := p.recovered(r)
 	if p.Plan.Recovery.Rung == document.RungForce {
 		p.Plan.Recovery.Ties = ties(r, world.Results())
@@ -42,7 +42,8 @@ func (p *Planner) Forecast(r Restore) (awaited, lacks []string) {
 		switch {
 		case isOfLostManager && result.Outcome.IsTrouble():
 			result.Remedy = successorWords(world, result)
-			lacks = append(lacks, strings.TrimSpace(a.Name+" "+result.Text+" "+result.Remedy))
+			text := strings.TrimSpace(a.Name + " " + result.Text + " " + result.Remedy)
+			lacks = append(lacks, state.Fault{Kind: state.FaultLostNode, Text: text})
 		case f.Ran:
 			for _, text := range f.Problems {
 				problems[text] = append(problems[text], a.Name)

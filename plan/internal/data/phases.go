@@ -204,13 +204,14 @@ func (p *Planner) Await(r Restore) {
 	wait.Containers = lists.AppendNew(wait.Containers, p.awaitedContainers(r)...)
 	if r.Purpose == Recovery && r.To != nil {
 		awaited, lacks := p.Forecast(r)
-		if wait.Lacks = append(wait.Lacks, lacks...); !r.AwaitsNone {
+		if wait.Faults = append(wait.Faults, lacks...); !r.AwaitsNone {
 			wait.Services = lists.AppendNew(wait.Services, awaited...)
 		}
 	} else {
 		wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
 		wait.Volumes = lists.AppendNew(wait.Volumes, p.volumesOfReplicas(r, wait.Services)...)
 	}
+	wait.Lacks = state.FaultTexts(wait.Faults)
 	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
 		return
 	}

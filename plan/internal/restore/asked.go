@@ -74,7 +74,7 @@ func (p *Planner) restoreDataAsked() {
 	}
 	r := data.Restore{ID: p.Data.NewRestoreID(c), From: c, List: list, To: p.places.LiveTarget(c.Backup), Replace: true, Through: through, Why: "You asked for a data restore"}
 	r.Images = p.images.ImageLoads(c.Backup, r.To, p.WantsPart, true)
-	var lacks []string
+	var lacks []state.Fault
 	if u = p.places.Former(goal, &r); u == nil {
 		lacks, u = p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.NamesPart(c.Held.ID()) })
 	}
@@ -85,7 +85,7 @@ func (p *Planner) restoreDataAsked() {
 	case u != nil:
 		p.Unmet(*u)
 	case len(lacks) > 0:
-		p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(lacks, " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
+		p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(state.FaultTexts(lacks), " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
 	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
 		p.Data.RestoreSteps(r)
 		p.finder.NewerPartialHazards(c.Backup, goodCopies(r.List, false))

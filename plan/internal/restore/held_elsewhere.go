@@ -17,8 +17,8 @@ import (
 
 // A recovery fails if a service or container starts without data that any backup of the cluster holds.
 
-// heldElsewhere returns a sentence for each such source, with the newest backup that has it.
-func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
+// heldElsewhere returns a fault for each such source, with the newest backup that has it.
+func (p *Planner) heldElsewhere(r data.Restore) (faults []state.Fault) {
 	if p.Plan.Move != nil {
 		return nil
 	}
@@ -44,7 +44,7 @@ func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
 	for {
 		c := cmp.Or(p.finder.NewestUsable(heldThen), p.finder.NewestUsable(holds))
 		if c == nil {
-			return texts
+			return faults
 		}
 		b := c.Backup
 		for _, held := range lists.Filter(b.Data, func(held state.BackupData) bool { return isLacking(b, held) }) {
@@ -53,8 +53,9 @@ func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
 			if held.Shared {
 				share = ", and its share may not have the data any more"
 			}
-			texts = append(texts, fmt.Sprintf("%s is not restored: backup %s is made without it%s. Backup %s of %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
-				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)), words.Argument(held.ID())))
+			text := fmt.Sprintf("%s is not restored: backup %s is made without it%s. Backup %s of %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
+				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)), words.Argument(held.ID()))
+			faults = append(faults, state.NotRestored(text, held.ID()))
 		}
 	}
 }

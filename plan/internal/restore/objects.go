@@ -31,7 +31,7 @@ type objectsBack struct {
 	stay    []string // the parts that keep another value than in the backup, which is told
 	// withData tells that data are asked for, too.
 	withData bool
-	lacks    []string // say which containers do not come back
+	lacks    []state.Fault // of the containers that do not come back
 
 	connections []document.Connection
 }

@@ -68,7 +68,7 @@ func (b objectWriter) steps(r data.Restore) {
 	for _, load := range r.Images {
 		adapted = append(adapted, load.Waiting...)
 	}
-	r.Objects, r.Wait.Lacks = b.definitions(r, adapted), b.lacks
+	r.Objects, r.Wait.Faults = b.definitions(r, adapted), b.lacks
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if applicationOf(o.Spec).Ran() {
 			r.Wait.Services, r.Objects.Services = append(r.Wait.Services, o.Name), append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})

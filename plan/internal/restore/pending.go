@@ -106,13 +106,13 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	p.noteNewer(&next)
 	next.Images = p.images.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
-	next.Wait.Lacks, u = p.Data.Containers.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
+	next.Wait.Faults, u = p.Data.Containers.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
 	if u != nil {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
 		return
 	}
 	if r.ID == p.Cluster.Observed.Swarm.Epoch {
-		next.Wait.Lacks = append(next.Wait.Lacks, p.heldElsewhere(next)...)
+		next.Wait.Faults = append(next.Wait.Faults, p.heldElsewhere(next)...)
 	}
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
 	if away := p.Data.Containers.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {

@@ -33,29 +33,31 @@ func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *d
 func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
 	p.chooseNewer(c, to.Services, func(newer) string { return "" }) // the survivor has the current specs
 	c = p.composed(c, p.newer, to.Services)
-	var lost, lacks []string
+	var lost []string
+	var lacks []state.Fault
 	for _, held := range c.Backup.Data {
 		d, _ := p.Cluster.PlaceOf(c.Backup, held)
+		leaveOut := func(text string) { lacks = append(lacks, state.NotRestored(text, held.ID())) }
 		switch n := p.Cluster.Node(d.Node); {
 		case held.Kind == state.DataImage || !p.places.ComesAlong(c)(held.ID()):
 		case held.Dump != nil:
 			lost = append(lost, held.ID())
 		case n != nil && n.Host.Looked == state.Present:
 			if u := p.places.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.Cluster.Nodes); u != nil { // the other data do not wait for that
-				lacks = append(lacks, fmt.Sprintf("%s Mount the share there, then start its services again. If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
+				leaveOut(fmt.Sprintf("%s Mount the share there, then start its services again. If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
 					u.Reason, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
 			} else if text := p.places.EmptiedWords(c.Backup, held, n); text != "" {
-				lacks = append(lacks, text)
+				leaveOut(text)
 			}
 		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // else the forecast names its service
-			lacks = append(lacks, fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. To restore it on another node, remove the block of %[2]s, "+
+			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. To restore it on another node, remove the block of %[2]s, "+
 				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
 	for _, u := range p.places.CompareSuccessors(c.Backup, to.Services, p.Cluster.Nodes) { // the swarm does not wait for that
-		lacks = append(lacks, u.Reason+" "+u.Remedy)
+		lacks = append(lacks, state.NotRestored(u.Reason+" "+u.Remedy))
 	}
 	r := data.Restore{From: c, Through: survivor, To: to}
 	list, u := p.places.Recoverable(c, func(id string) bool { return slices.Contains(lost, id) })
@@ -65,12 +67,24 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 			why = u.Reason
 		}
 		if len(lost) > 0 {
-			lacks = append(lacks, fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, selection.Flags("only", lost)))
+			text := fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, selection.Flags("only", lost))
+			lacks = append(lacks, p.faultsOfLost(c.Backup, lost, text)...)
 		}
 	} else {
 		r.List = list
 	}
 	p.applicationSteps(r, lacks)
+}
+
+// faultsOfLost returns a fault for each lost source, except for a dump whose database comes back with its files.
+func (p *Planner) faultsOfLost(b *state.Backup, lost []string, text string) (faults []state.Fault) {
+	isLost := func(id string) bool { return slices.Contains(lost, id) }
+	for _, held := range b.Data {
+		if isLost(held.ID()) && (held.Dump == nil || !p.places.IsRedundant(b, held, isLost)) {
+			faults = append(faults, state.NotRestored(text, held.ID()))
+		}
+	}
+	return faults
 }
 
 // AwaitUnprotected waits for the services of a swarm whose applications no backup holds: it has no backup block, as
@@ -97,12 +111,12 @@ func (p *Planner) AfterStart(through *cluster.Node, store *state.Store) {
 
 // applicationSteps are the steps after the new cluster is made. lacks say which data
 // are known not to come back.
-func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
+func (p *Planner) applicationSteps(r data.Restore, lacks []state.Fault) {
 	b := r.From.Backup
 	r.ID, r.Purpose = p.Plan.Recovery.ID, data.Recovery
 	if p.Plan.Recovery.Rung == document.RungRestore {
 		if why := p.defineNewer(&r); why != "" { // each application was checked alone
-			lacks = append(lacks, "Not all services get their newer specs. "+why)
+			lacks = append(lacks, state.NotRestored("Not all services get their newer specs. "+why))
 		}
 		p.defineServers(&r)
 		ran := lists.Filter(r.To.Services, func(a state.Application) bool { return a.IsToRun() })
@@ -114,14 +128,14 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 		r.Images = p.images.ImageLoads(b, r.To, p.WantsPart, r.Replace)
 	}
 	lost, _ := p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.WantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
-	r.Wait = document.ServiceWait{All: !r.To.Known, Volumes: append(p.workingVolumes(r), p.Data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, lost, p.lackingFound(r), p.Data.LackingDumps(r))}
+	r.Wait = document.ServiceWait{All: !r.To.Known, Volumes: append(p.workingVolumes(r), p.Data.DumpedVolumes(r)...), Faults: slices.Concat(lacks, lost, p.lackingFound(r), p.Data.LackingDumps(r))}
 	p.Data.RestoreSteps(r)
 	p.compareRecovered(r)
 	p.warnOfPanelAddress(r)
 	p.Data.ContainersHazard(r)
 	p.warnOfOneShots(r)
 	p.Data.LostDatabasesHazard(b, func(string) bool { return true })
-	for _, text := range r.Wait.Lacks {
+	for _, text := range state.FaultTexts(r.Wait.Faults) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
 	}
 }
@@ -148,7 +162,7 @@ func (p *Planner) warnOfOneShots(r data.Restore) {
 }
 
 // lackingFound says which found data the backup was made without, and that no surviving host has.
-func (p *Planner) lackingFound(r data.Restore) (texts []string) {
+func (p *Planner) lackingFound(r data.Restore) (faults []state.Fault) {
 	for _, held := range r.From.Backup.Data {
 		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.WantsPart(held.ID()) {
 			continue
@@ -158,12 +172,14 @@ func (p *Planner) lackingFound(r data.Restore) (texts []string) {
 		}
 		b := p.places.Holder(r.From, held.Earlier).Backup
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
+		sources := []string{held.ID()}
 		if other := p.places.Holding(held.ID(), b, b.Backup); other != nil {
 			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
+			sources = lists.AppendNew(sources, other.CopyOf(held).ID())
 		}
-		texts = append(texts, text)
+		faults = append(faults, state.NotRestored(text, sources...))
 	}
-	return texts
+	return faults
 }
 
 // workingVolumes returns the volumes on the nodes' own disks that tasks worked with, with their nodes now.

@@ -195,7 +195,7 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		return slices.Contains(to.Arriving, c.Node) && p.isLost(c.Held.NodeID) && c.IsLost() && p.WantsPart(c.Held.ID())
 	})
 	after.List = p.lostDumps(to.Arriving, c, before.List) // the containers' files come before the join
-	after.Wait.Lacks = append(f.after.Wait.Lacks, lost...)
+	after.Wait.Faults = append(f.after.Wait.Faults, lost...)
 	for _, d := range after.List { // so that a continuation finds the dump
 		if d.Held.Earlier != "" {
 			after.NoteNewer(p.Cluster.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
@@ -238,7 +238,8 @@ func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.
 		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
 			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))}
-		p.Plan.Hazards, p.refill.after.Wait.Lacks = append(p.Plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
+		p.Plan.Hazards = append(p.Plan.Hazards, h)
+		p.refill.after.Wait.Faults = append(p.refill.after.Wait.Faults, state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return belongs
 }
@@ -327,7 +328,8 @@ func (p *Refill) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []
 		}
 		h := document.Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
 			Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", from.Backup.ID, held.ID())}
-		p.Plan.Hazards, p.refill.after.Wait.Lacks = append(p.Plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
+		p.Plan.Hazards = append(p.Plan.Hazards, h)
+		p.refill.after.Wait.Faults = append(p.refill.after.Wait.Faults, state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return list
 }

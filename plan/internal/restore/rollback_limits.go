@@ -83,7 +83,7 @@ func (b *rollback) usersOfTag(load data.ImageLoad) (names []string) {
 // refuseLacking refuses a backup with which an application would be only half of what it was.
 func (b *rollback) refuseLacking() {
 	if len(b.lacks) > 0 {
-		b.refuseRollback(diag.DataUnfit, "Fix that, or leave the container out: -exclude=container.NAME", "%s", strings.Join(b.lacks, " "))
+		b.refuseRollback(diag.DataUnfit, "Fix that, or leave the container out: -exclude=container.NAME", "%s", strings.Join(state.FaultTexts(b.lacks), " "))
 	}
 	var ids []string
 	users := b.heldUsers()

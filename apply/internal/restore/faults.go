@@ -1,0 +1,48 @@
+package restore
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// oweLacks records the parts that the plan does not restore, and the files that are lost without an approval.
+// A service that waits for a lost node is judged by itself.
+func (t *awaitTask) oweLacks(ctx context.Context) {
+	faults := lists.Filter(t.plannedFaults(), func(f state.Fault) bool { return f.Kind != state.FaultLostNode })
+	isLossApproved := slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy)
+	for _, s := range volumeSteps(t.Plan.Steps) {
+		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.room.hasRestored(s) && !isLossApproved {
+			faults = append(faults, state.Fault{Kind: state.FaultIncomplete, Sources: []string{Source(s)}, Node: s.Node,
+				Text: strings.ReplaceAll(loss[0].Text, state.FaultSeparator, "\n")})
+		}
+	}
+	if len(faults) > 0 {
+		t.oweFault(ctx, state.Debt{}.WithFaults(faults...))
+	}
+}
+
+// plannedFaults returns the faults that the plan has announced. A plan of an earlier release has only their texts.
+func (t *awaitTask) plannedFaults() []state.Fault {
+	if len(t.Step.Await.Faults) > 0 {
+		return t.Step.Await.Faults
+	}
+	return lists.Map(t.Step.Await.Lacks, func(text string) state.Fault {
+		isItsForecast := func(f plan.Forecast) bool { return strings.HasPrefix(text, f.Name+" "+f.Text) }
+		if slices.ContainsFunc(t.Plan.Applications, isItsForecast) {
+			return state.Fault{Kind: state.FaultLostNode, Text: text}
+		}
+		return state.MigrateFault(text, true)
+	})
+}
+
+// withoutSecrets returns a fault whose text can be stored.
+func withoutSecrets(f state.Fault) state.Fault {
+	f.Text = diag.Hide(f.Text)
+	return f
+}

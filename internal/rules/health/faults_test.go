@@ -1,0 +1,52 @@
+package health
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestOnlyARestoreOfItsSourceEndsAFault(t *testing.T) {
+	const noFiles = "Service web on w1 has no files at /data, and had some at the backup. To restore them again:\n" +
+		"$ requeen apply -restore=B -only=volume.web@w1"
+	const otherOwner = "Service web on w1 sees another owner of /data than user 33, who had it at the backup. On w1:\n" +
+		"$ chown -hR --from=7 33 /var/lib/docker/volumes/web/_data"
+	for name, debt := range map[string]state.Debt{
+		"typed":                 state.Debt{}.WithFaults(state.NotRestored("See directory./data", "volume.web@w1")),
+		"of a later release":    state.Debt{}.WithFaults(state.Fault{Kind: "new", Sources: []string{"volume.web@w1"}}),
+		"released, no files":    {Fault: noFiles, IsFaultOfData: true},
+		"released, other owner": {Fault: otherOwner, IsFaultOfData: true},
+	} {
+		record := Merge(&state.Owed{Debts: []state.Debt{debt}}, state.Owed{
+			Debts:    []state.Debt{{Action: state.DebtRestored, Run: "later"}},
+			Restored: []string{"/data", "directory./data", "volume.web@w2"}})
+		if len(Failing(Judge(observed(), Expected{Owed: record}))) != 1 {
+			t.Errorf("%s: a restore of other sources has ended the fault", name)
+		}
+		record = Merge(&record, state.Owed{Restored: []string{"volume.web@w1"}})
+		if failing := Failing(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
+			t.Errorf("%s: after its restore: %+v", name, failing)
+		}
+	}
+}
+
+func TestFaultsAreMergedByTheirSubjects(t *testing.T) {
+	var record state.Owed
+	for _, f := range []state.Fault{state.NotRestored("lacks ab", "volume.ab"), state.NotRestored("lacks a", "volume.a"),
+		state.NotRestored("still no ab", "volume.ab")} {
+		record = Merge(&record, state.Owed{Debts: []state.Debt{state.Debt{}.WithFaults(f)}})
+	}
+	if got := state.FaultTexts(record.Debts[0].Faults); !slices.Equal(got, []string{"still no ab", "lacks a"}) {
+		t.Errorf("the faults are %q", got)
+	}
+}
+
+func TestNewTasksEndOnlyTheFaultsOfTheOldTasks(t *testing.T) {
+	debt := state.Debt{FaultRuns: []string{"old"}}.
+		WithFaults(state.Fault{Kind: state.FaultImage, Text: "image"}, state.NotRestored("data", "volume.a"))
+	f := Finding{Running: 1, runs: []string{"new"}}
+	if f.judgeFault(&debt); f.State != Differs || f.Cause != "data" {
+		t.Errorf("the finding is %+v", f)
+	}
+}
