@@ -141,7 +141,9 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if err := r.mayBegin(ctx, t, k); err != nil {
 		return err
 	}
-	r.OweAhead(ctx, t.Step)
+	if err := r.OweAhead(ctx, t.Step); err != nil {
+		return err
+	}
 	return k.Run(ctx, t) // probe, guard, journalled intent, effect, wait, journalled outcome
 }
 

@@ -128,9 +128,9 @@ func (p *planner) phasesOf(kind planKind) []phase {
 		return []phase{p.refuseUnfitInput, p.reportDoubtfulNodes, p.shape.ReportUnfitForCreation, p.endIfUnmet, p.findNeeds, p.backups.JudgeNeeds, p.endIfUnmet,
 			p.shape.PlanCreation, p.schedules.AnnounceWithFirstBackups}
 	case filesRestore:
-		return append(p.opening(), p.restoreFiles)
+		return append(p.opening(), p.restoreFiles, p.reportRecord)
 	case partsRestore:
-		return append(p.opening(), p.restoreParts)
+		return append(p.opening(), p.restoreParts, p.reportRecord)
 	case swarmRestore:
 		return slices.Concat(p.opening(), []phase{p.restoreSwarm}, p.upkeep())
 	case partial: // recoveries are planned as a whole
@@ -199,5 +199,6 @@ func (p *planner) upkeep() []phase {
 		p.planSchedules, // before a copy, which can take a day: from then on others may change the cluster
 		p.backups.Repositories.PlanCopies,
 		p.backups.Repositories.PlanPrune,
+		p.reportRecord,
 	}
 }

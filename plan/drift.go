@@ -11,7 +11,10 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/rules/forecast"
+	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/backup"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/restore"
@@ -66,7 +69,7 @@ func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 		if move := c.MoveInTheWay(); move != nil { // it has changed nodes on purpose
 			d.Differs = append(d.Differs, move.Worded())
 		} else {
-			d.Differs = append(d.Differs, c.Differences()...)
+			d.Differs = slices.Concat(d.Differs, c.Differences(), applicationDrift(c))
 		}
 	}
 	for _, n := range c.Nodes {
@@ -81,6 +84,22 @@ func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 	}
 	d.unseenRepositories(c)
 	return d
+}
+
+// applicationDrift returns the problems with applications and with the state record for which an apply fails.
+func applicationDrift(c *cluster.Cluster) (list []Unmet) {
+	if !c.Usable() {
+		return nil
+	}
+	for _, f := range health.Failing(health.Judge(c.Observed, forecast.Expected(c))) {
+		t := document.TroubleOf(f)
+		list = append(list, Unmet{Code: t.Code, About: cluster.Goal{Value: "run " + t.Name + " as planned"}, Node: t.Node,
+			Reason: t.Name + " " + t.Text, Remedy: "To see what to do: requeen status"}.Worded())
+	}
+	if problem := c.RecordProblem(); problem != nil {
+		list = append(list, problem.Worded())
+	}
+	return list
 }
 
 // unseenRepositories are those that a backup names.

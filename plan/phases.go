@@ -40,6 +40,12 @@ func (p *planner) reportDoubtfulNodes() {
 	}
 }
 
+func (p *planner) reportRecord() {
+	if problem := p.Cluster.RecordProblem(); problem != nil {
+		p.Unmet(*problem)
+	}
+}
+
 func (p *planner) endIfUnmet() { p.hasEnded = len(p.Plan.Unmet) > 0 }
 
 func (p *planner) findNeeds() { p.backups.FindNeeds(p.moves.FindAhead()) }

@@ -41,7 +41,7 @@ var elsewhere = map[string]string{
 	"backup extract": toGetFiles,
 	"unlock":         "to remove the lock of a dead run: requeen force-unlock NUMBER. To unlock managers: requeen plan",
 	"destroy":        toDestroy,
-	"state":          "there is no state file. To see the current state: requeen status. To save it: requeen observe",
+	"state":          "the state record is stored in the swarm, and needs no commands. To see the current state: requeen status. To save it: requeen observe",
 	"output":         "to see the current state: requeen status -json",
 	"import":         "to import a copy of a swarm directory: requeen backup import FILE. To write a configuration from a running swarm: requeen init",
 	"refresh":        "to see the differences: requeen plan -refresh-only",

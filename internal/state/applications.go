@@ -201,7 +201,7 @@ func (a *Application) MountsVolume(name string) bool {
 // UsesPath reports whether the service mounts the path or a part of it, or may write to it through a
 // directory above. A service that only reads a whole disk uses nothing on it.
 func (a *Application) UsesPath(path string) bool {
-	return slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
+	return path != "" && slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
 		dir := m.Directory()
 		return dir != "" && (SourceMatches(dir, path) || Within(dir, path) || !m.ReadOnly && Within(path, dir))
 	})

@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// OwedLabel is the label on the swarm's spec that has its Owed. Every machine that observes the swarm reads it.
-const OwedLabel = "io.requeen.owed"
-
 // Owed is what requeen still owes the applications of a swarm.
 type Owed struct {
 	Debts []Debt `json:"debts,omitempty"` // sorted by name and node
@@ -88,20 +85,11 @@ func (d Debt) ID() string {
 	return "service." + d.Name
 }
 
-// Label returns the value of OwedLabel. Later releases only add fields, so it has no version.
+// Label returns the JSON form, or "" if nothing is owed.
 func (o Owed) Label() string {
 	if len(o.Debts)+len(o.GivenUp)+len(o.Reverted) == 0 {
 		return ""
 	}
 	text, _ := json.Marshal(o) // of texts, numbers and times: it never fails
 	return string(text)
-}
-
-// ParseOwed returns the record in a value of OwedLabel, or nil.
-func ParseOwed(value string) *Owed {
-	var o Owed
-	if json.Unmarshal([]byte(value), &o) != nil {
-		return nil
-	}
-	return &o
 }

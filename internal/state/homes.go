@@ -1,17 +1,12 @@
 package state
 
 import (
-	"encoding/json"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 )
-
-// HomesLabel is the label on the swarm's spec that has the homes of the services' data.
-const HomesLabel = "io.requeen.homes"
 
 // DataHome records on which hosts a volume or a directory of a service is live. Any other copy of that name is not.
 type DataHome struct {
@@ -39,61 +34,6 @@ type HomeHost struct {
 	Hostname string `json:"hostname,omitempty"` // in the swarm
 	Machine  string `json:"machine,omitempty"`  // see BackupData; hosts from one template may share it
 	Address  string `json:"address,omitempty"`  // of its node block
-}
-
-// homesLabel is the value of HomesLabel. It has each host once, because every change of the swarm's spec stores it again.
-type homesLabel struct {
-	Hosts []HomeHost     `json:"hosts"`
-	Data  []labelledHome `json:"data"`
-}
-
-// labelledHome is a DataHome with the indexes of its hosts.
-type labelledHome struct {
-	Service     string `json:"service"`
-	ID          string `json:"id"`
-	Hosts       []int  `json:"hosts"`
-	Spares      []int  `json:"spares,omitempty"`
-	Others      []int  `json:"others,omitempty"`
-	Since       string `json:"since,omitempty"`
-	IsUndecided bool   `json:"is_undecided,omitempty"`
-	IsAccepted  bool   `json:"is_accepted,omitempty"`
-}
-
-// FormatHomes returns the value of HomesLabel, "" for no homes. Later releases only add fields, so it has no version.
-func FormatHomes(homes []DataHome) string {
-	if len(homes) == 0 {
-		return ""
-	}
-	var label homesLabel
-	index := func(h HomeHost) int {
-		label.Hosts = lists.AppendNew(label.Hosts, h)
-		return slices.Index(label.Hosts, h)
-	}
-	for _, h := range homes {
-		label.Data = append(label.Data, labelledHome{h.Service, h.ID, lists.Map(h.Hosts, index), lists.Map(h.Spares, index), lists.Map(h.Others, index), h.Since, h.IsUndecided, h.IsAccepted})
-	}
-	text, _ := json.Marshal(label) // of texts, numbers and times: it never fails
-	return string(text)
-}
-
-// ParseHomes returns the homes in a value of HomesLabel. It returns none for a value that can't be read.
-func ParseHomes(value string) (homes []DataHome) {
-	var label homesLabel
-	if json.Unmarshal([]byte(value), &label) != nil {
-		return nil
-	}
-	hosts := func(indexes []int) (list []HomeHost) {
-		for _, i := range indexes {
-			if i >= 0 && i < len(label.Hosts) {
-				list = append(list, label.Hosts[i])
-			}
-		}
-		return list
-	}
-	for _, d := range label.Data {
-		homes = append(homes, DataHome{d.Service, d.ID, hosts(d.Hosts), hosts(d.Spares), hosts(d.Others), d.Since, d.IsUndecided, d.IsAccepted})
-	}
-	return homes
 }
 
 // LocalCopy is a host's copy of a service's volume or directory, where that may not be the only one.

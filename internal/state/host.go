@@ -81,6 +81,8 @@ type Host struct {
 	DataRestores []HostRestore `json:"data_restores,omitempty"`
 	// CopiesAhead are the keys of the copies that the host keeps for a move of this cluster.
 	CopiesAhead []string `json:"copies_ahead,omitempty"`
+	// RecordCopy is the text of the host's copy of the state record.
+	RecordCopy string `json:"-"`
 	// Protection is what the last apply has recorded there for this cluster.
 	Protection *AppliedProtection `json:"protection,omitempty"`
 	// Schedules are those that requeen has put on the host, of any cluster, sorted by

@@ -62,6 +62,10 @@ type Swarm struct {
 	Lock *Lock `json:"lock,omitempty"`
 	// Restores are the restores of data that are not at their end, sorted by ID.
 	Restores []RestoreRecord `json:"restores,omitempty"`
+	// Record describes the state record, from which Owed and Homes come.
+	Record RecordInfo `json:"record,omitzero"`
+	// RecordLabels are the labels that package statemgr reads.
+	RecordLabels map[string]string `json:"-"`
 	// Owed is what requeen still owes the applications, absent for nothing.
 	Owed *Owed `json:"owed,omitempty"`
 	// Homes are the recorded homes of the services' data, sorted by service and ID.

@@ -66,6 +66,8 @@ type Plan struct {
 	FirstBackups []string `json:"first_backups,omitempty"`
 	// RestoreBackups follow a rollback or a restore of older data, so that a recovery uses the restored state.
 	RestoreBackups []FollowingBackup `json:"restore_backups,omitempty"`
+	// BackupRequested reports that -backup has asked for the backups after the steps, so their failure fails the run.
+	BackupRequested bool `json:"backup_requested,omitempty"`
 	// BackupStops are the services that the backups after the steps scale to 0 while they read their data.
 	BackupStops []string `json:"backup_stops,omitempty"`
 	// LaterSchedules are the schedules that the same apply installs after the steps and the first backups.

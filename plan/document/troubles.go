@@ -49,9 +49,11 @@ func TroubleOf(f health.Finding) Trouble {
 }
 
 // OpenGoals returns the unmet goals for which an apply fails whatever the applications do. Whether a service has its
-// data is judged after the steps.
+// data, and whether the state record is usable, is judged after the steps.
 func (p *Plan) OpenGoals() []cluster.Unmet {
-	return lists.Filter(p.Unmet, func(u cluster.Unmet) bool { return u.Code != diag.DataLeftBehind && !u.IsFollowUp })
+	return lists.Filter(p.Unmet, func(u cluster.Unmet) bool {
+		return u.Code != diag.DataLeftBehind && u.Code != diag.RecordUnusable && !u.IsFollowUp
+	})
 }
 
 // WillFail reports whether an apply of the plan ends with status 1, even if all its steps succeed.

@@ -17,18 +17,21 @@ import (
 // clockSlack is how far a manager's clock may be behind that of the machine that made the plan.
 const clockSlack = 10 * time.Second
 
-// Owe adds debts to those of the run, and has the swarm remember them. If that fails the run continues: the end of the
-// command records what is still open.
+// Owe adds debts for what has happened already, and records them. If that fails the run continues, so that stopped
+// services start again. The end of the command records what is still open, or fails.
 func (r *Run) Owe(ctx context.Context, debts ...state.Debt) {
+	if owed := r.withDebts(debts); owed.Label() != "" && !reflect.DeepEqual(&owed, r.Owed) {
+		r.Owed = &owed
+		r.recordOwed(ctx, owed)
+	}
+}
+
+// withDebts returns what the run owes with some further debts.
+func (r *Run) withDebts(debts []state.Debt) state.Owed {
 	for i := range debts {
 		debts[i].Run = r.Request.Digest
 	}
-	owed := health.Merge(r.Owed, state.Owed{Debts: debts, GivenUp: r.Plan.GivenUp})
-	if owed.Label() == "" || reflect.DeepEqual(&owed, r.Owed) {
-		return
-	}
-	r.Owed = &owed
-	r.recordOwed(ctx, owed)
+	return health.Merge(r.Owed, state.Owed{Debts: debts, GivenUp: r.Plan.GivenUp})
 }
 
 // EndFaults removes the faults that earlier runs have recorded for some parts, which this run has restored.
@@ -39,23 +42,63 @@ func (r *Run) EndFaults(ctx context.Context, parts []string) {
 	}
 }
 
+// recordOwed writes to the state record where a failure must not stop the run.
 func (r *Run) recordOwed(ctx context.Context, owed state.Owed) {
-	if r.Request.RecordOwed == nil || r.Seen.Swarm == nil {
-		return
-	}
-	if err := r.Request.RecordOwed(ctx, r.Seen, owed); err != nil && ctx.Err() == nil {
+	if err := r.writeRecord(ctx, owed); err != nil && ctx.Err() == nil {
 		_ = r.Mention("the swarm has not recorded which applications this run changes: " + err.Error())
 	}
 }
 
-// OweAhead records what the plan promises, before the first step that changes an application.
-func (r *Run) OweAhead(ctx context.Context, next plan.Step) {
-	changesApplications := next.Shapes() || next.RestoresData() || next.BringsObjects() || next.Kind == plan.Quiesce || next.Kind == plan.Stop || next.Await != nil
-	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.Seen.Swarm != nil && !r.Opens(r.Seen.Swarm.Epoch)
-	if r.hasOwed || !changesApplications || r.Seen.Swarm == nil || isOldSwarm {
-		return
+func (r *Run) writeRecord(ctx context.Context, owed state.Owed) error {
+	if r.Request.RecordOwed == nil || r.Seen.Swarm == nil {
+		return nil
 	}
-	r.hasOwed = true
+	return r.Request.RecordOwed(ctx, r.Seen, owed)
+}
+
+// OweAhead records what the plan promises, before the first step that changes an application. After an error the step
+// must not start. Steps of backups and recoveries get no error.
+func (r *Run) OweAhead(ctx context.Context, next plan.Step) error {
+	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.Seen.Swarm != nil && !r.Opens(r.Seen.Swarm.Epoch)
+	if r.Seen.Swarm == nil || isOldSwarm || r.hasRecorded {
+		return nil
+	}
+	isChange := next.Shapes() || next.RestoresData() || next.BringsObjects()
+	if !isChange && next.Kind != plan.Quiesce && next.Kind != plan.Stop && next.Await == nil {
+		r.restoreLabels(ctx)
+		return nil
+	}
+	isRequired := isChange && !r.isRecovering()
+	if r.hasOwed && !isRequired {
+		return nil
+	}
+	if !r.hasOwed {
+		r.hasOwed, r.Owed = true, new(r.withDebts(r.plannedDebts()))
+	}
+	err := r.writeRecord(ctx, *r.Owed)
+	if r.hasRecorded = err == nil; isRequired {
+		return err
+	}
+	return nil // the end of the command tries again, and reports a failure
+}
+
+// isRecovering reports whether the plan is a recovery, or brings back the applications of an interrupted one.
+func (r *Run) isRecovering() bool {
+	return r.Plan.Recovery != nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Await != nil && s.Await.All || s.DataRestore != nil && r.Plan.Epoch != "" && s.DataRestore.ID == r.Plan.Epoch
+	})
+}
+
+// restoreLabels writes erased labels back from a manager's copy. A backup that lacks the epoch would be suspect.
+func (r *Run) restoreLabels(ctx context.Context) {
+	if r.Seen.Swarm.Record.CopyFrom != "" && !r.hasRestoredLabels {
+		r.hasRestoredLabels = true
+		_ = r.writeRecord(ctx, state.Owed{}) // the end of the command tries again
+	}
+}
+
+// plannedDebts returns what the plan promises for the applications.
+func (r *Run) plannedDebts() []state.Debt {
 	before := health.Judge(r.Seen, health.Expected{})
 	var debts []state.Debt
 	for _, f := range r.Plan.Applications {
@@ -72,7 +115,7 @@ func (r *Run) OweAhead(ctx context.Context, next plan.Step) {
 		hasRunWithoutFinishing := a != nil && a.Ran() && (a.RestartCondition == "on-failure" || stopsEngine && r.Plan.MayForce(d.Name)) && a.Completed == 0
 		debts[i].MustStay = r.Plan.Recovery == nil && hasRunWithoutFinishing
 	}
-	r.Owe(ctx, debts...)
+	return debts
 }
 
 // forecastDebts returns the debt for a service that the plan restarts or lets wait: it gets the replicas back that run

@@ -35,10 +35,12 @@ type Run struct {
 	Owed     *state.Owed   // what it has promised of applications, nil for nothing
 	Changes  []plan.Change // the plan is stale; only what is begun is finished
 
-	GivesUp     bool // what the run has done is undone
-	Interrupted bool // the operator has asked to stop
-	ranBefore   bool // the plan came to its end before
-	hasOwed     bool // OweAhead has recorded the plan's debts
+	GivesUp           bool // what the run has done is undone
+	Interrupted       bool // the operator has asked to stop
+	ranBefore         bool // the plan came to its end before
+	hasOwed           bool // Owed has the plan's debts
+	hasRecorded       bool // so has the state record
+	hasRestoredLabels bool
 }
 
 // OpenJournal opens the plan's journal. forget returns the steps that begin again with one.

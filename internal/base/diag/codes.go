@@ -138,6 +138,7 @@ const (
 	NewerBackupUsed       = "RQ153"
 	ReadElsewhere         = "RQ187"
 	DataLeftBehind        = "RQ188"
+	RecordUnusable        = "RQ246"
 	BackupsVanished       = "RQ189"
 	RecoveryLeft          = "RQ180"
 	WrittenSince          = "RQ193"
@@ -422,6 +423,7 @@ var codes = []Code{
 	{KeptForData, Notice, "An old backup is kept for its data", "Your keep rules no longer cover this backup, but it is the newest with this volume or directory.", "Fix what prevents newer backups of this data. If you no longer need the data, name it in keep { forget }."},
 	{ReadElsewhere, Notice, "Another backup has the data of another node", "Each node has its own volume of a name. The copy that is restored was read on one node. An older or newer one was read on another node, where the service may have worked.", "To use that one instead, name its ID in -restore."},
 	{DataLeftBehind, Hazard, "A service may start without its data", "A local volume stays on its host, which requeen records as its home. If the swarm starts the service on another node, the service finds an empty volume or an old copy there. While it runs so, every apply and scheduled run fails.", "If a step of the plan does that, approve it only to start empty. Otherwise send the service back, bring its data to it, or accept the copy that it has. To see these choices: requeen status"},
+	{RecordUnusable, Hazard, "The state record can't be used", "The swarm's record of the data's homes, pending checks and approvals is unreadable, is from a newer release, or can't be written. Or a first home can't be recorded, because the backups can't be listed. Backups and recoveries still run, but the command exits 1.", "Follow the message. To replace an unreadable or newer record: requeen apply -approve=RQ246"},
 	{BackupsVanished, Hazard, "Backups have vanished", "An earlier run saw backups that are now gone or destroyed, and requeen did not remove them. New backups are made. No heartbeat is sent until the old ones are back, or you accept the loss.", "If you did not delete them: requeen explain break-in. To accept the loss: requeen apply -backup -approve=RQ189"},
 	{NewerBackupUsed, Notice, "An application comes from a newer backup", "An hourly or a quick backup holds this application, and is newer than the last backup of all applications. Its data, images, containers and specs come from there.", "To take everything from one backup, name it: -restore=ID"},
 	{OlderHoldsData, Notice, "Check which backup is used", "You asked for the latest backup. But the newest one lacks a part, has a copy that may be damaged, or is from another branch of the swarm. The message says which backup is used, and what is not restored.", "Check that this is the backup that you want. To use another backup, name its ID in -restore."},

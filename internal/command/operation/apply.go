@@ -30,7 +30,7 @@ type ApplyOptions struct {
 func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) (err error) {
 	defer func() { err = s.conclude(ctx, opts, err) }()
 	defer s.SendMessages()
-	s.promised().accepted = acceptedData(opts.Approve)
+	s.promised().approve(opts.Approve)
 	if opts.Create {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-create can't be used with a plan file",
 			Detail: "A plan that was made with -create creates the swarm without the flag.", Remedy: "remove -create"}
@@ -86,6 +86,9 @@ func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, 
 		}
 	}()
 	if p.Move.IsCutOver() {
+		if err := s.requireUsableRecord(ctx); err != nil {
+			return err
+		}
 		return s.extensions().Moves.RunCutOver(ctx, opts, p, digest, typed)
 	}
 	if err := s.protectLivingMembers(ctx, opts, p, digest, typed); err != nil {
@@ -121,7 +124,7 @@ func (s *Session) fits(p *plan.Plan) error {
 func (s *Session) Apply(ctx context.Context, opts ApplyOptions) (err error) {
 	defer func() { err = s.conclude(ctx, opts, err) }()
 	defer s.SendMessages()
-	s.promised().accepted = acceptedData(opts.Approve)
+	s.promised().approve(opts.Approve)
 	if s.JSON && !s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -auto-approve or a plan file",
 			Detail: "apply would have to ask a question in the middle of the JSON lines.", Remedy: "add -auto-approve, or use a plan file: requeen plan -out FILE, then requeen apply FILE"}

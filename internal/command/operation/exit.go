@@ -48,6 +48,9 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 			s.Printf("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
 		}
 	}
+	if hasOtherError := err != nil || len(goals) > 0; hasOtherError && isRecordError(unjudged) && !isRecordError(err) {
+		s.warnOfRecord("The state record is not up to date", unjudged)
+	}
 	failing := health.Failing(j)
 	s.ownTroubles = lists.Filter(j, func(f health.Finding) bool { return f.Blame() == health.Itself && document.IsTrouble(f) })
 	s.showTroubles(failing)
@@ -86,22 +89,27 @@ func (s *Session) missingParts() error {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup", Remedy: "see the list at the end of the output"}
 }
 
-// ConcludeUnattended ends a backup run that has done its steps. It fails only for a service that runs without its data.
+// ConcludeUnattended ends a backup run that has done its steps. It fails only for a service that runs without its data,
+// or for a state record that can't be used.
 func (s *Session) ConcludeUnattended(ctx context.Context) error {
 	planned := cmp.Or(s.inventoried, s.seen)
 	findings, err := s.judgeApplications(ctx, judging{ApplyOptions: unattended})
 	switch {
-	case err == nil:
+	case err == nil || isRecordError(err):
 	case planned == nil:
 		return err
 	case planned.Swarm == nil: // a backup that is young enough is enough, whether the swarm answers or not
 		return nil
 	default: // the backup is made, and its plan's observation still shows where the services ran
-		findings = health.Judge(planned, forecast.Expected(cluster.Join(s.cfg, planned)))
+		c := cluster.Join(s.cfg, planned)
+		findings, err = health.Judge(planned, forecast.Expected(c)), nil
+		if problem := c.RecordProblem(); problem != nil {
+			err = recordProblem(problem)
+		}
 	}
 	strays := lists.Filter(findings, func(f health.Finding) bool { return f.Blame() == health.Data })
 	if len(strays) == 0 {
-		return nil
+		return err
 	}
 	texts := lists.Map(strays, func(f health.Finding) string { return strings.TrimSpace(f.Name + " " + f.Text() + " " + f.Copies) })
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataLeftBehind, Summary: withoutData(strays), Detail: strings.Join(texts, " "),

@@ -74,7 +74,7 @@ func (s *Session) makeFollowing(ctx context.Context, opts ApplyOptions, done *pl
 // result stands. With -create or -backup, in contrast, the backup itself was asked for.
 func (s *Session) backUpAfter(ctx context.Context, opts ApplyOptions, p *plan.Plan) error {
 	err := s.FirstBackups(ctx, opts, p)
-	if err == nil || IsInterruption(err) || p.Creates() || opts.Backup {
+	if err == nil || IsInterruption(err) || p.Creates() || p.BackupRequested {
 		return err
 	}
 	causes := terminal.Explain(err)
@@ -100,6 +100,13 @@ func (s *Session) recordReverted(ctx context.Context, p *plan.Plan, result apply
 	}
 	parts := lists.Filter(document.RevertedBy(p, cluster.Join(s.cfg, s.seen), s.Now()), func(part state.RevertedPart) bool {
 		return !slices.ContainsFunc(result.Backups, func(b state.Backup) bool { return b.Holds(part.ID) && b.TakenAt.After(p.PlannedAt) })
+	})
+	upToDate := s.promised().upToDate
+	if !result.LacksData {
+		upToDate = append(upToDate, p.CompletelyRestored()...)
+	}
+	s.promised().upToDate = lists.Filter(upToDate, func(id string) bool {
+		return !slices.ContainsFunc(parts, func(part state.RevertedPart) bool { return part.ID == id })
 	})
 	if len(parts) == 0 {
 		return

@@ -3,6 +3,7 @@ package operation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 )
@@ -70,17 +72,15 @@ func withAccepted(st *state.State, ids []string) *state.State {
 	return withOwed(st, health.Merge(st.Swarm.Owed, state.Owed{GivenUp: ids}))
 }
 
-// recordHomes has the swarm remember the homes of an observation. A cut-over that may still return leaves the record as it is.
-func (s *Session) recordHomes(ctx context.Context, c *cluster.Cluster) error {
-	if !c.Usable() {
-		return nil
+// replaceHomes puts the homes of an observation into the record. It reports false, and changes nothing, if another run
+// has recorded other homes since that observation.
+func replaceHomes(record *statemgr.Record, c *cluster.Cluster) bool {
+	current, next := statemgr.Record{Homes: record.Homes}, statemgr.Record{Homes: c.HomesToRecord()}
+	if !current.Equal(statemgr.Record{Homes: c.Observed.Swarm.Homes}) {
+		return current.Equal(next)
 	}
-	swarm := c.Observed.Swarm
-	isUndecided := swarm.Move.IsOpen() && !swarm.Move.IsDecided() && swarm.Move.Phase != state.MoveReturning
-	if homes := c.Homes().Record(); !isUndecided && state.FormatHomes(homes) != state.FormatHomes(swarm.Homes) {
-		return s.runWorld().Shapes.ReplaceHomes(ctx, c.Observed, homes)
-	}
-	return nil
+	record.Homes = next.Homes
+	return true
 }
 
 // RecordHomes observes the hosts' data, records their homes, and returns the observed cluster. It changes no data.
@@ -90,5 +90,13 @@ func (s *Session) RecordHomes(ctx context.Context) (*cluster.Cluster, error) {
 		return nil, err
 	}
 	c := cluster.Join(s.cfg, st)
-	return c, s.recordHomes(ctx, c)
+	if !c.Usable() {
+		return c, nil
+	}
+	var isReplaced bool
+	err = s.persistRecord(ctx, st, func(record *statemgr.Record) { isReplaced = replaceHomes(record, c) })
+	if err == nil && !isReplaced {
+		err = errors.New("another run has changed the state record meanwhile")
+	}
+	return c, err
 }

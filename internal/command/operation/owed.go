@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -29,6 +30,15 @@ type promises struct {
 	hasRun     bool       // a step may have changed something since the plan's observation
 	// accepted are the data whose services keep the copies that they run with, by the approvals of the command.
 	accepted []string
+	// mayReplaceRecord reports that overwriting an unreadable or newer state record is approved.
+	mayReplaceRecord bool
+	// upToDate are the parts that were restored from the backup that a recovery uses.
+	upToDate []string
+}
+
+// approve notes the approvals that concern the state record.
+func (p *promises) approve(approvals []string) {
+	p.accepted, p.mayReplaceRecord = acceptedData(approvals), slices.Contains(approvals, diag.RecordUnusable)
 }
 
 // promised returns those of the command, to which the sides of a move add.
@@ -46,7 +56,7 @@ func (s *Session) recorder(p *plan.Plan) func(context.Context, *state.State, sta
 			owed.Debts = lists.Filter(owed.Debts, func(d state.Debt) bool { return d.Node == "" })
 			owed.Debts = lists.Map(owed.Debts, func(d state.Debt) state.Debt { d.Volumes = nil; return d })
 		}
-		err := s.runWorld().Shapes.ChangeOwed(ctx, seen, func(record state.Owed) state.Owed { return health.Merge(&record, owed) })
+		err := s.updateRecord(ctx, seen, addPending(owed))
 		if err != nil {
 			s.owe(owed)
 		}
@@ -81,7 +91,7 @@ type judging struct {
 const electionPatience = time.Minute
 
 // judgeApplications waits until the findings on all services and containers are steady, and returns them. The swarm's
-// record keeps what is still owed.
+// record keeps what is still owed. If only the record fails, the findings are returned with the error.
 func (s *Session) judgeApplications(ctx context.Context, q judging) (findings []health.Finding, err error) {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
@@ -128,11 +138,11 @@ func (s *Session) judgeApplications(ctx context.Context, q judging) (findings []
 	if !waits {
 		expected.Debts = lists.Filter(expected.Debts, func(d state.Debt) bool { return slices.Contains(s.promised().awaited, d.ID()) })
 	}
-	s.settle(ctx, q, st, expected, findings)
+	err = s.settle(ctx, q, st, expected, findings)
 	for i := range findings {
 		findings[i].IsInOtherHands = findings[i].IsInOtherHands && !waits // it was waited for in vain
 	}
-	return findings, nil
+	return findings, err
 }
 
 // forceGivenUp replaces the tasks of the services that the swarm has given up after a step, and reports whether there were any.
@@ -193,6 +203,9 @@ func (s *Session) judged(q judging, st *state.State) *cluster.Cluster {
 
 // adjusted returns the swarm's record with the command's own debts, and without those that its flags give up.
 func (s *Session) adjusted(q judging, record state.Owed) state.Owed {
+	record.Reverted = lists.Filter(record.Reverted, func(part state.RevertedPart) bool {
+		return !slices.Contains(s.promised().upToDate, part.ID)
+	})
 	owed := health.Merge(&record, s.promised().unrecorded)
 	owed = health.Merge(&owed, state.Owed{GivenUp: q.givenUp})
 	owed.Debts = lists.Filter(owed.Debts, func(d state.Debt) bool {
@@ -203,52 +216,32 @@ func (s *Session) adjusted(q judging, record state.Owed) state.Owed {
 }
 
 // settle records the homes of the data, and leaves in the swarm's record what the findings show as still owed.
-func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged health.Expected, findings []health.Finding) {
+func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged health.Expected, findings []health.Finding) error {
 	c := s.judged(q, st)
 	s.promised().accepted = lists.Filter(s.promised().accepted, func(id string) bool { // a task that does not run has no copy to accept
 		return !slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return h.ID == id && len(h.Away) > 0 })
 	})
-	if err := s.recordHomes(ctx, c); err != nil {
-		judged.GivenUp = nil // so they stay given up until a later run records their homes
-		_, _ = fmt.Fprintf(s.Err, "The swarm has not recorded where the services' data are, so the next run does: %s\n", diag.Hide(err.Error()))
-	}
-	settled := func(record state.Owed) state.Owed {
-		left := health.Settle(s.adjusted(q, record), judged, findings)
+	err := s.persistRecord(ctx, st, func(record *statemgr.Record) {
+		judged := judged
+		if !replaceHomes(record, c) {
+			judged.GivenUp = nil // so they stay given up until a later run records their homes
+		}
+		left := health.Settle(s.adjusted(q, record.Pending), judged, findings)
 		left.Reverted = lists.Filter(left.Reverted, func(part state.RevertedPart) bool { return !c.HasBackupAfter(part, s.Now()) })
-		return left
+		record.Pending = left
+	})
+	if problem := c.UnconfirmedHomes(); err == nil && problem != nil {
+		return recordProblem(problem)
 	}
-	observed := *cmp.Or(st.Swarm.Owed, &state.Owed{})
-	if settled(observed).Label() == observed.Label() {
-		return
-	}
-	s.changeOwed(ctx, st, settled)
+	return err
 }
 
 // recordUnjudged records the command's own debts if its end can't judge them.
 func (s *Session) recordUnjudged(ctx context.Context) {
 	if owed := s.promised().unrecorded; owed.Label() != "" && s.seen != nil && s.seen.Swarm != nil {
-		s.changeOwed(context.WithoutCancel(ctx), s.seen, func(record state.Owed) state.Owed { return health.Merge(&record, owed) })
-	}
-}
-
-// changeOwed writes the swarm's record. Debts that no later run would know of are tried for as long as an election takes.
-func (s *Session) changeOwed(ctx context.Context, st *state.State, change func(state.Owed) state.Owed) {
-	unrecorded, patience := change(state.Owed{}).Debts, time.Duration(0)
-	if len(unrecorded) > 0 && !s.interrupted {
-		patience = electionPatience
-	}
-	var err error
-	_ = health.Poll(ctx, realClock{}, time.Now().Add(patience), time.Second, func() (bool, error) {
-		err = s.runWorld().Shapes.ChangeOwed(ctx, st, change)
-		return err == nil, nil
-	})
-	switch {
-	case err == nil:
-	case len(unrecorded) > 0:
-		_, _ = fmt.Fprintf(s.Err, "The swarm has not recorded that this run has changed %s (%s). No later apply fails for that. To check them yourself: requeen status\n",
-			words.Few(lists.Map(unrecorded, state.Debt.ID), 8), diag.Hide(err.Error()))
-	default:
-		_, _ = fmt.Fprintf(s.Err, "The swarm has not recorded which applications are as planned, so the next apply checks them again: %s\n", diag.Hide(err.Error()))
+		if err := s.persistRecord(context.WithoutCancel(ctx), s.seen, addPending(owed)); err != nil {
+			s.warnOfRecord("Later runs will not check the applications that this run has changed", err)
+		}
 	}
 }
 

@@ -193,7 +193,7 @@ func (s *Session) showDrift(ctx context.Context, opts PlanOptions) error {
 		st := s.recorded
 		d = plan.FindDrift(s.cfg, st, st.ObservedAt)
 	} else {
-		st, err := s.Observe(ctx)
+		st, err := s.ObserveWith(ctx, observe.Options{Storage: true})
 		if err != nil {
 			return err
 		}

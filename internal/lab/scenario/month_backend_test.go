@@ -150,6 +150,13 @@ func (b *labBackend) EraseSwarmLabels(string) error {
 	return nil
 }
 
+func (b *labBackend) SetSwarmLabel(_, _, _ string) error {
+	b.unsupported("setting a label of the swarm")
+	return nil
+}
+
+func (b *labBackend) RemoveRecordCopy(string) { b.unsupported("removing a copy of the state record") }
+
 func (b *labBackend) unsupported(what string) {
 	b.t.Helper()
 	b.t.Fatalf("the lab's backend does not support %s: add that to labBackend, or run the script only in memory", what)

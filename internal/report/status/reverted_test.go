@@ -14,7 +14,7 @@ func TestARestoreIsAProblemUntilABackupFollows(t *testing.T) {
 	for newerBy, want := range map[time.Duration]bool{0: true, time.Hour: false} {
 		r := judged(t, "data-restore", func(in *status.Input) {
 			outdatedAt := in.State.Repositories[0].Backups[0].TakenAt.Add(-newerBy)
-			in.State.Swarm.Owed = state.ParseOwed(state.Owed{Reverted: []state.RevertedPart{{ID: "volume.pgdata", OutdatedAt: outdatedAt}}}.Label())
+			in.State.Swarm.Owed = &state.Owed{Reverted: []state.RevertedPart{{ID: "volume.pgdata", OutdatedAt: outdatedAt}}}
 		})
 		isReported := slices.ContainsFunc(r.Findings, func(f status.Finding) bool {
 			return f.Severity == status.NeedsHand && strings.Contains(f.Text, "after the restore of volume.pgdata")

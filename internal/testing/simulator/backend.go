@@ -28,6 +28,8 @@ type Backend interface {
 	SetShareMounted(host string, isMounted bool)
 	SetStorageDown(isDown bool)
 	EraseSwarmLabels(manager string) error
+	SetSwarmLabel(manager, name, value string) error
+	RemoveRecordCopy(host string)
 	// Prefer makes the scheduler choose a host among otherwise equal ones.
 	Prefer(host string)
 
@@ -72,6 +74,8 @@ type Fault struct {
 	Nth     int // from 1
 	// Kills ends the command at that call. Otherwise only the call fails.
 	Kills bool
+	// Lasts makes all later calls with the pattern fail, too.
+	Lasts bool
 }
 
 // Result is how a command has ended.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 )
@@ -64,6 +65,15 @@ var hostEvents = []event{
 	}, requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && r.usesShare() }},
 	{usage: "erase-labels", weight: 1, needsManager: true, run: func(r *Run, _ arguments) {
 		r.must(r.backend.EraseSwarmLabels(r.manager().name))
+	}},
+	{usage: "set-label NAME TEXT", isHarmful: true, needsManager: true, run: func(r *Run, a arguments) {
+		r.must(r.backend.SetSwarmLabel(r.manager().name, a.words[0], strings.Join(a.words[1:], " ")))
+	}},
+	{usage: "old-labels", needsManager: true, run: func(r *Run, _ arguments) {
+		r.must(r.backend.SetSwarmLabel(r.manager().name, "io.requeen.state", ""))
+		for _, h := range r.hosts {
+			r.backend.RemoveRecordCopy(h.name)
+		}
 	}},
 	{usage: "storage down|up", weight: 1, isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
 		r.isStorageDown = a.words[0] == "down"

@@ -225,3 +225,13 @@ func TestADeadProcessHoldsNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestUnreadableLockIsTakenOnlyOnceStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		defer take(t, &label{value: `{"number":"7"}`}, "one", 0).Leave()
+		if took := time.Since(began); took < time.Minute {
+			t.Errorf("the lock was taken after %s", took)
+		}
+	})
+}

@@ -31,21 +31,24 @@ func free(number uint64) string {
 	return string(data)
 }
 
-// parse reads a value. One that can't be read holds nobody off: only requeen writes
-// there, and what somebody else put there nobody would ever take away.
+// unreadableNonce marks the record of a value that can't be read.
+const unreadableNonce = "unreadable"
+
+// parse reads a value. One that can't be read may be a newer release's lock, so it counts as held. Like any other
+// lock, it is taken over once it has not changed for state.LockStale.
 func parse(value string) record {
 	var r record
-	if json.Unmarshal([]byte(value), &r) != nil {
-		return record{}
+	if value != "" && json.Unmarshal([]byte(value), &r) != nil {
+		return record{Lock: state.Lock{Owner: "a run whose lock can't be read"}, Nonce: unreadableNonce}
 	}
 	return r
 }
 
 // Holder is the lock that a value says is held; nil where no run holds it, or one that
-// has provably ended.
+// has provably ended. Only Take can tell whether an unreadable value has a holder.
 func Holder(value string) *state.Lock {
 	r := parse(value)
-	if !r.held() || r.Process.Gone() {
+	if !r.held() || r.Nonce == unreadableNonce || r.Process.Gone() {
 		return nil
 	}
 	return &r.Lock

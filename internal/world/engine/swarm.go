@@ -10,13 +10,14 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/internal/world/clusterlock"
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
 // Swarm is the manager's account of its swarm: the cluster object, every node
-// with its running tasks, and how many objects there are. SeenFrom and
-// UnlockKeyKnown are left to the caller, and the time in Lock is the leader's.
+// with its running tasks, and how many objects there are. SeenFrom, UnlockKeyKnown and
+// statemgr.Refresh are left to the caller, and the time in Lock is the leader's.
 //
 // The listings are made one after another over one connection, which matters
 // where each connection is a session on an ssh connection with few of them.
@@ -56,8 +57,7 @@ func swarmOf(cluster swarm.Swarm) state.Swarm {
 		CreatedAs:      cluster.Spec.Labels[state.CreatedLabel],
 		Lock:           lock,
 		Restores:       state.RestoreRecords(cluster.Spec.Labels),
-		Owed:           state.ParseOwed(cluster.Spec.Labels[state.OwedLabel]),
-		Homes:          state.ParseHomes(cluster.Spec.Labels[state.HomesLabel]),
+		RecordLabels:   statemgr.Labels(cluster.Spec.Labels),
 		Move:           state.ParseMove(cluster.Spec.Labels[state.MoveLabel], cluster.Spec.Labels[state.EpochLabel]),
 
 		ID:           cluster.ID,

@@ -91,6 +91,16 @@ func (c *Client) ChangeLabel(ctx context.Context, label string, change func(valu
 	})
 }
 
+// ChangeLabels sets the labels that change returns for the swarm's current ones, in one update.
+func (c *Client) ChangeLabels(ctx context.Context, change func(current map[string]string) map[string]string) error {
+	return c.updateSwarm(ctx, "change the labels of the swarm", swarm.UpdateFlags{}, func(spec *swarm.Spec) error {
+		if !changeSwarm(spec, state.SwarmChange{}, change(spec.Labels)) {
+			return errUnchanged
+		}
+		return nil
+	})
+}
+
 // changeSwarm puts the change into the spec and tells whether it differs now.
 func changeSwarm(spec *swarm.Spec, s state.SwarmChange, labels map[string]string) bool {
 	changed := false

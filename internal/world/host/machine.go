@@ -82,7 +82,7 @@ type Inspector interface {
 	HasRoom(ctx context.Context, dir string, bytes int64) error
 }
 
-// SwarmCopier copies a manager's swarm directory for a backup.
+// SwarmCopier copies a manager's swarm directory for a backup, and keeps its copy of the state record.
 type SwarmCopier interface {
 	BeginBackup(ctx context.Context, b BackupRun) error
 	BackupStatus(ctx context.Context, id string) (run state.HostRun, found bool, err error)
@@ -90,6 +90,7 @@ type SwarmCopier interface {
 	SealedKey(ctx context.Context, id string) ([]byte, error)
 	RemoveRun(ctx context.Context, id string, token uint64) error
 	StartEngine(ctx context.Context, e EngineStart) error
+	WriteRecordCopy(ctx context.Context, cluster, machineID, text string) error
 	NoteDisk(ctx context.Context, swarmDir string) error
 }
 

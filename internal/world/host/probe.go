@@ -211,6 +211,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 	f.Host.Recoveries = parseRecoveries(recoveries)
 	f.Host.Schedules, f.Host.Access = parseSchedules(schedules), parseAccess(text)
 	f.Host.Protection = parseAppliedProtection(v["protection"])
+	f.Host.RecordCopy = v["state_record"]
 	f.Host.RunToken, _ = strconv.ParseUint(v["token"], 10, 64)
 	runs, err := ParseRuns(text)
 	if err != nil {

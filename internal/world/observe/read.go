@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -55,6 +56,7 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 		state.MarkServers(s.Swarm.Applications, s.ServerNames())
 	}
 	s.Hosts = hostsOf(rows)
+	statemgr.Refresh(s)
 	l.stall(ctx, rows, s)
 	l.containers(ctx, rows, s.Swarm, s.Swarm == nil || o.Containers)
 	l.volumes(ctx, rows)

@@ -57,6 +57,7 @@ func (p *Planner) AnnounceFollowing() {
 			p.followRestore(n, parts)
 		}
 	}
+	p.Plan.BackupRequested = p.In.Backup && len(p.Plan.FollowingBackups()) > 0
 }
 
 // existsAfterSteps reports whether a backup can find a restored part. It does not find data that no application uses.

@@ -25,7 +25,7 @@ func (w *team) cluster() *cluster.Cluster {
 
 // record writes the homes into the swarm's label, as the end of a run does.
 func (w *team) record() {
-	w.st.Swarm.Homes = state.ParseHomes(state.FormatHomes(w.cluster().Homes().Record()))
+	w.st.Swarm.Homes = w.cluster().Homes().Record()
 }
 
 // redeploy starts the only service on other nodes. Its former copies stay.

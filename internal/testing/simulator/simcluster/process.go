@@ -48,7 +48,7 @@ func (p *Process) call(name string) error {
 	if !strings.Contains(name, p.fault.Pattern) {
 		return nil
 	}
-	if p.matches++; p.matches != p.fault.Nth {
+	if p.matches++; p.matches < p.fault.Nth || p.matches > p.fault.Nth && !p.fault.Lasts {
 		return nil
 	}
 	if p.hit = name; p.fault.Kills {

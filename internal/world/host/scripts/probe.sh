@@ -398,6 +398,8 @@ if [ -n "$cluster" ]; then
 	done
 	first_line "$dir/tokens/$cluster"
 	say token "$line"
+	first_line "$dir/state-record/$cluster"
+	say state_record "$line"
 	first_line "$dir/protection/$cluster"
 	say protection "$line"
 fi

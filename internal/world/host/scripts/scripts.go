@@ -84,6 +84,7 @@ var (
 
 	// The record that plans compare a configuration with.
 	RecordProtection = Guard + Join("record_protection")
+	RecordCopy       = Guard + Join("record_copy")
 
 	// Schedules.
 	SchedulePut  = Guard + Join("textfile", "schedule_put")

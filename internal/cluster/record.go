@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// HomesToRecord returns the homes that the state record should have after this observation.
+func (c *Cluster) HomesToRecord() []state.DataHome {
+	swarm := c.Observed.Swarm
+	mayReturn := swarm.Move.IsOpen() && !swarm.Move.IsDecided() && swarm.Move.Phase != state.MoveReturning
+	if !c.Usable() || mayReturn {
+		return swarm.Homes
+	}
+	return slices.DeleteFunc(c.Homes().Record(), c.isUnconfirmed)
+}
+
+// isUnconfirmed reports whether a home is a first one that backups which could not be listed may contradict.
+func (c *Cluster) isUnconfirmed(h state.DataHome) bool {
+	if c.unlistedRepository() == "" {
+		return false
+	}
+	swarm := c.Observed.Swarm
+	isApproved := swarm.Owed != nil && state.NamedBy(swarm.Owed.GivenUp, h.ID)
+	return !isApproved && !slices.ContainsFunc(swarm.Homes, func(o state.DataHome) bool {
+		return o.ID == h.ID && (o.Service == h.Service || c.Application(o.Service) == nil)
+	})
+}
+
+// unlistedRepository returns the repository of a backup block with data whose backups could not be listed, neither
+// there nor in a copy. It returns "" if there is none.
+func (c *Cluster) unlistedRepository() string {
+	isListed := func(name string) bool {
+		r := c.Observed.Repository(name)
+		return r != nil && r.Looked == state.Present
+	}
+	for _, b := range c.Declared.Backups {
+		if (b.Applications != nil || len(b.Data) > 0) && !slices.ContainsFunc(b.Places(), isListed) {
+			return b.Repository
+		}
+	}
+	return ""
+}
+
+// RecordProblem returns why the state record can't tell whether the services have their data, or nil.
+func (c *Cluster) RecordProblem() *Unmet {
+	if !c.Usable() {
+		return nil
+	}
+	if info := c.Observed.Swarm.Record; info.IsUnusable() {
+		return UnusableRecord(info)
+	}
+	return c.UnconfirmedHomes()
+}
+
+// UnconfirmedHomes returns the problem of the first homes that HomesToRecord leaves out, or nil.
+func (c *Cluster) UnconfirmedHomes() *Unmet {
+	ids := lists.Map(lists.Filter(c.Homes().Record(), c.isUnconfirmed), func(h state.DataHome) string { return h.ID })
+	if len(ids) == 0 {
+		return nil
+	}
+	return &Unmet{Code: diag.RecordUnusable, About: Goal{Value: "record the homes of the services' data"},
+		Reason: "The repository " + c.unlistedRepository() + " can't be listed, and no home is recorded for " +
+			words.Few(lists.Set(ids), 4) + ". The backups may show that the data belong on another node.",
+		Remedy: "Make the repository available, and then: requeen apply"}
+}
+
+// UnusableRecord returns the problem of a record that is unreadable or newer.
+func UnusableRecord(info state.RecordInfo) *Unmet {
+	remedy := "To keep what can be read, and rebuild the rest from the backups and the running services"
+	if info.CopyFrom != "" {
+		remedy = "To replace the record with the copy on " + info.CopyFrom
+	}
+	if info.Status == state.RecordNewer {
+		remedy = "Upgrade requeen. To stay on this release, and discard what only the newer one can read"
+	}
+	return &Unmet{Code: diag.RecordUnusable, About: Goal{Value: "read the state record"},
+		Reason: info.Reason + " Until that is resolved, only backups and recoveries may change applications.",
+		Remedy: remedy + ": requeen apply -approve=" + diag.RecordUnusable}
+}

@@ -1,0 +1,99 @@
+package statemgr
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Releases without the state record use these labels. An installed schedule may still run such a release, so each
+// write mirrors the record to the labels, and each read takes over what was changed in them.
+const (
+	legacyHomesLabel = "io.requeen.homes"
+	legacyOwedLabel  = "io.requeen.owed"
+)
+
+// legacyHome returns the fields of a home that those releases know.
+func legacyHome(h state.DataHome) state.DataHome {
+	return state.DataHome{Service: h.Service, ID: h.ID, Hosts: h.Hosts, Spares: h.Spares, Others: h.Others,
+		Since: h.Since, IsUndecided: h.IsUndecided, IsAccepted: h.IsAccepted}
+}
+
+// legacyCheck returns the fields of a pending check that those releases know.
+func legacyCheck(d state.Debt) json.RawMessage {
+	return marshal(as[object](marshal(d)).only("name", "node", "action", "run", "replicas", "all_placed", "may_wait",
+		"since", "must_stay", "volumes", "fault", "fault_runs", "is_fault_of_data", "may_be_unhealthy"))
+}
+
+func (r Record) legacyLabels() map[string]string {
+	labels := map[string]string{legacyOwedLabel: r.Pending.Label(), legacyHomesLabel: ""}
+	if len(r.Homes) > 0 {
+		labels[legacyHomesLabel] = string(marshal(newHomeTable(lists.Map(r.Homes, legacyHome))))
+	}
+	return labels
+}
+
+// importLegacy updates the record from the legacy labels that exist. It returns the name of an unreadable one, or "".
+func (r *Record) importLegacy(labels map[string]string) (unreadable string) {
+	if text, exists := labels[legacyHomesLabel]; exists && r.importHomes(text) != nil {
+		unreadable = legacyHomesLabel
+	}
+	if text, exists := labels[legacyOwedLabel]; exists && r.importPending(text) != nil {
+		unreadable = legacyOwedLabel
+	}
+	return unreadable
+}
+
+func (r *Record) importHomes(text string) error {
+	var table homeTable
+	if err := json.Unmarshal([]byte(text), &table); err != nil && text != "" {
+		return err
+	}
+	homes, err := table.homes()
+	if err != nil {
+		return err
+	}
+	for i, h := range homes {
+		isSameData := func(o state.DataHome) bool {
+			return o.Service == h.Service && o.ID == h.ID && o.Since == h.Since && slices.Equal(o.Hosts, h.Hosts)
+		}
+		if at := slices.IndexFunc(r.Homes, isSameData); at >= 0 { // its newer fields are still true
+			kept := r.Homes[at]
+			kept.Spares, kept.Others, kept.IsUndecided, kept.IsAccepted = h.Spares, h.Others, h.IsUndecided, h.IsAccepted
+			homes[i] = kept
+		}
+	}
+	r.Homes = homes
+	return nil
+}
+
+func (r *Record) importPending(text string) error {
+	var owed state.Owed
+	if err := json.Unmarshal([]byte(text), &owed); err != nil && text != "" {
+		return err
+	}
+	for i, d := range owed.Debts {
+		isUnchanged := func(o state.Debt) bool { return o.Name == d.Name && bytes.Equal(legacyCheck(o), legacyCheck(d)) }
+		if at := slices.IndexFunc(r.Pending.Debts, isUnchanged); at >= 0 {
+			owed.Debts[i] = r.Pending.Debts[at]
+		}
+	}
+	r.Pending.Debts, r.Pending.GivenUp = owed.Debts, owed.GivenUp
+	if len(owed.Reverted) > 0 { // some releases drop this field; a later backup ends its entries anyway
+		r.Pending.Reverted = owed.Reverted
+	}
+	return nil
+}
+
+// addLegacyChecks adds the checks that an older release has stored after the labels were erased. That release's homes
+// are only guesses.
+func (r *Record) addLegacyChecks(labels map[string]string) {
+	for _, d := range as[state.Owed]([]byte(labels[legacyOwedLabel])).Debts {
+		if !slices.ContainsFunc(r.Pending.Debts, func(o state.Debt) bool { return o.ID() == d.ID() }) {
+			r.Pending.Debts = append(r.Pending.Debts, d)
+		}
+	}
+}

@@ -1,0 +1,35 @@
+package simcluster
+
+import (
+	"context"
+
+	"github.com/moby/swarmkit/v2/manager/state/store"
+)
+
+func (l *login) WriteRecordCopy(ctx context.Context, _, _, text string) error {
+	return l.do(ctx, "WriteRecordCopy", func(m *machine) error {
+		m.records.RecordCopy = text
+		return nil
+	})
+}
+
+// RemoveRecordCopy removes a host's copy of the state record.
+func (c *Cluster) RemoveRecordCopy(host string) {
+	defer c.lock()()
+	c.host(host).records.RecordCopy = ""
+}
+
+// SetSwarmLabel sets one label of the swarm.
+func (c *Cluster) SetSwarmLabel(manager, name, value string) error {
+	defer c.lock()()
+	s, err := c.host(manager).managedSwarm()
+	if err != nil {
+		return err
+	}
+	record := s.record()
+	if record.Spec.Annotations.Labels == nil {
+		record.Spec.Annotations.Labels = map[string]string{}
+	}
+	record.Spec.Annotations.Labels[name] = value
+	return s.Store.Update(func(tx store.Tx) error { return store.UpdateCluster(tx, record) })
+}

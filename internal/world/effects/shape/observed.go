@@ -1,0 +1,47 @@
+package shape
+
+import (
+	"context"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+)
+
+// UpdateLabels implements statemgr.Backend, through any manager of the observed swarm.
+func (room *Room) UpdateLabels(ctx context.Context, seen *state.State, change func(map[string]string) map[string]string) error {
+	return room.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error { return c.ChangeLabels(ctx, change) })
+}
+
+// WriteRecordCopy implements statemgr.Backend.
+func (room *Room) WriteRecordCopy(ctx context.Context, cluster string, seen state.Host, text string) error {
+	h, err := room.Reach.Host(seen.Name)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+	defer cancel()
+	return h.WriteRecordCopy(ctx, cluster, seen.MachineID, text)
+}
+
+// ForceTasks replaces all tasks of a service in an observed swarm.
+func (room *Room) ForceTasks(ctx context.Context, seen *state.State, service string) error {
+	return room.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error {
+		_, err := c.AdaptService(ctx, service, engine.Adaptation{Restart: true})
+		return err
+	})
+}
+
+// callObserved calls a manager of an observed swarm.
+func (room *Room) callObserved(ctx context.Context, seen *state.State, call func(context.Context, *engine.Client) error) error {
+	swarm := ports.Shape{SwarmID: seen.Swarm.ID, Through: []ports.Manager{{Name: seen.Swarm.SeenFrom}}}
+	for _, h := range seen.Hosts {
+		if h.Engine.ControlAvailable && h.Name != seen.Swarm.SeenFrom {
+			swarm.Through = append(swarm.Through, ports.Manager{Name: h.Name})
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+	defer cancel()
+	return Side{room, swarm}.call(ctx, call)
+}
