@@ -46,8 +46,11 @@ func sayLeftOut(backup string, list []LeftOut) (texts []string) {
 func (r *runner) failedSources() error {
 	var texts []string
 	for _, b := range r.Result.Backups {
-		isDeclared := func(l LeftOut) bool { return b.Source(l.Source) == nil || !b.Source(l.Source).Found }
-		for _, text := range sayLeftOut(b.ID, slices.DeleteFunc(slices.Clone(r.Result.LeftOut[b.ID]), isDeclared)) {
+		mayBeMissing := func(l LeftOut) bool {
+			d := b.Source(l.Source)
+			return d == nil || !d.Found || d.Durability.IsDisposable() && d.NoRoomIn == ""
+		}
+		for _, text := range sayLeftOut(b.ID, slices.DeleteFunc(slices.Clone(r.Result.LeftOut[b.ID]), mayBeMissing)) {
 			texts = append(texts, text+".")
 		}
 		if missing := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return c.Missing }); len(missing) > 0 {
@@ -56,7 +59,7 @@ func (r *runner) failedSources() error {
 		for _, d := range b.Data {
 			texts = append(texts, lists.Map(d.MissedWrites, func(mount string) string { return missedWritesText(b.ID, d, mount) })...)
 			for _, db := range d.Databases {
-				if db.IsFlawed() {
+				if db.IsFlawed() && !d.Durability.IsDisposable() {
 					has, remedy := db.Flaw(d.ID())
 					texts = append(texts, fmt.Sprintf("Backup %s has %s. %s.", b.ID, has, remedy))
 				}

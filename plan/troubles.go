@@ -20,7 +20,7 @@ func (p *planner) findTroubles() {
 	for _, f := range health.Worst(lists.Filter(p.Findings(), document.IsTrouble)) {
 		t := document.TroubleOf(f)
 		if t.Fails && p.mayEnd(f) {
-			t.Fails, t.Remedy, t.GiveUp = false, "", ""
+			t.Fails, t.Remedy, t.GiveUp, t.Data = false, "", "", nil
 		}
 		p.Plan.Troubles = append(p.Plan.Troubles, t)
 	}

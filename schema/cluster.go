@@ -34,6 +34,10 @@ var clusterSpec = &blockSpec{
 		{name: "strict_status", typ: "bool", def: "false", doc: "Makes it a problem for `status` if a service has been down or has lacked replicas for five minutes, also for a reason of its own, or if it can leave its data. Without it those are notes.", effect: "`status` exits 2 then. `apply` and scheduled runs don't fail for it."},
 		{name: "remove_down_after", typ: "duration", def: "never", doc: "How long a node may be down before it counts as dead: " + durationForm + ".", effect: "A declared node that is down for longer, and that ssh can't reach either, is removed by force. A manager is demoted first. Nodes in `recovery { assume_dead }` stay listed.",
 			misuse: []string{"less than a minute: a machine that restarts is down for longer"}},
+		{name: "disposable", typ: "list of patterns", def: "logs and caches", doc: "Further volumes and directories whose loss does no harm, such as `volume.shop_thumbnails`. `*` stands for anything. [Disposable data](sources.md#disposable-data) are backed up, but raise no alarm and block no drain.",
+			misuse: []string{"a pattern that begins with neither `volume.` nor `directory.`", "a pattern with `@NODE`"}},
+		{name: "durable", typ: "list of patterns", def: "none", doc: "Volumes and directories that are never disposable, whatever their names and `disposable` say.",
+			misuse: []string{"a pattern that begins with neither `volume.` nor `directory.`", "a pattern with `@NODE`"}},
 		{name: "rebalance", typ: "list of strings", def: "none", doc: "Services whose tasks are spread over all nodes again after nodes joined.", effect: "The plan in which the nodes join ends with a forced update of each service. Until then the new nodes have the label `io.requeen.rebalance`, so that an interrupted run can be finished.",
 			misuse: []string{"what can't be a service's name, or a name given twice"}},
 		{name: "listen_addr", typ: "address or interface, with or without a port", def: asItIs, doc: "Where managers listen, such as `0.0.0.0:2377`, `eth0` or `[::]:2377`. The port is 2377 if you give none.", effect: madeWith,
@@ -93,6 +97,7 @@ func (l *loader) readClusterBlock(c *content) {
 	out.PruneNodes = l.bool(c, "prune_nodes", scope{}).val
 	out.RemoveDownAfter = l.atLeast(c, "remove_down_after", time.Minute, "a machine that restarts is down for longer")
 	out.Rebalance = l.readRebalance(c)
+	out.Disposable, out.Durable = l.readDurabilityPatterns(c, "disposable"), l.readDurabilityPatterns(c, "durable")
 	l.readNetwork(c, &out)
 	out.Settings = l.readSettings(c)
 	if l.cfg.Cluster.Name == "" {

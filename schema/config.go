@@ -56,6 +56,8 @@ type Cluster struct {
 	StrictStatus    bool          // status reports a problem for a service that is down for its own reasons
 	RemoveDownAfter time.Duration // how long a node is down before it is taken for dead; 0 = never
 	Rebalance       []string      // names of services to be spread again after nodes were added
+	Disposable      []string      `json:",omitempty"` // patterns of sources whose loss does no harm
+	Durable         []string      `json:",omitempty"` // patterns of sources that are never disposable
 
 	Settings Settings
 

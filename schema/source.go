@@ -95,6 +95,8 @@ func (w *sourceWriter) cluster(c *Cluster, keyVariable string) {
 	}
 	w.duration("remove_down_after", c.RemoveDownAfter)
 	w.texts("rebalance", c.Rebalance)
+	w.texts("disposable", c.Disposable)
+	w.texts("durable", c.Durable)
 	w.text("listen_addr", c.ListenAddr)
 	w.text("data_path_addr", c.DataPathAddr)
 	w.number("data_path_port", int64(c.DataPathPort))

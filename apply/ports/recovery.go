@@ -80,6 +80,8 @@ type Withheld struct {
 	On []state.Host
 	// Tied are the services that start only on one node, by their names. None of them is withheld.
 	Tied map[string]state.Home
+	// Untied are the services that may start on any node, because they mount no data but disposable volumes.
+	Untied []string
 	// Servers are the services that are database servers. They get their tasks back even if those had ended.
 	Servers []string
 }

@@ -45,13 +45,25 @@ func (c *Cluster) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 				continue
 			}
 			for _, path := range server.Paths {
-				if match := inAnonymousVolume.FindStringSubmatch(path); match != nil {
+				if match := inAnonymousVolume.FindStringSubmatch(path); match != nil && !c.isDisposableAnonymous(h.Storage, match[1]) {
 					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: match[1], Server: server}
 				}
 			}
 		}
 	}
 	return nil
+}
+
+// isDisposableAnonymous is IsDisposable for the engine's name of a task's anonymous volume.
+func (c *Cluster) isDisposableAnonymous(storage *state.Storage, volume string) bool {
+	for _, task := range storage.Containers {
+		for _, m := range task.Mounts {
+			if m.Source == volume && task.Service != "" {
+				return c.IsDisposable(state.DataVolume + "." + state.SourceName(task.Service+":"+m.AnonymousAt, ""))
+			}
+		}
+	}
+	return false
 }
 
 // AnonymousVolume returns the engine's name of the anonymous volume that a running task on the node has, "" for none.

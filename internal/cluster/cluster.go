@@ -30,6 +30,7 @@ type Cluster struct {
 	inventory *applications.Inventory // see Inventory
 	homes     *Homes                  // see Homes
 	backups   func() lineage.Selector // see NewestBackup
+	stores    func() *storeIndex      // see DurabilityOf
 	redirect  map[string]string       // see Redirect
 }
 
@@ -72,6 +73,7 @@ func JoinAs(cfg *schema.Config, st *state.State, id Identity) *Cluster {
 		c.Nodes = append(c.Nodes, own)
 	}
 	sort.SliceStable(c.Nodes, func(i, j int) bool { return c.Nodes[i].Declared.Name < c.Nodes[j].Declared.Name })
+	c.stores = sync.OnceValue(c.indexStores)
 	c.backups = sync.OnceValue(func() lineage.Selector { return c.Selector(c.UsedRepositories(), st.ObservedAt).WithPartial() })
 	c.match()
 	c.findDoubts()

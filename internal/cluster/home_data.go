@@ -41,7 +41,8 @@ func MayHoldData(m state.DataMount) bool {
 	return !m.Shared && !isOfHost && !isOnlyRead
 }
 
-// dataOf returns the data of a service that have a home. Those of a job, and those that each node has of its own, have none.
+// dataOf returns the data of a service that have a home. Disposable data have none. Neither have those of a job,
+// or those that each node has of its own.
 func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 	if a.IsJob() || a.Mode == state.ModeGlobal && !placement.SelectsNodes(a.Constraints) {
 		return nil
@@ -49,6 +50,9 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 	for _, m := range lists.Filter(a.Mounts, MayHoldData) {
 		for _, subject := range f.subjectsOf(a, m) {
 			d := serviceData{service: a, id: m.Kind() + "." + state.SourceName(subject, "")}
+			if f.IsDisposable(d.id) || f.hasFinishedWith(a, d.id) {
+				continue
+			}
 			for _, t := range a.Tasks {
 				if state.FillTask(m.Source, state.PlannedTask{Slot: t.Slot}, "") == subject {
 					f.addTask(&d, t)
@@ -60,6 +64,13 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 		}
 	}
 	return list
+}
+
+// hasFinishedWith reports whether a service has finished its work on the data of another service, as a migration does.
+func (c *Cluster) hasFinishedWith(a *state.Application, id string) bool {
+	return a.Finished && slices.ContainsFunc(c.Observed.Swarm.Applications, func(o state.Application) bool {
+		return !o.Finished && !o.IsJob() && PlaceNamed(id).isMountedBy(&o)
+	})
 }
 
 // subjectsOf returns the volumes or paths of a mount. One for each slot also has those of slots without a task.

@@ -66,7 +66,7 @@ func (c *Cluster) findHomes() (all Homes) {
 		}
 	}
 	for _, h := range recorded { // a stack that is removed and deployed again finds its home
-		if h.Hosts = f.current(h.ID, h.Hosts); c.Application(h.Service) == nil && f.awaitsService(h, all) {
+		if h.Hosts = f.current(h.ID, h.Hosts); c.Application(h.Service) == nil && !c.IsDisposable(h.ID) && f.awaitsService(h, all) {
 			all = append(all, h)
 		}
 	}
@@ -215,7 +215,7 @@ func (c *Cluster) IsOldCopy(b *state.Backup, held state.BackupData) bool {
 	id := held.Kind + "." + state.SourceName(held.Subject(), "")
 	homes, _ := c.hostsOf(id)
 	hasNoHome := func(a state.Application) bool {
-		return !a.IsJob() && PlaceNamed(id).isMountedBy(&a) && c.Homes().Of(a.Name, id) == nil
+		return !a.IsJob() && !a.Finished && PlaceNamed(id).isMountedBy(&a) && c.Homes().Of(a.Name, id) == nil
 	}
 	return len(homes) == 1 && cmp.Or(b.Source(id), &state.BackupData{}).Found && !slices.ContainsFunc(c.Observed.Swarm.Applications, hasNoHome)
 }

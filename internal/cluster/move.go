@@ -233,7 +233,7 @@ func (c *Cluster) addMovedSources(m *Move) {
 			m.Behind = append(m.Behind, s.ID())
 		}
 	}
-	for _, id := range c.Inventory().Uncovered() {
+	for _, id := range c.UncoveredVolumes() {
 		if v, isOfService := (state.BackupData{Kind: state.DataVolume, Name: id[len(state.DataVolume)+1:], Anonymous: id}).ServiceVolume(); !isOfService || m.Stops(v.Service) {
 			m.Vanishing = append(m.Vanishing, id)
 		}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/application/applications"
@@ -49,9 +50,8 @@ type Source struct {
 	IsOptional          bool // the backup is made without it if it can't be read
 
 	// Shrinking is what is declared as logs and caches in it.
-	Shrinking applications.Shrinking
-	// MayShrink reports that all of it is a log or a cache, as declared or by its name.
-	MayShrink bool
+	Shrinking  applications.Shrinking
+	Durability state.Durability
 
 	origin applications.Source // of a found source
 }
@@ -144,6 +144,7 @@ func (c *Cluster) applyDefaults(s *Source, b *schema.Backup) {
 		s.Owned = c.OwnedIn(s)
 	}
 	c.resolveShrinking(s, b)
+	s.Durability = c.DurabilityOf(s.ID())
 	switch {
 	case len(s.Quiesce) > 0 && s.Dump == nil:
 		s.Consistency = state.DataQuiesced
@@ -155,6 +156,15 @@ func (c *Cluster) applyDefaults(s *Source, b *schema.Backup) {
 			s.Consistency, s.Pause = state.DataPaused, b.Applications.PauseMax
 		}
 	}
+}
+
+// resolveShrinking completes Shrinking by the applications block and by labels.
+func (c *Cluster) resolveShrinking(s *Source, b *schema.Backup) {
+	if b.Applications == nil || s.Kind != state.DataVolume && s.Kind != state.DataDirectory {
+		return
+	}
+	more := c.Inventory().ShrinkingOf(schema.Data{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path}, b.Applications)
+	s.Shrinking.IsWhole, s.Shrinking.Files = s.Shrinking.IsWhole || more.IsWhole, slices.Concat(s.Shrinking.Files, more.Files)
 }
 
 // usesServices reports whether services are stopped for the source, or run a command for it.

@@ -58,6 +58,8 @@ type Application struct {
 	Store string `json:"store,omitempty"`
 	// MayShrink is the value of its label io.requeen.may_shrink.
 	MayShrink string `json:"may_shrink,omitempty"`
+	// HostnameBoundData is the ID of the source in which RabbitMQ keeps its data under a hostname that changes with each task.
+	HostnameBoundData string `json:"-"`
 	// Finished reports that its tasks have completed, and its restart condition starts no others. In a raft log,
 	// a service with Ended has finished too, unless it is a job. A database server never has.
 	Finished bool `json:"finished,omitempty"`

@@ -106,6 +106,11 @@ type BackupData struct {
 	Lasting *Lasting `json:"lasting,omitempty"`
 	// MayShrink reports that the whole source is a log or a cache, by the rule, a pattern or a label.
 	MayShrink bool `json:"may_shrink,omitempty"`
+	// Durability is disposable or durable as declared, log-or-cache (disposable without a declaration), or store (durable
+	// despite its name). It is absent for all other data, which are durable.
+	Durability Durability `json:"durability,omitempty"`
+	// RabbitNodes is the largest number of RabbitMQ's folders NAME@HOSTNAME in one of its directories.
+	RabbitNodes int `json:"rabbit_nodes,omitempty"`
 	// Instances are the data directories of databases among its files, whether or not a server ran on them.
 	Instances []Instance `json:"instances,omitempty"`
 

@@ -29,6 +29,8 @@ type DataChange struct {
 	Had         int64     `json:"had,omitempty"`         // the rows or bytes before a drop
 	Left        int64     `json:"left,omitempty"`        // the rows or bytes after a drop
 	SeenAt      time.Time `json:"seen_at,omitzero"`      // when a drop last occurred
+	// Twin is the nearly empty volume of the same name in another stack that has appeared in place of an abandoned one.
+	Twin string `json:"twin,omitempty"`
 }
 
 // RetainedUntil returns the time until which the backup from before stays.

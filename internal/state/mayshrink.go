@@ -29,14 +29,22 @@ func LogAndCacheNames() []string {
 	return []string{"log", "logs", "cache", "caches", ".cache", "tmp", "temp"}
 }
 
-// HasLogOrCacheName reports whether a volume or directory is a log or a cache by its name. Only the last word counts:
-// a stack may be called logs, and a disk cache.
+// HasLogOrCacheName reports whether a volume or directory is a log or a cache by its name.
 func (d BackupData) HasLogOrCacheName() bool {
 	name := d.Path
 	if d.Anonymous != "" {
-		_, name, _ = strings.Cut(SourceSubject(d.Name), ":")
+		name = SourceSubject(d.Name)
 	} else if d.Kind == DataVolume {
 		name = d.Volume
+	}
+	return IsLogOrCacheName(name)
+}
+
+// IsLogOrCacheName reports whether a volume's name, OWNER:PATH of an anonymous volume, or a path suggests a log or a
+// cache. Only the last word counts: a stack may be called logs, and a disk cache.
+func IsLogOrCacheName(name string) bool {
+	if _, target, isAnonymous := strings.Cut(name, ":"); isAnonymous && !path.IsAbs(name) {
+		name = target
 	}
 	base := strings.ToLower(path.Base(name))
 	lastWord := base[strings.LastIndexAny(base, "_-.")+1:]

@@ -86,6 +86,9 @@ type DataSource struct {
 	Exclude []string `json:"exclude,omitempty"` // patterns of the files that are left out
 	// MayShrink reports that the configuration or a label declares all of it as a log or a cache.
 	MayShrink bool `json:"may_shrink,omitempty"`
+	// Durability is disposable or durable as declared, log-or-cache (disposable without a declaration), or store (durable
+	// despite its name). It is absent for all other data, which are durable.
+	Durability state.Durability `json:"durability,omitempty"`
 	// MayShrinkFiles are the patterns of the files that are declared as logs or caches.
 	MayShrinkFiles []string `json:"may_shrink_files,omitempty"`
 	// Crashing are its services and containers that are to run, and have ended with an error.

@@ -32,6 +32,8 @@ type Recovery struct {
 	Node string `json:"node,omitempty"`
 	// Ties are written into the new cluster's state, so that it starts no service away from its data.
 	Ties []Tie `json:"ties,omitempty"`
+	// Untied are the services that may start on any node, because they mount no data but disposable volumes.
+	Untied []string `json:"untied,omitempty"`
 	// Address is what it advertises, with its port.
 	Address      string `json:"address,omitempty"`
 	ListenAddr   string `json:"listen_addr,omitempty"`

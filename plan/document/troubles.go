@@ -19,6 +19,8 @@ type Trouble struct {
 	Code   string `json:"code"`             // an RQ code
 	Text   string `json:"text"`             // in sentences, the first without its subject
 	Remedy string `json:"remedy,omitempty"` // ends with the thing to type
+	// Data are the IDs of the volumes and directories that a service runs without.
+	Data []string `json:"data,omitempty"`
 	// GiveUp is the command that gives it up on purpose, where it fails an apply.
 	GiveUp string `json:"give_up,omitempty"`
 	// Fails reports that an apply ends with status 1 for it. In a plan, it is absent if a step is to end the trouble.
@@ -36,7 +38,7 @@ func TroubleOf(f health.Finding) Trouble {
 	t := Trouble{Name: health.Finding{Name: f.Name}.Subject(), Node: f.Node, State: string(f.State), Code: diag.ServiceWontRun, Text: f.Text(), Remedy: f.Remedy, Fails: f.Fails()}
 	switch {
 	case f.State == health.WithoutData:
-		t.Code = diag.DataLeftBehind
+		t.Code, t.Data = diag.DataLeftBehind, f.Data
 	case f.State == health.Waits || f.Fails() && f.Debt.MayWait && f.Unplaced > 0:
 		t.Code = diag.ServiceWaits
 	case f.Fails():

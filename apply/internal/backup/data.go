@@ -116,7 +116,7 @@ func (t *dataTask) backupData(s plan.DataSource) state.BackupData {
 	d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path, Consistency: s.Consistency, Quiesced: slices.Clone(s.Quiesce),
 		Exclude: s.Exclude, Found: s.Found, File: s.File, Shared: s.Shared, Containers: s.Containers, Dump: s.Dump, Layout: s.Layout,
 		Application: s.Application, OtherApplications: s.OtherApplications, Owned: s.Owned, MayShrink: s.MayShrink, Crashing: s.Crashing, Unused: s.Unused,
-		IsLeftBehind: s.IsLeftBehind, AwayOn: s.AwayOn}
+		IsLeftBehind: s.IsLeftBehind, AwayOn: s.AwayOn, Durability: s.Durability}
 	if s.Anonymous {
 		d.Anonymous = s.Volume
 	}

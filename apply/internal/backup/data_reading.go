@@ -353,7 +353,7 @@ func mountedPlaces(d state.BackupData, sources []plan.DataSource, mounts []state
 func missedWrites(d state.BackupData, sources []plan.DataSource, mounts []state.LiveMount) (names []string) {
 	source := lists.Find(sources, func(s plan.DataSource) bool { return s.ID() == d.ID() })
 	for _, m := range mounts {
-		isLog := d.MayShrink || state.BackupData{Path: m.Path}.HasLogOrCacheName()
+		isLog := d.MayShrink || state.IsLogOrCacheName(m.Path) && d.Durability != state.DeclaredDurable
 		mayBeLeftOut := len(source.Exclude)+len(source.MayShrinkFiles) > 0 && m.PlaceIn(source.Volume, source.Path) != "."
 		if writesToFormer := m.IsOutdated && m.IsWritable && m.Seen.HasFiles; writesToFormer && !isLog && !mayBeLeftOut && innermostSource(sources, m) == d.ID() {
 			names = append(names, m.Container+":"+m.Target)

@@ -295,6 +295,8 @@ func (r *Room) followers(b restoredSource, home state.Home) (names []string) {
 
 func (b restoredSource) weight() int {
 	switch {
+	case b.isDisposable: // a service follows its durable data
+		return -1
 	case b.volume == "":
 		return 0
 	case b.oneOfSeveral:
@@ -313,6 +315,7 @@ type restoredSource struct {
 	// oneOfSeveral reports that the backup has copies of that name from several nodes.
 	oneOfSeveral bool
 	isDump       bool // it lies on no node
+	isDisposable bool
 }
 
 // restoredSources are the data of a restore that are in their places: those that this run has restored, and those that
@@ -383,5 +386,6 @@ func (r *Room) heldAs(backup, source string) restoredSource {
 	if d.Found && d.Kind == state.DataVolume {
 		d.Volume = d.RestoredSubject()
 	}
-	return restoredSource{id: d.ID(), from: state.Home(d.NodeID), volume: d.Volume, oneOfSeveral: strings.Contains(d.Name, "@"), isDump: d.Dump != nil}
+	return restoredSource{id: d.ID(), from: state.Home(d.NodeID), volume: d.Volume, oneOfSeveral: strings.Contains(d.Name, "@"), isDump: d.Dump != nil,
+		isDisposable: d.Durability.IsDisposable()}
 }

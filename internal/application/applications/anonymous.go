@@ -84,5 +84,5 @@ func (inv *Inventory) Uncovered() (ids []string) {
 // UncoveredWords returns a sentence and its remedy for the IDs that Uncovered returns.
 func UncoveredWords(ids []string) (text, remedy string) {
 	return "No backup holds " + words.Few(ids, 8) + ": the service has several tasks, and each has an anonymous volume of its own.",
-		"If the files matter, mount a named volume at that path. Otherwise add the name to exclude in the applications block."
+		"If the files matter, mount a named volume at that path. " + state.DisposableAdvice(ids...)
 }

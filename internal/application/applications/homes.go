@@ -34,7 +34,7 @@ func (f *finder) markHomes() {
 			if n == nil || a == nil || hasHome {
 				return false
 			}
-			if a.IsJob() { // it counts where it has run, unless a service has strayed there too
+			if a.IsJob() || a.Finished { // it counts where it has run, unless a service has strayed there too
 				isOfJob := func(c state.LocalContainer) bool { return c.Service == name }
 				return isObserved && !s.inUse && slices.ContainsFunc(n.storage().Containers, isOfJob)
 			}

@@ -67,7 +67,7 @@ func (s *Runner) quickBackup(ctx context.Context, block string, only []string) (
 	if b == nil {
 		return state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: "The quick backup was not made", Detail: "Another run has made a backup of all applications meanwhile.", Remedy: "to see it: requeen backup list"}
 	}
-	if missing := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Missing }); len(missing) > 0 {
+	if missing := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Missing && !d.Durability.IsDisposable() }); len(missing) > 0 {
 		return *b, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " lacks " + words.Some(lists.Map(missing, state.BackupData.ID)),
 			Detail: "The data could not be read.", Remedy: "to see why: requeen status"}
 	}

@@ -302,7 +302,7 @@ func newestCounting(p *plan.Plan, name string) state.Backup {
 
 // hasFailedSources reports whether a backup lacks a source that its run has tried to store.
 func hasFailedSources(seen *state.State, id string) bool {
-	hasFailed := func(d state.BackupData) bool { return d.Missing && !d.Skipped }
+	hasFailed := func(d state.BackupData) bool { return d.Missing && !d.Skipped && !d.Durability.IsDisposable() }
 	return slices.ContainsFunc(seen.Repositories, func(r state.Repository) bool {
 		return slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.ID == id && slices.ContainsFunc(b.Data, hasFailed) })
 	})

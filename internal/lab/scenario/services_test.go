@@ -19,7 +19,7 @@ const servicesSetup = `set -e
 	secret=/etc/dokploy/compose/wiki/files/password
 	create db --constraint node.role==manager --user 999 --mount dst=/var/lib/postgresql/data --mount type=bind,src=$secret,dst=/run/secrets/shop_password,ro localhost/wiki-db:15 /start
 	create media --constraint node.role==worker --constraint node.labels.disk==large --mount dst=/media --mount dst=/unused localhost/notes:1 sleep 9999999
-	create cache --constraint node.role==manager --replicas 2 --mount dst=/cache localhost/box:1 sleep 9999999
+	create cache --constraint node.role==manager --replicas 2 --mount dst=/files localhost/box:1 sleep 9999999
 	create mail --constraint node.role==manager --restart-condition none --mount src=outbox,dst=/outbox localhost/box:1 sh -c 'echo sent >>/outbox/log'
 	create migration --constraint node.role==worker --restart-condition on-failure --mount src=schema,dst=/schema localhost/notes:1 sh -c 'echo migrated >>/schema/log'
 	create import --constraint node.role==manager --restart-condition none --mount src=imports,dst=/imports localhost/box:1 sh -c 'mkdir /imports/begun && exec sleep 9999999; true'`
@@ -51,7 +51,7 @@ func TestServicesComeBackOnOneHost(t *testing.T) {
 	s.succeeds(s.worker, `docker exec $(docker ps -qf name=^media.1) sh -c 'echo film >/media/film'`)
 	s.succeeds(s.manager, `[ "$(docker service ps mail migration | grep -c Complete) $(docker service ps cache import | grep -c 'Running *Running')" = '2 3' ]`)
 	s.edit("labels       = {}", "") // the labels are then known from the backup alone
-	s.prints(s.does("plan", "-backup"), "No backup holds volume.cache:/cache")
+	s.prints(s.does("plan", "-backup"), "No backup holds volume.cache:/files")
 	s.applies(0, "-backup")
 
 	s.on(s.manager, `docker exec $(docker ps -qf name=^db.1) psql -c 'delete from orders'`)

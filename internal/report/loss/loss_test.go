@@ -77,6 +77,7 @@ func (w team) install(every time.Duration) {
 func shop(t *testing.T) team {
 	w := newTeam(t, 2)
 	w.deploy("shop", "w1", "node.hostname==w1")
+	w.Config.Cluster.Durable = []string{"volume.cache"}
 	w.deploy("cache", "w1", "node.role==worker")
 	w.deploy("wiki", "m2", "node.hostname==m2")
 	for _, name := range []string{"m1", "m2"} {

@@ -30,10 +30,12 @@ func (j *judge) applications() {
 	if len(a.Unprotected) > 0 {
 		j.find(Note, diag.DataUnprotected, "", fmt.Sprintf("No backup holds %s. If a host is lost, its data are lost with it.", sourceNames(a.Unprotected)), j.toProtect())
 	}
-	if ids := j.cluster.Inventory().Uncovered(); len(ids) > 0 {
+	if ids := j.cluster.UncoveredVolumes(); len(ids) > 0 {
 		text, remedy := applications.UncoveredWords(ids)
 		j.find(Note, diag.DataUnprotected, "", text, remedy)
 	}
+	j.anonymousVolumes()
+	j.changingHostnames()
 	j.registryImages()
 	j.expectations()
 	j.pending(a.Pending)

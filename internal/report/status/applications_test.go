@@ -56,6 +56,20 @@ func strays(in *status.Input) {
 	host(in, "m2").Storage.Volumes = []state.LocalVolume{{Name: "db", Driver: "local"}}
 }
 
+// anonymous gives db an anonymous volume with files.
+func anonymous(in *status.Input) {
+	in.State.Swarm.Applications[0].Tasks[0].ID = "task"
+	storage := host(in, "w1").Storage
+	storage.Volumes = append(storage.Volumes, state.LocalVolume{Name: "f00d", Driver: "local", Bytes: 9000})
+	storage.Containers = []state.LocalContainer{{Name: "db.1.task", Service: "db", Running: true,
+		Mounts: []state.DataMount{{Type: state.MountVolume, Source: "f00d", AnonymousAt: "/uploads"}}}}
+	newest(in).Data = append(newest(in).Data, state.BackupData{Kind: state.DataVolume, Name: "db:/uploads", Anonymous: "f00d", Node: "w1", Found: true, Files: 9})
+}
+
+func rabbit(in *status.Input) { in.State.Swarm.Applications[0].HostnameBoundData = "volume.db" }
+
+func disposable(in *status.Input) { in.Config.Cluster.Disposable = []string{"volume.db*"} }
+
 func untied(in *status.Input) { in.State.Swarm.Applications[0].Constraints = nil }
 
 func crashesForLong(in *status.Input) {
@@ -72,6 +86,10 @@ func TestApplications(t *testing.T) {
 		says    string // in a finding's text or remedy; "" where there is to be no finding
 	}{
 		"no block takes them":            {nil, status.Fine, diag.DataUnprotected, `backup "state": applications {}`},
+		"an anonymous volume":            {changes{protect, backUp, anonymous}, status.Fine, "", `disposable = ["volume.db:/uploads"]`},
+		"RabbitMQ without a hostname":    {changes{protect, backUp, rabbit}, status.Fine, "", "db has no fixed hostname"},
+		"both, but disposable":           {changes{protect, backUp, anonymous, rabbit, disposable}, status.Fine, "", ""},
+		"disposable and unread":          {changes{protect, backUp, disposable, func(in *status.Input) { newest(in).Data[0].Missing = true }}, status.Fine, "", ""},
 		"all is held":                    {changes{protect, backUp}, status.Fine, "", ""},
 		"new since the backup":           {changes{protect}, status.Fine, diag.DataUnprotected, "volume.db and image.db:1 are new"},
 		"new, and max_age is over":       {changes{protect, func(in *status.Input) { in.Config.Backups[0].MaxAge = time.Minute }}, status.Attention, "", "is overdue"},

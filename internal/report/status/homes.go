@@ -41,7 +41,7 @@ func (j *judge) untiedServices() {
 		if j.in.Config.Cluster.StrictStatus {
 			severity = NeedsHand
 		}
-		j.find(severity, diag.DataLeftBehind, "", text, j.tyingRemedy(names, &u.Homes[0].SwarmNode))
+		j.find(severity, diag.DataLeftBehind, "", text, j.tyingRemedy(names, &u.Homes[0].SwarmNode)+"\n"+state.DisposableAdvice(u.Data...))
 	}
 }
 

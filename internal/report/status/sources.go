@@ -26,6 +26,8 @@ type Source struct {
 	ShrunkFrom int64 `json:"shrunk_from,omitempty"`
 	// Suspect says why its newest copy does not continue the last good one.
 	Suspect string `json:"suspect,omitempty"`
+	// Disposable reports that its loss does no harm. It is then never late, missing or suspect.
+	Disposable bool `json:"disposable,omitempty"`
 }
 
 // sources lists what a block backs up, each by itself: the swarm's backups may go on
@@ -52,9 +54,12 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 		isLacking := f.Newest != nil && (out.BackupID != f.Newest.ID || s.Elsewhere)
 		isKnownFound := d.Found && !isNew
 		out.Missing = isLacking && isKnownFound && !f.Unsure
+		if d.Durability.IsDisposable() {
+			out.Late, out.Missing, out.Suspect, out.Disposable = false, false, "", true
+		}
 		b.Sources = append(b.Sources, out)
 		isEmptied := s.Emptied != nil && s.Newest.Source(s.ID).Empty()
-		if isEmptied && out.Suspect == "" && !s.Newest.Source(s.ID).MayShrink {
+		if isEmptied && !out.Disposable && out.Suspect == "" && !s.Newest.Source(s.ID).MayShrink {
 			j.find(Note, "", s.Node, fmt.Sprintf("%s was empty in backup %s. Backup %s (%s) is the newest with data in it, so requeen keeps it.", s.ID, s.Newest.ID, s.Emptied.ID, ago(j.in.Now, s.Emptied.TakenAt)),
 				"If it should not be empty, restore it: requeen plan -restore=latest -only="+s.ID)
 		}

@@ -73,7 +73,7 @@ func unused(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 		return nil
 	}
 	for _, d := range n.Newest.Data {
-		if d.Missing || d.Kind == state.DataImage {
+		if d.Missing || d.Kind == state.DataImage || c.IsDisposableCopy(d) {
 			continue
 		}
 		if d.Found && !isInUse(c.Inventory(), d) || !d.Found && isGone(c, n, d) {

@@ -118,6 +118,11 @@ func (s *service) places(slot int, n *Node) (list []place) {
 		if !cluster.MayHoldData(m) || isSpared || state.IsTemplate(p.subject) {
 			continue
 		}
+		// No task starts without a mounted directory, so a service that is down needs even a disposable one restored.
+		isNeededToStart := m.Directory() != "" && !s.Ran() && (s.IsRefused() || s.IsUnplaced())
+		if s.world.cluster.IsDisposable(p.id()) && !isNeededToStart {
+			continue
+		}
 		if s.world.holdsData(p, n) && !s.excludes(p, n) {
 			list = append(list, p)
 		}
@@ -133,7 +138,7 @@ func (s *service) volatilePlaces(n *Node) (list []place) {
 	c := s.world.cluster
 	for _, source := range c.Inventory().Sources {
 		target, isOwn := strings.CutPrefix(source.Owner, s.Name+":")
-		if !isOwn || source.Node != n.Name {
+		if !isOwn || source.Node != n.Name || c.IsDisposable(source.ID()) {
 			continue
 		}
 		p := place{state.DataVolume, state.ServiceVolume{Service: s.Name, Target: target}.String(), true}
@@ -231,7 +236,7 @@ func (w *World) Holdings(n *Node) (ids []string) {
 	if b := w.cluster.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isThere) }); b != nil {
 		ids = append(ids, lists.Map(lists.Filter(b.Data, isThere), state.BackupData.ID)...)
 	}
-	return lists.Set(ids)
+	return slices.DeleteFunc(lists.Set(ids), w.cluster.IsDisposable)
 }
 
 // Successor returns the declared node that stands for one which has left or is lost, nil for none.

@@ -222,6 +222,9 @@ type Untied struct {
 // UntiedServices returns the services that can leave their data, and have not.
 func (w *World) UntiedServices() (list []Untied) {
 	for _, s := range w.services {
+		if s.Finished {
+			continue
+		}
 		u := Untied{Service: s.Name}
 		for _, h := range s.homes() {
 			u.Data, u.Homes = append(u.Data, h.ID), lists.AppendNew(u.Homes, w.nodesAt(h.Hosts)...)

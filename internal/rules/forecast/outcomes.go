@@ -133,7 +133,7 @@ func (s *service) result() Result {
 	}
 	if r.IsForced = s.isForced && r.Outcome != ""; r.IsForced {
 		r.Text += " If its restart policy starts no next task, requeen replaces all its tasks."
-		if s.StartsFirst && applications.WritesDurableData(s.Application) {
+		if s.StartsFirst && applications.HasWritableMounts(s.Application) {
 			r.Text += " The service has data, so each old task stops first, despite start-first."
 		}
 	}

@@ -217,6 +217,12 @@ func (w *World) followRestore(s document.Step) {
 // It reports nothing about the data that the service had before: the restore's own approval is about those.
 func (s *service) followData() {
 	files := lists.Filter(s.restores(), func(r restored) bool { return r.step.DataRestore.Dump == nil })
+	isDurable := func(r restored) bool {
+		return !s.world.cluster.IsDisposable(r.step.DataRestore.Kind + "." + r.step.DataRestore.Name)
+	}
+	if slices.ContainsFunc(files, isDurable) {
+		files = lists.Filter(files, isDurable)
+	}
 	if slices.ContainsFunc(files, restored.isVolumeInUse) { // it wins over the copies that were left behind
 		files = lists.Filter(files, func(r restored) bool { return r.isVolumeInUse() || r.step.DataRestore.Kind != state.DataVolume })
 	}

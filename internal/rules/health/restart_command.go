@@ -10,7 +10,7 @@ import (
 func RestartCommand(swarm *state.Swarm, service string) string {
 	const command = "docker service update --force "
 	if swarm != nil {
-		if a := swarm.Application(service); a != nil && a.StartsFirst && applications.WritesDurableData(a) {
+		if a := swarm.Application(service); a != nil && a.StartsFirst && applications.HasWritableMounts(a) {
 			return command + "--update-order stop-first " + service
 		}
 	}

@@ -49,6 +49,8 @@ func Of(cfg *schema.Config, b *schema.Backup) *state.Protection {
 func settingsOf(cfg *schema.Config, b *schema.Backup) (s settings) {
 	s.applications(b.Applications)
 	s.data(b.Data)
+	s.add("disposable", cfg.Cluster.Disposable, gainsValue, "A loss of data that match raises no alarm.")
+	s.add("durable", cfg.Cluster.Durable, losesValue, "A loss of logs and caches that matched raises no alarm.")
 	s.keep(b.Keep)
 	s.repositories(cfg, b)
 	s.times(b)

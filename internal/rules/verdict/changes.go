@@ -61,6 +61,9 @@ func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
 				text += ", and has lost all or most of " + words.Count(len(group)-1, "more table", "more tables")
 			}
 		}
+		if twin := lists.Find(group, func(c state.DataChange) bool { return c.Twin != "" }).Twin; twin != "" {
+			text += ". At the same time " + twin + " appeared without those data: a stack gets new volumes if it is renamed"
+		}
 		if c.Application == "" || c.Text != "" || c.Kind == state.FilesRewritten && len(group) == 1 {
 			part = c.Source
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -47,7 +48,7 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 				l.addRowDrops(last, d)
 			}
 		case was.Found && !was.Unused && !slices.ContainsFunc(copies, func(o state.BackupData) bool { return isContinuedBy(&was, o) }):
-			l.add(good[0], state.DataChange{Kind: l.departure(good[0], copies)})
+			l.add(good[0], state.DataChange{Kind: l.departure(good[0], copies), Twin: l.emptyTwin(good[0].BackupData, copies)})
 		case d == nil || d.Missing || d.MayShrink:
 		case !last.IsSuspect():
 			for _, c := range l.comparedCopies(d) {
@@ -129,7 +130,7 @@ func (l *changeLog) addDrops(c pastCopy, d *state.BackupData) {
 func NoteApplications(b *state.Backup, services []state.Application, hasFoundData bool, earlier []state.Backup) {
 	b.Applications = map[string]string{}
 	for _, a := range services {
-		if name := cmp.Or(a.Stack, a.Name); !a.IsJob() && !a.Excluded && state.Includes(b.Only, name) {
+		if name := cmp.Or(a.Stack, a.Name); !a.IsJob() && !a.Finished && !a.Excluded && state.Includes(b.Only, name) {
 			b.Applications[name] = imageName(a.Image)
 		}
 	}
@@ -140,7 +141,8 @@ func NoteApplications(b *state.Backup, services []state.Application, hasFoundDat
 		isReported := slices.ContainsFunc(b.Changes, func(c state.DataChange) bool {
 			return c.Application == name && c.Kind == state.SourceAbandoned && c.Before == last.ID
 		})
-		if !isPresent && !isReported {
+		hasFinished := slices.ContainsFunc(services, func(a state.Application) bool { return a.Finished && cmp.Or(a.Stack, a.Name) == name })
+		if !isPresent && !isReported && !hasFinished {
 			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceAbandoned, Source: "application." + name, Application: name, Before: last.ID, At: b.TakenAt})
 		}
 	}
@@ -198,6 +200,19 @@ func (h history) departure(was pastCopy, copies []state.BackupData) string {
 		}
 	}
 	return kind
+}
+
+// emptyTwin returns the ID of a new volume that has the name of an abandoned one in another stack, and less than half
+// of its data. It returns "" if there is none.
+func (h history) emptyTwin(was *state.BackupData, copies []state.BackupData) string {
+	name, isOfStack := strings.CutPrefix(was.Subject(), was.Application+"_")
+	for _, d := range copies {
+		isNewTwin := isOfStack && d.Subject() == d.Application+"_"+name && !d.Missing && h.newest.Source(d.ID()) == nil
+		if before, now := sizesOf(was, &d); isNewTwin && (now.Bytes*2 < before.Bytes || rows(&d)*2 < rows(was)) {
+			return d.ID()
+		}
+	}
+	return ""
 }
 
 // changeInPlace returns the kind of change between two copies of one source, if any.

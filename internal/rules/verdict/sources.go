@@ -81,16 +81,21 @@ func applicationsOf(d *state.BackupData) []string {
 // source judges one source. Its flaws are those of its own applications alone.
 func (j *judge) source(n *cluster.Need, s source) {
 	isNew := j.isNewSource(n, s)
-	if !isNew || s.good != nil || s.renamed != nil {
+	isDisposable := j.isDisposable(n, s)
+	datesApplication := !isNew || s.good != nil || s.renamed != nil // it did not have a new source at the time of its other copies
+	if isDisposable {
+		datesApplication = s.good != nil && s.good == n.Newest
+	}
+	if datesApplication {
 		for _, name := range s.applications {
 			j.holds([]string{name}, s.id, s.goodFor(name))
 		}
-	} else { // the application did not have it at the time of its other copies
+	} else {
 		for _, name := range s.applications {
 			j.application(name).isTaken = true
 		}
 	}
-	if n.Newest == nil || n.Unsure != nil {
+	if n.Newest == nil || n.Unsure != nil || isDisposable {
 		return
 	}
 	listed := n.Newest.Source(s.id)
@@ -101,6 +106,14 @@ func (j *judge) source(n *cluster.Need, s source) {
 	if s.newest != nil {
 		j.doubts(n, s, s.newest.Source(s.id))
 	}
+}
+
+// isDisposable reports whether the flaws of a source don't matter. Those of its repository always do.
+func (j *judge) isDisposable(n *cluster.Need, s source) bool {
+	if n.Newest != nil && (n.Newest.IsDamaged(s.id) || cmp.Or(n.Newest.Source(s.id), &state.BackupData{}).NoRoomIn != "") {
+		return false
+	}
+	return j.Cluster.IsDisposable(s.id)
 }
 
 func copyFor(d *state.BackupData, application string) *state.BackupData {
@@ -239,6 +252,9 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	if d.Replaces != "" && d.Replaces != d.ID() {
 		good := j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
 		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " + j.restoreCommand(cmp.Or(good, &state.Backup{ID: "latest"}).ID, d.Replaces)
+	}
+	if advice := state.DisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications) == 0 {
+		restore += ". " + advice
 	}
 	return restore + ". If it was on purpose: requeen apply -backup -approve=" + words.Argument(diag.DataShrunk+":"+d.ID())
 }

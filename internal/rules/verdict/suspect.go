@@ -33,7 +33,7 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		}
 		last := h.last(d.ID(), func(*state.BackupData) bool { return true })
 		crashing := h.crashingDatabase(d, cmp.Or(last, &state.BackupData{}))
-		if d.Missing || d.Kind == state.DataImage || d.IsLeftBehind {
+		if d.Missing || d.Kind == state.DataImage || d.IsLeftBehind || d.Durability.IsDisposable() {
 			continue
 		}
 		if d.Dump != nil && d.AwayOn != "" { // it has the name of the home's dumps, but not their database
@@ -60,6 +60,10 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		}
 		if gone := h.goneDatabase(last, d, copies); gone != nil {
 			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
+			continue
+		}
+		if last.RabbitNodes > 0 && d.RabbitNodes > last.RabbitNodes {
+			d.Suspect = "has a new folder rabbit@HOSTNAME, so RabbitMQ has started empty under another hostname"
 			continue
 		}
 		if d.MayShrink {

@@ -18,6 +18,7 @@ func TestMarkSuspect(t *testing.T) {
 		}
 		return d
 	}
+	rabbitNodes := func(n int) change { return func(d *state.BackupData) { d.RabbitNodes = n } }
 	lasting := func(files, bytes int64, rule string) change {
 		return func(d *state.BackupData) { d.Lasting = &state.Lasting{Files: files, Bytes: bytes, Rule: rule} }
 	}
@@ -40,21 +41,23 @@ func TestMarkSuspect(t *testing.T) {
 		now     state.BackupData
 		want    string
 	}{
-		"the first":                    {nil, copyWith(1), ""},
-		"half is left":                 {copies{copyWith(10 * mib)}, copyWith(5 * mib), ""},
-		"compacted":                    {copies{copyWith(10 * mib)}, copyWith(mib), ""},
-		"emptied":                      {copies{copyWith(10 * mib)}, copyWith(1024), "from 10.0 MiB to 1.0 KiB"},
-		"a small one":                  {copies{copyWith(1000)}, copyWith(1), ""},
-		"the newest counts":            {copies{copyWith(10 * mib), copyWith(6 * mib)}, copyWith(4 * mib), ""},
-		"a release found it suspect":   {copies{copyWith(10 * mib), copyWith(mib, released)}, copyWith(mib), "from 10.0 MiB"},
-		"a rotated log":                {copies{copyWith(10*mib, lasting(5, 900, "a"))}, copyWith(1000, lasting(5, 900, "a")), ""},
-		"a growing log hides no loss":  {copies{copyWith(10*mib, lasting(5, 9*mib, "a"))}, copyWith(10*mib, lasting(2, mib, "a")), "from 9.0 MiB"},
-		"small files":                  {copies{copyWith(mib, lasting(502, 9000, "a"))}, copyWith(mib, lasting(21, 400, "a")), "from 502 files to 21"},
-		"the first measure":            {copies{copyWith(10 * mib)}, copyWith(10*mib, lasting(5, 900, "a")), ""},
-		"a new pattern":                {copies{copyWith(10*mib, lasting(5, 9*mib, "a"))}, copyWith(10*mib, lasting(1, 900, "b")), ""},
-		"a cache":                      {copies{copyWith(10 * mib)}, copyWith(0, func(d *state.BackupData) { d.MayShrink = true }), ""},
-		"a larger new database":        {copies{copyWith(mib, instance(".", "a"))}, copyWith(9*mib, instance(".", "b")), "holds a new PostgreSQL"},
-		"after a night without a mark": {copies{copyWith(mib, instance(".", "a")), copyWith(mib)}, copyWith(mib, instance(".", "b")), "holds a new PostgreSQL"},
+		"the first":                       {nil, copyWith(1), ""},
+		"half is left":                    {copies{copyWith(10 * mib)}, copyWith(5 * mib), ""},
+		"compacted":                       {copies{copyWith(10 * mib)}, copyWith(mib), ""},
+		"emptied":                         {copies{copyWith(10 * mib)}, copyWith(1024), "from 10.0 MiB to 1.0 KiB"},
+		"a small one":                     {copies{copyWith(1000)}, copyWith(1), ""},
+		"the newest counts":               {copies{copyWith(10 * mib), copyWith(6 * mib)}, copyWith(4 * mib), ""},
+		"a release found it suspect":      {copies{copyWith(10 * mib), copyWith(mib, released)}, copyWith(mib), "from 10.0 MiB"},
+		"a rotated log":                   {copies{copyWith(10*mib, lasting(5, 900, "a"))}, copyWith(1000, lasting(5, 900, "a")), ""},
+		"a growing log hides no loss":     {copies{copyWith(10*mib, lasting(5, 9*mib, "a"))}, copyWith(10*mib, lasting(2, mib, "a")), "from 9.0 MiB"},
+		"small files":                     {copies{copyWith(mib, lasting(502, 9000, "a"))}, copyWith(mib, lasting(21, 400, "a")), "from 502 files to 21"},
+		"the first measure":               {copies{copyWith(10 * mib)}, copyWith(10*mib, lasting(5, 900, "a")), ""},
+		"a new pattern":                   {copies{copyWith(10*mib, lasting(5, 9*mib, "a"))}, copyWith(10*mib, lasting(1, 900, "b")), ""},
+		"a second RabbitMQ folder":        {copies{copyWith(mib, rabbitNodes(1))}, copyWith(mib, rabbitNodes(2)), "has a new folder rabbit@HOSTNAME"},
+		"RabbitMQ folders, first counted": {copies{copyWith(mib)}, copyWith(mib, rabbitNodes(2)), ""},
+		"a cache":                         {copies{copyWith(10 * mib)}, copyWith(0, func(d *state.BackupData) { d.MayShrink = true }), ""},
+		"a larger new database":           {copies{copyWith(mib, instance(".", "a"))}, copyWith(9*mib, instance(".", "b")), "holds a new PostgreSQL"},
+		"after a night without a mark":    {copies{copyWith(mib, instance(".", "a")), copyWith(mib)}, copyWith(mib, instance(".", "b")), "holds a new PostgreSQL"},
 		"a new data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17"))},
 			copyWith(2*mib, instance("./17", "a"), instance("./18", "b"), server("./18")), "holds a new PostgreSQL of db"},
 		"a renamed data directory":                 {copies{copyWith(mib, instance("./17", "a"), server("./17"))}, copyWith(mib, instance("./pg", "a"), server("./pg")), ""},

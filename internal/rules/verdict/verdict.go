@@ -191,7 +191,7 @@ func (j *judge) report() (r Report) {
 	r.unread, r.newest = map[string]bool{}, map[string]time.Time{}
 	for _, n := range j.Needs {
 		if r.unread[n.Block.Name] = n.Repo == nil; n.Newest != nil {
-			r.newest[n.Block.Name], r.changes[n.Block.Name] = n.Newest.TakenAt, n.Newest.Changes
+			r.newest[n.Block.Name], r.changes[n.Block.Name] = n.Newest.TakenAt, j.currentChanges(n)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {

@@ -46,7 +46,7 @@ func (c *Client) sendService(ctx context.Context, what string, current swarm.Ser
 func (c *Client) withSafeOrder(ctx context.Context, current swarm.Service, next swarm.ServiceSpec) (swarm.ServiceSpec, error) {
 	a := applicationOf(current, nil)
 	safe, needsOverride := swarmobjects.WithStopFirst(next, current.Spec.RollbackConfig)
-	hasData := applications.WritesDurableData(a) || applications.WritesDurableData(applicationOf(swarm.Service{Spec: next}, nil))
+	hasData := applications.HasWritableMounts(a) || applications.HasWritableMounts(applicationOf(swarm.Service{Spec: next}, nil))
 	mayOverlap := needsOverride || a.IsUpdating()
 	if !hasData || !mayOverlap || a.IsJob() || resting(&next) {
 		return next, nil

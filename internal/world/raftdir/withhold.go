@@ -24,6 +24,8 @@ type Withheld struct {
 	Services []string // names
 	// Tied are the services that keep their scale and start only on one node, by their names. None of them is withheld.
 	Tied map[string]state.Home
+	// Untied are the services that may start on any node, because they mount no data but disposable volumes.
+	Untied []string
 	// Restore is what they wait for. It stands in their labels, and with the scale that
 	// each is to have in the swarm's own spec.
 	Restore state.RestoreRecord
@@ -129,7 +131,8 @@ func (n *successor) withhold(src *source, w Withheld) error {
 			if err != nil {
 				return storeError(fileRaft, "the tasks of its service "+name+" can't be listed", err)
 			}
-			if p := next.Spec.Task.Placement; p != nil && s.Spec.GetReplicated() != nil && home != "" && slices.ContainsFunc(mountsOf(s), onNode) {
+			needsNode := slices.ContainsFunc(mountsOf(s), onNode) && !slices.Contains(w.Untied, name)
+			if p := next.Spec.Task.Placement; p != nil && s.Spec.GetReplicated() != nil && home != "" && needsNode {
 				p.Constraints = state.WithHomeAt(p.Constraints, state.Home(home), hostnameOf(tx, home))
 			}
 			end, scaled := takeAway(&next.Spec)

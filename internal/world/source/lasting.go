@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/helper/changes"
@@ -26,6 +27,8 @@ type census struct {
 	Owned       map[string]state.Lasting // by state.OwnedPath.Path
 	Instances   []state.Instance
 	HasDatabase bool // also one without an identifier
+	HasStore    bool // see isStoreFile
+	RabbitNodes int  // see state.BackupData
 }
 
 // describe writes the census into a source's record, whose MayShrink is as it was declared. A nil census writes nothing.
@@ -36,7 +39,12 @@ func (c *census) describe(d *state.BackupData) {
 		for i, o := range d.Owned {
 			d.Owned[i].Lasting = new(c.Owned[o.Path])
 		}
-		d.MayShrink = d.MayShrink || d.HasLogOrCacheName() && !c.HasDatabase
+		d.RabbitNodes = c.RabbitNodes
+		if d.Durability == state.LogOrCache && (c.HasDatabase || c.HasStore) {
+			d.Durability = state.DurableStore
+		}
+		isRotated := d.HasLogOrCacheName() && !c.HasDatabase && d.Durability != state.DeclaredDurable // as a write-ahead log is
+		d.MayShrink = d.MayShrink || d.Durability.IsDisposable() || isRotated
 	}
 }
 
@@ -49,6 +57,7 @@ type fileCounter struct {
 	finder      database.InstanceFinder
 	linked      map[changes.FileID]bool // counted, and with further names
 	identifying []string                // of a walk: the files that finder still needs
+	rabbitNodes []string                // their folders
 }
 
 func newFileCounter(mayShrink []string, owned ...state.OwnedPath) *fileCounter {
@@ -62,6 +71,9 @@ func newFileCounter(mayShrink []string, owned ...state.OwnedPath) *fileCounter {
 // count notes a regular file, and reports whether it may hold a database's identifier. Several goroutines may call it.
 func (c *fileCounter) count(f changes.File) (mayIdentify bool) {
 	isScratch := strings.Contains(f.Path, path.Base(database.Scratch)+"/")
+	if !isScratch && isStoreFile(f.Path) {
+		c.addStoreFile(f.Path)
+	}
 	if isScratch || len(c.mayShrink) > 0 && host.IsExcluded(f.Path, c.mayShrink) {
 		return false
 	}
@@ -88,6 +100,17 @@ func (c *fileCounter) count(f changes.File) (mayIdentify bool) {
 		}
 	}
 	return database.MayIdentify(f.Path, f.Size)
+}
+
+func (c *fileCounter) addStoreFile(file string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.census.HasStore = true
+	if node := rabbitNodeOf(file); node != "" {
+		c.rabbitNodes = lists.AppendNew(c.rabbitNodes, node)
+		isSibling := func(other string) bool { return path.Dir(other) == path.Dir(node) }
+		c.census.RabbitNodes = max(c.census.RabbitNodes, lists.Count(c.rabbitNodes, isSibling))
+	}
 }
 
 // addEntry counts a regular file of an archive.

@@ -67,6 +67,30 @@ func TestASourceMayShrinkByItsNameUnlessItHasADatabase(t *testing.T) {
 	}
 }
 
+func TestTheFilesOfAStoreMakeALogDurable(t *testing.T) {
+	for file, want := range map[string]state.Durability{
+		"access.log": state.LogOrCache, "dump.rdb": state.LogOrCache, "a/db": state.LogOrCache,
+		"000000010000000000000002": state.DurableStore, "a-0/00000000000000000000.log": state.DurableStore,
+		"mysql-bin.000007": state.DurableStore, "member/snap/db": state.DurableStore,
+	} {
+		counter, d := newFileCounter(nil), state.BackupData{Kind: state.DataVolume, Volume: "logs", Durability: state.LogOrCache}
+		counter.count(changes.File{Path: file})
+		if counter.result().describe(&d); d.Durability != want {
+			t.Errorf("with %s the volume is %q, want %q", file, d.Durability, want)
+		}
+	}
+}
+
+func TestRabbitNodesAreCountedPerDirectory(t *testing.T) {
+	counter := newFileCounter(nil)
+	for _, node := range []string{"a/rabbit@x", "a/rabbit@x", "a/rabbit@x-upgrade-backup", "a/rabbit@y", "b/rabbit@z"} {
+		counter.count(changes.File{Path: node + "/msg_stores/vhosts/628W/.vhost"})
+	}
+	if got := counter.result().RabbitNodes; got != 2 {
+		t.Errorf("got %d nodes, want 2", got)
+	}
+}
+
 func TestAWalkAndAnArchiveHaveTheSameCensus(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }

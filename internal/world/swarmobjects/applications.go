@@ -116,6 +116,7 @@ func application(s *swarm.Service) state.Application {
 	a.Image, a.Excluded = c.Image, a.Excluded || state.OptsOut(c.Labels) // a stack's labels: without deploy:
 	a.Store = cmp.Or(s.Spec.Labels[state.StoreLabel], c.Labels[state.StoreLabel])
 	a.MayShrink = cmp.Or(s.Spec.Labels[state.MayShrinkLabel], c.Labels[state.MayShrinkLabel])
+	a.HostnameBoundData = hostnameBoundData(s)
 	for _, m := range c.Mounts {
 		source := MountSource(s, m)
 		switch {

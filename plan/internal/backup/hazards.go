@@ -130,7 +130,7 @@ func (p *Data) ProtectionHazards() {
 	if len(names) > 0 {
 		p.Hazard(diag.DataUnprotected, 0, "", "No backup holds %s", words.Few(names, 8))
 	}
-	if ids := p.Cluster.Inventory().Uncovered(); len(ids) > 0 {
+	if ids := p.Cluster.UncoveredVolumes(); len(ids) > 0 {
 		text, remedy := applications.UncoveredWords(ids)
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataUnprotected, Text: text, Remedy: remedy})
 	}

@@ -209,7 +209,7 @@ func (p *Planner) ReportLateData() {
 		}
 		var withoutRestic []cluster.Coverage
 		for _, s := range n.Coverage {
-			isUnread := s.Late && !p.Data.reads(n.Block.Name, s.ID())
+			isUnread := s.Late && !s.Durability.IsDisposable() && !p.Data.reads(n.Block.Name, s.ID())
 			switch {
 			case isUnread && p.Cluster.ResticLack(s.Source).Exists():
 				withoutRestic = append(withoutRestic, s)

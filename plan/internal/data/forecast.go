@@ -34,6 +34,9 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 		result := lists.Find(results, func(o forecast.Result) bool { return o.Name == a.Name })
 		f := p.serviceForecast(r, a, result)
 		p.Plan.Services = append(p.Plan.Services, f)
+		if p.Cluster.HasOnlyDisposableVolumes(a) {
+			p.Plan.Recovery.Untied = lists.AppendNew(p.Plan.Recovery.Untied, a.Name)
+		}
 		if result.Outcome == document.WithoutData && result.IsGivenUp() {
 			isHeld := func(d *state.BackupData) bool { return !d.IsLeftBehind }
 			p.Plan.GivenUp = append(p.Plan.GivenUp, lists.Filter(result.Data, func(id string) bool { return p.Cluster.NewestCopy(id, isHeld) == nil })...)

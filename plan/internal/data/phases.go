@@ -245,6 +245,9 @@ func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []docume
 	}
 	b := r.From.Backup
 	for _, held := range b.Data {
+		if p.Cluster.IsDisposableCopy(held) {
+			continue
+		}
 		d, isPlaced := p.Cluster.PlaceOf(b, held)
 		isOfReplica := func(a state.Application) bool {
 			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {

@@ -83,7 +83,11 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 			continue
 		}
 		if d, refusal := p.restorableData(c.Backup, held, list); refusal != nil {
-			refusals = append(refusals, *refusal)
+			// The engine creates a missing volume, but no missing directory.
+			mayStartEmpty := held.Kind == state.DataVolume && !held.Mounted && p.Cluster.IsDisposableCopy(held)
+			if !mayStartEmpty || state.NamedBy(p.In.Only, held.ID()) {
+				refusals = append(refusals, *refusal)
+			}
 		} else if m := p.otherOwners(c, d); m != nil {
 			refusals = append(refusals, dataRefusal{id: held.ID(), code: diag.HostUnfit, node: d.Place.Node, reason: m.Reason, remedy: m.Remedy + "."})
 		} else if lack := d.roomLack(list); mustFit && lack != "" {

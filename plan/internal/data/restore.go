@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/application/applications"
-	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -314,8 +313,7 @@ func (p *Places) ReplacedServices(c *lineage.Candidate) (names []string) {
 // It returns "" for any other source, and for a cache. The volume on the host is newer than any backup.
 func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster.Node) string {
 	v, isOfService := held.ServiceVolume()
-	isCache := slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.Named(db.Kind).IsCache })
-	if !isOfService || !n.IsManager() || held.Empty() || isCache {
+	if !isOfService || !n.IsManager() || held.Empty() || p.Cluster.IsDisposableCopy(held) {
 		return ""
 	}
 	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, because the engine of %s is restarted. Its files stay there in the volume %s. "+

@@ -6,7 +6,7 @@ import "github.com/requeen/requeen/internal/application/applications"
 // space. startsFirst reports whether the update's own settings could start a task beside its predecessor.
 func (p *Draft) StopFirstNotice(service string, startsFirst bool) string {
 	a := p.Cluster.Application(service)
-	if a == nil || a.IsJob() || !startsFirst || !applications.WritesDurableData(a) {
+	if a == nil || a.IsJob() || !startsFirst || !applications.HasWritableMounts(a) {
 		return ""
 	}
 	return " " + service + " has data, so each old task stops before the new one starts, despite start-first." +

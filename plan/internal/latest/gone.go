@@ -300,7 +300,7 @@ func (p *Search) DeletedEarlier(b *state.Backup) {
 	deleted := func(o *state.Backup) []state.BackupData {
 		return slices.DeleteFunc(slices.Clone(o.Data), func(d state.BackupData) bool {
 			isData := d.Found && !d.Missing && d.Kind != state.DataImage
-			return !isData || lists(d) || p.Cluster.Presence(o, d) != state.Absent
+			return !isData || lists(d) || p.Cluster.IsDisposableCopy(d) || p.Cluster.Presence(o, d) != state.Absent
 		})
 	}
 	older := p.finder.newestBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })

@@ -31,7 +31,7 @@ func (p *Planner) heldElsewhere(r data.Restore) (faults []state.Fault) {
 		key := [4]string{b.Backup, held.ID(), held.Node, held.Machine} // most backups repeat the sources of others
 		if _, isKnown := lacks[key]; !isKnown {
 			s := otherSource{common: p.common, own: own, holder: b, held: held}
-			lacks[key] = s.isWanted() && slices.ContainsFunc(users, s.isLackedBy)
+			lacks[key] = s.isWanted() && !p.Cluster.IsDisposableCopy(held) && slices.ContainsFunc(users, s.isLackedBy)
 		}
 		return lacks[key]
 	}

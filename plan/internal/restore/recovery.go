@@ -51,6 +51,7 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 			} else if text := p.places.EmptiedWords(c.Backup, held, n); text != "" {
 				leaveOut(text)
 			}
+		case p.Cluster.IsDisposableCopy(held):
 		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // else the forecast names its service
 			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. To restore it on another node, remove the block of %[2]s, "+
 				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
@@ -164,7 +165,7 @@ func (p *Planner) warnOfOneShots(r data.Restore) {
 // lackingFound says which found data the backup was made without, and that no surviving host has.
 func (p *Planner) lackingFound(r data.Restore) (faults []state.Fault) {
 	for _, held := range r.From.Backup.Data {
-		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.WantsPart(held.ID()) {
+		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.WantsPart(held.ID()) || p.Cluster.IsDisposableCopy(held) {
 			continue
 		}
 		if n := p.Cluster.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
@@ -187,7 +188,7 @@ func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
 	b := r.From.Backup
 	for _, held := range b.Data {
 		d, placed := p.Cluster.PlaceOf(b, held)
-		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.WantsPart(held.ID()) {
+		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.WantsPart(held.ID()) || p.Cluster.IsDisposableCopy(held) {
 			continue
 		}
 		isRestored := p.restoresSource(held) || slices.ContainsFunc(r.List, func(o data.Restored) bool { return o.Held.ID() == held.ID() })

@@ -234,7 +234,7 @@ func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.
 	if isHeir := belongs && !n.Fresh(); isHeir { // it has data of its own, and services that may use that place
 		return slices.Contains(p.refill.awaited, held.ID()) && n.Content(d).IsVacant()
 	}
-	if !belongs && slices.Contains(hosts, p.Cluster.Successor(held.Node, held.NodeID)) {
+	if !belongs && !p.Cluster.IsDisposableCopy(held) && slices.Contains(hosts, p.Cluster.Successor(held.Node, held.NodeID)) {
 		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
 			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))}

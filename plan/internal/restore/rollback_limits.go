@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/plan/internal/selection"
+	"github.com/requeen/requeen/schema"
 )
 
 // This file says what a rollback must not touch, and what it or the restore of a stack leaves as it is.
@@ -92,7 +93,7 @@ func (b *rollback) refuseLacking() {
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
 			return held.Kind == d.Kind && slices.Contains([]string{state.SourceSubject(d.Name), d.Volume, d.Path}, state.SourceSubject(held.Name))
 		})
-		if isMounted && !isListed && !state.NamedBy(b.In.Exclude, d.ID()) {
+		if isMounted && !isListed && !d.Durability.IsDisposable() && !state.NamedBy(b.In.Exclude, d.ID()) {
 			ids = lists.AppendNew(ids, d.ID())
 		}
 	}
@@ -133,12 +134,19 @@ func (b *rollback) warnOfKept(r data.Restore) {
 			Remedy: "Check that the rest of the application can work with that."})
 	}
 	if len(unknown) > 0 {
-		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Remedy: oldImageRemedy,
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Remedy: b.oldImageRemedy(),
 			Text: b.unknownImagesWords(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."}.AsTask(document.TaskRequired))
 	}
 }
 
-const oldImageRemedy = `Deploy the old image by its digest or by a tag of its own. For later backups to hold such images: applications { images = "all" }`
+func (b *rollback) oldImageRemedy() string {
+	const deploy = "Deploy the old image by its digest or by a tag of its own"
+	block := b.Cluster.Declared.Backup(b.from.Backup.Backup)
+	if block != nil && block.Applications != nil && block.Applications.Images == schema.ImagesAll {
+		return deploy
+	}
+	return deploy + `. For later backups to hold such images: applications { images = "all" }`
+}
 
 func (b *rollback) unknownImagesWords(images []string) string {
 	return fmt.Sprintf("Backup %s does not say which image was behind %s.", b.parts.Backup, words.Few(images, 8))
@@ -165,7 +173,7 @@ func (b *rollback) keptImages() (excluded, unknown []string) {
 // changeNothing ends a rollback that has no step. That is no success while an image may be another one.
 func (b *rollback) changeNothing(r data.Restore) {
 	if _, unknown := b.keptImages(); len(unknown) > 0 {
-		b.refuseRollback(diag.DataUnfit, oldImageRemedy+". To keep the current image, add"+selection.Flags("exclude", lists.Map(unknown, data.ImagePart)),
+		b.refuseRollback(diag.DataUnfit, b.oldImageRemedy()+". To keep the current image, add"+selection.Flags("exclude", lists.Map(unknown, data.ImagePart)),
 			"%s Nothing else is to be changed", b.unknownImagesWords(unknown))
 		return
 	}

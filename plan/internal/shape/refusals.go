@@ -56,7 +56,7 @@ func (p *Planner) refusals(parted []forecast.Result) (list []cluster.Unmet) {
 			isEdited = living.move(r, home)
 		}
 		if !isEdited {
-			list = append(list, refusalToPart("keep "+r.Name+" with its data", r.Name+" "+r.Text, p.withoutEdit(r, home)+" To go on without the data: "+withoutData(r)))
+			list = append(list, refusalToPart("keep "+r.Name+" with its data", r.Name+" "+r.Text, p.withoutEdit(r, home)+" "+waysWithoutData(r)))
 			continue
 		}
 		edits.reasons, edits.results = append(edits.reasons, r.Name+" "+r.Text), append(edits.results, r)
@@ -65,6 +65,16 @@ func (p *Planner) refusals(parted []forecast.Result) (list []cluster.Unmet) {
 		living.also = append(living.also, noMoveBlock+" "+addMoveBlock+".")
 	}
 	return slices.Concat(living.refusal("To move the data, "+writeBlocks+".", moveOrder), lost.refusal("To restore the data on the successor, "+writeBlocks+".", ""), list)
+}
+
+// waysWithoutData says how a change goes ahead although services lose their data: always, or this once.
+func waysWithoutData(results ...forecast.Result) string {
+	once := "To go on without the data: " + withoutData(results...)
+	ids := slices.Concat(lists.Map(results, func(r forecast.Result) []string { return r.Data })...)
+	if always := state.DisposableAdvice(ids...); always != "" {
+		return always + ". " + once
+	}
+	return once
 }
 
 // joining returns the new hosts that the plan lets join.
@@ -101,7 +111,7 @@ func (p *Planner) withoutEdit(r forecast.Result, home *forecast.Node) string {
 	case home.Drained() && !home.IsGone() && len(r.Strays) > 0:
 		return fmt.Sprintf(`To let it wait for %s, give %s availability = "pause" meanwhile.`, home.Name, words.List(lists.Map(r.Strays, func(n *forecast.Node) string { return n.Name })))
 	}
-	return fmt.Sprintf("To move all of %s to a new host, keep its block as it was, and write replaces = [%[1]q] into the new host's. If the data are a cache, name them in applications { exclude }.", home.Name)
+	return fmt.Sprintf("To move all of %s to a new host, keep its block as it was, and write replaces = [%[1]q] into the new host's.", home.Name)
 }
 
 // blockEdits are node blocks as they have to be so that data follow their services.
@@ -119,7 +129,7 @@ func (e *blockEdits) refusal(how, then string) []cluster.Unmet {
 	if len(e.results) == 0 {
 		return nil
 	}
-	remedy := slices.Concat([]string{how}, e.also, []string{then, "To go on without the data: " + withoutData(e.results...)})
+	remedy := slices.Concat([]string{how}, e.also, []string{then, waysWithoutData(e.results...)})
 	u := refusalToPart("keep the services with their data", strings.Join(e.reasons, " ")+" No node is changed.", strings.Join(strings.Fields(strings.Join(remedy, " ")), " "))
 	for _, b := range e.blocks {
 		text, _ := schema.NodeSource(*b, "") // of a checked configuration and of node labels, which are UTF-8

@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// WritesDurableData reports whether a service may write to files that outlast its tasks.
-func WritesDurableData(a *state.Application) bool {
+// HasWritableMounts reports whether a service may write to files that outlast its tasks.
+func HasWritableMounts(a *state.Application) bool {
 	return len(a.ClusterVolumes) > 0 || slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 		return !m.ReadOnly && (m.Type == state.MountVolume || IsData(m.Source, ""))
 	})

@@ -1,0 +1,122 @@
+package cluster
+
+import (
+	"cmp"
+	"path"
+	"slices"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// storeIndex is what hosts and backups show about the content of volumes and directories. Its keys are names of
+// volumes, SERVICE:PATH of anonymous volumes, and paths. The inventory can't provide this, since it depends on the homes.
+type storeIndex struct {
+	// durable have, or once had, the files of a database or another store.
+	durable map[string]bool
+	// cacheVolumes are the volumes of Redis services that declare no mount, also under the name that a restore gives them.
+	cacheVolumes map[string]bool
+	// mountedPaths are the directories that services and containers mount.
+	mountedPaths []string
+}
+
+func (c *Cluster) indexStores() *storeIndex {
+	index := &storeIndex{durable: map[string]bool{}, cacheVolumes: map[string]bool{}}
+	if c.Observed.Swarm != nil {
+		for _, a := range c.Observed.Swarm.Applications {
+			index.addMounts(a.Mounts)
+		}
+	}
+	for _, h := range c.Observed.Hosts {
+		if h.Storage != nil {
+			index.addHost(h.Storage)
+		}
+	}
+	for _, r := range c.Observed.OwnRepositories() {
+		for i := range r.Backups {
+			if b := &r.Backups[i]; b.Cluster == c.Declared.Cluster.Name {
+				for k := range b.Data {
+					index.addCopy(&b.Data[k])
+				}
+			}
+		}
+	}
+	index.mountedPaths = lists.Set(index.mountedPaths)
+	return index
+}
+
+// includes reports whether a store has files in a place.
+func (x *storeIndex) includes(place *Source) bool {
+	for subject := range x.durable {
+		if subject == place.Volume || place.Path != "" && state.Within(subject, place.Path) {
+			return true
+		}
+	}
+	return false
+}
+
+func (x *storeIndex) addMounts(mounts []state.DataMount) {
+	x.mountedPaths = append(x.mountedPaths, lists.Map(mounts, state.DataMount.Directory)...)
+}
+
+func (x *storeIndex) addHost(storage *state.Storage) {
+	for _, container := range storage.Containers {
+		x.addMounts(container.Mounts)
+		for _, server := range storage.Databases {
+			if server.Container == container.ID {
+				x.addServer(storage, container, server)
+			}
+		}
+	}
+}
+
+func (x *storeIndex) addServer(storage *state.Storage, container state.LocalContainer, server state.LocalDatabase) {
+	if server.IsCache() {
+		if container.Service != "" {
+			x.addCacheVolume(state.ServiceVolume{Service: container.Service, Target: server.Directory})
+		}
+		return
+	}
+	for _, m := range container.Mounts {
+		volume := cmp.Or(storage.Volume(m.Source), &state.LocalVolume{})
+		dir := cmp.Or(volume.Device, volume.Mountpoint, cmp.Or(storage.Path(m.Source), &state.LocalPath{}).Real, m.Source)
+		if !server.Spread && server.In(dir) == "" { // any mount of a spread server may have its write-ahead log
+			continue
+		}
+		x.durable[m.Source] = true
+		if m.AnonymousAt != "" {
+			x.durable[cmp.Or(container.Service, container.Name)+":"+m.AnonymousAt] = true
+		}
+	}
+}
+
+func (x *storeIndex) addCacheVolume(v state.ServiceVolume) {
+	x.cacheVolumes[v.String()], x.cacheVolumes[v.Named()] = true, true
+}
+
+func (x *storeIndex) addCopy(d *state.BackupData) {
+	if !d.Found || d.Image != nil {
+		return
+	}
+	subject := state.SourceSubject(d.Name)
+	isCache := func(db state.Database) bool { // a server with an append-only file is paused
+		return database.Named(db.Kind).IsCache && db.Method != state.ByPause && path.Clean(db.Directory) == "."
+	}
+	hasCache := slices.ContainsFunc(d.Databases, isCache)
+	hasDatabase := len(d.Instances) > 0 || lists.Count(d.Databases, isCache) < len(d.Databases)
+	// Earlier releases recorded a database's files only by withholding MayShrink.
+	hadDatabaseFiles := d.Durability == state.Durable && d.Lasting != nil && !d.MayShrink && state.IsLogOrCacheName(subject)
+	v, isOfService := d.ServiceVolume()
+	switch {
+	case d.Durability == state.DurableStore, hasDatabase, hadDatabaseFiles:
+		x.durable[subject] = true
+		for _, instance := range d.Instances {
+			x.durable[path.Join(subject, instance.Directory)] = true
+		}
+	case isOfService && (hasCache || d.Durability == state.LogOrCache):
+		x.addCacheVolume(v)
+	case d.Kind == state.DataVolume && d.Durability == state.LogOrCache:
+		x.cacheVolumes[subject] = true
+	}
+}

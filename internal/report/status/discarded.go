@@ -1,0 +1,51 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// anonymousVolumes notes the durable files that the next deployment of their services discards.
+func (j *judge) anonymousVolumes() {
+	var ids []string
+	for _, p := range j.cluster.Protections(j.needs) {
+		service, _, _ := strings.Cut(p.Owner, ":")
+		isOfService := len(p.Containers) == 0 && j.cluster.Application(service) != nil
+		if isOfService && !p.LeftOut && hasLastingFiles(p) && !j.cluster.IsDisposable(p.ID()) {
+			ids = lists.AppendNew(ids, p.ID())
+		}
+	}
+	if len(ids) > 0 {
+		text := fmt.Sprintf("The next deployment discards the files in %s, because each task gets a new anonymous volume.", words.Few(ids, mostNamed))
+		j.find(Note, "", "", text, "To keep them, copy them into a named volume, and mount it at that path.\n"+state.DisposableAdvice(ids...))
+	}
+}
+
+// hasLastingFiles reports whether a source is known to hold more than logs and caches.
+func hasLastingFiles(p cluster.Protection) bool {
+	if len(p.Databases) > 0 {
+		return true
+	}
+	if p.Newest == nil {
+		return p.Bytes > 0
+	}
+	held := p.Newest.Source(p.As)
+	return !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
+}
+
+// changingHostnames notes the RabbitMQ services that will not find their data after their next deployment.
+func (j *judge) changingHostnames() {
+	for _, a := range j.cluster.Observed.Swarm.Applications {
+		id := a.HostnameBoundData
+		if id == "" || j.cluster.IsDisposable(id) || j.cluster.LeavesOut(&a, cluster.PlaceNamed(id), nil) {
+			continue
+		}
+		text := fmt.Sprintf("%s has no fixed hostname, and RabbitMQ keeps its data in %s under its hostname. Its next deployment starts empty.", a.Name, id)
+		j.find(Note, "", "", text, "To keep the data, set hostname in the stack's file to the one that its container has now.\n"+state.DisposableAdvice(id))
+	}
+}

@@ -1,0 +1,41 @@
+package verdict
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// currentChanges returns the changes in a block's newest backup whose notes are still true. The manifest keeps the
+// others, so their earlier backups stay for as long as the notes have promised.
+func (j *judge) currentChanges(n *cluster.Need) []state.DataChange {
+	return slices.DeleteFunc(slices.Clone(n.Newest.Changes), func(c state.DataChange) bool {
+		switch {
+		case j.Cluster.IsDisposable(c.Source):
+			return true
+		case c.Kind == state.SourceAbandoned:
+			isRepetition := func(o state.DataChange) bool { return o.Kind == c.Kind && o.Source == c.Source && o.At.After(c.At) }
+			return j.isUsedAgain(n, c) || slices.ContainsFunc(n.Newest.Changes, isRepetition)
+		case c.Kind == state.RowsUncounted:
+			return isCountedAgain(j.copyIn(c.Before, c.Source).BackupData, n.Newest.Source(c.Source))
+		}
+		return false
+	})
+}
+
+// isUsedAgain reports whether an application mounts the source that it had abandoned.
+func (j *judge) isUsedAgain(n *cluster.Need, c state.DataChange) bool {
+	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
+		isSame := state.SourceSubject(s.ID()) == state.SourceSubject(c.Source)
+		return isSame && slices.Contains(s.Applications, c.Application) && !j.Cluster.IsUnused(s)
+	})
+}
+
+// isCountedAgain reports whether a copy has the row counts of all databases that an earlier one had. Either may be nil.
+func isCountedAgain(before, now *state.BackupData) bool {
+	if now == nil || len(now.Contents) == 0 {
+		return false
+	}
+	return before == nil || !slices.ContainsFunc(before.Contents, func(was state.Contents) bool { return now.ContentsLike(was) == nil })
+}

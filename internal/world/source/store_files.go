@@ -1,0 +1,38 @@
+package source
+
+import (
+	"path"
+	"strings"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+var (
+	markerNames = newNamePatterns(lists.Map(database.Markers(), path.Base)...)
+
+	// writeAheadLogs are files without which a store does not start, or loses its last writes.
+	writeAheadLogs = newNamePatterns("0000"+strings.Repeat("[0-9A-F]", 20), "ib_logfile*", "#ib_redo*", "WiredTigerLog.*",
+		"*bin.[0-9][0-9][0-9][0-9][0-9][0-9]", "binlog.[0-9]*", "*.wal", "*.ldf", "CommitLog-*")
+)
+
+// isStoreFile reports whether a regular file shows that its source belongs to a store, whatever the source is called.
+func isStoreFile(file string) bool {
+	if name := path.Base(file); !markerNames.match(name) {
+		return writeAheadLogs.match(name)
+	}
+	_, isMarker := database.StoreOf(file)
+	return isMarker
+}
+
+// rabbitNodeOf returns the folder NAME@HOSTNAME of the RabbitMQ node that a file marks, or "".
+func rabbitNodeOf(file string) string {
+	if path.Base(file) != ".vhost" {
+		return ""
+	}
+	dir, _ := database.StoreOf(file)
+	if !strings.Contains(path.Base(dir), "@") || strings.HasSuffix(dir, "-upgrade-backup") {
+		return ""
+	}
+	return dir
+}
