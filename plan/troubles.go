@@ -29,6 +29,10 @@ func (p *planner) findTroubles() {
 // mayEnd reports whether the plan is to end a trouble: it starts the service or container anew, or gives its data up.
 func (p *planner) mayEnd(f health.Finding) bool {
 	if f.State == health.WithoutData {
+		restoresDirectory := func(s Step) bool { return s.RestoresData() && slices.Contains(f.Data, s.DataRestore.Kind+"."+s.DataRestore.Name) }
+		if f.DirectoryFault != "" && slices.ContainsFunc(p.Plan.Steps, restoresDirectory) {
+			return true
+		}
 		movesHome := len(p.In.Files) == 0 // single files do not
 		isRestored := func(o Forecast) bool { return movesHome && o.Name == f.Name && o.Outcome == document.Restored }
 		return slices.ContainsFunc(p.Plan.Applications, isRestored) || !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(p.Plan.GivenUp, id) })

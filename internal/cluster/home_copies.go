@@ -110,6 +110,9 @@ func (c *Cluster) inventoryHomes() (list []applications.Home) {
 
 // IsNewlyAccepted reports whether a person has accepted a source in place of the copy that the newest backup has of it.
 func (c *Cluster) IsNewlyAccepted(d *Source) bool {
+	if slices.ContainsFunc(c.homesOfSource(d), func(h Home) bool { return c.isBackedUpBefore(d, h.AcceptedAt) }) {
+		return true
+	}
 	n := c.Node(d.Node)
 	return n != nil && !d.origin.IsLeftBehind && slices.ContainsFunc(c.Homes(), func(h Home) bool {
 		if !h.IsAccepted {

@@ -18,6 +18,7 @@ type serviceData struct {
 	id                string
 	assigned, running []state.HomeHost
 	lastNodeIDs       []string // of its tasks that have no living node
+	isPerNode         bool     // each node has a copy of its own, unless the data are on a share
 }
 
 // PlaceNamed returns the place of some data by their ID, on no node.
@@ -41,10 +42,9 @@ func MayHoldData(m state.DataMount) bool {
 	return !m.Shared && !isOfHost && !isOnlyRead
 }
 
-// dataOf returns the data of a service that have a home. Disposable data have none. Neither have those of a job,
-// or those that each node has of its own.
+// dataOf returns the data of a service that may have a home. Disposable data have none, nor have those of a job.
 func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
-	if a.IsJob() || a.Mode == state.ModeGlobal && !placement.SelectsNodes(a.Constraints) {
+	if a.IsJob() {
 		return nil
 	}
 	for _, m := range lists.Filter(a.Mounts, MayHoldData) {
@@ -53,6 +53,7 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 			if f.IsDisposable(d.id) || f.hasFinishedWith(a, d.id) {
 				continue
 			}
+			d.isPerNode = a.Mode == state.ModeGlobal && !placement.SelectsNodes(a.Constraints)
 			for _, t := range a.Tasks {
 				if state.FillTask(m.Source, state.PlannedTask{Slot: t.Slot}, "") == subject {
 					f.addTask(&d, t)

@@ -196,13 +196,15 @@ func (f *homeFinder) newestRestore(d serviceData) (id string) {
 }
 
 // followRestores moves a home to the hosts that have got its data from a backup. Those of a move that returns don't count.
-func (f *homeFinder) followRestores(h *Home, d serviceData) {
+// It returns the nodes of the restores that the record did not know.
+func (f *homeFinder) followRestores(h *Home, d serviceData) (restored []*Node) {
 	since, move := h.Since, f.Observed.Swarm.Move
 	isReturning := move != nil && move.Phase == state.MoveReturning
 	for _, r := range f.restoresOf(d) {
 		if r.id <= since {
 			continue
 		}
+		restored = append(restored, r.node)
 		if !slices.ContainsFunc(f.Observed.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID <= r.id }) { // else it may still reach other hosts
 			h.Since = r.id
 		}
@@ -220,4 +222,5 @@ func (f *homeFinder) followRestores(h *Home, d serviceData) {
 	if isReturning { // a new node that is switched off has records, too
 		h.Since = max(h.Since, f.Observed.ObservedAt.UTC().Format(state.IDTime))
 	}
+	return restored
 }

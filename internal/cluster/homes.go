@@ -90,25 +90,44 @@ func (f *homeFinder) awaitsService(h Home, others Homes) bool {
 
 // home returns the home of some data, and reports whether they have one.
 func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
-	if recorded := f.recorded.Of(d.service.Name, d.id); recorded != nil {
+	recorded := f.recorded.Of(d.service.Name, d.id)
+	if recorded != nil {
 		h.DataHome = recorded.DataHome
-	} else if h.DataHome = f.firstRecord(d); len(h.Hosts) == 0 {
-		return h, false
+	} else if h.DataHome = f.firstRecord(d); len(h.Directories) == 0 {
+		h.Directories = f.backedUpShares(d.id)
 	}
 	h.Hosts, h.Spares, h.Others = f.current(d.id, h.Hosts), f.current(d.id, h.Spares), f.current(d.id, h.Others)
+	before := h.DataHome
+	check := directoryCheck{homeFinder: f, data: d, home: &h, restored: f.followRestores(&h, d),
+		isGivenUp: state.NamedBy(cmp.Or(f.Observed.Swarm.Owed, &state.Owed{}).GivenUp, d.id)}
+	if check.checkShare() {
+		return h, h.IsShare() && !f.areExcluded(d, d.assigned)
+	}
 	isShared := func(host state.HomeHost) bool { return f.isShared(d, f.NodeAt(host)) }
-	isExcluded := func(host state.HomeHost) bool { return f.isExcluded(d, host) }
-	if slices.ContainsFunc(slices.Concat(h.Hosts, d.assigned), isShared) || len(h.Hosts) > 0 && len(lists.Filter(h.Hosts, isExcluded)) == len(h.Hosts) {
+	isUnplaced := recorded == nil && len(before.Hosts) == 0
+	if isUnplaced || d.isPerNode || slices.ContainsFunc(slices.Concat(before.Hosts, d.assigned), isShared) || f.areExcluded(d, before.Hosts) {
 		return h, false
 	}
-	f.followRestores(&h, d)
-	isGivenUp := state.NamedBy(cmp.Or(f.Observed.Swarm.Owed, &state.Owed{}).GivenUp, d.id)
-	f.followTasks(&h, d, isGivenUp)
+	check.followRedeployment()
+	f.followTasks(&h, d, check.isGivenUp)
+	check.checkHosts()
+	f.followOtherCopies(&h, d, before, check.isGivenUp || len(check.restored) > 0 && len(without(d.running, h.Hosts)) == 0)
+	return h, true
+}
+
+// areExcluded reports whether there are hosts, and all their copies of some data are left out of the backups on purpose.
+func (f *homeFinder) areExcluded(d serviceData, hosts []state.HomeHost) bool {
+	return len(hosts) > 0 && !slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return !f.isExcluded(d, host) })
+}
+
+// followOtherCopies records where else the service runs or has written. isDecided reports that a person has chosen a
+// copy since the record before, by an approval or by a restore.
+func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.DataHome, isDecided bool) {
 	if len(h.Hosts) > 0 {
 		h.Away = without(d.assigned, h.Hosts)
 	}
-	strays := without(d.running, h.Hosts)
-	latestFirst := lists.AppendNew(slices.Clone(strays), h.Others...)
+	strays, written := without(d.running, h.Hosts), without(f.writtenElsewhere(d, before), h.Hosts)
+	latestFirst := lists.AppendNew(slices.Concat(strays, written), h.Others...)
 	h.Others = lists.Filter(without(latestFirst, h.Hosts), func(host state.HomeHost) bool {
 		return slices.Contains(h.Away, host) || f.NodeAt(host) != nil && !f.NodeAt(host).HasNoCopy(d.id)
 	})
@@ -117,9 +136,14 @@ func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
 		entry := f.EntryOf(host.NodeID)
 		return entry != nil && len(placement.Unfulfilled(entry, state.OwnConstraints(d.service.Constraints))) == 0
 	}
+	isOpen := len(h.Others) > 0 && !isDecided
 	isSentBack := len(h.Away) == 0 && (len(h.Hosts) != 1 || !slices.ContainsFunc(h.Others, stillFits))
-	h.IsUndecided = (h.IsUndecided || len(strays) > 0) && len(h.Others) > 0 && !isSentBack && !isGivenUp
-	return h, true
+	h.HasUnseenWrites = isOpen && (h.HasUnseenWrites || len(written) > 0)
+	h.IsUndecided = h.HasUnseenWrites || isOpen && (h.IsUndecided || len(strays) > 0) && !isSentBack
+	hasChanged := isDecided || before.IsUndecided || !slices.Equal(h.Hosts, before.Hosts) || f.Observed.Swarm.Move.IsOpen()
+	if h.ReviewedAt.IsZero() || hasChanged && !h.IsUndecided {
+		h.ReviewedAt = f.reviewTime(d, h.Hosts)
+	}
 }
 
 // followTasks makes the hosts of running tasks the home where that loses nothing, or where a person has given the data up.
@@ -142,12 +166,6 @@ func (f *homeFinder) followTasks(h *Home, d serviceData, isGivenUp bool) {
 		h.replace(losers, away...)
 	case len(away) > 0 && len(unused) == len(h.Hosts) && !slices.ContainsFunc(h.Hosts, hasHeld):
 		h.Hosts = away
-	case len(away) > 0:
-		for i, host := range h.Hosts { // the volume that a returning task gets there is not the one that was removed
-			if n, place := f.NodeAt(host), PlaceNamed(d.id); n != nil && place.Volume != "" && slices.Contains(unused, host) && n.Content(place) == ContentMissing {
-				h.Hosts[i] = state.HomeHost{Name: host.Name}
-			}
-		}
 	}
 }
 

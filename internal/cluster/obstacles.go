@@ -30,6 +30,9 @@ func (c *Cluster) DataObstacle(d *Source) Obstacle {
 	case n.Doubt != nil:
 		return Obstacle{Code: n.Doubt.Code, Text: fmt.Sprintf("%s can't be identified for sure (%s)", d.Node, n.Doubt.Code)}
 	}
+	if c.DirectoryFault(d) == state.DirectoryNotMounted {
+		return Obstacle{Code: diag.DataUnusable, Text: "its share is not mounted on " + d.Node}
+	}
 	if lack := c.ResticLack(d); lack.Exists() {
 		return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
 	}

@@ -98,6 +98,10 @@ type BackupData struct {
 	AwayOn string `json:"away_on,omitempty"`
 	// IsAccepted reports of a new copy that a person has given up the earlier ones for it. No file has it.
 	IsAccepted bool `json:"-"`
+	// IsOtherDirectory reports that it was read from a directory which has replaced its service's, and lacks its files.
+	IsOtherDirectory bool `json:"is_other_directory,omitempty"`
+	// IsRenewed reports of a new copy that its service was deployed again with new data. No file has it.
+	IsRenewed bool `json:"-"`
 	// RestoredFrom is set in the first copy after a restore: see RevertedPart.From. No file has it.
 	RestoredFrom string `json:"-"`
 	// Unused reports that the containers which mounted it no longer exist.

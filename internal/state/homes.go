@@ -25,6 +25,18 @@ type DataHome struct {
 	IsUndecided bool `json:"is_undecided,omitempty"`
 	// IsAccepted reports that a person has given up the data of the former home. No backup of those is compared with these.
 	IsAccepted bool `json:"is_accepted,omitempty"`
+	// Directories say which directory holds the data on each of the hosts and spares, or which share.
+	Directories []HomeDirectory `json:"directories,omitempty"`
+	// ServiceCreatedAt identifies the service that last had those directories, since a stack can be deployed again.
+	ServiceCreatedAt time.Time `json:"service_created_at,omitzero"`
+	// AcceptedAt is when a person last accepted a directory that lacked the backed-up files.
+	AcceptedAt time.Time `json:"accepted_at,omitzero"`
+	// RenewedAt is when the service was last deployed again with new data.
+	RenewedAt time.Time `json:"renewed_at,omitzero"`
+	// ReviewedAt is the time up to which the service's writes to other copies are known, or were given up.
+	ReviewedAt time.Time `json:"reviewed_at,omitzero"`
+	// HasUnseenWrites reports that the service has been on one of the Others between two runs. No constraint ends that alarm.
+	HasUnseenWrites bool `json:"has_unseen_writes,omitempty"`
 }
 
 // HomeHost is a host as it was when it was last seen. Its node ID identifies it, or else its machine and its address together.

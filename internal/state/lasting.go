@@ -8,6 +8,8 @@ type Lasting struct {
 	Old   int64 `json:"old,omitempty"` // the number of those that were not modified for a week
 	// Rule marks the patterns by which logs and caches were recognised. Only measures with the same mark can be compared.
 	Rule string `json:"rule,omitempty"`
+	// Sample shows whether another directory has these files.
+	Sample FileSample `json:"sample,omitempty"`
 }
 
 // Instance is one database's data directory, from its initialisation on.

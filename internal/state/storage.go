@@ -20,6 +20,8 @@ type Storage struct {
 	Parents []Parent `json:"parents,omitempty"`
 	// Copies are the services' volumes and directories that no container uses here, or whose home is another host; sorted by ID.
 	Copies []LocalCopy `json:"copies,omitempty"`
+	// Directories identify the services' volumes and writable bind mounts; sorted by ID.
+	Directories []LocalDirectory `json:"directories,omitempty"`
 	// Databases are the servers that run in its containers.
 	Databases []LocalDatabase `json:"databases,omitempty"`
 	// AreDatabasesUnknown reports that the search for database servers has failed.

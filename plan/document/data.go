@@ -99,6 +99,10 @@ type DataSource struct {
 	AwayOn string `json:"away_on,omitempty"`
 	// IsAccepted reports that a person has given up the copy that the newest backup has, for this one.
 	IsAccepted bool `json:"is_accepted,omitempty"`
+	// IsOtherDirectory reports that its directory has replaced the recorded one, and lacks most of the backed-up files.
+	IsOtherDirectory bool `json:"is_other_directory,omitempty"`
+	// IsRenewed reports that its service was removed and deployed again with new data since the newest backup.
+	IsRenewed bool `json:"is_renewed,omitempty"`
 	// RestoredFrom is the ID of the older backup that was restored since the last one. The copy is compared with it.
 	// @NODE follows if that backup has the restored copy as NAME@NODE.
 	RestoredFrom string `json:"restored_from,omitempty"`

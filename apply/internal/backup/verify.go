@@ -344,6 +344,11 @@ func (t *task) markAccepted(list []ports.StoredData) {
 	}
 	for i := range list {
 		d := &list[i].Data
-		d.IsAccepted, d.RestoredFrom = planned[d.ID()].IsAccepted, planned[d.ID()].RestoredFrom
+		source := planned[d.ID()]
+		id := source.Kind + "." + state.SourceName(cmp.Or(source.Volume, source.Path), "")
+		isApproved := source.IsOtherDirectory && slices.Contains(t.Request.Approval.Codes, diag.DataLeftBehind+":"+id)
+		d.IsOtherDirectory, d.IsRenewed = source.IsOtherDirectory && !isApproved, source.IsRenewed
+		d.IsAccepted = isApproved || !source.IsOtherDirectory && (source.IsAccepted || source.IsRenewed)
+		d.RestoredFrom = source.RestoredFrom
 	}
 }

@@ -43,7 +43,7 @@ func (s *Notifier) runReport(e hookEvent) (r verdict.Night) {
 	}
 	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Usable()
 	r.Warnings = slices.Concat(s.Warnings, v.Changes(e.Backup), v.Cluster.StartFirstWarnings())
-	isAway := func(f verdict.Flaw) bool { return f.Kind == verdict.Away }
+	isAway := func(f verdict.Flaw) bool { return f.Kind == verdict.Away || f.Kind == verdict.Suspect }
 	isExplained := e.Code == diag.SourcesFailed && !r.IsWhole() || e.Code == diag.DataLeftBehind && slices.ContainsFunc(r.Flaws, isAway)
 	if e.Event == eventFailed && !isExplained {
 		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup, "the backup was made, but its run failed: "+failureCause(e), nextStep(e.Remedy)))

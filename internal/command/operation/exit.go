@@ -35,6 +35,9 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 	if err == nil {
 		s.AddTasks(followUps(p)...)
 	}
+	if len(opts.Approve) > 0 && len(s.made) > 0 { // a backup that accepts a loss also accepts the directory
+		s.inventoried = nil
+	}
 	goals := p.OpenGoals()
 	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: s.givenUp(), hasFailed: err != nil, needsSwarm: len(goals) == 0})
 	if IsInterruption(unjudged) && err == nil {

@@ -23,6 +23,7 @@ import (
 type labBackend struct {
 	*shop
 	image []byte // waitingImage, as docker save writes it
+	share string // the directory that serves as the network share
 }
 
 // waitingImage waits until it is stopped. With the variable EXIT it ends at once with that status.
@@ -71,6 +72,7 @@ func (b *labBackend) loadImage(host string) {
 // newRun begins a script in a directory without a configuration.
 func (b *labBackend) newRun(t *testing.T) *simulator.Run {
 	b.fresh(t)
+	b.share = t.TempDir()
 	must(t, os.Remove(filepath.Join(b.dir, "lab.rq.hcl")))
 	return simulator.NewRun(b, b.dir)
 }
@@ -134,16 +136,31 @@ func (b *labBackend) breakAndHeal(host string, how lab.How) {
 	must(b.t, b.lab.Heal(b.ctx, host))
 }
 
+func (b *labBackend) CopyDirectory(from, to, dir string) {
+	archive := b.on(from, "tar -C "+dir+" -cz . | base64 -w0")
+	b.on(to, "rm -rf "+dir+" && mkdir -p "+dir+" && echo "+archive+" | base64 -d | tar -C "+dir+" -xz")
+}
+
+func (b *labBackend) SetShareMounted(host string, isMounted bool) {
+	_, err := b.lab.Run(b.ctx, host, "mountpoint -q "+simulator.SharePath)
+	switch wasMounted := err == nil; {
+	case wasMounted && !isMounted:
+		b.on(host, "umount --lazy "+simulator.SharePath)
+	case !wasMounted && isMounted:
+		stop, err := b.lab.MountShare(b.ctx, host, b.share, simulator.SharePath, func(line string) { b.t.Log(line) })
+		must(b.t, err)
+		b.t.Cleanup(stop)
+	}
+}
+
 func (b *labBackend) MakeDirectory(host, dir string) { b.on(host, "mkdir -p "+dir) }
 
-func (b *labBackend) PowerOff(string)              { b.unsupported("powering a host off") }
-func (b *labBackend) PowerOn(string)               { b.unsupported("powering a host on") }
-func (b *labBackend) SetHostname(_, _ string)      { b.unsupported("changing a hostname") }
-func (b *labBackend) CopyDirectory(_, _, _ string) { b.unsupported("copying data by hand") }
-func (b *labBackend) SetShareMounted(string, bool) { b.unsupported("network shares") }
-func (b *labBackend) SetStorageDown(bool)          { b.unsupported("an outage of the storage") }
-func (b *labBackend) Prefer(string)                { b.unsupported("influencing the scheduler") }
-func (b *labBackend) Wait(time.Duration)           { b.unsupported("letting time pass") }
+func (b *labBackend) PowerOff(string)         { b.unsupported("powering a host off") }
+func (b *labBackend) PowerOn(string)          { b.unsupported("powering a host on") }
+func (b *labBackend) SetHostname(_, _ string) { b.unsupported("changing a hostname") }
+func (b *labBackend) SetStorageDown(bool)     { b.unsupported("an outage of the storage") }
+func (b *labBackend) Prefer(string)           { b.unsupported("influencing the scheduler") }
+func (b *labBackend) Wait(time.Duration)      { b.unsupported("letting time pass") }
 
 func (b *labBackend) EraseSwarmLabels(string) error {
 	b.unsupported("erasing the swarm's labels")

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -50,8 +51,11 @@ func (j *judge) services() {
 	}
 }
 
-// isToldElsewhere reports whether an unmet goal has a service's trouble, with a better remedy.
+// isToldElsewhere reports whether a suspect copy or an unmet goal has a service's trouble, with a better remedy.
 func (j *judge) isToldElsewhere(f health.Finding) bool {
+	if f.DirectoryFault == state.DirectoryReplaced && verdict.AreSuspect(j.flaws, f.Data) {
+		return true
+	}
 	isItsGoal := func(u plan.Unmet) bool { return u.Code == diag.ServiceWaits && u.About.Value == "run "+f.Name }
 	return slices.ContainsFunc(j.plan.Unmet, isItsGoal)
 }

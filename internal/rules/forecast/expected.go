@@ -37,7 +37,10 @@ func Expected(c *cluster.Cluster) health.Expected {
 	}
 	for _, s := range Observed(c).services {
 		if r := (Result{Service: s.Application, service: s}); r.isAway() {
-			expected.Strays[s.Name] = health.Stray{Text: r.Text, Copies: r.copies(), Remedy: strings.Join(r.ways, "\n"), Data: r.Data}
+			expected.Strays[s.Name] = health.Stray{Text: r.Text, Copies: r.copies(), Remedy: strings.Join(r.ways, "\n"), Data: r.Data,
+				IsMovedByHand: r.isMovedByHand()}
+		} else if stray, isWrong := s.wrongDirectories(); isWrong {
+			expected.Strays[s.Name] = stray
 		}
 	}
 	return expected

@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// emptiedID begins the ID of a home that has lost its volume.
+// emptiedID begins the ID of a home that has no node ID.
 const emptiedID = "(emptied) "
 
 // nodesAt returns the nodes that some hosts are in the swarm, or were. A host that has not joined yet is none.
@@ -42,7 +42,7 @@ func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 			return s.world.former(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
 		}
 		h := s.homes().Of(s.Name, p.id())
-		if h == nil || slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return host.NodeID == "" }) {
+		if h == nil || h.IsShare() || slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return host.NodeID == "" }) {
 			continue
 		}
 		nodes := s.world.nodesAt(h.Hosts)
@@ -83,6 +83,9 @@ func (r *Result) isAway() bool {
 	if s.IsRefused() && !s.Ran() {
 		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(names(r.Strays)), r.whereData())
 	}
+	if r.isMovedByHand() {
+		r.Text = fmt.Sprintf("runs on %s with a copy of %s, whose home is %s.", r.Strays[0].Name, words.Some(r.Data), r.Homes[0].Name)
+	}
 	r.offer(r.choices()...)
 	return true
 }
@@ -111,6 +114,10 @@ func (r *Result) hasReturned() bool {
 	st, others := w.cluster.Observed, words.Some(names(r.Homes))
 	r.Outcome, r.IsChanged, r.HasData = document.WithoutData, false, true
 	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.", r.Strays[0].Name, words.Some(r.Data), others)
+	if slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return h.HasUnseenWrites }) {
+		r.offer("requeen deletes neither copy. Take what you need from the copy on " + others + ".")
+		return true
+	}
 	if len(lists.Set(names(s.nodesBefore()))) > 1 { // a tie to one node would take the other replicas from their data
 		return true
 	}
@@ -226,7 +233,7 @@ func (w *World) UntiedServices() (list []Untied) {
 			continue
 		}
 		u := Untied{Service: s.Name}
-		for _, h := range s.homes() {
+		for _, h := range lists.Filter(s.homes(), func(h cluster.Home) bool { return !h.IsShare() }) {
 			u.Data, u.Homes = append(u.Data, h.ID), lists.AppendNew(u.Homes, w.nodesAt(h.Hosts)...)
 		}
 		isAway := slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 || h.IsUndecided })

@@ -21,12 +21,19 @@ func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
 	if debt != nil && len(stray.Data) == 0 {
 		stray = j.awayFrom(a, debt.Volumes)
 	}
-	if f.Data = stray.Data; !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) }) {
+	isGivenUp := !slices.ContainsFunc(stray.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) })
+	if f.Data = stray.Data; isGivenUp && stray.Fault == "" { // the home has already ended the faults that an approval can end
 		return
 	}
 	f.State, f.strayText, f.Copies, f.Remedy, f.Lack = WithoutData, stray.Text, stray.Copies, stray.Remedy, ""
 	codes := lists.Map(f.Data, func(id string) string { return diag.DataLeftBehind + ":" + id })
 	f.GiveUp = "requeen apply -approve=" + words.Argument(strings.Join(codes, ","))
+	switch f.DirectoryFault = stray.Fault; {
+	case stray.IsMovedByHand: // the other ways would drop its newer writes
+		f.Remedy, f.GiveUp = strings.TrimSpace("If you moved the data yourself: "+f.GiveUp+"\n"+f.Remedy), ""
+	case stray.Fault == state.DirectoryMountedLate: // no backup can read what the task has
+		f.GiveUp = ""
+	}
 }
 
 // mounted returns the volumes that the tasks of a service mount, with their nodes.

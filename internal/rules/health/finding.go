@@ -58,6 +58,8 @@ type Finding struct {
 	Lacking string   // the image, the path or the constraints, "" where they are not known
 	Data    []string // the IDs of the data that it runs without
 	Copies  string   // see Stray
+	// DirectoryFault is set if it lacks those data at their home.
+	DirectoryFault state.DirectoryFault
 	// HasCrashed reports that its last task has failed, and that none has run for long since.
 	HasCrashed bool
 	// Debt is nil if requeen owes it nothing, and also if it is as the debt says.

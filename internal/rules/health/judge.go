@@ -39,6 +39,10 @@ type Stray struct {
 	Remedy string
 	Data   []string // their IDs
 	Copies string   // sentences on their sizes and last changes, here and at their home
+	// Fault is set if the service is at home, and has another directory there.
+	Fault state.DirectoryFault
+	// IsMovedByHand reports that the service seems to have a current copy of its data.
+	IsMovedByHand bool
 }
 
 // judge has one observation in which the swarm has answered.

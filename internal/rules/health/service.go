@@ -47,7 +47,9 @@ func (j *judge) service(a *state.Application) Finding {
 		f.State, f.Cause, f.Remedy, f.GiveUp = Stopped, cause, remedy, ""
 		f.Debt = cmp.Or(debt, &state.Debt{Name: a.Name, Action: state.DebtStopped, Run: j.ActiveRun})
 	case a.Mode != state.ModeGlobal && a.Replicas == 0, slices.Contains(a.Constraints, state.StoppedConstraint):
-		f.State = Idle
+		if f.State = Idle; j.Strays[a.Name].Fault != "" {
+			j.judgeData(&f, a, debt)
+		}
 	case a.Finished && !wasEndedByRun:
 		f.State = Finished
 	default:

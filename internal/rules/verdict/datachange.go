@@ -39,10 +39,12 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 	for _, was := range l.newest.Data {
 		good, d := l.copies[was.ID()], lists.Pointer(copies, func(d *state.BackupData) bool { return d.ID() == was.ID() })
 		isReplaced := slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Replaces == was.ID() })
-		if len(good) == 0 || isReplaced || was.IsLeftBehind || d != nil && d.IsAccepted || !hasLastingData(good[0].BackupData) {
+		if len(good) == 0 || isReplaced || was.IsLeftBehind || d != nil && d.IsAccepted && !d.IsRenewed || !hasLastingData(good[0].BackupData) {
 			continue
 		}
 		switch last := l.all[was.ID()][0]; {
+		case d != nil && d.IsRenewed && d.IsAccepted:
+			l.add(good[0], state.DataChange{Kind: state.SourceRenewed})
 		case d != nil && d.IsSuspect() && (d.LostSince == "" || d.LostSince != last.LostSince):
 			if len(d.LostTables) > 0 { // else its alarm is of the whole source
 				l.addRowDrops(last, d)

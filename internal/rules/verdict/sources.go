@@ -172,12 +172,16 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		f.State, f.Block, f.Node = AtRisk, n.Block.Name, d.Node
 		j.flaws = append(j.flaws, f)
 	}
-	for loss := d; loss.IsSuspect(); {
+	hasDirectoryAgain := d.IsOtherDirectory && s.live != nil && j.Cluster.Usable() && j.Cluster.DirectoryFault(s.live) == ""
+	isAccepted := hasDirectoryAgain && j.Cluster.IsNewlyAccepted(s.live)
+	for loss := d; loss.IsSuspect() && !isAccepted; {
 		before := j.copyIn(cmp.Or(loss.LostSince, cmp.Or(s.good, &state.Backup{ID: "latest"}).ID), s.id)
 		f := Flaw{Kind: Suspect, Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(loss, name).IsSuspect() }),
 			Code: diag.DataShrunk, Sources: []string{s.id}, cause: s.id + " " + loss.SuspectWords(), remedy: j.suspectRemedy(n, loss, before.backup.ID)}
 		if loss == d && j.isRestoredSince(d) { // a second restore would replace the newer writes
 			f.remedy = "It has been restored since. The next backup checks it: requeen backup run " + n.Block.Name
+		} else if loss == d && hasDirectoryAgain {
+			f.remedy = "The directory has its files again. The next backup checks them: requeen backup run " + n.Block.Name
 		}
 		if names := LostTableNames(loss, before.BackupData); loss.HasLostRows() && len(names) > 0 {
 			f.cause += " (" + words.Few(names, mostNamed) + ")"

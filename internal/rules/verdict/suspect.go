@@ -40,7 +40,7 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 			d.Suspect, d.Replaces = "was dumped on "+d.AwayOn+", away from the home of its data", d.ID()
 			continue
 		}
-		if continuesRestoredCopy(*d, earlier) {
+		if !d.IsOtherDirectory && continuesRestoredCopy(*d, earlier) {
 			d.IsAccepted, d.AcceptedAt = true, d.TakenAt
 			continue
 		}
@@ -73,7 +73,23 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 			d.Suspect = "holds " + crashing.Words() + ", which can't start"
 		}
 	}
+	for i := range marked {
+		h.markOtherDirectory(&marked[i])
+	}
 	return marked
+}
+
+// markOtherDirectory makes the copy of a replaced directory suspect, whatever its size, unless that was just accepted.
+func (h history) markOtherDirectory(d *state.BackupData) {
+	all := h.all[d.ID()]
+	isAccepted := len(all) > 0 && all[0].IsSuspect() && h.unaccepted[d.ID()] == nil
+	if d.IsOtherDirectory = d.IsOtherDirectory && !d.Missing && !isAccepted; !d.IsOtherDirectory {
+		return
+	}
+	if isJudgedAsDatabase := d.IsSuspect() && len(d.Instances) > 0; !isJudgedAsDatabase {
+		d.Suspect = cmp.Or(d.Suspect, "was replaced or created again, and lacks most of the backed-up files")
+		d.Replaces = d.ID()
+	}
 }
 
 // history holds the copies in a block's backups, by source.

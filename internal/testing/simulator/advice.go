@@ -59,6 +59,9 @@ func (r *Run) repairEnvironment() {
 		r.powerOn(h)
 		r.settle()
 	}
+	for _, h := range lists.Filter(r.hosts, func(h *host) bool { return h.lacksShare }) {
+		r.mountShare(h)
+	}
 	if slices.Contains(r.harms, "fault") {
 		r.backend.Wait(lockExpiry)
 	}

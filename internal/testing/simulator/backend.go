@@ -24,6 +24,7 @@ type Backend interface {
 	WipeSwarmDirectory(host string)
 	SetHostname(host, hostname string)
 	MakeDirectory(host, dir string)
+	// CopyDirectory replaces a directory by a copy of the one at the same path, on another host or on the same.
 	CopyDirectory(from, to, dir string)
 	SetShareMounted(host string, isMounted bool)
 	SetStorageDown(isDown bool)

@@ -15,7 +15,10 @@ import (
 	"github.com/requeen/requeen/plan/planfile"
 )
 
-const acceptFlag = "-approve=" + diag.DataLeftBehind + ":"
+const (
+	acceptFlag     = "-approve=" + diag.DataLeftBehind + ":"
+	acceptLossFlag = "-approve=" + diag.DataShrunk + ":"
+)
 
 // requeen runs a command, and checks that it has changed only what the approved plans name.
 func (r *Run) requeen(fault Fault, args ...string) Result {
@@ -102,7 +105,7 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	result := r.requeen(r.takeFault(), args...)
 	for _, s := range r.services {
 		r.noteApprovedChanges(p, s, before[s], result)
-		if slices.Contains(approvals, acceptFlag+s.source()) {
+		if slices.Contains(approvals, acceptFlag+s.source()) || slices.Contains(approvals, acceptLossFlag+s.source()) {
 			r.acceptCurrentData(s)
 		}
 	}

@@ -57,12 +57,17 @@ var hostEvents = []event{
 		r.must(r.backend.Join(a.host.name, false))
 	}, requires: func(r *Run, a arguments) bool { return takesTasks(r, a) && !a.host.isManager }},
 	{usage: "set-hostname HOST NAME", isHarmful: true, run: func(r *Run, a arguments) { r.backend.SetHostname(a.host.name, a.words[0]) }},
-	{usage: "unmount-share HOST", weight: 1, isHarmful: true, run: func(r *Run, a arguments) {
+	{usage: "unmount-share HOST", weight: 1, needsManager: true, isHarmful: true, run: func(r *Run, a arguments) {
 		a.host.lacksShare = true
-		r.backend.PowerOff(a.host.name)
 		r.backend.SetShareMounted(a.host.name, false)
-		r.backend.PowerOn(a.host.name)
+		for _, t := range r.backend.Tasks() { // as after a reboot
+			if s := r.service(t.Service); s.kind == kindShare && t.Host == a.host.name {
+				r.update(s, "--force")
+			}
+		}
 	}, requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && r.usesShare() }},
+	{usage: "mount-share HOST", weight: 2, run: func(r *Run, a arguments) { r.mountShare(a.host) },
+		requires: func(_ *Run, a arguments) bool { return a.host.lacksShare && !a.host.isOff }},
 	{usage: "erase-labels", weight: 1, needsManager: true, run: func(r *Run, _ arguments) {
 		r.must(r.backend.EraseSwarmLabels(r.manager().name))
 	}},
@@ -108,6 +113,12 @@ func (r *Run) provision(h *host) {
 			r.backend.SetShareMounted(h.name, true)
 		}
 	}
+}
+
+// mountShare mounts the share late. Running tasks keep the bare mount point.
+func (r *Run) mountShare(h *host) {
+	h.lacksShare = false
+	r.backend.SetShareMounted(h.name, true)
 }
 
 func (r *Run) powerOn(h *host) {

@@ -3,6 +3,7 @@ package simulator
 import (
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 )
@@ -42,6 +43,17 @@ var serviceEvents = []event{
 	{usage: "recreate-volume SERVICE", weight: 1, needsManager: true, requires: hasVolume, run: func(r *Run, a arguments) {
 		r.removeVolume(a.service, "service scale --detach "+a.service.name+"=0")
 		r.update(a.service, "--replicas 1")
+	}},
+	{usage: "prune-volume SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: hasVolume, run: func(r *Run, a arguments) {
+		a.service.replicas = 0
+		r.removeVolume(a.service, "service scale --detach "+a.service.name+"=0")
+	}},
+	{usage: "migrate-disk SERVICE", weight: 1, needsManager: true, requires: hasVolume, run: (*Run).migrateDisk},
+	{usage: "deploy-afresh SERVICE HOST", weight: 1, needsManager: true, requires: canDeployAfresh, run: func(r *Run, a arguments) {
+		s := a.service
+		r.removeVolume(s, "service rm "+s.name)
+		r.services = slices.DeleteFunc(r.services, func(o *service) bool { return o == s })
+		r.deploy(arguments{host: a.host, words: []string{s.name, s.kind, "tied"}})
 	}},
 	{usage: "remove SERVICE", weight: 1, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true
@@ -156,6 +168,26 @@ func (r *Run) removeVolume(s *service, stop string) {
 	r.backend.Settle()
 	r.must(r.backend.Docker(on, "container", "prune", "--force"))
 	r.must(r.backend.Docker(on, "volume", "rm", s.volume()))
+}
+
+// canDeployAfresh requires that the service's volume is the only one of its name, so that it starts with a new one.
+func canDeployAfresh(r *Run, a arguments) bool {
+	holders := 0
+	for _, files := range r.copies() {
+		if slices.ContainsFunc(files, func(file string) bool { return path.Dir(file) == a.service.directory() }) {
+			holders++
+		}
+	}
+	return hasVolume(r, a) && takesTasks(r, a) && len(r.harms) == 0 && holders == 1
+}
+
+// migrateDisk gives a service a new volume on the same host, with the same files.
+func (r *Run) migrateDisk(a arguments) {
+	s, on := a.service, r.tasksOf(a.service)[0].Host
+	r.update(s, "--replicas 0")
+	r.backend.Settle()
+	r.backend.CopyDirectory(on, on, s.directory())
+	r.update(s, "--replicas 1")
 }
 
 func (r *Run) moveByHand(a arguments) {

@@ -68,6 +68,8 @@ type Inspector interface {
 	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
 	DiskUsage(ctx context.Context, path string, limit time.Duration) int64
 	MeasureCopies(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
+	Directories(ctx context.Context, paths []string, mounts []ContainerPath) DirectoryReport
+	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []ListedFile, isComplete bool)
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	Beside(ctx context.Context, machineID, place string, dirs []string) (map[string]string, error)
 	BesideEach(ctx context.Context, machineID string, places, dirs []string) (map[string]map[string]string, error)

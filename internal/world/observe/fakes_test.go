@@ -350,6 +350,14 @@ func (m *fakeMachine) ReadFiles(context.Context, []string) map[string][]byte {
 
 func (m *fakeMachine) Sizes(context.Context, []string, time.Duration) map[string]int64 { return nil }
 
+func (m *fakeMachine) Directories(context.Context, []string, []host.ContainerPath) host.DirectoryReport {
+	return host.DirectoryReport{}
+}
+
+func (m *fakeMachine) ListFiles(context.Context, string, time.Duration) ([]host.ListedFile, bool) {
+	return nil, false
+}
+
 func (m *fakeMachine) MeasureCopies(context.Context, []string, time.Duration) []state.LocalCopy {
 	return nil
 }

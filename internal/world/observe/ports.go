@@ -48,6 +48,8 @@ type machine interface {
 	Paths(ctx context.Context, paths []string) host.PathReport
 	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
 	MeasureCopies(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
+	Directories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport
+	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []host.ListedFile, isComplete bool)
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	Servers(ctx context.Context) []state.LocalDatabase
 }

@@ -36,7 +36,12 @@ func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
 		// An engine asks the swarm for its cluster volumes, and waits long where that has no leader.
 		waitsForLeader := s.Swarm == nil && r.host.SwarmDir.HasRaft
 		if r.engine != nil && r.host.Engine.Answered == state.Present && !waitsForLeader {
-			wg.Go(func() { l.storageOf(ctx, r, s.Swarm, listed, recorded) })
+			wg.Go(func() {
+				l.storageOf(ctx, r, s.Swarm, listed, recorded)
+				if m, reached := l.ports.machine(r.host.Name); reached && s.Swarm != nil && r.host.Storage != nil {
+					r.host.Storage.Directories = l.directories(ctx, m, s, &r.host)
+				}
+			})
 		}
 	}
 }

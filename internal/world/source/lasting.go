@@ -80,17 +80,19 @@ func (c *fileCounter) count(f changes.File) (mayIdentify bool) {
 	lower := strings.ToLower(f.Path)
 	isOfDatabase := databaseFiles.match(path.Base(lower))
 	if isOfDatabase || !isTransient(lower) {
+		sampled := state.SampleFile(f.Path, f.Size)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.census.HasDatabase = c.census.HasDatabase || isOfDatabase
 		for p := f.Path; len(c.census.Owned) > 0 && p != path.Dir(p); p = path.Dir(p) {
 			if size, isOwned := c.census.Owned[p]; isOwned {
-				c.census.Owned[p] = state.Lasting{Files: size.Files + 1, Bytes: size.Bytes + f.Size}
+				c.census.Owned[p] = state.Lasting{Files: size.Files + 1, Bytes: size.Bytes + f.Size, Sample: size.Sample.Offer(sampled)}
 			}
 		}
 		if !c.linked[f.Linked] { // an archive has its content once, too
 			c.census.Lasting.Files++
 			c.census.Lasting.Bytes += f.Size
+			c.census.Lasting.Sample = c.census.Lasting.Sample.Offer(sampled)
 			if time.Since(f.Modified) > oldFileAge {
 				c.census.Lasting.Old++
 			}

@@ -146,11 +146,13 @@ func (c *Cluster) SetShareMounted(name string, isMounted bool) {
 	m.hasShare = isMounted
 }
 
-// CopyDirectory copies the files of a directory to the same path on another host.
+// CopyDirectory replaces a directory by a copy of the one at the same path, on another host or on the same.
 func (c *Cluster) CopyDirectory(from, to, dir string) {
 	defer c.lock()()
+	source := c.host(from).find(dir)
+	c.host(to).remove(dir)
 	target := c.host(to).makeDirectory(dir)
-	for name, file := range c.host(from).find(dir).files() {
+	for name, file := range source.files() {
 		target.write(name, file.content).modified = file.modified
 	}
 }

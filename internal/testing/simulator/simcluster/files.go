@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,9 +19,15 @@ type inode struct {
 	entries  map[string]*inode // nil for a file
 	content  string
 	modified time.Time
+	born     time.Time // of a directory
+	number   int64     // of a directory
 }
 
-func newDirectory() *inode { return &inode{entries: map[string]*inode{}, modified: time.Now()} }
+var lastInodeNumber atomic.Int64
+
+func newDirectory() *inode {
+	return &inode{entries: map[string]*inode{}, modified: time.Now(), born: time.Now(), number: lastInodeNumber.Add(1)}
+}
 
 func components(name string) []string {
 	return strings.FieldsFunc(path.Clean("/"+name), func(r rune) bool { return r == '/' })

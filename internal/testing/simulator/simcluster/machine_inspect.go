@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -96,6 +97,46 @@ func (l *login) MeasureCopies(ctx context.Context, dirs []string, _ time.Duratio
 	return copies
 }
 
+func (l *login) Directories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport {
+	report := host.DirectoryReport{Identities: map[string]state.DirectoryIdentity{}}
+	_ = l.do(ctx, "Directories", func(m *machine) error { // without an answer the directories are not identified
+		for _, name := range paths {
+			if dir := m.find(name); dir != nil {
+				report.Identities[name] = state.DirectoryIdentity{Inode: fmt.Sprint(dir.number), BornAt: dir.born.UTC()}
+			}
+		}
+		report.MountedLate = lists.Filter(mounts, func(p host.ContainerPath) bool {
+			o := m.container(p.Container)
+			return o != nil && o.isRunning && !slices.Contains(o.mounted, m.find(p.Path))
+		})
+		return nil
+	})
+	return report
+}
+
+func (l *login) ListFiles(ctx context.Context, dir string, _ time.Duration) ([]host.ListedFile, bool) {
+	files, err := ask(ctx, l, "ListFiles", func(m *machine) (files []host.ListedFile) {
+		for name, file := range m.find(dir).files() {
+			if !strings.Contains(name, asidePrefix) {
+				files = append(files, host.ListedFile{Path: name, Size: int64(len(file.content)), Modified: file.modified})
+			}
+		}
+		return files
+	})
+	return files, err == nil
+}
+
+func (l *login) ReadFiles(ctx context.Context, paths []string) map[string][]byte {
+	contents := map[string][]byte{}
+	_ = l.do(ctx, "ReadFiles", func(m *machine) error { // without an answer the files have no entry
+		for _, name := range paths {
+			contents[name] = []byte(m.find(name).read(""))
+		}
+		return nil
+	})
+	return contents
+}
+
 // Beside returns every directory under its own name, since there are no links.
 func (l *login) Beside(ctx context.Context, _, _ string, dirs []string) (map[string]string, error) {
 	names := map[string]string{}
@@ -162,7 +203,6 @@ func (l *login) Databases(ctx context.Context, dir string) (host.Databases, erro
 }
 
 func (*login) DiskUsage(context.Context, string, time.Duration) int64           { return 0 }
-func (*login) ReadFiles(context.Context, []string) map[string][]byte            { return nil }
 func (*login) ErlangNodes(context.Context, []string) ([]host.ErlangNode, error) { return nil, nil }
 func (*login) ListeningPorts(context.Context) (map[string][]int, error)         { return nil, nil }
 func (*login) RegistryLogin(context.Context, string) string                     { return "" }

@@ -26,6 +26,8 @@ var (
 	Databases   = Guard + Join("databases")
 	ReadLive    = Guard + Join("read_live")
 	LocalCopies = Join("local_copies")
+	Directories = Join("directories")
+	ListFiles   = Join("list_files")
 
 	// The backup of a swarm.
 	Begin      = Guard + Join("begin")

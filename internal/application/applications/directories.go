@@ -1,0 +1,74 @@
+package applications
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// DataDirectory is the directory that a host has for a volume or a writable bind mount of a service.
+type DataDirectory struct {
+	ID string // such as volume.pgdata
+	// Path has only the path itself if the engine manages the directory.
+	Path state.LocalPath
+	// Tasks are the running containers of services that mount the directory.
+	Tasks []state.LocalContainer
+}
+
+// DataDirectories returns a host's directories, sorted by ID. The host's paths have been observed.
+func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
+	n := &Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}
+	found := map[string]DataDirectory{}
+	for _, a := range swarm.Applications {
+		for _, m := range a.Mounts {
+			if a.IsJob() || m.Shared || isPerTask(m) || m.Type == state.MountBind && m.ReadOnly {
+				continue
+			}
+			for subject, at := range n.directoriesOf(m) {
+				id := m.Kind() + "." + state.SourceName(subject, "")
+				found[id] = DataDirectory{ID: id, Path: at, Tasks: n.tasksMounting(subject)}
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(found), func(a, b DataDirectory) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// directoriesOf returns the directories that a mount stands for in any task, by the volume's name or the path.
+func (n *Node) directoriesOf(m state.DataMount) map[string]state.LocalPath {
+	found := map[string]state.LocalPath{}
+	addPath := func(subject, name string) {
+		p := cmp.Or(n.storage().Path(name), &state.LocalPath{})
+		if isDirectory := p.Kind == state.PathDirectory || p.Kind == state.PathEmpty; isDirectory && IsData(name, n.dataRoot()) {
+			found[subject] = *p
+		}
+	}
+	if m.Type == state.MountBind {
+		for _, p := range n.storage().Paths {
+			if state.SourceMatches(m.Source, p.Path) {
+				addPath(p.Path, p.Path)
+			}
+		}
+		return found
+	}
+	for _, v := range n.storage().Volumes {
+		switch {
+		case !state.SourceMatches(m.Source, v.Name):
+		case v.Device != "":
+			addPath(v.Name, v.Device)
+		case v.Driver == "local" && v.Type == "" && v.Mountpoint != "":
+			found[v.Name] = state.LocalPath{Path: v.Mountpoint}
+		}
+	}
+	return found
+}
+
+func (n *Node) tasksMounting(subject string) []state.LocalContainer {
+	return lists.Filter(n.storage().Containers, func(c state.LocalContainer) bool {
+		mounts := slices.ContainsFunc(c.Mounts, func(m state.DataMount) bool { return m.Source == subject })
+		return c.Running && c.Service != "" && mounts
+	})
+}

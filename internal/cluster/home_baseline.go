@@ -1,0 +1,102 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// leastBytesMissing is the size from which a directory that has most file names can still lack most data.
+const leastBytesMissing = 1 << 20
+
+func isGoodCopy(held *state.BackupData) bool { return !held.IsSuspect() && !held.IsLeftBehind }
+
+// bornAt returns the birth time of a node's directory by this machine's clock, or the zero time.
+func (n *Node) bornAt(id string) time.Time {
+	if d := n.Host.Storage.Directory(id); d != nil && !d.Identity.BornAt.IsZero() {
+		return d.Identity.BornAt.Add(-n.Host.ClockSkew)
+	}
+	return time.Time{}
+}
+
+// Baseline returns the copy whose files a node's directory for some data must have, or nil. A backup of that very
+// directory proves nothing, so a copy from before the directory's birth comes first, unless a person has accepted the loss.
+func (c *Cluster) Baseline(id string, n *Node) *BackupCopy {
+	bornAt := n.bornAt(id)
+	isOfNode := func(held *state.BackupData) bool { return held.Node == n.Declared.Name || held.Shared }
+	isOnlyCopy := func(held *state.BackupData) bool { return !strings.Contains(held.Name, "@") }
+	for _, fits := range []func(*state.BackupData) bool{isOfNode, isOnlyCopy} {
+		earlier := c.NewestCopy(id, func(held *state.BackupData) bool {
+			return isGoodCopy(held) && fits(held) && (held.TakenAt.Before(bornAt) || !held.AcceptedAt.Before(bornAt))
+		})
+		if earlier != nil {
+			return earlier
+		}
+		if newest := c.NewestCopy(id, func(held *state.BackupData) bool { return isGoodCopy(held) && fits(held) }); newest != nil {
+			return newest
+		}
+	}
+	return nil
+}
+
+// hasBackedUpFiles reports whether a directory has most of the files that a backup has of some data. With no copy there
+// is nothing to lack. files is nil if the directory was not listed.
+func (c *Cluster) hasBackedUpFiles(id string, files *state.DirectoryFiles, baseline *BackupCopy) state.Presence {
+	isUnread := func(r state.Repository) bool { return r.Looked != state.Present }
+	if baseline == nil && (len(c.Observed.Repositories) == 0 || slices.ContainsFunc(c.Observed.Repositories, isUnread)) {
+		return state.Unknown
+	}
+	was, instances := c.measureOf(id, baseline)
+	switch {
+	case was.Files == 0:
+		return state.Present
+	case files == nil:
+		return state.Unknown
+	case files.IsPartial: // the next backup notices a loss in a directory of this size
+		return state.Present
+	}
+	isBackedUp := func(i state.Instance) bool { return slices.Contains(files.Instances, i.Mark) }
+	hasOtherDatabase := len(instances) > 0 && len(files.Instances) > 0 && !slices.ContainsFunc(instances, isBackedUp)
+	lacksFiles := files.Count*2 < was.Files || files.Sample.Lacking(was.Sample)*2 > was.Sample.Len()
+	lacksBytes := files.Bytes*2 < was.Bytes && was.Bytes-files.Bytes >= leastBytesMissing
+	if hasOtherDatabase || lacksFiles || lacksBytes {
+		return state.Absent
+	}
+	return state.Present
+}
+
+// measureOf returns what a copy holds of some data, which may be a directory inside it. The copy may be nil.
+func (c *Cluster) measureOf(id string, held *BackupCopy) (state.Lasting, []state.Instance) {
+	if held == nil {
+		return state.Lasting{}, nil
+	}
+	measured, instances := held.Held.Lasting, held.Held.Instances
+	if inner, isInner := strings.CutPrefix(PlaceNamed(id).Path, c.subjectOf(held.Held)+"/"); isInner {
+		measured = lists.Find(held.Held.Owned, func(o state.OwnedPath) bool { return o.Path == inner }).Lasting
+		instances = lists.Filter(instances, func(i state.Instance) bool { return state.Within(i.Directory, "./"+inner) })
+	}
+	if measured == nil {
+		return state.Lasting{}, nil
+	}
+	return *measured, instances
+}
+
+// IsCopiedByHand reports whether a node's directory for some data looks like a copy that somebody has made of their
+// home's, after the last write there.
+func (c *Cluster) IsCopiedByHand(id string, home, n *Node) bool {
+	if home == nil || n == nil || home.Host.Storage == nil {
+		return false
+	}
+	here, left := n.Host.Storage.Directory(id), home.Host.Storage.Copy(id)
+	if here == nil || here.Files == nil || !here.Files.IsCopied {
+		return false
+	}
+	isCurrent := home.HasNoCopy(id)
+	if left != nil && !left.ChangedAt.IsZero() {
+		isCurrent = here.Files.Bytes >= left.Bytes && !left.ChangedAt.Add(-home.Host.ClockSkew).After(n.bornAt(id))
+	}
+	return isCurrent && c.hasBackedUpFiles(id, here.Files, c.NewestCopy(id, isGoodCopy)) == state.Present
+}

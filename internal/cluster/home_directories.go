@@ -1,0 +1,214 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// preparationTime is how long before a deployment a script may create the directories for it.
+const preparationTime = 10 * time.Minute
+
+// directoryCheck compares the directories of one service's data with the recorded ones.
+type directoryCheck struct {
+	*homeFinder
+	data      serviceData
+	home      *Home
+	isGivenUp bool
+	restored  []*Node // have got the data from a backup since the record was written
+}
+
+func (c *directoryCheck) recordedOn(node string) state.HomeDirectory {
+	recorded := lists.Find(c.home.Directories, func(d state.HomeDirectory) bool { return d.Node == node })
+	recorded.Node = node
+	return recorded
+}
+
+// store replaces the home's directories by those of a list that say anything.
+func (c *directoryCheck) store(list []state.HomeDirectory) {
+	c.home.Directories = lists.Filter(list, func(d state.HomeDirectory) bool { return d != state.HomeDirectory{Node: d.Node} })
+}
+
+// checkHosts brings the directories of a home on local disks up to date.
+func (c *directoryCheck) checkHosts() {
+	var list []state.HomeDirectory
+	isObserved := true
+	for _, host := range slices.Concat(c.home.Hosts, c.home.Spares) {
+		entry, n := c.recordedOn(host.Name), c.NodeAt(host)
+		if n != nil && slices.Contains(c.home.Hosts, host) {
+			entry = c.check(n, entry)
+			now := n.Host.Storage.Directory(c.data.id)
+			isObserved = isObserved && now != nil && now.Identity.Equal(entry.Identity)
+		} else {
+			entry.Fault = "" // a lost host has an alarm of its own, and no task needs a spare
+		}
+		if entry.Fault == state.DirectoryRemoved && c.isGivenUp {
+			c.home.Hosts, c.home.AcceptedAt = without(c.home.Hosts, []state.HomeHost{host}), c.Observed.ObservedAt.UTC()
+			continue
+		}
+		list = append(list, entry)
+	}
+	if c.store(list); isObserved {
+		c.home.ServiceCreatedAt = c.data.service.CreatedAt.UTC()
+	}
+}
+
+// check returns the record of a node's directory. An entry stays as it is for as long as nothing else is known.
+func (c *directoryCheck) check(n *Node, entry state.HomeDirectory) state.HomeDirectory {
+	now := n.Host.Storage.Directory(c.data.id)
+	isRestored := slices.Contains(c.restored, n)
+	switch {
+	case now == nil && isRestored:
+		return state.HomeDirectory{Node: entry.Node}
+	case now == nil && n.Content(PlaceNamed(c.data.id)) == ContentMissing:
+		entry.Fault = c.faultOfMissing(n)
+		return entry
+	case now == nil:
+		return entry
+	}
+	if !isRestored && !now.Identity.Equal(entry.Identity) {
+		switch c.compare(n, entry, now) {
+		case state.Unknown:
+			return entry
+		case state.Absent:
+			entry.Fault = state.DirectoryReplaced
+			return entry
+		}
+	}
+	entry.Identity, entry.Fault = now.Identity, ""
+	if slices.Contains(now.StartedBeforeMount, c.data.service.Name) {
+		entry.Fault = state.DirectoryMountedLate
+	}
+	return entry
+}
+
+// faultOfMissing judges a directory that does not exist. A task would create a volume, or fail for lack of a path.
+func (c *directoryCheck) faultOfMissing(n *Node) state.DirectoryFault {
+	isIdle := c.data.service.Mode == state.ModeReplicated && c.data.service.Replicas == 0
+	if isIdle && !c.isRedeployed() && c.hasBackedUpFiles(c.data.id, &state.DirectoryFiles{}, c.Baseline(c.data.id, n)) == state.Absent {
+		return state.DirectoryRemoved
+	}
+	return ""
+}
+
+// compare reports whether a directory that is not the recorded one counts as the data from now on.
+func (c *directoryCheck) compare(n *Node, entry state.HomeDirectory, now *state.LocalDirectory) state.Presence {
+	id := c.data.id
+	if isFirstSeen := entry == (state.HomeDirectory{Node: entry.Node}); isFirstSeen && !c.isNewerThanBackup(n) {
+		return state.Present
+	}
+	presence := c.hasBackedUpFiles(id, now.Files, c.Baseline(id, n))
+	isNewVolume := PlaceNamed(id).Volume != "" && now.Files != nil && !now.Files.IsCopied
+	switch {
+	case c.isRedeployed() && c.isBornWithService(n) && (presence == state.Absent || isNewVolume):
+		c.home.RenewedAt = c.data.service.CreatedAt.UTC()
+	case c.isGivenUp && presence != state.Present:
+		c.home.AcceptedAt = c.Observed.ObservedAt.UTC()
+	default:
+		return presence
+	}
+	return state.Present
+}
+
+// isNewerThanBackup reports whether a node's directory was created after the last good backup of it, and not by a restore.
+func (c *directoryCheck) isNewerThanBackup(n *Node) bool {
+	newest := c.NewestCopy(c.data.id, func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == n.Declared.Name })
+	if newest == nil || !newest.Held.TakenAt.Before(n.bornAt(c.data.id)) {
+		return false
+	}
+	takenAt := newest.Held.TakenAt
+	isGivenUp := c.home.IsAccepted || c.home.AcceptedAt.After(takenAt) || c.home.RenewedAt.After(takenAt)
+	return !isGivenUp && !c.isRestoredSince(c.data, n, takenAt)
+}
+
+// isRedeployed reports whether the service was removed and created again since its data were last seen, with no alarm open.
+func (c *directoryCheck) isRedeployed() bool {
+	since := c.home.ServiceCreatedAt
+	if since.IsZero() {
+		if newest := c.NewestCopy(c.data.id, isGoodCopy); newest != nil {
+			since = newest.Held.TakenAt
+		}
+	}
+	return !since.IsZero() && c.data.service.CreatedAt.After(since) && len(c.home.Faults()) == 0 && !c.home.IsUndecided
+}
+
+func (c *directoryCheck) isBornWithService(n *Node) bool {
+	return n != nil && n.bornAt(c.data.id).After(c.data.service.CreatedAt.Add(-preparationTime))
+}
+
+// followRedeployment gives a new home to a service that was removed with its data, and deployed again on other nodes.
+func (c *directoryCheck) followRedeployment() {
+	away, unused := without(c.data.running, c.home.Hosts), without(c.home.Hosts, c.data.assigned)
+	mayHaveData := func(host state.HomeHost) bool {
+		n := c.NodeAt(host)
+		return n == nil || n.Content(PlaceNamed(c.data.id)) != ContentMissing
+	}
+	hasOldDirectory := func(host state.HomeHost) bool { return !c.isBornWithService(c.NodeAt(host)) }
+	if len(away) == 0 || len(unused) == 0 || slices.ContainsFunc(unused, mayHaveData) {
+		return
+	}
+	if c.isRedeployed() && !slices.ContainsFunc(away, hasOldDirectory) {
+		c.home.replace(unused, away...)
+		c.home.RenewedAt = c.data.service.CreatedAt.UTC()
+	}
+}
+
+// homesOfSource returns the homes of the data that a source holds on its node, or of which it is a dump.
+func (c *Cluster) homesOfSource(d *Source) Homes {
+	if d.Dump != nil {
+		return c.Homes().OfService(d.Dump.Service)
+	}
+	id := d.Kind + "." + state.SourceName(cmp.Or(d.Volume, d.Path), "")
+	isOnNode := func(o state.HomeDirectory) bool { return o.Node == d.Node }
+	return lists.Filter(c.Homes(), func(h Home) bool {
+		return h.ID == id && c.Application(h.Service) != nil && slices.ContainsFunc(h.Directories, isOnNode)
+	})
+}
+
+// DirectoryFault returns why the directory of a source is not its service's data, or "".
+func (c *Cluster) DirectoryFault(d *Source) state.DirectoryFault {
+	for _, h := range c.homesOfSource(d) {
+		for _, faulty := range h.Faults() {
+			if faulty.Node == d.Node && d.Dump == nil {
+				return faulty.Fault
+			}
+		}
+	}
+	return ""
+}
+
+// IsRenewed reports whether a source's service was deployed again with new data since its newest good copy.
+func (c *Cluster) IsRenewed(d *Source) bool {
+	return slices.ContainsFunc(c.homesOfSource(d), func(h Home) bool { return c.isBackedUpBefore(d, h.RenewedAt) })
+}
+
+// isBackedUpBefore reports whether the newest good copy of a source is from before a time, which may be zero.
+func (c *Cluster) isBackedUpBefore(d *Source, at time.Time) bool {
+	if at.IsZero() {
+		return false
+	}
+	newest := c.newestGoodBackup(d)
+	return newest != nil && newest.TakenAt.Before(at)
+}
+
+func (c *Cluster) newestGoodBackup(d *Source) *state.Backup {
+	return c.NewestBackup(func(b *state.Backup) bool {
+		return b.Backup == d.Block && b.Kind != state.KindQuick && b.Holds(d.ID()) && !b.Source(d.ID()).IsSuspect()
+	})
+}
+
+// FaultText describes a fault of some data on some nodes, as a clause whose subject is their service.
+func FaultText(fault state.DirectoryFault, data, nodes string) string {
+	switch fault {
+	case state.DirectoryNotMounted:
+		return "lacks " + data + " on " + nodes + ": the share is not mounted there"
+	case state.DirectoryMountedLate:
+		return "runs on " + nodes + " without " + data + ": the file system was not mounted when the task started"
+	case state.DirectoryRemoved:
+		return "would start without its data: " + nodes + " no longer has " + data
+	}
+	return "lacks most of the backed-up files of " + data + ": the directory on " + nodes + " was replaced or created again"
+}

@@ -1,0 +1,82 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// shutdownTime is how long a task that is being stopped may go on writing.
+const shutdownTime = 2 * time.Minute
+
+// writtenElsewhere returns the hosts on which a service has written to another copy of its data, with no run having
+// seen it there. recorded is the home before this observation.
+func (f *homeFinder) writtenElsewhere(d serviceData, recorded state.DataHome) (hosts []state.HomeHost) {
+	if recorded.ReviewedAt.IsZero() || f.Observed.Swarm.Move.IsOpen() {
+		return nil
+	}
+	known := slices.Concat(recorded.Hosts, recorded.Spares, d.assigned)
+	if recorded.IsUndecided {
+		known = append(known, recorded.Others...)
+	}
+	for _, n := range f.Nodes {
+		measured := n.Host.Storage.Copy(d.id)
+		if measured == nil || f.isAmong(n, known) {
+			continue
+		}
+		writtenAt := measured.ChangedAt.Add(-n.Host.ClockSkew)
+		isNew := writtenAt.After(recorded.ReviewedAt) && writtenAt.Before(f.Observed.ObservedAt.Add(MaxSkew))
+		if isNew && f.isOnlyWriter(d, n) && !f.isRestoredSince(d, n, writtenAt) {
+			hosts = append(hosts, hostOf(n))
+		}
+	}
+	return hosts
+}
+
+// isOnlyWriter reports whether the files in a node's copy must be the service's. Anything on a host may write to a
+// directory, so there a container of the service has to show that it has run.
+func (f *homeFinder) isOnlyWriter(d serviceData, n *Node) bool {
+	place := PlaceNamed(d.id)
+	isHomeOfOther := slices.ContainsFunc(f.recorded, func(o Home) bool {
+		return o.ID == d.id && f.isAmong(n, slices.Concat(o.Hosts, o.Spares))
+	})
+	users := n.containersMounting(place)
+	isOwn := func(o state.LocalContainer) bool { return o.Service == d.service.Name }
+	if isHomeOfOther || slices.ContainsFunc(users, func(o state.LocalContainer) bool { return o.Running && !isOwn(o) }) {
+		return false
+	}
+	hasOtherUsers := len(users) > 0 || slices.ContainsFunc(f.Observed.Swarm.Applications, func(o state.Application) bool {
+		return o.Name != d.service.Name && place.isMountedBy(&o)
+	})
+	return slices.ContainsFunc(users, isOwn) || place.Volume != "" && !hasOtherUsers
+}
+
+// containersMounting returns the node's containers, stopped ones too, that may write to a volume or directory.
+func (n *Node) containersMounting(place *Source) []state.LocalContainer {
+	writes := func(m state.DataMount) bool { return !m.ReadOnly && m.Source == cmp.Or(place.Volume, place.Path) }
+	return lists.Filter(cmp.Or(n.Host.Storage, &state.Storage{}).Containers, func(o state.LocalContainer) bool {
+		return slices.ContainsFunc(o.Mounts, writes)
+	})
+}
+
+// isRestoredSince reports whether a node has got some data from a backup since a time.
+func (f *homeFinder) isRestoredSince(d serviceData, n *Node, since time.Time) bool {
+	return slices.ContainsFunc(f.restoresOf(d), func(r hostRestore) bool {
+		return r.node == n && r.id >= since.UTC().Format(state.IDTime)
+	})
+}
+
+// reviewTime returns the time up to which writes to other copies count as known, when a home is recorded or decided.
+func (f *homeFinder) reviewTime(d serviceData, homes []state.HomeHost) time.Time {
+	isRunning := func(o state.LocalContainer) bool { return o.Running && o.Service == d.service.Name }
+	isStopping := slices.ContainsFunc(f.Nodes, func(n *Node) bool {
+		return !f.isAmong(n, homes) && slices.ContainsFunc(n.containersMounting(PlaceNamed(d.id)), isRunning)
+	})
+	if isStopping {
+		return f.Observed.ObservedAt.UTC().Add(shutdownTime)
+	}
+	return f.Observed.ObservedAt.UTC()
+}

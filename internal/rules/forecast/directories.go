@@ -1,0 +1,84 @@
+package forecast
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// faultOrder has the faults in the order in which to repair them: nothing can be restored to a share that is not mounted.
+var faultOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved, state.DirectoryReplaced}
+
+// wrongDirectories describes a service that is on the right nodes, and has other directories there than its data.
+func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
+	c := s.world.cluster
+	for _, fault := range faultOrder {
+		var nodes []string
+		var baselines []baseline
+		for _, h := range s.homes() {
+			for _, d := range lists.Filter(h.Directories, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
+				stray.Data, nodes = lists.AppendNew(stray.Data, h.ID), lists.AppendNew(nodes, d.Node)
+				baselines = append(baselines, baseline{h.ID, c.Baseline(h.ID, c.Node(d.Node))})
+			}
+		}
+		if len(nodes) == 0 {
+			continue
+		}
+		stray.Fault, stray.Text = fault, cluster.FaultText(fault, words.Some(stray.Data), words.Some(nodes))+"."
+		restart := health.RestartCommand(c.Observed.Swarm, s.Name)
+		switch fault {
+		case state.DirectoryNotMounted:
+			stray.Remedy = fmt.Sprintf("Copy away what the task has written there, and mount the share on %s. "+
+				"Then restart the task, on a manager: %s", words.Some(nodes), restart)
+		case state.DirectoryMountedLate:
+			stray.Remedy = "What the task has written is in no backup, so save it with docker cp. " +
+				"Then restart the task, on a manager: " + restart
+		default:
+			stray.Remedy = restoreRemedy(baselines)
+		}
+		return stray, true
+	}
+	return stray, false
+}
+
+// baseline is the copy whose files some data lack. The copy is nil if the repository can't be read.
+type baseline struct {
+	id   string
+	copy *cluster.BackupCopy
+}
+
+// restoreRemedy returns the restore of those data that are in the same backup as the first.
+func restoreRemedy(baselines []baseline) string {
+	if baselines = lists.Filter(baselines, func(b baseline) bool { return b.copy != nil }); len(baselines) == 0 {
+		return "To see which backups have the data: requeen backup list"
+	}
+	backup := baselines[0].copy.Backup
+	var parts []string
+	for _, b := range lists.Filter(baselines, func(b baseline) bool { return b.copy.Backup.ID == backup.ID }) {
+		if isInner := b.copy.Held.Found && state.SourceSubject(b.copy.Held.Name) != placeNamed(b.id).subject; isInner {
+			parts = lists.AppendNew(parts, b.id)
+		} else {
+			parts = lists.AppendNew(parts, b.copy.Held.ID())
+		}
+	}
+	remedy := "To restore the data, which sets any newer files aside: requeen "
+	if slices.ContainsFunc(baselines, func(b baseline) bool { return placeNamed(b.id).kind == state.DataDirectory }) {
+		remedy = "If a disk is not mounted there, mount it and restart the task. " + remedy
+	}
+	return remedy + strings.Join(lists.Map(backup.RestoreArguments(strings.Join(parts, ",")), words.Argument), " ")
+}
+
+// isMovedByHand reports whether a service that is away has a current copy of all its data.
+func (r *Result) isMovedByHand() bool {
+	isCopied := func(id string) bool {
+		return r.service.world.cluster.IsCopiedByHand(id, r.Homes[0].Declared, r.Strays[0].Declared)
+	}
+	isAway := slices.ContainsFunc(r.service.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
+	return len(r.Homes) == 1 && len(r.Strays) == 1 && !r.Homes[0].isLost && isAway && lists.Count(r.Data, isCopied) == len(r.Data)
+}

@@ -1,0 +1,24 @@
+package state
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestFileSample(t *testing.T) {
+	var forwards, backwards, grown, truncated, others FileSample
+	for i := range 200 {
+		name := fmt.Sprint("uploads/", i)
+		forwards = forwards.Offer(SampleFile(name, 5000))
+		backwards = backwards.Offer(SampleFile(fmt.Sprint("./app/uploads/", 199-i), 5000))
+		grown, truncated = grown.With(SampleFile(name, 90000)), truncated.With(SampleFile(name, 100))
+		others = others.With(SampleFile(name+".new", 5000))
+	}
+	if forwards != backwards || forwards.Len() != sampleLength {
+		t.Errorf("the order or the top directory matters: %s and %s", forwards, backwards)
+	}
+	got := [3]int{grown.Lacking(forwards), truncated.Lacking(forwards), others.Lacking(forwards)}
+	if got != [3]int{0, sampleLength, sampleLength} {
+		t.Errorf("grown, truncated and other files lack %v", got)
+	}
+}

@@ -1,0 +1,38 @@
+package host
+
+import (
+	"testing"
+	"time"
+)
+
+func TestMountedLate(t *testing.T) {
+	const (
+		root     = "1 0 8:1 / / rw - ext4 /dev/sda1 rw"
+		hostname = "c 2 1 8:1 /docker/hostname /etc/hostname rw - ext4 /dev/sda1 rw"
+		share    = "host 3 1 0:50 / /mnt/my\\040share rw - fuse.sshfs nas:/share rw"
+		bare     = "c 4 1 8:1 /mnt/my\\040share /data rw - ext4 /dev/sda1 rw"
+	)
+	for name, c := range map[string]struct {
+		lines  []string
+		isLate bool
+	}{
+		"the task has the share":        {[]string{share, hostname, "c 4 1 0:50 /app /data rw - fuse.sshfs nas:/share rw"}, false},
+		"the host has mounted it again": {[]string{share, hostname, "c 4 1 0:49 /app /data rw - fuse.sshfs nas:/share rw"}, false},
+		"the task has the mount point":  {[]string{share, hostname, bare}, true},
+		"a late disk":                   {[]string{"host 3 1 8:17 / /mnt rw - xfs /dev/sdb1 rw", hostname, bare}, true},
+		"the container has ended":       {[]string{share}, false},
+	} {
+		report := parseDirectories(append([]string{"host " + root}, c.lines...), []ContainerPath{{"c", "/mnt/my share/app"}})
+		if isLate := len(report.MountedLate) > 0; isLate != c.isLate {
+			t.Errorf("%s: mounted late = %t", name, isLate)
+		}
+	}
+}
+
+func TestBirthTime(t *testing.T) {
+	for text, want := range map[string]time.Time{"1700000000.000000005": time.Unix(1700000000, 5), "0.000000000": {}, "?": {}} {
+		if got := birthTime(text); !got.Equal(want) {
+			t.Errorf("%q is %v", text, got)
+		}
+	}
+}

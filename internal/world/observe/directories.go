@@ -1,0 +1,167 @@
+package observe
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+const (
+	// listTime is how long a host may take to list one directory.
+	listTime = 5 * time.Second
+	// leastPartialListing is the number of files from which an incomplete listing shows a large directory, and no failure.
+	leastPartialListing = 1000
+	// mostIdentifyingFiles bounds the files that are read for the identifiers of databases.
+	mostIdentifyingFiles = 32
+)
+
+// directories returns a host's state.Storage.Directories. It lists only those that may have replaced a recorded one.
+func (l *look) directories(ctx context.Context, m machine, s *state.State, h *state.Host) (list []state.LocalDirectory) {
+	wanted := applications.DataDirectories(s.Swarm, h)
+	report := l.identify(ctx, m, wanted)
+	for _, d := range wanted {
+		identity, isIdentified := report.Identities[d.Path.Path]
+		if d.Path.Server != "" {
+			identity = state.DirectoryIdentity{Share: d.Path.Server}
+		} else if !isIdentified {
+			continue
+		}
+		observed := state.LocalDirectory{ID: d.ID, Identity: identity}
+		for _, task := range d.Tasks {
+			if slices.Contains(report.MountedLate, host.ContainerPath{Container: task.ID, Path: d.Path.Real}) {
+				observed.StartedBeforeMount = lists.AppendNew(observed.StartedBeforeMount, task.Service)
+			}
+		}
+		if copies := copiesToCompare(s, h, observed, len(d.Tasks) > 0); len(copies) > 0 {
+			observed.Files = listDirectory(ctx, m, d.Path.Path, identity.BornAt, copies)
+		}
+		list = append(list, observed)
+	}
+	return list
+}
+
+func (l *look) identify(ctx context.Context, m machine, wanted []applications.DataDirectory) host.DirectoryReport {
+	var paths []string
+	var mounts []host.ContainerPath
+	for _, d := range wanted {
+		if d.Path.Server == "" {
+			paths = append(paths, d.Path.Path)
+		}
+		if mayBeMountedLate := d.Path.Mount != "" && d.Path.Mount != "/"; mayBeMountedLate {
+			for _, task := range d.Tasks {
+				mounts = append(mounts, host.ContainerPath{Container: task.ID, Path: d.Path.Real})
+			}
+		}
+	}
+	if len(paths)+len(mounts) == 0 {
+		return host.DirectoryReport{}
+	}
+	call, cancel := bounded(ctx, l.o.HostTimeout)
+	defer cancel()
+	return m.Directories(call, paths, mounts)
+}
+
+// copiesToCompare returns the backed-up copies with which package cluster may have to compare a directory.
+func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isInUse bool) []*state.BackupData {
+	hasHome, isRecorded, differs := false, false, false
+	for _, home := range s.Swarm.Homes {
+		if home.ID != d.ID {
+			continue
+		}
+		hasHome = hasHome || len(home.Directories) > 0
+		for _, recorded := range home.Directories {
+			isRecorded = isRecorded || recorded.Node == h.Name
+			differs = differs || recorded.Node == h.Name && !recorded.Identity.Equal(d.Identity)
+		}
+	}
+	if !differs && (isRecorded || !isInUse || d.Identity.Share != "") {
+		return nil
+	}
+	copies := backedUpCopies(s, d.ID)
+	isSinceBirth := func(c *state.BackupData) bool {
+		return c.Node == h.Name && !c.Shared && !c.IsSuspect() && !c.TakenAt.Before(d.Identity.BornAt.Add(-h.ClockSkew))
+	}
+	if !hasHome && slices.ContainsFunc(copies, isSinceBirth) {
+		return nil
+	}
+	return copies
+}
+
+// backedUpCopies returns the copies that may hold some data. A manifest does not say where a declared source lies.
+func backedUpCopies(s *state.State, id string) (copies []*state.BackupData) {
+	kind, name, _ := strings.Cut(id, ".")
+	subject := state.SourceSubject(name)
+	for _, r := range s.Repositories {
+		for _, b := range r.Backups {
+			for i := range b.Data {
+				d := &b.Data[i]
+				if d.Kind == kind && !d.Missing && (!d.Found || state.Within(subject, state.SourceSubject(d.Name))) {
+					copies = append(copies, d)
+				}
+			}
+		}
+	}
+	return copies
+}
+
+// sampledNames returns the hashed file names in the samples of some copies.
+func sampledNames(copies []*state.BackupData) map[string]bool {
+	names := map[string]bool{}
+	add := func(measured *state.Lasting) {
+		if measured != nil {
+			for file := range measured.Sample.Files() {
+				names[file.NameHash()] = true
+			}
+		}
+	}
+	for _, d := range copies {
+		add(d.Lasting)
+		for _, inner := range d.Owned {
+			add(inner.Lasting)
+		}
+	}
+	return names
+}
+
+// listDirectory summarises the files of a directory. It returns nil if the host can't list them.
+func listDirectory(ctx context.Context, m machine, dir string, bornAt time.Time, copies []*state.BackupData) *state.DirectoryFiles {
+	call, cancel := bounded(ctx, 2*listTime+sizeSlack)
+	defer cancel()
+	files, isComplete := m.ListFiles(call, dir, listTime)
+	if !isComplete && len(files) < leastPartialListing {
+		return nil
+	}
+	summary, isSampled := &state.DirectoryFiles{Count: int64(len(files)), IsPartial: !isComplete}, sampledNames(copies)
+	var identifying []string
+	for _, f := range files {
+		summary.Bytes += f.Size
+		if entry := state.SampleFile(f.Path, f.Size); isSampled[entry.NameHash()] {
+			summary.Sample = summary.Sample.With(entry)
+			summary.IsCopied = summary.IsCopied || f.Modified.Before(bornAt.Truncate(time.Second))
+		}
+		if database.MayIdentify(f.Path, f.Size) {
+			identifying = append(identifying, path.Join(dir, f.Path))
+		}
+	}
+	if len(identifying) == 0 || len(identifying) > mostIdentifyingFiles { // the next backup reads them all
+		return summary
+	}
+	contents := m.ReadFiles(call, identifying)
+	if len(contents) < len(identifying) {
+		return nil
+	}
+	var finder database.InstanceFinder
+	for name, content := range contents {
+		finder.Add(strings.TrimPrefix(name, dir+"/"), content)
+	}
+	summary.Instances = lists.Map(finder.Instances(), func(i database.Instance) string { return i.Mark })
+	return summary
+}
