@@ -69,7 +69,7 @@ func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 		if move := c.MoveInTheWay(); move != nil { // it has changed nodes on purpose
 			d.Differs = append(d.Differs, move.Worded())
 		} else {
-			d.Differs = slices.Concat(d.Differs, c.Differences(), applicationDrift(c))
+			d.Differs = slices.Concat(d.Differs, c.Differences(), c.KeptLabels(), applicationDrift(c))
 		}
 	}
 	for _, n := range c.Nodes {

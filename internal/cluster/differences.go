@@ -76,6 +76,10 @@ func (c *Cluster) nodeDifferences(n *Node) []Unmet {
 	if want, have := c.Labels(n); want != nil {
 		if text, flags := labelDifferences(want, have); text != "" {
 			add(GoalLabels(n), fmt.Sprintf("%s: %s.", n.Declared.Name, text), "docker node update "+flags+" "+c.Entry(m))
+			if c.HasOnlyAddedLabels(n) {
+				added := &list[len(list)-1]
+				added.Remedy = LabelAdvice(n) + "\nTo remove them instead, on a manager: docker node update " + flags + " " + c.Entry(m)
+			}
 		}
 	}
 	list = append(list, c.addressDifferences(n)...)
@@ -104,7 +108,7 @@ func GoalAddress(n *Node) Goal { return Goal{Advertises, n.Declared.Name, n.Decl
 // that it has. The mark of a node that is moving, or over which services are still to
 // be spread, is no label of anybody's; where neither is to come it is in the way.
 func (c *Cluster) Labels(n *Node) (want, have map[string]string) {
-	want, have = n.Declared.Labels, n.Entry.Labels
+	want, have = c.WantedLabels(n), n.Entry.Labels
 	moves, spreads := have[state.MovesLabel] != "", have[state.RebalanceLabel] != ""
 	switch {
 	case !moves && !spreads:

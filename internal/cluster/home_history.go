@@ -81,6 +81,8 @@ func (f *homeFinder) firstRecord(d serviceData) state.DataHome {
 		if node := lists.Find(held.Backup.Nodes, func(n state.BackupNode) bool { return n.NodeID == held.Held.NodeID }); node.NodeID != "" {
 			h.Hosts[0].Hostname, h.Hosts[0].Address = node.Hostname, node.Setup.Address
 		}
+	case len(f.awaitedHosts(h.Service, h.ID)) > 0:
+		h.Hosts, h.Since = f.awaitedHosts(h.Service, h.ID), f.newestRestore(d)
 	case len(d.assigned) == 0:
 		h.Hosts = f.idleHolders(d)
 		fallthrough

@@ -112,6 +112,10 @@ type PlannedTask struct {
 	MayBeForgotten bool `json:"may_be_forgotten,omitempty"`
 	// IsComplete reports that it has ended with status 0.
 	IsComplete bool `json:"is_complete,omitempty"`
+	// IsDelayed reports that it waits out a restart delay of a minute or more.
+	IsDelayed bool `json:"-"`
+	// IsBetweenRuns reports that it waits out a restart delay of a minute or more, after a task that ended with status 0.
+	IsBetweenRuns bool `json:"is_between_runs,omitempty"`
 	// Restart is absent if the swarm always makes a next task in its place.
 	Restart RestartLimit `json:"restart,omitzero"`
 	// Image is the reference in its spec, if the service has another one by now.
@@ -155,9 +159,14 @@ func (s *Swarm) Application(name string) *Application {
 // IsJob reports whether the service's tasks are to end by themselves.
 func (a *Application) IsJob() bool { return strings.HasSuffix(a.Mode, "-job") }
 
-// Ran reports whether the service is no job and has a running task.
+// Ran reports whether the service is no job and has a task that runs or is between two runs.
 func (a *Application) Ran() bool {
-	return !a.IsJob() && slices.ContainsFunc(a.Tasks, func(t PlannedTask) bool { return t.Running })
+	return !a.IsJob() && slices.ContainsFunc(a.Tasks, func(t PlannedTask) bool { return t.Running || t.IsBetweenRuns })
+}
+
+// IsBetweenRuns reports whether a task of the service waits out its restart delay after a successful run.
+func (a *Application) IsBetweenRuns() bool {
+	return slices.ContainsFunc(a.Tasks, func(t PlannedTask) bool { return t.IsBetweenRuns })
 }
 
 // IsToRun reports whether the service is to have a task that stays.

@@ -42,3 +42,13 @@ func (h *Host) IsSettingAside(source string) bool {
 		return r.Phase != RestoreDone && strings.HasSuffix(r.ID, "."+SourceKey(LeftBehindSource(source)))
 	})
 }
+
+// LastRestoreOf returns the ID of the newest restore that has brought a whole source to the host, or "".
+func (h *Host) LastRestoreOf(source string) (newest string) {
+	for _, r := range h.DataRestores {
+		if id, key, _ := strings.Cut(r.ID, "."); key == SourceKey(source) && r.Phase == RestoreDone && !r.IsPartial {
+			newest = max(newest, id)
+		}
+	}
+	return newest
+}

@@ -76,6 +76,9 @@ func MarkServers(services []Application, servers []string) {
 		if a := &services[i]; !a.IsJob() && slices.Contains(servers, a.Name) {
 			a.StoppedServer = a.StoppedServer || a.HasEnded()
 			a.Finished, a.Ended, a.Completed = false, false, 0
+			for j := range a.Tasks {
+				a.Tasks[j].IsBetweenRuns = false
+			}
 		}
 	}
 }

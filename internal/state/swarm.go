@@ -155,6 +155,8 @@ type SwarmNode struct {
 	Leader        bool              `json:"leader,omitempty"`
 	EngineVersion string            `json:"engine_version,omitempty"`
 	Labels        map[string]string `json:"labels,omitempty"`
+	// SecretLabels are the keys of the labels that look like a password or a key, sorted. No message has their values.
+	SecretLabels []string `json:"-"`
 	// HiddenLabels are digests of the labels that hold a password or a key, whose values no file tells.
 	HiddenLabels map[string]string `json:"hidden_labels,omitempty"`
 	RunningTasks int               `json:"running_tasks"`

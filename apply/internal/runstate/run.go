@@ -245,8 +245,12 @@ const (
 
 // SwarmLost tells whether no manager answers for the swarm of a run that was cut, which neither
 // caused that nor mends it: one that stops no manager, or one of several at a time. It can't be
-// finished before the swarm is back. Nor can one that has started the managers already.
+// finished before the swarm is back. Nor can one that has started the managers already, or a recovery
+// whose swarm state is lost again.
 func (r *Run) SwarmLost() bool {
+	if r.Result.Resumed && r.Seen.Swarm == nil && r.hasLostRecoveredState() {
+		return true
+	}
 	if recovery := r.Plan.Recovery; recovery != nil && recovery.Rung == plan.RungStart {
 		isToStart := func(s plan.Step) bool { return s.OfRecovery() && s.Kind.StartsEngine() && !r.Journal.Done(s.ID) }
 		return r.Result.Resumed && r.Seen.Swarm == nil && !slices.ContainsFunc(r.Plan.Steps, isToStart)
@@ -261,4 +265,15 @@ func (r *Run) SwarmLost() bool {
 // StaleOnly leaves out what somebody else has done already.
 func StaleOnly(changes []plan.Change) []plan.Change {
 	return slices.DeleteFunc(changes, func(c plan.Change) bool { return c.Kind == plan.AlreadyDone })
+}
+
+// hasLostRecoveredState reports whether the run's recovery has no more swarm state to put in place, and the manager
+// that had the state is seen to be empty, or is no longer declared.
+func (r *Run) hasLostRecoveredState() bool {
+	isStateToCome := func(s plan.Step) bool { return s.Kind == plan.Restore && !r.Journal.Done(s.ID) }
+	if r.Plan.Recovery == nil || r.Plan.Recovery.Node == "" || slices.ContainsFunc(r.Plan.Steps, isStateToCome) {
+		return false
+	}
+	h := r.Seen.Host(r.Plan.Recovery.Node)
+	return h == nil || h.Fresh()
 }

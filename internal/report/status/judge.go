@@ -168,6 +168,10 @@ func (j *judge) goals() {
 		if u.Code == diag.DataLeftBehind { // see services
 			continue
 		}
+		isOfRefusedChange := func(f plan.Forecast) bool { return f.Refused && len(f.Before) > 0 }
+		if u.Code == diag.DataStayBehind && slices.ContainsFunc(j.plan.Applications, isOfRefusedChange) {
+			u.Reason = "The declared changes of nodes are refused, because of what would follow: " + u.Reason
+		}
 		if u.HCL != "" {
 			u.Remedy = "To see the node blocks that take the data along: requeen plan"
 		}
@@ -178,9 +182,16 @@ func (j *judge) goals() {
 		j.add(Finding{Severity: severity, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy, because: u.Because})
 	}
 	for _, u := range plan.Differences(j.in.Config, j.in.State) {
-		if !slices.ContainsFunc(j.plan.Unmet, func(o plan.Unmet) bool { return o.About == u.About }) {
+		switch n := j.cluster.Node(u.Node); {
+		case slices.ContainsFunc(j.plan.Unmet, func(o plan.Unmet) bool { return o.About == u.About }):
+		case u.About.Aspect == cluster.HasLabels && j.cluster.HasOnlyAddedLabels(n):
+			j.find(Note, u.Code, u.Node, u.Reason+" An apply removes such labels.", cluster.LabelAdvice(n))
+		default:
 			j.add(Finding{Severity: NeedsHand, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: "To see the steps: requeen plan. To run them: requeen apply", because: u.Because})
 		}
+	}
+	for _, u := range j.cluster.KeptLabels() {
+		j.find(Note, u.Code, u.Node, u.Reason, u.Remedy)
 	}
 	for _, h := range j.plan.Hazards {
 		if h.Code == diag.UndeclaredManager {

@@ -68,7 +68,7 @@ func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
 		host := lists.Find(arriving, func(h state.Host) bool { return h.Name == m.To })
 		n := w.addJoined(m.To, cmp.Or(host.Hostname, m.To), declared.Role, host.Engine.Description)
 		if n.Labels, n.Availability = old.Labels, cmp.Or(declared.Availability, m.Availability); declared.Labels != nil {
-			n.Labels = declared.Labels
+			n.Labels = w.cluster.WithNeededLabels(&cluster.Node{Declared: *declared}, old.Labels, w.cluster.Observed.Swarm.Applications)
 		}
 		arrived, leaving = append(arrived, n), append(leaving, old)
 		adaptation.Successors = append(adaptation.Successors, document.Successor{Node: m.To, FormerID: m.ID, FormerHostname: m.Hostname})

@@ -131,6 +131,9 @@ func (s *service) result() Result {
 	if r.IsChanged && s.isUpdating() {
 		r.Unjudged = append(r.Unjudged, "its update that is under way")
 	}
+	if r.IsChanged && s.IsBetweenRuns() && r.Outcome != "" && r.Outcome != document.Stops && !r.Outcome.IsTrouble() {
+		r.Text += " Its task may run again before its restart delay is over."
+	}
 	if r.IsForced = s.isForced && r.Outcome != ""; r.IsForced {
 		r.Text += " If its restart policy starts no next task, requeen replaces all its tasks."
 		if s.StartsFirst && applications.HasWritableMounts(s.Application) {

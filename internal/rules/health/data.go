@@ -15,11 +15,14 @@ import (
 // mostPlaces is how many volumes of a service a message names.
 const mostPlaces = 6
 
-// judgeData makes a finding that of a service without its data, if their home or a run has those on another node.
+// judgeData makes a finding that of a service without its data, if their home is another node. The volumes of a
+// pending check count only where no home is known, as during the run's own wait.
 func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
 	stray := j.Strays[a.Name]
 	if debt != nil && len(stray.Data) == 0 {
-		stray = j.awayFrom(a, debt.Volumes)
+		stray = j.awayFrom(a, lists.Filter(debt.Volumes, func(v state.NodeVolume) bool {
+			return !slices.Contains(j.Data[a.Name], state.DataVolume+"."+state.SourceName(v.Volume, ""))
+		}))
 	}
 	isGivenUp := !slices.ContainsFunc(stray.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) })
 	if f.Data = stray.Data; isGivenUp && stray.Fault == "" { // the home has already ended the faults that an approval can end

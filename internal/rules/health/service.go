@@ -107,14 +107,22 @@ func (j *judge) waitsForRestore(a *state.Application) bool {
 
 // count counts the replicas of a service that is to run.
 func (j *judge) count(a *state.Application, wasEndedByRun, isOwed bool) (r replicas) {
-	slots := map[replica]bool{} // whether a task of it runs
+	slots := map[replica]bool{} // whether a task of it runs, or is between two runs
 	for _, t := range a.Tasks {
 		slot, n := replica{slot: t.Slot}, j.nodes[t.NodeID]
 		isOnLostNode := t.NodeID != "" && (n == nil || n.Down())
+		if t.IsBetweenRuns { // the swarm moves such a task only when its delay is over
+			isOnLostNode = isOnLostNode || n != nil && n.Drained()
+		}
 		if t.Slot == 0 {
 			if slot.node = t.NodeID; isOnLostNode && a.Mode == state.ModeGlobal {
 				continue
 			}
+		}
+		hasNode := n != nil && !isOnLostNode
+		if t.IsBetweenRuns && (hasNode || slices.ContainsFunc(j.fitting(a), (*state.SwarmNode).TakesTasks)) {
+			slots[slot] = true
+			continue
 		}
 		isRetry := t.Crashes >= FailedStarts && (!t.Running || j.now.Before(t.OutlastsAt.Add(steadyTime)))
 		r.isCrashing = r.isCrashing || isRetry

@@ -153,7 +153,16 @@ func (h *history) addService(j *judge, a *state.Application, now time.Time) {
 	isPending := len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != "" })
 	mayStart := slices.ContainsFunc(j.fitting(a), func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
 	isStillTried := unsuited.MatchString(a.Failure) && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.MayBeForgotten })
-	h.stuck = sinceWhen(h.stuck, isPending && mayStart && !isStillTried, now)
+	h.stuck = sinceWhen(h.stuck, mayStart && (isPending && !isStillTried || isDelayedByHost(a)), now)
+}
+
+// isDelayedByHost reports whether a service runs nowhere, and waits out a long restart delay although its program has
+// not failed. That happens when a new host gets a task before the image, or lacks the container of a restored task.
+func isDelayedByHost(a *state.Application) bool {
+	isRetry := func(t state.PlannedTask) bool { return t.IsDelayed && !t.IsBetweenRuns }
+	isRunning := func(t state.PlannedTask) bool { return t.Running }
+	isHostAtFault := a.Failure != "" && !ending.MatchString(a.Failure) && !a.IsUnplaced()
+	return isHostAtFault && slices.ContainsFunc(a.Tasks, isRetry) && !slices.ContainsFunc(a.Tasks, isRunning)
 }
 
 func (h *history) addContainer(s state.ContainerState, now time.Time) {
@@ -241,7 +250,7 @@ func (h *history) conclude(f *Finding, j *judge, now time.Time) {
 }
 
 // NeedsRestart reports, once, that a service's tasks have been pending for long although a node fits. The swarm's
-// scheduler forgets a pending task once its service has been updated, even in a label.
+// scheduler forgets a pending task once its service has been updated, even in a label. See also isDelayedByHost.
 func (w *Watch) NeedsRestart(name string, now time.Time) bool {
 	h := w.history(serviceID(name))
 	if h.wasRestarted || h.stuck.IsZero() || now.Sub(h.stuck) < stuckTime {

@@ -30,10 +30,13 @@ func (c *Client) NodeHas(ctx context.Context, id string, change NodeChange) (boo
 }
 
 // NodeTasks counts the tasks that a node still has to end or to run: those that
-// are to run there, and those that are not and have not ended yet.
+// are to run there, and those that are not and have not ended yet. A task that waits out
+// its restart delay has no process, and stays on a drained node until the delay is over.
 func (c *Client) NodeTasks(ctx context.Context, id string) (int, error) {
 	tasks, err := c.tasks(ctx, "list tasks of node", filters.Arg("node", id))
-	n := lists.Count(tasks, func(t swarm.Task) bool { return t.NodeID == id && !ended(t.Status.State) })
+	n := lists.Count(tasks, func(t swarm.Task) bool {
+		return t.NodeID == id && !ended(t.Status.State) && t.DesiredState != swarm.TaskStateReady
+	})
 	return n, err
 }
 

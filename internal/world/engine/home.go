@@ -220,6 +220,7 @@ func (c *Client) backHome(ctx context.Context, name string, began bool) (bool, e
 	}
 	tasks, err := c.tasks(ctx, "list the tasks of a service", filters.Arg("service", found.ID))
 	done := !began && swarmobjects.WorkDone(tasks) > 0 // and none is started again
+	done = done || !began && swarmobjects.Applications([]swarm.Service{found}, tasks)[0].IsBetweenRuns()
 	for _, t := range tasks {
 		if t.DesiredState == swarm.TaskStateRunning && t.Status.State != swarm.TaskStateRunning {
 			return false, err

@@ -112,6 +112,7 @@ func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 		if len(n.HiddenLabels) == 0 {
 			continue
 		}
+		n.SecretLabels = slices.Sorted(maps.Keys(n.HiddenLabels))
 		labels, unknown := map[string]string{}, map[string]string{}
 		maps.Copy(labels, n.Labels)
 		for key, digest := range n.HiddenLabels {

@@ -54,6 +54,8 @@ func keepAsItRan(src *source, servers []string) ([]state.Application, error) {
 				s.Spec.GetReplicated().Replicas = 0
 				delete(s.Spec.Annotations.Labels, state.ScaleLabel)
 				err = errors.Join(store.UpdateService(tx, s), endTasks(tx, s.ID, api.TaskStateRemove))
+			case a.IsBetweenRuns():
+				err = prepareAgain(tx, s.ID)
 			}
 			if err != nil {
 				return storeError(fileRaft, "its service "+s.Spec.Annotations.Name+" can't be changed", err)
@@ -61,4 +63,17 @@ func keepAsItRan(src *source, servers []string) ([]state.Application, error) {
 		}
 		return nil
 	})
+}
+
+// prepareAgain makes the nodes create the containers of a service's waiting tasks, unless they have them. A new host
+// with the old node ID would otherwise fail the next run, when the restart delay is over.
+func prepareAgain(tx store.Tx, serviceID string) error {
+	tasks, err := store.FindTasks(tx, store.ByServiceID(serviceID))
+	for _, t := range tasks {
+		if t.DesiredState == api.TaskStateReady && t.Status.State == api.TaskStateReady {
+			t.Status.State = api.TaskStateAssigned
+			err = errors.Join(err, store.UpdateTask(tx, t))
+		}
+	}
+	return err
 }

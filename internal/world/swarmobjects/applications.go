@@ -38,6 +38,15 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 		a.Demands = demandsOf(&services[i].Spec.TaskTemplate, byService[services[i].ID])
 		a.Reserves = !a.Demands.Reserved.IsZero()
 		addHistory(&a, &services[i], byService[services[i].ID])
+		isDown := func(t state.PlannedTask) bool { return !t.Running && !t.IsBetweenRuns }
+		if len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, isDown) {
+			a.FailedTask, a.Failure = "", ""
+			// The swarm pauses an update when a new task ends soon, even with status 0.
+			isOutdated := func(t state.PlannedTask) bool { return t.Outdated }
+			if a.IsUpdatePaused() && a.IsBetweenRuns() && !slices.ContainsFunc(a.Tasks, isOutdated) {
+				a.Update = ""
+			}
+		}
 		a.Ended = !a.Finished && hasEnded(&a, byService[services[i].ID])
 		addFormerImages(&a, byService[services[i].ID])
 		list = append(list, a)
@@ -167,8 +176,7 @@ func MountSource(s *swarm.Service, m mount.Mount) string {
 	return state.FillService(m.Source, s.ID, s.Spec.Name, s.Spec.Labels)
 }
 
-// plannedTasks returns the tasks that are to run. Unless all of them do, failed is the newest one
-// for which the swarm has an error.
+// plannedTasks returns the tasks that are to run. failed is the newest task for which the swarm has an error.
 func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.Task) {
 	for i := range tasks {
 		t := &tasks[i]
@@ -181,10 +189,6 @@ func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.T
 		}
 	}
 	slices.SortFunc(list, bySlot)
-	allRun := len(list) > 0 && !slices.ContainsFunc(list, func(t state.PlannedTask) bool { return !t.Running })
-	if allRun {
-		return list, nil
-	}
 	return list, failed
 }
 

@@ -43,6 +43,7 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 					planned.Reserved = &reserved
 				}
 				planned.Crashes, planned.OutlastsAt = failedStarts(t, history[i+1:])
+				planned.IsDelayed, planned.IsBetweenRuns = isDelayed(s, t, history[i+1:]), isBetweenRuns(s, t, history[i+1:])
 			}
 		}
 		earliest := &a.ShortSince
@@ -119,11 +120,15 @@ func shortSince(s *swarm.Service, history []swarm.Task) time.Time {
 	newest, earlier := history[0], history[1:]
 	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) && !wasNeverHealthy(t) })
 	isLeftByGlobal := newest.Slot == 0 && newest.DesiredState == swarm.TaskStateShutdown && newest.Status.State != swarm.TaskStateFailed
+	isNextRunStarting := newest.DesiredState == swarm.TaskStateRunning && restartDelay(s, &newest) >= minTimerDelay &&
+		len(earlier) > 0 && earlier[0].Status.State == swarm.TaskStateComplete
 	switch {
 	case isLeftByGlobal, slices.ContainsFunc(earlier, isUp), isUp(newest) && (len(earlier) == 0 || !hasFailedAtStart(earlier[0])):
 		return time.Time{}
 	case newest.DesiredState == swarm.TaskStateShutdown:
 		return newest.Status.Timestamp
+	case isNextRunStarting:
+		return newest.CreatedAt.Add(restartDelay(s, &newest))
 	case failed >= 0:
 		return history[failed].CreatedAt
 	case len(earlier) > 0 && s.UpdatedAt.Before(earlier[len(earlier)-1].CreatedAt):

@@ -2,6 +2,7 @@ package swarmobjects
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/state"
@@ -58,3 +59,14 @@ var (
 	secretArgument = regexp.MustCompile(`\b(mysql|mariadb|7z|rar)[\w-]*\s([^|;&]*\s)?-p\S|\b(sshpass|mongo\w*|(docker|podman) login)\s([^|;&]*\s)?-p\s*\S` +
 		`|\bcurl\s([^|;&]*\s)?(-[a-zA-Z]*u|--user)[\s=]*[^\s:]+:\S|\bredis-cli\s([^|;&]*\s)?-a\s*\S|(^|[\s'"])--?([a-z]+-)*((require)?pass|password|passphrase|token|api-?key|secret(-key)?)\s+[^\s-]`)
 )
+
+// SecretKeys returns the sorted keys of the labels that look like a password or a key.
+func SecretKeys(labels map[string]string) (keys []string) {
+	for key, value := range labels {
+		if SecretLabel(key, value) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}

@@ -25,6 +25,10 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 	world := p.recovered(r)
 	if p.Plan.Recovery.Rung == document.RungForce {
 		p.Plan.Recovery.Ties = ties(r, world.Results())
+	} else if r.From != nil {
+		p.Plan.Recovery.Ties = p.tiesToKeptData(r, world.Results())
+	}
+	if len(p.Plan.Recovery.Ties) > 0 {
 		world = p.recovered(r)
 	}
 	results, list := world.Results(), world.Containers()

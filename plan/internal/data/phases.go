@@ -210,6 +210,7 @@ func (p *Planner) Await(r Restore) {
 	} else {
 		wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
 		wait.Volumes = lists.AppendNew(wait.Volumes, p.volumesOfReplicas(r, wait.Services)...)
+		p.warnOfEarlyRuns(r, wait.Services)
 	}
 	wait.Lacks = state.FaultTexts(wait.Faults)
 	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
@@ -237,7 +238,19 @@ func (p *Planner) Await(r Restore) {
 	p.Add(r.Through, s)
 }
 
-// volumesOfReplicas returns the volumes of those services that have one for each task, with their nodes now. No constraint
+// warnOfEarlyRuns names the restarted services whose restart delay serves as a timer.
+func (p *Planner) warnOfEarlyRuns(r Restore, services []string) {
+	periodic := lists.Filter(services, func(name string) bool {
+		live, restored := p.Cluster.Application(name), state.FindApplication(cmp.Or(r.To, &Target{}).Services, name)
+		return live != nil && live.IsBetweenRuns() || restored != nil && restored.IsBetweenRuns()
+	})
+	if len(periodic) > 0 {
+		p.Hazard(diag.WorkRepeats, 0, "", "%s %s may run again before the restart delay is over",
+			words.Plural(len(periodic), "Service", "Services"), words.Some(periodic))
+	}
+}
+
+// volumesOfReplicas returns the volumes of those services that have one for each task, with their homes. No constraint
 // leads such tasks to their volumes, so the run has to check that.
 func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []document.VolumeAt) {
 	if r.To == nil || r.From == nil {
@@ -257,7 +270,7 @@ func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []docume
 			return a.Mode == state.ModeReplicated && slices.Contains(services, a.Name) && Uses(&a, d) && hasOneEach
 		}
 		if isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing; isOnNode && isPlaced && slices.ContainsFunc(r.To.Services, isOfReplica) {
-			list = append(list, document.VolumeAt{Volume: d.Volume, Node: d.Node})
+			list = lists.AppendNew(list, p.HomeVolumes(r, held, d)...)
 		}
 	}
 	return list

@@ -247,7 +247,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 	for i := range r.To.Services {
 		a := &r.To.Services[i]
-		if isScaledToZero := r.Purpose == Recovery && !a.IsJob(); a.HasEnded() && !isScaledToZero { // a change would run it again
+		if r.wouldRunAgain(a) {
 			continue
 		}
 		if dropped := p.dropConstraints(r, a); len(dropped) > 0 {
@@ -292,12 +292,28 @@ func VolumeHazard(v state.ServiceVolume) document.Hazard {
 			v.Service, v.Named()+":"+v.Target, v.Named())}.AsTask(document.TaskRequired)
 }
 
+// wouldRunAgain reports whether a change of its spec would repeat the work of a service that has ended.
+func (r Restore) wouldRunAgain(a *state.Application) bool {
+	isScaledToZero := r.Purpose == Recovery && !a.IsJob()
+	return a.HasEnded() && !isScaledToZero
+}
+
+// DropUnfulfilledConstraints decides which constraints the services lose. The choice of the nodes that load their
+// images depends on that.
+func (p *Planner) DropUnfulfilledConstraints(r Restore) {
+	for i := range r.To.Services {
+		if a := &r.To.Services[i]; !r.wouldRunAgain(a) {
+			p.dropConstraints(r, a)
+		}
+	}
+}
+
 // dropConstraints takes the constraints from a service that ran, if a recovery leaves no node for it. It drops those
-// that keep the service from the node with its data, or else the fewest.
+// that keep the service from the node with its data, or else the fewest. It returns all that the service has lost.
 func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	ran := r.Purpose == Recovery && r.ran(a) || r.Purpose == Continuation && p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
 	if !ran || len(r.To.Takers(a)) > 0 || slices.ContainsFunc(p.Cluster.Nodes, r.To.lacks) {
-		return nil
+		return r.To.dropped[a.Name]
 	}
 	nodes := lists.Filter(r.To.Nodes, func(n TargetNode) bool { return n.Declared != nil })
 	withData := lists.Filter(nodes, func(n TargetNode) bool {

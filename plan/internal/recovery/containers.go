@@ -176,7 +176,7 @@ func (p *containers) repeatHazards(step int, store *state.Store) {
 
 // serviceHazards say what becomes of the services that did not run as their specs asked for.
 func (p *containers) serviceHazards(step int, store *state.Store) {
-	var finished, failed, global, retried []string
+	var finished, failed, global, retried, periodic []string
 	for _, a := range store.Applications {
 		switch {
 		case a.Reverted:
@@ -189,6 +189,8 @@ func (p *containers) serviceHazards(step int, store *state.Store) {
 			global = append(global, a.Name)
 		case a.IsToRun() && len(a.Tasks) == 0 && !a.StoppedServer:
 			retried = append(retried, a.Name)
+		case a.IsBetweenRuns():
+			periodic = append(periodic, a.Name)
 		}
 	}
 	if len(finished) > 0 {
@@ -203,6 +205,9 @@ func (p *containers) serviceHazards(step int, store *state.Store) {
 	}
 	if len(global) > 0 {
 		p.Hazard(diag.WorkRepeats, step, "", "%s had ended, but a global service may run again on every node", restore.Services(global))
+	}
+	if len(periodic) > 0 {
+		p.Hazard(diag.WorkRepeats, step, "", "%s may run again before the restart delay is over", restore.Services(periodic))
 	}
 	if len(retried) > 0 {
 		p.Hazard(diag.WorkRepeats, step, "", "%s had stopped, and may start again", restore.Services(retried))

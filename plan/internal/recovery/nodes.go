@@ -26,8 +26,17 @@ func (p *ladder) replaceEntry(n *cluster.Node, old string) {
 // takeEntry gives a node's new entry what its old one had.
 func (p *ladder) takeEntry(n *cluster.Node, old string) {
 	p.Add(n, document.Step{Kind: document.UpdateNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Entry: old,
-		Join:   &document.JoinAs{Role: n.Declared.Role, Labels: n.Declared.Labels, Availability: n.Declared.Availability},
+		Join:   &document.JoinAs{Role: n.Declared.Role, Labels: p.wantedLabels(n, old), Availability: n.Declared.Availability},
 		Reason: fmt.Sprintf("%s has a new node ID. Gives it the declared labels and availability, or else those of its old entry %s.", n.Declared.Name, old)})
+}
+
+// wantedLabels returns the declared labels of a node, with those of the entry of an ID that services need. It returns nil
+// if the node's block leaves the labels as they are.
+func (p *ladder) wantedLabels(n *cluster.Node, id string) map[string]string {
+	if store := p.takeover.content; store != nil {
+		return p.Cluster.WithNeededLabels(n, store.NodeLabels[id], store.Applications)
+	}
+	return p.Cluster.WantedLabels(n, p.Cluster.EntryOf(id))
 }
 
 // oldEntry is the node ID that a survivor's log has at a host's address, "" where
@@ -111,7 +120,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 		hasInheritedID := p.Plan.Move != nil && p.recoveredID(n, b) == b.NodeID
 		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && (isNew(n) || hasInheritedID) {
 			p.Add(n, document.Step{Kind: document.UpdateNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
-				Join:   &document.JoinAs{Role: n.Declared.Role, Labels: n.Declared.Labels, Availability: n.Declared.Availability},
+				Join:   &document.JoinAs{Role: n.Declared.Role, Labels: p.wantedLabels(n, p.recoveredID(n, b)), Availability: n.Declared.Availability},
 				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name)})
 		}
 	}
@@ -150,10 +159,10 @@ func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Ta
 	return d
 }
 
-// recoveredLabels returns the labels of a node in the new cluster: the declared ones, or those of the entry that it
-// keeps or takes over.
+// recoveredLabels returns the labels of a node in the new cluster: the declared and the needed ones, or those of the
+// entry that it keeps or takes over.
 func (p *takeover) recoveredLabels(n *cluster.Node, b *state.Backup, store *state.Store) (labels map[string]string, areKnown bool) {
-	if n.Declared.Labels != nil || store == nil {
+	if store == nil {
 		return n.Declared.Labels, n.Declared.Labels != nil
 	}
 	id := p.recoveredID(n, b)
@@ -161,6 +170,9 @@ func (p *takeover) recoveredLabels(n *cluster.Node, b *state.Backup, store *stat
 		if s.Kind == document.UpdateNode && s.Node == n.Declared.Name && s.Entry != "" {
 			id = s.Entry
 		}
+	}
+	if n.Declared.Labels != nil {
+		return p.Cluster.WithNeededLabels(n, store.NodeLabels[id], store.Applications), true
 	}
 	_, isListed := store.Nodes[id]
 	return store.NodeLabels[id], isListed && store.NodeLabels != nil

@@ -20,7 +20,7 @@ import (
 // restoresAnonymous reports whether a step restores the volume that holds a database.
 func (p *Planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
 	return slices.ContainsFunc(p.Cluster.Sources, func(s *cluster.Source) bool {
-		return s.Volume == db.Volume && s.IsAnonymous && p.restoresSource(state.BackupData{Kind: s.Kind, Name: s.Name})
+		return s.Volume == db.Volume && s.IsAnonymous && p.Data.Restores(data.Restore{}, state.BackupData{Kind: s.Kind, Name: s.Name})
 	})
 }
 

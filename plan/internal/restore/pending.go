@@ -105,6 +105,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		p.chooseRecoveredImages(next, r.Waiting)
 	}
 	p.noteNewer(&next)
+	p.Data.DropUnfulfilledConstraints(next)
 	next.Images = p.images.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
 	next.Wait.Faults, u = p.Data.Containers.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
 	if u != nil {

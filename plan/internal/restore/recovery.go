@@ -125,6 +125,7 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []state.Fault) {
 	}
 	lacks = append(lacks, p.heldElsewhere(r)...)
 	p.noteNewer(&r)
+	p.Data.DropUnfulfilledConstraints(r)
 	if !r.WithoutImages {
 		r.Images = p.images.ImageLoads(b, r.To, p.WantsPart, r.Replace)
 	}
@@ -183,7 +184,7 @@ func (p *Planner) lackingFound(r data.Restore) (faults []state.Fault) {
 	return faults
 }
 
-// workingVolumes returns the volumes on the nodes' own disks that tasks worked with, with their nodes now.
+// workingVolumes returns the volumes on the nodes' own disks that tasks worked with, with their homes.
 func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
 	b := r.From.Backup
 	for _, held := range b.Data {
@@ -191,19 +192,12 @@ func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
 		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.WantsPart(held.ID()) || p.Cluster.IsDisposableCopy(held) {
 			continue
 		}
-		isRestored := p.restoresSource(held) || slices.ContainsFunc(r.List, func(o data.Restored) bool { return o.Held.ID() == held.ID() })
+		isRestored := p.Data.Restores(r, held)
 		if slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) }) && (d.Replaces == nil || isRestored) {
-			list = append(list, document.VolumeAt{Volume: d.Volume, Node: d.Node})
+			list = lists.AppendNew(list, p.Data.HomeVolumes(r, held, d)...)
 		}
 	}
 	return list
-}
-
-// restoresSource reports whether a step restores a volume or directory.
-func (p *Planner) restoresSource(held state.BackupData) bool {
-	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
-		return s.Kind == document.RestoreVolume && s.DataRestore.Kind == held.Kind && s.DataRestore.Name == held.Name
-	})
 }
 
 // UnfinishedFrom returns the backup with the applications of a recovery that is not known to have ended, nil

@@ -133,7 +133,7 @@ func (p *Refill) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target
 	d := p.places.LiveTarget(b)
 	d.Arriving = hosts
 	for _, n := range lists.Filter(hosts, (*cluster.Node).Fresh) {
-		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
+		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: p.Cluster.WantedLabels(n)}
 		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
 	}
 	for _, f := range p.Cluster.FormerNodes(b, nil) {

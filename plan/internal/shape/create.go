@@ -92,7 +92,7 @@ func (p *Planner) PlanCreation() {
 	s.on(first, document.Step{Kind: document.Init, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout)},
 		"All hosts are empty, and no repository has a backup of this cluster. Creates a new swarm on %s, at %s, with %s", first.Declared.Name, first.Declared.Address, pool)
 	s.updateSwarm(p.asCreated(), first)
-	s.updateNewEntry(first, inherited(first, nil))
+	s.updateNewEntry(first, inherited(s.Cluster, first, nil))
 	for _, n := range p.hosts.EmptyHosts() {
 		if n != first {
 			s.join(n, n.Declared.Name+" is not in the swarm yet", nil)

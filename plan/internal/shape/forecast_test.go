@@ -149,13 +149,20 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 				drains(w, "w1")
 			},
 			steps: "resume m1, tie m1, update-node w1", outcomes: "redis waits"},
-		"a proxy loses its label": {
+		"the label of a proxy changes": {
+			edit: func(w *team) {
+				w.label("w1", "edge")
+				w.deploy("proxy", "", []string{"node.labels.edge==true"}, "w1")
+				w.backUp()
+				w.set("w1", `labels = { edge = "false" }`)
+			}, steps: "update-node w1", outcomes: "proxy no_node"},
+		"a proxy keeps its undeclared label": {
 			edit: func(w *team) {
 				w.label("w1", "edge")
 				w.deploy("proxy", "", []string{"node.labels.edge==true"}, "w1")
 				w.backUp()
 				w.set("w1", "labels = {}")
-			}, steps: "update-node w1", outcomes: "proxy no_node"},
+			}},
 		"a rule that can't be judged is named": {
 			edit: func(w *team) {
 				w.deploy("web", "", []string{"engine.labels.disk==ssd"}, "w1")
@@ -241,13 +248,20 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 				w.remove("w1")
 				w.st.Swarm.Nodes = slices.DeleteFunc(w.st.Swarm.Nodes, func(n state.SwarmNode) bool { return n.Hostname == "w1" })
 			}, unmet: diag.ServiceWaits, says: `replaces = ["w1"]`},
-		"the successor lacks the label": {
+		"the successor has another value in the label": {
+			edit: func(w *team) {
+				shopOnW1(w)
+				w.kill("w1")
+				w.remove("w1")
+				w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`, `labels = { db = "false" }`)
+			}, steps: "restore-volume w3, join w3, update-node w3, remove-node w3", outcomes: "shop_db no_node", unmet: diag.ServiceWaits},
+		"the successor inherits the undeclared label": {
 			edit: func(w *team) {
 				shopOnW1(w)
 				w.kill("w1")
 				w.remove("w1")
 				w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`, "labels = {}")
-			}, steps: "restore-volume w3, join w3, remove-node w3", outcomes: "shop_db no_node", unmet: diag.ServiceWaits},
+			}, steps: "restore-volume w3, join w3, update-node w3, remove-node w3, await-services m1", outcomes: "shop_db restored w3"},
 		"the swarm has given up the service of a dead worker": {
 			edit: func(w *team) {
 				cacheOnW1(w)

@@ -228,7 +228,7 @@ func (s staging) destination() *data.Target {
 	d, entries := &data.Target{Known: true, Arriving: s.targets()}, map[string]state.SwarmNode{}
 	for _, n := range s.Cluster.Nodes {
 		isTarget := slices.Contains(s.move.Targets(), n.Declared.Name)
-		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: inherited(n, s.predecessors(n)).Labels}
+		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: inherited(s.Cluster, n, s.predecessors(n)).Labels}
 		if n.Entry != nil {
 			entry = *n.Entry
 		}

@@ -33,7 +33,7 @@ func (s *shaping) joinHosts() {
 // join plans that a host joins in its role, at its declared address, and gets the
 // labels and the availability that are declared, else those of its entry from before.
 func (s *shaping) join(n *cluster.Node, why string, old []*state.SwarmNode) {
-	change := inherited(n, old)
+	change := inherited(s.Cluster, n, old)
 	name := n.Declared.Name
 	end := "as a worker"
 	if n.IsManager() {
@@ -56,8 +56,8 @@ func (s *shaping) updateNewEntry(n *cluster.Node, change document.NodeChange) {
 }
 
 // inherited is what a host's new entry is to have.
-func inherited(n *cluster.Node, old []*state.SwarmNode) document.NodeChange {
-	c := document.NodeChange{Availability: n.Declared.Availability, Labels: maps.Clone(n.Declared.Labels)}
+func inherited(observed *cluster.Cluster, n *cluster.Node, old []*state.SwarmNode) document.NodeChange {
+	c := document.NodeChange{Availability: n.Declared.Availability, Labels: observed.WantedLabels(n, old...)}
 	if len(old) > 0 {
 		last := old[len(old)-1]
 		if c.Availability == "" {

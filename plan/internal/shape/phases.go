@@ -89,6 +89,11 @@ func (p *Planner) PlanShape() {
 	if wait.Reason == "" && p.Cluster.Usable() {
 		s.steps()
 	}
+	for _, u := range p.Cluster.KeptLabels() {
+		if p.WantsNode(u.Node) {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy})
+		}
+	}
 	for _, u := range p.Cluster.Differences() {
 		if !p.WantsNode(u.Node) {
 			continue

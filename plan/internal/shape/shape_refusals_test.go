@@ -16,9 +16,9 @@ func TestTheBlocksOfARefusalMakeItAMove(t *testing.T) {
 		edit  func(*team)
 		moves string
 	}{
-		"the label moves": {func(w *team) { shopOnW1(w); w.set("w1", "labels = {}"); w.set("w2", `labels = { db = "true" }`) }, "shop_db moves w2"},
-		"the label goes":  {func(w *team) { shopOnW1(w); w.set("w1", "labels = {}") }, "shop_db moves w2"},
-		"the node goes":   {func(w *team) { cacheOnW1(w); w.remove("w1") }, "redis moves w2"},
+		"the label moves":   {func(w *team) { shopOnW1(w); w.set("w1", "labels = {}"); w.set("w2", `labels = { db = "true" }`) }, "shop_db moves w2"},
+		"the label changes": {func(w *team) { shopOnW1(w); w.set("w1", `labels = { db = "false" }`) }, "shop_db moves w2"},
+		"the node goes":     {func(w *team) { cacheOnW1(w); w.remove("w1") }, "redis moves w2"},
 		"its role changes": {func(w *team) {
 			w.deploy("redis", "keys", []string{"node.role==worker"}, "w1")
 			w.backUp()
@@ -132,8 +132,8 @@ func TestAServiceThatIsDownOrShardedIsNotTakenFromItsDataEither(t *testing.T) {
 		w.evict("w1")
 	}
 	for name, edit := range map[string]func(*team){
-		"its drained node is removed":      func(w *team) { drained(w); w.remove("w1") },
-		"its drained node loses the label": func(w *team) { drained(w); w.set("w1", "labels = {}") },
+		"its drained node is removed":           func(w *team) { drained(w); w.remove("w1") },
+		"the label of its drained node changes": func(w *team) { drained(w); w.set("w1", `labels = { db = "false" }`) },
 		"it has strayed, and the node with its data is removed": func(w *team) {
 			cacheOnW1(w)
 			w.services, w.tasks = nil, nil
@@ -191,7 +191,7 @@ func TestServicesThatShareAVolumeAreTakenTogether(t *testing.T) {
 	w := newTeam(t)
 	w.deploy("shop_jobs", "pg", nil, "w1")
 	shopOnW1(w)
-	w.set("w1", "labels = {}")
+	w.set("w1", `labels = { db = "false" }`)
 	if p := w.plan(); !strings.Contains(p.Unmet[0].HCL, `= ["shop"]`) {
 		t.Errorf("the blocks are\n%s", p.Unmet[0].HCL)
 	}

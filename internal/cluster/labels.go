@@ -1,0 +1,136 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// WithNeededLabels returns the declared labels of a node, and those of its actual labels without which one of the
+// services would have no node. It returns nil if the node's block leaves the labels as they are.
+func (c *Cluster) WithNeededLabels(n *Node, actual map[string]string, services []state.Application) map[string]string {
+	labels := maps.Clone(n.Declared.Labels)
+	for key := range c.labelUsers(n, actual, services) {
+		labels[key] = actual[key]
+	}
+	return labels
+}
+
+// WantedLabels is WithNeededLabels for the swarm that answers. The actual labels are those of the node's entry, of its
+// old entries, and of the given predecessors.
+func (c *Cluster) WantedLabels(n *Node, predecessors ...*state.SwarmNode) map[string]string {
+	if n.Declared.Labels == nil || c.Observed.Swarm == nil {
+		return maps.Clone(n.Declared.Labels)
+	}
+	actual := map[string]string{}
+	for _, entry := range slices.Concat(predecessors, c.OldEntries(n), []*state.SwarmNode{n.Entry}) {
+		if entry != nil {
+			maps.Copy(actual, entry.Labels)
+		}
+	}
+	return c.WithNeededLabels(n, actual, c.Observed.Swarm.Applications)
+}
+
+// labelUsers returns the names of the services that need undeclared labels of a node, by the labels' keys.
+func (c *Cluster) labelUsers(n *Node, actual map[string]string, services []state.Application) map[string][]string {
+	undeclared := undeclaredKeys(n, actual)
+	if len(undeclared) == 0 {
+		return nil
+	}
+	users := map[string][]string{}
+	for _, a := range services {
+		constraints := state.OwnConstraints(a.Constraints)
+		for _, text := range constraints {
+			constraint := placement.Parse(text)
+			key := constraint.Label()
+			asksForLabel := constraint.IsEqual && slices.Contains(undeclared, key) && strings.EqualFold(actual[key], constraint.Value)
+			if asksForLabel && !c.fitsAsDeclared(constraints) {
+				users[key] = lists.AppendNew(users[key], a.Name)
+			}
+		}
+	}
+	return users
+}
+
+// undeclaredKeys returns the sorted keys of the labels that a node's block does not list, if that block has labels.
+func undeclaredKeys(n *Node, actual map[string]string) []string {
+	return lists.Filter(SortedKeys(Unmarked(actual)), func(key string) bool {
+		_, isDeclared := n.Declared.Labels[key]
+		return n.Declared.Labels != nil && !isDeclared
+	})
+}
+
+// fitsAsDeclared reports whether any node fulfils the constraints once it has its declared role and labels.
+func (c *Cluster) fitsAsDeclared(constraints []string) bool {
+	return slices.ContainsFunc(c.Nodes, func(n *Node) bool {
+		entry := state.SwarmNode{ID: n.NodeID(), Hostname: n.Host.Hostname}
+		if n.Entry != nil {
+			entry = *n.Entry
+		}
+		entry.Role = n.Declared.Role
+		if n.Declared.Labels != nil {
+			entry.Labels = n.Declared.Labels
+		}
+		return len(placement.Unfulfilled(&entry, constraints)) == 0
+	})
+}
+
+// KeptLabels returns a difference for each node with undeclared labels that services need. No plan removes those.
+func (c *Cluster) KeptLabels() (list []Unmet) {
+	if !c.Usable() {
+		return nil
+	}
+	for _, n := range lists.Filter(c.Nodes, func(n *Node) bool { return n.Entry != nil && n.Doubt == nil }) {
+		users := c.labelUsers(n, n.Entry.Labels, c.Observed.Swarm.Applications)
+		var reasons []string
+		for _, key := range slices.Sorted(maps.Keys(users)) {
+			reasons = append(reasons, fmt.Sprintf("The label %q of %s is not in the configuration. It stays, because %s %s it.",
+				key, n.Declared.Name, words.Some(users[key]), words.Plural(len(users[key]), "needs", "need")))
+		}
+		if len(reasons) > 0 {
+			list = append(list, Unmet{Code: diag.NodeDiffers, About: GoalLabels(n), Node: n.Declared.Name,
+				Reason: strings.Join(reasons, " "), Remedy: LabelAdvice(n)}.Worded())
+		}
+	}
+	return list
+}
+
+// HasOnlyAddedLabels reports whether a node has all the labels that it is to have, and undeclared ones besides.
+func (c *Cluster) HasOnlyAddedLabels(n *Node) bool {
+	want, have := c.Labels(n)
+	all := Unmarked(have)
+	maps.Copy(all, want)
+	return len(undeclaredKeys(n, have)) > 0 && maps.Equal(all, have)
+}
+
+// plainKey matches the keys that HCL takes without quotes, apart from its keywords.
+var plainKey = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+
+// LabelAdvice returns a sentence with the HCL line that declares a node's undeclared labels, or "" if it has none.
+func LabelAdvice(n *Node) string {
+	if len(undeclaredKeys(n, n.Entry.Labels)) == 0 {
+		return ""
+	}
+	labels := Unmarked(n.Entry.Labels)
+	maps.Copy(labels, n.Declared.Labels)
+	items := lists.Map(SortedKeys(labels), func(key string) string {
+		value := labels[key]
+		if diag.HasSecret(value) || value == state.HiddenLabel || slices.Contains(n.Entry.SecretLabels, key) {
+			value = "VALUE"
+		}
+		if !plainKey.MatchString(key) || key == "for" {
+			key = fmt.Sprintf("%q", key)
+		}
+		return fmt.Sprintf("%s = %q", key, value)
+	})
+	line := strings.NewReplacer("${", "$${", "%{", "%%{").Replace(strings.Join(items, ", "))
+	return fmt.Sprintf("To declare the labels, write into the block of %s: labels = { %s }", n.Declared.Name, diag.Hide(line))
+}

@@ -1,0 +1,66 @@
+package data
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/forecast"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// Restores reports whether a restore, or an earlier step of the plan, restores a volume or directory.
+func (p *Planner) Restores(r Restore, held state.BackupData) bool {
+	isListed := slices.ContainsFunc(r.List, func(o Restored) bool { return o.Held.ID() == held.ID() })
+	return isListed || slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.RestoreVolume && s.DataRestore.Kind == held.Kind && s.DataRestore.Name == held.Name
+	})
+}
+
+// HomeVolumes returns a backup's volume with the nodes that are its home after the plan.
+func (p *Planner) HomeVolumes(r Restore, held state.BackupData, place *cluster.Source) []document.VolumeAt {
+	nodes := []string{place.Node}
+	if !p.Restores(r, held) && p.Plan.Move == nil {
+		nodes = p.Cluster.HomeNodes(r.From.Backup, held, place)
+	}
+	return lists.Map(nodes, func(node string) document.VolumeAt { return document.VolumeAt{Volume: place.Volume, Node: node} })
+}
+
+// tiesToKeptData returns ties for the services that a restored swarm could start away from data which are still on
+// their host. A service that waits for the restore is tied by the step that starts it.
+func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []document.Tie) {
+	for _, result := range results {
+		a := result.Service
+		waitsForImage := p.Plan.ImageOf(a.Name).Pin != "" && r.Brings()
+		waitsForRestore := result.IsRestored() || waitsForImage || slices.Contains(r.stoppedServices(), a.Name)
+		canBeTied := a.Mode == state.ModeReplicated && a.Replicas == 1 && !a.NoPlacement && r.ran(a)
+		if waitsForRestore || !canBeTied {
+			continue
+		}
+		homes := p.homesOfService(r.From.Backup, a)
+		if len(homes) != 1 || slices.Equal(result.After, homes) {
+			continue
+		}
+		isHome := func(n TargetNode) bool { return n.Declared != nil && n.Declared.Declared.Name == homes[0] }
+		switch n := lists.Find(r.To.Takers(a), isHome); {
+		case n.Declared == nil: // its own constraints keep the service away, which the wait reports
+		case n.Declared.Host.IsNode(n.ID):
+			list = append(list, document.Tie{Service: a.Name, Home: state.Home(n.ID)})
+		default:
+			list = append(list, document.Tie{Service: a.Name, Home: p.Cluster.Observed.ComingHome(homes[0], n.Hostname)})
+		}
+	}
+	return list
+}
+
+// homesOfService returns the names of the nodes whose own disks have the data that a service used at a backup.
+func (p *Planner) homesOfService(b *state.Backup, a *state.Application) (homes []string) {
+	for _, held := range b.Data {
+		place, isPlaced := p.Cluster.PlaceOf(b, held)
+		if isPlaced && !held.Shared && WorkedWith(a, place, held) && !p.Cluster.IsDisposableCopy(held) {
+			homes = lists.AppendNew(homes, p.Cluster.HomeNodes(b, held, place)...)
+		}
+	}
+	return homes
+}
