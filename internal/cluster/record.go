@@ -19,16 +19,18 @@ func (c *Cluster) HomesToRecord() []state.DataHome {
 	return slices.DeleteFunc(c.Homes().Record(), c.isUnconfirmed)
 }
 
-// isUnconfirmed reports whether a home is a first one that backups which could not be listed may contradict.
+// isUnconfirmed reports whether a home is a first one, and its only backups may be in a repository that can't be listed.
 func (c *Cluster) isUnconfirmed(h state.DataHome) bool {
 	if c.unlistedRepository() == "" {
 		return false
 	}
 	swarm := c.Observed.Swarm
 	isApproved := swarm.Owed != nil && state.NamedBy(swarm.Owed.GivenUp, h.ID)
-	return !isApproved && !slices.ContainsFunc(swarm.Homes, func(o state.DataHome) bool {
+	isRecorded := slices.ContainsFunc(swarm.Homes, func(o state.DataHome) bool {
 		return o.ID == h.ID && (o.Service == h.Service || c.Application(o.Service) == nil)
 	})
+	isAnyCopy := func(*state.BackupData) bool { return true }
+	return !isApproved && !isRecorded && c.NewestCopy(h.ID, isAnyCopy) == nil
 }
 
 // unlistedRepository returns the repository of a backup block with data whose backups could not be listed, neither

@@ -106,8 +106,8 @@ func (s *Session) ConcludeUnattended(ctx context.Context) error {
 	default: // the backup is made, and its plan's observation still shows where the services ran
 		c := cluster.Join(s.cfg, planned)
 		findings, err = health.Judge(planned, forecast.Expected(c)), nil
-		if problem := c.RecordProblem(); problem != nil {
-			err = recordProblem(problem)
+		if info := planned.Swarm.Record; info.IsUnusable() {
+			err = recordProblem(cluster.UnusableRecord(info))
 		}
 	}
 	strays := lists.Filter(findings, func(f health.Finding) bool { return f.Blame() == health.Data })

@@ -230,7 +230,8 @@ func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged
 		left.Reverted = lists.Filter(left.Reverted, func(part state.RevertedPart) bool { return !c.HasBackupAfter(part, s.Now()) })
 		record.Pending = left
 	})
-	if problem := c.UnconfirmedHomes(); err == nil && problem != nil {
+	// A schedule may have no access to the repositories of other blocks. Its own backup confirms the homes for its next run.
+	if problem := c.UnconfirmedHomes(); err == nil && problem != nil && !q.unattended {
 		return recordProblem(problem)
 	}
 	return err
