@@ -67,7 +67,7 @@ func sourceNames(list []plan.UnprotectedSource) string {
 func (j *judge) pending(list []plan.UnprotectedSource) {
 	for _, b := range j.r.Backups {
 		waiting := slices.DeleteFunc(slices.Clone(list), func(p plan.UnprotectedSource) bool {
-			return !slices.ContainsFunc(b.Sources, func(s Source) bool { return s.Name == p.Source && !s.Late && !s.Missing })
+			return !slices.ContainsFunc(b.Sources, func(s Source) bool { return s.Name == p.Source && !s.Late && !s.Missing && !s.Disposable })
 		})
 		if len(waiting) > 0 && !b.Due {
 			j.find(Note, diag.DataUnprotected, "", fmt.Sprintf("%s %s new since the last backup. The next %q backup takes %s.", sourceNames(waiting),
