@@ -9,7 +9,8 @@ import (
 )
 
 // notBackScript starts two brokers that file their data under their hostnames, a container with limits, a stack, a
-// service that crashes seven seconds after its start once /run/late/crash exists, and a container that ends well again and again.
+// service that crashes seven seconds after its start once /run/late/crash exists, a container with the volumes of a
+// removed one, and a container that ends well again and again.
 const notBackScript = `set -e
 	broker='mkdir -p /var/lib/rabbitmq/mnesia/rabbit@$(hostname); echo 1 >/var/lib/rabbitmq/mnesia/rabbit@$(hostname)/queue; exec sleep 86400'
 	serve() { name=$1; shift; docker service create -d --no-resolve-image --stop-signal KILL --restart-delay 1s --name $name "$@"; }
@@ -21,6 +22,10 @@ const notBackScript = `set -e
 	for name in web worker; do serve shop_$name --label com.docker.stack.namespace=shop localhost/box:1 sleep 86400; done
 	serve late --mount type=bind,src=/run/late,dst=/late localhost/box:1 sh -c '[ -e /late/crash ] || exec sleep 86400; sleep 7; exit 1'
 	until [ $(docker ps -q | wc -l) = 6 ] && [ -d /var/lib/docker/volumes/mq/_data/mnesia ]; do sleep 0.2; done
+	docker create --name wikidata -v /own -v pages:/pages -v /srv/wiki:/conf localhost/box:1 true
+	run wiki --restart always --volumes-from wikidata localhost/box:1 sleep 86400
+	docker exec wiki sh -c 'for dir in own pages conf; do echo $dir >/$dir/file; done'
+	docker rm wikidata
 	run cycler --restart always localhost/box:1 sleep 11`
 
 // TestWhatIsNotBackFailsTheRun has runs whose steps all succeed, and which leave an application wrong.
@@ -31,6 +36,7 @@ func TestWhatIsNotBackFailsTheRun(t *testing.T) {
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
 	s.applies(0)
+	s.restoresWithoutTheVolumesOwner()
 
 	s.on("m1", "mkdir /srv/web && docker run -d --stop-signal KILL --name web -v /srv/web:/data localhost/box:1 sleep 86400 && mv /srv/web /srv/old && cp -a /srv/old /srv/web")
 	s.applies(0, "-backup")
@@ -64,4 +70,14 @@ func TestWhatIsNotBackFailsTheRun(t *testing.T) {
 
 	s.on("m1", "docker service rm late && docker service create -d --no-resolve-image --name files --mount type=cluster,src=uploads,dst=/data localhost/box:1 sleep 86400")
 	s.prints(s.applies(1, "-backup"), "volume.uploads", "cluster volume")
+}
+
+// restoresWithoutTheVolumesOwner restores a container whose --volumes-from names a container that no backup has.
+func (s *shop) restoresWithoutTheVolumesOwner() {
+	s.t.Helper()
+	s.on("m1", "docker rm -fv wiki && docker volume rm pages && rm -r /srv/wiki")
+	s.applies(0, "-restore=latest", "-only=container.wiki")
+	if have := s.on("m1", "docker exec wiki cat /own/file /pages/file /conf/file"); have != "own\npages\nconf" {
+		s.t.Errorf("the container has %q", have)
+	}
 }

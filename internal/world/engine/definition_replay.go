@@ -26,7 +26,8 @@ type creation struct {
 	host            *container.HostConfig
 	endpoints       map[string]*network.EndpointSettings // by the names of their networks
 	origin, imageID string
-	first           string // the network that it is made with
+	first           string   // the network that it is made with
+	inherited       []string // see inheritedBinds
 }
 
 // creation returns the request that makes the container again. volumes has the new names of anonymous volumes.
@@ -49,6 +50,7 @@ func (d Definition) creation(volumes map[string]string) (creation, error) {
 	}
 	c.nameOwners(d.Owners)
 	c.mountAnonymous(was.Mounts, volumes)
+	c.inherited = inheritedBinds(c.host, was.Mounts)
 	c.setEndpoints(was, d.Networks)
 	return c, nil
 }

@@ -39,7 +39,7 @@ func (d Definition) Spec(name string) state.Spec {
 		}
 		set("ports."+string(port), lists.Set(published)...)
 	}
-	mounts := slices.Clone(c.host.Binds)
+	mounts := slices.Concat(c.host.Binds, c.inherited)
 	for _, m := range c.host.Mounts {
 		if !anonymous.MatchString(m.Source) {
 			mounts = append(mounts, fmt.Sprint(m.Source, ":", m.Target, ":", m.ReadOnly))

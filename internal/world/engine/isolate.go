@@ -164,6 +164,13 @@ func (d Definition) Isolated() (_ Definition, r Restriction) {
 		}
 		c.HostConfig.Binds = append(c.HostConfig.Binds, bind)
 	}
+	// The recorded mounts stand in for --volumes-from if its container is gone, so the same limits apply to them.
+	c.Mounts = slices.DeleteFunc(c.Mounts, func(m container.MountPoint) bool {
+		return m.Type == mount.TypeBind && !new(Restriction).allowsPath(m.Source)
+	})
+	for i := range c.Mounts {
+		c.Mounts[i].Propagation = ""
+	}
 	if len(h.Devices)+len(h.DeviceRequests) > 0 {
 		r.Without = append(r.Without, "its devices")
 	}

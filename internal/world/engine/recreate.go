@@ -124,6 +124,9 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 		}
 		asked.config.Labels[composeImage] = found.ID
 	}
+	if err := c.replaceGoneOwners(ctx, asked); err != nil {
+		return "", err
+	}
 	if err := c.ensureVolumes(ctx, r); err != nil {
 		return "", err
 	}
