@@ -58,6 +58,8 @@ type Record struct {
 	Down Workload `json:"down,omitzero"`
 	// Of complain: the service or container that runs, and does not serve as a member of its store.
 	Member string `json:"member,omitempty"`
+	// Of complain: the step was allowed to restore a copy that has lost files.
+	IsIncomplete bool `json:"is_incomplete,omitempty"`
 	// Of outcome: the step has restored nothing, because its place holds data.
 	Kept bool `json:"kept,omitempty"`
 

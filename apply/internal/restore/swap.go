@@ -222,17 +222,20 @@ func (t *task) allowIncomplete(loss string, replacesData bool) error {
 	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.IncompleteCopy, Node: t.Step.Node,
 		Summary: "An incomplete copy would replace " + source, Detail: words.Sentence(loss),
 		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with -approve=" + strings.Join(append(runstate.NeedsApproval(t.Plan), diag.IncompleteCopy), ",")}
+	recorded := t.Journal.Complaints[t.Step.ID]
 	switch {
-	case slices.ContainsFunc(t.Journal.Complaints[t.Step.ID], func(c journal.Record) bool { return c.Text == text }):
-		return nil
+	case slices.ContainsFunc(recorded, func(c journal.Record) bool { return c.IsIncomplete }): // an earlier try was allowed
 	case t.Plan.Move != nil:
 		refusal.Remedy = "The old server still has the files. Make a new backup there, then move again."
 		return refusal
 	case replacesData && !slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy):
 		return refusal
 	}
+	if isShown := slices.ContainsFunc(recorded, func(c journal.Record) bool { return c.Text == text }); isShown {
+		return nil
+	}
 	t.Note(t.Step, "%s", text)
-	return t.Complain(text)
+	return t.Record(journal.Record{Type: journal.Complain, Text: text, IsIncomplete: true})
 }
 
 // guardRestoreFiles refuses a source that another run has begun to restore as a whole: it would set the files aside.

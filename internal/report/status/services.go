@@ -56,6 +56,8 @@ func (j *judge) isToldElsewhere(f health.Finding) bool {
 	if f.DirectoryFault == state.DirectoryReplaced && verdict.AreSuspect(j.flaws, f.Data) {
 		return true
 	}
-	isItsGoal := func(u plan.Unmet) bool { return u.Code == diag.ServiceWaits && u.About.Value == "run "+f.Name }
+	isItsGoal := func(u plan.Unmet) bool {
+		return u.Code == diag.ServiceWaits && f.Name != "" && u.About.Subject == f.Name
+	}
 	return slices.ContainsFunc(j.plan.Unmet, isItsGoal)
 }

@@ -126,7 +126,7 @@ func (p *Planner) staysDown(r forecast.Result) {
 	if isAsDeclared || r.Tie == "" && !fails || isExplained {
 		return
 	}
-	u := cluster.Unmet{Code: diag.ServiceWaits, About: cluster.Goal{Value: "run " + r.Name}, Reason: r.Name + " " + r.Text, Remedy: p.otherWay(r), Fails: fails}
+	u := cluster.Unmet{Code: diag.ServiceWaits, About: cluster.Goal{Subject: r.Name, Value: "run " + r.Name}, Reason: r.Name + " " + r.Text, Remedy: p.otherWay(r), Fails: fails}
 	if r.Keeper != nil && !r.Keeper.Down() {
 		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s", r.Keeper.Name, p.Cluster.Entry(&r.Keeper.SwarmNode))
 		if r.Keeper.Declared != nil {

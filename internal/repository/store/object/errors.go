@@ -150,10 +150,12 @@ func (s Service) explainSilence(err error) error {
 	var lookup *net.DNSError
 	var op *net.OpError
 	var address *url.Error
+	// The libraries that fetch tokens may keep only the text of the transport's error. Both sides use the same method.
+	isStalled := errors.As(err, &silent) || strings.Contains(err.Error(), errStalled{StallAfter}.Error())
 	switch {
 	case strings.Contains(text, "Missing Region"):
 		return repoerr.Plain("its region is not known", "write it into the repository's url, ?region=eu-west-1, or set AWS_REGION", err)
-	case strings.Contains(err.Error(), errStalled{StallAfter}.Error()) && fetchesToken.MatchString(err.Error()):
+	case isStalled && fetchesToken.MatchString(err.Error()):
 		return repoerr.Plain("the credentials could not be fetched: "+errStalled{StallAfter}.Error(), "check the token server and the network, then run it again", err)
 	case strings.Contains(text, "get credentials"), strings.Contains(text, "could not find default credentials"),
 		strings.Contains(text, "DefaultAzureCredential"), strings.Contains(text, "failed to get shared config profile"):
