@@ -34,3 +34,34 @@ func TestQuiesceLosesNoSQLiteLog(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedProbeRefusesOnlyAStopThatMayLoseData(t *testing.T) {
+	named := []state.DataMount{{Type: state.MountVolume, Source: "notes"}}
+	anonymous := []state.DataMount{{Type: state.MountVolume, Source: strings.Repeat("a", 64), AnonymousAt: "/data"}}
+	for name, c := range map[string]struct {
+		task      state.LocalContainer
+		isStopped bool
+	}{
+		"a named volume":        {state.LocalContainer{Running: true, Mounts: named}, true},
+		"an anonymous volume":   {state.LocalContainer{Running: true, Mounts: anonymous}, false},
+		"a task that has ended": {state.LocalContainer{Mounts: anonymous}, true},
+		"a file mounted alone":  {state.LocalContainer{Running: true, IsSQLiteLogUnknown: true}, false},
+	} {
+		g := plantest.Of("log", "", func(st *state.State) {
+			c.task.Service = "notes"
+			st.Swarm.Services = []state.ServiceScale{{ID: "s1", Name: "notes", Mode: state.ModeReplicated, Replicas: 1}}
+			st.Host("m3").Storage = &state.Storage{AreDatabasesUnknown: true, Containers: []state.LocalContainer{c.task}}
+		})
+		g.Config = strings.Replace(g.Config, "  swarm {", `directory "notes" {
+			node = "m1"
+			path = "/srv/notes"
+			quiesce = ["notes"]
+			on_error = "continue"
+		}
+		swarm {`, 1)
+		kinds := plantest.KindsOf(plantest.PlanOf(t, plantest.Given(t, g)))
+		if slices.Contains(kinds, plan.Quiesce) != c.isStopped || !slices.Contains(kinds, plan.Verify) {
+			t.Errorf("%s: the steps are %v", name, kinds)
+		}
+	}
+}

@@ -16,15 +16,24 @@ var inAnonymousVolume = regexp.MustCompile(`/volumes/([0-9a-f]{64})/_data(/|$)`)
 type AnonymousDatabase struct {
 	Service, Node, Volume string
 	Server                state.LocalDatabase
+	// IsUnconfirmed reports that the search for databases has failed on the node. Server is empty then.
+	IsUnconfirmed bool
 }
 
 // Reason returns why the service must not be scaled to 0, as a clause.
 func (d *AnonymousDatabase) Reason() string {
+	if d.IsUnconfirmed {
+		return fmt.Sprintf("%s might lose a database if it were scaled to 0: it has the anonymous volume %s on %s, "+
+			"where the search for databases has failed", d.Service, d.Volume, d.Node)
+	}
 	return fmt.Sprintf("%s would lose its database if it were scaled to 0: the files are in the anonymous volume %s on %s", d.Service, d.Volume, d.Node)
 }
 
 // Remedy returns the sentences that say how to go on.
 func (d *AnonymousDatabase) Remedy() string {
+	if d.IsUnconfirmed {
+		return "Make sure that " + d.Node + " answers, then plan again"
+	}
 	return fmt.Sprintf("Dump the database, mount a named volume at %s, and load the dump. If none of its data need a backup, give the service the label %s=false",
 		d.Server.Directory, state.BackupLabel)
 }

@@ -49,7 +49,7 @@ func (c *Cluster) dumpObstacle(d *Source) Obstacle {
 // DataMounts returns the mounts in which a service may keep a database. It has none if that is known to lie elsewhere.
 func (c *Cluster) DataMounts(service string) []state.DataMount {
 	a := c.Application(service)
-	isHomeless := slices.ContainsFunc(c.Inventory().Homeless, func(db state.Database) bool { return db.Name == service })
+	isHomeless := slices.ContainsFunc(c.DatabasesInNoSource(), func(db state.Database) bool { return db.Name == service })
 	if a == nil || isHomeless || c.AnonymousDatabaseOf(service) != nil {
 		return nil
 	}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -71,13 +72,17 @@ func (c *Cluster) serviceObstacle(d *Source) Obstacle {
 		return Obstacle{}
 	}
 	for _, name := range d.Quiesce {
-		if db := c.AnonymousDatabaseOf(name); db != nil {
+		if db := c.DatabaseLostByStop(name); db != nil {
 			return Obstacle{Code: diag.DataUnusable, Text: db.Reason() + ". " + db.Remedy()}
 		}
 		for _, h := range lists.Filter(c.Observed.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
 			if o := lists.Find(h.Storage.Containers, func(o state.LocalContainer) bool { return o.Service == name && o.SQLiteLog != "" }); o.SQLiteLog != "" {
 				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a SQLite file mounted alone, so quiesce would lose the writes in %s of the container %s on %s. %s",
 					name, o.SQLiteLog, o.Name, h.Name, state.LoneSQLiteRemedy)}
+			}
+			if slices.ContainsFunc(h.Storage.Containers, func(o state.LocalContainer) bool { return o.Service == name && o.IsSQLiteLogUnknown }) {
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a file mounted alone, and the search for its SQLite log on %s has failed, "+
+					"so quiesce might lose writes. The next plan searches again", name, h.Name)}
 			}
 		}
 		switch s := sw.Service(name); {

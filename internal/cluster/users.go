@@ -110,7 +110,7 @@ func (c *Cluster) ApplicationOf(user string) string {
 
 // Homeless returns the databases whose files lie in no source, and of which no block makes a dump.
 func (c *Cluster) Homeless() []state.Database {
-	return lists.Filter(c.Inventory().Homeless, func(db state.Database) bool {
+	return lists.Filter(c.DatabasesInNoSource(), func(db state.Database) bool {
 		return !slices.ContainsFunc(c.Sources, func(d *Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
 	})
 }

@@ -7,10 +7,14 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -96,18 +100,17 @@ func (r *Repository) dropNotes(ctx context.Context, prefix string, there []store
 	}
 }
 
-// addChecks adds what stands beside a manifest to what is in it, and gives which damage that takes back. Nothing
-// that is restored rests on that, so a note that can't be read is passed over.
-func (r *Repository) addChecks(ctx context.Context, b *state.Backup, id string, there []store.Object) (takenBack time.Time) {
+// addChecks adds what stands beside a manifest to what is in it, and gives which damage that takes back. On add-only
+// storage a note is the only record of damage, so a note that the storage does not return is an error.
+func (r *Repository) addChecks(ctx context.Context, b *state.Backup, id string, there []store.Object) (takenBack time.Time, _ error) {
 	all := notes(r.backupPrefix(id), there)
 	for _, o := range all {
 		if !sameMoment(all[0], o) {
 			continue
 		}
-		data, err := store.ReadAll(ctx, r.store, o.Key, store.RecordLimit)
-		var c laterChecks
-		if err != nil || json.Unmarshal(data, &c) != nil {
-			continue
+		c, err := r.readNote(ctx, o)
+		if err != nil {
+			return time.Time{}, err
 		}
 		if c.TakenBack.After(takenBack) {
 			takenBack = c.TakenBack
@@ -120,7 +123,23 @@ func (r *Repository) addChecks(ctx context.Context, b *state.Backup, id string, 
 	if at := foundDamage(b); !at.IsZero() && at.Equal(takenBack) {
 		b.Checked.Drill = nil
 	}
-	return takenBack
+	return takenBack, nil
+}
+
+// readNote returns the checks in a note. A corrupt note counts as damage until a later check finds the backup whole.
+func (r *Repository) readNote(ctx context.Context, o store.Object) (c laterChecks, _ error) {
+	data, err := store.ReadAll(ctx, r.store, o.Key, store.RecordLimit)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), err == nil && len(data) == 0: // see dropNotes: the manifest has it by now
+		return c, nil
+	case err != nil && !errors.Is(err, repoerr.ErrTooLong):
+		return c, fmt.Errorf("%s: %w", o.Key, err)
+	case err != nil || json.Unmarshal(data, &c) != nil:
+		damage := state.Drill{At: notedAt(o), Node: "this machine", Damaged: true,
+			Problem: "the result of its last check, " + path.Base(o.Key) + ", is corrupt"}
+		return laterChecks{Checked: &state.Checks{Drill: &damage}}, nil
+	}
+	return c, nil
 }
 
 // together are the checks of both.

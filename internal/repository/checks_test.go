@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"strings"
 	"testing"
 	"time"
@@ -95,5 +96,46 @@ func TestChecksCostListingsNothing(t *testing.T) {
 		if list, err := r.List(ctx); err != nil || len(list) != 1 || !list[0].OpenedAt.Equal(at) || s.reads != 1 {
 			t.Errorf("day %d: %d objects were read for one backup: %+v, %v", day, s.reads, list, err)
 		}
+	}
+}
+
+// failingNotes is a storage that lists the notes of checks, and does not return them.
+type failingNotes struct {
+	store.Store
+	err error
+}
+
+func (s failingNotes) Open(ctx context.Context, key string) (io.ReadCloser, error) {
+	if strings.Contains(key, checksPrefix) {
+		return nil, s.err
+	}
+	return s.Store.Open(ctx, key)
+}
+
+func TestAnUnreadableNoteIsNotSkipped(t *testing.T) {
+	t.Parallel()
+	r, _ := newRepository(t)
+	storedIn(t, r)
+	working := r.store
+	if err := store.WriteAll(ctx, working, r.key(testID, r.newNote(testID, nil)), []byte("{")); err != nil {
+		t.Fatal(err)
+	}
+	r.store = failingNotes{working, errors.New("timeout")}
+	if list, err := r.List(ctx); err == nil && list[0].Problem == nil {
+		t.Error("a backup with an unread note counts as good")
+	}
+	r.store = failingNotes{working, fs.ErrNotExist}
+	if b, err := r.Get(ctx, testID); err != nil || b.StoredDamaged() {
+		t.Errorf("with a note that was just removed: %+v, %v", b.Checked, err)
+	}
+	r.store = working
+	if b, err := r.Get(ctx, testID); err != nil || !b.StoredDamaged() {
+		t.Errorf("with a corrupt note: %+v, %v", b.Checked, err)
+	}
+	if err := r.RecordChecked(ctx, testID, state.LevelRaft, true, r.clock.Now().Add(time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	if b, err := r.Get(ctx, testID); err != nil || b.StoredDamaged() || len(b.Suspect) > 0 {
+		t.Errorf("after a new check: %+v, %v", b.Checked, err)
 	}
 }

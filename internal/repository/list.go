@@ -196,7 +196,9 @@ func (r *Repository) read(ctx context.Context, id string, there []store.Object, 
 	}
 	b.Problem, b.KeptUntil = r.checkSizes(id, b.Stored, slices.Concat(there, shared)), manifestKept(r.backupPrefix(id), there)
 	b.RemovalRefusedAt = removalRefused(r.backupPrefix(id), there)
-	r.addChecks(ctx, &b, id, there)
+	if _, err := r.addChecks(ctx, &b, id, there); err != nil {
+		return state.Backup{}, &unread{err}
+	}
 	if b.Checked != nil && b.Checked.Drill != nil {
 		b.Drilled(*b.Checked.Drill)
 	}

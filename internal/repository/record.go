@@ -79,7 +79,9 @@ func (w *recorder) read(ctx context.Context) (m state.Backup, c laterChecks, cha
 		return m, c, false, errors.Join(err, errOtherForm)
 	}
 	others := slices.DeleteFunc(slices.Clone(w.there), func(o store.Object) bool { return o.Key == w.note })
-	c.TakenBack = w.repo.addChecks(ctx, &m, w.id, others)
+	if c.TakenBack, err = w.repo.addChecks(ctx, &m, w.id, others); err != nil {
+		return m, c, false, err
+	}
 	damage := foundDamage(&m)
 	changed = w.change(&m)
 	if !damage.IsZero() && foundDamage(&m).IsZero() {

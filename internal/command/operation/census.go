@@ -26,6 +26,7 @@ type censuses struct {
 	mu       sync.Mutex
 	pending  map[string]pendingCensus // by the repository's name
 	isMarked map[string]bool          // the repositories that markNewLoss has marked
+	damaged  sync.Map                 // the repositories whose census was reported as unreadable
 }
 
 type pendingCensus struct {
@@ -56,13 +57,40 @@ func (s *Session) readCensus() map[string]census.History {
 	earlier := map[string]census.History{}
 	for _, r := range s.cfg.Repositories {
 		if r.AsOf == "" && s.drilled == nil && s.journal != "" {
-			var h census.History
-			text, _ := os.ReadFile(s.censusFile(r.Name))
-			_ = json.Unmarshal(text, &h) // without the file, only the repository's notes count
-			earlier[r.Name] = h
+			earlier[r.Name] = s.loadCensus(r.Name)
 		}
 	}
 	return earlier
+}
+
+// censusCopy ends the name of a census file's second copy.
+const censusCopy = ".copy"
+
+// loadCensus reads one repository's census, or its copy if the file is damaged. Without a file, only the repository's
+// notes count. Nothing can rebuild two damaged files, so that is reported, and a new census begins.
+func (s *Session) loadCensus(name string) census.History {
+	h, err := readJSONFile[census.History](s.censusFile(name))
+	if err == nil || errors.Is(err, os.ErrNotExist) {
+		return h
+	}
+	if h, err := readJSONFile[census.History](s.censusFile(name) + censusCopy); err == nil {
+		return h
+	}
+	if _, isReported := s.censuses.damaged.LoadOrStore(name, true); !isReported {
+		s.Screen(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning,
+			Summary: "It is not known whether repository " + name + " has lost backups",
+			Detail:  fmt.Sprintf("This machine's list of its backups, %s, can't be read: %s.", s.censusFile(name), err),
+			Remedy:  "Check that no backup is missing: requeen backup list"}})
+	}
+	return nil
+}
+
+func readJSONFile[T any](name string) (value T, err error) {
+	text, err := os.ReadFile(name)
+	if err == nil {
+		err = json.Unmarshal(text, &value)
+	}
+	return value, err
 }
 
 // takeCensus enters the vanished backups into an observation. A repository that can't be listed keeps its earlier losses.
@@ -129,7 +157,7 @@ func (s *Session) writeCensus(name string, h census.History) error {
 	if err := errors.Join(err, os.MkdirAll(s.journal, 0o700)); err != nil {
 		return err
 	}
-	return atomicfile.Write(s.censusFile(name), text)
+	return errors.Join(atomicfile.Write(s.censusFile(name), text), atomicfile.Write(s.censusFile(name)+censusCopy, text))
 }
 
 // markNewLosses precedes a run that writes: whatever destroyed backups may also have overwritten the data that new ones build on.

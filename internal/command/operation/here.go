@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/apply"
@@ -193,15 +194,27 @@ func restoredBy(p *plan.Plan) (ids []string) {
 	return ids
 }
 
+// unreadableRestoreHold is how long a damaged note protects its backup, since the plan's expiry is not known.
+const unreadableRestoreHold = 30 * 24 * time.Hour
+
+// unreadableRestore rebuilds a damaged note from the name and the time of its file.
+func unreadableRestore(e os.DirEntry) restoring {
+	id, isNote := strings.CutSuffix(e.Name(), ".json")
+	info, err := e.Info()
+	if err != nil || !isNote {
+		return restoring{}
+	}
+	return restoring{Backup: id, Until: info.ModTime().Add(unreadableRestoreHold)}
+}
+
 // Restores are the backups that saved plans of this machine, and runs that were cut,
-// restore. What can't be read tells nothing, and stops no plan.
+// restore. A run whose journal is broken can't be continued, and so needs no backup.
 func (s *Session) Restores(now time.Time) (ids []string) {
 	entries, _ := os.ReadDir(s.restoresDir())
 	for _, e := range entries {
-		var r restoring
-		data, err := os.ReadFile(filepath.Join(s.restoresDir(), e.Name()))
-		if err != nil || json.Unmarshal(data, &r) != nil {
-			continue
+		r, err := readJSONFile[restoring](filepath.Join(s.restoresDir(), e.Name()))
+		if err != nil || r.Backup == "" {
+			r = unreadableRestore(e)
 		}
 		if now.Before(r.Until) {
 			ids = append(ids, r.Backup)

@@ -1,6 +1,8 @@
 package operation
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -8,6 +10,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/requeen/requeen/internal/rules/census"
 	"github.com/requeen/requeen/internal/testing/fixture"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -65,5 +68,22 @@ func TestRestoresAreNoted(t *testing.T) {
 	p.Recovery.Backup = "20250309T230000Z-0a1b2c"
 	if err := s.noteRestore(p); err != nil || len(s.Restores(now)) != 2 {
 		t.Errorf("%v, %v", err, s.Restores(now))
+	}
+}
+
+func TestDamagedLocalRecordsAreNotTakenForEmpty(t *testing.T) {
+	const id = "20250309T220000Z-0a1b2c"
+	cfg := &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "main"}}}
+	s, now := &Session{journal: t.TempDir(), cfg: cfg}, time.Now()
+	err := errors.Join(s.writeCensus("main", make(census.History, 1)), os.WriteFile(s.censusFile("main"), nil, 0o600),
+		os.MkdirAll(s.restoresDir(), 0o700), os.WriteFile(filepath.Join(s.restoresDir(), id+".json"), nil, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(s.readCensus()["main"]) != 1 {
+		t.Error("the census has begun anew")
+	}
+	if !slices.Equal(s.Restores(now), []string{id}) || len(s.Restores(now.Add(2*unreadableRestoreHold))) > 0 {
+		t.Errorf("the protected backups are %v", s.Restores(now))
 	}
 }

@@ -3,6 +3,7 @@ package schedule
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,6 +28,8 @@ const (
 type safetyHistory struct {
 	state.Safety
 	Warning string `json:"warning,omitempty"`
+	// IsLost reports that the history was damaged, so the next result may be a change for the worse.
+	IsLost bool `json:"is_lost,omitempty"`
 }
 
 // ProbeSafety finds out whether this machine's credentials can destroy the backups in a repository.
@@ -49,8 +52,12 @@ func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name strin
 // probeDaily probes each bucket of a schedule once per day of UTC, and keeps the results on the schedule's host.
 func (s *Runner) probeDaily(ctx context.Context, backup string) {
 	results, history := map[string]state.Safety{}, map[string]safetyHistory{}
-	s.readNote(safetyResultsFile, &results)
-	s.readNote(safetyHistoryFile, &history)
+	_ = s.readNote(safetyResultsFile, &results) // without results, each bucket is probed again
+	if err := s.readNote(safetyHistoryFile, &history); err != nil {
+		s.Warn("The history of the buckets' probes can't be read", err)
+		history = s.rebuiltHistory(results)
+		s.writeNote(safetyHistoryFile, history)
+	}
 	for _, name := range s.Config().Backup(backup).Places() {
 		url := s.Config().Repository(name).URL
 		key := status.SafetyKey(url)
@@ -70,19 +77,40 @@ func (h safetyHistory) after(name string, now state.Safety) safetyHistory {
 	switch {
 	case now.IsTransient:
 		return h
+	case h.IsLost && now.Result != state.Safe:
+		h.Warning = fmt.Sprintf("Backups in %q may be less safe from a break-in. On %s: %s. The earlier results can't be read.", name,
+			now.CheckedAt.Format(time.DateOnly), status.SafetyText(now))
 	case h.Result == "" || status.IsLessSafe(h.Safety, now):
 		h.Warning = ""
 	case status.IsLessSafe(now, h.Safety):
 		h.Warning = fmt.Sprintf("Backups in %q are less safe from a break-in. On %s: %s. Before: %s.", name, now.CheckedAt.Format(time.DateOnly),
 			status.SafetyText(now), status.SafetyText(h.Safety))
 	}
-	return safetyHistory{now, h.Warning}
+	return safetyHistory{Safety: now, Warning: h.Warning}
 }
 
-// readNote takes a missing or damaged file for an empty one.
-func (s *Runner) readNote(name string, into any) {
-	text, _ := os.ReadFile(filepath.Join(s.JournalRoot(), name))
-	_ = json.Unmarshal(text, into)
+// rebuiltHistory replaces a damaged history by the last results, where those are clear.
+func (s *Runner) rebuiltHistory(results map[string]state.Safety) map[string]safetyHistory {
+	history := map[string]safetyHistory{}
+	for _, r := range s.Config().Repositories {
+		history[r.Name] = safetyHistory{IsLost: true}
+		if last := results[status.SafetyKey(r.URL)]; last.Result != "" && !last.IsTransient {
+			history[r.Name] = safetyHistory{Safety: last}
+		}
+	}
+	return history
+}
+
+// readNote takes a missing file for an empty one.
+func (s *Runner) readNote(name string, into any) error {
+	text, err := os.ReadFile(filepath.Join(s.JournalRoot(), name))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
 }
 
 func (s *Runner) writeNote(name string, value any) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -51,5 +52,17 @@ func TestSafetyIsProbedDaily(t *testing.T) {
 	}
 	if requests.Load() != 2 {
 		t.Errorf("%d requests in two days", requests.Load())
+	}
+}
+
+func TestADamagedHistoryHidesNoWorseResult(t *testing.T) {
+	const url = "s3://bucket"
+	s := newRunner(t, &schema.Config{Repositories: []schema.Repository{{Name: "bucket", URL: url}}})
+	safe, deletable := state.Safety{Result: state.Safe}, state.Safety{Result: state.Deletable}
+	for _, results := range []map[string]state.Safety{nil, {status.SafetyKey(url): safe}} {
+		h := s.rebuiltHistory(results)["bucket"]
+		if h.after("bucket", deletable).Warning == "" || h.after("bucket", safe).Warning != "" {
+			t.Errorf("with the results %v, the history is %+v", results, h)
+		}
 	}
 }

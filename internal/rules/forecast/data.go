@@ -148,7 +148,7 @@ func (s *service) volatilePlaces(n *Node) (list []place) {
 			list = append(list, p)
 		}
 	}
-	if slices.ContainsFunc(c.Inventory().Homeless, func(db state.Database) bool { return db.Name == s.Name }) && len(list) == 0 {
+	if slices.ContainsFunc(c.DatabasesInNoSource(), func(db state.Database) bool { return db.Name == s.Name }) && len(list) == 0 {
 		list = append(list, place{state.DatabasePart, s.Name, true})
 	}
 	return list

@@ -38,12 +38,6 @@ func (h *Host) Databases(ctx context.Context, directory string) (Databases, erro
 	return parseDatabases(out.String())
 }
 
-// Servers returns the servers for a plan to show, none where the host does not answer. A backup asks again.
-func (h *Host) Servers(ctx context.Context) []state.LocalDatabase {
-	found, _ := h.Databases(ctx, "")
-	return found.Servers
-}
-
 // databasesArgs returns the arguments of scripts.Databases, which has no names of its own.
 func databasesArgs(directory string) []string {
 	var processes, tests []string

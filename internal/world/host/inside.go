@@ -25,6 +25,10 @@ func (h *Host) Inside(ctx context.Context, machineID string, mounts []state.Live
 	}
 	for line := range strings.Lines(out) {
 		var number int
+		if _, err := fmt.Sscanf(line, "unreadable %d", &number); err == nil && number >= 0 && number < len(mounts) {
+			mounts[number].IsUnreadable = true
+			continue
+		}
 		var inside, outside string
 		var owner, firstInside, first, count int64
 		var changed float64

@@ -27,3 +27,12 @@ func TestInsideComparesAMountWithItsPlaceOnTheHost(t *testing.T) {
 		t.Errorf("the root is observed as %+v, and the mount of no process as %+v", root, seen[3])
 	}
 }
+
+func TestInsideTellsAnUnreadableMountFromAnEndedProcess(t *testing.T) {
+	f := newFakeHost(t)
+	mounts := []state.LiveMount{{Process: os.Getpid(), Target: "/", Path: f.path("gone")}, {Process: 1 << 30, Target: "/", Path: "/"}}
+	seen, err := f.host.Inside(t.Context(), "machine1", mounts)
+	if err != nil || !seen[0].IsUnreadable || seen[1].IsUnreadable {
+		t.Errorf("the mounts are %+v: %v", seen, err)
+	}
+}

@@ -75,7 +75,6 @@ type Inspector interface {
 	BesideEach(ctx context.Context, machineID string, places, dirs []string) (map[string]map[string]string, error)
 	Mounters(ctx context.Context, machineID string, places []string) ([][]Mounter, error)
 	Inside(ctx context.Context, machineID string, mounts []state.LiveMount) ([]state.LiveMount, error)
-	Servers(ctx context.Context) []state.LocalDatabase
 	Databases(ctx context.Context, directory string) (Databases, error)
 	ErlangNodes(ctx context.Context, directories []string) ([]ErlangNode, error)
 	ListeningPorts(ctx context.Context) (map[string][]int, error)

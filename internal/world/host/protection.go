@@ -24,6 +24,8 @@ func (h *Host) RecordProtection(ctx context.Context, cluster, machineID string, 
 }
 
 // parseAppliedProtection returns the record that RecordProtection wrote, or nil if it is absent or damaged.
+// nil means unknown, not unchanged: a plan then uses the record of another manager or of a schedule. Without any, it
+// compares with the manifests, counts the backups that keep would delete, and lists the old settings as not known.
 func parseAppliedProtection(line string) *state.AppliedProtection {
 	record := new(state.AppliedProtection)
 	if json.Unmarshal([]byte(line), record) != nil || record.At.IsZero() {

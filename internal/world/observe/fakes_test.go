@@ -342,7 +342,9 @@ func (w *world) ports() ports {
 
 func (m *fakeMachine) Paths(context.Context, []string) host.PathReport { return host.PathReport{} }
 
-func (m *fakeMachine) Servers(context.Context) []state.LocalDatabase { return nil }
+func (m *fakeMachine) Databases(context.Context, string) (host.Databases, error) {
+	return host.Databases{}, nil
+}
 
 func (m *fakeMachine) ReadFiles(context.Context, []string) map[string][]byte {
 	return map[string][]byte{}

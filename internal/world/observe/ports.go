@@ -51,7 +51,7 @@ type machine interface {
 	Directories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport
 	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []host.ListedFile, isComplete bool)
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
-	Servers(ctx context.Context) []state.LocalDatabase
+	Databases(ctx context.Context, directory string) (host.Databases, error)
 }
 
 // probe is what a host is asked for in one remote command.

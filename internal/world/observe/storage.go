@@ -3,7 +3,6 @@ package observe
 import (
 	"context"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -13,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
-	"github.com/requeen/requeen/schema"
 )
 
 // storage asks the hosts what they keep for applications, where the options say so.
@@ -46,30 +44,6 @@ func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
 	}
 }
 
-// addSQLiteLogs finds the logs that tasks would lose when a backup stops them.
-func (l *look) addSQLiteLogs(ctx context.Context, e engineAPI, containers []state.LocalContainer) {
-	isMounted := map[string]bool{}
-	for _, c := range containers {
-		stops := func(d schema.Data) bool { return slices.Contains(d.Quiesce, c.Service) }
-		if c.Running && slices.ContainsFunc(l.cfg.Backups, func(b schema.Backup) bool { return slices.ContainsFunc(b.Data, stops) }) {
-			for _, m := range lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Type == state.MountBind }) {
-				isMounted[m.Source] = true
-			}
-		}
-	}
-	if len(isMounted) == 0 {
-		return
-	}
-	call, cancel := bounded(ctx, l.o.HostTimeout)
-	defer cancel()
-	logs, _ := e.FileLogs(call, func(source string) bool { return isMounted[path.Clean(source)] }, "-wal")
-	for _, log := range logs {
-		if c := lists.Pointer(containers, func(c *state.LocalContainer) bool { return c.ID == log.Container }); c != nil {
-			c.SQLiteLog = log.Path
-		}
-	}
-}
-
 // storageOf leaves a node unchecked whose engine does not answer in time.
 func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed []state.BackupData, recorded []string) {
 	call, cancel := moving(ctx, max(l.o.SwarmTimeout, l.o.HostTimeout), r.heard.time)
@@ -80,13 +54,11 @@ func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed
 		return
 	}
 	r.host.Storage = &storage
-	l.addSQLiteLogs(ctx, r.engine, storage.Containers)
 	l.addProjectFiles(ctx, m, storage.Containers)
 	l.paths(ctx, m, &r.host, lists.AppendNew(applications.PathsToCheck(swarm, &r.host, listed), recorded...))
+	l.addSQLiteLogs(ctx, r.engine, &r.host)
 	if swarm != nil && len(storage.Containers) > 0 {
-		call, cancel := bounded(ctx, l.o.HostTimeout)
-		defer cancel()
-		storage.Databases = m.Servers(call)
+		l.addDatabases(ctx, m, &storage)
 	}
 	if swarm != nil {
 		askForIncomplete(ctx, m, r.engine, swarm, &storage)

@@ -257,11 +257,11 @@ func (p *Mover) checkMove(m *cluster.Move) {
 		p.compareTargets(m)
 	}
 	for _, s := range m.Stopped() {
-		if db := p.Cluster.AnonymousDatabaseOf(s.Name); db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
+		if db := p.Cluster.DatabaseLostByStop(s.Name); db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
 			p.refuseMove(m, "The service "+db.Reason(), db.Remedy()+".")
 		}
 	}
-	for _, db := range p.Cluster.Inventory().Homeless {
+	for _, db := range p.Cluster.DatabasesInNoSource() {
 		if slices.Contains(m.Users, p.Cluster.ApplicationOf(db.Name)) {
 			p.refuseMove(m, fmt.Sprintf("The database of %s lies in no volume, and would be lost with its container", db.Name), "Dump the database, mount a named volume for its files, and load the dump.")
 		}

@@ -187,11 +187,6 @@ func (l *login) Inside(ctx context.Context, _ string, mounts []state.LiveMount) 
 	})
 }
 
-func (l *login) Servers(ctx context.Context) []state.LocalDatabase {
-	found, _ := l.Databases(ctx, "")
-	return found.Servers
-}
-
 func (l *login) Databases(ctx context.Context, dir string) (host.Databases, error) {
 	return ask(ctx, l, "Databases", func(m *machine) host.Databases {
 		found := host.Databases{Servers: m.databaseServers(), Directory: dir, At: time.Now()}

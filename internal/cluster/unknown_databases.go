@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// DatabaseLostByStop returns the database that a service loses if it is scaled to 0, or nil. On a host where the search
+// for databases has failed, each anonymous volume of the service may hold one.
+func (c *Cluster) DatabaseLostByStop(service string) *AnonymousDatabase {
+	if a := c.Application(service); a != nil && a.Excluded {
+		return nil
+	}
+	if db := c.AnonymousDatabaseOf(service); db != nil {
+		return db
+	}
+	for _, h := range c.Observed.Hosts {
+		for _, task := range unsearchedContainers(h, service) {
+			for _, m := range task.Mounts {
+				if m.AnonymousAt != "" {
+					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: m.Source, IsUnconfirmed: true}
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// DatabasesInNoSource returns the databases whose files lie in no source. On a host where the search for databases has
+// failed, the findings of the newest backups still count.
+func (c *Cluster) DatabasesInNoSource() []state.Database {
+	list := slices.Clone(c.Inventory().Homeless)
+	for _, h := range lists.Filter(c.Observed.Hosts, hasUnknownDatabases) {
+		newest := applications.NewestBackups(c.Observed.Cluster, c.Observed.OwnRepositories())
+		runsHere := func(db state.Database) bool { return len(unsearchedContainers(h, db.Name)) > 0 }
+		for _, block := range slices.Sorted(maps.Keys(newest)) {
+			list = lists.AppendNew(list, lists.Filter(newest[block].Homeless, runsHere)...)
+		}
+	}
+	return list
+}
+
+func hasUnknownDatabases(h state.Host) bool { return h.Storage != nil && h.Storage.AreDatabasesUnknown }
+
+// unsearchedContainers returns the running containers of a service, or of a name, if the host's databases are unknown.
+func unsearchedContainers(h state.Host, name string) []state.LocalContainer {
+	if !hasUnknownDatabases(h) {
+		return nil
+	}
+	return lists.Filter(h.Storage.Containers, func(o state.LocalContainer) bool {
+		return o.Running && (o.Service == name || o.Name == name)
+	})
+}
