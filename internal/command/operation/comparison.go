@@ -184,11 +184,13 @@ func (c *comparison) mount(ctx context.Context, m document.KeptMount, kind strin
 	return nil
 }
 
-// findContainerChanges adds to parts how the containers of the applications in only differ from a backup. Without an
-// answer the advice for a panel is less exact, so a failure is ignored.
+// findContainerChanges adds to parts how the containers of the applications in only, and those of database servers,
+// differ from a backup. Without an answer the advice on panels and passwords is less exact, so a failure is ignored.
 func (s *Session) findContainerChanges(ctx context.Context, b *state.Backup, only []string, parts *state.Parts) {
 	parts.ContainerChanges = map[string][]string{}
-	asked := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return state.NamedBy(only, "application."+c.Application) })
+	asked := lists.Filter(b.Containers, func(c state.BackupContainer) bool {
+		return state.NamedBy(only, "application."+c.Application) || slices.Contains(b.ServerNames(), c.Name)
+	})
 	for _, list := range words.Alike(asked, func(c state.BackupContainer) string { return c.Node }) {
 		held, live, _ := s.world.Contents.ComparedContainers(ctx, parts.Repository, b.ID, list[0].Node, lists.Map(list, state.BackupContainer.ID))
 		for i := range live {

@@ -140,7 +140,7 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 		parts.Held, parts.Live, err = s.world.Contents.ComparedBackups(ctx, at.repository, at.id, r.Repository, r.Backup)
 	} else {
 		parts.Held, parts.Live, err = s.world.Contents.Compared(ctx, at.repository, at.id, p.SwarmID, func(held, live []state.Spec) map[string]string {
-			return plan.SecretsToCompare(w.Only, w.Exclude, &state.Parts{Held: held, Live: live})
+			return secretsToCompare(w, b, &state.Parts{Held: held, Live: live})
 		})
 		if err == nil {
 			s.findDependencies(ctx, st, b, &parts)

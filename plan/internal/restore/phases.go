@@ -77,12 +77,13 @@ func (p *Planner) PlanParts() {
 	}
 	slices.Sort(stopped)
 	for _, service := range slices.Compact(stopped) {
-		if db := p.Cluster.AnonymousDatabaseOf(service); db != nil && !p.restoresAnonymous(db) {
+		if db := p.Cluster.DatabaseLostByStop(service); db != nil && !p.restoresAnonymous(db) {
 			p.Plan.Steps, p.Plan.Rollback, p.Plan.Comparisons = p.Plan.Steps[:before], nil, nil
 			p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.In.Restore},
 				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
 		}
 	}
+	p.warnOfPasswords(p.Plan.Steps[before:])
 }
 
 // PlanFiles plans the step that puts single files back.

@@ -1,0 +1,118 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/specdiff"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
+)
+
+// A database keeps its accounts in its own files, so a restore undoes a rotation of its passwords. The definitions in
+// the backup are compared with the live ones in memory. Only the names of secrets and variables reach the plan.
+
+var (
+	passwordVariable  = regexp.MustCompile(`(?i)^env\.(.*PASS(?:WORD|WD).*|(?:.*_)?(?:PASS|PW)(?:_.*)?|.*_(?:PWD|AUTH)(?:_FILE)?)$`)
+	certificateSecret = regexp.MustCompile(`(?i)[._-](tls|ssl|cert|crt|pem)($|[^a-z])`)
+)
+
+// warnOfPasswords adds a task for each database that the steps restore, and whose passwords may have changed since.
+func (p *Planner) warnOfPasswords(steps []document.Step) {
+	var seen []string
+	for _, s := range lists.Filter(steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume }) {
+		r := s.DataRestore
+		repository := p.Cluster.Observed.Repository(s.Repository)
+		if repository == nil {
+			continue
+		}
+		b := lists.Find(repository.Backups, func(b state.Backup) bool { return b.ID == r.Backup })
+		held := b.Source(r.Kind + "." + r.Name)
+		for _, name := range serversWithAccounts(held) {
+			container := state.ContainerID(name, held.Node)
+			if !slices.Contains(seen, name) && !p.restoresDefinition(name, container) {
+				seen = append(seen, name)
+				p.comparePasswords(document.BackupAt{Repository: s.Repository, ID: r.Backup}, name, container)
+			}
+		}
+	}
+}
+
+// serversWithAccounts returns the services and containers whose accounts a source may hold. held may be nil.
+func serversWithAccounts(held *state.BackupData) (names []string) {
+	if held == nil {
+		return nil
+	}
+	if held.Dump != nil {
+		return []string{held.Dump.Service}
+	}
+	for _, db := range held.Servers() {
+		if !database.Named(db.Kind).IsInMemory() { // such a server reads its password at each start
+			names = append(names, db.Name)
+		}
+	}
+	return names
+}
+
+// restoresDefinition reports whether a service or a container will have its definition from the backup, too.
+func (p *Planner) restoresDefinition(service, container string) bool {
+	isContainer := func(c document.ComparedContainer) bool { return c.Source == container }
+	return slices.ContainsFunc(p.Plan.Comparisons, func(c document.Comparison) bool {
+		return slices.Contains(c.Services, service) || slices.ContainsFunc(c.Containers, isContainer)
+	})
+}
+
+// comparePasswords asks for the backup to be opened, and compares one server. A restore does not depend on the result.
+func (p *Planner) comparePasswords(from document.BackupAt, name, container string) {
+	parts := p.Cluster.Observed.PartsOf(from.Repository, from.ID)
+	if parts == nil {
+		p.Plan.Opens = cmp.Or(p.Plan.Opens, &from)
+		return
+	}
+	h := document.Hazard{Code: diag.DatabaseLacks,
+		Text:   fmt.Sprintf("Any restored accounts of %s have the passwords of backup %s. ", name, from.ID),
+		Remedy: "If a password has changed, log in to the database with the old one, and set the current one again."}
+	if parts.Problem != nil {
+		h.Text += "It is not known whether its secrets or password variables have changed since: " + words.Sentence(parts.Problem.Text)
+		p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(document.TaskOptional))
+	} else if changed := changedCredentials(parts, name, container); len(changed) > 0 {
+		h.Text += "Changed since then: " + words.List(changed) + ". Clients with a newer password may fail to log in."
+		p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(document.TaskRequired))
+	}
+}
+
+// changedCredentials names the secrets and password variables in which a service or container differs from the backup.
+func changedCredentials(parts *state.Parts, service, container string) (names []string) {
+	paths := parts.ContainerChanges[container]
+	was, is := selection.Find(parts.Held, "service."+service), selection.Find(parts.Live, "service."+service)
+	if was != nil && is != nil {
+		paths = specdiff.Paths(*was, *is)
+		for _, part := range lists.Set(slices.Concat(was.Needs, is.Needs)) {
+			name, isSecret := strings.CutPrefix(part, "secret.")
+			isKept := slices.Contains(was.Needs, part) && slices.Contains(is.Needs, part)
+			if isSecret && !certificateSecret.MatchString(part) && (!isKept || hasOtherValue(parts, part)) {
+				names = append(names, "secret "+name)
+			}
+		}
+	}
+	for _, path := range paths {
+		if match := passwordVariable.FindStringSubmatch(path); match != nil {
+			names = append(names, "variable "+match[1])
+		}
+	}
+	return names
+}
+
+// hasOtherValue reports whether a secret was created again under its name, with another value.
+func hasOtherValue(parts *state.Parts, secret string) bool {
+	was, is := selection.Find(parts.Held, secret), selection.Find(parts.Live, secret)
+	return was != nil && is != nil && was.Fields["data"] != is.Fields["data"]
+}
