@@ -39,6 +39,8 @@ type DataRestore struct {
 	ObjectSHA256 string // of the stored archive
 	// Inside is set where the source is a path inside a directory of the backup.
 	Inside *state.Inside
+	// IsNested reports that the source lies in a directory whose users keep running.
+	IsNested bool
 	// Replace sets aside what is in the place. Otherwise data are put only where
 	// nothing is.
 	Replace bool

@@ -46,7 +46,7 @@ func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source
 		node = n.Declared.Name
 	}
 	place = foundAt(held.Kind, held.Name, subject, node)
-	place.IsInner = held.Inside != nil
+	place.IsInner = held.Inside != nil || held.OuterPath() != ""
 	if v, isOfService := held.ServiceVolume(); isOfService {
 		place.Volume, place.Replaces = v.Named(), &v
 	}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"time"
 
@@ -27,7 +28,7 @@ type Source struct {
 	Bytes        int64
 	Layout       *state.Layout
 	IsAnonymous  bool // the volume has no name of its own
-	IsInner      bool // see state.Inside
+	IsInner      bool // it is restored while the users of the directory around it keep running
 	// Replaces is set of the named volume to which a service's anonymous one is restored.
 	Replaces *state.ServiceVolume
 
@@ -141,7 +142,9 @@ func (c *Cluster) applyDefaults(s *Source, b *schema.Backup) {
 	s.Block, s.Incremental, s.Direct = b.Name, b.Incremental, b.Direct
 	s.Applications, s.Consistency = c.applicationsOf(s), state.DataLive
 	if applications.MayBeDivided(state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: s.Applications[min(1, len(s.Applications)):]}) {
-		s.Owned = c.OwnedIn(s)
+		s.Owned = slices.DeleteFunc(c.OwnedIn(s), func(o state.OwnedPath) bool {
+			return state.WithinAny(path.Join(s.Path, o.Path), s.origin.NestedPaths())
+		})
 	}
 	c.resolveShrinking(s, b)
 	s.Durability = c.DurabilityOf(s.ID())

@@ -194,8 +194,10 @@ func (d BackupData) SizeOnDisk() int64 { return cmp.Or(d.Allocated, d.Bytes) }
 func (d BackupData) HasEntries(n int64) bool { return d.Estimated || d.Files == n }
 
 // Empty tells that it was read and that nothing was there: an archive has at least the
-// directory itself. A single file is never empty.
-func (d BackupData) Empty() bool { return !d.Missing && !d.File && d.Files == 1 }
+// directory itself. A single file is never empty, and neither is a directory with nested sources.
+func (d BackupData) Empty() bool {
+	return !d.Missing && !d.File && d.Files == 1 && len(d.NestedPaths()) == 0
+}
 
 // Source finds what a backup says of a data source; nil where it does not name it.
 func (b *Backup) Source(id string) *BackupData {

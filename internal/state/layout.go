@@ -21,6 +21,10 @@ type Layout struct {
 	Nodes  []string `json:"nodes,omitempty"`
 	// Parents are the directories above Real that are not root's, the outermost first.
 	Parents []Parent `json:"parents,omitempty"`
+	// Nested are the paths below it that are sources of their own. Its copy does not contain them.
+	Nested []string `json:"nested,omitempty"`
+	// Outer is the path of the nearest directory that lists this source in Nested.
+	Outer string `json:"outer,omitempty"`
 }
 
 // Parent is a directory above a source.

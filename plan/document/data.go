@@ -184,6 +184,10 @@ type DataRestore struct {
 	Routes []string `json:"routes,omitempty"`
 	// Inside is set where the source is an application's path inside a directory of the backup.
 	Inside *state.Inside `json:"inside,omitempty"`
+	// Outer is set for a nested source: it is the directory around it, which the backup stores separately.
+	Outer string `json:"outer,omitempty"`
+	// Nested are the sources inside the directory that this step leaves as they are, by their paths.
+	Nested []string `json:"nested,omitempty"`
 	// Dump is set for the kind database. The step's node keeps what is set aside.
 	Dump *state.Dump `json:"dump,omitempty"`
 	// Replace sets aside what is in the place. Otherwise data are put only where

@@ -53,6 +53,9 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			}
 			continue
 		}
+		for _, nested := range lists.Filter(c.Sources, s.replacesNested) {
+			add(state.RevertedPart{ID: nested.ID(), From: d.Backup}, d.Backup)
+		}
 		part := state.RevertedPart{ID: d.Kind + "." + d.Name}
 		if d.Inside != nil {
 			part.ID = d.Inside.OuterID()
@@ -70,6 +73,16 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		add(part, d.Backup)
 	}
 	return parts
+}
+
+// replacesNested reports whether a step restores a nested source from a backup that has it inside another source.
+func (s Step) replacesNested(source *cluster.Source) bool {
+	d := s.DataRestore
+	if s.Kind != RestoreVolume || d.Path == "" || source.Layout == nil || source.Layout.Outer == "" {
+		return false
+	}
+	isOwnCopy := d.Inside == nil && d.Path == source.Path
+	return !isOwnCopy && state.Within(source.Path, d.Path) && !state.WithinAny(source.Path, d.Nested)
 }
 
 // fillsHome reports whether a step restores into the copy that has a plain name afterwards. A complete restore makes

@@ -103,9 +103,14 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 	return d
 }
 
+// liesIn reports whether a step restores into the directory of another. On a share their nodes may differ.
 func liesIn(inner, outer plan.Step) bool {
-	isBeside := inner.Kind == plan.RestoreVolume && inner.Node == outer.Node
-	return isBeside && outer.DataRestore.Path != "" && state.Within(inner.DataRestore.Path, outer.DataRestore.Path)
+	dir := outer.DataRestore.Path
+	if inner.Kind != plan.RestoreVolume || dir == "" {
+		return false
+	}
+	isOnSameDisk := inner.Node == outer.Node || inner.DataRestore.Outer != ""
+	return isOnSameDisk && state.Within(cmp.Or(inner.DataRestore.Path, inner.DataRestore.Outer), dir)
 }
 
 // join makes a part and each of the others depend on one another.

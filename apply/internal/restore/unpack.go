@@ -124,14 +124,17 @@ func (r *Room) mayLieInAnother(s plan.Step) bool {
 	held := r.heldSource(s.DataRestore.Backup, Source(s))
 	return slices.ContainsFunc(r.Plan.Steps, func(o plan.Step) bool {
 		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
-		if !isDirectory || o.ID == s.ID || o.Node != s.Node {
+		if !isDirectory || o.ID == s.ID {
 			return false
+		}
+		if o.Node != s.Node {
+			return liesIn(s, o)
 		}
 		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(r.heldSource(o.DataRestore.Backup, Source(o)))
 		// A volume with options may lie anywhere. In living data that are replaced, its stage is at worst set aside.
 		replacesBoth := o.DataRestore.Replace && s.DataRestore.Replace && r.Plan.Recovery == nil
 		mayFill := held.Mounted && !replacesBoth
-		return mayFill || state.Within(s.DataRestore.Path, o.DataRestore.Path) || targetLiesIn
+		return mayFill || liesIn(s, o) || targetLiesIn
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // TakenBy returns the sources that a block's applications block takes, none where it has no such block.
-// A directory takes along what lies in it.
+// A directory takes along what lies in it, except for nested sources.
 func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 	if block.Applications == nil {
 		return nil
@@ -28,7 +28,7 @@ func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 			list = append(list, s)
 		}
 	}
-	list = outermost(list)
+	list = resolveNesting(list)
 	for _, d := range block.Data { // its own copy is the one to come back
 		if !d.Found && d.Kind == schema.DataDirectory {
 			left = append(left, Source{Kind: state.DataDirectory, Node: d.Node, Subject: d.Path})
@@ -40,25 +40,6 @@ func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 		}
 	}
 	return list
-}
-
-// outermost leaves out the files and directories that another one of the list holds.
-func outermost(list []Source) []Source {
-	var paths []*Source
-	for i := range list {
-		if list[i].Kind == state.DataDirectory {
-			paths = append(paths, &list[i])
-		}
-	}
-	slices.SortStableFunc(paths, func(a, b *Source) int { return len(a.Subject) - len(b.Subject) })
-	held := map[string]bool{}
-	for i, inner := range paths {
-		if at := slices.IndexFunc(paths[:i], func(outer *Source) bool { return outer.Holds(*inner) }); at >= 0 {
-			paths[at].absorb(inner)
-			held[inner.ID()] = true
-		}
-	}
-	return slices.DeleteFunc(list, func(s Source) bool { return held[s.ID()] })
 }
 
 // Holds reports whether the archive of a directory has another path in it. Links and other file systems
@@ -161,10 +142,10 @@ func RepositoryPaths(cfg *schema.Config) (paths []string) {
 
 var wildcards = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// leftOutOf returns patterns for what lies in a directory and is left out by its own name. What only a
-// label leaves out stays in: the directory is another application's.
+// leftOutOf returns patterns for what lies in a directory and is left out by its own name, or is nested.
+// What only a label leaves out stays in: the directory is another application's.
 func (inv *Inventory) leftOutOf(s Source, a *schema.Applications, left []Source) (patterns []string) {
-	paths := inv.excludedPaths(a, s.Node)
+	paths := slices.Concat(inv.excludedPaths(a, s.Node), s.nested)
 	for _, o := range left {
 		if o.Kind == state.DataDirectory && o.Node == s.Node && !o.Labelled {
 			paths = append(paths, o.Subject)

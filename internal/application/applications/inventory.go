@@ -89,6 +89,9 @@ type Source struct {
 	links        []state.Link // lead to real
 	owner, mode  string       // of a path
 	sharers      []string     // the nodes that use it on its share
+	writers      []string     // the users that may write to it on its share
+	nested       []string     // see state.Layout
+	outer        string       // see state.Layout
 	parents      []state.Parent
 	listedLayout *state.Layout // in the newest backup, of one that can't be read
 	shrinkLabels shrinkLabels
@@ -156,6 +159,7 @@ func Find(in Input) *Inventory {
 	f.prunedImages()
 	f.unfound()
 	f.knownDatabases()
+	f.markWriters()
 	inv.Sources = f.named(f.sharedOnce())
 	return inv
 }
@@ -262,6 +266,7 @@ func (f *finder) sharedOnce() (list []*Source) {
 			kept, other = other, kept
 		}
 		kept.absorb(other)
+		kept.writers = lists.AppendNew(kept.writers, other.writers...)
 		for _, node := range other.sharers {
 			kept.sharers = with(kept.sharers, node)
 		}
@@ -285,8 +290,12 @@ func (s *Source) rank() int {
 		return 1
 	case !s.inUse:
 		return 2
+	case len(s.writers) == 0:
+		return 3
+	case !s.hasOwnServer():
+		return 4
 	}
-	return 3
+	return 5
 }
 
 // absorb takes over the users of a source that is backed up with this one.

@@ -25,7 +25,8 @@ func (s Source) Layout() *state.Layout {
 	if s.Unreadable != "" {
 		return s.listedLayout
 	}
-	l := &state.Layout{Real: s.directory(), Links: s.links, Server: s.server, Nodes: s.sharers, Parents: s.parents}
+	l := &state.Layout{Real: s.directory(), Links: s.links, Server: s.server, Nodes: s.sharers, Parents: s.parents,
+		Nested: s.nested, Outer: s.outer}
 	if len(s.links) > 0 { // without them a restore puts the data at the path itself
 		l.Real = s.real
 	}

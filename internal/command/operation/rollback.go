@@ -109,7 +109,7 @@ func replacedAndLacking(p *plan.Plan, b *state.Backup) (ids []string) {
 			continue
 		}
 		id := step.DataRestore.Kind + "." + step.DataRestore.Name
-		if in := step.DataRestore.Inside; in != nil {
+		if in := step.DataRestore.Inside; in != nil && b.Source(id) == nil {
 			id = in.OuterID()
 		}
 		if d := cmp.Or(b.Source(id+"@"+step.Node), b.Source(id)); d != nil && (d.Missing || len(d.MissedWrites) > 0) {

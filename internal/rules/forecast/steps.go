@@ -250,11 +250,25 @@ func (s *service) restores() []restored {
 			return d.Dump.Service == s.Name
 		}
 		isAnonymous := slices.Contains(d.Services, s.Name) && state.SourceSubject(d.Name) != d.Volume
+		if len(d.Nested) > 0 && !s.mountsRestoredFiles(d) {
+			return false
+		}
 		if d.Inside != nil { // a file manager that mounts the directory around it is not restored
 			return slices.Contains(d.Services, s.Name)
 		}
+		if d.Outer != "" && d.Path != "" {
+			return slices.ContainsFunc(s.Mounts, func(m state.DataMount) bool {
+				return state.SourceMatches(m.Directory(), d.Path) || state.Within(m.Directory(), d.Path)
+			})
+		}
 		return isAnonymous || s.uses(place{kind: d.Kind, subject: cmp.Or(d.Volume, d.Path)})
 	})
+}
+
+// mountsRestoredFiles reports whether the service uses more of a restored directory than its nested sources.
+func (s *service) mountsRestoredFiles(d *document.DataRestore) bool {
+	others := lists.Filter(s.Mounts, func(m state.DataMount) bool { return !state.WithinAny(m.Directory(), d.Nested) })
+	return (&state.Application{Mounts: others}).UsesPath(d.Path)
 }
 
 // followContainers follows a step on containers outside the swarm.

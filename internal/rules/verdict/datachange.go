@@ -28,6 +28,7 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 	if l.newest == nil {
 		return nil
 	}
+	l.current = copies
 	for _, c := range l.newest.Changes {
 		if state.WithoutGaps(now, gaps, 0).Sub(state.WithoutGaps(c.At, gaps, 0)) >= state.ChangeRetention {
 			c.Before = ""
@@ -54,7 +55,9 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 		case d == nil || d.Missing || d.MayShrink:
 		case !last.IsSuspect():
 			for _, c := range l.comparedCopies(d) {
-				l.add(c, state.DataChange{Kind: changeInPlace(c.BackupData, d)})
+				if whole, isComparable := l.withNewlyNested(d, c.BackupData); isComparable {
+					l.add(c, state.DataChange{Kind: changeInPlace(c.BackupData, whole)})
+				}
 				l.addDrops(c, d)
 			}
 		case d.IsSuspect() || d.AcceptedAt.Equal(last.backup.TakenAt):
@@ -115,6 +118,10 @@ func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 // addDrops enters the rows and bytes that a copy has lost since an earlier one.
 func (l *changeLog) addDrops(c pastCopy, d *state.BackupData) {
 	l.addRowDrops(c, d)
+	d, isComparable := l.withNewlyNested(d, c.BackupData)
+	if !isComparable {
+		return
+	}
 	marked := *d
 	marked.Owned = lists.Map(d.Owned, func(o state.OwnedPath) state.OwnedPath { o.Shrunk = false; return o })
 	text := lostFiles(&marked, c.BackupData, &state.BackupData{}, false)

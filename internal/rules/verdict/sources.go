@@ -249,7 +249,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 			part = "application." + d.Application
 		}
 	}
-	restore := "If data are lost: " + j.restoreCommand(from, part)
+	restore := "If data are lost: " + j.restoreCommand(from, part) + keepNestedFlag(j.copyIn(from, d.ID()))
 	if len(d.Crashing) > 0 {
 		restore = "The log of " + d.Crashing[0] + " says why. " + restore
 	}

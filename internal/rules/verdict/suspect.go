@@ -3,6 +3,7 @@ package verdict
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -24,6 +25,7 @@ const (
 // approval covers no later loss.
 func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup, accepted func(source string) bool) []state.BackupData {
 	h, marked := historyOf(block, earlier, accepted), slices.Clone(copies)
+	h.current = copies
 	for i := range marked {
 		d := &marked[i]
 		d.Suspect, d.Replaces, d.ShrunkFrom, d.LostSince, d.AcceptedAt = "", "", 0, "", h.acceptedAt[d.ID()]
@@ -97,6 +99,7 @@ type history struct {
 	good       []map[string]*state.BackupData // of each backup, the newest first
 	copies     map[string][]pastCopy          // the same, by source
 	all        map[string][]pastCopy          // with the suspect ones
+	current    []state.BackupData             // of the new backup
 	newest     *state.Backup
 	acceptedAt map[string]time.Time // see BackupData
 	// unaccepted are the newest copies that are suspect, and that nobody has accepted.
@@ -247,7 +250,8 @@ func (h history) goneDatabase(last, d *state.BackupData, all []state.BackupData)
 			return o.Node == d.Node && slices.ContainsFunc(o.Instances, func(i state.Instance) bool { return i.Mark == was.Mark })
 		})
 		stillRuns := slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Kind == was.Kind || db.Directory == was.Directory })
-		isLeft := isElsewhere || stillRuns || slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return i.Kind == was.Kind })
+		isNested := state.WithinAny(path.Join(d.Subject(), was.Directory), d.NestedPaths())
+		isLeft := isElsewhere || isNested || stillRuns || slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return i.Kind == was.Kind })
 		return !isLeft && h.hasRunOn(d.ID(), *was)
 	})
 }

@@ -96,8 +96,8 @@ func (h history) markLossSince(d *state.BackupData, c pastCopy, reported *state.
 			d.Suspect = cmp.Or(d.Suspect, reported.Suspect)
 		}
 	}
-	if d.Suspect == "" && !hasOpenLoss(c, d) {
-		if d.Suspect = lostFiles(d, c.BackupData, reported, true); d.Suspect != "" {
+	if whole, isComparable := h.withNewlyNested(d, c.BackupData); isComparable && d.Suspect == "" && !hasOpenLoss(c, d) {
+		if d.Suspect = lostFiles(whole, c.BackupData, reported, true); d.Suspect != "" {
 			d.ShrunkFrom = max(c.Bytes, 1)
 		}
 	}

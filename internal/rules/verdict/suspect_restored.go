@@ -20,6 +20,9 @@ func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 		asHome.Name, asHome.IsLeftBehind = d.Name, false
 		restored.Data = []state.BackupData{asHome}
 	}
+	if included := includedCopy(&restored, d); included != nil {
+		restored.Data = []state.BackupData{*included}
+	}
 	if restored.Problem != nil || !restored.Holds(d.ID()) { // the usual comparison has to decide
 		return false
 	}

@@ -214,7 +214,7 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 			return nil
 		}
 		users, err := c.Users(ctx, d.Volume, place.path, r.beside(req))
-		if len(d.Owned) > 0 && err == nil {
+		if d.HasPathsOfOthers() && err == nil {
 			var writers []engine.Writer
 			writers, err = c.Writers(ctx, d.Volume, place.path, r.beside(req))
 			users = usersOfFiles(users, writers, place.path, files)

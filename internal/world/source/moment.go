@@ -84,7 +84,7 @@ func (m *moment) settle(ctx context.Context) {
 		return
 	}
 	// A shared directory joins many applications in one moment. The idle ones are paused only if that does not suffice.
-	isShared := slices.ContainsFunc(m.items, func(it *item) bool { return len(it.req.Source.Owned) > 0 })
+	isShared := slices.ContainsFunc(m.items, func(it *item) bool { return it.req.Source.HasPathsOfOthers() })
 	err := m.settlePaused(ctx, aside, isShared)
 	if err == nil && isShared && len(m.moving) > 0 {
 		err = m.settlePaused(ctx, aside, false)

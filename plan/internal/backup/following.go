@@ -124,6 +124,9 @@ func (p *Planner) ownersOf(n *cluster.Need, part string) []string {
 	}
 	held := p.Cluster.RecoveryBackupOf(part, p.In.Now).Source(part)
 	live := lists.Find(n.Sources, func(s *cluster.Source) bool { return s.ID() == part })
+	if live != nil && live.Layout != nil && held != nil && !slices.Equal(live.Layout.Nested, held.NestedPaths()) {
+		return nil // a recovery can't combine copies that divide the directory differently
+	}
 	source := cmp.Or(live, &cluster.Source{Users: cluster.Users{Applications: []string{held.Application}}})
 	owners := slices.Clone(source.Applications)
 	for _, path := range source.Owned {

@@ -126,8 +126,20 @@ func (d Restored) depthIn(list []Restored) (depth int) {
 
 // mayHold reports whether other data may lie in a directory.
 func (d Restored) mayHold(inner Restored) bool {
+	if inner.Held.IsNestedIn(d.Held) {
+		return true
+	}
 	liesBelow := inner.Held.LiesIn(d.Held) && inner.Held.RealPath() != d.Held.RealPath()
 	return d.Node == inner.Node && d.Place.Path != "" && (inner.Held.Mounted || liesBelow || d.holds(&inner.Place))
+}
+
+// isOverwrittenBy reports whether an earlier step writes other files into a nested source's place. That happens if the
+// directory around it comes from an older backup, which still includes those files.
+func (d Restored) isOverwrittenBy(r Restore) bool {
+	return slices.ContainsFunc(r.List, func(outer Restored) bool {
+		isWritten := outer.IsGone() || r.Replace && !outer.Fills
+		return isWritten && d.Held.IsNestedIn(outer.Held) && !outer.Held.Omits(d.Held)
+	})
 }
 
 // holds reports whether a directory has another one in it.
@@ -143,7 +155,9 @@ func (p *Places) innerRefusals(b *state.Backup, list []Restored) (refusals []dat
 		}
 		for _, held := range b.Data {
 			inner, placed := p.Cluster.PlaceOf(b, held)
-			if placed && outer.holds(inner) && !outer.leavesMounted(inner) && !brings(list, held.ID()) {
+			isInside := outer.holds(inner) || held.IsNestedIn(outer.Held)
+			staysInPlace := outer.Held.Omits(held) || outer.leavesMounted(inner)
+			if placed && isInside && !staysInPlace && !brings(list, held.ID()) {
 				refusals = append(refusals, dataRefusal{id: outer.Held.ID(), code: diag.DataUnfit, node: outer.Place.Node,
 					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.Held.ID()), remedy: "Restore " + held.ID() + ", too."})
 			}
@@ -158,7 +172,7 @@ func (p *Places) exclusionRefusals(b *state.Backup, list []Restored) (refusals [
 		for _, inner := range selection.PathsInside(p.In.Exclude, d.Place.Path, d.Held.Node) {
 			isApart := slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return o.Subject() == inner }) ||
 				slices.ContainsFunc(b.Excluded, func(e state.ExcludedPath) bool { return e.Path == inner })
-			if !isApart && !d.IsGone() && !p.WantsPart(selection.PartSwarm) {
+			if !isApart && !state.WithinAny(inner, d.Held.NestedPaths()) && !d.IsGone() && !p.WantsPart(selection.PartSwarm) {
 				refusals = append(refusals, dataRefusal{id: d.Held.ID(), code: diag.DataUnfit, node: d.Place.Node,
 					reason: fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.Held.ID(), inner), remedy: "Put single files back with -files."})
 			}

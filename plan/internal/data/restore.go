@@ -46,8 +46,9 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	} else if d.Held.Anonymous != "" {
 		where = "the anonymous volume " + state.SourceSubject(d.Held.Name)
 	}
-	gone := d.IsGone()
-	r.Replace = r.Replace && !d.Fills
+	isOverwritten := d.isOverwrittenBy(r)
+	gone := d.IsGone() && !isOverwritten
+	r.Replace = r.Replace && !d.Fills || isOverwritten
 	was := p.Cluster.Remembered(r.ID, d.Held.ID())
 	back := was != nil && was.Phase == state.RestoreDone
 	displaced := p.displacedWords(r, d)
@@ -79,7 +80,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	}
 	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: slices.Clone(d.Place.Quiesce),
 		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, Inside: d.Held.Inside, ObjectSHA256: d.object.SHA256,
-		Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace, Gone: gone},
+		Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace, Gone: gone, Outer: d.Held.OuterPath(), Nested: d.Held.NestedPaths()},
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
 		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository

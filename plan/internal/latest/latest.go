@@ -39,6 +39,7 @@ func NewFinder(d *draft.Draft) *Finder {
 	p := &Finder{Draft: d, selector: d.Cluster.Selector(d.Cluster.PlacesFirst(), d.In.Now)}
 	p.limitToTime()
 	p.resolveHomeNames()
+	only, exclude := p.In.Only, p.In.Exclude
 	p.In.Only, p.askedDatabases = p.withDatabaseSources(p.In.Only)
 	p.In.Exclude, _ = p.withDatabaseSources(p.In.Exclude)
 	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.partsAskedOf(b)) }
@@ -46,6 +47,7 @@ func NewFinder(d *draft.Draft) *Finder {
 		p.selector.AfterRestore = p.asksOnlyForRestored
 	}
 	p.resolveTime()
+	p.selectNestedSources(only, exclude)
 	return p
 }
 

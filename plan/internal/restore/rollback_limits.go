@@ -91,6 +91,9 @@ func (b *rollback) refuseLacking() {
 	for _, d := range b.Cluster.Sources {
 		isMounted := slices.ContainsFunc(d.Applications, b.WantsApplication) && slices.ContainsFunc(users, func(a *state.Application) bool { return data.UsesAsData(a, d) })
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
+			if now := (state.BackupData{Name: d.Name, Layout: d.Layout}); now.IsNestedIn(held) && !held.Omits(now) && b.WantsPart(held.ID()) {
+				return true
+			}
 			return held.Kind == d.Kind && slices.Contains([]string{state.SourceSubject(d.Name), d.Volume, d.Path}, state.SourceSubject(held.Name))
 		})
 		if isMounted && !isListed && !d.Durability.IsDisposable() && !state.NamedBy(b.In.Exclude, d.ID()) {
@@ -110,7 +113,7 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
 			isDivided := d.Held.Inside != nil && s.Kind == state.DataVolume && d.Held.Inside.OuterID() == s.ID()
-			isWhereUsed := d.Place.Node == s.Node || s.IsLeftBehind || d.Node == b.Cluster.AwayOn(s.ID())
+			isWhereUsed := d.Place.Node == s.Node || s.Shared && d.Held.Shared || s.IsLeftBehind || d.Node == b.Cluster.AwayOn(s.ID())
 			return isWhereUsed && (isInside || isDivided || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		held := b.from.Backup.Source(s.ID())

@@ -91,7 +91,7 @@ func (room *Room) unusedPlace(ctx context.Context, d ports.DataRestore, place re
 	if place.Bound { // containers may also reach it as the directory that it is
 		places = append(places, engine.Place{Path: place.Path})
 	}
-	users, err := room.usersOfEach(ctx, d.Node, d.Host.MachineID, places, d.Inside != nil)
+	users, err := room.usersOfEach(ctx, d.Node, d.Host.MachineID, places, d.Inside != nil || d.IsNested)
 	if err != nil {
 		return err
 	}
