@@ -1,6 +1,7 @@
 package restic
 
 import (
+	"encoding/pem"
 	"net/http"
 	"strconv"
 	"time"
@@ -40,5 +41,20 @@ func (s *server) sendLink(w http.ResponseWriter, r *http.Request, dir, id string
 func (s *server) countFetched(r *http.Request) {
 	if bytes, err := strconv.ParseInt(r.URL.Query().Get("bytes"), 10, 64); err == nil && bytes > 0 {
 		s.count(bytes)
+	}
+}
+
+// sendAuthorities sends the certificates that a host needs to trust the links. Their file may also hold private keys,
+// which stay here.
+func (s *server) sendAuthorities(w http.ResponseWriter, r *http.Request) {
+	signer, canSign := store.As[store.Signer](s.Store)
+	if !canSign {
+		return
+	}
+	bundle, _ := signer.LinkAuthorities(r.Context()) // without them a link fails, and requeen sends the data
+	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			_ = pem.Encode(w, block) // the host notices a broken connection
+		}
 	}
 }

@@ -3,6 +3,8 @@ package restic
 import (
 	"bytes"
 	"context"
+	"encoding/pem"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -22,12 +24,16 @@ import (
 // signingStore has links to a web server, and counts the bytes that are read from the store itself.
 type signingStore struct {
 	store.Store
-	server string
+	server *httptest.Server
 	read   atomic.Int64
 }
 
 func (s *signingStore) SignedLink(_ context.Context, key string, _ time.Duration) (string, error) {
-	return s.server + "/" + key, nil
+	return s.server.URL + "/" + key, nil
+}
+
+func (s *signingStore) LinkAuthorities(context.Context) ([]byte, error) {
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.server.Certificate().Raw}), nil
 }
 
 func (s *signingStore) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
@@ -72,10 +78,10 @@ func TestAHostFetchesPacksByLinksOrElseFromRequeen(t *testing.T) {
 			files.ServeHTTP(w, q)
 		},
 	} {
-		server, target := httptest.NewServer(storage), t.TempDir()
+		server, target := httptest.NewTLSServer(storage), t.TempDir()
 		var counted atomic.Int64
 		var said strings.Builder
-		s.server = server.URL
+		s.server = server
 		s.read.Store(0)
 		_, err := r.Serve(t.Context(), Access{Snapshots: added.Snapshots, MayUseLinks: true, Reads: counted.Store}, func(ctx context.Context, _ string, conn io.ReadWriter) error {
 			return packs.Run(ctx, conn, &said, "restic", "restore", "--no-lock", "--no-cache", "--target="+target, added.Snapshots[0])
@@ -87,5 +93,20 @@ func TestAHostFetchesPacksByLinksOrElseFromRequeen(t *testing.T) {
 		if hasPassedThrough := s.read.Load() > 1<<20; hasPassedThrough == (name == "works") || counted.Load() < int64(len(content)) {
 			t.Errorf("the storage %s: %d bytes have passed through requeen, and the progress has counted %d", name, s.read.Load(), counted.Load())
 		}
+	}
+}
+
+func TestHostsGetOnlyTheCertificatesOfTheCABundle(t *testing.T) {
+	_, r := openBucket(t, behaviour{})
+	bundle := os.Getenv("AWS_CA_BUNDLE")
+	certificate, err := os.ReadFile(bundle)
+	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte("key")})
+	if err := errors.Join(err, os.WriteFile(bundle, append(key, certificate...), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	answer := httptest.NewRecorder()
+	(&server{Repository: r}).sendAuthorities(answer, httptest.NewRequest(http.MethodGet, packs.AuthoritiesPath, nil))
+	if !bytes.Equal(answer.Body.Bytes(), certificate) {
+		t.Errorf("the host gets %q", answer.Body)
 	}
 }

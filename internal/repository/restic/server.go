@@ -100,6 +100,8 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusForbidden)
 	case r.URL.Path == packs.FetchedPath && s.access.MayUseLinks:
 		s.countFetched(r)
+	case r.URL.Path == packs.AuthoritiesPath && s.access.MayUseLinks:
+		s.sendAuthorities(w, r)
 	case parts == nil:
 		w.WriteHeader(http.StatusNotFound)
 	case parts[2] == locksDir:

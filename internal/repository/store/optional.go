@@ -108,4 +108,6 @@ func PutChecked(ctx context.Context, s Store, key string, content []byte, sum [s
 type Signer interface {
 	// SignedLink returns the address at which an object can be fetched until life has passed, or errors.ErrUnsupported.
 	SignedLink(ctx context.Context, key string, life time.Duration) (string, error)
+	// LinkAuthorities returns the PEM file of further certificate authorities that the store trusts, or nil.
+	LinkAuthorities(ctx context.Context) ([]byte, error)
 }

@@ -61,6 +61,8 @@ type Store struct {
 	ListVersions func(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([]store.Version, error)
 	// SignsLinks reports that the bucket's SignedURL works.
 	SignsLinks bool
+	// Authorities is LinkAuthorities; nil where only those of the system count.
+	Authorities func(context.Context) ([]byte, error)
 	// Restic is ResticSettings for a directory of the bucket.
 	Restic func(ctx context.Context, dir string) (map[string]string, error)
 

@@ -17,6 +17,14 @@ func (s *Store) ResticSettings(ctx context.Context, dir string) (map[string]stri
 	return settings, nil
 }
 
+// LinkAuthorities is part of store.Signer.
+func (s *Store) LinkAuthorities(ctx context.Context) ([]byte, error) {
+	if s.Authorities == nil {
+		return nil, nil
+	}
+	return s.Authorities(ctx)
+}
+
 // SignedLink makes a Store a store.Signer.
 func (s *Store) SignedLink(ctx context.Context, key string, life time.Duration) (string, error) {
 	if !s.SignsLinks {

@@ -2,10 +2,12 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -73,6 +75,13 @@ func Open(o store.Options) store.Store {
 	return &object.Store{
 		Service: object.Service{Bucket: "bucket " + p.Name, Login: s3Login, Gentle: true, Answered: s3Answer, IsOutOfParts: s3OutOfParts},
 		Place:   p, Dial: dial, Before: s3Listing, Writing: s3Upload, GivesAll: givesAll, ListVersions: listVersions, SignsLinks: true,
+		Authorities: func(ctx context.Context) ([]byte, error) {
+			cfg, err := s3Config(ctx, p.Query, endpoint, role)
+			if err != nil {
+				return nil, err
+			}
+			return caBundle(cfg)
+		},
 		MaxParts: func(ctx context.Context, b *blob.Bucket, key string) int64 {
 			begin := &s3.CreateMultipartUploadInput{Bucket: &p.Name, Key: &key, ServerSideEncryption: options.EncryptionType}
 			if options.KMSEncryptionID != "" {
@@ -108,6 +117,23 @@ func Open(o store.Options) store.Store {
 			return s3Parts(ctx, b, p.Name, prefix, left)
 		},
 	}
+}
+
+// caBundle returns the file that AWS_CA_BUNDLE or the profile's ca_bundle names, or nil.
+func caBundle(cfg aws.Config) ([]byte, error) {
+	var file string
+	for _, source := range cfg.ConfigSources {
+		switch source := source.(type) {
+		case config.EnvConfig:
+			file = cmp.Or(file, source.CustomCABundle)
+		case config.SharedConfig:
+			file = cmp.Or(file, source.CustomCABundle)
+		}
+	}
+	if file == "" {
+		return nil, nil
+	}
+	return os.ReadFile(file)
 }
 
 // s3Config reads the usual places. A server that is not Amazon's may know no

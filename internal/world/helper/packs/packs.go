@@ -24,6 +24,8 @@ const (
 	LinkHeader = "Requeen-Link"
 	// FetchedPath takes a POST whose parameter bytes says how much more the host has fetched by links.
 	FetchedPath = "/fetched"
+	// AuthoritiesPath has the certificates, as PEM, that requeen trusts for the storage in addition to the system's.
+	AuthoritiesPath = "/authorities"
 )
 
 // Run runs restic with some arguments. Its repository is at the other end of conn, and it ends when conn does.

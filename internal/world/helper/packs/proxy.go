@@ -3,6 +3,8 @@ package packs
 import (
 	"context"
 	"crypto/subtle"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -32,7 +34,8 @@ var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 // proxy answers restic.
 type proxy struct {
 	secret           string // other users of the host don't know it
-	requeen, storage http.RoundTripper
+	requeen, storage *http.Transport
+	trust            sync.Once // completes storage before its first use
 
 	hasLinkFailed atomic.Bool  // from then on all bytes come from requeen
 	unreported    atomic.Int64 // bytes that were fetched by links
@@ -144,6 +147,9 @@ func (p *proxy) open(ctx context.Context, link string, first, last int64) (_ io.
 		return nil, false
 	}
 	q.Header.Set("Range", byteRange(first, last))
+	p.trust.Do(func() {
+		p.storage.TLSClientConfig = &tls.Config{RootCAs: p.authorities(ctx), MinVersion: tls.VersionTLS12}
+	})
 	answer, err := p.storage.RoundTrip(q)
 	if err != nil {
 		return nil, false
@@ -155,6 +161,24 @@ func (p *proxy) open(ctx context.Context, link string, first, last int64) (_ io.
 		return nil, false
 	}
 	return answer.Body, true
+}
+
+// authorities returns the certificate authorities of the host, with those that requeen trusts for the storage.
+func (p *proxy) authorities(ctx context.Context) *x509.CertPool {
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		pool = x509.NewCertPool()
+	}
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://requeen"+AuthoritiesPath, nil)
+	if err != nil {
+		return pool
+	}
+	if answer, err := p.requeen.RoundTrip(q); err == nil {
+		bundle, _ := io.ReadAll(answer.Body) // without them a link fails, and requeen sends the data
+		_ = answer.Body.Close()
+		pool.AppendCertsFromPEM(bundle)
+	}
+	return pool
 }
 
 func copyAll(to io.Writer, from io.Reader) error {
