@@ -25,6 +25,8 @@ type Membership struct {
 	Role string `json:"role,omitempty"`
 	// Group is the same for the members of one store. It is absent where the member has not shown it.
 	Group string `json:"group,omitempty"`
+	// Shard is the same for the members that hold the same part of the data. It is absent where each member holds all.
+	Shard string `json:"shard,omitempty"`
 	// Position grows with each write of the store.
 	Position int64 `json:"position,omitempty"`
 	// IsAlone reports that the server is not set up to have peers.
@@ -130,7 +132,7 @@ func (s ReplicatedStore) apartFromClones() (stores []ReplicatedStore) {
 // hasPeers reports whether servers that are alike may share their data. Those that all take writes of their own are clones.
 func (s ReplicatedStore) hasPeers() bool {
 	areClones := !slices.ContainsFunc(s, func(d *BackupData) bool { return d.AsMember().Role != database.Primary || d.AsMember().Label != "" })
-	return !areClones && (len(s.Nodes()) > 1 || s.Size() > 1 && s.hasOneGroup())
+	return (!areClones || s.IsSharded()) && (len(s.Nodes()) > 1 || s.Size() > 1 && s.hasOneGroup())
 }
 
 func (s ReplicatedStore) hasOneGroup() bool {
@@ -159,6 +161,36 @@ func (s ReplicatedStore) IsShown() bool {
 		m := d.AsMember()
 		return m.Label != "" || m.Role == database.Secondary || m.Role != "" && s.hasOneGroup()
 	})
+}
+
+// IsSharded reports whether each member holds only a part of the data. Earlier releases have recorded the nodes of
+// a Redis Cluster as peers, without their shards.
+func (s ReplicatedStore) IsSharded() bool {
+	return slices.ContainsFunc(s, func(d *BackupData) bool {
+		m := d.AsMember()
+		return m.Shard != "" || m.Role == database.Peer && database.FollowsAnyPrimary(m.Kind)
+	})
+}
+
+// SurvivesWith reports whether some members are known to stand in for all others. A sharded store needs a member of
+// each shard, and most of its primaries to elect new ones.
+func (s ReplicatedStore) SurvivesWith(staying ReplicatedStore) bool {
+	isIrreplaceable := func(d *BackupData) bool {
+		m := d.AsMember()
+		switch {
+		case staying.Has(d.ID()):
+			return false
+		case s.IsSharded():
+			return m.Shard == "" || !slices.ContainsFunc(staying, func(o *BackupData) bool {
+				return o.AsMember().Shard == m.Shard && o.AsMember().Role != ""
+			})
+		}
+		mayBePrimary := m.Role == database.Primary || m.Role == ""
+		return mayBePrimary && database.NeedsItsPrimary(s.Kind())
+	}
+	isPrimary := func(d *BackupData) bool { return d.AsMember().Role == database.Primary }
+	canElect := !s.IsSharded() || lists.Count(staying, isPrimary)*2 > lists.Count(s, isPrimary)
+	return len(staying) > 0 && canElect && !slices.ContainsFunc(s, isIrreplaceable)
 }
 
 // IsApart reports whether the members that were copied as files were not all paused together.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -80,6 +81,32 @@ func TestMembersOfTwoPausesAreApart(t *testing.T) {
 	for moments, want := range map[[2]string]bool{{"a", "a"}: false, {"a", "b"}: true, {"a", ""}: true, {"", ""}: true} {
 		if s := (ReplicatedStore{{Member: &Membership{Moment: moments[0]}}, {Member: &Membership{Moment: moments[1]}}}); s.IsApart() != want {
 			t.Errorf("%q: want %v", moments, want)
+		}
+	}
+}
+
+func TestWhichLossesAStoreSurvives(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind, members string // ROLE/SHARD of each; the first one is lost
+		survives      bool
+	}{
+		"a shard without a replica":    {"redis", "primary/a primary/b primary/c", false},
+		"a replica of another shard":   {"redis", "primary/a primary/b primary/c secondary/b", false},
+		"a shard with a replica":       {"redis", "primary/a primary/b primary/c secondary/a", true},
+		"no majority of masters":       {"redis", "primary/a primary/b secondary/a", false},
+		"shards that are not known":    {"redis", "peer/ peer/ peer/", false},
+		"a member of a group":          {"mysql", "peer/ peer/ peer/", true},
+		"a member that did not answer": {"mysql", "/ secondary/", false},
+	} {
+		var b Backup
+		for i, member := range strings.Fields(c.members) {
+			role, shard, _ := strings.Cut(member, "/")
+			id := strconv.Itoa(i)
+			b.Data = append(b.Data, BackupData{Kind: DataVolume, Name: id, Node: id,
+				Member: &Membership{Kind: c.kind, Service: id, Role: role, Group: "g", Shard: shard}})
+		}
+		if s := b.ReplicatedStoreOf("volume.0"); len(s) != len(b.Data) || s.SurvivesWith(s[1:]) != c.survives {
+			t.Errorf("%s: want one store of %d members that survives: %t", name, len(b.Data), c.survives)
 		}
 	}
 }

@@ -235,6 +235,8 @@ func (t *awaitTask) memberRemedy(s document.StoreReturn, m askedMember) string {
 	switch {
 	case database.JoinsEmpty(s.Kind):
 		return "Stop it, and rename its data directory to keep the files. Then remove it from the store, and add it again empty, as the store's manual says"
+	case database.FollowsBlindly(s.Kind) && m.standing.Role == database.Peer:
+		return "Make it join its cluster again. If no member serves, bootstrap the one with the newest data first, as the store's manual says"
 	case database.FollowsBlindly(s.Kind):
 		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
 	case database.IsRefilled(s.Kind) && m.standing.Fault != "" && len(m.sources) > 0:

@@ -26,6 +26,8 @@ type Standing struct {
 	Role string
 	// Group is the same for the members of one store. It is "" where the answer does not show it.
 	Group string
+	// Shard is the same for the members that hold the same part of the data. It is "" where each member holds all.
+	Shard string
 	// IsAlone reports that the server is not set up to have peers.
 	IsAlone bool
 	// Position grows with each write of the store. It is 0 where the answer has none.
@@ -42,7 +44,7 @@ func (k Kind) MemberCommand() []string { return k.command("member") }
 // MemberCommand asks a server for its Standing.
 func (l *Login) MemberCommand() []string { return l.kind.command("member", l.args...) }
 
-// ParseStanding reads the output of a MemberCommand: "alone", or "member ROLE GROUP POSITION [FAULT]" with - for no group.
+// ParseStanding reads the output of a MemberCommand: "alone", or "member ROLE GROUP[/SHARD] POSITION [FAULT]" with - for no group.
 func ParseStanding(output string) (Standing, error) {
 	for line := range strings.Lines(output) {
 		switch fields := strings.Fields(line); {
@@ -50,7 +52,9 @@ func ParseStanding(output string) (Standing, error) {
 			return Standing{Role: Primary, IsAlone: true}, nil
 		case len(fields) >= 4 && fields[0] == "member":
 			position, _ := strconv.ParseInt(fields[3], 10, 64) // 0 for anything else
-			return Standing{Role: fields[1], Group: groupMark(strings.TrimPrefix(fields[2], "-")), Position: position, Fault: strings.Join(fields[4:], " ")}, nil
+			group, shard, _ := strings.Cut(strings.TrimPrefix(fields[2], "-"), "/")
+			return Standing{Role: fields[1], Group: groupMark(group), Shard: groupMark(shard), Position: position,
+				Fault: strings.Join(fields[4:], " ")}, nil
 		}
 	}
 	return Standing{}, errors.New("its client has given no answer")
@@ -69,6 +73,12 @@ func groupMark(identifier string) string {
 // container's variables may name another address, and certificates.
 func EtcdCommand() (args, env []string) {
 	return []string{"etcdctl", "get", "requeen", "--keys-only", "--write-out=json"}, []string{"ETCDCTL_API=3"}
+}
+
+// IsEtcdLoginRefused reports whether an EtcdCommand has failed only for lack of a login. That member serves, because etcd
+// checks the login after a quorum has confirmed the read.
+func IsEtcdLoginRefused(stderr string) bool {
+	return strings.Contains(stderr, "etcdserver: user name is empty") || strings.Contains(stderr, "etcdserver: permission denied")
 }
 
 // ParseEtcdStanding reads the output of an EtcdCommand.

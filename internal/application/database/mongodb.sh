@@ -13,12 +13,27 @@ drill() {
 	[ -z "$database" ] || grep -q 'done dumping' drill.dump || fail "it has no $database${table:+.$table}"
 }
 
+# listening_port prints the first TCP port at which a process listens.
+listening_port() { # ITS DIRECTORY IN /proc
+	sockets=$(ls -l "$1/fd")
+	grep -h ':0000 0A ' "$1/net/tcp" "$1/net/tcp6" | while read -r _ address _ _ _ _ _ _ _ inode _; do
+		case $sockets in *"socket:[$inode]"*) echo $((0x${address#*:})) && break ;; esac
+	done
+} 2>/dev/null
+
+# The port may be set in the command or in a file, and a shard and a config server have other defaults.
+mongodb_port() {
+	process=$(grep -lsx mongod /proc/[0-9]*/comm | head -n 1)
+	port=$(listening_port "${process%/comm}")
+	echo "${port:-27017}"
+}
+
 # The shell gets no home, which would be the data directory.
 count() { # LIMIT
 	needs mongosh mongo
 	user=$(value MONGO_INITDB_ROOT_USERNAME) password=$(value MONGO_INITDB_ROOT_PASSWORD)
 	RQ_USER=${user:-${MONGODB_ROOT_USER:-root}} RQ_PASSWORD=${password:-$(value MONGODB_ROOT_PASSWORD)} HOME=/dev/null \
-		"$tool" --quiet --norc admin --eval "var limit = $1;"'
+		"$tool" --quiet --norc --port "$(mongodb_port)" admin --eval "var limit = $1;"'
 		function variable(name) { return typeof process == "object" ? process.env[name] : _getEnv(name); }
 		try { if (variable("RQ_PASSWORD")) db.auth(variable("RQ_USER"), variable("RQ_PASSWORD")); } catch (refused) {}
 		db.getMongo().setReadPref("primaryPreferred");
@@ -41,7 +56,7 @@ count() { # LIMIT
 # This question needs no login.
 member() {
 	needs mongosh mongo
-	HOME=/dev/null "$tool" --quiet --norc admin --eval '
+	HOME=/dev/null "$tool" --quiet --norc --port "$(mongodb_port)" admin --eval '
 		var said = db.runCommand({isMaster: 1}), role = said.ismaster ? "primary" : said.arbiterOnly ? "peer" : "secondary";
 		var fault = !said.ismaster && !said.secondary && !said.arbiterOnly ? "it is neither primary nor secondary" : said.primary ? "" : "its replica set has no primary";
 		var written = said.lastWrite ? Math.floor(said.lastWrite.lastWriteDate.getTime() / 1000) : 0;

@@ -5,7 +5,10 @@
 mysql_login() {
 	cli=$(command -v mariadb || command -v mysql) || fail "the image has no mysql or mariadb client"
 	user=${MARIADB_ROOT_USER:-${MYSQL_ROOT_USER:-root}} refused=
-	for password in "$(value MARIADB_ROOT_PASSWORD)" "$(value MYSQL_ROOT_PASSWORD)" "$MYSQL_PWD" ''; do
+	# A replica of Bitnami's inherits the accounts of its primary.
+	inherited=$(value MARIADB_MASTER_ROOT_PASSWORD)
+	inherited=${inherited:-$(value MYSQL_MASTER_ROOT_PASSWORD)}
+	for password in "$(value MARIADB_ROOT_PASSWORD)" "$(value MYSQL_ROOT_PASSWORD)" "$MYSQL_PWD" ${inherited:+"$inherited"} ''; do
 		export MYSQL_PWD="$password"
 		said=$(mysql_ask 'select 1' 2>&1) && return
 		[ -n "$refused" ] && [ -z "$password" ] || refused=$said
@@ -252,20 +255,44 @@ count() { # LIMIT [DIRECTORY]
 	echo end
 }
 
-# Of Galera the answer shows the cluster. Of other replication it shows only that there is some.
+# transactions prints how many transactions a set of GTIDs has.
+transactions() ( # SET
+	IFS=':,' sum=0
+	for range in $1; do
+		case $range in '' | *[!0-9-]* | *-*-*) ;; *) sum=$((sum + ${range#*-} - ${range%-*} + 1)) ;; esac
+	done
+	echo "$sum"
+)
+
+# group_member answers for Group Replication, whose channels the replica status leaves out.
+group_member() { # GROUP
+	online=$(mysql_ask "select sum(member_state = 'ONLINE' and member_id = @@server_uuid) and sum(member_state <> 'UNREACHABLE') * 2 > count(*)
+		from performance_schema.replication_group_members") && executed=$(mysql_ask 'select @@global.gtid_executed') || exit
+	[ "$online" = 1 ] || fault='it is not online with a majority of its group'
+	echo member peer "$1" "$(transactions "$executed")" "$fault"
+}
+
+# Of Galera and Group Replication the answer shows the cluster. Of other replication it shows only that there is some.
 member() {
-	unset MYSQL_HOST MARIADB_HOST
+	unset MYSQL_HOST MARIADB_HOST fault
 	mysql_login
-	galera() { mysql_ask "show global status like 'wsrep_$1'" | while read -r _ text; do printf %s "$text"; done; }
-	cluster=$(galera cluster_state_uuid)
+	global() { mysql_ask "show global $1 like '$2'" | while read -r _ text; do printf %s "$text"; done; }
+	galera() { global status "wsrep_$1"; }
+	replica_status() { "$cli" --user="$user" --vertical --execute="show $1 status"; }
+	cluster=$(galera cluster_state_uuid) group=$(global variables group_replication_group_name)
 	if [ -n "$cluster" ]; then
 		[ "$(galera ready) $(galera cluster_status)" = 'ON Primary' ] || fault='it is not in the primary component of its cluster'
 		echo member peer "$cluster" "$(galera last_committed)" "$fault"
-	elif said=$("$cli" --user="$user" --vertical --execute='show replica status' 2>/dev/null || "$cli" --user="$user" --vertical --execute='show slave status') && [ -n "$said" ]; then
-		case $said in *IO_Running:\ Yes*SQL_Running:\ Yes*) echo member secondary - 0 ;; *) echo member secondary - 0 it does not replicate ;; esac
-	elif [ -n "$(mysql_ask "select id from information_schema.processlist where command like 'Binlog Dump%'")" ]; then
-		echo member primary - 0
-	else
-		echo alone
+		return
+	elif [ -n "$group" ]; then
+		group_member "$group"
+		return
 	fi
+	said=$(replica_status replica 2>/dev/null || replica_status slave) || exit
+	replicas=$(mysql_ask "select id from information_schema.processlist where command like 'Binlog Dump%'") || exit
+	case $said in
+	*IO_Running:\ Yes*SQL_Running:\ Yes*) echo member secondary - 0 ;;
+	?*) echo member secondary - 0 it does not replicate ;;
+	*) if [ -n "$replicas" ]; then echo member primary - 0; else echo alone; fi ;;
+	esac
 }

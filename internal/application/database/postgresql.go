@@ -23,6 +23,9 @@ const Slots = "its replication slots"
 // Unreachable is the output of a StandbyCommand that has failed because no network leads to the primary.
 const Unreachable = "unreachable\n"
 
+// Unknown is the output of a StandbyCommand that has failed because no login shows how the standby replicates.
+const Unknown = "unknown\n"
+
 // StandbyCommand prints the Standing of the PostgreSQL of a data directory. It fails for a standby that does not follow its
 // primary within a minute. With refills it replaces a standby's data by the primary's instead, and makes its slot. It runs
 // as the server's user.

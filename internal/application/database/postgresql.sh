@@ -1,20 +1,28 @@
 # PostgreSQL. It follows common.sh, which says what its functions do.
 # shellcheck disable=SC2154 # common.sh sets the variables
 
-# postgres_login exports the variables of a login whose row in pg_roles meets a condition.
-postgres_login() { # CONDITION
+# postgres_login exports the variables of a login whose row in pg_roles meets a condition, and that passes a check.
+postgres_login() { # CONDITION [CHECK]
 	command -v psql >/dev/null || fail "the image has no psql"
 	export PGDATABASE=postgres PGCONNECT_TIMEOUT=10 PGAPPNAME=requeen
-	condition=$1 given=$PGPASSWORD user=$(value POSTGRES_USER) password=$(value POSTGRES_PASSWORD) refused=
+	condition=$1 login_check=${2:-true} given=$PGPASSWORD user=$(value POSTGRES_USER) password=$(value POSTGRES_PASSWORD) refused=
 	postgres_admits "${user:-${PGUSER:-postgres}}" "${password:-$given}" ||
-		postgres_admits postgres "$(value POSTGRESQL_POSTGRES_PASSWORD)" ||
-		postgres_admits postgres "$(value POSTGRESQL_PASSWORD)" || fail "$refused"
+		postgres_admits postgres "$(bitnami_value POSTGRES_PASSWORD)" ||
+		postgres_admits postgres "$(value POSTGRESQL_PASSWORD)" ||
+		postgres_admits "$(bitnami_value USERNAME || value POSTGRESQL_USER)" "$(bitnami_value PASSWORD)" ||
+		postgres_admits "$(bitnami_value REPLICATION_USER)" "$(bitnami_value REPLICATION_PASSWORD)" || fail "$refused"
+}
+bitnami_value() { # NAME: Bitnami's images take two prefixes
+	found=$(value "POSTGRESQL_$1")
+	found=${found:-$(value "POSTGRES_$1")}
+	[ -n "$found" ] && printf %s "$found"
 }
 postgres_admits() { # USER PASSWORD
+	[ -n "$1" ] || return
 	export PGUSER="$1" PGPASSWORD="$2"
 	for PGDATABASE in postgres template1; do
 		said=$(psql -XAtwc "select 'may copy' from pg_roles where rolname = current_user and ($condition)" 2>&1)
-		case $said in *'may copy'*) return ;; esac
+		case $said in *'may copy'*) "$login_check"; return ;; esac
 	done
 	refused=${refused:-${said:-the user $1 may not copy the database}}
 	return 1
@@ -22,7 +30,7 @@ postgres_admits() { # USER PASSWORD
 
 # postgres_address exports where the server of a data directory listens, and puts its programs into the PATH.
 postgres_address() { # DIRECTORY
-	{ read -r pid && read -r _ && read -r _ && read -r port && read -r sockets; } 2>/dev/null <"$1/postmaster.pid" || return
+	{ read -r pid && read -r _ && read -r _ && read -r port && read -r sockets && { read -r listens || true; }; } 2>/dev/null <"$1/postmaster.pid" || return
 	program=$(readlink "/proc/$pid/exe")
 	export PATH="${program:+${program%/*}:}$PATH" PGPORT="$port" PGHOST="${sockets:-localhost}"
 }
@@ -62,15 +70,24 @@ survey() { # DIRECTORY
 	! [ -e "$1" ] || (unlogged_tables) 2>/dev/null || echo unlogged
 }
 
+# may_replicate checks that pg_hba.conf lets the login copy the server. It exports where: at the socket, or else by TCP.
+may_replicate() {
+	case $listens in '*' | 0.0.0.0) listens=127.0.0.1 ;; ::) listens=::1 ;; esac
+	for address in "$PGHOST" ${listens:+"$listens"}; do
+		refused=$(psql -XAtw -h "$address" -d replication=true -c IDENTIFY_SYSTEM 2>&1) && export RQ_HOST="$address" && return
+	done
+	return 1
+}
+
 copy() { # DIRECTORY
 	postgres_address "$1" || fail "the server is still starting"
 	command -v pg_basebackup >/dev/null || fail "the image has no pg_basebackup"
-	postgres_login 'rolsuper or rolreplication'
+	postgres_login 'rolsuper or rolreplication' may_replicate
 
 	# Standard input ends when requeen does, and the copy ends with it. No process may outlive its parent: a server that
 	# is the container's first process would inherit it, and take its end for a crash of its own.
 	exec 3<&0
-	export RQ_COPY='pg_basebackup --no-password --pgdata=- --format=tar --wal-method=fetch --checkpoint=fast --label=requeen &
+	export RQ_COPY='pg_basebackup --host="$RQ_HOST" --no-password --pgdata=- --format=tar --wal-method=fetch --checkpoint=fast --label=requeen &
 copy=$!
 { read -r _ <&3; kill "$copy"; } >/dev/null 2>&1 &
 wait "$copy" && echo requeen-whole >&2

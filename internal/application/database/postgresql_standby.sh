@@ -14,7 +14,42 @@ patiently() { # COMMAND…
 		sleep 0.3 2>/dev/null || sleep 1
 	done
 }
-answers() { postgres_address . && postgres_login rolsuper; }
+answers() { postgres_address . && postgres_login true; }
+
+# answers_or_refuses succeeds once waiting does not help any more. It prints the reason if no login works.
+answers_or_refuses() {
+	said=$(answers 2>&1) && return
+	printf %s "$said"
+	case $said in *'authentication failed'* | *'no password supplied'* | *pg_hba.conf* | *'role "'* | *'has no psql'*) ;; *) return 1 ;; esac
+}
+cannot_tell() { echo unknown && fail "$1"; }
+
+# configured prints a setting from the server's files and options. By SQL only a superuser may read some.
+configured() { # NAME
+	read -r options <postmaster.opts || return
+	set -- -C "$1"
+	while [ "${options#* \"}" != "$options" ]; do
+		options=${options#* \"}
+		set -- "$@" "${options%%\"*}"
+		options=${options#*\"}
+	done
+	PGDATA=$PWD "${program:-postgres}" "$@" 2>/dev/null
+}
+
+# take_password moves the password of the keywords and values in primary into secret.
+take_password() {
+	rest=" $primary"
+	case $rest in *[[:space:]]password[\ =]*) ;; *) return 0 ;; esac
+	primary=${rest%%[[:space:]]password[ =]*}
+	rest=${rest#"$primary"*=}
+	rest=${rest#"${rest%%[! ]*}"} closing=' '
+	case $rest in \'*) rest=${rest#?} closing=\' ;; esac
+	while [ -n "$rest" ] && [ "${rest#"$closing"}" = "$rest" ]; do
+		rest=${rest#\\}
+		secret=$secret${rest%"${rest#?}"} rest=${rest#?}
+	done
+	primary="${primary# } ${rest#?}"
+}
 
 percent_decoded() { # TEXT
 	text=$1
@@ -46,12 +81,12 @@ standby_login() { # DIRECTORY
 	cd "$1" || exit
 	[ -e standby.signal ] || exit 0
 	inherited=$PGPASSWORD
-	patiently answers
+	patiently answers_or_refuses
+	[ -z "$last" ] || cannot_tell "$last"
 	answers
-	pattern="\$\$(?:^|\\s)password\\s*=\\s*('(?:\\\\.|[^'\\\\])*'|\\S+)\$\$"
-	primary=$(ask "select regexp_replace(current_setting('primary_conninfo'), $pattern, '')") || exit
-	secret=$(ask "select regexp_replace(substring(current_setting('primary_conninfo') from $pattern), \$\$^'|'\$|\\\\(.)\$\$, '\\1', 'g')") || exit
-	case $primary in postgres*://*) take_uri_password ;; esac
+	primary=$(ask 'show primary_conninfo' 2>/dev/null || configured primary_conninfo) || cannot_tell "its primary_conninfo can't be read"
+	secret=
+	case $primary in postgres*://*) take_uri_password ;; *) take_password ;; esac
 	case $primary in
 	'') exit 0 ;;
 	postgres*://*\?*) replication="$primary&replication=true" ;;
@@ -65,9 +100,10 @@ as_standby() { (unset PGHOST PGPORT PGUSER PGDATABASE && PGPASSWORD=${secret:-$i
 tell_primary() { as_standby psql -XAtw -d "$replication" -c "$1"; }
 
 # A standby that has another history streams too. So it has to stand where the primary does, or replay something new.
+# A login without privileges sees that there is a receiver, but not its status.
 replays() {
 	before=$(ask 'select pg_last_wal_replay_lsn()') && { sleep 0.3 2>/dev/null || sleep 1; } &&
-		now=$(ask "select pg_last_wal_replay_lsn() from pg_stat_wal_receiver where status = 'streaming'") &&
+		now=$(ask "select pg_last_wal_replay_lsn() from pg_stat_wal_receiver where coalesce(status, 'streaming') = 'streaming'") &&
 		position=$(tell_primary IDENTIFY_SYSTEM) || return
 	[ -n "$now" ] || fail "it gets nothing from the primary, and its log says why"
 	position=${position#*|*|}
@@ -92,9 +128,10 @@ refill() { # DIRECTORY
 	size=$(du -sk . | cut -f 1) free=$(df -Pk . | tail -n 1 | tr -s ' ' | cut -d ' ' -f 4)
 	[ "$free" -gt $((size + size / 4)) ] || fail "its disk has no room for a second copy of its data"
 	mkdir "$work" "$work/old" && as_standby pg_basebackup --no-password --dbname="$primary" --pgdata="$work/new" --checkpoint=fast --label=requeen || exit
-	first=$(ask "select pid from pg_stat_activity where backend_type = 'checkpointer'") && read -r server <postmaster.pid && [ -n "$first" ] ||
-		fail "the server has ended"
+	read -r server <postmaster.pid || fail "the server has ended"
 	workers=$(grep -lsE "^PPid:[[:space:]]+$server\$" /proc/[0-9]*/status | cut -d / -f 3)
+	first=$(for worker in $workers; do grep -qs ': checkpointer' "/proc/$worker/cmdline" && echo "$worker" && break; done)
+	[ -n "$first" ] || fail "the server has ended"
 	# shellcheck disable=SC2086
 	kill -STOP $workers 2>/dev/null
 	kill -KILL "$first"

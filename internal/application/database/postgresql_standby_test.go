@@ -19,3 +19,17 @@ func TestNoPasswordStaysInThePrimarysURI(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPasswordStaysInThePrimarysKeywords(t *testing.T) {
+	for keywords, want := range map[string]string{
+		`host=db password=a=* user=u`:        `host=db user=u|a=*`,
+		`password = 'a \'b\\' host=db`:       `  host=db|a 'b\`,
+		`sslpassword=k password=p`:           `sslpassword=k |p`,
+		`host=db passfile=/secrets/password`: `host=db passfile=/secrets/password|`,
+	} {
+		got, err := exec.Command("sh", "-c", standbyScript+`primary=$0 secret=; take_password; printf %s "$primary|$secret"`, keywords).CombinedOutput()
+		if err != nil || string(got) != want {
+			t.Errorf("%s: %v: %s", keywords, err, got)
+		}
+	}
+}

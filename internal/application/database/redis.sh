@@ -98,15 +98,21 @@ count() { # ADDRESS…
 	echo end
 }
 
-# The ID of the replication is the same on a master and its replicas, and on no other server.
+# The ID of the replication is the same on a master and its replicas, and on no other server. In a cluster it names the shard.
 member() { # ADDRESS…
 	redis_login "$@"
 	said=$(ask info | tr -d '\r')
 	field() { printf '%s\n' "$said" | while IFS=: read -r name text; do [ "$name" != "$1" ] || printf %s "$text"; done; }
-	case $(field cluster_enabled)/$(field role)/$(field master_link_status) in
-	1/*) ask cluster info | grep -q cluster_state:ok && echo member peer cluster 0 || echo member peer cluster 0 its cluster is down ;;
-	*/master/) echo member primary "$(field master_replid)" "$(field master_repl_offset)" ;;
-	*/up) echo member secondary "$(field master_replid)" "$(field master_repl_offset)" ;;
-	*) echo member secondary - "$(field master_repl_offset)" it does not follow its master ;;
+	role=secondary group=$(field master_replid) fault=
+	case $(field role)/$(field master_link_status) in
+	/) fail "the server does not tell its role: $said" ;;
+	master/) role=primary ;;
+	*/up) ;;
+	*) group=- fault='it does not follow its master' ;;
 	esac
+	if [ "$(field cluster_enabled)" = 1 ]; then
+		group=cluster/$(field master_replid)
+		ask cluster info | grep -q cluster_state:ok || fault='its cluster is down'
+	fi
+	echo member "$role" "$group" "$(field master_repl_offset)" "$fault"
 }

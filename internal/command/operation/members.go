@@ -57,7 +57,9 @@ func (s *Session) refuseOldPrimary(ctx context.Context, r document.StoreReturn) 
 	})
 	back := words.List(document.MemberServices(r.Returning))
 	for i, m := range r.Living {
-		isItsPrimary := func(o database.Standing) bool { return o.Role == database.Primary && o.Group == standings[i].Group }
+		isItsPrimary := func(o database.Standing) bool {
+			return o.Role == database.Primary && o.Group == standings[i].Group && o.Shard == standings[i].Shard
+		}
 		cause := fmt.Sprintf("%s is a replica in %s. It would follow the old data of %s, and drop all newer keys.", m.Member.Service, r.Store, back)
 		switch {
 		case errs[i] != nil:
@@ -65,9 +67,13 @@ func (s *Session) refuseOldPrimary(ctx context.Context, r document.StoreReturn) 
 		case standings[i].Role != database.Secondary || slices.ContainsFunc(standings, isItsPrimary):
 			continue
 		}
+		promote := fmt.Sprintf("make %s the master and %s its replica in the stack's file, deploy that", m.Member.Service, back)
+		if standings[i].Shard != "" {
+			promote = "promote " + m.Member.Service + " with CLUSTER FAILOVER"
+		}
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.ReplicaErased, Summary: "An old master could erase the keys of its living replica", Detail: cause + " Nothing was changed.",
-			Remedy: fmt.Sprintf("To keep the keys, make %s the master and %s its replica in the stack's file, deploy that, and apply again. To go on at the risk of losing them, add: -approve=%s",
-				m.Member.Service, back, diag.ReplicaErased)}
+			Remedy: fmt.Sprintf("To keep the keys, %s, and apply again. To go on at the risk of losing them, add: -approve=%s",
+				promote, diag.ReplicaErased)}
 	}
 	return nil
 }

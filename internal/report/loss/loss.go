@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/cluster"
@@ -138,13 +137,16 @@ func (s *survey) noteMembers(l *document.Loss) (replicated []string) {
 			return n != nil && n.Entry != nil && !n.Entry.Down() && !slices.Contains(l.Nodes, n.Declared.Name)
 		}))
 		lost := lists.Filter(store, func(d *state.BackupData) bool { return !staying.Has(d.ID()) })
-		losesPrimary := slices.ContainsFunc(lost, func(d *state.BackupData) bool { return d.AsMember().Role == database.Primary })
-		if len(staying) == 0 || losesPrimary && database.NeedsItsPrimary(store.Kind()) {
-			continue
-		}
+		survives := store.SurvivesWith(staying)
 		for _, d := range lost {
 			f := lists.Pointer(l.Applications, func(f *document.Forecast) bool { return f.Name == d.AsMember().Service })
 			if f == nil || f.Outcome == document.WithoutData { // an empty member may take the others along
+				continue
+			}
+			if !survives {
+				if store.IsSharded() {
+					f.Text += fmt.Sprintf(" It holds a shard of %s, so the whole cluster may stop serving.", store.Words())
+				}
 				continue
 			}
 			f.Members, replicated = &document.Replicas{Wanted: store.Size(), Least: staying.Size(), Most: staying.Size()}, append(replicated, d.ID())

@@ -34,7 +34,8 @@ func (r *Reader) memberOf(ctx context.Context, req ports.DataRequest, list []fou
 		return nil
 	}
 	if standing, err := r.AskMember(ctx, req.Source.Node, m); err == nil {
-		if m.Group, m.Position, m.IsAlone = standing.Group, standing.Position, standing.IsAlone; standing.Fault == "" {
+		m.Group, m.Shard, m.Position, m.IsAlone = standing.Group, standing.Shard, standing.Position, standing.IsAlone
+		if standing.Fault == "" {
 			m.Role = standing.Role
 		}
 	}
@@ -61,7 +62,9 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 	switch kind := database.Named(m.Kind); {
 	case m.Kind == database.Etcd:
 		e.Args, e.Env = database.EtcdCommand()
-		if _, err := r.InService(ctx, node, m.Service, e); err != nil {
+		if said, err := r.InService(ctx, node, m.Service, e); err != nil && database.IsEtcdLoginRefused(said) {
+			return database.Standing{Role: database.Peer}, nil
+		} else if err != nil {
 			return database.Standing{}, err
 		}
 		return database.ParseEtcdStanding(output.String())
@@ -80,6 +83,10 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 		standing, err := database.ParseStanding(output.String())
 		if lacksSettings := standing.IsAlone && m.Role == database.Secondary; lacksSettings && h.Target().Sandbox != nil {
 			return database.Standing{}, fmt.Errorf("%w in a drill: the copy of %s has no replication settings", ports.ErrNotAskable, m.Service)
+		}
+		isOutsideGroup := m.Kind == database.MySQL && standing.Role == database.Peer && standing.Fault != ""
+		if isOutsideGroup && h.Target().Sandbox != nil {
+			return database.Standing{}, fmt.Errorf("%w in a drill: the group of %s has to be bootstrapped by hand", ports.ErrNotAskable, m.Service)
 		}
 		return standing, err
 	}

@@ -3,6 +3,7 @@ package source
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -61,6 +62,8 @@ func (r *Reader) askPostgreSQL(ctx context.Context, h host.Machine, server state
 		return database.ParseStanding(output.String())
 	case h.Target().Sandbox != nil && output.String() == database.Unreachable:
 		return database.Standing{}, ports.ErrNotAskable
+	case output.String() == database.Unknown:
+		return database.Standing{}, fmt.Errorf("%w without a login to its standby (%s)", ports.ErrNotAskable, causeOf(err))
 	case role == database.Primary: // it may answer the next time
 		return database.Standing{}, err
 	}

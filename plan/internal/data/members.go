@@ -194,6 +194,12 @@ func (p *Planner) oldMemberHazard(s document.StoreReturn, back []returning) {
 	} else {
 		text += " No backup of those is made first."
 	}
+	silent := document.MemberServices(lists.Filter(s.Members(), func(m document.StoreMember) bool { return m.Member.Role == "" }))
+	if len(silent) > 0 {
+		text += " requeen can't tell how " + words.List(silent) + words.Plural(len(silent), " replicates", " replicate") +
+			", so check the members yourself afterwards."
+	}
+	arePeers := slices.ContainsFunc(s.Members(), func(m document.StoreMember) bool { return m.Member.Role == database.Peer })
 	empty := "requeen plan -exclude=" + words.Argument(strings.Join(lists.Map(back, func(r returning) string { return r.id }), ","))
 	remedy := "To leave it empty instead: " + empty
 	isAskedFor := p.In.Restore != "" && p.Plan.Recovery == nil
@@ -202,8 +208,8 @@ func (p *Planner) oldMemberHazard(s document.StoreReturn, back []returning) {
 		remedy = "Replicas drop their keys for those of their master. So the run refuses to begin unless a living member is the master by then (" + diag.ReplicaErased + ")."
 	case back[0].isEmpty:
 		remedy = diag.Remedy(diag.OldMemberReturns)
-	case database.NeedsItsPrimary(s.Kind):
-		remedy = "Replicas can't follow an older primary, and the run then fails. To keep their newer rows, promote one of them instead."
+	case database.NeedsItsPrimary(s.Kind) && !arePeers:
+		remedy = "Replicas can't follow an older primary, and the run fails if it can log in to them. To keep their newer rows, promote one of them instead."
 	case isAskedFor:
 		remedy = ""
 	case database.JoinsEmpty(s.Kind):
