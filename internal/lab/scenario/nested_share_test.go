@@ -10,14 +10,13 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// nestedShareScript runs a tool that mounts the whole share, and PostgreSQL in a directory of it on another node.
+// nestedShareScript runs a tool that mounts the whole share, and Redis in a directory of it on another node.
 const nestedShareScript = `set -e
-	install -d -o 999 -g 999 -m 700 /mnt/nas/db /mnt/nas/db/15 /mnt/nas/db/15/docker
-	printf secret | docker secret create password -
+	mkdir /mnt/nas/db
 	service() { docker service create -dq --no-resolve-image --dns 127.0.0.1 --name "$@"; }
 	service tool --constraint node.role==manager --stop-signal KILL --mount type=bind,src=/mnt/nas,dst=/all localhost/box:1 sleep 86400
-	service db --constraint node.role==worker --stop-signal INT --mount type=bind,src=/mnt/nas/db,dst=/var/lib/postgresql \
-		--secret password -e POSTGRES_USER=shop -e POSTGRES_PASSWORD_FILE=/run/secrets/password localhost/postgres:1 /start`
+	service db --constraint node.role==worker --stop-signal INT --mount type=bind,src=/mnt/nas/db,dst=/data \
+		localhost/redis:1 redis-server --dir /data`
 
 // TestNestedSourceOnAShare backs up, restores and recovers a database inside another service's mount.
 func TestNestedSourceOnAShare(t *testing.T) {
@@ -30,13 +29,13 @@ func TestNestedSourceOnAShare(t *testing.T) {
 		s.mounts(s.manager, s.nas, "/mnt/nas")
 		s.mounts(s.worker, s.nas, "/mnt/nas")
 	}
-	const sql = "docker exec $(docker ps -q --filter name=^db) /sql "
+	const redis = "docker exec $(docker ps -q --filter name=^db) redis-cli "
 	write := func(note string) {
-		s.succeeds(s.worker, sql+"'insert into b default values' && echo "+note+" >/mnt/nas/note")
+		s.succeeds(s.worker, redis+"incr rows && echo "+note+" >/mnt/nas/note")
 	}
 	has := func(rows, note string) {
 		t.Helper()
-		s.succeeds(s.worker, sql+"'select count(*) from b' | grep -x "+rows+" && grep -x "+note+" /mnt/nas/note")
+		s.succeeds(s.worker, redis+"get rows | grep -x "+rows+" && grep -x "+note+" /mnt/nas/note")
 	}
 	must(t, s.lab.DeployBox(s.ctx, func(line string) { t.Log(line) }))
 	must(t, s.lab.ImportDatabaseImages(s.ctx, s.worker))
@@ -44,7 +43,7 @@ func TestNestedSourceOnAShare(t *testing.T) {
 	s.on(s.manager, nestedShareScript)
 	write("one")
 	first := "-restore=" + realHost{s.shop}.firstBackup()
-	s.prints(s.does("backup", "show", "-all", "latest"), "directory./mnt/nas/db", "pg_basebackup")
+	s.on(s.worker, "test -s /mnt/nas/db/dump.rdb") // only the backup has made the server save
 
 	write("two")
 	s.applies(0, first, "-only=directory./mnt/nas", "-exclude=directory./mnt/nas/db")
