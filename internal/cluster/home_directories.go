@@ -9,8 +9,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// preparationTime is how long before a deployment a script may create the directories for it.
-const preparationTime = 10 * time.Minute
+// A directory belongs to a deployment if a script has created it just before the service, or the first task has.
+const (
+	preparationTime = 30 * time.Second
+	firstStartTime  = 30 * time.Minute // includes pulling the image
+)
 
 // directoryCheck compares the directories of one service's data with the recorded ones.
 type directoryCheck struct {
@@ -72,6 +75,9 @@ func (c *directoryCheck) check(n *Node, entry state.HomeDirectory) state.HomeDir
 	if !isRestored && !now.Identity.Equal(entry.Identity) {
 		switch c.compare(n, entry, now) {
 		case state.Unknown:
+			if now.IsUnlisted {
+				entry.Fault = cmp.Or(entry.Fault, state.DirectoryUnlisted)
+			}
 			return entry
 		case state.Absent:
 			entry.Fault = state.DirectoryReplaced
@@ -106,7 +112,9 @@ func (c *directoryCheck) compare(n *Node, entry state.HomeDirectory, now *state.
 	case c.isRedeployed() && c.isBornWithService(n) && (presence == state.Absent || isNewVolume):
 		c.home.RenewedAt = c.data.service.CreatedAt.UTC()
 	case c.isGivenUp && presence != state.Present:
-		c.home.AcceptedAt = c.Observed.ObservedAt.UTC()
+		if isBackedUp := c.hasBackedUpFiles(id, now.Files, c.NewestCopy(id, isGoodCopy)) == state.Present; !isBackedUp {
+			c.home.AcceptedAt = c.Observed.ObservedAt.UTC()
+		}
 	default:
 		return presence
 	}
@@ -132,11 +140,34 @@ func (c *directoryCheck) isRedeployed() bool {
 			since = newest.Held.TakenAt
 		}
 	}
-	return !since.IsZero() && c.data.service.CreatedAt.After(since) && len(c.home.Faults()) == 0 && !c.home.IsUndecided
+	if since.IsZero() || !c.data.service.CreatedAt.After(since) || len(c.home.Faults()) > 0 || c.home.IsUndecided {
+		return false
+	}
+	return !c.hasSuspectCopy(c.data.id)
+}
+
+// hasSuspectCopy reports whether the newest copy of some data is suspect.
+func (c *Cluster) hasSuspectCopy(id string) bool {
+	newest := c.NewestCopy(id, func(held *state.BackupData) bool { return !held.IsLeftBehind })
+	return newest != nil && newest.Held.IsSuspect()
+}
+
+// IsReportedAsReplaced reports whether the directory of some data was replaced, and a backup has reported the loss.
+func (c *Cluster) IsReportedAsReplaced(id string) bool {
+	isReplaced := func(d state.HomeDirectory) bool { return d.Fault.IsOtherDirectory() }
+	hasFault := func(h Home) bool {
+		return h.ID == id && len(h.Away) == 0 && slices.ContainsFunc(h.Directories, isReplaced)
+	}
+	return slices.ContainsFunc(c.Homes(), hasFault) && c.hasSuspectCopy(id)
 }
 
 func (c *directoryCheck) isBornWithService(n *Node) bool {
-	return n != nil && n.bornAt(c.data.id).After(c.data.service.CreatedAt.Add(-preparationTime))
+	if n == nil {
+		return false
+	}
+	manager := cmp.Or(c.Observed.Host(c.Observed.Swarm.SeenFrom), &state.Host{})
+	delay := n.bornAt(c.data.id).Sub(c.data.service.CreatedAt.Add(-manager.ClockSkew))
+	return delay > -preparationTime && delay < firstStartTime
 }
 
 // followRedeployment gives a new home to a service that was removed with its data, and deployed again on other nodes.
@@ -207,6 +238,8 @@ func FaultText(fault state.DirectoryFault, data, nodes string) string {
 		return "lacks " + data + " on " + nodes + ": the share is not mounted there"
 	case state.DirectoryMountedLate:
 		return "runs on " + nodes + " without " + data + ": the file system was not mounted when the task started"
+	case state.DirectoryUnlisted:
+		return "may lack the files of " + data + ": the directory on " + nodes + " was replaced, and could not be listed"
 	case state.DirectoryRemoved:
 		return "would start without its data: " + nodes + " no longer has " + data
 	}

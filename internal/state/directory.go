@@ -30,6 +30,8 @@ type LocalDirectory struct {
 	StartedBeforeMount []string `json:"started_before_mount,omitempty"`
 	// Files is absent unless the directory may have replaced the recorded one, and could be listed.
 	Files *DirectoryFiles `json:"files,omitempty"`
+	// IsUnlisted reports that the listing has failed.
+	IsUnlisted bool `json:"is_unlisted,omitempty"`
 }
 
 // DirectoryFiles summarises the regular files in a directory, for a comparison with backups.
@@ -63,7 +65,13 @@ const (
 	DirectoryRemoved     DirectoryFault = "removed"      // there is none, and the service has 0 replicas
 	DirectoryNotMounted  DirectoryFault = "not_mounted"  // the host has a local directory in place of the share
 	DirectoryMountedLate DirectoryFault = "mounted_late" // a task has the directory below the host's mount
+	DirectoryUnlisted    DirectoryFault = "unlisted"     // another directory could not be compared with the backup
 )
+
+// IsOtherDirectory reports whether a backup of the directory must not take the place of the earlier ones.
+func (f DirectoryFault) IsOtherDirectory() bool {
+	return f == DirectoryReplaced || f == DirectoryUnlisted
+}
 
 // HomeDirectory records which directory holds a service's data on a node.
 type HomeDirectory struct {

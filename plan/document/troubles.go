@@ -66,7 +66,8 @@ func (p *Plan) WillFail() bool {
 		}
 		return s.Await != nil && (len(s.Await.Lacks) > 0 || slices.ContainsFunc(p.Applications, isAwaitedDown))
 	})
-	return waitsInVain || len(p.OpenGoals())+len(Tasks(p.Hazards, TaskMissing)) > 0 || AnyFails(p.Troubles)
+	lacksRecord := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.RecordUnusable && !u.IsFollowUp })
+	return waitsInVain || lacksRecord || len(p.OpenGoals())+len(Tasks(p.Hazards, TaskMissing)) > 0 || AnyFails(p.Troubles)
 }
 
 // AnyFails reports whether an apply fails for one of some troubles.

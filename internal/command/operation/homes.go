@@ -29,6 +29,16 @@ func acceptedData(approvals []string) (ids []string) {
 	return ids
 }
 
+// acceptReplacedDirectories lets the approval of a suspect copy also accept the directory that it was read from.
+func (s *Session) acceptReplacedDirectories(st *state.State) {
+	for _, approval := range s.promised().approvals {
+		id, isOfCopy := strings.CutPrefix(approval, diag.DataShrunk+":")
+		if isOfCopy && cluster.Join(s.cfg, st).IsReportedAsReplaced(id) {
+			s.promised().accepted = lists.AppendNew(s.promised().accepted, id)
+		}
+	}
+}
+
 // givenUp returns the data that the command gives up, by its plan or by its approvals.
 func (s *Session) givenUp() []string {
 	return slices.Concat(cmp.Or(s.applying, &plan.Plan{}).GivenUp, s.promised().accepted)

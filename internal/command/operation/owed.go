@@ -29,7 +29,8 @@ type promises struct {
 	mayForce   []string   // the services that requeen starts again if the swarm gives them up
 	hasRun     bool       // a step may have changed something since the plan's observation
 	// accepted are the data whose services keep the copies that they run with, by the approvals of the command.
-	accepted []string
+	accepted  []string
+	approvals []string // the values of -approve
 	// mayReplaceRecord reports that overwriting an unreadable or newer state record is approved.
 	mayReplaceRecord bool
 	// upToDate are the parts that were restored from the backup that a recovery uses.
@@ -38,6 +39,7 @@ type promises struct {
 
 // approve notes the approvals that concern the state record.
 func (p *promises) approve(approvals []string) {
+	p.approvals = approvals
 	p.accepted, p.mayReplaceRecord = acceptedData(approvals), slices.Contains(approvals, diag.RecordUnusable)
 }
 
@@ -219,7 +221,7 @@ func (s *Session) adjusted(q judging, record state.Owed) state.Owed {
 func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged health.Expected, findings []health.Finding) error {
 	c := s.judged(q, st)
 	s.promised().accepted = lists.Filter(s.promised().accepted, func(id string) bool { // a task that does not run has no copy to accept
-		return !slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return h.ID == id && len(h.Away) > 0 })
+		return !slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return h.ID == id && len(h.Away)+len(h.Faults()) > 0 })
 	})
 	err := s.persistRecord(ctx, st, func(record *statemgr.Record) {
 		judged := judged

@@ -300,6 +300,7 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 		return nil, nil, err
 	}
 	s.openedInto(st)
+	s.acceptReplacedDirectories(st)
 	s.tryNewHosts(ctx, st)
 	for {
 		p, err := s.planned(st, s.Now(), w)
@@ -327,6 +328,9 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 		AfterRestore: w.afterRestore,
 	}
 	p, err := plan.Build(in)
+	if err == nil && s.promised().mayReplaceRecord && st.Swarm != nil && st.Swarm.Record.IsUnusable() {
+		p.Unmet = slices.DeleteFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RecordUnusable })
+	}
 	if isReviewed := s.only == "" && !w.first && !s.isSide; err == nil && isReviewed {
 		p.IfLost = loss.Changes(in, nodeHere(s.cfg, st), p)
 	}

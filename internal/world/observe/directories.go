@@ -42,6 +42,7 @@ func (l *look) directories(ctx context.Context, m machine, s *state.State, h *st
 		}
 		if copies := copiesToCompare(s, h, observed, len(d.Tasks) > 0); len(copies) > 0 {
 			observed.Files = listDirectory(ctx, m, d.Path.Path, identity.BornAt, copies)
+			observed.IsUnlisted = observed.Files == nil
 		}
 		list = append(list, observed)
 	}
@@ -66,7 +67,11 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 	}
 	call, cancel := bounded(ctx, l.o.HostTimeout)
 	defer cancel()
-	return m.Directories(call, paths, mounts)
+	report := m.Directories(call, paths, mounts)
+	if len(report.Identities) < len(paths) { // a deployment may have been replacing a directory, or the connection has failed
+		report = m.Directories(call, paths, mounts)
+	}
+	return report
 }
 
 // copiesToCompare returns the backed-up copies with which package cluster may have to compare a directory.

@@ -96,7 +96,7 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 		MayShrink: d.Shrinking.IsWhole, MayShrinkFiles: slices.Clone(d.Shrinking.Files), Crashing: p.Cluster.CrashingUsers(d), Unused: p.Cluster.IsUnused(d),
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: draft.Seconds(d.Timeout), Continue: d.IsOptional}
 	s.IsLeftBehind, s.IsAccepted = d.IsLeftBehind(), p.Cluster.IsNewlyAccepted(d)
-	s.IsOtherDirectory, s.IsRenewed = p.Cluster.DirectoryFault(d) == state.DirectoryReplaced, p.Cluster.IsRenewed(d)
+	s.IsOtherDirectory, s.IsRenewed = p.Cluster.DirectoryFault(d).IsOtherDirectory(), p.Cluster.IsRenewed(d)
 	s.RestoredFrom = p.Cluster.RestoredFrom(d, p.In.Now)
 	s.Durability = d.Durability
 	if away := p.Cluster.AwayOn(d.ID()); away != nil {
