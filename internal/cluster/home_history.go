@@ -29,7 +29,8 @@ func (c *Cluster) NewestCopy(id string, counts func(*state.BackupData) bool) *Ba
 	place := PlaceNamed(id)
 	find := func(b *state.Backup) *state.BackupData {
 		return lists.Pointer(b.Data, func(d *state.BackupData) bool {
-			return d.Kind == place.Kind && !d.Missing && place.liesIn(c.subjectOf(d)) && counts(d)
+			isOmitted := slices.ContainsFunc(d.NestedPaths(), place.liesIn)
+			return d.Kind == place.Kind && !d.Missing && place.liesIn(c.subjectOf(d)) && !isOmitted && counts(d)
 		})
 	}
 	if b := c.NewestBackup(func(b *state.Backup) bool { return find(b) != nil }); b != nil {

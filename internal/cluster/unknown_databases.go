@@ -21,7 +21,7 @@ func (c *Cluster) DatabaseLostByStop(service string) *AnonymousDatabase {
 	for _, h := range c.Observed.Hosts {
 		for _, task := range unsearchedContainers(h, service) {
 			for _, m := range task.Mounts {
-				if m.AnonymousAt != "" {
+				if m.AnonymousAt != "" && !c.isDisposableAnonymous(h.Storage, m.Source) {
 					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: m.Source, IsUnconfirmed: true}
 				}
 			}

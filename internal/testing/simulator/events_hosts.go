@@ -35,6 +35,7 @@ var hostEvents = []event{
 		a.host.isEmpty, a.host.lacksShare = true, false
 		r.provision(a.host)
 		r.destroyed = append(r.destroyed, without(stored, r.storedWrites())...)
+		r.forgetLostCopies()
 	}},
 	{usage: "replace HOST", weight: 1, isHarmful: true, run: (*Run).replaceHost,
 		requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && a.host != r.hosts[0] }}, // that has the schedule
@@ -139,4 +140,5 @@ func (r *Run) replaceHost(a arguments) {
 	successor := r.addSuccessor(a.host, a.host.name+"b")
 	r.hosts[slices.Index(r.hosts, a.host)] = successor
 	r.declareSuccessor(a.host, successor)
+	r.forgetLostCopies()
 }

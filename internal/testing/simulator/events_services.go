@@ -168,6 +168,7 @@ func (r *Run) removeVolume(s *service, stop string) {
 	r.backend.Settle()
 	r.must(r.backend.Docker(on, "container", "prune", "--force"))
 	r.must(r.backend.Docker(on, "volume", "rm", s.volume()))
+	r.forgetLostCopies()
 }
 
 // canDeployAfresh requires that the service's volume is the only one of its name, so that it starts with a new one.

@@ -189,3 +189,10 @@ func (r *Run) storedWrites() (names []string) {
 	}
 	return lists.Set(names)
 }
+
+// forgetLostCopies drops the diverged writes whose copy is gone, since nothing can report them any more.
+func (r *Run) forgetLostCopies() {
+	for _, s := range r.services {
+		s.diverged = intersection(s.diverged, r.storedWrites())
+	}
+}
