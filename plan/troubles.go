@@ -20,7 +20,7 @@ func (p *planner) findTroubles() {
 	for _, f := range health.Worst(lists.Filter(p.Findings(), document.IsTrouble)) {
 		t := document.TroubleOf(f)
 		if t.Fails && p.mayEnd(f) {
-			t.Fails, t.Remedy, t.GiveUp, t.Data = false, "", "", nil
+			t.Fails, t.Remedy, t.GiveUp, t.IfDisposable = false, "", "", ""
 		}
 		p.Plan.Troubles = append(p.Plan.Troubles, t)
 	}
@@ -29,7 +29,9 @@ func (p *planner) findTroubles() {
 // mayEnd reports whether the plan is to end a trouble: it starts the service or container anew, or gives its data up.
 func (p *planner) mayEnd(f health.Finding) bool {
 	if f.State == health.WithoutData {
-		restoresDirectory := func(s Step) bool { return s.RestoresData() && slices.Contains(f.Data, s.DataRestore.Kind+"."+s.DataRestore.Name) }
+		restoresDirectory := func(s Step) bool {
+			return s.RestoresData() && slices.Contains(f.Data, s.DataRestore.Kind+"."+s.DataRestore.Name)
+		}
 		if f.DirectoryFault != "" && slices.ContainsFunc(p.Plan.Steps, restoresDirectory) {
 			return true
 		}

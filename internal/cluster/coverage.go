@@ -133,9 +133,8 @@ func (c *Cluster) DataDue(n *Need, now time.Time) {
 	var lacks, back []string
 	for _, s := range n.Coverage {
 		d := n.Newest.Source(s.ID())
-		hasDirectoryAgain := d != nil && d.IsOtherDirectory && c.Usable() && c.DirectoryFault(s.Source) == ""
 		switch {
-		case (hasDirectoryAgain || c.IsRenewed(s.Source) || c.IsNewlyAccepted(s.Source)) && c.DataObstacle(s.Source).Code == "":
+		case (c.HasNewDirectory(s.Source, n.Newest) || c.IsNewlyAccepted(s.Source)) && c.DataObstacle(s.Source).Code == "":
 			lacks = append(lacks, s.ID())
 		case d != nil && (!d.Missing || !d.Skipped || !s.Late && !d.Found):
 		case s.IsOptional && c.DataObstacle(s.Source).Code != "":

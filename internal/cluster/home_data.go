@@ -69,8 +69,11 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 
 // hasFinishedWith reports whether a service has finished its work on the data of another service, as a migration does.
 func (c *Cluster) hasFinishedWith(a *state.Application, id string) bool {
-	return a.Finished && slices.ContainsFunc(c.Observed.Swarm.Applications, func(o state.Application) bool {
-		return !o.Finished && !o.IsJob() && PlaceNamed(id).isMountedBy(&o)
+	isDone := func(o *state.Application) bool { // a recovery gives a finished service 0 replicas
+		return o.Finished || o.Mode == state.ModeReplicated && o.Replicas == 0 && o.RestartCondition != ""
+	}
+	return isDone(a) && slices.ContainsFunc(c.Observed.Swarm.Applications, func(o state.Application) bool {
+		return !isDone(&o) && !o.IsJob() && PlaceNamed(id).isMountedBy(&o)
 	})
 }
 

@@ -94,7 +94,8 @@ func (c *directoryCheck) check(n *Node, entry state.HomeDirectory) state.HomeDir
 // faultOfMissing judges a directory that does not exist. A task would create a volume, or fail for lack of a path.
 func (c *directoryCheck) faultOfMissing(n *Node) state.DirectoryFault {
 	isIdle := c.data.service.Mode == state.ModeReplicated && c.data.service.Replicas == 0
-	if isIdle && !c.isRedeployed() && c.hasBackedUpFiles(c.data.id, &state.DirectoryFiles{}, c.Baseline(c.data.id, n)) == state.Absent {
+	isBetweenRuns := slices.ContainsFunc(c.data.service.Tasks, func(t state.PlannedTask) bool { return t.IsBetweenRuns })
+	if (isIdle || isBetweenRuns) && !c.isRedeployed() && c.hasBackedUpFiles(c.data.id, &state.DirectoryFiles{}, c.Baseline(c.data.id, n)) == state.Absent {
 		return state.DirectoryRemoved
 	}
 	return ""
@@ -214,6 +215,13 @@ func (c *Cluster) DirectoryFault(d *Source) state.DirectoryFault {
 // IsRenewed reports whether a source's service was deployed again with new data since its newest good copy.
 func (c *Cluster) IsRenewed(d *Source) bool {
 	return slices.ContainsFunc(c.homesOfSource(d), func(h Home) bool { return c.isBackedUpBefore(d, h.RenewedAt) })
+}
+
+// HasNewDirectory reports whether a source's data are rightly in another directory than a backup has read.
+func (c *Cluster) HasNewDirectory(d *Source, newest *state.Backup) bool {
+	held := newest.Source(d.ID())
+	isRepaired := held != nil && held.IsOtherDirectory && c.Usable() && c.DirectoryFault(d) == ""
+	return isRepaired || c.IsRenewed(d)
 }
 
 // isBackedUpBefore reports whether the newest good copy of a source is from before a time, which may be zero.

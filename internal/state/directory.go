@@ -62,7 +62,7 @@ type DirectoryFault string
 // The faults of a directory.
 const (
 	DirectoryReplaced    DirectoryFault = "replaced"     // another directory lacks most of the backed-up files
-	DirectoryRemoved     DirectoryFault = "removed"      // there is none, and the service has 0 replicas
+	DirectoryRemoved     DirectoryFault = "removed"      // there is none, and no task is about to create one
 	DirectoryNotMounted  DirectoryFault = "not_mounted"  // the host has a local directory in place of the share
 	DirectoryMountedLate DirectoryFault = "mounted_late" // a task has the directory below the host's mount
 	DirectoryUnlisted    DirectoryFault = "unlisted"     // another directory could not be compared with the backup

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // Trouble is a service, or a container outside the swarm, that is not as it should be.
@@ -19,8 +20,8 @@ type Trouble struct {
 	Code   string `json:"code"`             // an RQ code
 	Text   string `json:"text"`             // in sentences, the first without its subject
 	Remedy string `json:"remedy,omitempty"` // ends with the thing to type
-	// Data are the IDs of the volumes and directories that a service runs without.
-	Data []string `json:"data,omitempty"`
+	// IfDisposable says how to mark the data that a service runs without as disposable.
+	IfDisposable string `json:"if_disposable,omitempty"`
 	// GiveUp is the command that gives it up on purpose, where it fails an apply.
 	GiveUp string `json:"give_up,omitempty"`
 	// Fails reports that an apply ends with status 1 for it. In a plan, it is absent if a step is to end the trouble.
@@ -38,7 +39,7 @@ func TroubleOf(f health.Finding) Trouble {
 	t := Trouble{Name: health.Finding{Name: f.Name}.Subject(), Node: f.Node, State: string(f.State), Code: diag.ServiceWontRun, Text: f.Text(), Remedy: f.Remedy, Fails: f.Fails()}
 	switch {
 	case f.State == health.WithoutData:
-		t.Code, t.Data = diag.DataLeftBehind, f.Data
+		t.Code, t.IfDisposable = diag.DataLeftBehind, state.DisposableAdvice(f.Data...)
 	case f.State == health.Waits || f.Fails() && f.Debt.MayWait && f.Unplaced > 0:
 		t.Code = diag.ServiceWaits
 	case f.Fails():

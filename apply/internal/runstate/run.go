@@ -275,5 +275,6 @@ func (r *Run) hasLostRecoveredState() bool {
 		return false
 	}
 	h := r.Seen.Host(r.Plan.Recovery.Node)
-	return h == nil || h.Fresh()
+	isUndeclared := h == nil && len(r.Seen.Hosts) > 0
+	return isUndeclared || h != nil && h.Fresh()
 }

@@ -68,8 +68,11 @@ var (
 	lookalikes = strings.NewReplacer("<", "‹", ">", "›", "[", "(", "]", ")", "*", "∗", "`", "'", "~", "∼", "|", "¦", "#", "♯", `\`, "∖")
 	// underscores matches those that may be marks. A single one within a word, as in shop_db, is none.
 	underscores = regexp.MustCompile(`__+|\b_|_\b`)
+	// replacedList matches a list of HCL strings after its brackets were replaced. With a full stop behind it, it is no link.
+	replacedList = regexp.MustCompile(`=\s\(("[\w./:-]+"(?:,\s"[\w./:-]+")*)\)(\.|$)`)
 )
 
 func withoutMarkup(text string) string {
-	return underscores.ReplaceAllStringFunc(lookalikes.Replace(text), func(run string) string { return strings.Repeat("ˍ", len(run)) })
+	text = replacedList.ReplaceAllString(lookalikes.Replace(text), "= [$1]$2")
+	return underscores.ReplaceAllStringFunc(text, func(run string) string { return strings.Repeat("ˍ", len(run)) })
 }

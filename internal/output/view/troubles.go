@@ -8,7 +8,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/health"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -17,7 +16,7 @@ import (
 func Ways(t document.Trouble) string { return strings.Join(ways(t), ". ") }
 
 func ways(t document.Trouble) []string {
-	return lists.Filter([]string{t.Remedy, state.DisposableAdvice(t.Data...), health.GivingUp(health.State(t.State), t.GiveUp)}, func(way string) bool { return way != "" })
+	return lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(health.State(t.State), t.GiveUp)}, func(way string) bool { return way != "" })
 }
 
 // troubleEffects returns troubles in the form of a plan's outcomes. Those that differ only in their names are one.

@@ -55,7 +55,9 @@ func (j *judge) isDueForNewSources(f plan.Freshness) bool {
 	if !n.Lacks || !isYoung || !isWhole {
 		return false
 	}
-	n.Due, n.Coverage = false, slices.DeleteFunc(slices.Clone(n.Coverage), func(s cluster.Coverage) bool { return j.cluster.IsNew(s.Source, n.Newest) })
+	n.Due, n.Coverage = false, slices.DeleteFunc(slices.Clone(n.Coverage), func(s cluster.Coverage) bool {
+		return j.cluster.IsNew(s.Source, n.Newest) || j.cluster.HasNewDirectory(s.Source, n.Newest)
+	})
 	j.cluster.DataDue(&n, j.in.Now)
 	return !n.Due
 }

@@ -38,7 +38,7 @@ func (j *judge) services() {
 		if j.r.Troubles = append(j.r.Troubles, t); j.isToldElsewhere(f) {
 			continue
 		}
-		ways := lists.Filter([]string{t.Remedy, state.DisposableAdvice(t.Data...), health.GivingUp(f.State, t.GiveUp)}, func(way string) bool { return way != "" })
+		ways := lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(f.State, t.GiveUp)}, func(way string) bool { return way != "" })
 		j.find(severity, t.Code, "", strings.TrimSpace(f.Subject()+" "+t.Text+" "+f.Copies), strings.Join(ways, "\n"))
 	}
 	if idle := lists.Filter(findings, func(f health.Finding) bool { return f.State == health.Idle }); len(idle) > 0 {

@@ -23,6 +23,8 @@ func (j *judge) away() {
 		switch {
 		case a == nil:
 			continue
+		case a.Ran() && len(h.Away) == 1 && j.Cluster.IsCopiedByHand(h.ID, j.Cluster.NodeAt(h.Hosts[0]), j.Cluster.NodeAt(h.Away[0])):
+			cause = fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
 		case a.Ran() && len(h.Away) > 0:
 			cause = fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
 		case a.Ran() && h.IsUndecided:

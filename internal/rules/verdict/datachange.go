@@ -201,6 +201,10 @@ func (h history) departure(was pastCopy, copies []state.BackupData) string {
 			continue
 		}
 		isNew := h.newest.Source(d.ID()) == nil && !d.File
+		if mayBeStale := isNew && (len(h.copies[d.ID()]) > 0 || rows(&d)+leastRowsLost <= rows(was.BackupData)); mayBeStale && !was.File && !d.Missing {
+			kind = state.SourceRenewed
+			continue
+		}
 		if before, now := sizesOf(was.BackupData, &d); was.File || isNew && now.Bytes*2 >= before.Bytes && rows(&d)*2 >= rows(was.BackupData) {
 			return ""
 		}
@@ -228,7 +232,8 @@ func (h history) emptyTwin(was *state.BackupData, copies []state.BackupData) str
 func changeInPlace(last, d *state.BackupData) string {
 	was, now := sizesOf(last, d)
 	isOtherVolume := d.Anonymous != cmp.Or(last.Anonymous, d.Anonymous)
-	if isOtherVolume && now.Bytes*2 < was.Bytes || was.Old > 0 && now.Files == 0 {
+	isEmptied := was.Old > 0 && now.Old == 0 && now.Files*4 <= was.Old // its application may have written a first file again
+	if isOtherVolume && now.Bytes*2 < was.Bytes || isEmptied {
 		return state.SourceRenewed
 	}
 	deleted := max(was.Files-now.Files, 0)

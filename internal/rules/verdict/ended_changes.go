@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
@@ -17,6 +18,9 @@ func (j *judge) currentChanges(n *cluster.Need) []state.DataChange {
 		case c.Kind == state.SourceAbandoned:
 			isRepetition := func(o state.DataChange) bool { return o.Kind == c.Kind && o.Source == c.Source && o.At.After(c.At) }
 			return j.isUsedAgain(n, c) || slices.ContainsFunc(n.Newest.Changes, isRepetition)
+		case c.Kind == state.SourceRenewed:
+			held := cmp.Or(n.Newest.Source(c.Source), j.copyIn(c.Before, c.Source).BackupData)
+			return held != nil && j.isRestoredSince(&state.BackupData{Kind: held.Kind, Name: held.Name, Node: held.Node, TakenAt: c.At})
 		case c.Kind == state.RowsUncounted:
 			return isCountedAgain(j.copyIn(c.Before, c.Source).BackupData, n.Newest.Source(c.Source))
 		}

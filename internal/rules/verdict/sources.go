@@ -160,6 +160,9 @@ func (j *judge) missing(n *cluster.Need, s source) {
 	case reason != "":
 		f.cause = sourcesMark + " on " + s.node + " can't be read: " + words.Clause(reason)
 		f.remedy = "Fix that, or leave the source out of the configuration. Then: requeen apply -backup"
+		if j.Cluster.AwayOn(s.id) != nil || s.live != nil && j.Cluster.DirectoryFault(s.live) != "" {
+			f.remedy = "Its service lacks these data (" + diag.DataLeftBehind + "). To see the choices: requeen status"
+		}
 	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // whatever was in the way is gone
 		f.remedy = backUpNow
 	}
@@ -257,7 +260,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 		good := j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
 		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " + j.restoreCommand(cmp.Or(good, &state.Backup{ID: "latest"}).ID, d.Replaces)
 	}
-	if advice := state.DisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications) == 0 {
+	if advice := state.DisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications)+len(d.Instances) == 0 {
 		restore += ". " + advice
 	}
 	return restore + ". If it was on purpose: requeen apply -backup -approve=" + words.Argument(diag.DataShrunk+":"+d.ID())

@@ -54,6 +54,7 @@ func TestSwarmAccount(t *testing.T) {
 		ID:           "c1aaaaaaaaaaaaaaaaaaaaaaa",
 		CreatedAt:    time.Date(2025, 3, 1, 10, 0, 0, 123456789, time.UTC),
 		Epoch:        "20250401T000000Z-0a1b2c",
+		RecordLabels: map[string]string{state.EpochLabel: "20250401T000000Z-0a1b2c"},
 		Autolock:     true,
 		VersionIndex: 77, LastingIndex: 77, // a secret's
 		Settings: defaults(),

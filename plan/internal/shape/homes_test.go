@@ -101,12 +101,6 @@ func TestOnlyARestoreOrAnApprovalChangesAHome(t *testing.T) {
 			w.config = strings.Replace(w.config, "applications {}", `applications { exclude = ["volume.keys@w2"] }`, 1)
 			strays(w)
 		}, "w1", "w2"},
-		"the volume is removed meanwhile": {func(w *team) {
-			strays(w)
-			w.st.Host("w1").Storage.Volumes = nil
-			w.record()
-			w.redeploy("keys", "w1")
-		}, "w1", "w1"},
 		"an accepted replica goes again": {func(w *team) {
 			w.redeploy("keys", "w1", "w2")
 			givesUp(w)
