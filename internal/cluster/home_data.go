@@ -70,7 +70,9 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 // hasFinishedWith reports whether a service has finished its work on the data of another service, as a migration does.
 func (c *Cluster) hasFinishedWith(a *state.Application, id string) bool {
 	isDone := func(o *state.Application) bool { // a recovery gives a finished service 0 replicas
-		return o.Finished || o.Mode == state.ModeReplicated && o.Replicas == 0 && o.RestartCondition != ""
+		isIdle := o.Mode == state.ModeReplicated && o.Replicas == 0 && o.RestartCondition != ""
+		isRecorded := func(h state.DataHome) bool { return h.Service == o.Name && h.ID == id }
+		return o.Finished || isIdle && !slices.ContainsFunc(c.Observed.Swarm.Homes, isRecorded)
 	}
 	return isDone(a) && slices.ContainsFunc(c.Observed.Swarm.Applications, func(o state.Application) bool {
 		return !isDone(&o) && !o.IsJob() && PlaceNamed(id).isMountedBy(&o)

@@ -110,10 +110,11 @@ func (c *directoryCheck) compare(n *Node, entry state.HomeDirectory, now *state.
 	presence := c.hasBackedUpFiles(id, now.Files, c.Baseline(id, n))
 	isNewVolume := PlaceNamed(id).Volume != "" && now.Files != nil && !now.Files.IsCopied
 	switch {
-	case c.isRedeployed() && c.isBornWithService(n) && (presence == state.Absent || isNewVolume):
+	case c.isRedeployed() && c.isBornWithService(n) && (presence == state.Absent || isNewVolume || now.IsUnlisted):
 		c.home.RenewedAt = c.data.service.CreatedAt.UTC()
 	case c.isGivenUp && presence != state.Present:
-		if isBackedUp := c.hasBackedUpFiles(id, now.Files, c.NewestCopy(id, isGoodCopy)) == state.Present; !isBackedUp {
+		newest := c.NewestCopy(id, func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == entry.Node })
+		if isBackedUp := newest != nil && c.hasBackedUpFiles(id, now.Files, newest) == state.Present; !isBackedUp {
 			c.home.AcceptedAt = c.Observed.ObservedAt.UTC()
 		}
 	default:
@@ -141,7 +142,8 @@ func (c *directoryCheck) isRedeployed() bool {
 			since = newest.Held.TakenAt
 		}
 	}
-	if since.IsZero() || !c.data.service.CreatedAt.After(since) || len(c.home.Faults()) > 0 || c.home.IsUndecided {
+	hasLoss := slices.ContainsFunc(c.home.Faults(), func(d state.HomeDirectory) bool { return d.Fault != state.DirectoryUnlisted })
+	if since.IsZero() || !c.data.service.CreatedAt.After(since) || hasLoss || c.home.IsUndecided {
 		return false
 	}
 	return !c.hasSuspectCopy(c.data.id)
@@ -156,10 +158,12 @@ func (c *Cluster) hasSuspectCopy(id string) bool {
 // IsReportedAsReplaced reports whether the directory of some data was replaced, and a backup has reported the loss.
 func (c *Cluster) IsReportedAsReplaced(id string) bool {
 	isReplaced := func(d state.HomeDirectory) bool { return d.Fault.IsOtherDirectory() }
-	hasFault := func(h Home) bool {
-		return h.ID == id && len(h.Away) == 0 && slices.ContainsFunc(h.Directories, isReplaced)
+	homes := lists.Filter(c.Homes(), func(h Home) bool { return h.ID == id })
+	isOtherCase := func(h Home) bool { // the approval of one copy must not decide about other copies
+		hasOneCopy := len(h.Hosts) == 1 && slices.Equal(h.Hosts, homes[0].Hosts) && len(h.Away) == 0 && !h.IsUndecided
+		return !hasOneCopy || !slices.ContainsFunc(h.Directories, isReplaced)
 	}
-	return slices.ContainsFunc(c.Homes(), hasFault) && c.hasSuspectCopy(id)
+	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && c.hasSuspectCopy(id)
 }
 
 func (c *directoryCheck) isBornWithService(n *Node) bool {

@@ -20,7 +20,7 @@ func (j *judge) currentChanges(n *cluster.Need) []state.DataChange {
 			return j.isUsedAgain(n, c) || slices.ContainsFunc(n.Newest.Changes, isRepetition)
 		case c.Kind == state.SourceRenewed:
 			held := cmp.Or(n.Newest.Source(c.Source), j.copyIn(c.Before, c.Source).BackupData)
-			return held != nil && j.isRestoredSince(&state.BackupData{Kind: held.Kind, Name: held.Name, Node: held.Node, TakenAt: c.At})
+			return held != nil && isReplacedSince(j.Cluster.Node(held.Node), c)
 		case c.Kind == state.RowsUncounted:
 			return isCountedAgain(j.copyIn(c.Before, c.Source).BackupData, n.Newest.Source(c.Source))
 		}
@@ -42,4 +42,11 @@ func isCountedAgain(before, now *state.BackupData) bool {
 		return false
 	}
 	return before == nil || !slices.ContainsFunc(before.Contents, func(was state.Contents) bool { return now.ContentsLike(was) == nil })
+}
+
+// isReplacedSince reports whether a node has restored the whole source of a change since. The node may be nil.
+func isReplacedSince(n *cluster.Node, c state.DataChange) bool {
+	return n != nil && slices.ContainsFunc(n.RestoresOf(c.Source), func(r state.HostRestore) bool {
+		return r.Phase == state.RestoreDone && !r.IsPartial && r.ID >= c.At.UTC().Format(state.IDTime)
+	})
 }

@@ -69,7 +69,9 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 	defer cancel()
 	report := m.Directories(call, paths, mounts)
 	if len(report.Identities) < len(paths) { // a deployment may have been replacing a directory, or the connection has failed
-		report = m.Directories(call, paths, mounts)
+		if again := m.Directories(call, paths, mounts); len(again.Identities) > len(report.Identities) {
+			return again
+		}
 	}
 	return report
 }
