@@ -54,7 +54,7 @@ func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
 // run is the course of a run. The first phase that fails ends it.
 func (r *runner) run(ctx context.Context) error {
 	defer r.restores.StopTransfers()
-	err := inOrder(ctx, r.check, r.lock, r.ready, r.runSteps, r.finish)
+	err := inOrder(ctx, r.check, r.lock, r.confirm, r.ready, r.runSteps, r.finish)
 	r.forgetFetchedInVain(ctx, err)
 	return err
 }
@@ -76,7 +76,7 @@ func (r *runner) check(ctx context.Context) error {
 	if r.SwarmLost() {
 		return r.leftToRecovery()
 	}
-	if err := r.compare(); err != nil {
+	if err := r.compare(); err != nil && !r.awaitsOtherRun(err) {
 		return err
 	}
 	return cmp.Or(r.copyCut(), r.lockless())

@@ -45,7 +45,7 @@ type File struct {
 // Open opens or makes the journal of one plan and takes its lock. forget names the steps that begin
 // again with the one that stops a manager. The error is an *Error, or a *BusyError.
 func Open(root, cluster, digest string, planBytes []byte, forget func(stop int) []int) (*File, error) {
-	dir := filepath.Join(root, cluster, strings.TrimPrefix(digest, "sha256:"))
+	dir := directory(root, cluster, digest)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, &Error{dir, err}
 	}
@@ -197,4 +197,14 @@ func keepFile(path string, data []byte) error {
 		return err
 	}
 	return os.Rename(f.Name(), path)
+}
+
+func directory(root, cluster, digest string) string {
+	return filepath.Join(root, cluster, strings.TrimPrefix(digest, "sha256:"))
+}
+
+// Exists reports whether this machine has a journal of a plan.
+func Exists(root, cluster, digest string) bool {
+	_, err := os.Stat(filepath.Join(directory(root, cluster, digest), journalName))
+	return err == nil
 }

@@ -70,7 +70,7 @@ var fieldWords = map[string]string{
 	"document.Ending.Container": "The ID of the container", "document.Ending.Fate": "How it ends", "document.Ending.Name": "The container's name",
 	"document.Ending.Running": "Whether it runs", "document.Ending.Service": "The name of the service",
 	"document.Fingerprint.NewestBackups":    "The newest backup that counted, for each backup block",
-	"document.Fingerprint.RaftIndexAtLeast": "The highest object version that was seen: a history that is behind it went back",
+	"document.Fingerprint.RaftIndexAtLeast": "The highest object version that was seen",
 	"document.Hazard.Text":                  "What is to be known",
 	"document.HostPrint.Name":               "The node's name in the configuration",
 	"document.KeyTo.Command":                "The command that reads the key on its standard input",

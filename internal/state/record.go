@@ -1,5 +1,7 @@
 package state
 
+import "time"
+
 // RecordLabel is the label on the swarm's spec that holds the state record. Package statemgr reads and writes it.
 const RecordLabel = "io.requeen.state"
 
@@ -24,6 +26,18 @@ type RecordInfo struct {
 	Serial uint64 `json:"serial,omitempty"`
 	// CopyFrom is the node whose copy is used, because the swarm's label is missing, older or unreadable.
 	CopyFrom string `json:"copy_from,omitempty"`
+	// Applied is what was last applied to the swarm.
+	Applied Applied `json:"applied,omitzero"`
+}
+
+// Applied identifies the configuration and the saved plan that were last applied to a swarm.
+type Applied struct {
+	ConfigSHA256 string `json:"config_sha256,omitempty"` // as in a plan
+	// Generation increases whenever another configuration is applied.
+	Generation uint64    `json:"generation,omitempty"`
+	At         time.Time `json:"at,omitzero"` // when the generation began
+	// Plan is the digest of the last saved plan of this generation whose steps have all succeeded.
+	Plan string `json:"plan,omitempty"`
 }
 
 // IsUnusable reports whether the record may only be overwritten with an approval.

@@ -30,6 +30,10 @@ type Plan struct {
 	// Asked are the flags that asked for single objects of a backup, such as -only=stack.shop. Whoever
 	// types the same again goes on with a run that was cut.
 	Asked []string `json:"asked,omitempty"`
+	// Request is absent in the plans of earlier releases.
+	Request *Request `json:"request,omitempty"`
+	// RemovedServices are the services of a working swarm that the restored swarm is not known to have.
+	RemovedServices []string `json:"removed_services,omitempty"`
 	// Variables are the flags -var and -var-file of requeen plan, in their order. apply needs them, too.
 	Variables []Variable `json:"variables,omitempty"`
 	// Applications are the services and containers that the plan changes, the worst outcome first. A plan that changes

@@ -47,12 +47,6 @@ func (c *comparison) made(m *state.SwarmNode) bool {
 	})
 }
 
-// removes tells whether the plan has taken an entry out of the list, and with it
-// perhaps the newest object.
-func (c *comparison) removes() bool {
-	return c.any(func(s document.Step) bool { return s.Kind.Effect() == document.EntryRemoved })
-}
-
 // autolock is what the swarm's auto-lock may be, by the steps that were begun.
 func (c *comparison) autolock(is bool) bool {
 	want := c.plan.Fingerprint.Autolock

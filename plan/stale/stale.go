@@ -20,7 +20,7 @@ type ChangeKind string
 const (
 	SwarmGone      ChangeKind = "swarm-gone"      // no manager answers any more
 	SwarmChanged   ChangeKind = "swarm-changed"   // its ID, epoch or auto-lock
-	HistoryBack    ChangeKind = "history-back"    // its objects are older than they were
+	HistoryBack    ChangeKind = "history-back"    // no longer reported: a removed object looked the same
 	VotersChanged  ChangeKind = "voters-changed"  // a manager came or went
 	ManagerLost    ChangeKind = "manager-lost"    // a manager that was reachable is not
 	LeaderMoved    ChangeKind = "leader-moved"    // to a manager that a step stops as a follower
@@ -41,6 +41,10 @@ const (
 	// ConfigurationChanged: a command of the plan failed, and the configuration is
 	// another one since.
 	ConfigurationChanged ChangeKind = "configuration-changed"
+	// EffectsChanged: a new plan of the same request does something that the saved one did not show.
+	EffectsChanged ChangeKind = "effects-changed"
+	// Superseded: another configuration has been applied since the plan was made.
+	Superseded ChangeKind = "superseded"
 
 	AlreadyDone ChangeKind = "already-done" // somebody else made the backup: its steps are skipped
 )
@@ -152,10 +156,6 @@ func (c *comparison) swarm() {
 	}
 	if !c.autolock(s.Autolock) {
 		c.add(SwarmChanged, "", "Auto-lock is %s; it was %s", words.OnOff(s.Autolock), words.OnOff(f.Autolock))
-	}
-	if s.VersionIndex < f.RaftIndexAtLeast && !c.removes() {
-		c.add(HistoryBack, "", "The swarm's newest object has version %d, and %d was seen before: somebody has removed an object, or the swarm has gone back in time",
-			s.VersionIndex, f.RaftIndexAtLeast)
 	}
 }
 

@@ -62,6 +62,8 @@ type Request struct {
 	// RecordOwed has the observed swarm remember what the run owes its applications, before they are changed. It may be nil.
 	RecordOwed func(ctx context.Context, seen *state.State, owed state.Owed) error
 
+	// Confirm is asked under the locks, before the first step of a run, whether the plan's approval still holds. It may be nil.
+	Confirm func(ctx context.Context, seen *state.State) error
 	// StopForMove stops the applications in the last backup of a move.
 	StopForMove func(context.Context) error
 	// Drill is nil unless the plan has the steps of a drill.

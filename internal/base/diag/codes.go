@@ -188,6 +188,7 @@ const (
 	FreshnessUnknown      = "RQ272"
 	SuspectWaits          = "RQ273"
 	ScheduleUnrehearsed   = "RQ274"
+	ScheduleDiffers       = "RQ275"
 	NoSuchService         = "RQ260"
 	FilesUnfit            = "RQ286"
 	DatabaseFiles         = "RQ287"
@@ -382,6 +383,9 @@ var codes = []Code{
 	{FreshnessUnknown, Refusal, "requeen can't tell if a backup is due", "The storage did not return the manifest of a backup that may be recent enough. requeen stops a manager only if a new backup is needed.", "Do what the message says, then plan again. To make a new backup anyway: requeen plan -backup"},
 	{SuspectWaits, Refusal, "Confirm or replace a suspect backup", "The newest backup is suspect. The swarm still has the same number of services, so a new backup might be suspect too.", "If the backup failed a drill, make a new one: requeen apply -backup. If services are missing, deploy them again, and the next backup counts. If you removed them on purpose, confirm that once: requeen apply -backup -approve=RQ106"},
 	{ScheduleUnrehearsed, Refusal, "A schedule has not passed its rehearsal", "requeen apply tries a schedule on its host when it installs it. The host must see the same repository, write to it, and log in to the nodes that its runs need. The schedule stays installed. If its host sees another repository, its runs store nothing.", "Run requeen apply. It repeats the rehearsal, and says what to fix."},
+	{ScheduleDiffers, Refusal, "The installed backup settings differ from the configuration",
+		"The schedule, the retention or the alerts that were last applied are not the declared ones. Somebody may have applied another branch.",
+		"See the changes with requeen plan, and install them with requeen apply."},
 	{NoSuchService, Refusal, "A service in the backup block does not exist", "The data should be read while this service is down, or by a command in it. But the swarm has no service with this name, or it is a job.", "Correct quiesce or service in the backup block. To list the names: docker service ls"},
 	{DataUnusable, Refusal, "Data can't be read for the backup", "A volume, directory or database does not exist, has a driver that requeen can't read, or waits for an interrupted restore. Or its host can't be reached or is not ready. So no backup is made: it would look complete, but would not be.", "Fix what the message names. Or set on_error = \"continue\" for this data, and the backup is made without it and says so."},
 	{ResticMissing, Refusal, "restic is missing", "Incremental backups, and restores from them, need restic 0.14 or later on the machine where requeen runs and on the hosts with the data. A host without it gets a copy of that machine's program, if that runs there.", "Install restic on the machine that the message names. On the machine where requeen runs, RQ_RESTIC can name the program instead."},

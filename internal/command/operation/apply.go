@@ -26,7 +26,7 @@ type ApplyOptions struct {
 	atWork bool
 }
 
-// ApplyFile runs a plan file as it is.
+// ApplyFile runs the steps of a plan file, if its approval still covers their effects.
 func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) (err error) {
 	defer func() { err = s.conclude(ctx, opts, err) }()
 	defer s.SendMessages()
@@ -60,11 +60,26 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 	if p.Move != nil && p.Move.Stage != "" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "This plan is a part of a move, and does not run by itself", Remedy: "requeen apply -cut-over"}
 	}
-	if len(p.Steps) == 0 {
-		if err = s.applyNothing(opts, p, digest); err == nil {
-			s.takeWithoutSteps(ctx, p)
-		}
+	if err := apply.Check(p, digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve}); err != nil {
 		return err
+	}
+	s.savedDigest = digest
+	isApplied, err := s.admitSaved(ctx, p, digest)
+	if err != nil {
+		s.extensions().Listener.AfterPlan(p, s.Now(), err)
+		return err
+	}
+	if isApplied {
+		s.applying, p.GivenUp = p, nil // its approval gives up nothing that has happened since
+		sink, now := s.Sink(p), s.Now().UTC()
+		sink.Event(apply.Event{Type: apply.RunStarted, At: now, Digest: digest, Text: p.Summary})
+		sink.Event(apply.Event{Type: apply.RunDone, At: now, Digest: digest, Text: "the plan was already applied, so there was nothing to do"})
+		return nil
+	}
+	if len(p.Steps) == 0 {
+		s.applyNothing(p, digest)
+		s.takeWithoutSteps(ctx, p)
+		return nil
 	}
 	return s.InTurn(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, false) })
 }
@@ -187,14 +202,11 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 }
 
 // applyNothing shows a plan file without steps, and names what it does not reach, also to the hooks.
-func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) error {
-	if err := apply.Check(p, digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve}); err != nil {
-		return err
-	}
+func (s *Session) applyNothing(p *plan.Plan, digest string) {
 	defer s.extensions().Listener.AfterPlan(p, s.Now(), nil)
 	if !s.JSON {
 		s.Screen(s.Out).Nothing(p)
-		return nil
+		return
 	}
 	sink, now := s.Sink(p), s.Now().UTC()
 	sink.Event(apply.Event{Type: apply.RunStarted, At: now, Digest: digest, Text: p.Summary})
@@ -206,7 +218,6 @@ func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) e
 		end.Type, end.Text, end.Error, end.Remedy = apply.RunFailed, "", "something is due, but the plan has no step for it", "Fix that, then run requeen plan again."
 	}
 	sink.Event(end)
-	return nil
 }
 
 // Prune plans which backups no keep rule covers, asks and deletes them.

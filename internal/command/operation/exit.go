@@ -39,7 +39,8 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 		s.inventoried = nil
 	}
 	goals := p.OpenGoals()
-	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: s.givenUp(), hasFailed: err != nil, needsSwarm: len(goals) == 0})
+	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: s.givenUp(), recordApplied: s.nextApplied(p, err),
+		hasFailed: err != nil, needsSwarm: len(goals) == 0})
 	if IsInterruption(unjudged) && err == nil {
 		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked", Next: "to check them: requeen apply"}
 	}

@@ -84,9 +84,10 @@ func (s *Session) noteRun(p *plan.Plan, result apply.Result) {
 // judging is how the end of a command judges the applications.
 type judging struct {
 	ApplyOptions
-	givenUp    []string
-	hasFailed  bool // nothing is waited for, and only the debts are settled that a wait has seen kept
-	needsSwarm bool // the command can't end well without an answer of the swarm
+	recordApplied func(*state.Applied) // may be nil
+	givenUp       []string
+	hasFailed     bool // nothing is waited for, and only the debts are settled that a wait has seen kept
+	needsSwarm    bool // the command can't end well without an answer of the swarm
 }
 
 // electionPatience is how long the end of a run waits for a swarm that does not answer.
@@ -231,6 +232,9 @@ func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged
 		left := health.Settle(s.adjusted(q, record.Pending), judged, findings)
 		left.Reverted = lists.Filter(left.Reverted, func(part state.RevertedPart) bool { return !c.HasBackupAfter(part, s.Now()) })
 		record.Pending = left
+		if q.recordApplied != nil {
+			q.recordApplied(&record.Applied)
+		}
 	})
 	// A schedule may have no access to the repositories of other blocks. Its own backup confirms the homes for its next run.
 	if problem := c.UnconfirmedHomes(); err == nil && problem != nil && !q.unattended {

@@ -188,16 +188,19 @@ func (s *Session) BuildPlan(ctx context.Context, w Request) (*plan.Plan, error) 
 
 // showDrift shows what differs, of what is there or of what a file says was there.
 func (s *Session) showDrift(ctx context.Context, opts PlanOptions) error {
-	var d *plan.Drift
-	if s.recorded != nil {
-		st := s.recorded
-		d = plan.FindDrift(s.cfg, st, st.ObservedAt)
+	st, now := s.recorded, time.Time{}
+	if st != nil {
+		now = st.ObservedAt
 	} else {
-		st, err := s.ObserveWith(ctx, observe.Options{Storage: true})
-		if err != nil {
+		var err error
+		if st, err = s.ObserveWith(ctx, observe.Options{Storage: true}); err != nil {
 			return err
 		}
-		d = plan.FindDrift(s.cfg, st, s.Now().UTC())
+		now = s.Now().UTC()
+	}
+	d, err := s.findDrift(st, now)
+	if err != nil {
+		return err
 	}
 	if s.JSON {
 		if err := terminal.WriteReviewed(s.Out, view.DriftLines(d, s.Version, s.recordedLines()...)...); err != nil {
@@ -322,7 +325,7 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 	helpers, lacks := helpersFor(st)
 	w.Move.Ahead, w.Move.CutOver = true, w.CutOver
 	in := plan.Input{
-		Config: s.cfg, State: withAccepted(st, s.promised().accepted), Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Create: w.Create, Made: w.made, Quick: w.Quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
+		Config: s.cfg, State: withAccepted(w.visible(st), s.promised().accepted), Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Create: w.Create, Made: w.made, Quick: w.Quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
 		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.Schedules, Here: s.hereAnd(st, now),
 		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.Move, AsOf: s.AsOf, HasRecovered: s.hasRecovered,
 		AfterRestore: w.afterRestore,
@@ -331,7 +334,10 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 	if err == nil && s.promised().mayReplaceRecord && st.Swarm != nil && st.Swarm.Record.IsUnusable() {
 		p.Unmet = slices.DeleteFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RecordUnusable })
 	}
-	if isReviewed := s.only == "" && !w.first && !s.isSide; err == nil && isReviewed {
+	if err == nil {
+		s.addRequest(p, w, st)
+	}
+	if isReviewed := !w.holdsLock && s.only == "" && !w.first && !s.isSide; err == nil && isReviewed {
 		p.IfLost = loss.Changes(in, nodeHere(s.cfg, st), p)
 	}
 	return p, err

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/asked"
 	"github.com/requeen/requeen/internal/base/diag"
@@ -39,6 +40,10 @@ type Request struct {
 	made  []string
 	Quick []string // the applications of a quick backup
 	first bool     // a backup before or after the steps of another plan
+	// backupsAsOf hides the backups that were stored later, except reviewedBackup. See WithBackupOf.
+	backupsAsOf    time.Time
+	reviewedBackup string
+	holdsLock      bool // the cluster's lock is this command's own
 	// afterRestore is set for the backup that follows a restore.
 	afterRestore *state.AfterRestore
 	// Schedules are those that follow a recovery: nothing else is planned.

@@ -17,6 +17,7 @@ const formatVersion = 1
 type Record struct {
 	Homes   []state.DataHome `json:"-"` // stored as a homeTable
 	Pending state.Owed       `json:"pending"`
+	Applied state.Applied    `json:"applied,omitzero"`
 }
 
 // Equal reports whether two records have the same stored form.

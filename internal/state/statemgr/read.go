@@ -62,7 +62,7 @@ func read(st *state.State, labels map[string]string) (r reading) {
 	}
 	sortNewestFirst(versions, epoch)
 	r.snapshot = lists.Find(versions, func(s snapshot) bool { return s.status == state.RecordPresent })
-	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.node}
+	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.node, Applied: r.Applied}
 	r.readLegacy(labels, isEpochKnown)
 
 	r.Epoch, r.ParentEpoch = epoch, labels[state.ParentEpochLabel]

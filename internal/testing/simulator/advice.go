@@ -151,7 +151,7 @@ func (r *Run) typeDocker(args []string) error {
 		if match := scalePattern.FindStringSubmatch(command); match != nil {
 			s.replicas, _ = strconv.Atoi(match[1]) // of digits
 		}
-		s.isRemoved = s.isRemoved || args[1] == "rm"
+		s.isRemoved = s.isRemoved || args[0] == "service" && args[1] == "rm"
 	}
 	return r.backend.Docker(manager.name, args...)
 }

@@ -1,0 +1,69 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/stale"
+)
+
+// checkNotSuperseded refuses a plan if another configuration has been applied since it was made.
+func checkNotSuperseded(p *plan.Plan, seen *state.State) error {
+	if seen.Swarm == nil {
+		return nil
+	}
+	applied := seen.Swarm.Record.Applied
+	isLater := applied.At.After(p.PlannedAt)
+	if p.Request != nil {
+		isLater = applied.Generation > p.Request.Generation
+	}
+	if !isLater || applied.ConfigSHA256 == p.ConfigSHA256 {
+		return nil
+	}
+	text := fmt.Sprintf("Another configuration (%.12s…) was applied at %s, after this plan was made. The plan could undo it.",
+		applied.ConfigSHA256, words.Time(applied.At))
+	return &apply.StaleError{Changes: []plan.Change{{Kind: stale.Superseded, Text: text, Remedy: diag.Remedy(diag.PlanStale)}}}
+}
+
+// admitSaved checks a saved plan against the state record before anything is locked or backed up. It reports whether
+// another machine has already applied the plan. An interrupted run may always continue.
+func (s *Session) admitSaved(ctx context.Context, p *plan.Plan, digest string) (isApplied bool, err error) {
+	runs, err := s.InterruptedRuns()
+	isInterrupted := slices.ContainsFunc(runs, func(run InterruptedRun) bool { return run.Digest == digest })
+	if hadNoSwarm := len(p.Fingerprint.Managers) == 0 && !p.Move.IsCutOver(); err != nil || isInterrupted || hadNoSwarm {
+		return false, err
+	}
+	seen, err := s.Side(s.cfg).Observe(ctx)
+	if err != nil || seen.Swarm == nil || seen.Swarm.Move.IsOpen() {
+		return false, err
+	}
+	if p.Move.IsCutOver() { // it takes a lock of its own, and its stages are planned under that
+		return false, s.confirmSaved(ctx, p, digest, seen)
+	}
+	isApplied = seen.Swarm.Record.Applied.Plan == digest && !journal.Exists(s.journal, p.Cluster, digest)
+	return isApplied, checkNotSuperseded(p, seen)
+}
+
+// nextApplied returns how the state record changes once a plan has ended with a result, or nil if the plan has not begun.
+func (s *Session) nextApplied(p *plan.Plan, result error) func(*state.Applied) {
+	refusal, isRefused := errors.AsType[*apply.StaleError](result)
+	if isRefused && !refusal.Begun || inTheWay(result) || result != nil && !s.promised().hasRun {
+		return nil
+	}
+	return func(applied *state.Applied) {
+		if appliesConfiguration := len(p.Asked) == 0; appliesConfiguration && applied.ConfigSHA256 != p.ConfigSHA256 {
+			*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: s.Now().UTC()}
+		}
+		if result == nil && s.savedDigest != "" && len(p.Steps) > 0 {
+			applied.Plan = s.savedDigest
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package review
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// Compare returns a sentence for each effect of a new plan that the approval of a reviewed one does not cover.
+func Compare(reviewed, now Effects) (differences []string) {
+	for _, impact := range now.Impacts {
+		if !slices.ContainsFunc(reviewed.Impacts, impact.isCoveredBy) && impact.Outcome != document.Starts {
+			differences = append(differences, impact.String()+", which the reviewed plan did not show.")
+		}
+	}
+	for _, loss := range without(now.Losses, reviewed.Losses) {
+		differences = append(differences, "The plan now "+loss+".")
+	}
+	added, dropped := without(now.Changes, reviewed.Changes), without(reviewed.Changes, now.Changes)
+	for _, change := range added {
+		if at := slices.IndexFunc(dropped, func(o Change) bool { return o.Text == change.Text }); at >= 0 {
+			dropped = slices.Delete(dropped, at, at+1)
+			differences = append(differences, "Planned with other values: "+change.Text+".")
+		} else {
+			differences = append(differences, "Newly planned: "+change.Text+".")
+		}
+	}
+	// A declared change is dropped because it has been made, unless a new obstacle may have kept it out of the plan.
+	obstacles := without(now.Unmet, reviewed.Unmet)
+	dropped = lists.Filter(dropped, func(c Change) bool { return !c.IsDeclared || len(obstacles) > 0 })
+	for _, change := range dropped {
+		differences = append(differences, "No longer planned: "+change.Text+".")
+	}
+	if len(dropped) > 0 && len(obstacles) > 0 {
+		differences = append(differences, "No longer reached: "+words.List(obstacles)+".")
+	}
+	return differences
+}
+
+func without[T comparable](list, others []T) []T {
+	return lists.Filter(list, func(item T) bool { return !slices.Contains(others, item) })
+}
+
+// isCoveredBy reports whether the service fares no worse than in a reviewed impact.
+func (i Impact) isCoveredBy(reviewed Impact) bool {
+	lacksMore := !reviewed.IsDown && (i.IsDown || i.Missing > reviewed.Missing)
+	switch {
+	case i.Name != reviewed.Name || lacksMore:
+		return false
+	case i.Outcome == document.Restarts:
+		return reviewed.Outcome != document.Starts && reviewed.Outcome != document.Affected
+	}
+	return i.Outcome == reviewed.Outcome && len(without(i.Data, reviewed.Data)) == 0
+}
+
+var outcomeTexts = map[document.Outcome]string{
+	document.WithoutData: "would run without its data",
+	document.NoNode:      "would have no node",
+	document.Waits:       "would wait for its node",
+	document.MayNotRun:   "might not run",
+	document.Unmanaged:   "would stay on a host that leaves the swarm",
+	document.Restored:    "would be restored",
+	document.Affected:    "would get an older member",
+	document.Moves:       "would move",
+	document.Stops:       "would lose tasks",
+	document.Restarts:    "would restart",
+}
+
+// String returns the impact as a clause.
+func (i Impact) String() string {
+	text := i.Name + " " + outcomeTexts[i.Outcome]
+	if len(i.Data) > 0 {
+		text += " (" + words.Some(i.Data) + ")"
+	}
+	if i.Missing > 0 {
+		text += fmt.Sprintf(" and lack up to %s", words.Count(i.Missing, "replica", "replicas"))
+	}
+	return text
+}

@@ -1,0 +1,112 @@
+// Package review decides whether the approval of one plan covers another plan of the same request.
+//
+// An approval covers effects: what changes, what happens to each service, and what is given up. It does not cover the
+// IDs, times and sizes in a plan, or the backups that the configuration asks for anyway. The package is pure.
+package review
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// Effects are what a reviewer approves. They contain no secrets.
+type Effects struct {
+	// Backup is the ID of the first backup from which the plan restores anything.
+	Backup string `json:"backup,omitempty"`
+	// BackupsAsOf is when that backup was chosen. Backups that were stored later do not count for the same request.
+	BackupsAsOf time.Time `json:"backups_as_of,omitzero"`
+	Changes     []Change  `json:"changes,omitempty"`
+	Impacts     []Impact  `json:"impacts,omitempty"`
+	// Losses are what the plan destroys or gives up, each as a clause.
+	Losses []string `json:"losses,omitempty"`
+	// Unmet are the goals that the plan does not reach.
+	Unmet []string `json:"unmet,omitempty"`
+}
+
+// Impact is what a plan does to one service or container.
+type Impact struct {
+	Name    string           `json:"name"`
+	Outcome document.Outcome `json:"outcome"`
+	Data    []string         `json:"data,omitempty"`
+	// IsDown reports that no replica runs afterwards, and Missing is the most replicas that it may lack otherwise.
+	IsDown  bool `json:"is_down,omitempty"`
+	Missing int  `json:"missing,omitempty"`
+}
+
+// Of returns the effects of a plan.
+func Of(p *document.Plan) Effects {
+	e := Effects{Backup: restoredBackup(p), Changes: changesOf(p), Losses: lossesOf(p)}
+	if e.Backup != "" {
+		e.BackupsAsOf = cmp.Or(cmp.Or(p.Request, &document.Request{}).BackupsAsOf, p.PlannedAt)
+	}
+	for _, f := range p.Applications {
+		wasInTrouble := slices.ContainsFunc(p.Troubles, func(t document.Trouble) bool { return t.Name == f.Name })
+		if staysAsItIs := wasInTrouble && f.Outcome.IsTrouble() && slices.Equal(f.Before, f.After); staysAsItIs || len(e.Changes) == 0 {
+			continue
+		}
+		impact := Impact{Name: f.Name, Outcome: f.Outcome, Data: lists.Set(f.Data), IsDown: f.Outcome.IsTrouble() && len(f.After) == 0}
+		if f.Replicas != nil {
+			impact.Missing = f.Replicas.Wanted - f.Replicas.Least
+		}
+		e.Impacts = append(e.Impacts, impact)
+	}
+	for _, u := range p.Unmet {
+		e.Unmet = lists.AppendNew(e.Unmet, u.Goal+" ("+u.Code+")")
+	}
+	return e
+}
+
+func restoredBackup(p *document.Plan) string {
+	ids := []string{cmp.Or(p.Recovery, &document.Recovery{}).Backup, cmp.Or(p.Rollback, &document.Rollback{}).Backup}
+	for _, s := range p.Steps {
+		ids = append(ids, cmp.Or(s.DataRestore, &document.DataRestore{}).Backup, cmp.Or(s.Objects, &document.ObjectsBack{}).Backup)
+		ids = append(ids, lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Backup })...)
+	}
+	return cmp.Or(ids...)
+}
+
+func lossesOf(p *document.Plan) (losses []string) {
+	for _, h := range p.Hazards {
+		step := lists.Find(p.Steps, func(s document.Step) bool { return s.ID == h.Step })
+		row, _ := diag.Lookup(h.Code)
+		if isOfRoutine := step.ID != 0 && isRoutine(step); row.Class == diag.Destructive && !isOfRoutine {
+			losses = append(losses, "needs the approval "+h.Code+" ("+row.Title+")")
+		}
+	}
+	for _, id := range slices.Concat(p.GivenUp, cmp.Or(p.Move, &document.Move{}).Losses) {
+		losses = append(losses, "gives up "+id)
+	}
+	for _, name := range p.RemovedServices {
+		losses = append(losses, "removes the service "+name)
+	}
+	for _, s := range p.Services {
+		if len(s.Problems) > 0 {
+			losses = append(losses, "may not bring back the service "+s.Name)
+		}
+	}
+	return lists.Set(losses)
+}
+
+// IsEmpty reports whether the plan does nothing but routine backups.
+func (e Effects) IsEmpty() bool { return len(e.Changes)+len(e.Losses) == 0 }
+
+// Digest identifies the effects. It stays the same when an unchanged cluster is planned again.
+func (e Effects) Digest() string {
+	e.BackupsAsOf, e.Unmet = time.Time{}, nil
+	e.Changes = slices.SortedFunc(slices.Values(e.Changes), func(a, b Change) int { return strings.Compare(a.ID, b.ID) })
+	return "sha256:" + hash(e)
+}
+
+func hash[T any](value T) string {
+	text, _ := json.Marshal(value) // strings, numbers and times never fail
+	return fmt.Sprintf("%x", sha256.Sum256(text))
+}
