@@ -1,0 +1,141 @@
+package forge
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/google/go-github/v74/github"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+type gitHubClient struct {
+	*transport
+	// api returns a new client for each request. One that has seen the rate limit run out would fail the next
+	// request by itself, where the transport waits.
+	api         func() *github.Client
+	owner, name string
+}
+
+func newGitHub(job Job, address *url.URL, token string, t *transport) Client {
+	owner, name, _ := strings.Cut(job.Repository, "/")
+	return &gitHubClient{transport: t, owner: owner, name: name, api: func() *github.Client {
+		api := github.NewClient(t.client()).WithAuthToken(token)
+		api.BaseURL, api.UploadURL = address, address
+		return api
+	}}
+}
+
+func gitHubPages[T any](list func(github.ListOptions) ([]T, *github.Response, error)) ([]T, error) {
+	return allPages(func(page int) ([]T, int, error) {
+		items, response, err := list(github.ListOptions{Page: page, PerPage: pageSize})
+		return items, valueOf(response).NextPage, err
+	})
+}
+
+func (c *gitHubClient) DefaultBranch(ctx context.Context) (Branch, error) {
+	repository, _, err := c.api().Repositories.Get(ctx, c.owner, c.name)
+	if err != nil {
+		return Branch{}, err
+	}
+	ref, _, err := c.api().Git.GetRef(ctx, c.owner, c.name, "heads/"+repository.GetDefaultBranch())
+	return Branch{Name: repository.GetDefaultBranch(), Commit: ref.GetObject().GetSHA()}, err
+}
+
+func fromGitHub(p *github.PullRequest) PullRequest {
+	return PullRequest{
+		Number: int64(p.GetNumber()), Author: p.GetUser().GetLogin(), Head: p.GetHead().GetSHA(), Target: p.GetBase().GetRef(),
+		IsOpen: p.GetState() == "open", MergeCommit: p.GetMergeCommitSHA(), MergedAt: p.GetMergedAt().Time,
+	}
+}
+
+func (c *gitHubClient) PullRequest(ctx context.Context, number int64) (PullRequest, error) {
+	pull, _, err := c.api().PullRequests.Get(ctx, c.owner, c.name, int(number))
+	return fromGitHub(pull), err
+}
+
+func (c *gitHubClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
+	pulls, _, err := c.api().PullRequests.List(ctx, c.owner, c.name, &github.PullRequestListOptions{
+		State: "closed", Sort: "updated", Direction: "desc", ListOptions: github.ListOptions{PerPage: pageSize},
+	})
+	return lists.Filter(lists.Map(pulls, fromGitHub), PullRequest.isMerged), err
+}
+
+func (c *gitHubClient) ChangedFiles(ctx context.Context, number int64) (paths []string, err error) {
+	files, err := gitHubPages(func(page github.ListOptions) ([]*github.CommitFile, *github.Response, error) {
+		return c.api().PullRequests.ListFiles(ctx, c.owner, c.name, int(number), &page)
+	})
+	for _, file := range files {
+		isOnlyRenamed := file.GetStatus() == "renamed" && file.GetChanges() == 0
+		if file.GetStatus() != "removed" && !isOnlyRenamed {
+			paths = append(paths, file.GetFilename())
+		}
+	}
+	return paths, err
+}
+
+func (c *gitHubClient) Approvals(ctx context.Context, number int64) (approvals []Approval, err error) {
+	reviews, err := gitHubPages(func(page github.ListOptions) ([]*github.PullRequestReview, *github.Response, error) {
+		return c.api().PullRequests.ListReviews(ctx, c.owner, c.name, int(number), &page)
+	})
+	if err != nil {
+		return nil, err
+	}
+	current := map[string]Approval{}
+	for _, review := range reviews { // in chronological order
+		switch user := review.GetUser().GetLogin(); review.GetState() {
+		case "APPROVED":
+			current[user] = Approval{User: user, Commit: review.GetCommitID(), At: review.GetSubmittedAt().Time}
+		case "CHANGES_REQUESTED", "DISMISSED":
+			delete(current, user)
+		}
+	}
+	for _, user := range slices.Sorted(maps.Keys(current)) {
+		level, _, err := c.api().Repositories.GetPermissionLevel(ctx, c.owner, c.name, user)
+		if err != nil && !isNotFound(err) {
+			return nil, err
+		}
+		if level.GetPermission() == "admin" || level.GetPermission() == "write" {
+			approvals = append(approvals, current[user])
+		}
+	}
+	return approvals, nil
+}
+
+func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, error) {
+	comments, err := gitHubPages(func(page github.ListOptions) ([]*github.IssueComment, *github.Response, error) {
+		return c.api().Issues.ListComments(ctx, c.owner, c.name, int(number), &github.IssueListCommentsOptions{ListOptions: page})
+	})
+	return lists.Map(comments, func(comment *github.IssueComment) Comment {
+		return Comment{
+			ID: comment.GetID(), Body: comment.GetBody(), EditedAt: comment.GetUpdatedAt().Time,
+			IsOwn: comment.GetUser().GetLogin() == "github-actions[bot]",
+		}
+	}), err
+}
+
+func (c *gitHubClient) CreateComment(ctx context.Context, number int64, body string) (int64, error) {
+	comment, _, err := c.api().Issues.CreateComment(ctx, c.owner, c.name, int(number), &github.IssueComment{Body: &body})
+	return comment.GetID(), err
+}
+
+func (c *gitHubClient) EditComment(ctx context.Context, _, id int64, body string) error {
+	_, _, err := c.api().Issues.EditComment(ctx, c.owner, c.name, id, &github.IssueComment{Body: &body})
+	return err
+}
+
+func (c *gitHubClient) CommitNotes(ctx context.Context, commit string) ([]string, error) {
+	statuses, err := gitHubPages(func(page github.ListOptions) ([]*github.RepoStatus, *github.Response, error) {
+		return c.api().Repositories.ListStatuses(ctx, c.owner, c.name, commit, &page)
+	})
+	return lists.Map(statuses, (*github.RepoStatus).GetDescription), err
+}
+
+func (c *gitHubClient) AddCommitNote(ctx context.Context, commit, text string) error {
+	status := &github.RepoStatus{State: new("success"), Context: new(statusContext), Description: &text}
+	_, _, err := c.api().Repositories.CreateStatus(ctx, c.owner, c.name, commit, status)
+	return err
+}

@@ -1,0 +1,176 @@
+package forge
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	gitlab "gitlab.com/gitlab-org/api/client-go"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+type gitLabClient struct {
+	*transport
+	api     *gitlab.Client
+	project string
+	ownID   int64 // the token's user; 0 until it is needed
+}
+
+func newGitLab(job Job, token string, t *transport) (Client, error) {
+	api, err := gitlab.NewClient(token, gitlab.WithBaseURL(job.URL), gitlab.WithHTTPClient(t.client()), gitlab.WithoutRetries())
+	return &gitLabClient{transport: t, api: api, project: job.Repository}, err
+}
+
+func gitLabPages[T any](list func(gitlab.ListOptions) ([]T, *gitlab.Response, error)) ([]T, error) {
+	return allPages(func(page int) ([]T, int, error) {
+		items, response, err := list(gitlab.ListOptions{Page: int64(page), PerPage: pageSize})
+		return items, int(valueOf(response).NextPage), err
+	})
+}
+
+func (c *gitLabClient) DefaultBranch(ctx context.Context) (Branch, error) {
+	project, _, err := c.api.Projects.GetProject(c.project, nil, gitlab.WithContext(ctx))
+	if err != nil {
+		return Branch{}, err
+	}
+	branch, _, err := c.api.Branches.GetBranch(c.project, project.DefaultBranch, gitlab.WithContext(ctx))
+	return Branch{Name: project.DefaultBranch, Commit: valueOf(valueOf(branch).Commit).ID}, err
+}
+
+func fromGitLab(m *gitlab.BasicMergeRequest) PullRequest {
+	return PullRequest{
+		Number: m.IID, Author: valueOf(m.Author).Username, Head: m.SHA, Target: m.TargetBranch,
+		IsOpen: m.State == "opened", MergedAt: valueOf(m.MergedAt),
+		MergeCommit: cmp.Or(m.MergeCommitSHA, m.SquashCommitSHA, m.SHA), // a fast-forward has no merge commit
+	}
+}
+
+func (c *gitLabClient) PullRequest(ctx context.Context, number int64) (PullRequest, error) {
+	request, _, err := c.api.MergeRequests.GetMergeRequest(c.project, number, nil, gitlab.WithContext(ctx))
+	if err != nil {
+		return PullRequest{}, err
+	}
+	return fromGitLab(&request.BasicMergeRequest), nil
+}
+
+func (c *gitLabClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
+	requests, _, err := c.api.MergeRequests.ListProjectMergeRequests(c.project, &gitlab.ListProjectMergeRequestsOptions{
+		State: new("merged"), OrderBy: new("updated_at"), Sort: new("desc"), ListOptions: gitlab.ListOptions{PerPage: pageSize},
+	}, gitlab.WithContext(ctx))
+	return lists.Filter(lists.Map(requests, fromGitLab), PullRequest.isMerged), err
+}
+
+func (c *gitLabClient) ChangedFiles(ctx context.Context, number int64) (paths []string, err error) {
+	files, err := gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.MergeRequestDiff, *gitlab.Response, error) {
+		page.PerPage = 0 // the default: some releases fail on larger pages of diffs
+		options := &gitlab.ListMergeRequestDiffsOptions{ListOptions: page}
+		return c.api.MergeRequests.ListMergeRequestDiffs(c.project, number, options, gitlab.WithContext(ctx))
+	})
+	for _, file := range files {
+		isOnlyRenamed := file.RenamedFile && file.Diff == ""
+		if !file.DeletedFile && !isOnlyRenamed {
+			paths = append(paths, file.NewPath)
+		}
+	}
+	return paths, err
+}
+
+// Approvals takes the time of an approval from its system note, and its commit from the diff version of that time.
+func (c *gitLabClient) Approvals(ctx context.Context, number int64) (approvals []Approval, err error) {
+	current, _, err := c.api.MergeRequestApprovals.GetConfiguration(c.project, number, gitlab.WithContext(ctx))
+	if err != nil {
+		return nil, err
+	}
+	notes, err := c.notes(ctx, number)
+	if err != nil {
+		return nil, err
+	}
+	approvedAt := map[int64]time.Time{}
+	for _, note := range notes {
+		if note.System && note.Body == "approved this merge request" {
+			approvedAt[note.Author.ID] = valueOf(note.CreatedAt)
+		}
+	}
+	versions, err := gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.MergeRequestDiffVersion, *gitlab.Response, error) {
+		options := &gitlab.GetMergeRequestDiffVersionsOptions{ListOptions: page}
+		return c.api.MergeRequests.GetMergeRequestDiffVersions(c.project, number, options, gitlab.WithContext(ctx))
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, approver := range current.ApprovedBy {
+		user := valueOf(approver.User)
+		member, _, err := c.api.ProjectMembers.GetInheritedProjectMember(c.project, user.ID, gitlab.WithContext(ctx))
+		if err != nil && !isNotFound(err) {
+			return nil, err
+		}
+		if at := approvedAt[user.ID]; valueOf(member).AccessLevel >= gitlab.DeveloperPermissions {
+			approvals = append(approvals, Approval{User: user.Username, Commit: headAt(versions, at), At: at})
+		}
+	}
+	return approvals, nil
+}
+
+func headAt(versions []*gitlab.MergeRequestDiffVersion, at time.Time) string {
+	var newest gitlab.MergeRequestDiffVersion
+	for _, version := range versions {
+		if version.ID > newest.ID && version.CreatedAt != nil && !version.CreatedAt.After(at) {
+			newest = *version
+		}
+	}
+	return newest.HeadCommitSHA
+}
+
+func (c *gitLabClient) notes(ctx context.Context, number int64) ([]*gitlab.Note, error) {
+	return gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.Note, *gitlab.Response, error) {
+		options := &gitlab.ListMergeRequestNotesOptions{ListOptions: page, OrderBy: new("created_at"), Sort: new("asc")}
+		return c.api.Notes.ListMergeRequestNotes(c.project, number, options, gitlab.WithContext(ctx))
+	})
+}
+
+// Comments leaves EditedAt zero: a reaction also changes the updated_at of a note.
+func (c *gitLabClient) Comments(ctx context.Context, number int64) (comments []Comment, err error) {
+	if c.ownID == 0 {
+		user, _, err := c.api.Users.CurrentUser(gitlab.WithContext(ctx))
+		if err != nil {
+			return nil, err
+		}
+		c.ownID = user.ID
+	}
+	notes, err := c.notes(ctx, number)
+	for _, note := range notes {
+		if !note.System {
+			comments = append(comments, Comment{ID: note.ID, Body: note.Body, IsOwn: note.Author.ID == c.ownID})
+		}
+	}
+	return comments, err
+}
+
+func (c *gitLabClient) CreateComment(ctx context.Context, number int64, body string) (int64, error) {
+	options := &gitlab.CreateMergeRequestNoteOptions{Body: &body}
+	note, _, err := c.api.Notes.CreateMergeRequestNote(c.project, number, options, gitlab.WithContext(ctx))
+	return valueOf(note).ID, err
+}
+
+func (c *gitLabClient) EditComment(ctx context.Context, number, id int64, body string) error {
+	options := &gitlab.UpdateMergeRequestNoteOptions{Body: &body}
+	_, _, err := c.api.Notes.UpdateMergeRequestNote(c.project, number, id, options, gitlab.WithContext(ctx))
+	return err
+}
+
+// CommitNotes are commit comments, since a status on a protected branch needs the right to push to that branch.
+func (c *gitLabClient) CommitNotes(ctx context.Context, commit string) ([]string, error) {
+	comments, err := gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.CommitComment, *gitlab.Response, error) {
+		options := &gitlab.GetCommitCommentsOptions{ListOptions: page}
+		return c.api.Commits.GetCommitComments(c.project, commit, options, gitlab.WithContext(ctx))
+	})
+	return lists.Map(comments, func(comment *gitlab.CommitComment) string { return comment.Note }), err
+}
+
+// AddCommitNote starts a discussion, since the library's PostCommitComment always sends a line, even a null one.
+func (c *gitLabClient) AddCommitNote(ctx context.Context, commit, text string) error {
+	options := &gitlab.CreateCommitDiscussionOptions{Body: &text}
+	_, _, err := c.api.Discussions.CreateCommitDiscussion(c.project, commit, options, gitlab.WithContext(ctx))
+	return err
+}

@@ -1,0 +1,149 @@
+package forge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	maxAttempts     = 5
+	maxRetryDelay   = 5 * time.Minute
+	responseTimeout = time.Minute
+	requestTimeout  = 15 * time.Minute // with all retries
+)
+
+// Error is a request that has failed for good.
+type Error struct {
+	Forge         Kind
+	Request       string // the method and the path
+	Status        int    // 0 without a response
+	IsRateLimited bool
+	Reason        string
+}
+
+func (e *Error) Error() string { return e.Request + ": " + e.Reason }
+
+// IsTemporary reports whether the same request may succeed later.
+func (e *Error) IsTemporary() bool {
+	return e.IsRateLimited || e.Status == 0 || e.Status >= http.StatusInternalServerError
+}
+
+func isNotFound(err error) bool {
+	var failure *Error
+	return errors.As(err, &failure) && failure.Status == http.StatusNotFound
+}
+
+// transport gives the three client libraries the same retries and errors. It serves one request at a time.
+type transport struct {
+	forge      Kind
+	host       string
+	next       http.RoundTripper
+	log        io.Writer
+	after      func(time.Duration) <-chan time.Time
+	serverTime time.Time
+}
+
+func newTransport(log io.Writer) *transport {
+	next := http.DefaultTransport.(*http.Transport).Clone()
+	next.ResponseHeaderTimeout = responseTimeout
+	return &transport{next: next, log: log, after: time.After}
+}
+
+func (t *transport) client() *http.Client { return &http.Client{Transport: t, Timeout: requestTimeout} }
+
+func (t *transport) ServerTime() time.Time { return t.serverTime }
+
+func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.URL.Host != t.host {
+		return nil, fmt.Errorf("%s redirects to %s, but the token is only sent to %s", t.forge, request.URL.Host, t.host)
+	}
+	ctx := request.Context()
+	var body []byte
+	if request.Body != nil {
+		var err error
+		body, err = io.ReadAll(request.Body)
+		if err := errors.Join(err, request.Body.Close()); err != nil {
+			return nil, err
+		}
+	}
+	for attempt := 1; ; attempt++ {
+		response, delay, failure := t.send(withBody(ctx, request, string(body)))
+		if failure == nil {
+			return response, nil
+		}
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		mayHaveCreated := request.Method == http.MethodPost && !failure.IsRateLimited
+		if !failure.IsTemporary() || mayHaveCreated || attempt == maxAttempts || delay > maxRetryDelay {
+			return nil, failure
+		}
+		delay = max(delay, time.Second<<attempt)
+		_, _ = fmt.Fprintf(t.log, "%s: %v. Trying again in %s.\n", t.forge, failure, delay)
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-t.after(delay):
+		}
+	}
+}
+
+func withBody(ctx context.Context, request *http.Request, body string) *http.Request {
+	clone := request.Clone(ctx)
+	clone.Body = nil
+	if body != "" {
+		clone.Body = io.NopCloser(strings.NewReader(body))
+	}
+	return clone
+}
+
+// send makes one attempt. With a failure it returns the delay that the forge asks for.
+func (t *transport) send(request *http.Request) (*http.Response, time.Duration, *Error) {
+	failure := &Error{Forge: t.forge, Request: request.Method + " " + request.URL.Host + request.URL.Path}
+	response, err := t.next.RoundTrip(request)
+	if err != nil {
+		failure.Reason = err.Error()
+		return nil, 0, failure
+	}
+	if t.serverTime, err = http.ParseTime(response.Header.Get("Date")); err != nil {
+		t.serverTime = time.Now().UTC().Truncate(time.Second)
+	}
+	if response.StatusCode < http.StatusBadRequest {
+		return response, 0, nil
+	}
+	message, _ := io.ReadAll(io.LimitReader(response.Body, 300))
+	_ = response.Body.Close()
+	failure.Status, failure.Reason = response.StatusCode, response.Status
+	if strings.Contains(response.Header.Get("Content-Type"), "json") {
+		failure.Reason += " " + strings.Join(strings.Fields(string(message)), " ")
+	}
+	delay := t.rateLimitDelay(response, string(message))
+	if failure.IsRateLimited = delay > 0; failure.IsRateLimited {
+		failure.Reason = fmt.Sprintf("the rate limit is exceeded for the next %s", delay)
+	}
+	return nil, delay, failure
+}
+
+// rateLimitDelay returns 0 if the response does not report a rate limit.
+func (t *transport) rateLimitDelay(response *http.Response, message string) time.Duration {
+	if response.StatusCode != http.StatusForbidden && response.StatusCode != http.StatusTooManyRequests {
+		return 0
+	}
+	if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil {
+		return time.Duration(max(seconds, 1)) * time.Second
+	}
+	reset, err := strconv.ParseInt(response.Header.Get("X-RateLimit-Reset"), 10, 64)
+	if err == nil && response.Header.Get("X-RateLimit-Remaining") == "0" {
+		return max(time.Unix(reset, 0).Sub(t.serverTime), time.Second)
+	}
+	if response.StatusCode == http.StatusTooManyRequests || strings.Contains(message, "rate limit") {
+		return time.Minute
+	}
+	return 0
+}
