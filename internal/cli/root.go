@@ -94,7 +94,11 @@ func Run(ctx context.Context, dependencies operation.Dependencies, args []string
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(errOut)
-	err := a.execute(ctx, root, args)
+	return a.finish(a.execute(ctx, root, args))
+}
+
+// finish shows how a command has ended, and returns its exit status.
+func (a *app) finish(err error) int {
 	defer a.ShowEnding()
 	var status terminal.ExitStatus
 	switch {
@@ -103,10 +107,10 @@ func Run(ctx context.Context, dependencies operation.Dependencies, args []string
 	case errors.As(err, &status):
 		return int(status)
 	case errors.Is(err, apply.ErrInterrupted):
-		fmt.Fprintln(errOut, err)
+		fmt.Fprintln(a.Err, err)
 		return diag.ExitInterrupted
 	}
-	terminal.ScreenOf(errOut).Diagnostics(terminal.Explain(err))
+	terminal.ScreenOf(a.Err).Diagnostics(terminal.Explain(err))
 	return diag.ExitError
 }
 
@@ -153,7 +157,7 @@ If the swarm is lost: requeen explain recovery`,
 	root.Flags().BoolP("version", "v", false, "print the version")
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(newInitCommand(a), newPlanCommand(a), newApplyCommand(a), newAbandonCommand(a), newShowCommand(a), newGraphCommand(a), newObserveCommand(a), newStatusCommand(a), newUICommand(a), newBackupCommand(a), newNotifyCommand(a), newNodeCommand(a), newHostCommand(a),
+	root.AddCommand(newInitCommand(a), newPlanCommand(a), newApplyCommand(a), newCICommand(a), newAbandonCommand(a), newShowCommand(a), newGraphCommand(a), newObserveCommand(a), newStatusCommand(a), newUICommand(a), newBackupCommand(a), newNotifyCommand(a), newNodeCommand(a), newHostCommand(a),
 		newForceUnlockCommand(a), newValidateCommand(a), newFmtCommand(a), newConsoleCommand(a), newSchemaCommand(a), newLabCommand(), newKeygenCommand(a), newExplainCommand(a), newManCommand(a), newCompletionCommand(a), newVersionCommand(a))
 	a.asOfFlags(root)
 	finishHelp(root)

@@ -74,6 +74,9 @@ var doors = map[string]string{
 	"github.com/hashicorp/hcl":      "schema",
 	"github.com/zclconf/go-cty":     "schema",
 	"github.com/nicholas-fedor":     "internal/command/notify",
+	"github.com/google/go-github":   "internal/world/forge",
+	"gitlab.com/gitlab-org":         "internal/world/forge",
+	"code.gitea.io":                 "internal/world/forge",
 	"github.com/spf13":              "internal/cli",
 
 	"github.com/itchyny/gojq": "internal/testing/forgetest",

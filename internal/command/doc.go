@@ -5,6 +5,7 @@
 //     continuing a run, the undo backup, and the exit status of an apply.
 //   - backup is backup list, show, find, diff, rows, files, dump, get, import, copy, pin, remove and verify.
 //   - catalog resolves the ID argument of those.
+//   - ci decides what a CI job does: the comment on a pull request, approvals, requests and manual runs.
 //   - cleanup is host cleanup.
 //   - drill has the course and the verdict of a test restore; world/host makes its sandbox.
 //   - initialize makes the configuration that init writes.

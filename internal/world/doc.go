@@ -11,6 +11,7 @@
 //   - raftdir reads and prepares a swarm directory and its raft log.
 //   - swarmobjects has the specs of a swarm, in the types of Docker's API.
 //   - clusterlock is the lock that a swarm keeps.
+//   - forge is the API of GitHub, GitLab and Gitea, and the environment of their CI jobs.
 //   - imagetar finds shared layers in the archives of docker save.
 //   - privatedir makes directories in memory for plaintext.
 package world

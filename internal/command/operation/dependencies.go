@@ -25,6 +25,19 @@ type Dependencies struct {
 	Connect func([]ssh.Target) (host.Machines, error)
 	// OpenStore is repository.Options.OpenStore.
 	OpenStore store.Opener
+	// IdentityFile, if set, replaces the identity of every encrypted repository.
+	IdentityFile string
+	// Cancelled is closed after an interrupt that the caller has caught. No step starts afterwards.
+	Cancelled <-chan struct{}
+}
+
+func (d Dependencies) isCancelled() bool {
+	select {
+	case <-d.Cancelled:
+		return true
+	default:
+		return false
+	}
 }
 
 // SystemDependencies returns the real clock and environment, ssh, and the storages that repository URLs name.

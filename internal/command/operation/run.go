@@ -172,6 +172,9 @@ func (s *Session) request(opts ApplyOptions, p *plan.Plan, digest string, raw []
 // Interrupts is the function of this name, and remembers that an interrupt came.
 func (s *Session) Interrupts(p *plan.Plan) (<-chan struct{}, func()) {
 	first, stop := Interrupts(p)
+	if s.isCancelled() {
+		first = s.Cancelled
+	}
 	s.storages.interrupt = first
 	return first, func() {
 		stop()
@@ -186,7 +189,7 @@ func (s *Session) Interrupts(p *plan.Plan) (<-chan struct{}, func()) {
 // MayBegin is an error once somebody has interrupted a run that came to its end all the same, as in
 // its last step, or that met another: nothing is begun after it, and nobody waited for.
 func (s *Session) MayBegin() error {
-	if !s.interrupted {
+	if !s.interrupted && !s.isCancelled() {
 		return nil
 	}
 	return &apply.InterruptedError{Done: "the current step has finished, and no other step was started", Next: "to continue with the rest: requeen apply"}

@@ -129,6 +129,11 @@ func (s *Session) Load(environ ...string) error {
 	if ds.HasErrors() {
 		return ds
 	}
+	for i := range cfg.Repositories {
+		if r := &cfg.Repositories[i]; s.IdentityFile != "" && !r.Plaintext {
+			r.Identity, r.IsIdentityUnset = s.IdentityFile, false
+		}
+	}
 	if err := s.patient(cfg); err != nil {
 		return err
 	}

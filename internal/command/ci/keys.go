@@ -1,0 +1,100 @@
+package ci
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// The environment variables that a workflow sets.
+const (
+	TokenVariable    = "REQUEEN_CI_TOKEN"
+	SecretVariable   = "REQUEEN_CI_SECRET"
+	SSHKeyVariable   = "REQUEEN_SSH_KEY"
+	IdentityVariable = "REQUEEN_IDENTITY"
+	RequestVariable  = "REQUEEN_REQUEST"
+	DigestVariable   = "REQUEEN_DIGEST"
+)
+
+// SecretVariables are hidden from the configuration and from the programs that requeen starts.
+var SecretVariables = []string{TokenVariable, SecretVariable, SSHKeyVariable, IdentityVariable}
+
+// Secrets are those of a job.
+type Secrets struct {
+	Token, CommentSecret string
+	sshKey, identity     string
+}
+
+// ReadSecrets reads the job's secrets from its environment.
+func ReadSecrets(getenv func(string) string) (s Secrets, err error) {
+	if s.sshKey, err = readKey(getenv, SSHKeyVariable); err != nil {
+		return s, err
+	}
+	if s.identity, err = readKey(getenv, IdentityVariable); err != nil {
+		return s, err
+	}
+	s.Token, s.CommentSecret = strings.TrimSpace(getenv(TokenVariable)), cmp.Or(getenv(SecretVariable), s.sshKey)
+	const remedy = "create the secret in the repository's settings, and pass it to the job in this variable"
+	if s.Token == "" {
+		return s, problem(TokenVariable+" is empty", "The job needs a token for the forge's API.", remedy)
+	}
+	if s.sshKey == "" {
+		return s, problem(SSHKeyVariable+" is empty", "The job needs a private key to log in to the hosts.", remedy)
+	}
+	return s, nil
+}
+
+// readKey accepts a key, or its path as in a GitLab variable of the type File.
+func readKey(getenv func(string) string, variable string) (string, error) {
+	key := getenv(variable)
+	if filepath.IsAbs(key) {
+		data, err := os.ReadFile(key)
+		if err != nil { // without the path, which may be a part of a key
+			return "", fmt.Errorf("the file that %s names can't be read: %w", variable, errors.Unwrap(err))
+		}
+		key = string(data)
+	}
+	return strings.TrimSpace(strings.ReplaceAll(key, "\r\n", "\n")), nil
+}
+
+// KeyFiles are the paths of a job's keys.
+type KeyFiles struct {
+	SSHConfig string
+	Identity  string // "" if the job has none
+}
+
+const sshConfigTemplate = `IdentityFile %q
+IdentitiesOnly yes
+UserKnownHostsFile %q
+GlobalKnownHostsFile /dev/null
+StrictHostKeyChecking yes
+Include %q
+`
+
+// Write stores the keys in a private directory, with an ssh configuration that trusts only the hosts in knownHosts.
+// That configuration includes the runner's own, for users, ports and jump hosts.
+func (s Secrets) Write(directory, knownHosts, runnerConfig string) (KeyFiles, error) {
+	hostKeys, err := os.ReadFile(knownHosts)
+	if err != nil {
+		return KeyFiles{}, problem("The keys of the hosts can't be read", err.Error()+".",
+			"commit the file known_hosts beside the configuration. To write it: requeen init -ci=FORGE")
+	}
+	include := "~/.ssh/config"
+	if runnerConfig != "" {
+		include, err = filepath.Abs(runnerConfig)
+	}
+	write := func(name, text string) string {
+		path := filepath.Join(directory, name)
+		err = errors.Join(err, os.WriteFile(path, []byte(text+"\n"), 0o600)) // ssh needs the newline that a pasted key lacks
+		return path
+	}
+	config := fmt.Sprintf(sshConfigTemplate, write("ssh_key", s.sshKey), write("known_hosts", string(hostKeys)), include)
+	files := KeyFiles{SSHConfig: write("ssh_config", config)}
+	if s.identity != "" {
+		files.Identity = write("identity", s.identity)
+	}
+	return files, err
+}

@@ -1,0 +1,153 @@
+package ci
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/rules/review"
+	"github.com/requeen/requeen/internal/world/forge"
+)
+
+// digest identifies the plan of a manual run, as HASH.TIME or HASH.TIME.TIME.BACKUP. Nothing is stored between the run
+// that plans and the run that applies, so the digest carries the time of the plan and the choice of its backup.
+type digest struct {
+	hash      string
+	plannedAt time.Time
+	backups   review.Effects // only Backup and BackupsAsOf
+}
+
+const timeBase = 36
+
+func (r *Runner) digestOf(request Request, effects review.Effects, plannedAt time.Time) digest {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %q %s %d",
+		r.Directory, r.Job.Commit, []string(request), effects.Digest(), plannedAt.Unix()))
+	backups := review.Effects{Backup: effects.Backup, BackupsAsOf: effects.BackupsAsOf}
+	return digest{hash: fmt.Sprintf("%x", sum[:16]), plannedAt: plannedAt, backups: backups}
+}
+
+func (d digest) String() string {
+	text := d.hash + "." + strconv.FormatInt(d.plannedAt.Unix(), timeBase)
+	if d.backups.Backup != "" {
+		text += "." + strconv.FormatInt(d.backups.BackupsAsOf.Unix(), timeBase) + "." + d.backups.Backup
+	}
+	return text
+}
+
+// parseDigest accepts the spaces, quotes and label that people copy with a digest. An empty text gives the zero value.
+func parseDigest(text string) (digest, error) {
+	text = strings.Trim(strings.TrimPrefix(strings.TrimSpace(text), "digest:"), " \t\"'`")
+	if text == "" {
+		return digest{}, nil
+	}
+	parseTime := func(field string) time.Time {
+		seconds, _ := strconv.ParseInt(field, timeBase, 64) // the comparison below finds a mistake
+		return time.Unix(seconds, 0).UTC()
+	}
+	var fields [4]string
+	copy(fields[:], strings.SplitN(text, ".", len(fields)))
+	d := digest{hash: fields[0], plannedAt: parseTime(fields[1])}
+	if fields[3] != "" {
+		d.backups = review.Effects{BackupsAsOf: parseTime(fields[2]), Backup: fields[3]}
+	}
+	if d.hash == "" || d.String() != text {
+		return digest{}, problem("This is not the digest of a manual run", unchanged,
+			"run the workflow without a digest, and copy the digest from the last line of its log")
+	}
+	return d, nil
+}
+
+func (r *Runner) manualInstructions(request Request, p *Plan) string {
+	text := "To apply this plan, run the workflow manually on " + r.Job.Branch + " with:\n"
+	if len(request) > 0 {
+		text += "  request: " + request.String() + "\n"
+	}
+	return text + "  digest:  " + r.digestOf(request, p.Effects, p.PlannedAt).String()
+}
+
+func (r *Runner) runManually(ctx context.Context) error {
+	request, err := parseRequest(r.Request)
+	if err != nil {
+		return err
+	}
+	given, err := parseDigest(r.Digest)
+	if err != nil {
+		return err
+	}
+	p, result := r.Cluster.Plan(ctx, request, given.backups)
+	if p == nil {
+		return ErrFailed
+	}
+	merged, err := r.recentMerges(ctx) // before the branch is read, so that the job's commit contains them all
+	if err != nil {
+		return err
+	}
+	if branch, err := r.Forge.DefaultBranch(ctx); err != nil || branch.Commit != r.Job.Commit {
+		return cmp.Or(err, problem("A later commit has superseded this run", unchanged, "start a new manual run"))
+	}
+	if given.hash == "" {
+		r.logf("\n%s %s", unchanged, r.manualInstructions(request, p))
+		return result.Err()
+	}
+	notes, err := r.Forge.CommitNotes(ctx, r.Job.Commit)
+	if err != nil {
+		return err
+	}
+	var reason string
+	note := "A manual run of requeen has used the digest " + given.hash
+	switch {
+	case slices.Contains(notes, note):
+		reason = "An earlier run has already used this digest."
+	case r.digestOf(request, p.Effects, given.plannedAt).hash != given.hash:
+		reason = "The digest is for another commit, another request, or other effects than those above."
+	case p.Lifetime > 0 && r.Now().After(given.plannedAt.Add(p.Lifetime)):
+		reason = "The plan of this digest has expired."
+	}
+	if reason != "" {
+		r.logf("\n%s %s\n%s", reason, unchanged, r.manualInstructions(request, p))
+		return ErrFailed
+	}
+	if err := r.Forge.AddCommitNote(ctx, r.Job.Commit, note); err != nil {
+		return err
+	}
+	if result = r.Cluster.Apply(ctx); result.Failed {
+		return ErrFailed
+	}
+	if err := r.concludeMerges(ctx, merged, request, result); err != nil {
+		r.logf("The plan was applied, but the comments of merged pull requests could not be updated.")
+		return err
+	}
+	return nil
+}
+
+// concludeMerges reports a manual run to the merged pull requests that were still waiting for the same request.
+func (r *Runner) concludeMerges(ctx context.Context, merged []forge.PullRequest, request Request, result Result) error {
+	for _, pull := range merged {
+		c, err := r.findComment(ctx, pull.Number)
+		if err != nil {
+			return err
+		}
+		isUnrelated := c.id == 0 && len(request) == 0
+		if isUnrelated || cmp.Or(c.Status, c.unverified) == applied {
+			continue
+		}
+		files, err := r.requestFiles(ctx, pull.Number)
+		if err != nil {
+			return err
+		}
+		own, err := r.readRequest(files)
+		isWithdrawn := len(own) == 0 && len(c.Request) > 0
+		if err != nil || isWithdrawn || !slices.Equal(own, request) {
+			continue
+		}
+		if err := r.report(ctx, c, applied, "A manual run has applied commit "+r.Job.Commit+"."+codeBlock(result.Output)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,112 @@
+package ci
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/rules/review"
+	"github.com/requeen/requeen/internal/world/forge"
+)
+
+func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error {
+	pull, isCurrent, err := r.currentPullRequest(ctx)
+	if !isCurrent {
+		return err
+	}
+	if pull.Target != branch.Name {
+		r.logf("This pull request is only validated, since its target is not %s.", branch.Name)
+		return Validate(ctx, r.Cluster).Err()
+	}
+	files, err := r.requestFiles(ctx, pull.Number)
+	if err != nil {
+		return err
+	}
+	var request Request
+	var p *Plan
+	result := Validate(ctx, r.Cluster)
+	if !result.Failed {
+		request, p, result = r.planFiles(ctx, files, review.Effects{})
+	}
+	if _, isCurrent, err := r.currentPullRequest(ctx); !isCurrent { // planning takes time
+		return err
+	}
+	c, err := r.findComment(ctx, pull.Number)
+	if err != nil {
+		return err
+	}
+	if p == nil {
+		c.plan = "" // the record stays, so that an approval outlasts a temporary failure
+		message := fmt.Sprintf("requeen could not plan commit %s.%s", r.Job.Commit, codeBlock(result.Output))
+		return cmp.Or(r.write(ctx, c, planFailed, message), ErrFailed)
+	}
+	return cmp.Or(r.showPlan(ctx, c, request, p, result), result.Err())
+}
+
+// currentPullRequest reports whether the job may still write the comment.
+func (r *Runner) currentPullRequest(ctx context.Context) (pull forge.PullRequest, isCurrent bool, err error) {
+	if pull, err = r.Forge.PullRequest(ctx, r.Job.Number); err != nil {
+		return pull, false, err
+	}
+	if isCurrent = pull.IsOpen && pull.Head == r.Job.Commit; !isCurrent {
+		r.logf("The pull request is closed or has a newer commit, so this job leaves its comment as it is.")
+	}
+	return pull, isCurrent, nil
+}
+
+// planFiles plans the request in a pull request's files.
+func (r *Runner) planFiles(ctx context.Context, files []string, reviewed review.Effects) (Request, *Plan, Result) {
+	request, err := r.readRequest(files)
+	if err != nil {
+		r.logf("Error: %v", err)
+		return nil, nil, Result{Failed: true, Output: "Error: " + err.Error()}
+	}
+	p, result := r.Cluster.Plan(ctx, request, reviewed)
+	return request, p, result
+}
+
+func (r *Runner) showPlan(ctx context.Context, c *comment, request Request, p *Plan, result Result) error {
+	previous := c.record
+	c.record, c.plan = record{Commit: r.Job.Commit, Request: request, Effects: p.Effects}, p.Markdown
+	if p.Lifetime > 0 {
+		c.ExpiresAt = p.PlannedAt.Add(p.Lifetime)
+	}
+	if len(request) > 0 {
+		c.plan = "The request is:" + codeBlock(request.String()) + c.plan
+	}
+	message := fmt.Sprintf("This is the plan of commit %s.", c.Commit)
+	switch isSameCommit := previous.Commit == c.Commit; {
+	case isSameCommit && slices.Equal(previous.Request, request) && len(previous.differences(p.Effects)) == 0:
+		c.ShownAt = previous.ShownAt
+	case isSameCommit:
+		message += " Its effects have changed since the last plan, so earlier approvals do not count."
+	}
+	if result.Failed {
+		message += "\n\n> [!CAUTION]\n> The plan reports a problem that it does not solve, so this job has failed."
+	}
+	if c.ShownAt.IsZero() { // only the forge's response tells since when the effects can be read
+		if err := r.write(ctx, c, planned, message); err != nil {
+			return err
+		}
+		c.ShownAt = r.Forge.ServerTime()
+	}
+	return r.write(ctx, c, planned, message)
+}
+
+// needsApproval reports whether a plan does more than a scheduled backup does.
+func needsApproval(request Request, effects review.Effects) bool {
+	return len(request) > 0 || !effects.IsEmpty()
+}
+
+// HowToApply returns the instructions at the end of a plan's comment.
+func HowToApply(request Request, effects review.Effects, mergeApproves bool) string {
+	const then = " requeen then plans again, and applies these effects or nothing."
+	switch {
+	case !needsApproval(request, effects):
+		return "Merge it. This plan needs no approval."
+	case mergeApproves:
+		return "Merge it." + then
+	}
+	return "Approve this commit now that the plan is shown, and merge it." + then
+}

@@ -1,0 +1,96 @@
+package ci
+
+import (
+	"bytes"
+	"compress/flate"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/requeen/requeen/internal/rules/review"
+)
+
+// status is how far a pull request has come.
+type status string
+
+const (
+	planned     status = "planned"
+	planFailed  status = "plan-failed"
+	applying    status = "applying"
+	applied     status = "applied"
+	refused     status = "refused"
+	applyFailed status = "apply-failed"
+)
+
+// hasStarted reports whether the swarm may have been changed.
+func (s status) hasStarted() bool { return s == applying || s.isConcluded() && s != refused }
+
+// isConcluded reports whether a job has reported the result of the merge.
+func (s status) isConcluded() bool { return s == applied || s == refused || s == applyFailed }
+
+// record is the hidden part of a comment. Later releases have to read it.
+type record struct {
+	Status  status         `json:"status"`
+	Commit  string         `json:"commit"`
+	Request Request        `json:"request,omitempty"`
+	Effects review.Effects `json:"effects"`
+	// EffectsDigest stands in for effects that do not fit in a comment. Effects then only name the backup.
+	EffectsDigest string    `json:"effects_digest,omitempty"`
+	ExpiresAt     time.Time `json:"expires_at,omitzero"`
+	// ShownAt is since when the comment shows these effects, and WrittenAt when a job last wrote the comment.
+	// Both are by the forge's clock.
+	ShownAt   time.Time `json:"shown_at,omitzero"`
+	WrittenAt time.Time `json:"written_at"`
+	// PlanBytes is the length of the plan at the end of the comment.
+	PlanBytes int `json:"plan_bytes"`
+}
+
+const (
+	maxRecordBytes  = 24000
+	maxDecodedBytes = 16 << 20
+)
+
+// differences returns what an approval of the record does not cover.
+func (r record) differences(now review.Effects) []string {
+	switch r.EffectsDigest {
+	case "":
+		return review.Compare(r.Effects, now)
+	case now.Digest():
+		return nil
+	}
+	return []string{"The plan is too large to list the differences."}
+}
+
+func (r record) encode() string {
+	var packed bytes.Buffer
+	compressor, _ := flate.NewWriter(&packed, flate.BestCompression) // only an invalid level fails
+	_ = json.NewEncoder(compressor).Encode(r)
+	_ = compressor.Close()
+	text := base64.StdEncoding.EncodeToString(packed.Bytes())
+	if len(text) > maxRecordBytes && r.EffectsDigest == "" {
+		r.EffectsDigest = r.Effects.Digest()
+		r.Effects = review.Effects{Backup: r.Effects.Backup, BackupsAsOf: r.Effects.BackupsAsOf}
+		return r.encode()
+	}
+	return text
+}
+
+func decodeRecord(text string) (r record, err error) {
+	packed, err := base64.StdEncoding.DecodeString(text)
+	if err == nil {
+		err = json.NewDecoder(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxDecodedBytes)).Decode(&r)
+	}
+	return r, err
+}
+
+// sign authenticates a record together with the visible text, for one comment of one pull request.
+func (r *Runner) sign(number, commentID int64, encodedRecord, text string) string {
+	mac := hmac.New(sha256.New, []byte(r.Secret))
+	_, _ = fmt.Fprintf(mac, "requeen ci comment 1 %q %q %d %d %s\n%s",
+		r.Job.Repository, r.Directory, number, commentID, encodedRecord, text)
+	return fmt.Sprintf("%x", mac.Sum(nil))
+}

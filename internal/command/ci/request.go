@@ -1,0 +1,81 @@
+package ci
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+
+	"github.com/google/shlex"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/savedtext"
+	"github.com/requeen/requeen/internal/base/words"
+)
+
+const (
+	requestsDirectory = "requests"
+	maxRequestBytes   = 4000
+)
+
+// Request is a list of flags for plan and apply. No shell ever sees it.
+type Request []string
+
+// String returns text that parseRequest reads back.
+func (r Request) String() string { return strings.Join(lists.Map(r, words.Argument), " ") }
+
+// parseRequest splits text into words. It accepts a whole command, as requeen's messages suggest it.
+func parseRequest(text string) (Request, error) {
+	if len(text) > maxRequestBytes {
+		return nil, fmt.Errorf("the request is longer than %d bytes", maxRequestBytes)
+	}
+	request, err := shlex.Split(text)
+	if err != nil {
+		return nil, fmt.Errorf("the request can't be split into flags: %w", err)
+	}
+	if len(request) > 0 && request[0] == "requeen" {
+		request = request[1:]
+	}
+	if len(request) > 0 && (request[0] == "plan" || request[0] == "apply") {
+		request = request[1:]
+	}
+	return request, nil
+}
+
+// requestFiles returns the request files that a pull request adds or edits, and that the checkout still has.
+func (r *Runner) requestFiles(ctx context.Context, number int64) (files []string, err error) {
+	changed, err := r.Forge.ChangedFiles(ctx, number)
+	for _, name := range changed {
+		file := strings.TrimPrefix(name, r.Directory+"/")
+		if !strings.HasPrefix(name, path.Join(r.Directory, requestsDirectory)+"/") || isDocumentation(file) {
+			continue
+		}
+		if _, err := fs.Lstat(r.Files, file); !errors.Is(err, fs.ErrNotExist) {
+			files = append(files, file)
+		}
+	}
+	return files, err
+}
+
+func isDocumentation(file string) bool {
+	return path.Ext(file) == ".md" || strings.HasPrefix(path.Base(file), ".")
+}
+
+func (r *Runner) readRequest(files []string) (Request, error) {
+	if len(files) == 0 {
+		return nil, nil
+	}
+	if len(files) > 1 {
+		return nil, fmt.Errorf("a pull request can have one request, but this one has %s", words.List(files))
+	}
+	if info, err := fs.Lstat(r.Files, files[0]); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is not a regular file", files[0])
+	}
+	data, err := fs.ReadFile(r.Files, files[0])
+	if err != nil {
+		return nil, err
+	}
+	return parseRequest(string(savedtext.Plain(data)))
+}
