@@ -1,0 +1,81 @@
+package apitest
+
+import (
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/world/forge"
+)
+
+func (s *Server) routeGitHub() {
+	route := s.router("/api/v3/repos/team/swarm")
+	s.routeShared(route)
+	route("GET", "/git/ref/heads/main", func(call) any { return object{"object": object{"sha": s.Main}} })
+	route("GET", "/issues/{number}/comments", func(c call) any { return s.page(c, lists.Map(c.pull.Comments, s.commentObject)) })
+	route("GET", "/collaborators/{name}/permission", func(c call) any {
+		for _, user := range []User{Author, Writer, Reader} {
+			if user.String() == c.r.PathValue("name") {
+				return object{"permission": choose(user.canWrite(), "write", "read")}
+			}
+		}
+		return nil
+	})
+}
+
+func (s *Server) routeGitea() {
+	route := s.router("/api/v1/repos/team/swarm")
+	s.routeShared(route)
+	route("GET", "/branches/main", func(call) any { return object{"commit": object{"id": s.Main}} })
+	route("GET", "/issues/{number}/comments", func(c call) any { return lists.Map(c.pull.Comments, s.commentObject) }) // not paged
+}
+
+// routeShared adds the endpoints that Gitea has taken over from GitHub.
+func (s *Server) routeShared(route func(method, path string, handle func(call) any)) {
+	route("GET", "", func(call) any { return object{"default_branch": "main"} })
+	route("GET", "/pulls", func(c call) any {
+		wantsClosed := c.r.FormValue("state") == "closed"
+		return lists.Map(lists.Filter(s.pulls, func(p *Pull) bool { return p.isMerged() == wantsClosed }), s.pullObject)
+	})
+	route("GET", "/pulls/{number}", func(c call) any { return s.pullObject(c.pull) })
+	route("GET", "/pulls/{number}/files", func(c call) any {
+		added := lists.Map(c.pull.Added, func(name string) object { return object{"filename": name, "status": "added", "changes": 1} })
+		renamed := lists.Map(c.pull.Renamed, func(name string) object { return object{"filename": name, "status": "renamed"} })
+		return s.page(c, append(added, renamed...))
+	})
+	route("GET", "/pulls/{number}/reviews", func(c call) any { return s.page(c, lists.Map(c.pull.reviews, s.reviewObject)) })
+	route("POST", "/issues/{number}/comments", s.createComment)
+	route("PATCH", "/issues/comments/{id}", s.editComment)
+	route("GET", "/commits/{commit}/statuses", s.listNotes("description"))
+	route("POST", "/statuses/{commit}", s.addNote)
+}
+
+func (s *Server) userObject(u User) object {
+	if u == Bot {
+		return choose(s.Kind == forge.Gitea, object{"id": -2, "login": "gitea-actions"}, object{"id": u, "login": "github-actions[bot]"})
+	}
+	return object{"id": u, "login": u.String()}
+}
+
+func (s *Server) pullObject(p *Pull) object {
+	pull := object{
+		"number": p.Number, "user": s.userObject(Author), "state": choose(p.isMerged(), "closed", "open"),
+		"merged_at": p.mergedAt, "merge_commit_sha": p.MergeCommit, "base": object{"ref": "main"},
+		"head": object{"sha": p.Head, "repo": object{"full_name": choose(p.IsFork, "outsider/swarm", "team/swarm")}},
+	}
+	if s.Kind == forge.Gitea { // GitHub's lists lack this field
+		pull["merged"] = p.isMerged()
+	}
+	return pull
+}
+
+func (s *Server) commentObject(c *Comment) object {
+	return object{"id": c.ID, "body": c.Body, "user": s.userObject(c.User), "updated_at": c.UpdatedAt}
+}
+
+var giteaStates = map[Verdict]string{Approved: "APPROVED", Dismissed: "APPROVED", ChangesRequested: "REQUEST_CHANGES", Commented: "COMMENT"}
+
+func (s *Server) reviewObject(e event) object {
+	review := object{"id": e.at.Unix(), "user": s.userObject(e.user), "state": e.verdict, "commit_id": e.commit, "submitted_at": e.at}
+	if s.Kind == forge.Gitea {
+		review["state"], review["official"], review["dismissed"] = giteaStates[e.verdict], e.user.canWrite(), e.verdict == Dismissed
+	}
+	return review
+}
