@@ -22,7 +22,11 @@ Stopped managers: a manager that was stopped for a backup is started again by it
 host, even if requeen is cut off. A manager that a recovery stopped stays down until
 the recovery starts it, even after a reboot; requeen status lists it.
 
-A plan that was already applied does nothing.
+A plan file: requeen takes the lock and plans the same request again, with the same
+backup. It runs the file's steps only if the changes are the same and no service fares
+worse. Otherwise it prints the difference and changes nothing (RQ403). It also refuses
+the plan if another configuration has been applied since. A plan that was already
+applied does nothing.
 
 Without a repository: -lock=false takes no lock at all, neither in the cluster nor in
 a repository. Only locks on the hosts keep a second run away. A recovery still works,

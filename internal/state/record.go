@@ -36,8 +36,10 @@ type Applied struct {
 	// Generation increases whenever another configuration is applied.
 	Generation uint64    `json:"generation,omitempty"`
 	At         time.Time `json:"at,omitzero"` // when the generation began
-	// Plan is the digest of the last saved plan of this generation whose steps have all succeeded.
+	// Plan is the digest of the last saved plan that was begun in this generation.
 	Plan string `json:"plan,omitempty"`
+	// IsFinished reports that all steps of that plan have succeeded.
+	IsFinished bool `json:"is_finished,omitempty"`
 }
 
 // IsUnusable reports whether the record may only be overwritten with an approval.

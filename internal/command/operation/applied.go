@@ -10,7 +10,9 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/stale"
 )
@@ -48,7 +50,8 @@ func (s *Session) admitSaved(ctx context.Context, p *plan.Plan, digest string) (
 	if p.Move.IsCutOver() { // it takes a lock of its own, and its stages are planned under that
 		return false, s.confirmSaved(ctx, p, digest, seen)
 	}
-	isApplied = seen.Swarm.Record.Applied.Plan == digest && !journal.Exists(s.journal, p.Cluster, digest)
+	applied := seen.Swarm.Record.Applied
+	isApplied = applied.Plan == digest && applied.IsFinished && !journal.Exists(s.journal, p.Cluster, digest)
 	return isApplied, checkNotSuperseded(p, seen)
 }
 
@@ -58,12 +61,27 @@ func (s *Session) nextApplied(p *plan.Plan, result error) func(*state.Applied) {
 	if isRefused && !refusal.Begun || inTheWay(result) || result != nil && !s.promised().hasRun {
 		return nil
 	}
-	return func(applied *state.Applied) {
-		if appliesConfiguration := len(p.Asked) == 0; appliesConfiguration && applied.ConfigSHA256 != p.ConfigSHA256 {
-			*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: s.Now().UTC()}
-		}
-		if result == nil && s.savedDigest != "" && len(p.Steps) > 0 {
-			applied.Plan = s.savedDigest
-		}
+	return func(applied *state.Applied) { s.markApplied(applied, p, result == nil) }
+}
+
+func (s *Session) markApplied(applied *state.Applied, p *plan.Plan, isFinished bool) {
+	if appliesConfiguration := len(p.Asked) == 0; appliesConfiguration && applied.ConfigSHA256 != p.ConfigSHA256 {
+		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: s.Now().UTC()}
 	}
+	if s.savedDigest != "" && !review.HasOnlyRoutineSteps(p) {
+		applied.Plan, applied.IsFinished = s.savedDigest, isFinished
+	}
+}
+
+// beginSaved confirms a saved plan under the locks, and records that it begins, so that another machine can continue it.
+func (s *Session) beginSaved(ctx context.Context, p *plan.Plan, seen *state.State) error {
+	if err := s.confirmSaved(ctx, p, s.savedDigest, seen); err != nil || seen.Swarm == nil || review.HasOnlyRoutineSteps(p) {
+		return err
+	}
+	err := s.updateRecord(ctx, seen, func(record *statemgr.Record) { s.markApplied(&record.Applied, p, false) })
+	if err != nil && !IsInterruption(err) { // the steps that need the record refuse to start without it
+		s.warnOfRecord("The state record does not show that this plan has begun", err)
+		return nil
+	}
+	return err
 }

@@ -77,7 +77,7 @@ func (s *Session) confirmSaved(ctx context.Context, saved *plan.Plan, digest str
 	}
 	now := review.Of(current)
 	if isRerun := seen.Swarm.Record.Applied.Plan == digest; isRerun {
-		reviewed.Changes = lists.Filter(reviewed.Changes, func(c review.Change) bool { return slices.Contains(now.Changes, c) })
+		now = review.Continued(reviewed, now)
 	}
 	if differences := review.Compare(reviewed, now); len(differences) > 0 {
 		return &apply.StaleError{Changes: lists.Map(differences, func(text string) plan.Change {

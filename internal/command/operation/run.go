@@ -77,7 +77,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	request := s.request(opts, p, digest, raw, typed, interrupt)
 	request.Unprotected = func(result apply.Result) []string { return s.unplanned(ctx, p, result) }
 	if digest == s.savedDigest && len(p.Fingerprint.Managers) > 0 {
-		request.Confirm = func(ctx context.Context, seen *state.State) error { return s.confirmSaved(ctx, p, digest, seen) }
+		request.Confirm = func(ctx context.Context, seen *state.State) error { return s.beginSaved(ctx, p, seen) }
 	}
 	if BackupOnly(p) != nil {
 		s.inventoried = nil

@@ -80,3 +80,14 @@ func (i Impact) String() string {
 	}
 	return text
 }
+
+// Continued returns the effects of going on with a plan that has been begun. Its own steps have changed what a new
+// plan says, so only the impacts on other services are new.
+func Continued(reviewed, now Effects) Effects {
+	isOfOtherService := func(i Impact) bool {
+		return !slices.ContainsFunc(reviewed.Impacts, func(o Impact) bool { return o.Name == i.Name })
+	}
+	continued := reviewed
+	continued.Impacts = lists.Filter(now.Impacts, isOfOtherService)
+	return continued
+}

@@ -58,9 +58,6 @@ var serviceEvents = []event{
 	{usage: "remove SERVICE", weight: 1, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true
 		r.docker("service rm " + a.service.name)
-		if !slices.ContainsFunc(r.services, func(s *service) bool { return !s.isRemoved }) {
-			r.harm() // the swarm has been emptied
-		}
 	}},
 	{usage: "delete SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: hasVolume, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
+"github.com/requeen/requeen/plan"
 )
 
 // The kinds of services.
@@ -111,6 +112,7 @@ func (r *Run) acknowledge(t Task) string {
 	name := writeName(r.nextNumber())
 	switch {
 	case !s.isDurable():
+	case slices.ContainsFunc(r.unfinished, func(p *plan.Plan) bool { return replacesData(p, s) }): // a later command may continue it
 	case len(without(s.acknowledged, t.Files)) == 0:
 		s.acknowledged = append(s.acknowledged, name)
 	default:
@@ -133,9 +135,12 @@ func (r *Run) settle() {
 		}
 	}
 	for _, s := range r.services {
-		if r.dataProblem(s) != "" || r.isDown(s) {
+		if r.dataProblem(s) != "" || r.isDown(s) || s.isBroken && s.replicas > 0 && !s.isRemoved {
 			r.harm()
 		}
+	}
+	if isEmptied := len(r.services) > 0 && !slices.ContainsFunc(r.services, func(s *service) bool { return !s.isRemoved }); isEmptied {
+		r.harm()
 	}
 	r.log("tasks: " + r.describeTasks())
 }
