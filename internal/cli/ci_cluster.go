@@ -24,8 +24,10 @@ const ciLockTimeout = 30 * time.Minute
 type ciCluster struct {
 	parent        *app
 	mergeApproves bool
-	planFile      string
-	approval      operation.ApplyOptions // of the plan in planFile
+	// journal ends with the job. No later job continues its run, so on a permanent runner it would fail status for good.
+	journal  string
+	planFile string
+	approval operation.ApplyOptions // of the plan in planFile
 }
 
 // planFileDigest is the last line of a plan. People would mistake it for the digest of a manual run.
@@ -50,7 +52,7 @@ func (t *transcript) Write(data []byte) (int, error) {
 func (c *ciCluster) run(log io.Writer, command func(*app) error) ci.Result {
 	output := &transcript{log: log}
 	a := newApp(strings.NewReader(""), output, output)
-	a.Dependencies, a.NoInput, a.LockTimeout = c.parent.Dependencies, true, ciLockTimeout
+	a.Dependencies, a.Journal, a.NoInput, a.LockTimeout = c.parent.Dependencies, c.journal, true, ciLockTimeout
 	status := a.finish(command(a))
 	a.Close()
 	return ci.Result{Output: output.text.String(), Failed: status != diag.ExitOK}
@@ -79,9 +81,12 @@ func (c *ciCluster) CheckFormat(ctx context.Context) ci.Result {
 	return result
 }
 
+// Check leaves the backups to status, since any new volume makes one due.
 func (c *ciCluster) Check(ctx context.Context) ci.Result {
-	drift := c.execute(ctx, c.parent.Out, "plan", "-refresh-only", "-detailed-exitcode")
-	status := c.execute(ctx, c.parent.Out, "status")
+	drift := c.run(c.parent.Out, func(a *app) error {
+		return a.Plan(ctx, operation.PlanOptions{RefreshOnly: true, DetailedExitCode: true, IgnoreDueBackups: true})
+	})
+	status := c.execute(ctx, c.parent.Out, "status", "-journal", c.journal)
 	return ci.Result{Failed: drift.Failed || status.Failed}
 }
 
@@ -99,7 +104,7 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 		}
 		c.approval = operation.ApplyOptions{Digest: digest, Approve: opts.Approve}
 		effects, page := review.Of(p), a.Review(p, digest, "FILE")
-		page.HowToApply = ci.HowToApply(request, effects, c.mergeApproves)
+		page.IsApprovedByReview, page.HowToApply = true, ci.HowToApply(request, effects, c.mergeApproves)
 		planned = &ci.Plan{Effects: effects, Markdown: page.Markdown(), HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt}
 		if until := p.BegunUntil(); !until.IsZero() {
 			planned.Lifetime = until.Sub(p.PlannedAt)

@@ -111,7 +111,7 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 		return err
 	}
 	a.IdentityFile, a.Cancelled = keys.Identity, ctx.Done()
-	cluster.planFile = filepath.Join(private.Dir(), "requeen.plan")
+	cluster.journal, cluster.planFile = filepath.Join(private.Dir(), "journal"), filepath.Join(private.Dir(), "requeen.plan")
 	runner := ci.Runner{
 		Job: job, Forge: client, Cluster: cluster, Directory: directory, Files: os.DirFS("."), Secret: secrets.CommentSecret,
 		MergeApproves: cluster.mergeApproves, Request: a.Getenv(ci.RequestVariable), Digest: a.Getenv(ci.DigestVariable),

@@ -25,6 +25,7 @@ type PlanOptions struct {
 	Out              string // the file to save the plan in
 	RefreshOnly      bool   // show the drift, and plan nothing
 	DetailedExitCode bool
+	IgnoreDueBackups bool // with RefreshOnly: they do not change the exit status
 }
 
 // Plan makes a plan, shows it and saves it.
@@ -209,6 +210,9 @@ func (s *Session) showDrift(ctx context.Context, opts PlanOptions) error {
 	} else {
 		s.showRecorded()
 		terminal.ScreenOf(s.Out).Drift(d)
+	}
+	if opts.IgnoreDueBackups {
+		d.Backups = nil
 	}
 	switch {
 	case opts.DetailedExitCode && d.Drifted():

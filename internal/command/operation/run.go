@@ -172,7 +172,7 @@ func (s *Session) request(opts ApplyOptions, p *plan.Plan, digest string, raw []
 // Interrupts is the function of this name, and remembers that an interrupt came.
 func (s *Session) Interrupts(p *plan.Plan) (<-chan struct{}, func()) {
 	first, stop := Interrupts(p)
-	if s.isCancelled() {
+	if s.Cancelled != nil {
 		first = s.Cancelled
 	}
 	s.storages.interrupt = first

@@ -99,7 +99,9 @@ func (r Review) markdownHead() string {
 	b.WriteString(strings.TrimSpace(fmt.Sprintf("**%s** %s", prose(r.verdict(), 3000), prose(r.summary(), 3000))) + "\n\n")
 	b.WriteString(markdownEnd(p))
 	b.WriteString(markdownLessProtection(p))
-	if r.destroys() {
+	if r.destroys() && r.IsApprovedByReview {
+		fmt.Fprintf(&b, "> [!CAUTION]\n> %s. See %s under Hazards.\n\n", Stake(p, r.Approvals), codes(r.Approvals))
+	} else if r.destroys() {
 		fmt.Fprintf(&b, "> [!CAUTION]\n> %s. It runs only if you approve its digest or %s.\n\n", Stake(p, r.Approvals), codes(r.Approvals))
 	}
 	if list := deleted(p); len(list) > 0 {

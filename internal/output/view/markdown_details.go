@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -128,6 +129,9 @@ func (m *markdown) ground(r Review) {
 func (r Review) facts() [][2]string {
 	p := r.Plan
 	rows := [][2]string{{"planned at", stamp(p.PlannedAt)}, {"requeen", p.ToolVersion}, {"digest", r.Digest}, {"configuration", "sha256:" + p.ConfigSHA256}}
+	if r.IsApprovedByReview {
+		rows = slices.DeleteFunc(rows, func(row [2]string) bool { return row[0] == "digest" })
+	}
 	add := func(name, value string) {
 		if value != "" {
 			rows = append(rows, [2]string{name, value})

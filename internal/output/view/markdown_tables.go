@@ -92,19 +92,26 @@ func (m *markdown) steps(p *plan.Plan) {
 // asks tells whether a hazard must be approved.
 func (r Review) asks(h plan.Hazard) bool { return slices.Contains(r.Approvals, h.Code) }
 
+func (r Review) howToApprove(approval string) string {
+	if r.IsApprovedByReview {
+		return "part of this review"
+	}
+	return "with the digest or " + code("-approve="+approval)
+}
+
 func (m *markdown) hazards(r Review) {
 	var rows []entry
 	for _, h := range warnings(r.Plan, r.asks) {
 		step := cmp.Or(h.numbers(), "-")
 		approve := "not needed"
 		if h.asked {
-			approve = "with the digest or " + code("-approve="+h.Code)
+			approve = r.howToApprove(h.Code)
 		}
 		rows = append(rows, entry{fmt.Sprintf("| %s | %s | %s | %s |\n", prose(h.Code, 60), step, prose(h.text(), 1200*(1+len(h.more))), approve), 1 - boolInt(h.asked)})
 	}
 	for _, a := range r.Approvals { // a destructive step for which no code speaks
 		if _, known := diag.Lookup(a); !known {
-			rows = append(rows, entry{fmt.Sprintf("| - | %s | This step is destructive. | with the digest or %s |\n", prose(strings.TrimPrefix(a, "step:"), 60), code("-approve="+a)), 0})
+			rows = append(rows, entry{fmt.Sprintf("| - | %s | This step is destructive. | %s |\n", prose(strings.TrimPrefix(a, "step:"), 60), r.howToApprove(a)), 0})
 		}
 	}
 	if len(rows) > 0 {

@@ -24,6 +24,8 @@ type Review struct {
 	Approvals []string
 	// HowToApply is markdown that stands in place of that command, where a pipeline applies the plan.
 	HowToApply string
+	// IsApprovedByReview is set where the pull request approves the plan, so the markdown names no digest or flag.
+	IsApprovedByReview bool
 }
 
 // Command is what to type to apply the plan and nothing else.
