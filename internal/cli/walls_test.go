@@ -29,7 +29,7 @@ var walls = map[string]string{
 	"world":       "state /schema application cluster rules repository /apply/ports",
 	"output":      "state /schema rules report /plan /apply/ports",
 	"command":     "state /schema application cluster rules /plan report /apply repository world output",
-	"cli":         "state /schema cluster /plan report /apply repository world output command lab /docs",
+	"cli":         "state /schema cluster rules/review /plan report /apply repository world output command lab /docs",
 	"/cmd":        "cli",
 }
 
