@@ -155,9 +155,7 @@ lint-tools: go-version
 lint: lint-tools
 	internal/lab/shellcheck.sh
 	$(OFFLINE) $(GO) run $(GOLANGCI) run --allow-parallel-runners --build-tags $(ALL_TAGS) ./...
-	@# The example calls a workflow of its own, which is looked for at the top of a repository.
-	example=$$(mktemp -d) && trap 'rm -r "$$example"' EXIT && cp -r examples/github-actions/.github "$$example" && mkdir "$$example/.git" && \
-	  $(OFFLINE) $(GO) run $(ACTIONLINT) -shellcheck= -pyflakes= -ignore 'label "swarm" is unknown' .github/workflows/*.yml "$$example"/.github/workflows/*.yml
+	$(OFFLINE) $(GO) run $(ACTIONLINT) -shellcheck= -pyflakes= -ignore 'label "swarm" is unknown' .github/workflows/*.yml examples/*/.[a-z]*/workflows/*.yml
 
 # Real swarms on this machine: needs root, installs the packages it lacks, and
 # fails (never skips) where a lab can't be made.

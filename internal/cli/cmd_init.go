@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/initialize"
+	"github.com/requeen/requeen/internal/command/initialize/pipeline"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/repository/encryption"
@@ -29,6 +30,7 @@ import (
 type initFlags struct {
 	from, out, name, become, repository string
 	identity, newIdentity               string
+	ci, ciArchive                       string
 	recipients                          []string
 	nightFlags
 }
@@ -61,13 +63,20 @@ repository block yourself; requeen validate says how.
 If that manager has no quorum, or its Docker is stopped or crashes, requeen reads the nodes
 from the hosts' disks. The configuration then has a repository only with -repository, and
 requeen plan and requeen apply recover the swarm. An auto-locked swarm needs its unlock
-key in the environment variable UNLOCK_KEY.`,
+key in the environment variable UNLOCK_KEY.
+
+With -ci, requeen also writes a workflow that plans pull requests and applies merges, and
+prints the secrets to create. known_hosts gets the host keys that your ssh trusts, and
+requeen.pin the checksum of the archive that jobs install. Whoever can push a branch can
+then reach the hosts. For an existing configuration, omit -from. Run it again to add the
+keys of new hosts, or with -ci-archive to replace requeen.pin.`,
 		Example: `  requeen init -from ssh://root@m1 -out clusters/prod -name prod
   requeen init -from ssh://root@m1 -repository s3://my-bucket/swarm \
       -new-identity ~/requeen-identity.txt -schedule 03:10 -notify ALERT_URL
   requeen init -from ssh://ops@10.0.0.11 \
       -repository file:///mnt/nas/swarm-backups -recipient age1…
-  requeen init -from local`,
+  requeen init -from local
+  requeen init -ci=github`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.init(cmd, f) },
 	}
@@ -80,6 +89,9 @@ key in the environment variable UNLOCK_KEY.`,
 	cmd.Flags().StringArrayVar(&f.recipients, "recipient", nil, "age or ssh public `KEY` to encrypt backups for; may be repeated")
 	cmd.Flags().StringVar(&f.identity, "identity", "", "`FILE` with the key (identity) that decrypts backups; without -recipient they are encrypted for it")
 	cmd.Flags().StringVar(&f.newIdentity, "new-identity", "", "make that key, and write it to the new `FILE`")
+	cmd.Flags().StringVar(&f.ci, "ci", "", "write a workflow for `FORGE`: github, gitlab, gitea or forgejo")
+	mayBe(cmd, "ci", pipeline.Forges...)
+	cmd.Flags().StringVar(&f.ciArchive, "ci-archive", "", "`URL` of the requeen archive that jobs install (default: this version's release for linux/amd64)")
 	f.add(cmd)
 	return cmd
 }
@@ -87,6 +99,9 @@ key in the environment variable UNLOCK_KEY.`,
 func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	ctx, stop := terminal.Interruptible(cmd.Context())
 	defer stop()
+	if hasConfiguration := roomFor(f.out) != nil; hasConfiguration && (f.ci != "" || f.ciArchive != "") {
+		return a.initPipelineOnly(ctx, cmd, f)
+	}
 	from, err := f.connection()
 	if err != nil {
 		return err
@@ -103,6 +118,13 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 		return err
 	}
 	newKey, err := f.findRecipients()
+	if err != nil {
+		return err
+	}
+	if err := f.checkCompleteForCI(); err != nil {
+		return err
+	}
+	setup, err := f.preparePipeline(ctx)
 	if err != nil {
 		return err
 	}
@@ -142,8 +164,12 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 		return err
 	}
 	terminal.ScreenOf(a.Err).Diagnostics(made.Diagnostics)
-	a.saidInit(ctx, made, in, f, used)
-	return nil
+	var ci *pipeline.Result
+	if setup != nil {
+		ci, err = a.writePipeline(ctx, setup, f.out)
+	}
+	a.saidInit(ctx, made, in, f, used, ci) // also after an error, since the configuration is written
+	return err
 }
 
 // adoptWithRepository makes the configuration, and tries its repository if one is named.
@@ -293,7 +319,7 @@ func writeNew(dir string, text []byte) error {
 	return nil
 }
 
-func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initialize.Input, f initFlags, used *status.Applications) {
+func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initialize.Input, f initFlags, used *status.Applications, ci *pipeline.Result) {
 	managers := 0
 	for _, n := range made.Config.Nodes {
 		if n.Role == schema.RoleManager {
@@ -343,6 +369,11 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 		// A saved plan, because each planning may wait two minutes for an election.
 		next("requeen%s plan -out recovery.plan    # shows the recovery, and changes nothing", chdir)
 		next("read the plan, then type the requeen apply command at its end")
+	}
+	if ci != nil {
+		a.printPipelineSteps(ci, step)
+	}
+	if in.ForRecovery || ci != nil {
 		return
 	}
 	next("requeen%s apply    # shows the plan, and asks before it changes anything", chdir)

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/initialize"
+	"github.com/requeen/requeen/internal/command/initialize/pipeline"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -55,13 +56,11 @@ func (f nightFlags) plannedSchedule(repository string) (*schema.Schedule, error)
 
 // credentialVariables returns the variables that are set here and that a schedule needs for a repository.
 func credentialVariables(repository string) []string {
-	var names []string
-	switch scheme, _, _ := strings.Cut(repository, ":"); {
-	case scheme == "s3" && os.Getenv("AWS_SESSION_TOKEN") == "": // with a token they expire, some night after the rehearsal
-		names = []string{"AWS_ACCESS_KEY_ID", "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_SECRET_ACCESS_KEY"}
-	case scheme == "azblob":
-		names = []string{"AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGE_DOMAIN", "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN"}
+	if strings.HasPrefix(repository, "s3:") && os.Getenv("AWS_SESSION_TOKEN") != "" {
+		return nil // with a token they expire, some night after the rehearsal
 	}
+	names := slices.Concat(pipeline.StorageVariables(repository))
+	slices.Sort(names)
 	if names = slices.DeleteFunc(names, func(name string) bool { return os.Getenv(name) == "" }); len(names) == 0 {
 		return nil
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/testing/forgetest"
 	"github.com/requeen/requeen/internal/world/privatedir"
 	"github.com/requeen/requeen/internal/world/raftdir"
 	"github.com/requeen/requeen/internal/world/raftdir/raftdirtest"
@@ -27,9 +26,6 @@ import (
 func TestMain(m *testing.M) {
 	privatedir.RunJanitorIfAsked()
 	programs := map[string]func(){"requeen": func() { Main("") }, "requeen-sealed": func() { seal(); Main("") }}
-	for _, name := range forgetest.Programs {
-		programs[name] = func() { os.Exit(forgetest.Main(name, os.Args[1:])) }
-	}
 	testscript.Main(m, programs)
 }
 

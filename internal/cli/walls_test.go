@@ -50,7 +50,6 @@ var ajar = map[string][]string{
 	"internal/testing/swarmtest":            {"github.com/moby/swarmkit"},
 	"internal/testing/simulator/simcluster": {"github.com/moby/swarmkit", "github.com/docker/docker", "go.etcd.io/"},
 
-	"internal/application/compose": {"gopkg.in/yaml.v3"},
 	"internal/application/traefik": {"gopkg.in/yaml.v3"},
 	"internal/repository/tarball":  {"github.com/klauspost/compress/zstd"},
 	"internal/world/raftdir":       {"github.com/docker/docker/daemon/cluster/convert"},
@@ -79,8 +78,7 @@ var doors = map[string]string{
 	"code.gitea.io":                 "internal/world/forge",
 	"github.com/spf13":              "internal/cli",
 
-	"github.com/itchyny/gojq": "internal/testing/forgetest",
-	"gopkg.in/yaml.v3":        "internal/testing/forgetest",
+	"gopkg.in/yaml.v3": "internal/application/compose",
 
 	"github.com/santhosh-tekuri/jsonschema": "(tests)",
 }

@@ -8,7 +8,7 @@
 //   - ci decides what a CI job does: the comment on a pull request, approvals, requests and manual runs.
 //   - cleanup is host cleanup.
 //   - drill has the course and the verdict of a test restore; world/host makes its sandbox.
-//   - initialize makes the configuration that init writes.
+//   - initialize makes the configuration that init writes, and initialize/pipeline the files of init -ci.
 //   - move has the order of a move and of its return.
 //   - notify sends hooks, heartbeats and messages; rules/verdict decides when.
 //   - schedule is backup run: waiting, skipping, the rehearsal, and the values that a schedule takes along.

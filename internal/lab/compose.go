@@ -17,6 +17,12 @@ func RcloneProgram(ctx context.Context) (string, error) {
 	return filepath.Join(conda, "rclone", "bin", "rclone"), err
 }
 
+// GiteaPrograms returns the directory with gitea and act on this machine. It needs micromamba.
+func GiteaPrograms(ctx context.Context) (string, error) {
+	conda, err := condaPrograms(ctx, map[string]string{"gitea": "gitea=1.25 act"})
+	return filepath.Join(conda, "gitea", "bin"), err
+}
+
 // ComposeProgram returns the path of the real Compose on this machine. It needs micromamba.
 func ComposeProgram(ctx context.Context) (string, error) {
 	conda, err := condaPrograms(ctx, map[string]string{"compose": "docker-compose"})

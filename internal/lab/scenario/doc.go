@@ -32,7 +32,7 @@
 //	backup and recovery with several managers     TestThreeManagers
 //	lost quorum, auto-lock                        TestThreeManagers
 //	a killed run and its continuation             TestThreeManagers
-//	copies, pull requests, stopped services       TestThreeManagers
+//	copies, reviewed plans, stopped services      TestThreeManagers
 //	nodes, roles and labels                       TestShapeOn28
 //	the simulator's scripts on real engines       TestMonth
 //	full archives, images, a newer engine         TestApplications
@@ -49,7 +49,6 @@
 // make torture adds the scenarios with the tag torture, and the steps behind torture().
 // Scenarios see the output that users see. Take a detail from -json, the journal or the engine.
 //
-// It must hold no fake of what requeen works on. The forge of the pull request's
-// stories is one, of internal/testing/forgetest. Its tests carry the build tag lab, need
+// It must hold no fake of what requeen works on. Its tests carry the build tag lab, need
 // root, and fail where a lab can't be made.
 package scenario

@@ -21,7 +21,7 @@ func TestThreeManagers(t *testing.T) {
 	r.tell("the quorum is lost", (*swarm).twoReplaced)
 	r.tell("every disk is new", (*swarm).refusesOnEmptyDisks)
 	r.tell("auto-lock", (*swarm).lockedRotates)
-	r.tell("a pull request", (*swarm).pullRequest)
+	r.tell("a reviewed plan", (*swarm).reviewedPlan)
 	r.tell("a recovery is killed and continued", func(s *swarm) {
 		s.recoveryKilledAfter(func(recoveryPlan) int { return 11 }, true, []string{"m2", "m3"})
 	})

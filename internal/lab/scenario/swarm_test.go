@@ -20,7 +20,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/testing/forgetest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/internal/world/privatedir"
 )
@@ -31,9 +30,6 @@ var program string
 
 func TestMain(m *testing.M) {
 	privatedir.RunJanitorIfAsked()
-	if name := filepath.Base(os.Args[0]); slices.Contains(forgetest.Programs, name) {
-		os.Exit(forgetest.Main(name, os.Args[1:]))
-	}
 	os.Exit(func() int {
 		if program = os.Getenv(programVariable); program != "" {
 			return m.Run()

@@ -33,7 +33,7 @@ var recoveries = []struct {
 	{"auto-locked: the power fails, and the key is made anew", (*swarm).lockedRotates, []string{inThreeManagers, on20}},
 	{"a manager was rolled back, and its log is damaged", (*swarm).uselessStates, []string{on28, on29}},
 	{"two disks are new, and a login on the third manager takes half a minute", (*swarm).slowLogin, []string{on28}},
-	{"a fork is planned from a recorded observation", (*swarm).untrusted, []string{on28}},
+	{"a plan from a recorded observation", (*swarm).plansWithoutHosts, []string{on28}},
 	{"a manager's and a worker's engines are stopped", (*swarm).someStopped, []string{on28}},
 	{"every disk is new", (*swarm).allReplaced, []string{on28, on20, on29}},
 	{"a restore with running containers", (*swarm).runningContainers, []string{on28, on20, on29}},

@@ -3,14 +3,13 @@
 package scenario
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -22,13 +21,15 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// team is a copy of examples/github-actions, whose workflow changes the swarm prod. All that it knows is in
+// team has a repository on Gitea, whose workflow changes the swarm prod. All that it knows is in
 // its files and on the hosts, so that a later run can continue.
 type team struct {
 	*swarm
-	setup teamLab
-	forge *reviewed
-	root  string // holds the clone, the bucket and the identity
+	setup  teamLab
+	forge  *gitea
+	runner *giteaRunner
+	bucket string // the URL of the repository for backups
+	root   string // holds the clone, the bucket and the identity
 }
 
 type teamLab struct {
@@ -75,7 +76,9 @@ func newTeam(t *testing.T, setup teamLab, isNew, keepsFailedLab bool) *team {
 	name := setup.name
 	ctx, quiet := t.Context(), func(string) {}
 	root := filepath.Join(lab.Root, name, "team")
+	forgeDir := filepath.Join(os.TempDir(), "requeen-gitea-"+name) // the lab's directory is only for root
 	down := func() {
+		must(t, os.RemoveAll(forgeDir))
 		must(t, os.RemoveAll(root)) // the lab removes only its own files
 		_, err := lab.Down(context.Background(), name, quiet)
 		must(t, err)
@@ -95,27 +98,40 @@ func newTeam(t *testing.T, setup teamLab, isNew, keepsFailedLab bool) *team {
 	m := &team{setup: setup, root: root, swarm: &swarm{t: t, ctx: ctx, lab: l}}
 	m.dir = filepath.Join(m.root, "clone")
 	m.env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + m.root, "NO_COLOR=1"}
-	if isNew {
-		must(t, os.CopyFS(m.dir, os.DirFS("../../../examples/github-actions")))
-	}
 	here, err := l.Operator()
 	must(t, err)
-	bucket := "file://" + filepath.Join(m.root, "bucket")
+	must(t, os.MkdirAll(filepath.Join(m.dir, "prod", "requests"), 0o750))
+	m.bucket = "file://" + filepath.Join(m.root, "bucket")
 	if setup.hasSchedule {
-		bucket = m.serveBucket(filepath.Join(m.root, "bucket"), net.JoinHostPort(here, "9000"))
-	} else {
-		m.env = append(m.env, "AWS_ACCESS_KEY_ID=unused", "AWS_SECRET_ACCESS_KEY=unused")
-		m.write("backup.rq.hcl", regexp.MustCompile(`(?s)  schedule \{.*?\}\n`).ReplaceAllString(m.read(m.dir, "backup.rq.hcl"), ""))
+		m.bucket = m.serveBucket(filepath.Join(m.root, "bucket"), net.JoinHostPort(here, "9000"))
 	}
-	identity := filepath.Join(m.root, "identity.txt")
+	m.env = append(m.env, "ALERT_URL="+m.serveAlerts(net.JoinHostPort(here, "9001")),
+		"RQ_IDENTITY_FILE="+m.identity(), "RQ_SSH_CONFIG="+l.SSHConfig())
+	m.forge = startGitea(t, forgeDir)
+	m.runner = m.forge.newRunner("swarm")
 	if isNew {
-		recipient := regexp.MustCompile(`age1\w+`)
-		m.rewrite(recipient.String(), recipient.FindString(m.does("keygen", "-out", identity).both()))
-		m.rewrite(`s3://[^"]+`, bucket)
+		m.git("init", "-q", "-b", "main")
+		m.git("commit", "-q", "--allow-empty", "-m", "Begin")
+		m.git("push", "-q", m.remote(), "main")
 	}
-	m.env = append(m.env, "ALERT_URL="+m.serveAlerts(net.JoinHostPort(here, "9001")), "RQ_IDENTITY_FILE="+identity, "RQ_SSH_CONFIG="+l.SSHConfig())
-	m.connectForge(identity)
 	return m
+}
+
+func (m *team) identity() string          { return filepath.Join(m.root, "identity.txt") }
+func (m *team) remote() string            { return m.forge.as("author") + giteaRepository }
+func (m *team) git(args ...string) string { return m.forge.git(m.dir, args...) }
+
+// copiesExample takes the configuration of examples/github-actions, with the team's bucket and key.
+func (m *team) copiesExample() {
+	for _, file := range []string{"cluster.rq.hcl", "backup.rq.hcl"} {
+		m.write(file, m.read("../../../examples/github-actions/prod", file))
+	}
+	if !m.setup.hasSchedule {
+		m.write("backup.rq.hcl", regexp.MustCompile(`(?s)  schedule \{.*?\}\n`).ReplaceAllString(m.read(m.dir, "prod", "backup.rq.hcl"), ""))
+	}
+	recipient := regexp.MustCompile(`age1\w+`)
+	m.rewrite(recipient.String(), recipient.FindString(m.does("keygen", "-out", m.identity()).both()))
+	m.rewrite(`s3://[^"]+`, m.bucket)
 }
 
 // serveAlerts logs the schedule's messages, and returns the URL for them.
@@ -128,20 +144,24 @@ func (m *team) serveAlerts(address string) string {
 	return "generic+http://" + address + "/alerts"
 }
 
-// connectForge moves the secrets from the runner to the forge, so that a job has only those that the workflow passes.
-func (m *team) connectForge(identity string) {
-	r := m.underReview()
-	must(m.t, os.Remove(filepath.Join(m.dir, ".gitignore")))
-	r.commit("The other files")
-	r.Skip = nil
-	r.Env = lists.Filter(r.Env, func(variable string) bool {
-		name, value, _ := strings.Cut(variable, "=")
-		r.Values["secrets."+name] = value
-		return !strings.Contains(name, "ACCESS_KEY") && !strings.HasPrefix(name, "RQ_") && name != "ALERT_URL"
-	})
-	maps.Copy(r.Values, map[string]string{"matrix.cluster": "prod", "inputs.cluster": "prod",
-		"secrets.IDENTITY": m.read(identity), "secrets.SSH_KEY": m.read(m.lab.Dir(), "ssh", "id_ed25519")})
-	m.forge = r
+// setsUpCI runs init -ci for an archive of the program under test, and creates the secrets that it lists.
+func (m *team) setsUpCI(flags ...string) {
+	archive := filepath.Join(m.root, "requeen.tar.gz")
+	mustOutput(m.t, exec.CommandContext(m.ctx, "tar", "-chf", archive, "-I", "gzip -1", "--transform=s,.*,release/requeen,", program))
+	out := m.does(append([]string{"init", "-out=prod", "-ci=gitea", "-ci-archive=file://" + archive}, flags...)...).stdout
+	for _, listed := range regexp.MustCompile(`(?m)^ {7}([A-Z_]+) `).FindAllStringSubmatch(out, -1) {
+		m.forge.setSecret(listed[1], m.secret(listed[1]))
+	}
+}
+
+func (m *team) secret(name string) string {
+	switch name {
+	case "REQUEEN_SSH_KEY":
+		return m.read(m.lab.Dir(), "ssh", "id_ed25519")
+	case "REQUEEN_IDENTITY":
+		return m.read(m.identity())
+	}
+	return strings.TrimPrefix(lists.Find(m.env, func(v string) bool { return strings.HasPrefix(v, name+"=") }), name+"=")
 }
 
 func (m *team) read(path ...string) string {
@@ -191,7 +211,6 @@ func (m *team) provision(nodes ...string) {
 		must(m.t, err)
 		m.write("addresses.json", string(text))
 	}
-	m.write("known_hosts", m.read(m.lab.Dir(), "ssh", "known_hosts"))
 }
 
 func (m *team) destroy(nodes ...string) {
@@ -202,51 +221,90 @@ func (m *team) destroy(nodes ...string) {
 	}
 }
 
-// push commits all edits to the branch of a pull request, with a request unless that is empty.
-func (m *team) push(message, request string) {
-	m.forge.git("switch", "-q", "-C", "change")
-	m.write("requests.txt", m.forge.git("show", "main:prod/requests.txt")+"\n"+cmp.Or(request, "# "+message)+"\n")
-	m.forge.commit(message)
+// opens commits all edits and the keys of new hosts, with a request unless that is empty, and opens a pull request.
+// The clone stays on its branch.
+func (m *team) opens(title, request string) (pull int) {
+	branch := fmt.Sprint("change-", time.Now().UnixMilli())
+	m.git("switch", "-q", "-c", branch)
+	if request != "" {
+		must(m.t, os.MkdirAll(filepath.Join(m.dir, "prod", "requests"), 0o750))
+		m.write("requests/"+branch+".txt", request+"\n")
+	}
+	m.write(branch+".md", title+"\n") // so that no pull request is empty
+	m.does("-chdir=prod", "fmt")
+	m.does("-chdir=prod", "init", "-ci=gitea")
+	m.git("add", "-A")
+	m.git("commit", "-q", "-m", title)
+	m.git("push", "-q", m.remote(), branch)
+	return m.forge.openPull("author", branch, title)
 }
 
-// approve has a pull request planned, approved and merged. Its comment must have the words.
-func (m *team) approve(message, request string, words ...string) {
+// proposes has a pull request planned. Its comment must have the words.
+func (m *team) proposes(title, request string, words ...string) (pull int) {
 	m.t.Helper()
-	m.push(message, request)
-	digest := m.forge.planned()
-	m.commentHas(words...)
-	m.forge.approves("change", digest)
+	pull = m.opens(title, request)
+	m.runner.next("pull_request").succeeds()
+	m.commentHas(pull, append(words, "**Planned.**")...)
+	m.git("switch", "-q", "main")
+	return pull
 }
 
-// merge is approve with the job that applies the plan.
-func (m *team) merge(message, request string, words ...string) {
+// merges merges a pull request, and returns the job that this queues.
+func (m *team) merges(pull int) *giteaJob {
+	m.forge.merge(pull)
+	m.git("pull", "-q", m.remote(), "main")
+	return m.runner.next("push")
+}
+
+// accepts approves and merges a pull request.
+func (m *team) accepts(pull int) *giteaJob {
+	m.forge.approve(pull)
+	return m.merges(pull)
+}
+
+// merge takes a change from its pull request to the end of the job that applies it.
+func (m *team) merge(title, request string, words ...string) *giteaJob {
 	m.t.Helper()
-	m.approve(message, request, words...)
-	must(m.t, m.forge.runs("apply"))
+	pull := m.proposes(title, request, words...)
+	job := m.accepts(pull).succeeds()
+	m.commentHas(pull, "**Applied.**")
 	if m.setup.hasSchedule {
 		m.awaitSchedule()
 	}
+	return job
 }
 
-// isRefused requires that a pull request's plan fails, and that its comment has the words and nothing to approve.
-func (m *team) isRefused(message, request string, words ...string) {
+// isRefused requires that a pull request's plan fails, with the words in its comment. The clone keeps the edits.
+func (m *team) isRefused(title, request string, words ...string) {
 	m.t.Helper()
-	m.push(message, request)
-	if m.forge.runs("plan") == nil {
-		m.t.Fatalf("%s: the plan does not fail", message)
-	}
-	must(m.t, m.forge.runs("comment"))
-	m.commentHas(append(words, "nothing to approve")...)
+	pull := m.opens(title, request)
+	m.runner.next("pull_request").fails()
+	m.commentHas(pull, append(words, "**The plan failed.**")...)
+	m.git("reset", "-q", "main")
+	m.git("clean", "-qfd", "prod/requests")
 }
 
-func (m *team) commentHas(words ...string) {
+func (m *team) commentHas(pull int, words ...string) {
 	m.t.Helper()
-	comment := m.read(m.forge.Forge, "comments", "1.md")
-	for _, word := range append(words, "## requeen plan: `prod`") {
+	comment, _ := m.forge.comment(pull)
+	for _, word := range words {
 		if !strings.Contains(comment, word) {
 			m.t.Errorf("the comment lacks %q:\n%s", word, comment)
 		}
 	}
+}
+
+func (m *team) manualJob(request, digest string) *giteaJob {
+	m.forge.api("author", "POST", "/actions/workflows/requeen-prod.yml/dispatches",
+		jsonFields{"ref": "main", "inputs": jsonFields{"request": request, "digest": digest}}, nil)
+	return m.runner.next("workflow_dispatch")
+}
+
+// dailyJob renames the event of a manual job, since Gitea can't start a schedule early.
+func (m *team) dailyJob() *giteaJob {
+	job := m.manualJob("", "")
+	job.Context.EventName = "schedule"
+	return job
 }
 
 // awaitSchedule requires the timer, and waits for the end of the run that follows its installation.
@@ -297,12 +355,16 @@ func (m *team) hasRows(node string, count int) {
 	}
 }
 
-func (m *team) getsHosts() { m.getsHostsFor("m1", "m2", "m3", "web1", "db1") }
+func (m *team) getsHosts() {
+	m.copiesExample()
+	m.getsHostsFor("m1", "m2", "m3", "web1", "db1")
+}
 
 func (m *team) getsHostsFor(nodes ...string) {
 	must(m.t, m.lab.Break(m.ctx, "m1", lab.Destroy, lab.BreakOptions{})) // the lab's own swarm
 	m.write("addresses.json", "{}")
 	m.provision(nodes...)
+	m.setsUpCI()
 }
 
 func (m *team) createsSwarm() {
@@ -340,21 +402,18 @@ func (m *team) deploysStack() {
 func (m *team) addsWorker() {
 	m.provision("web2")
 	m.declare("web2", "")
-	const secret = "secrets.AWS_SECRET_ACCESS_KEY"
-	key := m.forge.Values[secret]
-	m.forge.Values[secret] = "of another bucket"
+	const secret = "AWS_SECRET_ACCESS_KEY"
+	m.forge.setSecret(secret, "of another bucket")
 	m.isRefused("Add web2", "", "RQ210")
-	m.forge.Values[secret] = key
+	m.forge.setSecret(secret, m.secret(secret))
 	m.merge("Add web2", "", "| join | `web2` |")
 	m.isSettled()
 }
 
 func (m *team) seesDrift() {
-	must(m.t, m.forge.runs("drift"))
+	m.dailyJob().succeeds()
 	m.on(m.host("m1"), "docker node update --label-add by=hand "+m.host("db1"))
-	if m.forge.runs("drift") == nil || !strings.Contains(m.forge.Output.String(), "db1") {
-		m.t.Error("the daily job does not report a label that was set by hand")
-	}
+	m.dailyJob().fails("db1")
 	m.merge("Undo what was done by hand", "")
 }
 
@@ -373,8 +432,8 @@ func (m *team) recoversAllHosts() {
 	m.hasRows("db1", 4000)
 	m.isSettled()
 	m.backsUp()
-	must(m.t, m.forge.runs("drift"))
-	if report := m.read(m.forge.Temp, "summary.md"); !strings.Contains(report, "all hosts") || strings.Contains(report, "refused") {
-		m.t.Errorf("the daily report has no way back from each loss:\n%s", report)
+	m.dailyJob().succeeds()
+	if report := m.does("-chdir=prod", "status", "-if-lost").stdout; !strings.Contains(report, "all hosts") || strings.Contains(report, "refused") {
+		m.t.Errorf("status has no way back from each loss:\n%s", report)
 	}
 }

@@ -1,0 +1,42 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// gitRoot returns the top of the Git repository around dir, which is absolute and need not exist. Without
+// a repository it returns the working directory if that contains dir, and otherwise dir.
+func gitRoot(dir string) string {
+	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
+		if _, err := os.Lstat(filepath.Join(at, ".git")); err == nil {
+			return at
+		}
+	}
+	if here, err := os.Getwd(); err == nil && contains(here, dir) {
+		return here
+	}
+	return dir
+}
+
+func contains(dir, path string) bool {
+	relative, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(relative)
+}
+
+// defaultBranch returns the branch that pull requests are merged into, as far as the clone knows it.
+func defaultBranch(ctx context.Context, root string) string {
+	git := func(args ...string) string {
+		out, _ := exec.CommandContext(ctx, "git", append([]string{"-C", root}, args...)...).Output()
+		return strings.TrimSpace(string(out))
+	}
+	return cmp.Or(
+		strings.TrimPrefix(git("symbolic-ref", "--short", "refs/remotes/origin/HEAD"), "origin/"),
+		git("for-each-ref", "--count=1", "--format=%(refname:short)", "refs/heads/main", "refs/heads/master"),
+		git("branch", "--show-current"),
+		"main")
+}

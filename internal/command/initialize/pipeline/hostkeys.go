@@ -1,0 +1,159 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/requeen/requeen/schema"
+)
+
+// knownHostsFile lies beside the configuration.
+const knownHostsFile = "known_hosts"
+
+// sshTargets returns the nodes' hosts and the SFTP servers.
+func sshTargets(cfg *schema.Config) (targets []schema.Target) {
+	for _, n := range slices.Concat(cfg.Nodes, cfg.Incoming) {
+		if n.Connection.SSH.Host != "" {
+			targets = append(targets, n.Connection.SSH)
+		}
+	}
+	for _, r := range cfg.Repositories {
+		if u, err := url.Parse(r.URL); err == nil && u.Scheme == "sftp" {
+			port, _ := strconv.Atoi(u.Port())
+			targets = append(targets, schema.Target{User: u.User.Username(), Host: u.Hostname(), Port: port})
+		}
+	}
+	return targets
+}
+
+// sshSettings is the output of ssh -G, by the options' names in lower case.
+type sshSettings map[string]string
+
+// settingsOf resolves a target by the user's ssh configuration. It makes no connection.
+func settingsOf(ctx context.Context, target schema.Target) (sshSettings, error) {
+	args := []string{"-G"}
+	if config := os.Getenv("RQ_SSH_CONFIG"); config != "" {
+		args = append(args, "-F", config)
+	}
+	if target.Port != 0 {
+		args = append(args, "-p", strconv.Itoa(target.Port))
+	}
+	if target.User != "" {
+		args = append(args, "-l", target.User)
+	}
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, "ssh", append(args, "--", target.Host)...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("can't read ssh's settings for %s: %w: %s", target.Host, err, strings.TrimSpace(stderr.String()))
+	}
+	settings := sshSettings{}
+	for line := range strings.Lines(string(out)) {
+		if name, value, _ := strings.Cut(strings.TrimSpace(line), " "); value != "none" {
+			settings[name] = value
+		}
+	}
+	return settings, nil
+}
+
+// keyName is the name under which ssh looks for the host's key.
+func (s sshSettings) keyName() string {
+	name := s["hostname"]
+	if s["port"] != "22" {
+		name = "[" + name + "]:" + s["port"]
+	}
+	return cmp.Or(s["hostkeyalias"], name)
+}
+
+// isPortable reports whether a machine without the user's ssh configuration makes the same connection.
+func (s sshSettings) isPortable(target schema.Target) bool {
+	isDirect := s["proxyjump"] == "" && s["proxycommand"] == "" && s["hostkeyalias"] == ""
+	isSameAddress := strings.EqualFold(s["hostname"], target.Host) && s["port"] == strconv.Itoa(cmp.Or(target.Port, 22))
+	return isDirect && isSameAddress && target.User != ""
+}
+
+// jumpHosts returns the hosts of ProxyJump, whose keys the job needs too.
+func (s sshSettings) jumpHosts() (targets []schema.Target) {
+	for hop := range strings.SplitSeq(s["proxyjump"], ",") {
+		if u, err := url.Parse("ssh://" + strings.TrimPrefix(hop, "ssh://")); err == nil && u.Host != "" {
+			port, _ := strconv.Atoi(u.Port())
+			targets = append(targets, schema.Target{User: u.User.Username(), Host: u.Hostname(), Port: port})
+		}
+	}
+	return targets
+}
+
+// findKeys returns the entries of a host in known_hosts files, with its plain name in place of a hash or a pattern.
+func findKeys(ctx context.Context, name string, files ...string) (entries []string) {
+	for _, file := range files {
+		if rest, isInHome := strings.CutPrefix(file, "~/"); isInHome {
+			file = os.Getenv("HOME") + "/" + rest
+		}
+		out, _ := exec.CommandContext(ctx, "ssh-keygen", "-F", name, "-f", file).Output() // fails if there is no entry
+		for line := range strings.Lines(string(out)) {
+			fields, marker := strings.Fields(line), ""
+			if strings.HasPrefix(line, "@") {
+				fields, marker = fields[1:], fields[0]+" "
+			}
+			if len(fields) >= 3 && !strings.HasPrefix(line, "#") {
+				entries = append(entries, marker+name+" "+fields[1]+" "+fields[2]+"\n")
+			}
+		}
+	}
+	return entries
+}
+
+type hostKeys struct {
+	text        string   // of the knownHostsFile
+	missing     []string // hosts without a key
+	changed     []string // hosts for which the user trusts only other keys than the file has
+	notPortable []string
+}
+
+// collectHostKeys adds the keys that the user's ssh trusts to those of a file. It never asks the network for a key,
+// and replaces none: the user's own entry may be the outdated one.
+func collectHostKeys(ctx context.Context, targets []schema.Target, file string) (keys hostKeys, err error) {
+	if keys.text, err = readOptional(file); err != nil {
+		return keys, err
+	}
+	if keys.text != "" && !strings.HasSuffix(keys.text, "\n") {
+		keys.text += "\n"
+	}
+	seen := map[string]bool{}
+	for ; len(targets) > 0; targets = targets[1:] {
+		target := targets[0]
+		settings, err := settingsOf(ctx, target)
+		if err != nil {
+			return keys, err
+		}
+		if !settings.isPortable(target) && !slices.Contains(keys.notPortable, target.Host) {
+			keys.notPortable = append(keys.notPortable, target.Host)
+		}
+		name := settings.keyName()
+		if seen[name] {
+			continue
+		}
+		seen[name] = true
+		targets = append(targets, settings.jumpHosts()...)
+		committed := findKeys(ctx, name, file)
+		trusted := findKeys(ctx, name, strings.Fields(settings["userknownhostsfile"]+" "+settings["globalknownhostsfile"])...)
+		isCommitted := func(entry string) bool { return slices.Contains(committed, entry) }
+		switch {
+		case len(committed) == 0 && len(trusted) == 0:
+			keys.missing = append(keys.missing, target.Host)
+		case len(committed) == 0:
+			keys.text += strings.Join(trusted, "")
+		case len(trusted) > 0 && !slices.ContainsFunc(trusted, isCommitted):
+			keys.changed = append(keys.changed, name)
+		}
+	}
+	return keys, ctx.Err()
+}

@@ -1,0 +1,187 @@
+// Package pipeline is init -ci. It writes the workflow that runs requeen ci, the checksum of the binary and
+// the hosts' keys, and lists what is left to set up. It contacts neither a forge nor a host.
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// Options are the inputs of init -ci.
+type Options struct {
+	Forge   string
+	Dir     string // of the configuration
+	Archive string // the URL of the archive to pin; by default the pinned one, or else the release of Version
+	Version string
+}
+
+// Setup writes the files for one configuration.
+type Setup struct {
+	options  Options
+	root     string // the top of the Git repository
+	workflow workflow
+	pin      string // empty if no archive is known
+	result   Result
+}
+
+// Result is what init tells the user.
+type Result struct {
+	Written []string // relative to the top of the Git repository
+	Steps   []string // what the user has to do next
+	Warning string   // who can reach the hosts; empty unless the workflow is new
+}
+
+// isPlainPath accepts what needs no quotes in YAML or in a shell.
+var isPlainPath = regexp.MustCompile(`^[\w./-]+$`).MatchString
+
+// Prepare checks the options and downloads the archive. It writes nothing.
+func Prepare(ctx context.Context, o Options) (*Setup, error) {
+	if !slices.Contains(Forges, o.Forge) {
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-ci does not name a supported forge",
+			Detail: "Nothing was written.", Remedy: "use -ci=github, -ci=gitlab, -ci=gitea or -ci=forgejo"}
+	}
+	dir, err := filepath.Abs(o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	s := &Setup{options: o, root: gitRoot(dir)}
+	if dir, err = filepath.Rel(s.root, dir); err != nil {
+		return nil, err
+	}
+	if !isPlainPath(dir) {
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("A workflow can't be named after the directory %q", dir),
+			Detail: "Nothing was written.", Remedy: "use only letters, digits, dots, hyphens and underscores in its name"}
+	}
+	s.workflow = workflow{Forge: o.Forge, Dir: dir, Branch: defaultBranch(ctx, s.root)}
+	pinned, err := readOptional(filepath.Join(s.root, pinFile))
+	if err != nil {
+		return nil, err
+	}
+	if s.pin = pinLine.FindString(pinned); s.pin == "" {
+		o.Archive = cmp.Or(o.Archive, releaseURL(o.Version))
+	}
+	if o.Archive == "" {
+		return s, nil
+	}
+	if s.pin, err = pinOf(ctx, o.Archive); err != nil {
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "Can't compute the checksum of the archive for CI",
+			Detail: "Nothing was written: " + err.Error() + ".",
+			Remedy: "name a release's archive, or one from make package: -ci-archive URL"}
+	}
+	return s, nil
+}
+
+// Write writes the files. An existing workflow and existing host keys stay as they are.
+func (s *Setup) Write(ctx context.Context, cfg *schema.Config) (Result, error) {
+	s.workflow.Secrets = secretsOf(cfg, s.options.Forge)
+	keysFile := filepath.Join(s.workflow.Dir, knownHostsFile)
+	keys, err := collectHostKeys(ctx, sshTargets(cfg), filepath.Join(s.root, keysFile))
+	if err != nil {
+		return Result{}, err
+	}
+	if err := errors.Join(s.writeWorkflow(), s.writeInclude(), s.writePin(), s.write(keysFile, keys.text)); err != nil {
+		return Result{}, err
+	}
+	s.addHostKeySteps(keys, keysFile)
+	isNew := slices.Contains(s.result.Written, s.workflow.path())
+	if isNew {
+		s.addRunnerSteps(cfg)
+		s.addForgeSteps()
+	}
+	if len(s.result.Written) > 0 {
+		s.addStep("commit the files to a branch, and open a pull request for %s: its comment shows the plan", s.workflow.Branch)
+	}
+	return s.result, nil
+}
+
+func (s *Setup) writeWorkflow() error {
+	path := s.workflow.path()
+	existing, err := readOptional(filepath.Join(s.root, path))
+	switch {
+	case err != nil:
+		return err
+	case existing == "":
+		return s.write(path, s.workflow.render())
+	case !strings.Contains(existing, " "+s.workflow.Command()):
+		s.addStep("%s exists, and does not run requeen ci. Delete it, then: %s", path, s.command())
+	case s.options.Forge != GitLab: // GitLab passes all variables to every job
+		for _, secret := range s.workflow.Secrets {
+			if !strings.Contains(existing, secret.Name+":") {
+				s.addStep("create the secret %[1]s, and add it to env in %[2]s: %[1]s: ${{ secrets.%[1]s }}", secret.Name, path)
+			}
+		}
+	}
+	return nil
+}
+
+// writeInclude makes GitLab read the workflow. A project has only one pipeline file, which may have other jobs.
+func (s *Setup) writeInclude() error {
+	const file = ".gitlab-ci.yml"
+	if s.options.Forge != GitLab {
+		return nil
+	}
+	const pattern = ".gitlab/requeen*.yml"
+	existing, err := readOptional(filepath.Join(s.root, file))
+	switch {
+	case err != nil:
+		return err
+	case existing == "":
+		return s.write(file, "include: "+pattern+"\n")
+	case !strings.Contains(existing, pattern) && !strings.Contains(existing, s.workflow.path()):
+		s.addStep("add this to %s, whose stages must contain test: include: %s", file, pattern)
+	}
+	return nil
+}
+
+func (s *Setup) writePin() error {
+	if s.pin == "" {
+		s.addStep("this requeen is not a release, so jobs have nothing to install yet. Build an archive with make package,\n"+
+			"put it where the runner can read it, then: %s -ci-archive URL", s.command())
+		return nil
+	}
+	return s.write(pinFile, s.pin+"\n")
+}
+
+// write writes a file of the Git repository, unless it has this text already.
+func (s *Setup) write(name, text string) error {
+	path := filepath.Join(s.root, name)
+	if existing, err := os.ReadFile(path); err == nil && string(existing) == text {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	s.result.Written = append(s.result.Written, name)
+	return atomicfile.WriteMode(path, []byte(text), 0o644)
+}
+
+// command repeats this set-up from the top of the Git repository.
+func (s *Setup) command() string {
+	command := "requeen init -ci=" + s.options.Forge
+	if s.workflow.Dir != "." {
+		command += " -out " + words.Argument(s.workflow.Dir)
+	}
+	return command
+}
+
+// readOptional returns "" for a file that does not exist.
+func readOptional(path string) (string, error) {
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return string(text), err
+}

@@ -1,0 +1,71 @@
+package pipeline
+
+import (
+	"cmp"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/schema"
+)
+
+// secret is an environment variable of the job, whose value the forge stores.
+type secret struct{ Name, Content string }
+
+// schema.Outside.Environment omits the unlock key, which only recoveries need.
+var unlockKeyVariable = regexp.MustCompile(`(?m)^\s*unlock_key\s*=.*\benv\("(\w+)"\)`)
+
+// StorageVariables returns the environment variables that configure the access to a repository. The usual
+// credentials come first.
+func StorageVariables(url string) (usual, others []string) {
+	switch scheme, _, _ := strings.Cut(url, ":"); scheme {
+	case "s3":
+		return []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"},
+			[]string{"AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_REGION"}
+	case "azblob":
+		return []string{"AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_KEY"},
+			[]string{"AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGE_DOMAIN", "AZURE_STORAGE_SAS_TOKEN"}
+	}
+	return nil, nil
+}
+
+// secretsOf returns what a job needs to plan and apply the configuration, and to restore its backups.
+func secretsOf(cfg *schema.Config, forge string) (list []secret) {
+	add := func(content string, names ...string) {
+		for _, name := range names {
+			if !slices.ContainsFunc(list, func(s secret) bool { return s.Name == name }) {
+				list = append(list, secret{name, content})
+			}
+		}
+	}
+	if forge == GitLab {
+		add("an access token with the role Reporter and the scope api", "REQUEEN_CI_TOKEN")
+	}
+	add("a private ssh key, without a passphrase, that can log in to every host", "REQUEEN_SSH_KEY")
+	for _, r := range cfg.Repositories {
+		if !r.Plaintext {
+			add("the contents of "+cmp.Or(r.Identity, "the identity file"), "REQUEEN_IDENTITY")
+		}
+		usual, others := StorageVariables(r.URL)
+		others = slices.DeleteFunc(others, func(name string) bool { return os.Getenv(name) == "" })
+		add("for the repository "+r.Name, append(usual, others...)...)
+	}
+	for _, file := range cfg.Files {
+		if found := unlockKeyVariable.FindSubmatch(file.Bytes); found != nil {
+			add("the swarm's unlock key", string(found[1]))
+		}
+	}
+	add("the configuration reads it with env()", cfg.Outside.Environment...)
+	for _, b := range cfg.Backups {
+		if b.Schedule != nil {
+			add("for the schedule of the backup "+b.Name, b.Schedule.Environment...)
+		}
+	}
+	for _, variable := range slices.Sorted(slices.Values(os.Environ())) {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "RQ_VAR_") {
+			add("the value that it has in this shell", name)
+		}
+	}
+	return list
+}

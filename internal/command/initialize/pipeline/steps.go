@@ -1,0 +1,85 @@
+package pipeline
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/schema"
+)
+
+func (s *Setup) addStep(format string, args ...any) {
+	s.result.Steps = append(s.result.Steps, fmt.Sprintf(format, args...))
+}
+
+func (s *Setup) addHostKeySteps(keys hostKeys, file string) {
+	if len(keys.missing) > 0 {
+		s.addStep("your ssh knows no host key of %s, so jobs can't connect there.\n"+
+			"Log in once with ssh and check the fingerprint, then: %s", words.List(keys.missing), s.command())
+	}
+	if len(keys.changed) > 0 {
+		s.addStep("your ssh knows another host key of %s than %s has.\n"+
+			"If a host was reinstalled, delete its lines in that file, then: %s", words.List(keys.changed), file, s.command())
+	}
+	if len(keys.notPortable) > 0 {
+		s.addStep("your ssh settings supply the user, address, port or jump host of %s.\n"+
+			"Write USER@ADDRESS:PORT in the configuration, or put those settings in the runner's ~/.ssh/config",
+			words.List(keys.notPortable))
+	}
+}
+
+// addRunnerSteps names what the configuration takes from this machine, and a runner would lack.
+func (s *Setup) addRunnerSteps(cfg *schema.Config) {
+	programs := "git, ssh, curl and restic"
+	if s.options.Forge == Gitea || s.options.Forge == Forgejo {
+		programs = "node, " + programs
+	}
+	label := "label"
+	if s.options.Forge == GitLab {
+		label = "tag"
+	}
+	s.addStep("register a runner for this repository only, outside the swarm, with the %s swarm.\n"+
+		"It needs %s, and must reach the hosts and the backups", label, programs)
+	for _, n := range cfg.Nodes {
+		if n.Connection.Local {
+			s.addStep(`the local connection of node %s would lead to the runner. Replace it: connection { ssh = "USER@HOST" }`, n.Name)
+		}
+	}
+	for _, r := range cfg.Repositories {
+		if path, isDirectory := strings.CutPrefix(r.URL, "file://"); isDirectory {
+			s.addStep("mount the repository %s on the runner, at %s", r.Name, path)
+		} else if usual, _ := StorageVariables(r.URL); usual == nil && !strings.HasPrefix(r.URL, "sftp:") {
+			s.addStep("give the runner's user the credentials for the repository %s", r.Name)
+		}
+		if r.SignKeyFile != "" {
+			s.addStep("copy the signing key to the runner, at %s", r.SignKeyFile)
+		}
+		if contains(s.root, r.Identity) {
+			s.addStep("add %s to .gitignore: it decrypts all backups", r.Identity)
+		}
+	}
+	for _, file := range cfg.Outside.Unneeded {
+		s.addStep("the configuration reads a key from %s. Do not commit that file: read the key with env()", file)
+	}
+}
+
+func (s *Setup) addForgeSteps() {
+	secrets := "create these secrets in the repository's settings for Actions:"
+	forks := "A fork gets no secrets, but can edit the workflow to ask for the swarm's runner.\n"
+	switch s.options.Forge {
+	case GitHub:
+		forks += "Keep the repository private, with workflows from forks turned off."
+	case GitLab:
+		secrets = "create these CI/CD variables, not protected, since merge requests need them. Give the keys the type File:"
+		forks = "Never run a fork's pipeline in this project: it would get the variables and the runner."
+		s.addStep("create a daily pipeline schedule for %s, which checks for drift", s.workflow.Branch)
+	default:
+		forks += "Keep the repository private, and never approve a fork's run unless you trust its author with the hosts."
+	}
+	for _, secret := range s.workflow.Secrets {
+		secrets += fmt.Sprintf("\n  %-22s %s", secret.Name, secret.Content)
+	}
+	s.addStep("%s", secrets)
+	s.addStep("if nobody else reviews your changes, write -approval=merge in %s", s.workflow.path())
+	s.result.Warning = "Whoever can push a branch can then reach the hosts as root and read the backups, without a review.\n" + forks
+}

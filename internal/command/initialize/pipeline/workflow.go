@@ -1,0 +1,101 @@
+package pipeline
+
+import (
+	_ "embed"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+)
+
+// The values of init -ci.
+const (
+	GitHub  = "github"
+	GitLab  = "gitlab"
+	Gitea   = "gitea"
+	Forgejo = "forgejo"
+)
+
+// Forges lists the values of init -ci.
+var Forges = []string{GitHub, GitLab, Gitea, Forgejo}
+
+// These are not for text/template, with which the linker would keep every method of the program.
+var (
+	//go:embed actions.yml.tmpl
+	actionsTemplate string
+	//go:embed gitlab.yml.tmpl
+	gitlabTemplate string
+)
+
+const (
+	// isNoFork also holds for events without a pull request, where both sides are null.
+	isNoFork = "github.event.pull_request.head.repo.id == github.event.pull_request.base.repo.id"
+	// Gitea sends a job to a runner before its "if" is evaluated, so runs-on has to decide.
+	runnerByOrigin = "    # A fork's pull request gets another runner and no secrets, and is only validated.\n" +
+		"    runs-on: ${{ " + isNoFork + " && 'swarm' || '%s' }}"
+	runnerWithoutForks = "    if: " + isNoFork + " # not for forks\n    runs-on: swarm"
+
+	manualRule = `    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
+      when: manual # start only the job of the swarm that the request is for
+`
+)
+
+// workflow describes the CI job of one configuration.
+type workflow struct {
+	Forge   string
+	Dir     string // of the configuration, relative to the top of the Git repository
+	Branch  string
+	Secrets []secret
+}
+
+// Name differs for each configuration of a Git repository.
+func (w workflow) Name() string {
+	if w.Dir == "." {
+		return "requeen"
+	}
+	return "requeen-" + strings.ReplaceAll(w.Dir, "/", "-")
+}
+
+// Command returns the arguments of requeen in the job.
+func (w workflow) Command() string {
+	if w.Dir == "." {
+		return "ci"
+	}
+	return "-chdir=" + w.Dir + " ci"
+}
+
+// path is relative to the top of the Git repository.
+func (w workflow) path() string {
+	if w.Forge == GitLab {
+		return path.Join(".gitlab", w.Name()+".yml")
+	}
+	return path.Join("."+w.Forge, "workflows", w.Name()+".yml")
+}
+
+func (w workflow) render() string {
+	template := actionsTemplate
+	checkout := "actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2" // older runners lack the Node.js of v5
+	var permissions, runner, manual, secrets string
+	switch w.Forge {
+	case GitHub:
+		checkout = "actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0"
+		permissions = "permissions: { contents: read, pull-requests: write, statuses: write }\n"
+		runner = fmt.Sprintf(runnerByOrigin, "ubuntu-latest") + "\n    timeout-minutes: 1440"
+	case Gitea:
+		runner = fmt.Sprintf(runnerByOrigin, "forks") // by default every Gitea runner has the label ubuntu-latest
+	case Forgejo:
+		runner = runnerWithoutForks
+	case GitLab:
+		template = gitlabTemplate
+		if w.Dir != "." {
+			manual = manualRule
+		}
+	}
+	for _, s := range w.Secrets {
+		secrets += fmt.Sprintf("          %[1]s: ${{ secrets.%[1]s }}\n", s.Name)
+	}
+	return strings.NewReplacer(
+		"@NAME@", w.Name(), "@COMMAND@", w.Command(), "@BRANCH@", strconv.Quote(w.Branch), "@CHECKOUT@", checkout,
+		"@RUNNER@", runner, "@PERMISSIONS@\n", permissions, "@MANUAL@\n", manual, "@SECRETS@\n", secrets,
+	).Replace(template)
+}
