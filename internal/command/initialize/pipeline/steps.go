@@ -66,6 +66,7 @@ func (s *Setup) addRunnerSteps(cfg *schema.Config) {
 func (s *Setup) addForgeSteps() {
 	secrets := "create these secrets in the repository's settings for Actions:"
 	forks := "A fork gets no secrets, but can edit the workflow to ask for the swarm's runner.\n"
+	cancellation := ""
 	switch s.options.Forge {
 	case GitHub:
 		forks += "Keep the repository private, with workflows from forks turned off."
@@ -75,11 +76,13 @@ func (s *Setup) addForgeSteps() {
 		s.addStep("create a daily pipeline schedule for %s, which checks for drift", s.workflow.Branch)
 	default:
 		forks += "Keep the repository private, and never approve a fork's run unless you trust its author with the hosts."
+		cancellation = "\nA push to " + s.workflow.Branch + " cancels the job of the previous merge. Wait for that job before you merge again."
 	}
 	for _, secret := range s.workflow.Secrets {
 		secrets += fmt.Sprintf("\n  %-22s %s", secret.Name, secret.Content)
 	}
 	s.addStep("%s", secrets)
 	s.addStep("if nobody else reviews your changes, write -approval=merge in %s", s.workflow.path())
-	s.result.Warning = "Whoever can push a branch can then reach the hosts as root and read the backups, without a review.\n" + forks
+	s.result.Warning = "Whoever can push a branch can then reach the hosts as root and read the backups, without a review.\n" +
+		forks + cancellation
 }
