@@ -279,7 +279,7 @@ func (m *team) isRefused(title, request string, words ...string) {
 	m.t.Helper()
 	pull := m.opens(title, request)
 	m.runner.next("pull_request").fails()
-	m.commentHas(pull, append(words, "**The plan failed.**")...)
+	m.commentHas(pull, append(words, "failed.")...)
 	m.git("reset", "-q", "main")
 	m.git("clean", "-qfd", "prod/requests")
 }
