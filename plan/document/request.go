@@ -14,6 +14,7 @@ type Request struct {
 	Only       []string `json:"only,omitempty"`        // the values of -only
 	Exclude    []string `json:"exclude,omitempty"`     // the values of -exclude
 	Files      []string `json:"files,omitempty"`       // the values of -files
+	FromState  bool     `json:"from_state,omitempty"`  // the flag -state, with -restore
 	// Accepted are the data that approvals had given up when the plan was made.
 	Accepted []string `json:"accepted,omitempty"`
 	// BackupsAsOf is set if the plan ignores the backups that were stored after an earlier, reviewed plan.

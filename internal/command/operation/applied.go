@@ -65,7 +65,13 @@ func (s *Session) nextApplied(p *plan.Plan, result error) func(*state.Applied) {
 }
 
 func (s *Session) markApplied(applied *state.Applied, p *plan.Plan, isFinished bool) {
-	if appliesConfiguration := len(p.Asked) == 0; appliesConfiguration && applied.ConfigSHA256 != p.ConfigSHA256 {
+	changesNothing := review.HasOnlyRoutineSteps(p) && len(p.Protection) == 0
+	isOnlyBackup := changesNothing && p.Request != nil && p.Request.Backup
+	switch isRestore := len(p.Asked) > 0; {
+	case isRestore, isOnlyBackup, applied.ConfigSHA256 == p.ConfigSHA256:
+	case changesNothing && applied.ConfigSHA256 == "": // this configuration was in force before it was first recorded
+		applied.ConfigSHA256 = p.ConfigSHA256
+	default:
 		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: s.Now().UTC()}
 	}
 	if s.savedDigest != "" && !review.HasOnlyRoutineSteps(p) {

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // findDrift compares the nodes, the backups and their installed schedules, retention and alerts with the configuration.
@@ -34,9 +35,32 @@ func (s *Session) findDrift(st *state.State, now time.Time) (*plan.Drift, error)
 		}
 	}
 	for _, step := range p.Steps {
-		if step.Kind == plan.PutSchedule || step.Kind == plan.TakeSchedule {
+		if step.Kind == plan.TakeSchedule {
 			add(fmt.Sprintf("backup %q has its declared schedule", step.Schedule.Backup), step.Node, step.Reason)
 		}
 	}
+	for _, b := range s.cfg.Backups {
+		if fault := scheduleFault(st, b); fault != "" {
+			add(fmt.Sprintf("backup %q has its declared schedule", b.Name), b.Schedule.On, fault)
+		}
+	}
 	return drift, nil
+}
+
+// scheduleFault says why a declared schedule does not run, or returns "". Another release on its host is no drift.
+func scheduleFault(st *state.State, b schema.Backup) string {
+	if b.Schedule == nil {
+		return ""
+	}
+	h := st.Host(b.Schedule.On)
+	if h == nil || h.Looked != state.Present { // it is listed as not checked
+		return ""
+	}
+	switch installed := h.Schedule(st.Cluster, b.Name); {
+	case installed == nil:
+		return "It is not installed on " + h.Name + "."
+	case !installed.Sound():
+		return "Its files on " + h.Name + " were changed, or its timer is not active."
+	}
+	return ""
 }

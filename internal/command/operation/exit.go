@@ -39,7 +39,11 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 		s.inventoried = nil
 	}
 	goals := p.OpenGoals()
-	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: s.givenUp(), recordApplied: s.nextApplied(p, err),
+	givenUp, recordApplied := s.givenUp(), s.nextApplied(p, err)
+	if hasNotBegun := recordApplied == nil; hasNotBegun { // only the command's own approvals count
+		givenUp = s.promised().accepted
+	}
+	j, unjudged := s.judgeApplications(ctx, judging{ApplyOptions: opts, givenUp: givenUp, recordApplied: recordApplied,
 		hasFailed: err != nil, needsSwarm: len(goals) == 0})
 	if IsInterruption(unjudged) && err == nil {
 		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked", Next: "to check them: requeen apply"}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/stale"
@@ -47,7 +48,7 @@ func (w Request) visible(st *state.State) *state.State {
 func (s *Session) addRequest(p *plan.Plan, w Request, st *state.State) {
 	p.Request = &document.Request{Backup: w.Backup, Create: w.Create, CutOver: w.CutOver, SkipBackup: w.SkipBackup,
 		NoLock: s.NoLock, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude, Files: w.Files,
-		Accepted: s.promised().accepted, BackupsAsOf: w.backupsAsOf}
+		FromState: s.recorded != nil && w.Restore != "", Accepted: s.promised().accepted, BackupsAsOf: w.backupsAsOf}
 	if st.Swarm == nil {
 		return
 	}
@@ -76,7 +77,8 @@ func (s *Session) confirmSaved(ctx context.Context, saved *plan.Plan, digest str
 		return err
 	}
 	now := review.Of(current)
-	if isRerun := seen.Swarm.Record.Applied.Plan == digest; isRerun {
+	isRerun := seen.Swarm.Record.Applied.Plan == digest
+	if isRerun {
 		now = review.Continued(reviewed, now)
 	}
 	if differences := review.Compare(reviewed, now); len(differences) > 0 {
@@ -84,7 +86,8 @@ func (s *Session) confirmSaved(ctx context.Context, saved *plan.Plan, digest str
 			return plan.Change{Kind: stale.EffectsChanged, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
 		})}
 	}
-	if saved.Fingerprint.Placed != nil && current.Fingerprint.Placed != nil { // the guard of the first step compares from here
+	if !isRerun && saved.Fingerprint.Placed != nil && current.Fingerprint.Placed != nil {
+		// The guard of the first step on a node compares from here.
 		saved.Fingerprint.Placed = current.Fingerprint.Placed
 	}
 	return nil
@@ -97,5 +100,12 @@ func (s *Session) replan(ctx context.Context, saved *plan.Plan, reviewed review.
 	s.NoLock, *s.promised() = r.NoLock, promises{accepted: r.Accepted}
 	w := Request{Backup: r.Backup, Create: r.Create, CutOver: r.CutOver, SkipBackup: r.SkipBackup, Restore: r.Restore,
 		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: saved.Targets, holdsLock: !ownNoLock}
-	return s.PlanToRun(ctx, w.WithBackupOf(reviewed), true)
+	if w = w.WithBackupOf(reviewed); !r.FromState {
+		return s.PlanToRun(ctx, w, true)
+	}
+	st, err := s.ObserveWith(ctx, observe.Options{Containers: true, Storage: true})
+	if err != nil {
+		return nil, err
+	}
+	return s.planned(st, s.Now(), w) // without opening the backup, which the saved plan could not do either
 }

@@ -65,7 +65,8 @@ func changesOf(p *document.Plan) (changes []Change) {
 // stable returns a step without the fields that differ between two plans with the same effects. So a new field counts
 // unless it is cleared here.
 func stable(s document.Step) document.Step {
-	isThroughAnyManager := s.Kind.IsOnSwarm() && s.Entry == "" || s.Kind == document.Quiesce
+	isThroughAnyManager := s.Kind.IsOnSwarm() && s.Entry == "" || s.Objects != nil ||
+		s.Kind == document.Quiesce || s.Kind == document.Adapt
 	if isThroughAnyManager {
 		s.Node, s.NodeID = "", ""
 	}

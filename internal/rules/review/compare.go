@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/plan/document"
@@ -18,6 +19,10 @@ func Compare(reviewed, now Effects) (differences []string) {
 	}
 	for _, loss := range without(now.Losses, reviewed.Losses) {
 		differences = append(differences, "The plan now "+loss+".")
+	}
+	for _, code := range without(now.Approvals, reviewed.Approvals) {
+		row, _ := diag.Lookup(code)
+		differences = append(differences, "The plan now needs the approval "+code+" ("+row.Title+").")
 	}
 	added, dropped := without(now.Changes, reviewed.Changes), without(reviewed.Changes, now.Changes)
 	for _, change := range added {
@@ -81,13 +86,15 @@ func (i Impact) String() string {
 	return text
 }
 
-// Continued returns the effects of going on with a plan that has been begun. Its own steps have changed what a new
-// plan says, so only the impacts on other services are new.
+// Continued returns the effects of going on with a plan that has been begun. Once its own steps have changed what a new
+// plan says, only troubles, impacts on other services, and further lost data or services can count as new.
 func Continued(reviewed, now Effects) Effects {
-	isOfOtherService := func(i Impact) bool {
-		return !slices.ContainsFunc(reviewed.Impacts, func(o Impact) bool { return o.Name == i.Name })
+	if hasHadNoEffect := len(without(reviewed.Changes, now.Changes)) == 0; hasHadNoEffect {
+		return now
 	}
-	continued := reviewed
-	continued.Impacts = lists.Filter(now.Impacts, isOfOtherService)
-	return continued
+	isNew := func(i Impact) bool {
+		return i.Outcome.IsTrouble() || !slices.ContainsFunc(reviewed.Impacts, func(o Impact) bool { return o.Name == i.Name })
+	}
+	now.Changes, now.Approvals, now.Impacts = reviewed.Changes, nil, lists.Filter(now.Impacts, isNew)
+	return now
 }

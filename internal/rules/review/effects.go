@@ -26,6 +26,8 @@ type Effects struct {
 	BackupsAsOf time.Time `json:"backups_as_of,omitzero"`
 	Changes     []Change  `json:"changes,omitempty"`
 	Impacts     []Impact  `json:"impacts,omitempty"`
+	// Approvals are the codes of its destructive hazards.
+	Approvals []string `json:"approvals,omitempty"`
 	// Losses are what the plan destroys or gives up, each as a clause.
 	Losses []string `json:"losses,omitempty"`
 	// Unmet are the goals that the plan does not reach.
@@ -44,7 +46,7 @@ type Impact struct {
 
 // Of returns the effects of a plan.
 func Of(p *document.Plan) Effects {
-	e := Effects{Backup: restoredBackup(p), Changes: changesOf(p), Losses: lossesOf(p)}
+	e := Effects{Backup: restoredBackup(p), Changes: changesOf(p), Approvals: approvalsOf(p), Losses: lossesOf(p)}
 	if e.Backup != "" {
 		e.BackupsAsOf = cmp.Or(cmp.Or(p.Request, &document.Request{}).BackupsAsOf, p.PlannedAt)
 	}
@@ -74,14 +76,18 @@ func restoredBackup(p *document.Plan) string {
 	return cmp.Or(ids...)
 }
 
-func lossesOf(p *document.Plan) (losses []string) {
+func approvalsOf(p *document.Plan) (codes []string) {
 	for _, h := range p.Hazards {
 		step := lists.Find(p.Steps, func(s document.Step) bool { return s.ID == h.Step })
 		row, _ := diag.Lookup(h.Code)
 		if isOfRoutine := step.ID != 0 && isRoutine(step); row.Class == diag.Destructive && !isOfRoutine {
-			losses = append(losses, "needs the approval "+h.Code+" ("+row.Title+")")
+			codes = append(codes, h.Code)
 		}
 	}
+	return lists.Set(codes)
+}
+
+func lossesOf(p *document.Plan) (losses []string) {
 	for _, id := range slices.Concat(p.GivenUp, cmp.Or(p.Move, &document.Move{}).Losses) {
 		losses = append(losses, "gives up "+id)
 	}
@@ -97,7 +103,7 @@ func lossesOf(p *document.Plan) (losses []string) {
 }
 
 // IsEmpty reports whether the plan does nothing but routine backups.
-func (e Effects) IsEmpty() bool { return len(e.Changes)+len(e.Losses) == 0 }
+func (e Effects) IsEmpty() bool { return len(e.Changes)+len(e.Approvals)+len(e.Losses) == 0 }
 
 // Digest identifies the effects. It stays the same when an unchanged cluster is planned again.
 func (e Effects) Digest() string {
