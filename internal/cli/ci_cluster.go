@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/command/ci"
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/rules/review"
+	"github.com/requeen/requeen/schema"
 )
 
 // ciLockTimeout is how long a job waits for another run, such as a scheduled backup.
@@ -106,12 +109,28 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 		effects, page := review.Of(p), a.Review(p, digest, "FILE")
 		page.IsApprovedByReview, page.HowToApply = true, ci.HowToApply(request, effects, c.mergeApproves)
 		planned = &ci.Plan{Effects: effects, Markdown: page.Markdown(), HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt}
+		planned.Inputs = inputFiles(a.Config())
 		if until := p.BegunUntil(); !until.IsZero() {
 			planned.Lifetime = until.Sub(p.PlannedAt)
 		}
 		return err
 	})
 	return planned, result
+}
+
+// inputFiles returns the files that a configuration was read from, and the targets of symbolic links among them.
+func inputFiles(cfg *schema.Config) []string {
+	names := slices.Concat(cfg.Outside.Files, cfg.Outside.Unneeded)
+	for _, file := range cfg.Files {
+		names = append(names, file.Name)
+	}
+	var targets []string
+	for _, name := range names {
+		if target, err := filepath.EvalSymlinks(name); err == nil && target != name {
+			targets = append(targets, target)
+		}
+	}
+	return append(names, targets...)
 }
 
 // Apply leaves a cancellation to the session, which ends the run after its current step.

@@ -77,6 +77,9 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 			return err
 		}
 	}
+	if _, err := privatedir.Sweep(); err != nil {
+		_, _ = fmt.Fprintf(a.Err, "Warning: The keys that a killed job has left could not be removed: %v\n", err)
+	}
 	job, err := forge.Detect(a.Getenv)
 	switch {
 	case validateOnly:
@@ -86,6 +89,9 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 			Detail: err.Error() + ".", Remedy: "run it in a workflow for pull requests, pushes, schedules and manual runs. Elsewhere: requeen plan"}
 	case job.IsFork:
 		a.Printf("A pull request from a fork is only validated. For a plan, push its commits to a branch.\n")
+		return ci.Validate(ctx, cluster).Err()
+	case job.IsDependabot:
+		a.Printf("A pull request from Dependabot is only validated, since its job has no secrets.\n")
 		return ci.Validate(ctx, cluster).Err()
 	case missingSecret != nil:
 		return missingSecret

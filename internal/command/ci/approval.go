@@ -13,14 +13,15 @@ import (
 // refusal returns why a merged pull request does not approve a plan, or "" if it does.
 func (r *Runner) refusal(ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan) (string, error) {
 	switch {
+	case len(request) > 0 && c.claimedStatus().hasStarted():
+		return "An earlier job has started this request, and may have finished. To repeat it could overwrite newer data,\n" +
+			"so this plan only finishes what that job has left.", nil
 	case c.id != 0 && c.Status == "":
 		return "The comment with the plan was edited, or the secret that signs it has changed.", nil
 	case c.Commit != pull.Head || c.ShownAt.IsZero() || c.plan == "" || pull.MergedAt.Before(c.ShownAt):
 		return "No unedited comment showed the plan of the last commit when the pull request was merged.", nil
 	case !slices.Equal(c.Request, request):
 		return "The merged request differs from the reviewed one.", nil
-	case len(request) > 0 && c.Status.hasStarted():
-		return "An earlier job has started this request. To repeat it could overwrite newer data.", nil
 	case !c.ExpiresAt.IsZero() && r.Now().After(c.ExpiresAt):
 		return "The reviewed plan expired at " + words.Time(c.ExpiresAt) + ".", nil
 	}

@@ -30,13 +30,13 @@ func TestApprovals(t *testing.T) {
 			p.Comments = p.Comments[1:]
 		}
 		copyOther = func(w *team, p *apitest.Pull) {
-			other := w.Open()
+			other := w.Open("prod/cluster.rq.hcl")
 			other.Head = p.Head
 			plan(w, other)
 			p.Comments, other.Comments = other.Comments, nil
 		}
 		planStaging = func(w *team, p *apitest.Pull) {
-			w.runner.Directory = "staging"
+			w.runner.Directory, p.Added = "staging", append(p.Added, "staging/cluster.rq.hcl")
 			plan(w, p)
 			w.runner.Directory = "prod"
 			w.Edit(p.Comments[0], strings.Replace(p.Comments[0].Body, "staging", "prod", 1))

@@ -41,6 +41,7 @@ type Result struct {
 type Plan struct {
 	Effects   review.Effects
 	Markdown  string
+	Inputs    []string // the files that the configuration reads, relative to its directory
 	HasSteps  bool
 	PlannedAt time.Time
 	Lifetime  time.Duration // for how long the plan may be started; 0 for no limit

@@ -1,6 +1,7 @@
 package ci
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"fmt"
@@ -26,6 +27,9 @@ type comment struct {
 	// unverified is the status that a comment claims whose signature is wrong. It never permits an apply.
 	unverified status
 }
+
+// claimedStatus also believes a comment whose signature is wrong, so it must never permit an apply.
+func (c *comment) claimedStatus() status { return cmp.Or(c.Status, c.unverified) }
 
 var headlines = map[status]string{
 	planned: "Planned.", planFailed: "The plan failed.", applying: "Applying.",

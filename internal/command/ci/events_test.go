@@ -68,7 +68,8 @@ func TestACancelledJobDoesNotUndoLaterCommits(t *testing.T) {
 		drain := w.propose("drain w1")
 		w.approveAndMerge(drain)
 		w.PushToMain()
-		w.succeeds(forge.PushEvent, drain)
+		w.fails(forge.PushEvent, drain, "Not applied")
+		w.wantComment(drain, "**Not applied.**", "direct push")
 		revert := w.propose()
 		w.Merge(revert)
 		w.succeeds(forge.PushEvent, revert)
@@ -199,9 +200,84 @@ func TestARestoreWhoseResultWasLostIsNotRepeated(t *testing.T) {
 		}
 		w.fails(forge.PushEvent, p, "The API of "+string(w.Kind)+" is unavailable")
 		w.Intercept = nil
+		w.onApply, w.Now = nil, w.Now.Add(time.Hour)
+		w.fails(forge.ScheduleEvent, nil, "manually with an empty request")
 		for range 2 {
-			w.fails(forge.PushEvent, p, "has started this request")
+			w.fails(forge.PushEvent, p, "may have finished")
 		}
+		w.copyDigest()
+		w.succeeds(forge.ManualEvent, nil)
+		w.wantComment(p, "**Applied.**", "not repeated")
+		w.succeeds(forge.ScheduleEvent, nil)
+		w.wantApplied("restore monday", "")
+	})
+}
+
+func TestARerunAppliesTheRoutineStepsThatAreLeft(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		p := w.propose("drain w1")
+		w.approveAndMerge(p)
+		w.outcome.Failed = true
+		w.fails(forge.PushEvent, p, "")
+		w.outcome.Failed = false
+		w.succeeds(forge.PushEvent, p)
+		w.wantApplied("drain w1", "")
+	})
+}
+
+func TestAnUnrelatedPullRequestAppliesNoDrift(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		earlier, p := w.propose("drain w1"), w.Open("prod/README.md", "staging/cluster.rq.hcl")
+		w.approveAndMerge(earlier)
+		w.succeeds(forge.PullRequestEvent, p)
+		w.wantComment(p, "drifted", "drain w1")
+		w.approveAndMerge(p)
+		w.succeeds(forge.PushEvent, p)
+		w.wantComment(p, "**Not applied.**", "drifted")
+		w.wantApplied()
+		w.succeeds(forge.PushEvent, earlier)
+		w.wantApplied("drain w1")
+	})
+}
+
+func TestARenamedInputIsNoDrift(t *testing.T) {
+	for _, name := range []string{"prod/recipients.txt", "prod/a.auto.rqvars"} {
+		onEachForge(t, func(w *team) {
+			p := w.Open()
+			p.Renamed, w.changes = []string{name}, []string{"drain w1"}
+			w.succeeds(forge.PullRequestEvent, p)
+			w.approveAndMerge(p)
+			w.succeeds(forge.PushEvent, p)
+			w.wantApplied("drain w1")
+		})
+	}
+}
+
+func TestAManualRunMarksTheMergeBeforeItApplies(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		p := w.mergeRestore()
+		w.runner.Request = "-auto-approve -approve RQ191:volume.shop,RQ189 --restore latest"
+		w.succeeds(forge.ManualEvent, nil)
+		w.copyDigest()
+		w.onApply, w.outcome.Failed = func() { w.wantComment(p, "**Applying.**") }, true
+		w.fails(forge.ManualEvent, nil, "")
+		w.fails(forge.PushEvent, p, "may have finished")
 		w.wantApplied("restore monday")
+	})
+}
+
+func TestOnlyACutOverIsContinuedWithItsFlag(t *testing.T) {
+	for flag, want := range map[string]int{"--cut-over": 1, "-cut-over=false": 0, "-restore=latest": 0} {
+		if got := (Request{flag}).continuation(); len(got) != want {
+			t.Errorf("%s is continued with %q", flag, got)
+		}
+	}
+}
+
+func TestAMergeWithoutItsCommit(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		p := w.mergeRestore()
+		p.MergeCommit, p.Head = "", "" // on GitLab, the head stands in for the merge commit
+		w.fails(forge.PushEvent, nil, "no merge commit for pull request 1")
 	})
 }

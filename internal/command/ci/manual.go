@@ -66,6 +66,8 @@ func (r *Runner) manualInstructions(request Request, p *Plan) string {
 	text := "To apply this plan, run the workflow manually on " + r.Job.Branch + " with:\n"
 	if len(request) > 0 {
 		text += "  request: " + request.String() + "\n"
+	} else {
+		text += "  an empty request\n"
 	}
 	return text + "  digest:  " + r.digestOf(request, p.Effects, p.PlannedAt).String()
 }
@@ -112,42 +114,70 @@ func (r *Runner) runManually(ctx context.Context) error {
 		r.logf("\n%s %s\n%s", reason, unchanged, r.manualInstructions(request, p))
 		return ErrFailed
 	}
+	waiting, err := r.waitingMerges(ctx, merged, request)
+	if err != nil {
+		return err
+	}
 	if err := r.Forge.AddCommitNote(ctx, r.Job.Commit, note); err != nil {
 		return err
 	}
-	if result = r.Cluster.Apply(ctx); result.Failed {
-		return ErrFailed
-	}
-	if err := r.concludeMerges(ctx, merged, request, result); err != nil {
-		r.logf("The plan was applied, but the comments of merged pull requests could not be updated.")
-		return err
-	}
-	return nil
+	return r.applyManually(ctx, waiting)
 }
 
-// concludeMerges reports a manual run to the merged pull requests that were still waiting for the same request.
-func (r *Runner) concludeMerges(ctx context.Context, merged []forge.PullRequest, request Request, result Result) error {
+// waitingMerge is a merged pull request that a manual run concludes.
+type waitingMerge struct {
+	comment     *comment
+	isContinued bool // the run has only the continuation of its request
+}
+
+// applyManually marks the merges first, so that no rerun of their jobs repeats a request if this job is killed.
+func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge) error {
+	for _, merge := range waiting {
+		if err := r.write(ctx, merge.comment, applying, applyingMessage); err != nil {
+			return err
+		}
+	}
+	result := r.Cluster.Apply(ctx)
+	for _, merge := range waiting {
+		outcome, message := applied, "A manual run has applied commit "+r.Job.Commit+"."
+		if result.Failed {
+			outcome, message = applyFailed, "A manual run of commit "+r.Job.Commit+" has failed."
+		} else if merge.isContinued {
+			message += " It has not repeated the request. The earlier job may have ended before it changed anything, " +
+				"so check the applications and their data."
+			r.logf("Pull request %d: %s", merge.comment.number, message)
+		}
+		if err := r.report(ctx, merge.comment, outcome, message+codeBlock(result.Output)); err != nil {
+			return err
+		}
+	}
+	return result.Err()
+}
+
+// waitingMerges returns the merges that wait for the same request, or whose started request it continues.
+func (r *Runner) waitingMerges(ctx context.Context, merged []forge.PullRequest, request Request) ([]waitingMerge, error) {
+	var waiting []waitingMerge
 	for _, pull := range merged {
 		c, err := r.findComment(ctx, pull.Number)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		isUnrelated := c.id == 0 && len(request) == 0
-		if isUnrelated || cmp.Or(c.Status, c.unverified) == applied {
+		if isUnrelated || c.claimedStatus() == applied {
 			continue
 		}
 		files, err := r.requestFiles(ctx, pull.Number)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		own, err := r.readRequest(files)
-		isWithdrawn := len(own) == 0 && len(c.Request) > 0
-		if err != nil || isWithdrawn || !slices.Equal(own, request) {
+		if isWithdrawn := len(own) == 0 && len(c.Request) > 0; err != nil || isWithdrawn {
 			continue
 		}
-		if err := r.report(ctx, c, applied, "A manual run has applied commit "+r.Job.Commit+"."+codeBlock(result.Output)); err != nil {
-			return err
+		isSame := own.isEquivalent(request)
+		if isSame || c.claimedStatus().hasStarted() && own.continuation().isEquivalent(request) {
+			waiting = append(waiting, waitingMerge{comment: c, isContinued: !isSame})
 		}
 	}
-	return nil
+	return waiting, nil
 }

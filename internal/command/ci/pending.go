@@ -40,7 +40,7 @@ func (r *Runner) checkEarlierRequests(ctx context.Context, until time.Time, exce
 
 func (r *Runner) checkRequestOf(ctx context.Context, pull forge.PullRequest) error {
 	c, err := r.findComment(ctx, pull.Number)
-	if err != nil || cmp.Or(c.Status, c.unverified).isConcluded() {
+	if err != nil || c.claimedStatus().isConcluded() {
 		return err
 	}
 	files, err := r.requestFiles(ctx, pull.Number)
@@ -50,6 +50,12 @@ func (r *Runner) checkRequestOf(ctx context.Context, pull forge.PullRequest) err
 	request, err := r.readRequest(files)
 	if err == nil && len(request) == 0 {
 		return nil
+	}
+	if c.claimedStatus().hasStarted() {
+		r.logf("\nError: The request of pull request %d has started, and may have finished: %s\n"+
+			"To repeat it could overwrite newer data. To finish what is left, run the workflow manually with %s.",
+			pull.Number, request, cmp.Or(request.continuation().String(), "an empty request"))
+		return ErrFailed
 	}
 	r.logf("\nError: Pull request %d was merged, but no job has finished its request: %s\n"+
 		"To apply it, run the workflow manually with that request. To withdraw it, delete %q.",

@@ -27,7 +27,7 @@ func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error
 	var p *Plan
 	result := Validate(ctx, r.Cluster)
 	if !result.Failed {
-		request, p, result = r.planFiles(ctx, files, review.Effects{})
+		request, p, result = r.planFiles(ctx, files, review.Effects{}, false)
 	}
 	if _, isCurrent, err := r.currentPullRequest(ctx); !isCurrent { // planning takes time
 		return err
@@ -40,6 +40,15 @@ func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error
 		c.plan = "" // the record stays, so that an approval outlasts a temporary failure
 		message := fmt.Sprintf("requeen could not plan commit %s.%s", r.Job.Commit, codeBlock(result.Output))
 		return cmp.Or(r.write(ctx, c, planFailed, message), ErrFailed)
+	}
+	isDrift, err := r.isDrift(ctx, pull.Number, files, p)
+	if err != nil {
+		return err
+	}
+	if isDrift { // without effects in the record, an approval covers none
+		r.logf("\n%s", driftMessage)
+		c.record, c.plan = record{Commit: r.Job.Commit}, ""
+		return cmp.Or(r.write(ctx, c, planned, driftMessage+codeBlock(result.Output)), result.Err())
 	}
 	return cmp.Or(r.showPlan(ctx, c, request, p, result), result.Err())
 }
@@ -55,14 +64,18 @@ func (r *Runner) currentPullRequest(ctx context.Context) (pull forge.PullRequest
 	return pull, isCurrent, nil
 }
 
-// planFiles plans the request in a pull request's files.
-func (r *Runner) planFiles(ctx context.Context, files []string, reviewed review.Effects) (Request, *Plan, Result) {
+// planFiles plans the request in a pull request's files, or its continuation if it has started.
+func (r *Runner) planFiles(ctx context.Context, files []string, reviewed review.Effects, hasStarted bool) (Request, *Plan, Result) {
 	request, err := r.readRequest(files)
 	if err != nil {
 		r.logf("Error: %v", err)
 		return nil, nil, Result{Failed: true, Output: "Error: " + err.Error()}
 	}
-	p, result := r.Cluster.Plan(ctx, request, reviewed)
+	toPlan := request
+	if hasStarted && len(request) > 0 {
+		toPlan, reviewed = request.continuation(), review.Effects{}
+	}
+	p, result := r.Cluster.Plan(ctx, toPlan, reviewed)
 	return request, p, result
 }
 

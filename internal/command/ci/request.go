@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/google/shlex"
@@ -25,6 +27,55 @@ type Request []string
 
 // String returns text that parseRequest reads back.
 func (r Request) String() string { return strings.Join(lists.Map(r, words.Argument), " ") }
+
+var (
+	booleanFlags = []string{"auto-approve", "backup", "create", "cut-over", "skip-backup"}
+	listFlags    = []string{"approve", "exclude", "only"}
+)
+
+// goals returns what a request asks for as a sorted set of NAME=VALUE, whatever the order and spelling of its flags.
+// Approvals count only in a request that has nothing else.
+func (r Request) goals() []string {
+	var goals, approvals []string
+	for i := 0; i < len(r); i++ {
+		name, value, hasValue := strings.Cut(strings.TrimLeft(r[i], "-"), "=")
+		values := []string{value}
+		if slices.Contains(booleanFlags, name) {
+			if isSet, _ := strconv.ParseBool(value); hasValue && !isSet {
+				continue
+			}
+			values[0] = "true"
+		} else if !hasValue && i+1 < len(r) {
+			i++
+			values[0] = r[i]
+		}
+		if slices.Contains(listFlags, name) {
+			values = strings.Split(values[0], ",")
+		}
+		flags := lists.Map(values, func(v string) string { return name + "=" + v })
+		switch name {
+		case "auto-approve", "skip-backup": // the same data is restored with and without them
+		case "approve":
+			approvals = append(approvals, flags...)
+		default:
+			goals = append(goals, flags...)
+		}
+	}
+	if len(goals) == 0 {
+		return lists.Set(approvals)
+	}
+	return lists.Set(goals)
+}
+
+func (r Request) isEquivalent(other Request) bool { return slices.Equal(r.goals(), other.goals()) }
+
+// continuation returns the request that finishes a started one without repeating it. Only a cut-over needs its flags.
+func (r Request) continuation() Request {
+	if slices.Contains(r.goals(), "cut-over=true") {
+		return r
+	}
+	return nil
+}
 
 // parseRequest splits text into words. It accepts a whole command, as requeen's messages suggest it.
 func parseRequest(text string) (Request, error) {
@@ -47,7 +98,11 @@ func parseRequest(text string) (Request, error) {
 // requestFiles returns the request files that a pull request adds or edits, and that the checkout still has.
 func (r *Runner) requestFiles(ctx context.Context, number int64) (files []string, err error) {
 	changed, err := r.Forge.ChangedFiles(ctx, number)
-	for _, name := range changed {
+	for _, change := range changed {
+		if !change.HasNewContent {
+			continue
+		}
+		name := change.Path
 		file := strings.TrimPrefix(name, r.Directory+"/")
 		if !strings.HasPrefix(name, path.Join(r.Directory, requestsDirectory)+"/") || isDocumentation(file) {
 			continue

@@ -31,7 +31,7 @@ func (c *fakeCluster) CheckFormat(context.Context) Result { return c.format }
 func (c *fakeCluster) Check(context.Context) Result       { return c.check }
 
 func (c *fakeCluster) Plan(_ context.Context, request Request, reviewed review.Effects) (*Plan, Result) {
-	p, changes := &Plan{HasSteps: true, PlannedAt: *c.now}, c.changes
+	p, changes := &Plan{HasSteps: true, PlannedAt: *c.now, Inputs: []string{"recipients.txt"}}, c.changes
 	if len(request) > 0 {
 		p.Lifetime, p.Effects = time.Hour, review.Effects{Backup: c.latest, BackupsAsOf: *c.now}
 		if reviewed.Backup != "" {

@@ -183,6 +183,8 @@ func TestCIRequests(t *testing.T) {
 		fork.IsFork, p.env = true, nil
 		p.job(forge.PullRequestEvent, fork, 0, "only validated")
 		p.job(forge.PullRequestEvent, p.Open(), 1, "REQUEEN_CI_TOKEN is empty")
+		p.env = []string{"GITHUB_ACTOR=dependabot[bot]"}
+		p.job(forge.PullRequestEvent, p.Open(), 0, "only validated")
 	})
 }
 
@@ -194,8 +196,10 @@ func TestCIFinishesACancelledRestore(t *testing.T) {
 		p.cluster.BeforeStop = func(simulator.Task) string { p.cancel(); return "" }
 		p.job(forge.PushEvent, pull, 130, "cancelled")
 		p.cluster.BeforeStop = nil
-		digest := p.job(forge.PushEvent, pull, 1, "  digest:")
-		p.env = append(p.env, "REQUEEN_REQUEST="+request, "REQUEEN_DIGEST="+digest)
+		p.job(forge.PushEvent, pull, 1, "may have finished")
+		p.env = append(p.env, "REQUEEN_REQUEST="+request) // the operator chooses to repeat the restore
+		digest := p.job(forge.ManualEvent, nil, 0, "  digest:")
+		p.env = append(p.env, "REQUEEN_DIGEST="+digest)
 		p.job(forge.ManualEvent, nil, 0, "")
 		p.wantFile("damage", false)
 		p.job(forge.ScheduleEvent, nil, 0, "")

@@ -17,8 +17,8 @@ type Client interface {
 	PullRequest(ctx context.Context, number int64) (PullRequest, error)
 	// RecentlyMerged returns the merged ones among the closed pull requests that were updated last.
 	RecentlyMerged(ctx context.Context) ([]PullRequest, error)
-	// ChangedFiles returns the paths that a pull request adds or edits. A file that is only renamed is not among them.
-	ChangedFiles(ctx context.Context, number int64) ([]string, error)
+	// ChangedFiles returns the files that a pull request adds, edits, renames or deletes.
+	ChangedFiles(ctx context.Context, number int64) ([]ChangedFile, error)
 	// Approvals returns those that are not withdrawn, by users with write access.
 	Approvals(ctx context.Context, number int64) ([]Approval, error)
 
@@ -50,6 +50,13 @@ type PullRequest struct {
 }
 
 func (p PullRequest) isMerged() bool { return !p.MergedAt.IsZero() }
+
+// ChangedFile is a file of a pull request. Its paths are relative to the root of the repository.
+type ChangedFile struct {
+	Path          string
+	PreviousPath  string // differs from Path, and is not empty, after a rename
+	HasNewContent bool   // false if the file is deleted or only renamed
+}
 
 // Approval is a user's approval of one commit.
 type Approval struct {

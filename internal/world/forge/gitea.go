@@ -78,18 +78,19 @@ func (c *giteaClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error)
 	return lists.Map(pulls, fromGitea), err
 }
 
-func (c *giteaClient) ChangedFiles(ctx context.Context, number int64) (paths []string, err error) {
+func (c *giteaClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
 	files, err := giteaPages(func(file *gitea.ChangedFile) string { return file.Filename },
 		func(page gitea.ListOptions) ([]*gitea.ChangedFile, *gitea.Response, error) {
 			return c.api(ctx).ListPullRequestFiles(c.owner, c.name, number, gitea.ListPullRequestFilesOptions{ListOptions: page})
 		})
 	for _, file := range files {
 		isOnlyRenamed := file.Status == "renamed" && file.Changes == 0
-		if file.Status != "deleted" && !isOnlyRenamed {
-			paths = append(paths, file.Filename)
-		}
+		changed = append(changed, ChangedFile{
+			Path: file.Filename, PreviousPath: file.PreviousFilename,
+			HasNewContent: file.Status != "deleted" && !isOnlyRenamed,
+		})
 	}
-	return paths, err
+	return changed, err
 }
 
 // Approvals relies on a review's field official, since a job's token may not read a user's permissions.

@@ -64,17 +64,18 @@ func (c *gitHubClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error
 	return lists.Filter(lists.Map(pulls, fromGitHub), PullRequest.isMerged), err
 }
 
-func (c *gitHubClient) ChangedFiles(ctx context.Context, number int64) (paths []string, err error) {
+func (c *gitHubClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
 	files, err := gitHubPages(func(page github.ListOptions) ([]*github.CommitFile, *github.Response, error) {
 		return c.api().PullRequests.ListFiles(ctx, c.owner, c.name, int(number), &page)
 	})
 	for _, file := range files {
 		isOnlyRenamed := file.GetStatus() == "renamed" && file.GetChanges() == 0
-		if file.GetStatus() != "removed" && !isOnlyRenamed {
-			paths = append(paths, file.GetFilename())
-		}
+		changed = append(changed, ChangedFile{
+			Path: file.GetFilename(), PreviousPath: file.GetPreviousFilename(),
+			HasNewContent: file.GetStatus() != "removed" && !isOnlyRenamed,
+		})
 	}
-	return paths, err
+	return changed, err
 }
 
 func (c *gitHubClient) Approvals(ctx context.Context, number int64) (approvals []Approval, err error) {

@@ -61,7 +61,7 @@ func (c *gitLabClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error
 	return lists.Filter(lists.Map(requests, fromGitLab), PullRequest.isMerged), err
 }
 
-func (c *gitLabClient) ChangedFiles(ctx context.Context, number int64) (paths []string, err error) {
+func (c *gitLabClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
 	files, err := gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.MergeRequestDiff, *gitlab.Response, error) {
 		page.PerPage = 0 // the default: some releases fail on larger pages of diffs
 		options := &gitlab.ListMergeRequestDiffsOptions{ListOptions: page}
@@ -69,11 +69,12 @@ func (c *gitLabClient) ChangedFiles(ctx context.Context, number int64) (paths []
 	})
 	for _, file := range files {
 		isOnlyRenamed := file.RenamedFile && file.Diff == ""
-		if !file.DeletedFile && !isOnlyRenamed {
-			paths = append(paths, file.NewPath)
-		}
+		changed = append(changed, ChangedFile{
+			Path: file.NewPath, PreviousPath: file.OldPath,
+			HasNewContent: !file.DeletedFile && !isOnlyRenamed,
+		})
 	}
-	return paths, err
+	return changed, err
 }
 
 // Approvals takes the time of an approval from its system note, and its commit from the diff version of that time.

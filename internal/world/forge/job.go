@@ -42,6 +42,8 @@ type Job struct {
 	Commit     string // for a pull request, its head
 	Number     int64  // of the pull request
 	IsFork     bool
+	// IsDependabot reports that Dependabot started the job of a pull request, which then gets no secrets.
+	IsDependabot bool
 }
 
 // Detect reads the runner's standard variables.
@@ -134,6 +136,7 @@ func (e *environment) actionsJob(kind Kind, urlVariable string) Job {
 		e.fail(errors.New("the file of GITHUB_EVENT_PATH describes no pull request"))
 	}
 	job.Number, job.Commit = payload.PullRequest.Number, payload.PullRequest.Head.SHA
+	job.IsDependabot = e.get("GITHUB_ACTOR") == "dependabot[bot]"
 	job.IsFork = !strings.EqualFold(payload.PullRequest.Head.Repo.FullName, job.Repository)
 	return job
 }
