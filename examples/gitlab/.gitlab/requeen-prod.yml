@@ -13,6 +13,8 @@ variables:
 requeen-prod:
   extends: .requeen-prod-install
   tags: [swarm]
+  needs: []
+  interruptible: false
   timeout: 24h
   variables: { RUNNER_SCRIPT_TIMEOUT: 23h50m }
   rules:

@@ -71,9 +71,13 @@ func (s *Setup) addForgeSteps() {
 	case GitHub:
 		forks += "Keep the repository private, with workflows from forks turned off."
 	case GitLab:
-		secrets = "create these CI/CD variables, not protected, since merge requests need them. Give the keys the type File:"
+		secrets = "create these CI/CD variables, not protected, since merge requests need them.\n" +
+			"Give only REQUEEN_SSH_KEY and REQUEEN_IDENTITY the type File, and mask the rest:"
 		forks = "Never run a fork's pipeline in this project: it would get the variables and the runner."
 		s.addStep("create a daily pipeline schedule for %s, which checks for drift", s.workflow.Branch)
+		s.addStep("in the settings for CI/CD variables, allow pipeline variables for Maintainers: manual runs need them")
+		s.addStep("on GitLab.com's Free tier, which has no project access tokens, use a bot account's token as REQUEEN_CI_TOKEN")
+		s.addStep("give your existing jobs rules that keep them out of merge request, schedule and web pipelines")
 	default:
 		forks += "Keep the repository private, and never approve a fork's run unless you trust its author with the hosts."
 		cancellation = "\nA push to " + s.workflow.Branch + " cancels the job of the previous merge. Wait for that job before you merge again."
