@@ -14,8 +14,8 @@ import (
 func (r *Runner) refusal(ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan) (string, error) {
 	switch {
 	case len(request) > 0 && c.claimedStatus().hasStarted():
-		return "An earlier job has started this request, and may have finished. To repeat it could overwrite newer data,\n" +
-			"so this plan only finishes what that job has left.", nil
+		return "An earlier job has started this request, and may have finished. A second restore could overwrite newer data,\n" +
+			"so this plan omits any -restore. If nothing was restored, run the workflow manually with the original request.", nil
 	case c.id != 0 && c.Status == "":
 		return "The comment with the plan was edited, or the secret that signs it has changed.", nil
 	case c.Commit != pull.Head || c.ShownAt.IsZero() || c.plan == "" || pull.MergedAt.Before(c.ShownAt):

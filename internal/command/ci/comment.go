@@ -33,7 +33,7 @@ func (c *comment) claimedStatus() status { return cmp.Or(c.Status, c.unverified)
 
 var headlines = map[status]string{
 	planned: "Planned.", planFailed: "The plan failed.", applying: "Applying.",
-	applied: "Applied.", refused: "Not applied.", applyFailed: "The apply failed.",
+	applied: "Applied.", refused: "Not applied.", applyFailed: "The apply failed.", notRepeated: "Not repeated.",
 }
 
 func (r *Runner) marker() string { return "<!-- requeen ci " + url.QueryEscape(r.Directory) + " " }

@@ -24,6 +24,9 @@ func (r *Runner) isDrift(ctx context.Context, number int64, requestFiles []strin
 
 // isInput also goes by the file's extension, since the plan can't name a file that was deleted.
 func (r *Runner) isInput(name string, p *Plan) bool {
+	if path.Base(name) == "requeen.pin" || name == path.Join(r.Directory, "known_hosts") {
+		return true
+	}
 	if path.Dir(name) == r.Directory && slices.Contains([]string{".hcl", ".rqvars"}, path.Ext(name)) {
 		return true
 	}

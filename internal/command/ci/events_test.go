@@ -207,7 +207,7 @@ func TestARestoreWhoseResultWasLostIsNotRepeated(t *testing.T) {
 		}
 		w.copyDigest()
 		w.succeeds(forge.ManualEvent, nil)
-		w.wantComment(p, "**Applied.**", "not repeated")
+		w.wantComment(p, "**Not repeated.**")
 		w.succeeds(forge.ScheduleEvent, nil)
 		w.wantApplied("restore monday", "")
 	})
@@ -266,8 +266,8 @@ func TestAManualRunMarksTheMergeBeforeItApplies(t *testing.T) {
 	})
 }
 
-func TestOnlyACutOverIsContinuedWithItsFlag(t *testing.T) {
-	for flag, want := range map[string]int{"--cut-over": 1, "-cut-over=false": 0, "-restore=latest": 0} {
+func TestOnlyARestoreIsContinuedWithoutItsFlags(t *testing.T) {
+	for flag, want := range map[string]int{"--cut-over": 1, "-exclude=volume.logs": 1, "-restore=latest": 0} {
 		if got := (Request{flag}).continuation(); len(got) != want {
 			t.Errorf("%s is continued with %q", flag, got)
 		}

@@ -128,30 +128,34 @@ func (r *Runner) runManually(ctx context.Context) error {
 type waitingMerge struct {
 	comment     *comment
 	isContinued bool // the run has only the continuation of its request
+	hasRequest  bool
 }
 
 // applyManually marks the merges first, so that no rerun of their jobs repeats a request if this job is killed.
 func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge) error {
 	for _, merge := range waiting {
+		if mayBeRepeated := merge.hasRequest && !merge.isContinued; !mayBeRepeated {
+			continue
+		}
 		if err := r.write(ctx, merge.comment, applying, applyingMessage); err != nil {
 			return err
 		}
 	}
 	result := r.Cluster.Apply(ctx)
+	var unreported error
 	for _, merge := range waiting {
 		outcome, message := applied, "A manual run has applied commit "+r.Job.Commit+"."
 		if result.Failed {
 			outcome, message = applyFailed, "A manual run of commit "+r.Job.Commit+" has failed."
 		} else if merge.isContinued {
+			outcome = notRepeated
 			message += " It has not repeated the request. The earlier job may have ended before it changed anything, " +
 				"so check the applications and their data."
 			r.logf("Pull request %d: %s", merge.comment.number, message)
 		}
-		if err := r.report(ctx, merge.comment, outcome, message+codeBlock(result.Output)); err != nil {
-			return err
-		}
+		unreported = cmp.Or(unreported, r.report(ctx, merge.comment, outcome, message+codeBlock(result.Output)))
 	}
-	return result.Err()
+	return cmp.Or(unreported, result.Err())
 }
 
 // waitingMerges returns the merges that wait for the same request, or whose started request it continues.
@@ -175,8 +179,9 @@ func (r *Runner) waitingMerges(ctx context.Context, merged []forge.PullRequest, 
 			continue
 		}
 		isSame := own.isEquivalent(request)
-		if isSame || c.claimedStatus().hasStarted() && own.continuation().isEquivalent(request) {
-			waiting = append(waiting, waitingMerge{comment: c, isContinued: !isSame})
+		isUnfinished := c.claimedStatus().hasStarted() && c.claimedStatus() != notRepeated
+		if isSame || isUnfinished && own.continuation().isEquivalent(request) {
+			waiting = append(waiting, waitingMerge{comment: c, isContinued: !isSame, hasRequest: len(own) > 0})
 		}
 	}
 	return waiting, nil

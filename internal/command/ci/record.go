@@ -24,13 +24,16 @@ const (
 	applied     status = "applied"
 	refused     status = "refused"
 	applyFailed status = "apply-failed"
+	notRepeated status = "not-repeated" // a manual run has finished what a started request had left
 )
 
 // hasStarted reports whether the swarm may have been changed.
 func (s status) hasStarted() bool { return s == applying || s.isConcluded() && s != refused }
 
 // isConcluded reports whether a job has reported the result of the merge.
-func (s status) isConcluded() bool { return s == applied || s == refused || s == applyFailed }
+func (s status) isConcluded() bool {
+	return s == applied || s == refused || s == applyFailed || s == notRepeated
+}
 
 // record is the hidden part of a comment. Later releases have to read it.
 type record struct {

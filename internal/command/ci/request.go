@@ -69,12 +69,12 @@ func (r Request) goals() []string {
 
 func (r Request) isEquivalent(other Request) bool { return slices.Equal(r.goals(), other.goals()) }
 
-// continuation returns the request that finishes a started one without repeating it. Only a cut-over needs its flags.
+// continuation returns the request that finishes a started one without repeating it. Only a restore loses its flags.
 func (r Request) continuation() Request {
-	if slices.Contains(r.goals(), "cut-over=true") {
-		return r
+	if slices.ContainsFunc(r.goals(), func(goal string) bool { return strings.HasPrefix(goal, "restore=") }) {
+		return nil
 	}
-	return nil
+	return r
 }
 
 // parseRequest splits text into words. It accepts a whole command, as requeen's messages suggest it.

@@ -58,7 +58,7 @@ func (s *Session) admitSaved(ctx context.Context, p *plan.Plan, digest string) (
 // nextApplied returns how the state record changes once a plan has ended with a result, or nil if the plan has not begun.
 func (s *Session) nextApplied(p *plan.Plan, result error) func(*state.Applied) {
 	refusal, isRefused := errors.AsType[*apply.StaleError](result)
-	if isRefused && !refusal.Begun || inTheWay(result) || result != nil && !s.promised().hasRun {
+	if s.isUnconfirmed || isRefused && !refusal.Begun || inTheWay(result) || result != nil && !s.promised().hasRun {
 		return nil
 	}
 	return func(applied *state.Applied) { s.markApplied(applied, p, result == nil) }

@@ -77,7 +77,12 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	request := s.request(opts, p, digest, raw, typed, interrupt)
 	request.Unprotected = func(result apply.Result) []string { return s.unplanned(ctx, p, result) }
 	if digest == s.savedDigest && len(p.Fingerprint.Managers) > 0 {
-		request.Confirm = func(ctx context.Context, seen *state.State) error { return s.beginSaved(ctx, p, seen) }
+		s.isUnconfirmed = true
+		request.Confirm = func(ctx context.Context, seen *state.State) error {
+			err := s.beginSaved(ctx, p, seen)
+			s.isUnconfirmed = err != nil
+			return err
+		}
 	}
 	if BackupOnly(p) != nil {
 		s.inventoried = nil
@@ -85,6 +90,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	world := s.runWorld()
 	result, err := apply.Start(WithProbesFor(ctx, p), s.portsOf(world, p), request)
 	s.noteRun(p, result)
+	s.isUnconfirmed = s.isUnconfirmed && err != nil && !result.Resumed
 	if len(result.Backups) > 0 {
 		s.RecordCensus(ctx, slices.Contains(opts.Approve, diag.BackupsVanished))
 	}

@@ -90,6 +90,8 @@ type Session struct {
 	inventoried *state.State
 	// savedDigest is that of the plan file which the command applies, or "".
 	savedDigest string
+	// isUnconfirmed reports that the run of that plan has ended before its first step.
+	isUnconfirmed bool
 
 	manifests repository.Manifests
 	censuses  censuses
