@@ -124,6 +124,7 @@ func (c *cutOver) beginReturn(ctx context.Context, m *state.Move) {
 	}
 	if c.mayGoOn() != nil {
 		c.interrupt, c.wasInterrupted = nil, true
+		c.before.Cancelled, c.during.Cancelled, c.after.Cancelled = nil, nil, nil // of a CI job
 	}
 	c.hasStepFailed = true
 	c.begin(plan.GoBack)
