@@ -107,6 +107,9 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 		}
 		c.approval = operation.ApplyOptions{Digest: digest, Approve: opts.Approve}
 		effects, page := review.Of(p), a.Review(p, digest, "FILE")
+		for _, loss := range a.AcceptedLosses(opts.Approve) { // so a further loss during the review is not approved
+			effects.Losses = append(effects.Losses, "accepts that "+loss)
+		}
 		page.IsApprovedByReview, page.HowToApply = true, ci.HowToApply(request, effects, c.mergeApproves)
 		planned = &ci.Plan{Effects: effects, Markdown: page.Markdown(), HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt}
 		planned.Inputs = inputFiles(a.Config())

@@ -99,7 +99,10 @@ func parseRequest(text string) (Request, error) {
 func (r *Runner) requestFiles(ctx context.Context, number int64) (files []string, err error) {
 	changed, err := r.Forge.ChangedFiles(ctx, number)
 	for _, change := range changed {
-		if !change.HasNewContent {
+		// Git shows a new request as a rename if the pull request also deletes an old one with the same text.
+		hasNewName := change.PreviousPath != "" && change.PreviousPath != change.Path &&
+			path.Dir(change.PreviousPath) == path.Dir(change.Path)
+		if !change.HasNewContent && !hasNewName {
 			continue
 		}
 		name := change.Path

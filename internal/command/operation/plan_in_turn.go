@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
 )
@@ -35,6 +36,10 @@ func (s *Session) PlanInTurn(ctx context.Context, opts ApplyOptions, file string
 	}
 	if err := s.checkSchedules(p); err != nil {
 		return nil, "", err
+	}
+	for _, loss := range s.AcceptedLosses(opts.Approve) {
+		p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.DataShrunk, Text: "The request accepts that " + loss + ".",
+			Remedy: "If the loss was not on purpose, restore the data instead: requeen status"})
 	}
 	if _, digest, err = planfile.Encode(p); err != nil {
 		return nil, "", err

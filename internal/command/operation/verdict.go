@@ -151,15 +151,26 @@ func (s *Session) showVerdict(ctx context.Context, p *plan.Plan, result apply.Re
 
 // showAccepted names the suspect copies that an approval covers, before anything runs.
 func (s *Session) showAccepted(opts ApplyOptions) {
-	if s.JSON || len(opts.Approve) == 0 {
+	if s.JSON {
 		return
 	}
-	approval := apply.Approval{Codes: opts.Approve}
+	for _, loss := range s.AcceptedLosses(opts.Approve) {
+		s.Printf("Accepted (%s): %s.\n", diag.DataShrunk, loss)
+	}
+}
+
+// AcceptedLosses returns a clause for each suspect copy of the last observation that some approvals cover.
+func (s *Session) AcceptedLosses(approvals []string) (losses []string) {
+	if len(approvals) == 0 {
+		return nil
+	}
+	approval := apply.Approval{Codes: approvals}
 	for _, f := range s.verdictWith(nil, nil).Flaws {
 		if f.Kind == verdict.Suspect && approval.Accepts(f.Sources[0]) {
-			s.Printf("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
+			losses = append(losses, f.Reason())
 		}
 	}
+	return losses
 }
 
 // statusSizeTime is how long hosts may take to measure what no backup holds.

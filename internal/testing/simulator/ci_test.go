@@ -205,3 +205,23 @@ func TestCIFinishesACancelledRestore(t *testing.T) {
 		p.job(forge.ScheduleEvent, nil, 0, "")
 	})
 }
+
+func TestCIAcceptsOnlyTheReviewedLoss(t *testing.T) {
+	inPipeline(t, forge.Gitea, func(p *pipeline) {
+		var uploads []string
+		for i := range 200 {
+			uploads = append(uploads, fmt.Sprint("upload-", i))
+		}
+		p.cluster.Write(p.shop(), uploads...)
+		p.play("backup")
+		p.cluster.Remove(p.shop(), uploads[:150]...)
+		p.play("requeen backup run state")
+		pull := p.request("-backup -approve=RQ191:volume.shop_data")
+		p.job(forge.PullRequestEvent, pull, 0, "The request accepts that volume.shop_data has shrunk")
+		p.review(pull)
+		p.cluster.Remove(p.shop(), uploads[150:]...)
+		p.cluster.Settle()
+		p.play("requeen backup run state")
+		p.job(forge.PushEvent, pull, 1, "The plan now accepts that")
+	})
+}

@@ -210,6 +210,15 @@ func (c *Cluster) Write(t simulator.Task, names ...string) {
 	}
 }
 
+// Remove has a task delete files at the top of its first writable mount.
+func (c *Cluster) Remove(t simulator.Task, names ...string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, name := range names {
+		delete(c.host(t.Host).container(t.ID).data().entries, name)
+	}
+}
+
 // Files lists the absolute paths of all files that a host sees.
 func (c *Cluster) Files(name string) []string {
 	c.mu.Lock()
