@@ -189,7 +189,8 @@ func (s *Session) BuildPlan(ctx context.Context, w Request) (*plan.Plan, error) 
 
 // showDrift shows what differs, of what is there or of what a file says was there.
 func (s *Session) showDrift(ctx context.Context, opts PlanOptions) error {
-	st, now := s.recorded, time.Time{}
+	var now time.Time
+	st := s.recorded
 	if st != nil {
 		now = st.ObservedAt
 	} else {

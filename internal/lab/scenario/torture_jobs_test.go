@@ -48,7 +48,8 @@ func (m *team) cancels(job *giteaJob) {
 // continues reruns an interrupted job, which must refuse to repeat its request, and returns the manual job that it offers.
 func (m *team) continues(job *giteaJob, request string) *giteaJob {
 	m.t.Helper()
-	return m.manualJob(request, job.again().fails().digest())
+	job.again().fails("may have finished")
+	return m.manualJob(request, m.manualJob(request, "").succeeds().digest())
 }
 
 // restoresInTwoJobs restores lost rows by a pull request whose first job is cancelled. A third job loses no later write.
