@@ -45,7 +45,7 @@ func (m *team) cancels(job *giteaJob) {
 	}
 }
 
-// continues reruns an interrupted job, which must refuse to repeat its request, and returns the manual job that it offers.
+// continues reruns an interrupted job, which must refuse to repeat its request, and returns a manual job that does.
 func (m *team) continues(job *giteaJob, request string) *giteaJob {
 	m.t.Helper()
 	job.again().fails("may have finished")
