@@ -48,7 +48,8 @@ func (w Request) visible(st *state.State) *state.State {
 func (s *Session) addRequest(p *plan.Plan, w Request, st *state.State) {
 	p.Request = &document.Request{Backup: w.Backup, Create: w.Create, CutOver: w.CutOver, SkipBackup: w.SkipBackup,
 		NoLock: s.NoLock, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude, Files: w.Files,
-		FromState: s.recorded != nil && w.Restore != "", Accepted: s.promised().accepted, BackupsAsOf: w.backupsAsOf}
+		FromState: p.Recovery != nil && w.Restore != "" && !hasOpenedBackup(st),
+		Accepted:  s.promised().accepted, BackupsAsOf: w.backupsAsOf}
 	if st.Swarm == nil {
 		return
 	}
@@ -108,4 +109,10 @@ func (s *Session) replan(ctx context.Context, saved *plan.Plan, reviewed review.
 		return nil, err
 	}
 	return s.planned(st, s.Now(), w) // without opening the backup, which the saved plan could not do either
+}
+
+func hasOpenedBackup(st *state.State) bool {
+	return slices.ContainsFunc(st.Repositories, func(r state.Repository) bool {
+		return slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Opening != nil })
+	})
 }
