@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -36,10 +37,17 @@ func Expected(c *cluster.Cluster) health.Expected {
 		}
 	}
 	for _, s := range Observed(c).services {
-		if r := (Result{Service: s.Application, service: s}); r.isAway() {
+		r := Result{Service: s.Application, service: s}
+		hasOtherCopy := r.isAway()
+		isAtHome := !slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
+		switch stray, isWrong := s.wrongDirectories(); {
+		case isWrong && isAtHome && hasOtherCopy: // one approval accepts both, so the alarm names both
+			stray.Text, stray.Copies = stray.Text+" The service "+r.Text, r.copies()
+			expected.Strays[s.Name] = stray
+		case hasOtherCopy:
 			expected.Strays[s.Name] = health.Stray{Text: r.Text, Copies: r.copies(), Remedy: strings.Join(r.ways, "\n"), Data: r.Data,
 				IsMovedByHand: r.isMovedByHand()}
-		} else if stray, isWrong := s.wrongDirectories(); isWrong {
+		case isWrong:
 			expected.Strays[s.Name] = stray
 		}
 	}
