@@ -91,7 +91,8 @@ func (r *Run) apply(flags ...string) Result {
 
 func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	args := []string{"apply", "-digest", p.digest, p.file}
-	if len(approvals) > 0 || len(r.unfinished) > 0 && p != r.saved { // a plan file continues no other run
+	continuesOthers := len(approvals) > 0 || len(r.unfinished) > 0 && p != r.saved // a plan file continues no other run
+	if continuesOthers {
 		args = slices.Concat([]string{"apply", "-auto-approve"}, p.flags, approvals)
 		for _, approved := range append(r.unfinished, p.Plan) {
 			args = lists.AppendNew(args, lists.Map(apply.NeedsApproval(approved), func(code string) string { return "-approve=" + code })...)
@@ -111,7 +112,8 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	}
 	r.checkApply(p, result)
 	if result.Status == 0 {
-		p.hasSucceeded, r.unfinished = true, nil
+		isEnded := func(approved *plan.Plan) bool { return continuesOthers || approved == p.Plan }
+		p.hasSucceeded, r.unfinished = true, slices.DeleteFunc(r.unfinished, isEnded)
 	} else if len(p.Steps) > 0 {
 		r.harm()
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
-"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan"
 )
 
 // The kinds of services.
