@@ -147,6 +147,7 @@ func EpochName(epoch string) string {
 func (c *Cluster) Manifests() []state.Backup {
 	var list []state.Backup
 	for _, r := range c.Observed.Repositories {
+		list = slices.Grow(list, len(r.Backups))
 		for _, b := range r.Backups {
 			if b.SwarmID != "" && b.SwarmID == c.Identity.ID && b.Cluster == c.Declared.Cluster.Name {
 				list = append(list, b)

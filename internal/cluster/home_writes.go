@@ -72,8 +72,9 @@ func (f *homeFinder) isRestoredSince(d serviceData, n *Node, since time.Time) bo
 // reviewTime returns the time up to which writes to other copies count as known, when a home is recorded or decided.
 func (f *homeFinder) reviewTime(d serviceData, homes []state.HomeHost) time.Time {
 	isRunning := func(o state.LocalContainer) bool { return o.Running && o.Service == d.service.Name }
+	place := PlaceNamed(d.id)
 	isStopping := slices.ContainsFunc(f.Nodes, func(n *Node) bool {
-		return !f.isAmong(n, homes) && slices.ContainsFunc(n.containersMounting(PlaceNamed(d.id)), isRunning)
+		return slices.ContainsFunc(n.containersMounting(place), isRunning) && !f.isAmong(n, homes)
 	})
 	if isStopping {
 		return f.Observed.ObservedAt.UTC().Add(shutdownTime)

@@ -28,8 +28,13 @@ func (all Homes) Of(service, id string) *Home {
 }
 
 // OfService returns the homes of all data of a service.
-func (all Homes) OfService(service string) Homes {
-	return lists.Filter(all, func(h Home) bool { return h.Service == service })
+func (all Homes) OfService(service string) (homes Homes) {
+	for i := range all { // by index, because a Home is large
+		if all[i].Service == service {
+			homes = append(homes, all[i])
+		}
+	}
+	return homes
 }
 
 // Record returns the homes as the swarm's label has them.

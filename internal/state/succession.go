@@ -14,6 +14,9 @@ type Succession struct {
 func (s Succession) Rewrite(constraint, key, operator, value string) string {
 	isNewID := isRenamed(s.FormerID, s.ID)
 	isNewHostname := isRenamed(s.FormerHostname, s.Hostname)
+	if !isNewID && !isNewHostname {
+		return constraint
+	}
 	pin, home := "node.hostname"+operator+s.Hostname, HomeNamed(s.Hostname)
 	if s.IsHostnameShared {
 		pin, home = "node.id"+operator+s.ID, Home(s.ID)

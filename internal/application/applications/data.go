@@ -78,8 +78,12 @@ func (f *finder) volumes(n *Node) {
 // absentContainers calls use for the sources that the newest backups list with containers outside the swarm
 // which a node does not have now, as after docker compose down. No later container gets their anonymous volumes.
 func (f *finder) absentContainers(n *Node, kind string, use func(subject string, u user)) {
-	for _, d := range f.Listed {
-		if mayBeHere := d.Node == n.Name || f.node(d.Node) == nil; d.Kind != kind || !mayBeHere || d.Anonymous != "" {
+	for i := range f.Listed {
+		d := &f.Listed[i]
+		if len(d.Containers) == 0 || d.Kind != kind || d.Anonymous != "" {
+			continue
+		}
+		if mayBeHere := d.Node == n.Name || f.node(d.Node) == nil; !mayBeHere {
 			continue
 		}
 		for _, name := range d.Containers {

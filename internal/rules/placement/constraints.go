@@ -82,8 +82,20 @@ func (c Constraint) isUnjudged(n *state.SwarmNode) bool {
 
 // Unfulfilled returns the constraints that keep a service from a node. One that can't be judged does not.
 func Unfulfilled(n *state.SwarmNode, constraints []string) (list []string) {
-	if len(constraints) == 0 {
-		return nil
+	for _, text := range constraints {
+		if c := Parse(text); !c.isUnjudged(n) && !c.matches(n) {
+			list = append(list, text)
+		}
+	}
+	return list
+}
+
+func (c Constraint) matches(n *state.SwarmNode) bool {
+	switch c.Key { // the most frequent keys need no copy of the node
+	case "node.id":
+		return c.parsed[0].Match(n.ID)
+	case "node.hostname":
+		return c.parsed[0].Match(n.Hostname)
 	}
 	platform, engine := api.Platform{OS: "linux"}, api.EngineDescription{} // as every host of requeen has
 	if d := n.Description; d != nil {
@@ -94,12 +106,7 @@ func Unfulfilled(n *state.SwarmNode, constraints []string) (list []string) {
 	if n.Role == state.RoleManager {
 		node.Role = api.NodeRoleManager
 	}
-	for _, text := range constraints {
-		if c := Parse(text); !c.isUnjudged(n) && !constraint.NodeMatches(c.parsed, &node) {
-			list = append(list, text)
-		}
-	}
-	return list
+	return constraint.NodeMatches(c.parsed, &node)
 }
 
 // FitsElsewhere reports whether a service with some constraints could ever start on another node than one, also on a node

@@ -112,7 +112,7 @@ func decodeToEnd(ctx context.Context, decoder wal.Decoder) (int64, error) {
 // checkTail proves that nothing but preallocated zeros follows the log's end:
 // the decoder takes a hole of zeros for the end.
 func checkTail(f *os.File, file string, end int64) error {
-	buf := make([]byte, 1<<20)
+	buf := make([]byte, 64<<10)
 	for off := end; ; {
 		n, err := f.ReadAt(buf, off)
 		if bytes.Count(buf[:n], []byte{0}) < n {
