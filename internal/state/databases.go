@@ -36,6 +36,8 @@ type LocalDatabase struct {
 	Paths []string `json:"paths,omitempty"`
 	// Spread reports that some of its files lie outside of that directory, or on another mount.
 	Spread bool `json:"spread,omitempty"`
+	// LinkedLog reports that it is spread only by a link to its write-ahead log, which its tool follows.
+	LinkedLog bool `json:"linked_log,omitempty"`
 	// AppendOnly reports that Redis or Valkey keeps an append-only file, from which it would start.
 	AppendOnly bool   `json:"append_only,omitempty"`
 	Program    string `json:"-"` // the server's path in the container
@@ -106,6 +108,12 @@ func (d LocalDatabase) Method() string {
 	return UsualMethod(d.Kind)
 }
 
+// CanBeCopiedBy reports whether a method reaches all of the server's files, or claims no consistency.
+func (d LocalDatabase) CanBeCopiedBy(method string) bool {
+	_, isTool := database.ToolOf(method)
+	return !d.Spread || d.LinkedLog && isTool || method == ByReading
+}
+
 // IsCache reports whether the server is probably meant to start empty.
 func (d LocalDatabase) IsCache() bool { return database.Named(d.Kind).IsCache && !d.AppendOnly }
 
@@ -136,6 +144,14 @@ func (d Database) Expected(last BackupData) Database {
 		if held.Kind == d.Kind && held.Name == d.Name && hasFallenBack {
 			d.Method = held.Method
 		}
+	}
+	return d
+}
+
+// Incrementally returns the database with the method that an incremental backup tries first.
+func (d Database) Incrementally() Database {
+	if d.Method == ByBaseBackup {
+		d.Method = database.ByBackupAPI
 	}
 	return d
 }

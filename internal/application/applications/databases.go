@@ -17,7 +17,7 @@ func (f *finder) databases(n *Node) (homeless []state.Database) {
 		}
 		c, isHeld := &storage.Containers[at], false
 		db := state.Database{Kind: server.Kind, Name: cmp.Or(c.Service, c.Name), Method: server.Method()}
-		if server.Spread {
+		if !server.CanBeCopiedBy(db.Method) {
 			db.Method = state.ByReading
 		}
 		for _, s := range f.sources {

@@ -23,6 +23,8 @@ type Tool struct {
 	Words  string   // the end of the sentence "It is copied …"
 	Parts  []string // patterns of files without which no server starts
 	Omits  string   // a file of the copy that the server would keep for ever
+	// FollowedLink is the directory of the log, which the copy has even if the data directory only links to it.
+	FollowedLink string
 	// UsesScratch reports that the tool writes its copy into Scratch first. All files have a new time then.
 	UsesScratch bool
 }
@@ -119,6 +121,9 @@ func (k Kind) Method() string {
 
 // ToolOf returns the tool that a method names.
 func ToolOf(method string) (tool Tool, found bool) {
+	if method == backupAPI.Method {
+		return backupAPI, true
+	}
 	for _, k := range table {
 		if method != "" && k.Tool.Method == method {
 			return k.Tool, true

@@ -5,11 +5,20 @@ import (
 	"regexp"
 )
 
-// PostgreSQL and its method, by which the server sends its files with the log that makes them consistent.
+// PostgreSQL and its methods. Both yield its files with the WAL that makes them consistent.
 const (
 	PostgreSQL   = "postgresql"
-	ByBaseBackup = "pg_basebackup"
+	ByBaseBackup = "pg_basebackup"   // the server sends all files
+	ByBackupAPI  = "pg_backup_start" // the host reads the changed files while a backup is open
 )
+
+var backupAPI = Tool{Method: ByBackupAPI, Words: "by pg_backup_start"}
+
+// BackupSessionCommand prints the real paths of a PostgreSQL's data directory and WAL directory, one per line. It then
+// runs the statements of its standard input, up to the first error. It runs as the server's user.
+func BackupSessionCommand(directory string) []string {
+	return postgreSQL.command("backup_session", directory)
+}
 
 //go:embed postgresql.sh
 var postgreSQLScript string
@@ -46,11 +55,12 @@ var postgreSQL = Kind{
 		IsSpread:  func(d Directory) bool { return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries },
 		DataFiles: regexp.MustCompile(`^(base|global|pg_(wal|xlog|xact|clog|multixact|commit_ts|twophase|logical|tblspc))/`),
 	},
-	Tool: Tool{Method: ByBaseBackup, Words: "by pg_basebackup", Omits: "backup_manifest",
+	Tool: Tool{Method: ByBaseBackup, Words: "by pg_basebackup", Omits: "backup_manifest", FollowedLink: "pg_wal",
 		Parts: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}},
 	Omissions: []Omission{
 		{Word: "unlogged", Words: "the rows of its unlogged tables"}, // a server empties them whenever it starts from its log
 		{Word: "slot", Words: Slots, IsOfTool: true},
+		{Word: "wal", Words: "the link to its separate WAL directory", IsOfTool: true},
 	},
 	HasDump:   true,
 	DumpMarks: Marks{Begin: "-- PostgreSQL database ", End: " dump complete\n"},

@@ -1,16 +1,19 @@
 # PostgreSQL. It follows common.sh, which says what its functions do.
 # shellcheck disable=SC2154 # common.sh sets the variables
 
+given_user=${PGUSER:-postgres} given_password=$PGPASSWORD
+
 # postgres_login exports the variables of a login whose row in pg_roles meets a condition, and that passes a check.
-postgres_login() { # CONDITION [CHECK]
+postgres_login() { postgres_try_login "$@" || fail "$refused"; }
+postgres_try_login() { # CONDITION [CHECK]
 	command -v psql >/dev/null || fail "the image has no psql"
 	export PGDATABASE=postgres PGCONNECT_TIMEOUT=10 PGAPPNAME=requeen
-	condition=$1 login_check=${2:-true} given=$PGPASSWORD user=$(value POSTGRES_USER) password=$(value POSTGRES_PASSWORD) refused=
-	postgres_admits "${user:-${PGUSER:-postgres}}" "${password:-$given}" ||
+	condition=$1 login_check=${2:-true} user=$(value POSTGRES_USER) password=$(value POSTGRES_PASSWORD) refused=
+	postgres_admits "${user:-$given_user}" "${password:-$given_password}" ||
 		postgres_admits postgres "$(bitnami_value POSTGRES_PASSWORD)" ||
 		postgres_admits postgres "$(value POSTGRESQL_PASSWORD)" ||
 		postgres_admits "$(bitnami_value USERNAME || value POSTGRESQL_USER)" "$(bitnami_value PASSWORD)" ||
-		postgres_admits "$(bitnami_value REPLICATION_USER)" "$(bitnami_value REPLICATION_PASSWORD)" || fail "$refused"
+		postgres_admits "$(bitnami_value REPLICATION_USER)" "$(bitnami_value REPLICATION_PASSWORD)"
 }
 bitnami_value() { # NAME: Bitnami's images take two prefixes
 	found=$(value "POSTGRESQL_$1")
@@ -61,6 +64,7 @@ postgres_role() {
 survey() { # DIRECTORY
 	cd "$1" || exit
 	links .
+	! [ -L pg_wal ] || echo wal
 	echo "role $(postgres_role)"
 	for slot in pg_replslot/*; do
 		case ${slot#*/} in '*' | requeen_*) ;; *) echo "slot ${slot#*/}" ;; esac
@@ -95,6 +99,14 @@ kill "$!" 2>/dev/null
 wait'
 	# The slot keeps the server from removing the log that the copy needs. It goes with this session.
 	exec psql -XAtqw -o /dev/null -c "select pg_create_physical_replication_slot('requeen_' || pg_backend_pid(), true, true)" -c '\! eval "$RQ_COPY"'
+}
+
+# A login that is no superuser's serves only to say so.
+backup_session() { # DIRECTORY
+	postgres_address "$1" || fail "the server is still starting"
+	postgres_try_login rolsuper </dev/null || postgres_login true </dev/null
+	(cd "$1" && pwd -P && cd pg_wal && pwd -P) || exit
+	PGOPTIONS='-c search_path=pg_catalog -c client_min_messages=error' exec psql -XAtqw -v ON_ERROR_STOP=1
 }
 
 # A dump is fed with psql, and stops at the first error but for roles that exist. Each database is dropped and made anew.

@@ -1,6 +1,7 @@
 package database
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 )
@@ -77,4 +78,11 @@ func Recognise(process, title string, d Directory) (kind Kind, found bool) {
 func (k Kind) IsSpread(d Directory, mounted []string) bool {
 	hasDataOnOtherMount := k.Server.DataFiles != nil && slices.ContainsFunc(mounted, k.Server.DataFiles.MatchString)
 	return k.Server.IsSpread != nil && k.Server.IsSpread(d) || hasDataOnOtherMount
+}
+
+// HasOnlyLinkedLog reports whether the server is spread by nothing but a link that its Tool follows.
+func (k Kind) HasOnlyLinkedLog(d Directory, mounted []string) bool {
+	others := maps.Clone(d)
+	delete(others, k.Tool.FollowedLink)
+	return d[k.Tool.FollowedLink].IsLink && !k.IsSpread(others, mounted)
 }

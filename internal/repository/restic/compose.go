@@ -36,7 +36,7 @@ type Composition struct {
 	Host    string
 	Time    time.Time
 	Folders []Folder
-	// Copies is the snapshot whose directory CopiesDir has the copies that the changes name, "" for none.
+	// Copies is the snapshot with the copies that the changes name, "" for none. A name without a directory is in CopiesDir.
 	Copies string
 }
 
@@ -60,12 +60,12 @@ func (r Repository) Compose(ctx context.Context, c *Composition) (Added, error) 
 type composer struct {
 	trees
 	tops   map[string]directory // by snapshot
-	copies directory
+	copies map[string]directory // the directories of the snapshot of copies, by name
 }
 
 func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
 	if c.Copies != "" {
-		if w.copies, err = w.directoryOf(ctx, c.Copies, CopiesDir); err != nil {
+		if err := w.readCopies(ctx, c.Copies); err != nil {
 			return err
 		}
 	}
@@ -104,6 +104,28 @@ func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
 	}
 	text, _ := json.Marshal(snapshotFile{Time: c.Time, Tree: id, Paths: []string{"/"}, Hostname: c.Host}) // of texts and a time
 	return w.writeJSON(ctx, snapshotsDir, text)
+}
+
+func (w *composer) readCopies(ctx context.Context, snapshot string) error {
+	top, err := w.directoryOf(ctx, snapshot, "")
+	if err != nil {
+		return err
+	}
+	w.copies = map[string]directory{}
+	for name := range top {
+		if w.copies[name], err = w.directoryOf(ctx, snapshot, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyNamed returns the node of a copy, or nil.
+func (w *composer) copyNamed(name string) node {
+	if dir, file, hasDirectory := strings.Cut(name, "/"); hasDirectory {
+		return w.copies[dir][file]
+	}
+	return w.copies[CopiesDir][name]
 }
 
 // joined returns a directory with one file that is made of pieces, or an empty one if a piece is missing.
@@ -213,10 +235,10 @@ func (w *composer) changed(ctx context.Context, f *Folder, old node, c *change) 
 	case e != nil && e.IsStale: // with another ctime the next backup reads the file again
 		return old.with("ctime", quoted(time.Time{}.Format(time.RFC3339))), nil
 	case e != nil && e.Mode.IsRegular():
-		if w.copies[e.Copy] == nil {
+		if w.copyNamed(e.Copy) == nil {
 			return nil, fmt.Errorf("restic has not stored the copy of %s/%s", f.Name, e.Path)
 		}
-		return newNode(e, w.copies[e.Copy].fields()), nil
+		return newNode(e, w.copyNamed(e.Copy).fields()), nil
 	case e != nil && !e.Mode.IsDir():
 		return newNode(e, nodeFields{}), nil
 	case e != nil:

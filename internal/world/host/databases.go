@@ -104,6 +104,7 @@ func parseDatabases(text string) (found Databases, err error) {
 	for _, p := range processes {
 		if kind, isServer := database.Recognise(p.name, p.Title, p.entries); isServer && p.Container != "" {
 			p.Kind, p.Spread, p.Addresses = kind.Name, kind.IsSpread(p.entries, p.mounted), p.addresses()
+			p.LinkedLog = kind.HasOnlyLinkedLog(p.entries, p.mounted)
 			found.Servers = append(found.Servers, located(p.LocalDatabase, p.mounts, host.mounts))
 		} else if kind, isSaver := database.SaverNamed(p.name); isSaver && p.Container != "" {
 			found.Savers = append(found.Savers, state.LocalDatabase{Kind: kind.Name, Container: p.Container})

@@ -8,7 +8,6 @@ import (
 	"io"
 	"path"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -28,7 +27,8 @@ import (
 //
 //  1. The helper notes the state of each tree. Streams are written: small ones to the host's disk, others to a restic.
 //  2. One restic reads all trees and the small streams, while the applications run.
-//  3. The helper sets aside what has changed meanwhile (moment.go), and a second restic reads that.
+//  3. The helper sets aside what has changed meanwhile (moment.go), and a second restic reads that, with the WAL of
+//     each PostgreSQL (postgresql.go).
 //  4. One snapshot is composed of all this, and of the images that earlier backups have.
 
 // sourcesAtOnce is how many sources of a node are prepared side by side. Each may take an ssh session.
@@ -85,6 +85,9 @@ type item struct {
 	changed         []string      // the paths that have, of a shared directory
 	vanished        string
 	beside          *item // its liveFiles, where it has become a stream
+
+	postgreSQL        *foundDatabase // whose backup is open while the tree is read
+	hasTriedBackupAPI bool
 }
 
 // liveFiles returns, for a move, an item that stores an observed tree as it is while it changes, and else nil. Only
@@ -165,12 +168,14 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	if counting.Wait(); err != nil {
 		return nil, err
 	}
+	b.stopBackups(ctx)
 	b.settle(ctx, b.settleStores(ctx, stores))
 	parallel.Each(b.trees(), sourcesAtOnce, count)
 	c = &restic.Composition{Host: b.node, Time: b.doors.Now().UTC()}
 	if c.Copies, err = b.readChanges(ctx); err != nil {
 		return nil, err
 	}
+	b.closeBackups(ctx)
 	for _, it := range b.good() {
 		c.Folders = append(c.Folders, it.folder)
 	}
@@ -264,10 +269,20 @@ func (b *batch) readFiles(ctx context.Context) error {
 		return nil
 	}
 	b.expect(waiting)
-	if _, err := b.helper.call(ctx, request{LayOut: folders(waiting)}); err != nil {
+	laidOut, err := b.helper.call(ctx, request{LayOut: folders(waiting)})
+	if err != nil {
 		return err
 	}
-	parent := cmp.Or(b.earlier.Parent(lists.Map(waiting, func(it *item) state.BackupData { return it.req.Source })), b.in.Parent)
+	for _, it := range waiting {
+		if slices.Contains(laidOut.WithoutWAL, it.folder.Name) {
+			it.readWithoutPause()
+			it.out.Data.MayShrink = true // a copy made while the server was stopped has the WAL
+		}
+	}
+	parent := b.earlier.Parent(lists.Map(waiting, func(it *item) state.BackupData { return it.req.Source }))
+	if len(b.openBackups()) == 0 { // the snapshot of an interrupted run does not mark the files that changed during it
+		parent = cmp.Or(parent, b.in.Parent)
+	}
 	snapshot, unread, err := b.runRestic(ctx, parent)
 	if err != nil {
 		if trees := b.trees(); ctx.Err() == nil { // restic ends where the directory around a source is removed
@@ -288,10 +303,12 @@ func (b *batch) readFiles(ctx context.Context) error {
 		switch n := slices.Index(folders(waiting), at.Folder); {
 		case n < 0:
 			return fmt.Errorf("%s: restic can't read %s: %s", b.node, unread[i].Path, unread[i].Cause)
+		case at.IsOfOpenBackup:
+			waiting[n].noteUnreadData(at, unread[i].HasVanished(), unread[i].Cause)
 		case waiting[n].isTree && (unread[i].HasVanished() || unread[i].Cause == "" && at.HasChanged):
 			waiting[n].vanished = at.Path
 		case waiting[n].err == nil:
-			waiting[n].err = waiting[n].failed(errors.New(strings.TrimSuffix("restic can't read "+at.Path+": "+unread[i].Cause, ": ")))
+			waiting[n].err = waiting[n].failed(unreadError(at.Path, unread[i].Cause))
 		}
 	}
 	return err
@@ -306,7 +323,7 @@ func (b *batch) readChanges(ctx context.Context) (string, error) {
 	a, err := b.helper.call(ctx, request{Changes: folders(trees)})
 	for i, tree := range a.Trees {
 		it := trees[i]
-		it.census = tree.Census
+		it.census = cmp.Or(tree.Census, it.census)
 		it.measure(tree.Size)
 		for _, e := range tree.Changes {
 			if !it.out.Data.File {
@@ -319,8 +336,12 @@ func (b *batch) readChanges(ctx context.Context) (string, error) {
 		return "", err
 	}
 	snapshot, unread, err := b.runRestic(ctx, "")
-	if err == nil && len(unread) > 0 {
-		err = fmt.Errorf("%s: restic can't read %s: %s", b.node, unread[0].Path, unread[0].Cause)
+	for _, u := range unread {
+		if it := b.ownerOfWAL(u.Path); it != nil {
+			it.failBackupAPI(unreadError(path.Base(u.Path), u.Cause))
+		} else if err == nil {
+			err = fmt.Errorf("%s: %w", b.node, unreadError(u.Path, u.Cause))
+		}
 	}
 	return snapshot, err
 }

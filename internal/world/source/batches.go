@@ -3,6 +3,7 @@ package source
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 
@@ -18,20 +19,32 @@ import (
 // storeIncremental returns a result for each request. If the node's restic repository turns out to be damaged, all
 // sources are read once more, into a new one.
 func (r *Reader) storeIncremental(ctx context.Context, list []ports.DataRequest, progress func(ports.StoreProgress)) []ports.DataResult {
-	items, foundDamage := r.storeBatches(ctx, list, list[0].Rendezvous, progress)
-	if foundDamage {
-		items, _ = r.storeBatches(ctx, list, nil, progress)
+	items := lists.Map(list, newItem)
+	if foundDamage := r.storeBatches(ctx, items, list[0].Rendezvous, progress); foundDamage {
+		items = lists.Map(list, newItem)
+		r.storeBatches(ctx, items, nil, progress)
 	}
+	var again []*item // with pg_basebackup
+	for i, it := range items {
+		if failure, hasFailed := errors.AsType[*backupAPIError](it.err); hasFailed && ctx.Err() == nil {
+			items[i] = newItem(list[i])
+			items[i].hasTriedBackupAPI, items[i].out.Fallbacks = true, []string{failure.Error()}
+			again = append(again, items[i])
+		}
+	}
+	r.storeBatches(ctx, again, nil, progress)
 	return lists.Map(items, func(it *item) ports.DataResult { return ports.DataResult{Stored: it.out, Err: it.err} })
 }
 
-// storeBatches returns an item for each request. A volume that is mounted only while a container uses it takes
+func newItem(req ports.DataRequest) *item {
+	name := repository.Folder(req.Source)
+	return &item{req: req, out: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
+}
+
+// storeBatches gives each item its result. A volume that is mounted only while a container uses it takes
 // a connection to the engine all the while, and may hang. So its moment gets a batch of its own.
-func (r *Reader) storeBatches(ctx context.Context, list []ports.DataRequest, rendezvous ports.Rendezvous, progress func(ports.StoreProgress)) (items []*item, foundDamage bool) {
-	items = lists.Map(list, func(req ports.DataRequest) *item {
-		name := repository.Folder(req.Source)
-		return &item{req: req, out: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
-	})
+func (r *Reader) storeBatches(ctx context.Context, items []*item, rendezvous ports.Rendezvous,
+	progress func(ports.StoreProgress)) (foundDamage bool) {
 	parallel.Each(items, sourcesAtOnce, func(it *item) { it.volume, it.err = r.volumeOf(ctx, it.req) })
 	readable := lists.Filter(items, func(it *item) bool { return it.err == nil })
 	batchOf := map[int]int{} // by moment; 0 is the common one
@@ -56,5 +69,5 @@ func (r *Reader) storeBatches(ctx context.Context, list []ports.DataRequest, ren
 			it.err = cmp.Or(it.err, err)
 		}
 	}
-	return items, foundDamage
+	return foundDamage
 }

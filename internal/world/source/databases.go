@@ -249,7 +249,7 @@ func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabas
 func (r *Reader) readyDatabases(ctx context.Context, node string, list []foundDatabase) error {
 	for i := range list {
 		db := &list[i]
-		if db.server.Spread && db.Method != state.ByReading {
+		if !db.server.CanBeCopiedBy(db.Method) {
 			return &copyError{*db, errors.New("some of its files lie outside of its data directory, such as its log or a tablespace")}
 		}
 		if err := r.survey(ctx, node, db); err != nil {

@@ -36,6 +36,9 @@ type request struct {
 	Changes []string // the folders whose changes are wanted; restic is to read their copies
 	// AwaitHold is answered once the pause with that Hold has begun. EndHold lets that pause end.
 	AwaitHold, EndHold int
+	// StartBackup opens a backup on the PostgreSQL of an observed tree. StopBackup and CloseBackup name that folder.
+	StartBackup             *startBackupRequest
+	StopBackup, CloseBackup string
 }
 
 type observeRequest struct {
@@ -96,6 +99,9 @@ type answer struct {
 	Located  []located
 	Trees    []treeAnswer // none where a pause has not begun
 	Pause    pauseOutcome
+
+	HasStartedBackup bool
+	WithoutWAL       []string // the folders that were laid out without a PostgreSQL's separate WAL directory
 }
 
 type observed struct {
@@ -108,8 +114,9 @@ type observed struct {
 }
 
 type located struct {
-	Folder, Path string
-	HasChanged   bool
+	Folder, Path       string
+	HasChanged, IsGone bool
+	IsOfOpenBackup     bool // it is in the data directory of a PostgreSQL whose backup is open
 }
 
 type treeAnswer struct {

@@ -47,6 +47,7 @@ type hostTree struct {
 	*changes.Tree
 	place   host.OwnPlace
 	counter *fileCounter // of the last walk
+	backup  *openBackup  // of the PostgreSQL in it, or nil
 }
 
 // RunReadHelper is what "requeen host-helper read DIR" does on a host: it answers requests until its input ends, and
@@ -137,7 +138,7 @@ func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error
 	case q.Images != nil:
 		a.Archives, err = h.saveImages(ctx, *q.Images)
 	case q.LayOut != nil:
-		err = h.layOut(q.LayOut)
+		a.WithoutWAL, err = h.layOut(q.LayOut)
 		debug.FreeOSMemory() // restic runs next
 	case q.Locate != nil:
 		a.Located = lists.Map(q.Locate, h.locate)
@@ -154,13 +155,33 @@ func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error
 	case q.EndHold != 0:
 		close(h.hold(q.EndHold).ended)
 	case q.Changes != nil:
-		for _, folder := range q.Changes {
-			t := h.tree(folder)
-			a.Trees = append(a.Trees, treeAnswer{Size: t.Size, Census: t.counter.resultIn(t.Path), Changes: t.Changes()})
-		}
-		err = host.WriteResticArguments(h.dir, nil, []string{restic.CopiesDir})
+		a.Trees, err = h.layOutChanges(q.Changes)
+	case q.StartBackup != nil:
+		a.HasStartedBackup, err = h.startBackup(ctx, *q.StartBackup)
+	case q.StopBackup != "":
+		err = h.stopBackup(q.StopBackup)
+	case q.CloseBackup != "":
+		err = h.closeBackup(q.CloseBackup)
 	}
 	return a, err
+}
+
+// layOutChanges returns the changes of some trees, and makes their contents ready for restic.
+func (h *hostHelper) layOutChanges(folders []string) (trees []treeAnswer, _ error) {
+	paths := []string{restic.CopiesDir}
+	for _, folder := range folders {
+		t := h.tree(folder)
+		a := treeAnswer{Size: t.Size, Changes: t.Changes()}
+		if b := t.backup; b != nil { // the census of its first walk stays, which has the omitted files
+			a.Changes, paths = append(a.Changes, b.added...), append(paths, b.walPaths...)
+			a.Size.Entries += b.size.Entries
+			a.Size.Bytes += b.size.Bytes
+		} else {
+			a.Census = t.counter.resultIn(t.Path)
+		}
+		trees = append(trees, a)
+	}
+	return trees, host.WriteResticArguments(h.dir, nil, paths)
 }
 
 func (h *hostHelper) tree(folder string) *hostTree {
@@ -250,7 +271,7 @@ func (h *hostHelper) spool(ctx context.Context, q spoolRequest) ([]byte, error) 
 }
 
 // layOut makes the folders ready for restic.
-func (h *hostHelper) layOut(folders []string) error {
+func (h *hostHelper) layOut(folders []string) (withoutWAL []string, _ error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var options, paths []string
@@ -262,12 +283,15 @@ func (h *hostHelper) layOut(folders []string) error {
 		}
 		t := h.trees[folder]
 		if err := os.Symlink(path.Dir(t.Path), path.Join(h.dir, folder)); err != nil && !errors.Is(err, fs.ErrExist) {
-			return err
+			return nil, err
+		}
+		if h.omitSeparateWAL(t) {
+			withoutWAL = append(withoutWAL, folder)
 		}
 		top := path.Join(folder, path.Base(t.Path)) // by its name: of "." restic would not keep the owner and the mode
 		options, paths, trees = append(options, t.place.ResticOptions(path.Join(h.dir, top))...), append(paths, top), append(trees, t.Tree)
 	}
-	return cmp.Or(changes.Flush(trees), host.WriteResticArguments(h.dir, options, paths))
+	return withoutWAL, cmp.Or(changes.Flush(trees), host.WriteResticArguments(h.dir, options, paths))
 }
 
 // locate finds the source of a path that restic names: from the top of the snapshot, or in the helper's directory.
@@ -282,7 +306,10 @@ func (h *hostHelper) locate(named string) located {
 		_, inside, _ := strings.Cut(below, "/")
 		relative = cmp.Or(inside, ".")
 	}
-	return located{Folder: folder, Path: path.Join(path.Dir(t.Path), below), HasChanged: t.NoteUnread(relative)}
+	file := path.Join(path.Dir(t.Path), below)
+	_, err := os.Lstat(file)
+	return located{Folder: folder, Path: file, HasChanged: t.NoteUnread(relative), IsGone: errors.Is(err, fs.ErrNotExist),
+		IsOfOpenBackup: t.holdsOpenBackup(relative)}
 }
 
 func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {

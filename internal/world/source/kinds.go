@@ -144,6 +144,9 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 			it.mayHaveDatabase = isIdle || len(it.stores.dirs) > 0
 			return nil
 		}
+		if b.startPostgreSQL(ctx, it, list) {
+			return nil
+		}
 		copied, patterns := copiedApart(list)
 		rest := files
 		rest.Exclude, rest.IsSteady = slices.Concat(files.Exclude, patterns), true
@@ -157,9 +160,7 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		b.checkStores(ctx, &it.out, list, it.stores)
 		it.beside = live
 		it.isTree, it.out.Data.Estimated, it.out.Data.Allocated = false, false, 0
-		if d := &it.out.Data; d.Consistency == state.DataPaused {
-			d.Consistency = state.DataLive // only its databases are of one moment
-		}
+		it.readWithoutPause()
 		return nil
 	})
 }

@@ -113,6 +113,11 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 	if d.IsAutomatic {
 		s.Services, s.Containers, s.Databases = slices.Clone(d.Services), slices.Clone(d.Containers), slices.Clone(d.Databases)
 	}
+	if d.Incremental {
+		for i, db := range s.Databases {
+			s.Databases[i] = db.Incrementally()
+		}
+	}
 	if d.Dump != nil {
 		s.Dump = data.DumpOf(d.Dump)
 		s.Dump.Mounts = p.Cluster.DataMounts(d.Dump.Service)

@@ -134,6 +134,20 @@ func (t *Tree) Close() { _ = t.root.Close() }
 // IsFile reports whether the source is a single file.
 func (t *Tree) IsFile() bool { return t.file != "" }
 
+// PathOf returns the relative path at which the tree has an open directory.
+func (t *Tree) PathOf(dir *os.File) (relative string, isInside bool) {
+	var wanted, found unix.Stat_t
+	if unix.Fstat(int(dir.Fd()), &wanted) != nil {
+		return "", false
+	}
+	for relative, d := range t.baseline {
+		if d.inode == wanted.Ino && unix.Lstat(path.Join(t.Path, relative), &found) == nil && found.Dev == wanted.Dev {
+			return relative, true
+		}
+	}
+	return "", false
+}
+
 func (t *Tree) note(l listing) {
 	d := &directory{inode: t.inode(&l.stat), own: t.mark("", &l.stat), files: make([]mark, 0, len(l.files))}
 	for i := range l.files {

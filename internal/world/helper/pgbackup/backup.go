@@ -1,0 +1,196 @@
+package pgbackup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+)
+
+// ErrUnsupported marks a server that only pg_basebackup can copy.
+var ErrUnsupported = errors.New("the low-level backup API does not cover it")
+
+// Server is a running server, as its host sees it.
+type Server struct {
+	DataDirectory string // on the host
+	Root          string // the host's path to the container's root directory
+	Client        Client
+}
+
+// Backup is a backup in progress. One goroutine at a time may use it.
+type Backup struct {
+	// Omitted are the patterns of the files that the caller must not copy, relative to the data directory.
+	Omitted []string
+	// WAL is the server's pg_wal, which may be on another volume.
+	WAL *os.Root
+
+	session  *session
+	data     *os.Root
+	settings settings
+	control  []byte
+	needed   walRange
+}
+
+type settings struct {
+	Version     int    `json:"version"`
+	IsSuperuser bool   `json:"is_superuser"`
+	IsStandby   bool   `json:"is_standby"`
+	Tablespaces int    `json:"tablespaces"`
+	SegmentSize uint64 `json:"segment_size"`
+	PageSize    uint64 `json:"page_size"`
+}
+
+const (
+	slotName = `'requeen_' || pg_backend_pid()`
+
+	// A checkpoint may take long, and the session is idle while the files are read.
+	disableTimeouts = `select count(set_config(name, '0', false)) from pg_settings
+		where name in ('statement_timeout', 'idle_session_timeout', 'transaction_timeout')`
+
+	selectSettings = `select current_setting('server_version_num')::int as version,
+		current_setting('is_superuser')::bool as is_superuser, pg_is_in_recovery() as is_standby,
+		(select count(*) from pg_tablespace where spcname not in ('pg_default', 'pg_global')) as tablespaces,
+		pg_size_bytes(current_setting('wal_segment_size')) as segment_size,
+		current_setting('wal_block_size')::int as page_size`
+)
+
+// calls returns the calls that start a non-exclusive backup with an immediate checkpoint, and that stop it without
+// waiting for the server's archive_command.
+func (s settings) calls() (start, stop string) {
+	if s.Version < 150000 {
+		return "pg_start_backup('requeen', true, false)", "pg_stop_backup(false, false)"
+	}
+	return "pg_backup_start('requeen', true)", "pg_backup_stop(false)"
+}
+
+// Start begins a backup. The caller must close it.
+func Start(server Server) (*Backup, error) {
+	b := &Backup{session: connect(server.Client)}
+	if err := b.start(server); err != nil {
+		b.Close()
+		return nil, err
+	}
+	return b, nil
+}
+
+func (b *Backup) start(server Server) (err error) {
+	if err := b.openDirectories(server); err != nil {
+		return err
+	}
+	if _, err := query[struct{}](b.session, disableTimeouts); err != nil {
+		return err
+	}
+	if err := b.readSettings(); err != nil {
+		return err
+	}
+	start, _ := b.settings.calls()
+	for _, call := range []string{"pg_create_physical_replication_slot(" + slotName + ", true, true)", start} {
+		if _, err := query[struct{}](b.session, "select * from "+call); err != nil {
+			return err
+		}
+	}
+	if b.control, err = readControlFile(b.data.FS()); err != nil {
+		return err
+	}
+	b.Omitted, err = omittedFiles(b.data.FS())
+	return err
+}
+
+// openDirectories reads the two paths that the client prints first.
+func (b *Backup) openDirectories(server Server) error {
+	dataPath, dataErr := b.session.line()
+	walPath, walErr := b.session.line()
+	if err := cmp.Or(dataErr, walErr); err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(server.Root)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }()
+	if b.data, err = root.OpenRoot(path.Join(".", dataPath)); err != nil {
+		return err
+	}
+	inContainer, containerErr := b.data.Stat(".")
+	onHost, hostErr := os.Stat(server.DataDirectory)
+	if containerErr != nil || hostErr != nil || !os.SameFile(inContainer, onHost) {
+		return fmt.Errorf("%w: its data directory is not %s", ErrUnsupported, server.DataDirectory)
+	}
+	b.WAL, err = root.OpenRoot(path.Join(".", walPath))
+	return err
+}
+
+func (b *Backup) readSettings() (err error) {
+	switch b.settings, err = query[settings](b.session, selectSettings); {
+	case err != nil:
+		return err
+	case b.settings.IsStandby:
+		return fmt.Errorf("%w: it is a standby", ErrUnsupported)
+	case !b.settings.IsSuperuser:
+		return fmt.Errorf("%w: its container has no superuser's login", ErrUnsupported)
+	case b.settings.Tablespaces > 0:
+		return fmt.Errorf("%w: it has tablespaces", ErrUnsupported)
+	}
+	return nil
+}
+
+// Additions are the files that complete a copy of the data directory.
+type Additions struct {
+	// Contents has the small files, by their paths in the data directory.
+	Contents map[string][]byte
+	// WALFiles are the names of the files in Backup.WAL that belong into pg_wal. The server no longer writes to them.
+	WALFiles []string
+	// File and Directory have the owner and the mode for new entries.
+	File, Directory fs.FileInfo
+}
+
+// Stop ends the backup. It fails if the session was lost at any time since Start.
+func (b *Backup) Stop() (a Additions, _ error) {
+	_, stop := b.settings.calls()
+	stopped, err := query[struct{ LSN, LabelFile string }](b.session, "select * from "+stop)
+	if err != nil {
+		return a, err
+	}
+	if err := b.readSettings(); err != nil { // a tablespace may be new
+		return a, err
+	}
+	if b.needed, err = parseRange(stopped.LabelFile, stopped.LSN, b.settings); err != nil {
+		return a, err
+	}
+	entries, err := fs.ReadDir(b.WAL.FS(), ".")
+	if err != nil {
+		return a, err
+	}
+	a.WALFiles = b.needed.segmentNames()
+	for _, entry := range entries {
+		if strings.HasSuffix(entry.Name(), ".history") {
+			a.WALFiles = append(a.WALFiles, entry.Name())
+		}
+	}
+	a.Contents = map[string][]byte{"backup_label": []byte(stopped.LabelFile), controlFile: b.control}
+	for _, name := range a.WALFiles { // a restored server must not archive them again
+		a.Contents["pg_wal/archive_status/"+name+".done"] = nil
+	}
+	if a.File, err = b.data.Stat(controlFile); err != nil {
+		return a, err
+	}
+	a.Directory, err = b.data.Stat(path.Dir(controlFile))
+	return a, err
+}
+
+// Verify checks that the server still has every page of the backup's WAL. A finished segment keeps its content for as
+// long as it keeps its name, so what the caller has read since Stop is complete too.
+func (b *Backup) Verify() error { return b.needed.verify(b.WAL.FS()) }
+
+// Close ends the session, and with it the slot and a backup that was not stopped.
+func (b *Backup) Close() {
+	b.session.close()
+	for _, dir := range []*os.Root{b.data, b.WAL} {
+		if dir != nil {
+			_ = dir.Close()
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package pgbackup
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+)
+
+const controlFile = "global/pg_control"
+
+// alwaysOmitted are the files that Stop replaces, and those that PostgreSQL's manual says to leave out.
+var alwaysOmitted = []string{
+	controlFile, "pg_wal", "backup_label", "tablespace_map", "backup_manifest",
+	"postmaster.pid", "postmaster.opts", "postgresql.auto.conf.tmp", "current_logfiles.tmp",
+	"pg_replslot/*", "pg_dynshmem/*", "pg_notify/*", "pg_serial/*", "pg_snapshots/*", "pg_stat_tmp/*", "pg_subtrans/*",
+	"pgsql_tmp*", "base/pgsql_tmp*", "global/pg_internal.init*", "base/*/pg_internal.init*",
+	"base/*/t[0-9]*_[0-9]*", // temporary tables
+}
+
+// maxUnlogged limits the patterns, since each file is matched against all. Further unlogged relations are copied,
+// which does no harm.
+const maxUnlogged = 100
+
+// omittedFiles adds the contents of unlogged relations, which a restored server replaces by their init forks.
+func omittedFiles(data fs.FS) ([]string, error) {
+	initForks, err := fs.Glob(data, "base/[0-9]*/[0-9]*_init")
+	patterns := slices.Clone(alwaysOmitted)
+	for _, fork := range initForks[:min(len(initForks), maxUnlogged)] {
+		relation := strings.TrimSuffix(fork, "_init")
+		patterns = append(patterns, relation, relation+"[._][0-9fv]*") // further segments, _fsm and _vm
+	}
+	return patterns, err
+}
+
+// readControlFile returns pg_control. A read can overlap the server's write, and no WAL repairs that file.
+func readControlFile(data fs.FS) ([]byte, error) {
+	const attempts, interval = 20, 10 * time.Millisecond
+	for range attempts {
+		content, err := fs.ReadFile(data, controlFile)
+		if err != nil || hasValidChecksum(content) {
+			return content, err
+		}
+		time.Sleep(interval)
+	}
+	return nil, fmt.Errorf("%s has no valid checksum", controlFile)
+}
+
+// hasValidChecksum looks for the CRC-32C of the fields before it. Its offset differs between versions, but the fields
+// always fit into one sector.
+func hasValidChecksum(control []byte) bool {
+	const firstOffset, sectorSize = 128, 512
+	table := crc32.MakeTable(crc32.Castagnoli)
+	for offset := firstOffset; offset+crc32.Size <= min(len(control), sectorSize); offset += crc32.Size {
+		if crc32.Checksum(control[:offset], table) == binary.NativeEndian.Uint32(control[offset:]) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,65 @@
+package pgbackup
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+)
+
+// Client runs database.BackupSessionCommand in the server's container, until its input ends.
+type Client func(stdin io.Reader, stdout io.Writer) error
+
+// session is one connection to the server.
+type session struct {
+	input  *io.PipeWriter
+	output *bufio.Reader
+	ended  chan struct{}
+}
+
+func connect(client Client) *session {
+	stdin, input := io.Pipe()
+	output, stdout := io.Pipe()
+	s := &session{input: input, output: bufio.NewReader(output), ended: make(chan struct{})}
+	go func() {
+		defer close(s.ended)
+		err := cmp.Or(client(stdin, stdout), errors.New("the connection to the server has ended"))
+		_, _ = stdin.CloseWithError(err), stdout.CloseWithError(err)
+	}()
+	return s
+}
+
+func (s *session) line() (string, error) {
+	line, err := s.output.ReadString('\n')
+	return strings.TrimSuffix(line, "\n"), err
+}
+
+// query runs a statement that returns exactly one row, and decodes its columns by their names.
+func query[Row any](s *session, statement string) (row Row, _ error) {
+	if _, err := fmt.Fprintf(s.input, "select row_to_json(result) from (%s) result;\n", statement); err != nil {
+		return row, err
+	}
+	line, err := s.line()
+	if err != nil {
+		return row, err
+	}
+	if err := json.Unmarshal([]byte(line), &row); err != nil {
+		return row, fmt.Errorf("the answer of psql can't be read: %w", err)
+	}
+	return row, nil
+}
+
+// closeTimeout bounds the wait for psql, which can't exit while its container is paused.
+const closeTimeout = 5 * time.Second
+
+func (s *session) close() {
+	_ = s.input.Close()
+	select {
+	case <-s.ended:
+	case <-time.After(closeTimeout):
+	}
+}

@@ -1,0 +1,90 @@
+package pgbackup
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+)
+
+// walRange is the WAL that a server replays to make a backup consistent. end is the first position after it.
+type walRange struct {
+	timeline              uint32
+	start, end            uint64
+	segmentSize, pageSize uint64
+}
+
+// parseRange reads the start from a backup_label, and the end from a position such as 1/A0000F8.
+func parseRange(label, end string, s settings) (walRange, error) {
+	r := walRange{segmentSize: s.SegmentSize, pageSize: s.PageSize}
+	var startHigh, startLow, endHigh, endLow uint64
+	_, startErr := fmt.Sscanf(label, "START WAL LOCATION: %X/%X (file %8X", &startHigh, &startLow, &r.timeline)
+	_, endErr := fmt.Sscanf(end, "%X/%X", &endHigh, &endLow)
+	r.start, r.end = startHigh<<32|startLow, endHigh<<32|endLow
+	hasSizes := r.pageSize >= pageAddressEnd && r.segmentSize >= r.pageSize
+	if startErr != nil || endErr != nil || r.end <= r.start || !hasSizes {
+		return r, fmt.Errorf("the server's backup label %q and stop position %q name no range of WAL", label, end)
+	}
+	return r, nil
+}
+
+// segments returns the first position of each segment file.
+func (r walRange) segments() (positions []uint64) {
+	for position := r.start - r.start%r.segmentSize; position < r.end; position += r.segmentSize {
+		positions = append(positions, position)
+	}
+	return positions
+}
+
+func (r walRange) segmentName(position uint64) string {
+	return fmt.Sprintf("%08X%08X%08X", r.timeline, position>>32, position%(1<<32)/r.segmentSize)
+}
+
+func (r walRange) segmentNames() (names []string) {
+	for _, position := range r.segments() {
+		names = append(names, r.segmentName(position))
+	}
+	return names
+}
+
+// The header of each WAL page has the page's own position in these bytes. A recycled file has older positions there.
+const pageAddressStart, pageAddressEnd = 8, 16
+
+func (r walRange) verify(wal fs.FS) error {
+	for _, position := range r.segments() {
+		err := r.verifySegment(wal, position)
+		if errors.Is(err, fs.ErrNotExist) {
+			err = errors.New("the server has removed it, as it does beyond max_slot_wal_keep_size")
+		}
+		if err != nil {
+			return fmt.Errorf("the backup needs the WAL segment %s, but %w", r.segmentName(position), err)
+		}
+	}
+	return nil
+}
+
+func (r walRange) verifySegment(wal fs.FS, first uint64) error {
+	info, err := fs.Lstat(wal, r.segmentName(first))
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() || uint64(info.Size()) != r.segmentSize {
+		return fmt.Errorf("that is not a file of %d bytes", r.segmentSize)
+	}
+	file, err := wal.Open(info.Name())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	page := make([]byte, r.pageSize)
+	for position := first; position < min(r.end, first+r.segmentSize); position += r.pageSize {
+		if _, err := io.ReadFull(file, page); err != nil {
+			return err
+		}
+		if binary.NativeEndian.Uint64(page[pageAddressStart:pageAddressEnd]) != position {
+			return fmt.Errorf("its page at byte %d is missing", position-first)
+		}
+	}
+	return nil
+}
