@@ -29,7 +29,7 @@ backup "all" {
   }
 
   # The panel's own directory and database are found like any application's.
-  # PostgreSQL is copied by pg_basebackup, while it runs.
+  # PostgreSQL is copied while it runs.
   applications {
     exclude = ["directory./etc/dokploy/logs"]
   }
