@@ -78,13 +78,21 @@ func (r walRange) verifySegment(wal fs.FS, first uint64) error {
 	}
 	defer func() { _ = file.Close() }()
 	page := make([]byte, r.pageSize)
+	isLast := r.end <= first+r.segmentSize
+	expected := first
 	for position := first; position < min(r.end, first+r.segmentSize); position += r.pageSize {
 		if _, err := io.ReadFull(file, page); err != nil {
 			return err
 		}
-		if binary.NativeEndian.Uint64(page[pageAddressStart:pageAddressEnd]) != position {
-			return fmt.Errorf("its page at byte %d is missing", position-first)
+		address := binary.NativeEndian.Uint64(page[pageAddressStart:pageAddressEnd])
+		// A WAL switch, as by archive_timeout, fills the rest of a segment with zeros.
+		if isPadding := address == 0 && position > first && !isLast; isPadding {
+			continue
 		}
+		if address != position || position != expected {
+			return fmt.Errorf("its page at byte %d is missing", expected-first)
+		}
+		expected += r.pageSize
 	}
 	return nil
 }
