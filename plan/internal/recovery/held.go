@@ -128,6 +128,12 @@ func (p *ladder) HoldsOneOfTwo() bool {
 	return slices.ContainsFunc(others, func(epoch string) bool { return !l.Outlived(epoch, held[0]) })
 }
 
+// hostShowsNewest reports whether a host is in one of the newest epochs. Otherwise only backups have them.
+func (p *ladder) hostShowsNewest() bool {
+	l := p.Cluster.Lineage()
+	return slices.ContainsFunc(l.Newest(), func(epoch string) bool { return l[epoch].Shown })
+}
+
 // chooseVersion leaves it to a person which version of the swarm lives on, and tells whether there are several.
 func (p *ladder) chooseVersion() bool {
 	l := p.Cluster.Lineage()
@@ -150,6 +156,9 @@ func (p *ladder) chooseVersion() bool {
 		reason = fmt.Sprintf("There are %d versions of the swarm, and nothing shows that one came from another: ", len(seen))
 		remedy = "Decide which one to keep. Keep the engines of all others stopped, move their swarm directories aside, and move their backups out of the repository. Then plan again."
 	}
+	if !p.hostShowsNewest() {
+		remedy += " If none of them runs anywhere: requeen plan -restore=latest"
+	}
 	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Reason: words.Sentence(reason + strings.Join(seen, "; ")), Remedy: remedy})
 	return true
 }
@@ -158,6 +167,9 @@ func (p *ladder) chooseVersion() bool {
 // shows, and says so of the others. It is false where the history was split, so
 // that nobody but a person can choose.
 func (p *ladder) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool) {
+	if isGoneEverywhere := len(list)+len(p.Cluster.UnseenManagers()) == 0; isGoneEverywhere && !p.hostShowsNewest() {
+		return nil, true // no version can be alive, so the choice is that of the latest backup
+	}
 	if p.chooseVersion() {
 		return nil, false
 	}

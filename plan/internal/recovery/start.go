@@ -195,7 +195,7 @@ func (p *starting) startsLater(list []*cluster.Node) {
 // tell: the recovery may have been a trial elsewhere, and its backups may hold what came since.
 func (p *starting) leftQuorum(old []*cluster.Node) {
 	l := p.Cluster.Lineage()
-	if slices.ContainsFunc(l.Newest(), func(epoch string) bool { return l[epoch].Shown }) && p.chooseVersion() {
+	if p.hostShowsNewest() && p.chooseVersion() {
 		return
 	}
 	var newer []string
