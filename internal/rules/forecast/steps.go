@@ -239,7 +239,9 @@ func (s *service) followData() {
 		}
 		s.replace(t)
 	}
-	s.tie = ""
+	if homes[0].TakesTasks() { // the tie ends only once a task runs
+		s.tie = ""
+	}
 }
 
 // restores returns the restored sources that the service mounts or is fed with.

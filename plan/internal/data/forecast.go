@@ -16,7 +16,6 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/selection"
-	"github.com/requeen/requeen/schema"
 )
 
 // Forecast writes into the plan what a recovery does to each service and container. It returns the services to wait
@@ -56,7 +55,8 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 				problems[text] = append(problems[text], a.Name)
 			}
 		}
-		if isHeld := result.Outcome == document.Waits && (isOfLostManager || !result.Homes[0].IsLost()); f.Ran && !isHeld {
+		isHeld := result.Outcome == document.Waits && (isOfLostManager || !result.Homes[0].IsLost())
+		if f.Ran && !isHeld && !r.waitsForActivation(a, result) {
 			awaited = append(awaited, a.Name)
 		}
 		if !result.Outcome.IsTrouble() && len(f.Problems) > 0 && f.Ran {
@@ -75,22 +75,24 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 	return awaited, lacks
 }
 
+// waitsForActivation reports whether a service can only run on nodes that are declared as drained or paused.
+func (r Restore) waitsForActivation(a *state.Application, result forecast.Result) bool {
+	return slices.ContainsFunc(r.To.inactiveTakers(a), func(n TargetNode) bool {
+		hasData := result.Outcome == document.Waits && result.Keeper != nil && result.Keeper.Declared == n.Declared
+		return hasData || len(r.To.Takers(a)) == 0
+	})
+}
+
 // recovered returns the swarm at the end of the recovery.
 func (p *Planner) recovered(r Restore) *forecast.World {
 	swarm := forecast.Recovery{Services: r.To.Services, Constraints: r.To.constraints, Steps: p.Plan.Steps, Ties: p.Plan.Recovery.Ties,
 		Formers:  lists.Map(r.To.Formers, func(f cluster.Former) state.BackupNode { return f.BackupNode }),
 		IsSpared: func(m state.DataMount) bool { return p.isSpared(r, m) }}
-	for _, n := range r.To.Nodes {
+	for _, n := range slices.Concat(r.To.Nodes, r.To.Inactive) {
 		if n.Declared != nil || !r.wasManager(n.ID) {
 			swarm.Nodes = append(swarm.Nodes, forecast.Node{SwarmNode: n.SwarmNode, Declared: n.Declared, HasUnknownLabels: !n.LabelsKnown})
 		} else {
 			swarm.Formers = append(swarm.Formers, state.BackupNode{NodeID: n.ID, Hostname: n.Hostname})
-		}
-	}
-	for _, n := range p.Cluster.Nodes {
-		if availability := n.Declared.Availability; availability != "" && availability != schema.AvailabilityActive && n.NodeID() != "" {
-			entry := state.SwarmNode{ID: n.NodeID(), Hostname: n.Host.Hostname, Role: n.Declared.Role, Availability: availability, Labels: n.Declared.Labels}
-			swarm.Nodes = append(swarm.Nodes, forecast.Node{SwarmNode: entry, Declared: n, HasUnknownLabels: n.Declared.Labels == nil})
 		}
 	}
 	return forecast.Recovered(p.Cluster, swarm)

@@ -42,6 +42,9 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 			users = lists.Filter(users, func(a *state.Application) bool { return p.Plan.ImageOf(a.Name).Service != "" })
 		}
 		takers, forContainers := imageTakers(to, users), p.containerNodes(b, reference)
+		if len(takers) == 0 { // its services fit no node, but later backups need the image
+			takers = lists.Filter(imageTakers(to, nil), func(n *cluster.Node) bool { return n == p.Cluster.Successor(d.Node, d.NodeID) })
+		}
 		if len(users) == 0 && len(all)+len(forContainers) > 0 {
 			takers = nil
 		}
@@ -92,17 +95,17 @@ func UsersOfImage(to *Target, reference string) (list []*state.Application) {
 	return list
 }
 
-// imageTakers returns the nodes in reach on which one of the services may start; all where none is known.
-func imageTakers(to *Target, users []*state.Application) (list []*cluster.Node) {
-	takes := map[string]bool{}
-	for _, a := range users {
-		for _, n := range to.Takers(a) {
-			takes[n.ID] = true
-		}
-	}
-	for _, n := range to.Nodes {
-		isInReach := n.Declared != nil && n.Declared.Doubt == nil && n.Declared.Host.Looked == state.Present
-		if isInReach && (len(users) == 0 || takes[n.ID]) {
+// imageTakers returns the nodes in reach on which one of the services may start, now or once the node is active.
+// It returns all where no service is known.
+func imageTakers(to *Target, users []*state.Application) []*cluster.Node {
+	return inReach(lists.Filter(slices.Concat(to.Nodes, to.Inactive), func(n TargetNode) bool {
+		return len(users) == 0 || slices.ContainsFunc(users, func(a *state.Application) bool { return len(to.unfulfilled(a, n)) == 0 })
+	}))
+}
+
+func inReach(nodes []TargetNode) (list []*cluster.Node) {
+	for _, n := range nodes {
+		if n.Declared != nil && n.Declared.Doubt == nil && n.Declared.Host.Looked == state.Present {
 			list = append(list, n.Declared)
 		}
 	}
@@ -242,7 +245,10 @@ func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, req
 
 // expectedNodes returns the nodes that may run a service, and of those only the ones that do so now, if any does.
 func (p *Images) expectedNodes(a *state.Application, to *Target) []*cluster.Node {
-	takers := imageTakers(to, []*state.Application{a})
+	takers := inReach(to.Takers(a))
+	if len(takers) == 0 {
+		takers = inReach(to.inactiveTakers(a))
+	}
 	if current := lists.Filter(takers, func(n *cluster.Node) bool { return len(runningImages(n, a.Name)) > 0 }); len(current) > 0 {
 		return current
 	}

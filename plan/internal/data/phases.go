@@ -284,7 +284,10 @@ func (p *Planner) awaitedServices(r Restore) (names []string) {
 	}
 	names = append(r.stoppedServices(), lists.Map(r.dumps(), func(d Restored) string { return d.Place.Dump.Service })...)
 	for _, load := range r.Images {
-		names = append(names, load.Waiting...)
+		names = append(names, lists.Filter(load.Waiting, func(name string) bool {
+			a := state.FindApplication(r.To.Services, name)
+			return a == nil || len(r.To.Takers(a)) > 0
+		})...)
 	}
 	return lists.Filter(names, func(name string) bool {
 		a := p.Cluster.Application(name)

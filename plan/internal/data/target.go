@@ -84,6 +84,7 @@ type Target struct {
 	Services []state.Application
 	Known    bool
 	Nodes    []TargetNode // that take tasks
+	Inactive []TargetNode // that are drained or paused
 	// Arriving are the hosts that get their data before they take tasks, as in a refill or a move.
 	Arriving []*cluster.Node
 	Formers  []cluster.Former
@@ -109,8 +110,11 @@ func (p *Places) LiveTarget(b *state.Backup) *Target {
 	swarm := p.Cluster.Observed.Swarm
 	d := &Target{Services: swarm.Applications, Known: true}
 	for _, n := range swarm.Nodes {
+		node := TargetNode{SwarmNode: n, Declared: p.Cluster.DeclaredAs(n.ID), LabelsKnown: true}
 		if n.TakesTasks() {
-			d.Nodes = append(d.Nodes, TargetNode{SwarmNode: n, Declared: p.Cluster.DeclaredAs(n.ID), LabelsKnown: true})
+			d.Nodes = append(d.Nodes, node)
+		} else if n.Ready() {
+			d.Inactive = append(d.Inactive, node)
 		}
 	}
 	for _, f := range p.formerNodes(b) {
@@ -160,6 +164,11 @@ func (d *Target) keptConstraints(a *state.Application) []string {
 // from none.
 func (d *Target) Takers(a *state.Application) (list []TargetNode) {
 	return lists.Filter(d.Nodes, func(n TargetNode) bool { return len(d.unfulfilled(a, n)) == 0 })
+}
+
+// inactiveTakers returns the nodes that a service may start on once they are active.
+func (d *Target) inactiveTakers(a *state.Application) []TargetNode {
+	return lists.Filter(d.Inactive, func(n TargetNode) bool { return len(d.unfulfilled(a, n)) == 0 })
 }
 
 // unfulfilled returns the constraints that keep a service from a node, as its spec has them now.
@@ -312,7 +321,7 @@ func (p *Planner) DropUnfulfilledConstraints(r Restore) {
 // that keep the service from the node with its data, or else the fewest. It returns all that the service has lost.
 func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	ran := r.Purpose == Recovery && r.ran(a) || r.Purpose == Continuation && p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
-	if !ran || len(r.To.Takers(a)) > 0 || slices.ContainsFunc(p.Cluster.Nodes, r.To.lacks) {
+	if !ran || len(r.To.Takers(a))+len(r.To.inactiveTakers(a)) > 0 || slices.ContainsFunc(p.Cluster.Nodes, r.To.lacks) {
 		return r.To.dropped[a.Name]
 	}
 	nodes := lists.Filter(r.To.Nodes, func(n TargetNode) bool { return n.Declared != nil })

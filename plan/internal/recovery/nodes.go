@@ -140,12 +140,18 @@ func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Ta
 	d := &data.Target{Known: store != nil, Formers: p.Cluster.FormerNodes(b, store)}
 	for _, n := range p.Cluster.Nodes {
 		id := p.recoveredID(n, b)
-		if id == "" || n.Declared.Availability != "" && n.Declared.Availability != schema.AvailabilityActive {
+		if id == "" {
 			continue
 		}
 		labels, areKnown := p.recoveredLabels(n, b, store)
 		entry := state.SwarmNode{ID: id, Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: labels}
-		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: areKnown})
+		node := data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: areKnown}
+		if cmp.Or(n.Declared.Availability, schema.AvailabilityActive) == schema.AvailabilityActive {
+			d.Nodes = append(d.Nodes, node)
+		} else {
+			node.Availability = n.Declared.Availability
+			d.Inactive = append(d.Inactive, node)
+		}
 	}
 	if store != nil {
 		d.Services = store.Applications
