@@ -237,8 +237,10 @@ type ObjectBack struct {
 	OtherSubnet bool `json:"other_subnet,omitempty"`
 	// Subnets are those that a network gets in place of its own, some of which are taken.
 	Subnets []string `json:"subnets,omitempty"`
-	// Home is the ID of the node that has the data of a new service. It is tied to that node until it runs there.
+	// Home is the ID of the node that has the data of a service. It is tied to that node until it runs there.
 	Home string `json:"home,omitempty"`
+	// Constraints are the placement constraints that a service gets in place of its own, to stay with its data.
+	Constraints []string `json:"constraints,omitempty"`
 	// Image is the reference that a service gets in place of its own; see ServiceImage.
 	Image string `json:"image,omitempty"`
 }

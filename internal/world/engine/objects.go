@@ -33,7 +33,8 @@ type Wanted struct {
 	// OtherSubnet lets the swarm choose the subnet of a network, and Subnets are others than its own.
 	OtherSubnet bool
 	Subnets     []string
-	Home        state.Home // the node on which a new service starts, "" for any
+	Home        state.Home // the node on which a service starts, "" for any
+	Constraints []string   // the placement constraints that a service gets, nil for its own
 	Image       string     // the reference that a service gets, "" for its own
 }
 
@@ -201,6 +202,9 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 		return notHeld("service", w)
 	}
 	was := withImage(held.Services[i], w.Image)
+	if len(w.Constraints) > 0 {
+		setConstraints(&was.Spec, w.Constraints)
+	}
 	restored := *was
 	if held.Finished[was.Spec.Name] && was.Spec.Mode.Replicated != nil { // a new task would do its work a second time
 		restored.Spec.Mode.Replicated = &swarm.ReplicatedService{Replicas: new(uint64)}
@@ -210,15 +214,14 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 		return &Error{Call: "create service " + was.Spec.Name, Cause: err}
 	}
 	c.Hostnames.nameService(spec)
+	if w.Home != "" {
+		setConstraints(spec, state.WithHome(placedBy(spec), w.Home))
+	}
 	at := slices.IndexFunc(now.Services, func(s swarm.Service) bool { return s.Spec.Name == spec.Name })
 	switch {
 	case at < 0 && w.Version != 0:
 		return &Error{Call: "update service " + spec.Name, Kind: ErrTaken, Cause: errors.New("it was removed meanwhile")}
 	case at < 0:
-		if w.Home != "" {
-			spec.TaskTemplate.Placement = cmp.Or(spec.TaskTemplate.Placement, &swarm.Placement{})
-			stayOn(spec, w.Home)
-		}
 		return c.createService(ctx, spec, held.Swap[was.ID], held.RegistryAuth[was.ID])
 	case sameService(held, was, now, &now.Services[at]), sameService(held, &restored, now, &now.Services[at]):
 		return nil
@@ -234,6 +237,12 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 		return &Error{Call: "update service " + spec.Name, Kind: ErrVersionConflict, Cause: errors.New("it has changed right now")}
 	}
 	return c.replaceService(ctx, there, spec, held.Swap[was.ID], loginFor(repositoryOf(spec), repositoryOf(&there.Spec), held.RegistryAuth[was.ID]))
+}
+
+// setConstraints gives a spec other constraints, in a copy of its placement.
+func setConstraints(spec *swarm.ServiceSpec, constraints []string) {
+	changed := *cmp.Or(spec.TaskTemplate.Placement, &swarm.Placement{})
+	changed.Constraints, spec.TaskTemplate.Placement = slices.Clone(constraints), &changed
 }
 
 // withImage returns a copy of a service with another image, or for "" with its own.

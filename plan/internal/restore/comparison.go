@@ -72,6 +72,9 @@ func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
 	})
 	for _, held := range r.From.Backup.Data {
 		place, _ := p.Cluster.PlaceOf(r.From.Backup, held)
+		if homes := laterHomes(p.Cluster, r.From.Backup, held); len(homes) == 1 {
+			place.Node = homes[0].Declared.Name
+		}
 		var mounts []state.DataMount
 		for _, a := range lists.Filter(services, func(a *state.Application) bool { return data.WorkedWith(a, place, held) }) {
 			mounts = append(mounts, a.Mounts...)

@@ -57,7 +57,9 @@ type objectMade struct {
 	// subnets are those that a network gets in place of its own; otherSubnet lets the swarm choose one.
 	subnets     []string
 	otherSubnet bool
-	home        string // the ID of the node on which a new service starts
+	home        string // the ID of the node on which a service starts
+	// newConstraints are those that a service gets in place of the backup's. Spec has them, too.
+	newConstraints []string
 }
 
 // choose decides what becomes of each object that is asked for.
@@ -70,7 +72,6 @@ func (b objectChoice) choose() {
 	for _, s := range b.asked {
 		b.take(s, selection.NewName(b.In.Only, s), "")
 	}
-	b.placed()
 	b.portsFit()
 	b.reportOtherValues()
 }

@@ -49,9 +49,12 @@ func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
 	return data.Uses(a, d)
 }
 
-// holdersFor returns the nodes that have a source. Another node than its own counts only if the service may
-// start there.
+// holdersFor returns the nodes that have a source. Another node than its own counts only if it is the home
+// now, or the service may start there.
 func (b *objectsBack) holdersFor(a *state.Application, held state.BackupData) []*cluster.Node {
+	if homes := laterHomes(b.Cluster, b.from.Backup, held); len(homes) > 0 {
+		return homes
+	}
 	d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
 	return slices.DeleteFunc(b.Cluster.HoldersOf(b.from.Backup, held), func(n *cluster.Node) bool {
 		return n.Declared.Name != d.Node && !held.Shared && !b.mayStartOn(a, n)
@@ -146,6 +149,8 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	if u = b.places.Former(b.goal, &r); u != nil {
 		return r, u
 	}
+	b.constrainToData(r.List)
+	b.choice().placed()
 	for _, a := range b.services() {
 		a.Tasks = nil
 		b.to.Services = append(slices.DeleteFunc(slices.Clone(b.to.Services), func(o state.Application) bool { return o.Name == a.Name }), *a)
@@ -153,6 +158,7 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	if u = b.chooseImages(); u != nil {
 		return r, u
 	}
+	b.refuseInactiveHomes(r.List)
 	r.Images = append(b.images.ImageLoads(b.from.Backup, b.to, b.WantsPart, true), b.missingImages()...)
 	b.lacks, u = b.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
 		isMissing := slices.Contains(b.In.Only, selection.PartMissing) && b.Cluster.ContainerPresence(c.Held) == state.Absent
@@ -188,34 +194,6 @@ func (b objectData) isOfExcluded(image *state.BackupImage) bool {
 	return !slices.ContainsFunc(b.parts.Held, func(s state.Spec) bool {
 		return s.Fields["image"].Value == image.Reference && !selection.Excluded(b.In.Exclude, s)
 	})
-}
-
-// homeOf returns the ID of the node on which a new service starts: the only one that has its data, or gets them.
-// It is "" where the swarm may choose. A service that did not run is not tied, since only a running one is freed.
-func (b *objectsBack) homeOf(s state.Spec, restored []data.Restored) string {
-	a := applicationOf(s)
-	isSpread := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != a.Tasks[0].NodeID })
-	if a.Mode != state.ModeReplicated || isSpread || !a.Ran() {
-		return ""
-	}
-	var homes []*cluster.Node
-	for _, held := range b.from.Backup.Data {
-		if held.Dump != nil && held.Dump.Service == s.Name && b.Cluster.DumpedFiles(held) == state.Present {
-			homes = append(homes, b.Cluster.Successor(held.Node, held.NodeID))
-		}
-		if d, _ := b.Cluster.PlaceOf(b.from.Backup, held); held.Shared || slices.Contains(s.Shared, d.Volume) || !b.needs(a, held) {
-			continue
-		}
-		if at := slices.IndexFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() }); at >= 0 {
-			homes = append(homes, restored[at].Node)
-		} else {
-			homes = append(homes, b.holdersFor(a, held)...)
-		}
-	}
-	if homes = slices.Compact(homes); len(homes) != 1 || !b.mayStartOn(a, homes[0]) || len(b.to.Takers(a)) == 1 {
-		return ""
-	}
-	return homes[0].Entry.ID
 }
 
 // isAdaptation reports whether a field of a living service differs from the backup only as a restore has changed it.

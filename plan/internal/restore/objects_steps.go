@@ -82,7 +82,10 @@ func (b objectWriter) steps(r data.Restore) {
 // definitions returns the steps of the objects. The servers of a restore's dumps are made and fed before their clients.
 func (b objectWriter) definitions(r data.Restore, adapted []string) *data.Objects {
 	for i, o := range b.made {
-		b.made[i].home = b.homeOf(o.Spec, r.List)
+		b.made[i].home = b.homeOf(o, r.List)
+	}
+	for i, o := range b.updated {
+		b.updated[i].home = b.homeOf(o, r.List)
 	}
 	all := &data.Objects{}
 	servers := lists.Map(lists.Filter(r.List, data.Restored.IsDump), func(d data.Restored) string { return d.Place.Dump.Service })
@@ -138,12 +141,17 @@ func (b objectWriter) warnOfObjects() {
 
 // update returns the step for a service that is there and differs.
 func (b objectWriter) update(o objectMade) data.Definition {
-	d := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest(), Image: b.Plan.ImageOf(o.Name).Pin}},
+	object := document.ObjectBack{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest(),
+		Image: b.Plan.ImageOf(o.Name).Pin, Home: o.home, Constraints: o.newConstraints}
+	d := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{object},
 		"Changes service %s back to what it was in backup %s. Its containers are replaced if the change needs it", o.Name, b.parts.Backup)
 	rollsBackUnsafely := o.Fields["update-config.failure-action"].Value == "rollback" && o.now.Fields["rollback-config.order"].Value == "start-first"
 	notice := b.StopFirstNotice(o.Name, o.Fields["update-config.order"].Value == "start-first" || rollsBackUnsafely)
 	if notice != "" && rollsBackUnsafely {
 		notice += " If the update fails, Swarm pauses it instead of rolling it back."
+	}
+	if n := b.Cluster.DeclaredAs(o.home); o.home != "" && n != nil {
+		d.Step.Reason += " They start on " + n.Declared.Name + ", which has its data."
 	}
 	d.Step.Reason += notice
 	d.Changes = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
@@ -157,7 +165,7 @@ func (b objectWriter) create(kind string, list []objectMade) data.Definition {
 	for _, o := range list {
 		object := document.ObjectBack{Name: o.Name, ID: o.ID, As: o.as, OtherSubnet: o.otherSubnet, Subnets: o.subnets, Home: o.home}
 		if selection.IsService(o.Spec) {
-			object.Image = b.Plan.ImageOf(o.Name).Pin
+			object.Image, object.Constraints = b.Plan.ImageOf(o.Name).Pin, o.newConstraints
 		}
 		text := o.Name
 		if o.as != "" {

@@ -72,7 +72,8 @@ func (room *Room) BringBack(ctx context.Context, o ports.ObjectsBack, told func(
 	}
 	var wanted []engine.Wanted
 	for _, object := range o.Objects {
-		wanted = append(wanted, engine.Wanted{ID: object.ID, As: object.As, Version: object.Version, Replaces: object.Replaces, OtherSubnet: object.OtherSubnet, Subnets: object.Subnets, Home: state.Home(object.Home), Image: object.Image})
+		wanted = append(wanted, engine.Wanted{ID: object.ID, As: object.As, Version: object.Version, Replaces: object.Replaces, OtherSubnet: object.OtherSubnet, Subnets: object.Subnets,
+			Home: state.Home(object.Home), Constraints: object.Constraints, Image: object.Image})
 	}
 	done := 0
 	for list := range slices.Chunk(slices.Concat(engine.OwnFirst(held, o.Kind, wanted)), atATime) {

@@ -1,0 +1,169 @@
+package restore
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/rules/specdiff"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+)
+
+// This file keeps a service with its data when it gets its definition from a backup.
+
+// dataNodes returns the nodes whose own disks have the data of a service after the plan. It returns none for a
+// service that runs away from its data and gets none: a person has to choose between the copies.
+func (b *objectsBack) dataNodes(o objectMade, restored []data.Restored) (nodes []*cluster.Node) {
+	if o.Kind != "service" {
+		return nil
+	}
+	a, exists := applicationOf(o.Spec), o.now.ID != ""
+	for _, held := range b.from.Backup.Data {
+		if !exists && held.Dump != nil && held.Dump.Service == o.Name && b.Cluster.DumpedFiles(held) == state.Present {
+			nodes = lists.AppendNew(nodes, b.Cluster.Successor(held.Node, held.NodeID))
+		}
+		d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
+		isShared := held.Shared || slices.Contains(o.Shared, d.Volume)
+		if isShared || !b.needs(a, held) || !data.UsesAsData(a, d) || b.Cluster.IsDisposableCopy(held) {
+			continue
+		}
+		if at := slices.IndexFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() }); at >= 0 {
+			nodes = lists.AppendNew(nodes, restored[at].Node)
+		} else if !exists && !b.isGivenUp(a, held) {
+			nodes = lists.AppendNew(nodes, b.holdersFor(a, held)...)
+		}
+	}
+	if !exists || len(nodes) > 0 {
+		return nodes
+	}
+	for _, h := range b.Cluster.Homes().OfService(o.Name) {
+		if h.IsShare() || !data.Uses(a, cluster.PlaceNamed(h.ID)) {
+			continue
+		}
+		if len(h.Away) > 0 {
+			return nil
+		}
+		nodes = lists.AppendNew(nodes, lists.Map(h.Hosts, b.Cluster.NodeAt)...)
+	}
+	return nodes
+}
+
+// isGivenUp reports whether -exclude names a source whose nodes can't start the service.
+func (b *objectsBack) isGivenUp(a *state.Application, held state.BackupData) bool {
+	mayStart := func(n *cluster.Node) bool { return b.mayStartOn(a, n) }
+	return state.NamedBy(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.holdersFor(a, held), mayStart)
+}
+
+// homeOf returns the ID of the node to which a service is tied until it runs: the only one that has its data, or gets
+// them. It is "" where the swarm may choose. A service that is not expected to run is not tied, since it would stay so.
+func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
+	a := applicationOf(o.Spec)
+	getsTasks := o.now.ID != "" && !o.Finished && tasksOf(o.Spec, 1) > 0
+	if a.Mode != state.ModeReplicated || taskNodeCount(o.Spec) > 1 || !a.Ran() && !getsTasks {
+		return ""
+	}
+	homes := b.dataNodes(o, restored)
+	if len(homes) != 1 || !isMember(homes[0]) {
+		return ""
+	}
+	isOther := func(n data.TargetNode) bool { return n.Declared != homes[0] }
+	if len(placement.Unfulfilled(homes[0].Entry, b.constraints(o.Spec))) > 0 || !slices.ContainsFunc(b.to.Takers(a), isOther) {
+		return ""
+	}
+	return homes[0].Entry.ID
+}
+
+func isMember(n *cluster.Node) bool { return n != nil && n.Entry != nil }
+
+// taskNodeCount returns on how many nodes a service had tasks.
+func taskNodeCount(s state.Spec) int {
+	return len(lists.Set(lists.Map(s.Tasks, func(t state.PlannedTask) string { return t.NodeID })))
+}
+
+// constrainToData replaces those constraints of the backup that would separate services from their data.
+func (b objectData) constrainToData(restored []data.Restored) {
+	for _, list := range [][]objectMade{b.made, b.updated} {
+		for i, o := range list {
+			homes := b.dataNodes(o, restored)
+			if len(homes) == 0 || lists.Count(homes, isMember) < len(homes) || taskNodeCount(o.Spec) > len(homes) {
+				continue
+			}
+			if constraints := b.constraintsFor(o, homes); len(constraints) > 0 {
+				b.replaceConstraints(&list[i], constraints, homes)
+			}
+		}
+	}
+}
+
+// constraintsFor returns the constraints that a service needs to stay on some nodes, or nil if the backup's will do.
+func (b objectData) constraintsFor(o objectMade, homes []*cluster.Node) []string {
+	ids := lists.Set(lists.Map(homes, func(n *cluster.Node) string { return n.Entry.ID }))
+	held := b.constraints(o.Spec)
+	allowed := b.nodesFulfilling(held)
+	allowedHomes := lists.Count(allowed, func(id string) bool { return slices.Contains(ids, id) })
+	isReplicated := o.Fields["mode"].Value == state.ModeReplicated
+	mayLeave := allowedHomes == 0 || isReplicated && len(allowed) > allowedHomes
+	isTiedNow := len(o.now.Constraints) > 0 && slices.Equal(b.nodesFulfilling(o.now.Constraints), ids)
+	mustLeave := allowedHomes == 0 && len(allowed) > 0
+	switch {
+	case mayLeave && isTiedNow:
+		return o.now.Constraints
+	case mustLeave && len(homes) == 1 && (o.now.ID != "" || applicationOf(o.Spec).Ran()):
+		away := placement.Unfulfilled(homes[0].Entry, held)
+		kept := lists.Filter(held, func(c string) bool { return !slices.Contains(away, c) })
+		return append(kept, b.Cluster.Observed.Tie(homes[0].Entry))
+	}
+	return nil
+}
+
+// nodesFulfilling returns the sorted IDs of the nodes that fulfil constraints, without the old entries of hosts.
+func (b objectData) nodesFulfilling(constraints []string) (ids []string) {
+	for _, n := range b.Cluster.Observed.Swarm.Nodes {
+		isCurrent := !n.Down() || slices.ContainsFunc(b.Cluster.Nodes, func(o *cluster.Node) bool { return isMember(o) && o.Entry.ID == n.ID })
+		if isCurrent && len(placement.Unfulfilled(&n, constraints)) == 0 {
+			ids = append(ids, n.ID)
+		}
+	}
+	return lists.Set(ids)
+}
+
+func (b objectData) replaceConstraints(o *objectMade, constraints []string, homes []*cluster.Node) {
+	o.Constraints, o.newConstraints = constraints, constraints
+	o.changes = lists.Filter(o.changes, func(f specdiff.Field) bool { return f.Path != "constraints" })
+	verb := "keeps"
+	if !slices.Equal(constraints, o.now.Constraints) {
+		verb = "gets"
+		o.changes = append(o.changes, specdiff.Field{Path: "constraints", Was: o.now.Fields["constraints"].Value, Is: strings.Join(constraints, ", ")})
+	}
+	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted, Remedy: diag.Remedy(diag.ServiceAdapted),
+		Text: fmt.Sprintf("Service %s %s %s %s, unlike in the backup, because its data are on %s.", o.Name, verb,
+			words.Plural(len(constraints), "the constraint", "the constraints"), words.List(constraints), cluster.Names(homes))})
+}
+
+// refuseInactiveHomes refuses each service whose new task would have to wait for the node with its data.
+func (b objectData) refuseInactiveHomes(restored []data.Restored) {
+	for _, o := range slices.Concat(b.made, b.updated) {
+		if home := b.Cluster.EntryOf(b.homeOf(o, restored)); home != nil && !home.TakesTasks() && !b.refused {
+			b.refuse(o.Spec, "Make that node ready and active first. To bring back the rest: -exclude="+o.Part(),
+				"The data of service %s are on %s, which takes no tasks now", o.Name, home.Hostname)
+		}
+	}
+}
+
+// laterHomes returns the nodes to which a source has moved since a backup, and which may still have it.
+func laterHomes(c *cluster.Cluster, b *state.Backup, held state.BackupData) []*cluster.Node {
+	place, _ := c.PlaceOf(b, held)
+	if !place.Found || held.Shared || b.HoldsPerNode(held) {
+		return nil
+	}
+	return lists.Filter(lists.Map(c.HomeNodes(b, held, place), c.Node), func(n *cluster.Node) bool {
+		return n != nil && n.Declared.Name != place.Node && n.Has(place, held) != state.Absent
+	})
+}
