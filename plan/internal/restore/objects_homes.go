@@ -20,7 +20,12 @@ import (
 
 // dataNodes returns the nodes whose own disks have the data of a service after the plan. It returns none for a
 // service that runs away from its data and gets none: a person has to choose between the copies.
-func (b *objectsBack) dataNodes(o objectMade, restored []data.Restored) (nodes []*cluster.Node) {
+func (b *objectsBack) dataNodes(o objectMade, restored []data.Restored) []*cluster.Node {
+	return b.sourceNodes(o, restored, func(held state.BackupData) bool { return !b.Cluster.IsDisposableCopy(held) })
+}
+
+// sourceNodes is dataNodes for those sources of the backup that count.
+func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts func(state.BackupData) bool) (nodes []*cluster.Node) {
 	if o.Kind != "service" {
 		return nil
 	}
@@ -31,7 +36,7 @@ func (b *objectsBack) dataNodes(o objectMade, restored []data.Restored) (nodes [
 		}
 		d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
 		isShared := held.Shared || slices.Contains(o.Shared, d.Volume)
-		if isShared || !b.needs(a, held) || !data.UsesAsData(a, d) || b.Cluster.IsDisposableCopy(held) {
+		if isShared || !b.needs(a, held) || !data.UsesAsData(a, d) || !counts(held) {
 			continue
 		}
 		if at := slices.IndexFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() }); at >= 0 {
@@ -70,6 +75,9 @@ func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 		return ""
 	}
 	homes := b.dataNodes(o, restored)
+	if len(homes) == 0 { // disposable data are worth a tie, but no wait
+		homes = lists.Filter(b.sourceNodes(o, restored, b.Cluster.IsDisposableCopy), func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
+	}
 	if len(homes) != 1 || !isMember(homes[0]) {
 		return ""
 	}
