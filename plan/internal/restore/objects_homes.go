@@ -70,8 +70,9 @@ func (b *objectsBack) isGivenUp(a *state.Application, held state.BackupData) boo
 // them. It is "" where the swarm may choose. A service that is not expected to run is not tied, since it would stay so.
 func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 	a := applicationOf(o.Spec)
-	getsTasks := o.now.ID != "" && !o.Finished && tasksOf(o.Spec, 1) > 0
-	if a.Mode != state.ModeReplicated || taskNodeCount(o.Spec) > 1 || !a.Ran() && !getsTasks {
+	live := b.Cluster.Application(o.Name)
+	keepsRunning := live != nil && live.Ran() && !o.Finished && tasksOf(o.Spec, 1) > 0
+	if a.Mode != state.ModeReplicated || taskNodeCount(o.Spec) > 1 || !a.Ran() && !keepsRunning {
 		return ""
 	}
 	homes := b.dataNodes(o, restored)
