@@ -122,9 +122,7 @@ func (c *Cluster) IsNewlyAccepted(d *Source) bool {
 		if place := PlaceNamed(h.ID); !isHere || !place.liesIn(d.Volume) && !place.liesIn(d.Path) {
 			return false
 		}
-		newest := c.NewestBackup(func(b *state.Backup) bool {
-			return b.Backup == d.Block && b.Holds(d.ID()) && !b.Source(d.ID()).IsSuspect()
-		})
+		newest := c.newestGoodBackup(d)
 		return newest != nil && !newest.Source(d.ID()).SamePlace(&state.BackupData{Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID)})
 	})
 }

@@ -9,12 +9,6 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// A directory belongs to a deployment if a script has created it just before the service, or the first task has.
-const (
-	preparationTime = 30 * time.Second
-	firstStartTime  = 30 * time.Minute // includes pulling the image
-)
-
 // directoryCheck compares the directories of one service's data with the recorded ones.
 type directoryCheck struct {
 	*homeFinder
@@ -44,7 +38,7 @@ func (c *directoryCheck) checkHosts() {
 		if n != nil && slices.Contains(c.home.Hosts, host) {
 			entry = c.check(n, entry)
 			now := n.Host.Storage.Directory(c.data.id)
-			isObserved = isObserved && now != nil && now.Identity.Equal(entry.Identity)
+			isObserved = isObserved && now != nil && !now.Identity.IsZero() && now.Identity.Equal(entry.Identity)
 		} else {
 			entry.Fault = "" // a lost host has an alarm of its own, and no task needs a spare
 		}
@@ -64,19 +58,23 @@ func (c *directoryCheck) check(n *Node, entry state.HomeDirectory) state.HomeDir
 	now := n.Host.Storage.Directory(c.data.id)
 	isRestored := slices.Contains(c.restored, n)
 	switch {
-	case now == nil && isRestored:
+	case isRestored && (now == nil || now.Identity.IsZero()):
 		return state.HomeDirectory{Node: entry.Node}
 	case now == nil && n.Content(PlaceNamed(c.data.id)) == ContentMissing:
 		entry.Fault = c.faultOfMissing(n)
 		return entry
 	case now == nil:
-		return entry
-	}
-	if !isRestored && !now.Identity.Equal(entry.Identity) {
+		return c.checkUnobserved(n, entry)
+	case now.Identity.IsZero():
+		return c.checkUnidentified(n, entry, now)
+	case isRestored:
+	case c.isRenewed(n, entry, now):
+		c.home.RenewedAt = c.data.service.CreatedAt.UTC()
+	case !now.Identity.Equal(entry.Identity):
 		switch c.compare(n, entry, now) {
 		case state.Unknown:
 			if now.IsUnlisted {
-				entry.Fault = cmp.Or(entry.Fault, state.DirectoryUnlisted)
+				entry.Fault = faultOfUnchecked(entry)
 			}
 			return entry
 		case state.Absent:
@@ -84,11 +82,52 @@ func (c *directoryCheck) check(n *Node, entry state.HomeDirectory) state.HomeDir
 			return entry
 		}
 	}
-	entry.Identity, entry.Fault = now.Identity, ""
-	if slices.Contains(now.StartedBeforeMount, c.data.service.Name) {
-		entry.Fault = state.DirectoryMountedLate
+	entry.Identity, entry.Fault = now.Identity, c.faultOfMounts(now)
+	return entry
+}
+
+// faultOfMounts judges whether the service's tasks have the directory that their host has.
+func (c *directoryCheck) faultOfMounts(now *state.LocalDirectory) state.DirectoryFault {
+	switch {
+	case slices.Contains(now.StartedBeforeMount, c.data.service.Name):
+		return state.DirectoryMountedLate
+	case now.AreMountsUnknown:
+		return state.DirectoryMountsUnknown
+	}
+	return ""
+}
+
+// checkUnobserved judges a recorded directory of which nothing was seen. A host that is out of reach has its own alarm.
+func (c *directoryCheck) checkUnobserved(n *Node, entry state.HomeDirectory) state.HomeDirectory {
+	asked := cmp.Or(n.Host.Storage, &state.Storage{}).Path(PlaceNamed(c.data.id).Path)
+	isUnanswered := asked != nil && asked.Kind == ""
+	if isUnanswered && !entry.Identity.IsZero() && c.isAmong(n, c.data.running) {
+		entry.Fault = cmp.Or(entry.Fault, state.DirectoryMountsUnknown)
 	}
 	return entry
+}
+
+// checkUnidentified judges a directory by its files alone. Missing files prove no loss, since the application may have
+// deleted them from the recorded directory.
+func (c *directoryCheck) checkUnidentified(n *Node, entry state.HomeDirectory, now *state.LocalDirectory) state.HomeDirectory {
+	switch {
+	case entry.Identity.IsZero(): // its host may never tell
+	case c.compare(n, entry, now) != state.Present:
+		entry.Fault = faultOfUnchecked(entry)
+	case c.isGivenUp:
+		return state.HomeDirectory{Node: entry.Node}
+	case !entry.Fault.IsCertain():
+		entry.Fault = c.faultOfMounts(now)
+	}
+	return entry
+}
+
+// faultOfUnchecked returns the fault of a directory that may not be the recorded one. Its backup must not count as good.
+func faultOfUnchecked(entry state.HomeDirectory) state.DirectoryFault {
+	if entry.Fault == state.DirectoryReplaced {
+		return entry.Fault
+	}
+	return state.DirectoryUnlisted
 }
 
 // faultOfMissing judges a directory that does not exist. A task would create a volume, or fail for lack of a path.
@@ -108,17 +147,12 @@ func (c *directoryCheck) compare(n *Node, entry state.HomeDirectory, now *state.
 		return state.Present
 	}
 	presence := c.hasBackedUpFiles(id, now.Files, c.Baseline(id, n))
-	isNewVolume := PlaceNamed(id).Volume != "" && now.Files != nil && !now.Files.IsCopied
-	switch {
-	case c.isRedeployed() && c.isBornWithService(n) && (presence == state.Absent || isNewVolume || now.IsUnlisted):
-		c.home.RenewedAt = c.data.service.CreatedAt.UTC()
-	case c.isGivenUp && presence != state.Present:
-		newest := c.NewestCopy(id, func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == entry.Node })
-		if isBackedUp := newest != nil && c.hasBackedUpFiles(id, now.Files, newest) == state.Present; !isBackedUp {
-			c.home.AcceptedAt = c.Observed.ObservedAt.UTC()
-		}
-	default:
+	if presence == state.Present || !c.isGivenUp {
 		return presence
+	}
+	newest := c.NewestCopy(id, func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == entry.Node })
+	if isBackedUp := newest != nil && c.hasBackedUpFiles(id, now.Files, newest) == state.Present; !isBackedUp {
+		c.home.AcceptedAt = c.Observed.ObservedAt.UTC()
 	}
 	return state.Present
 }
@@ -132,21 +166,6 @@ func (c *directoryCheck) isNewerThanBackup(n *Node) bool {
 	takenAt := newest.Held.TakenAt
 	isGivenUp := c.home.IsAccepted || c.home.AcceptedAt.After(takenAt) || c.home.RenewedAt.After(takenAt)
 	return !isGivenUp && !c.isRestoredSince(c.data, n, takenAt)
-}
-
-// isRedeployed reports whether the service was removed and created again since its data were last seen, with no alarm open.
-func (c *directoryCheck) isRedeployed() bool {
-	since := c.home.ServiceCreatedAt
-	if since.IsZero() {
-		if newest := c.NewestCopy(c.data.id, isGoodCopy); newest != nil {
-			since = newest.Held.TakenAt
-		}
-	}
-	hasLoss := slices.ContainsFunc(c.home.Faults(), func(d state.HomeDirectory) bool { return d.Fault != state.DirectoryUnlisted })
-	if since.IsZero() || !c.data.service.CreatedAt.After(since) || hasLoss || c.home.IsUndecided {
-		return false
-	}
-	return !c.hasSuspectCopy(c.data.id)
 }
 
 // hasSuspectCopy reports whether the newest copy of some data is suspect.
@@ -164,32 +183,6 @@ func (c *Cluster) IsReportedAsReplaced(id string) bool {
 		return !hasOneCopy || !slices.ContainsFunc(h.Directories, isReplaced)
 	}
 	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && c.hasSuspectCopy(id)
-}
-
-func (c *directoryCheck) isBornWithService(n *Node) bool {
-	if n == nil {
-		return false
-	}
-	manager := cmp.Or(c.Observed.Host(c.Observed.Swarm.SeenFrom), &state.Host{})
-	delay := n.bornAt(c.data.id).Sub(c.data.service.CreatedAt.Add(-manager.ClockSkew))
-	return delay > -preparationTime && delay < firstStartTime
-}
-
-// followRedeployment gives a new home to a service that was removed with its data, and deployed again on other nodes.
-func (c *directoryCheck) followRedeployment() {
-	away, unused := without(c.data.running, c.home.Hosts), without(c.home.Hosts, c.data.assigned)
-	mayHaveData := func(host state.HomeHost) bool {
-		n := c.NodeAt(host)
-		return n == nil || n.Content(PlaceNamed(c.data.id)) != ContentMissing
-	}
-	hasOldDirectory := func(host state.HomeHost) bool { return !c.isBornWithService(c.NodeAt(host)) }
-	if len(away) == 0 || len(unused) == 0 || slices.ContainsFunc(unused, mayHaveData) {
-		return
-	}
-	if c.isRedeployed() && !slices.ContainsFunc(away, hasOldDirectory) {
-		c.home.replace(unused, away...)
-		c.home.RenewedAt = c.data.service.CreatedAt.UTC()
-	}
 }
 
 // homesOfSource returns the homes of the data that a source holds on its node, or of which it is a dump.
@@ -250,8 +243,10 @@ func FaultText(fault state.DirectoryFault, data, nodes string) string {
 		return "lacks " + data + " on " + nodes + ": the share is not mounted there"
 	case state.DirectoryMountedLate:
 		return "runs on " + nodes + " without " + data + ": the file system was not mounted when the task started"
+	case state.DirectoryMountsUnknown:
+		return "may run without " + data + ": the mounts of its task on " + nodes + " could not be read"
 	case state.DirectoryUnlisted:
-		return "may lack the files of " + data + ": the directory on " + nodes + " was replaced, and could not be listed"
+		return "may lack the files of " + data + ": the directory on " + nodes + " could not be checked"
 	case state.DirectoryRemoved:
 		return "would start without its data: " + nodes + " no longer has " + data
 	}

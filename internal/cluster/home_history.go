@@ -142,6 +142,7 @@ func (f *homeFinder) idleHolders(d serviceData) []state.HomeHost {
 
 // hostRestore is a finished restore on a node.
 type hostRestore struct {
+	state.HostRestore
 	node *Node
 	id   string // without its source
 	key  string // of its source
@@ -155,7 +156,7 @@ func (f *homeFinder) restoresOf(d serviceData) (list []hostRestore) {
 			id, key, _ := strings.Cut(r.ID, ".")
 			isOfFiles := key == state.SourceKey(d.id) || strings.HasPrefix(key, place.Kind) && fills(n, r, place)
 			if r.Phase == state.RestoreDone && !r.IsPartial && (isOfFiles || f.isDumpOf(d, n, key)) {
-				list = append(list, hostRestore{n, id, key})
+				list = append(list, hostRestore{r, n, id, key})
 			}
 		}
 	}

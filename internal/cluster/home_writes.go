@@ -18,10 +18,7 @@ func (f *homeFinder) writtenElsewhere(d serviceData, recorded state.DataHome) (h
 	if recorded.ReviewedAt.IsZero() || f.Observed.Swarm.Move.IsOpen() {
 		return nil
 	}
-	known := slices.Concat(recorded.Hosts, recorded.Spares, d.assigned)
-	if recorded.IsUndecided {
-		known = append(known, recorded.Others...)
-	}
+	known := slices.Concat(recorded.KnownWriters(), d.assigned, f.sentBackFrom(d, recorded))
 	for _, n := range f.Nodes {
 		measured := n.Host.Storage.Copy(d.id)
 		if measured == nil || f.isAmong(n, known) {
@@ -31,6 +28,17 @@ func (f *homeFinder) writtenElsewhere(d serviceData, recorded state.DataHome) (h
 		isNew := writtenAt.After(recorded.ReviewedAt) && writtenAt.Before(f.Observed.ObservedAt.Add(MaxSkew))
 		if isNew && f.isOnlyWriter(d, n) && !f.isRestoredSince(d, n, writtenAt) {
 			hosts = append(hosts, hostOf(n))
+		}
+	}
+	return hosts
+}
+
+// sentBackFrom returns the hosts from which a person has sent the service back since the record was written.
+func (f *homeFinder) sentBackFrom(d serviceData, recorded state.DataHome) (hosts []state.HomeHost) {
+	names := d.service.SentBack.Nodes(recorded)
+	for _, n := range f.Nodes {
+		if len(names) > 0 && n.Entry != nil && slices.Contains(names, f.Observed.NodeArgument(n.Entry)) {
+			hosts = append(hosts, f.hostWithID(n.Entry.ID))
 		}
 	}
 	return hosts
@@ -64,9 +72,7 @@ func (n *Node) containersMounting(place *Source) []state.LocalContainer {
 
 // isRestoredSince reports whether a node has got some data from a backup since a time.
 func (f *homeFinder) isRestoredSince(d serviceData, n *Node, since time.Time) bool {
-	return slices.ContainsFunc(f.restoresOf(d), func(r hostRestore) bool {
-		return r.node == n && r.id >= since.UTC().Format(state.IDTime)
-	})
+	return slices.ContainsFunc(f.restoresOf(d), func(r hostRestore) bool { return r.node == n && r.IsDoneSince(since) })
 }
 
 // reviewTime returns the time up to which writes to other copies count as known, when a home is recorded or decided.

@@ -116,7 +116,9 @@ func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
 	check.followRedeployment()
 	f.followTasks(&h, d, check.isGivenUp)
 	check.checkHosts()
-	f.followOtherCopies(&h, d, before, check.isGivenUp || len(check.restored) > 0 && len(without(d.running, h.Hosts)) == 0)
+	isHomeRestored := slices.ContainsFunc(check.restored, func(n *Node) bool { return f.isAmong(n, h.Hosts) })
+	runsAtHome := len(without(d.running, h.Hosts)) == 0
+	f.followOtherCopies(&h, d, before, check.isGivenUp || isHomeRestored && runsAtHome)
 	return h, true
 }
 
@@ -132,7 +134,8 @@ func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.Data
 		h.Away = without(d.assigned, h.Hosts)
 	}
 	strays, written := without(d.running, h.Hosts), without(f.writtenElsewhere(d, before), h.Hosts)
-	latestFirst := lists.AppendNew(slices.Concat(strays, written), h.Others...)
+	left := f.sentBackFrom(d, before)
+	latestFirst := lists.AppendNew(slices.Concat(strays, written), slices.Concat(left, h.Others)...)
 	h.Others = lists.Filter(without(latestFirst, h.Hosts), func(host state.HomeHost) bool {
 		return slices.Contains(h.Away, host) || f.NodeAt(host) != nil && !f.NodeAt(host).HasNoCopy(d.id)
 	})
@@ -145,7 +148,8 @@ func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.Data
 	isSentBack := len(h.Away) == 0 && (len(h.Hosts) != 1 || !slices.ContainsFunc(h.Others, stillFits))
 	h.HasUnseenWrites = isOpen && (h.HasUnseenWrites || len(written) > 0)
 	h.IsUndecided = h.HasUnseenWrites || isOpen && (h.IsUndecided || len(strays) > 0) && !isSentBack
-	hasChanged := isDecided || before.IsUndecided || !slices.Equal(h.Hosts, before.Hosts) || f.Observed.Swarm.Move.IsOpen()
+	wasAway := before.IsUndecided || len(left) > 0
+	hasChanged := isDecided || wasAway || !slices.Equal(h.Hosts, before.Hosts) || f.Observed.Swarm.Move.IsOpen()
 	if h.ReviewedAt.IsZero() || hasChanged && !h.IsUndecided {
 		h.ReviewedAt = f.reviewTime(d, h.Hosts)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -155,6 +156,14 @@ func byID(a, b state.HostRestore) int { return strings.Compare(a.ID, b.ID) }
 // RestoresOf returns the records that the node's host has of the restores of a source.
 func (n *Node) RestoresOf(source string) []state.HostRestore {
 	return lists.Filter(n.Host.DataRestores, func(r state.HostRestore) bool { return strings.HasSuffix(r.ID, "."+state.SourceKey(source)) })
+}
+
+// RestoresSince returns the restores of a source that the node has begun and finished since a time. n may be nil.
+func (n *Node) RestoresSince(source string, since time.Time) []state.HostRestore {
+	if n == nil || since.IsZero() {
+		return nil
+	}
+	return lists.Filter(n.RestoresOf(source), func(r state.HostRestore) bool { return r.IsDoneSince(since) })
 }
 
 // Has reports whether a node has a volume or a path. An empty directory counts only where the backup's

@@ -58,6 +58,8 @@ type Application struct {
 	Store string `json:"store,omitempty"`
 	// MayShrink is the value of its label io.requeen.may_shrink.
 	MayShrink string `json:"may_shrink,omitempty"`
+	// SentBack is the value of its label io.requeen.sent_back.
+	SentBack SentBack `json:"sent_back,omitempty"`
 	// HostnameBoundData is the ID of the source in which RabbitMQ keeps its data under a hostname that changes with each task.
 	HostnameBoundData string `json:"-"`
 	// Finished reports that its tasks have completed, and its restart condition starts no others. In a raft log,

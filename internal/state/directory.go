@@ -22,10 +22,18 @@ func (d DirectoryIdentity) Equal(other DirectoryIdentity) bool {
 	return d.Inode == other.Inode && d.BornAt.Equal(other.BornAt) && d.Share == other.Share
 }
 
+// IsZero reports whether nothing is known of the directory.
+func (d DirectoryIdentity) IsZero() bool { return d.Equal(DirectoryIdentity{}) }
+
+// MayBeReused reports whether a new directory can get the same identity: it has an inode, but no birth time.
+func (d DirectoryIdentity) MayBeReused() bool { return d.Inode != "" && d.BornAt.IsZero() }
+
 // LocalDirectory is the directory that a host has for a service's volume or bind mount.
 type LocalDirectory struct {
 	ID       string            `json:"id"`       // of the data, such as volume.pgdata
-	Identity DirectoryIdentity `json:"identity"` // of what is at its path now
+	Identity DirectoryIdentity `json:"identity"` // of what is at its path now; empty if the host has not told
+	// AreMountsUnknown reports that the host has not told whether the running containers have its file system.
+	AreMountsUnknown bool `json:"are_mounts_unknown,omitempty"`
 	// StartedBeforeMount are the services whose running containers do not have the directory's file system.
 	StartedBeforeMount []string `json:"started_before_mount,omitempty"`
 	// Files is absent unless the directory may have replaced the recorded one, and could be listed.
@@ -46,6 +54,9 @@ type DirectoryFiles struct {
 	Instances []string `json:"instances,omitempty"`
 	// IsCopied reports that a sampled file is older than the directory, as after cp -a or rsync -a.
 	IsCopied bool `json:"is_copied,omitempty"`
+	// FirstWriteAt is the earliest modification time since the directory's birth, or since its last backup if it has no
+	// birth time. It is by the host's clock, and absent if no file is that new.
+	FirstWriteAt time.Time `json:"first_write_at,omitzero"`
 }
 
 // Directory returns the host's directory for some data, or nil if none was observed. s may be nil.
@@ -61,12 +72,18 @@ type DirectoryFault string
 
 // The faults of a directory.
 const (
-	DirectoryReplaced    DirectoryFault = "replaced"     // another directory lacks most of the backed-up files
-	DirectoryRemoved     DirectoryFault = "removed"      // there is none, and no task is about to create one
-	DirectoryNotMounted  DirectoryFault = "not_mounted"  // the host has a local directory in place of the share
-	DirectoryMountedLate DirectoryFault = "mounted_late" // a task has the directory below the host's mount
-	DirectoryUnlisted    DirectoryFault = "unlisted"     // another directory could not be compared with the backup
+	DirectoryReplaced      DirectoryFault = "replaced"       // another directory lacks most of the backed-up files
+	DirectoryRemoved       DirectoryFault = "removed"        // there is none, and no task is about to create one
+	DirectoryNotMounted    DirectoryFault = "not_mounted"    // the host has a local directory in place of the share
+	DirectoryMountedLate   DirectoryFault = "mounted_late"   // a task has the directory below the host's mount
+	DirectoryUnlisted      DirectoryFault = "unlisted"       // neither its identity nor its files show that it is the data
+	DirectoryMountsUnknown DirectoryFault = "mounts_unknown" // the mounts of its tasks could not be read
 )
+
+// IsCertain reports whether something is known to be wrong, as opposed to a check that has failed.
+func (f DirectoryFault) IsCertain() bool {
+	return f != "" && f != DirectoryUnlisted && f != DirectoryMountsUnknown
+}
 
 // IsOtherDirectory reports whether a backup of the directory must not take the place of the earlier ones.
 func (f DirectoryFault) IsOtherDirectory() bool {

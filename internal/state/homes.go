@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,14 @@ type DataHome struct {
 	ReviewedAt time.Time `json:"reviewed_at,omitzero"`
 	// HasUnseenWrites reports that the service has been on one of the Others between two runs. No constraint ends that alarm.
 	HasUnseenWrites bool `json:"has_unseen_writes,omitempty"`
+}
+
+// KnownWriters returns the hosts whose writes to the data are expected, or have been reported.
+func (h DataHome) KnownWriters() []HomeHost {
+	if h.IsUndecided {
+		return slices.Concat(h.Hosts, h.Spares, h.Others)
+	}
+	return slices.Concat(h.Hosts, h.Spares)
 }
 
 // HomeHost is a host as it was when it was last seen. Its node ID identifies it, or else its machine and its address together.

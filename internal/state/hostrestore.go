@@ -3,6 +3,7 @@ package state
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 )
@@ -18,6 +19,11 @@ type HostRestore struct {
 	WasEmpty bool `json:"was_empty,omitempty"`
 	// IsPartial reports that it has brought no whole copy: it has put single files back, or only set an old copy aside.
 	IsPartial bool `json:"is_partial,omitempty"`
+}
+
+// IsDoneSince reports whether the restore has finished, and has not begun before a time. Its ID begins with its time.
+func (r HostRestore) IsDoneSince(since time.Time) bool {
+	return r.Phase == RestoreDone && r.ID >= since.UTC().Format(IDTime)
 }
 
 // RestorePhase is the last thing that a restore of data has finished on a host.

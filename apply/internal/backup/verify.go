@@ -348,7 +348,9 @@ func (t *task) markAccepted(list []ports.StoredData) {
 		id := source.Kind + "." + state.SourceName(cmp.Or(source.Volume, source.Path), "")
 		isApproved := source.IsOtherDirectory && slices.Contains(t.Request.Approval.Codes, diag.DataLeftBehind+":"+id)
 		d.IsOtherDirectory, d.IsRenewed = source.IsOtherDirectory && !isApproved, source.IsRenewed
-		d.IsAccepted = isApproved || !source.IsOtherDirectory && (source.IsAccepted || source.IsRenewed)
+		startsNewHistory := source.IsAccepted || source.IsRenewed
+		staysAccepted := startsNewHistory && !source.IsOtherDirectory // else it was replaced again since
+		d.IsAccepted = isApproved || staysAccepted
 		d.RestoredFrom = source.RestoredFrom
 	}
 }

@@ -64,7 +64,8 @@ func (r *Run) OweAhead(ctx context.Context, next plan.Step) error {
 		return nil
 	}
 	isChange := next.Shapes() || next.RestoresData() || next.BringsObjects()
-	if !isChange && next.Kind != plan.Quiesce && next.Kind != plan.Stop && next.Await == nil {
+	stopsOrAwaits := next.Kind == plan.Quiesce || next.Kind == plan.Stop || next.Await != nil
+	if !isChange && !stopsOrAwaits {
 		r.restoreLabels(ctx)
 		return nil
 	}
@@ -85,7 +86,9 @@ func (r *Run) OweAhead(ctx context.Context, next plan.Step) error {
 // isRecovering reports whether the plan is a recovery, or brings back the applications of an interrupted one.
 func (r *Run) isRecovering() bool {
 	return r.Plan.Recovery != nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Await != nil && s.Await.All || s.DataRestore != nil && r.Plan.Epoch != "" && s.DataRestore.ID == r.Plan.Epoch
+		awaitsAll := s.Await != nil && s.Await.All
+		continuesRecovery := s.DataRestore != nil && r.Plan.Epoch != "" && s.DataRestore.ID == r.Plan.Epoch
+		return awaitsAll || continuesRecovery
 	})
 }
 
@@ -112,8 +115,10 @@ func (r *Run) plannedDebts() []state.Debt {
 	stopsEngine := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Stop }) // a task may end with status 0 then
 	for i, d := range debts {
 		a := r.Seen.Swarm.Application(d.Name)
-		hasRunWithoutFinishing := a != nil && a.Ran() && (a.RestartCondition == "on-failure" || stopsEngine && r.Plan.MayForce(d.Name)) && a.Completed == 0
-		debts[i].MustStay = r.Plan.Recovery == nil && hasRunWithoutFinishing
+		hasRunWithoutFinishing := a != nil && a.Ran() && a.Completed == 0
+		endsOnExitZero := a != nil && a.RestartCondition == "on-failure"
+		mayEndWithEngine := stopsEngine && r.Plan.MayForce(d.Name)
+		debts[i].MustStay = r.Plan.Recovery == nil && hasRunWithoutFinishing && (endsOnExitZero || mayEndWithEngine)
 	}
 	return debts
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/rules/verdict"
@@ -53,8 +54,9 @@ func (j *judge) services() {
 
 // isToldElsewhere reports whether a suspect copy or an unmet goal has a service's trouble, with a better remedy.
 func (j *judge) isToldElsewhere(f health.Finding) bool {
-	if f.DirectoryFault == state.DirectoryReplaced && verdict.AreSuspect(j.flaws, f.Data) {
-		return true
+	if f.State == health.WithoutData {
+		hasOtherCopy := slices.ContainsFunc(j.cluster.Homes().OfService(f.Name), func(h cluster.Home) bool { return h.IsUndecided })
+		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreSuspect(j.flaws, f.Data)
 	}
 	isItsGoal := func(u plan.Unmet) bool {
 		return u.Code == diag.ServiceWaits && f.Name != "" && u.About.Subject == f.Name

@@ -14,7 +14,7 @@ import (
 
 // faultOrder has the faults in the order in which to repair them: nothing can be restored to a share that is not mounted.
 var faultOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved,
-	state.DirectoryReplaced, state.DirectoryUnlisted}
+	state.DirectoryReplaced, state.DirectoryUnlisted, state.DirectoryMountsUnknown}
 
 // wrongDirectories describes a service that is on the right nodes, and has other directories there than its data.
 func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
@@ -40,7 +40,7 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 		case state.DirectoryMountedLate:
 			stray.Remedy = "What the task has written is in no backup, so save it with docker cp. " +
 				"Then restart the task, on a manager: " + restart
-		case state.DirectoryUnlisted:
+		case state.DirectoryUnlisted, state.DirectoryMountsUnknown:
 			stray.Remedy = "Check the host's disk and load, and try again: requeen apply"
 		default:
 			stray.Remedy = restoreRemedy(baselines)

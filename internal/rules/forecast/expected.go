@@ -45,6 +45,9 @@ func Expected(c *cluster.Cluster) health.Expected {
 			stray.Text, stray.Copies = stray.Text+" The service "+r.Text, r.copies()
 			expected.Strays[s.Name] = stray
 		case hasOtherCopy:
+			if isWrong {
+				r.Text += " It also " + stray.Text
+			}
 			expected.Strays[s.Name] = health.Stray{Text: r.Text, Copies: r.copies(), Remedy: strings.Join(r.ways, "\n"), Data: r.Data,
 				IsMovedByHand: r.isMovedByHand()}
 		case isWrong:

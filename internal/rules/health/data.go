@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -34,7 +35,7 @@ func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
 	switch f.DirectoryFault = stray.Fault; {
 	case stray.IsMovedByHand: // the other ways would drop its newer writes
 		f.Remedy, f.GiveUp = strings.TrimSpace("If you moved the data yourself: "+f.GiveUp+"\n"+f.Remedy), ""
-	case stray.Fault == state.DirectoryMountedLate: // no backup can read what the task has
+	case stray.Fault == state.DirectoryMountedLate, stray.Fault == state.DirectoryMountsUnknown: // no backup can read what the task has
 		f.GiveUp = ""
 	}
 }
@@ -100,12 +101,38 @@ func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) s
 
 // WayBack returns the remedy that ties a service to the node with its data. where says where its newer writes stay.
 func WayBack(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
-	return "To send it back, which leaves its newer writes " + where + ", on a manager: " + TieCommand(st, a, home)
+	return "To send it back, which leaves its newer writes " + where + ", on a manager: " +
+		"docker service update" + sentBackFlag(st, a) + tying(st, a, home)
+}
+
+// sentBackFlag returns the flag that sets state.SentBackLabel, or "" if the record has every node that the service leaves.
+func sentBackFlag(st *state.State, a *state.Application) string {
+	var nodes []string
+	var reviewedAt time.Time
+	for _, h := range st.Swarm.Homes {
+		if h.Service != a.Name || h.ReviewedAt.IsZero() || h.IsShare() {
+			continue
+		}
+		if h.ReviewedAt.After(reviewedAt) {
+			reviewedAt = h.ReviewedAt
+		}
+		for _, n := range st.Swarm.Nodes {
+			hasTask := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == n.ID })
+			if hasTask && !slices.ContainsFunc(h.KnownWriters(), func(o state.HomeHost) bool { return o.NodeID == n.ID }) {
+				nodes = lists.AppendNew(nodes, st.NodeArgument(&n))
+			}
+		}
+	}
+	if len(nodes) == 0 {
+		return ""
+	}
+	return " --label-add " + words.Argument(state.SentBackLabel+"="+string(state.NewSentBack(nodes, reviewedAt)))
 }
 
 // WayToOneReplica is WayBack for a service that has one replica at its home, and others without the data.
 func WayToOneReplica(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
-	return "To keep the replica that has the data, which leaves the newer writes " + where + ", on a manager: docker service update --replicas 1" + tying(st, a, home)
+	return "To keep the replica that has the data, which leaves the newer writes " + where + ", on a manager: " +
+		"docker service update --replicas 1" + sentBackFlag(st, a) + tying(st, a, home)
 }
 
 // WayToStay returns the remedy that ties a service to the home to which the swarm has brought it back.

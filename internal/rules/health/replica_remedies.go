@@ -23,7 +23,7 @@ func (j *judge) wayToAnyHome(a *state.Application, homes []*state.SwarmNode, vol
 		}
 	}
 	return "To keep its replicas on the nodes with its data, which leaves the newer writes where they are, on a manager: " +
-		"docker service update" + constraining(a, obstacles, exclusions...)
+		"docker service update" + sentBackFlag(j.st, a) + constraining(a, obstacles, exclusions...)
 }
 
 // wayToOwnHome returns the remedy that sends one replica to its own home. The swarm has no constraint for a single

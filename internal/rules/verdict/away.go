@@ -14,32 +14,52 @@ import (
 
 // away finds the services that are without their data. A recovery would bring those back, without the newer writes.
 func (j *judge) away() {
+	for _, h := range j.Cluster.Homes() {
+		a := j.Cluster.Application(h.Service)
+		if a == nil {
+			continue
+		}
+		keySuffix := "" // a second flaw of the same data gets an alert of its own
+		if cause := j.otherCopyCause(a, h); cause != "" {
+			keySuffix = " directory"
+			j.addAway(a, Flaw{Sources: []string{h.ID}, cause: cause, remedy: "To see both copies, and how to choose: requeen status"})
+		}
+		for _, d := range h.Faults() {
+			if isReported := d.Fault == state.DirectoryReplaced && AreSuspect(j.flaws, []string{h.ID}); !isReported {
+				j.addAway(a, Flaw{Sources: []string{h.ID}, cause: a.Name + " " + cluster.FaultText(d.Fault, sourcesMark, d.Node),
+					remedy: "To see how it gets its data back: requeen status", keySuffix: keySuffix})
+				break
+			}
+		}
+	}
+}
+
+// otherCopyCause says that a service uses or has used another copy than that of its home. It is "" otherwise.
+func (j *judge) otherCopyCause(a *state.Application, h cluster.Home) string {
 	names := func(hosts []state.HomeHost) string {
 		return words.Some(lists.Map(hosts, func(h state.HomeHost) string { return h.Name }))
 	}
-	for _, h := range j.Cluster.Homes() {
-		a, faults := j.Cluster.Application(h.Service), h.Faults()
-		cause, remedy := "", "To see both copies, and how to choose: requeen status"
-		switch {
-		case a == nil:
-			continue
-		case a.Ran() && len(h.Away) == 1 && j.Cluster.IsCopiedByHand(h.ID, j.Cluster.NodeAt(h.Hosts[0]), j.Cluster.NodeAt(h.Away[0])):
-			cause = fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
-		case a.Ran() && len(h.Away) > 0:
-			cause = fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
-		case a.Ran() && h.IsUndecided:
-			cause = fmt.Sprintf("%s is back on %s, without the writes to %s that it has made on %s", a.Name, names(h.Hosts), sourcesMark, names(h.Others))
-		case len(faults) == 0, faults[0].Fault == state.DirectoryReplaced && AreSuspect(j.flaws, []string{h.ID}):
-			continue
-		default:
-			cause = a.Name + " " + cluster.FaultText(faults[0].Fault, sourcesMark, faults[0].Node)
-			remedy = "To see how it gets its data back: requeen status"
-		}
-		for _, n := range j.Needs {
-			if application := cmp.Or(a.Stack, a.Name); slices.Contains(j.byBlock[n.Block.Name], application) {
-				j.flaws = append(j.flaws, Flaw{Kind: Away, State: AtRisk, Applications: []string{application}, Block: n.Block.Name, Code: diag.DataLeftBehind,
-					Sources: []string{h.ID}, cause: cause, remedy: remedy})
-			}
+	switch {
+	case !a.Ran():
+	case len(h.Away) == 1 && j.Cluster.IsCopiedByHand(h.ID, j.Cluster.NodeAt(h.Hosts[0]), j.Cluster.NodeAt(h.Away[0])):
+		return fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
+	case len(h.Away) > 0:
+		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
+	case h.IsUndecided:
+		return fmt.Sprintf("%s is back on %s, without the writes to %s that it has made on %s",
+			a.Name, names(h.Hosts), sourcesMark, names(h.Others))
+	}
+	return ""
+}
+
+// addAway adds a flaw to each block that backs up a service.
+func (j *judge) addAway(a *state.Application, f Flaw) {
+	application := cmp.Or(a.Stack, a.Name)
+	for _, n := range j.Needs {
+		if slices.Contains(j.byBlock[n.Block.Name], application) {
+			f.Kind, f.State, f.Code = Away, AtRisk, diag.DataLeftBehind
+			f.Applications, f.Block = []string{application}, n.Block.Name
+			j.flaws = append(j.flaws, f)
 		}
 	}
 }

@@ -37,15 +37,18 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 			l.list = append(l.list, c)
 		}
 	}
+	for _, d := range copies { // the newest backup may be from while the service was removed
+		if good := l.copies[d.ID()]; d.IsRenewed && d.IsAccepted && len(good) > 0 && hasLastingData(good[0].BackupData) {
+			l.add(good[0], state.DataChange{Kind: state.SourceRenewed})
+		}
+	}
 	for _, was := range l.newest.Data {
 		good, d := l.copies[was.ID()], lists.Pointer(copies, func(d *state.BackupData) bool { return d.ID() == was.ID() })
 		isReplaced := slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Replaces == was.ID() })
-		if len(good) == 0 || isReplaced || was.IsLeftBehind || d != nil && d.IsAccepted && !d.IsRenewed || !hasLastingData(good[0].BackupData) {
+		if len(good) == 0 || isReplaced || was.IsLeftBehind || d != nil && d.IsAccepted || !hasLastingData(good[0].BackupData) {
 			continue
 		}
 		switch last := l.all[was.ID()][0]; {
-		case d != nil && d.IsRenewed && d.IsAccepted:
-			l.add(good[0], state.DataChange{Kind: state.SourceRenewed})
 		case d != nil && d.IsSuspect() && (d.LostSince == "" || d.LostSince != last.LostSince):
 			if len(d.LostTables) > 0 { // else its alarm is of the whole source
 				l.addRowDrops(last, d)
@@ -69,13 +72,15 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 	return l.list
 }
 
-// add enters a change since an earlier copy, unless the log has it. Only a table is news after another change of its source.
+// add enters a change since an earlier copy, unless the log has it. After another change of its source, only
+// a table is news, or that an abandoned source is back without its data.
 func (l *changeLog) add(before pastCopy, c state.DataChange) {
 	c.Source, c.Application, c.Before, c.At = before.ID(), before.Application, before.backup.ID, l.now
 	isKnown := slices.ContainsFunc(l.list, func(o state.DataChange) bool {
 		isOngoing := o.Kind == c.Kind && (c.Kind == state.RowsUncounted || c.Kind == state.FilesRewritten && l.now.Sub(o.At) < comparedSpan)
 		isCovered := (o.Part == c.Part || c.Part == "") && (o.At.After(before.backup.TakenAt) || o.SeenAt.After(before.backup.TakenAt))
-		return o.Source == c.Source && (isOngoing || isCovered)
+		hasReturned := o.Kind == state.SourceAbandoned && c.Kind == state.SourceRenewed
+		return o.Source == c.Source && !hasReturned && (isOngoing || isCovered)
 	})
 	if c.Kind != "" && !isKnown {
 		l.list = append(l.list, c)

@@ -20,7 +20,8 @@ func (j *judge) currentChanges(n *cluster.Need) []state.DataChange {
 			return j.isUsedAgain(n, c) || slices.ContainsFunc(n.Newest.Changes, isRepetition)
 		case c.Kind == state.SourceRenewed:
 			held := cmp.Or(n.Newest.Source(c.Source), j.copyIn(c.Before, c.Source).BackupData)
-			return held != nil && isReplacedSince(j.Cluster.Node(held.Node), c)
+			isWhole := func(r state.HostRestore) bool { return !r.IsPartial }
+			return held != nil && slices.ContainsFunc(j.Cluster.Node(held.Node).RestoresSince(c.Source, c.At), isWhole)
 		case c.Kind == state.RowsUncounted:
 			return isCountedAgain(j.copyIn(c.Before, c.Source).BackupData, n.Newest.Source(c.Source))
 		}
@@ -42,11 +43,4 @@ func isCountedAgain(before, now *state.BackupData) bool {
 		return false
 	}
 	return before == nil || !slices.ContainsFunc(before.Contents, func(was state.Contents) bool { return now.ContentsLike(was) == nil })
-}
-
-// isReplacedSince reports whether a node has restored the whole source of a change since. The node may be nil.
-func isReplacedSince(n *cluster.Node, c state.DataChange) bool {
-	return n != nil && slices.ContainsFunc(n.RestoresOf(c.Source), func(r state.HostRestore) bool {
-		return r.Phase == state.RestoreDone && !r.IsPartial && r.ID >= c.At.UTC().Format(state.IDTime)
-	})
 }

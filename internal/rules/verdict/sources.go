@@ -177,11 +177,12 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	}
 	hasDirectoryAgain := d.IsOtherDirectory && s.live != nil && j.Cluster.Usable() && j.Cluster.DirectoryFault(s.live) == ""
 	isAccepted := hasDirectoryAgain && j.Cluster.IsNewlyAccepted(s.live)
+	isRestored := len(j.Cluster.Node(d.Node).RestoresSince(d.ID(), d.TakenAt)) > 0
 	for loss := d; loss.IsSuspect() && !isAccepted; {
 		before := j.copyIn(cmp.Or(loss.LostSince, cmp.Or(s.good, &state.Backup{ID: "latest"}).ID), s.id)
 		f := Flaw{Kind: Suspect, Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(loss, name).IsSuspect() }),
 			Code: diag.DataShrunk, Sources: []string{s.id}, cause: s.id + " " + loss.SuspectWords(), remedy: j.suspectRemedy(n, loss, before.backup.ID)}
-		if loss == d && j.isRestoredSince(d) { // a second restore would replace the newer writes
+		if loss == d && isRestored { // a second restore would replace the newer writes
 			f.remedy = "It has been restored since. The next backup checks it: requeen backup run " + n.Block.Name
 		} else if loss == d && hasDirectoryAgain {
 			f.remedy = "The directory has its files again. The next backup checks them: requeen backup run " + n.Block.Name
@@ -232,14 +233,6 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 func shrunkParts(d *state.BackupData) string {
 	outer := state.BackupData{Name: d.Name, Path: d.Subject()}
 	return strings.Join(lists.Map(d.ShrunkPaths(), func(o state.OwnedPath) string { return outer.InnerID(o.Path) }), ",")
-}
-
-// isRestoredSince reports whether a source was restored after its copy was read.
-func (j *judge) isRestoredSince(d *state.BackupData) bool {
-	node := j.Cluster.Node(d.Node)
-	return node != nil && !d.TakenAt.IsZero() && slices.ContainsFunc(node.RestoresOf(d.ID()), func(r state.HostRestore) bool {
-		return r.Phase == state.RestoreDone && r.ID >= d.TakenAt.UTC().Format(state.IDTime) // an ID begins with its time
-	})
 }
 
 func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string) string {

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"context"
 	"path"
 	"slices"
@@ -28,13 +29,12 @@ func (l *look) directories(ctx context.Context, m machine, s *state.State, h *st
 	wanted := applications.DataDirectories(s.Swarm, h)
 	report := l.identify(ctx, m, wanted)
 	for _, d := range wanted {
-		identity, isIdentified := report.Identities[d.Path.Path]
+		identity := report.Identities[d.Path.Path]
 		if d.Path.Server != "" {
 			identity = state.DirectoryIdentity{Share: d.Path.Server}
-		} else if !isIdentified {
-			continue
 		}
 		observed := state.LocalDirectory{ID: d.ID, Identity: identity}
+		observed.AreMountsUnknown = mayBeMountedLate(d) && len(report.Identities) == 0
 		for _, task := range d.Tasks {
 			if slices.Contains(report.MountedLate, host.ContainerPath{Container: task.ID, Path: d.Path.Real}) {
 				observed.StartedBeforeMount = lists.AppendNew(observed.StartedBeforeMount, task.Service)
@@ -49,6 +49,10 @@ func (l *look) directories(ctx context.Context, m machine, s *state.State, h *st
 	return list
 }
 
+func mayBeMountedLate(d applications.DataDirectory) bool {
+	return len(d.Tasks) > 0 && d.Path.Mount != "" && d.Path.Mount != "/"
+}
+
 func (l *look) identify(ctx context.Context, m machine, wanted []applications.DataDirectory) host.DirectoryReport {
 	var paths []string
 	var mounts []host.ContainerPath
@@ -56,7 +60,7 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 		if d.Path.Server == "" {
 			paths = append(paths, d.Path.Path)
 		}
-		if mayBeMountedLate := d.Path.Mount != "" && d.Path.Mount != "/"; mayBeMountedLate {
+		if mayBeMountedLate(d) {
 			for _, task := range d.Tasks {
 				mounts = append(mounts, host.ContainerPath{Container: task.ID, Path: d.Path.Real})
 			}
@@ -64,6 +68,9 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 	}
 	if len(paths)+len(mounts) == 0 {
 		return host.DirectoryReport{}
+	}
+	if len(paths) == 0 {
+		paths = []string{"/"} // tells an answer without late mounts from no answer
 	}
 	call, cancel := bounded(ctx, l.o.HostTimeout)
 	defer cancel()
@@ -84,9 +91,11 @@ func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isIn
 			continue
 		}
 		hasHome = hasHome || len(home.Directories) > 0
+		service := s.Swarm.Application(home.Service)
+		mayBeNew := d.Identity.MayBeReused() && service != nil && service.CreatedAt.After(home.ServiceCreatedAt)
 		for _, recorded := range home.Directories {
 			isRecorded = isRecorded || recorded.Node == h.Name
-			differs = differs || recorded.Node == h.Name && !recorded.Identity.Equal(d.Identity)
+			differs = differs || recorded.Node == h.Name && (mayBeNew || !recorded.Identity.Equal(d.Identity))
 		}
 	}
 	if !differs && (isRecorded || !isInUse || d.Identity.Share != "") {
@@ -96,10 +105,28 @@ func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isIn
 	isSinceBirth := func(c *state.BackupData) bool {
 		return c.Node == h.Name && !c.Shared && !c.IsSuspect() && !c.TakenAt.Before(d.Identity.BornAt.Add(-h.ClockSkew))
 	}
-	if !hasHome && slices.ContainsFunc(copies, isSinceBirth) {
+	if !hasHome && !isDeployedSince(s, d, copies) && slices.ContainsFunc(copies, isSinceBirth) {
 		return nil
 	}
 	return copies
+}
+
+// isDeployedSince reports whether a directory without a birth time may belong to a service that is newer than its copies.
+func isDeployedSince(s *state.State, d state.LocalDirectory, copies []*state.BackupData) bool {
+	volume, isVolume := strings.CutPrefix(d.ID, state.DataVolume+".")
+	return isVolume && d.Identity.MayBeReused() && slices.ContainsFunc(s.Swarm.Applications, func(a state.Application) bool {
+		return a.MountsVolume(volume) && a.CreatedAt.After(lastRead(copies))
+	})
+}
+
+// lastRead returns the time of the newest of some copies.
+func lastRead(copies []*state.BackupData) (last time.Time) {
+	for _, c := range copies {
+		if c.TakenAt.After(last) {
+			last = c.TakenAt
+		}
+	}
+	return last
 }
 
 // backedUpCopies returns the copies that may hold some data. A manifest does not say where a declared source lies.
@@ -148,8 +175,12 @@ func listDirectory(ctx context.Context, m machine, dir string, bornAt time.Time,
 	}
 	summary, isSampled := &state.DirectoryFiles{Count: int64(len(files)), IsPartial: !isComplete}, sampledNames(copies)
 	var identifying []string
+	since := cmp.Or(bornAt, lastRead(copies)).Truncate(time.Second) // older files were copied, as from an image
 	for _, f := range files {
 		summary.Bytes += f.Size
+		if isFirst := summary.FirstWriteAt.IsZero() || f.Modified.Before(summary.FirstWriteAt); isFirst && !f.Modified.Before(since) {
+			summary.FirstWriteAt = f.Modified.UTC()
+		}
 		if entry := state.SampleFile(f.Path, f.Size); isSampled[entry.NameHash()] {
 			summary.Sample = summary.Sample.With(entry)
 			summary.IsCopied = summary.IsCopied || f.Modified.Before(bornAt.Truncate(time.Second))

@@ -124,6 +124,7 @@ func application(s *swarm.Service) state.Application {
 	}
 	a.Image, a.Excluded = c.Image, a.Excluded || state.OptsOut(c.Labels) // a stack's labels: without deploy:
 	a.Store = cmp.Or(s.Spec.Labels[state.StoreLabel], c.Labels[state.StoreLabel])
+	a.SentBack = state.SentBack(s.Spec.Labels[state.SentBackLabel])
 	a.MayShrink = cmp.Or(s.Spec.Labels[state.MayShrinkLabel], c.Labels[state.MayShrinkLabel])
 	a.HostnameBoundData = hostnameBoundData(s)
 	for _, m := range c.Mounts {

@@ -136,6 +136,7 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []state.Fault) {
 	p.warnOfPanelAddress(r)
 	p.Data.ContainersHazard(r)
 	p.warnOfOneShots(r)
+	p.Data.WarnOfSkipped(r, p.Data.HasLostHost)
 	p.Data.LostDatabasesHazard(b, func(string) bool { return true })
 	for _, text := range state.FaultTexts(r.Wait.Faults) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})

@@ -201,6 +201,9 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 			after.NoteNewer(p.Cluster.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
 		}
 	}
+	p.Data.WarnOfSkipped(before, func(held state.BackupData) bool {
+		return p.Data.HasLostHost(held) && slices.Contains(to.Arriving, p.Cluster.Successor(held.Node, held.NodeID))
+	})
 	f.before, f.after = before, after
 	return nil
 }

@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// A deployment's script may fill a directory just before it creates the service, or the first task creates the directory.
+const (
+	preparationTime = 30 * time.Second
+	firstStartTime  = 30 * time.Minute // includes pulling the image
+)
+
+// isRedeployed reports whether the service was removed and created again since its data were last seen, with no alarm open.
+func (c *directoryCheck) isRedeployed() bool {
+	since := c.home.ServiceCreatedAt
+	if since.IsZero() {
+		if newest := c.NewestCopy(c.data.id, isGoodCopy); newest != nil {
+			since = newest.Held.TakenAt
+		}
+	}
+	hasLoss := slices.ContainsFunc(c.home.Faults(), func(d state.HomeDirectory) bool { return d.Fault.IsCertain() })
+	if since.IsZero() || !c.data.service.CreatedAt.After(since) || hasLoss || c.home.IsUndecided {
+		return false
+	}
+	return !c.hasSuspectCopy(c.data.id)
+}
+
+// isRenewed reports whether the service was deployed again with new data in a node's directory.
+func (c *directoryCheck) isRenewed(n *Node, entry state.HomeDirectory, now *state.LocalDirectory) bool {
+	id, isFirstSeen := c.data.id, entry == state.HomeDirectory{Node: entry.Node}
+	isOther := !now.Identity.Equal(entry.Identity) && (!isFirstSeen || c.isNewerThanBackup(n))
+	if mayBeOther := isOther || now.Identity.MayBeReused(); !mayBeOther || !c.isRedeployed() || !c.belongsToDeployment(n) {
+		return false
+	}
+	isNewVolume := PlaceNamed(id).Volume != "" && !now.Identity.BornAt.IsZero() && now.Files != nil && !now.Files.IsCopied
+	return isNewVolume || now.IsUnlisted || c.hasBackedUpFiles(id, now.Files, c.Baseline(id, n)) == state.Absent
+}
+
+// belongsToDeployment reports whether a node's directory was created with the service, or was unused until then. A
+// directory that the former service has written to was lost before the deployment. n may be nil.
+func (c *directoryCheck) belongsToDeployment(n *Node) bool {
+	if n == nil {
+		return false
+	}
+	id, manager := c.data.id, cmp.Or(c.Observed.Host(c.Observed.Swarm.SeenFrom), &state.Host{})
+	createdAt := c.data.service.CreatedAt.Add(-manager.ClockSkew)
+	bornAt, preparedAt := n.bornAt(id), createdAt.Add(-preparationTime)
+	if bornAt.After(preparedAt) {
+		return bornAt.Before(createdAt.Add(firstStartTime))
+	}
+	files := cmp.Or(n.Host.Storage.Directory(id), &state.LocalDirectory{}).Files
+	if files == nil || files.IsPartial || files.IsCopied {
+		return false
+	}
+	wasUnused := files.FirstWriteAt.IsZero() || files.FirstWriteAt.Add(-n.Host.ClockSkew).After(preparedAt)
+	volume := n.Host.Storage.Volume(PlaceNamed(id).Volume)
+	mayBeMountPoint := (volume == nil || volume.Device != "") && !c.isNewerThanBackup(n)
+	return wasUnused && !mayBeMountPoint
+}
+
+// followRedeployment gives a new home to a service that was removed with its data, and deployed again on other nodes.
+func (c *directoryCheck) followRedeployment() {
+	away, unused := without(c.data.running, c.home.Hosts), without(c.home.Hosts, c.data.assigned)
+	mayHaveData := func(host state.HomeHost) bool {
+		n := c.NodeAt(host)
+		return n == nil || n.Content(PlaceNamed(c.data.id)) != ContentMissing
+	}
+	hasOldDirectory := func(host state.HomeHost) bool { return !c.belongsToDeployment(c.NodeAt(host)) }
+	if len(away) == 0 || len(unused) == 0 || slices.ContainsFunc(unused, mayHaveData) {
+		return
+	}
+	if c.isRedeployed() && !slices.ContainsFunc(away, hasOldDirectory) {
+		c.home.replace(unused, away...)
+		c.home.RenewedAt = c.data.service.CreatedAt.UTC()
+	}
+}

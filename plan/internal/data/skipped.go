@@ -1,0 +1,34 @@
+package data
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// WarnOfSkipped names the lost sources that a restore leaves out because they look like logs or caches. That guess
+// is wrong for a store that requeen does not know.
+func (p *Planner) WarnOfSkipped(r Restore, isLost func(state.BackupData) bool) {
+	b := r.From.Backup
+	for _, held := range b.Data {
+		isGuessed := p.Cluster.DurabilityOf(held.ID()) == state.LogOrCache && p.Cluster.IsDisposableCopy(held)
+		hasOwnFiles := !held.Missing && !held.Empty() && !held.Shared
+		if !isGuessed || !hasOwnFiles || !p.WantsPart(held.ID()) || p.Restores(r, held) || !isLost(held) {
+			continue
+		}
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
+			Text: fmt.Sprintf("%s from %s counts as a log or a cache, and is not restored.", held.ID(), held.Node),
+			Remedy: fmt.Sprintf("If its files matter, add it to durable in the cluster block, and plan again. "+
+				"To restore it afterwards: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))})
+	}
+}
+
+// HasLostHost reports whether the host on which a source was read is gone, out of reach, or installed anew.
+func (p *Planner) HasLostHost(held state.BackupData) bool {
+	n := p.Cluster.Node(held.Node)
+	return n == nil || n.Host.Looked != state.Present || held.Machine != state.MachineMark(n.Host.MachineID)
+}

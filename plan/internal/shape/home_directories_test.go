@@ -1,0 +1,74 @@
+package shape_test
+
+import (
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+)
+
+func TestThePrintedWayBackCoversOnlyTheWritesThatWereShown(t *testing.T) {
+	w := recordedOnW1(t)
+	w.st.Swarm.Homes[0].ReviewedAt = plantest.ObservedAt.Add(-time.Hour)
+	writeOn := func(node string, delay time.Duration) {
+		w.st.Host(node).Storage.Copies = []state.LocalCopy{{ID: "volume.keys", Bytes: 1, ChangedAt: plantest.ObservedAt.Add(delay)}}
+	}
+	w.redeploy("keys", "w2")
+	writeOn("w2", -time.Minute)
+	remedy := w.plan().Troubles[0].Remedy
+	label := regexp.MustCompile(`--label-add (\S+)=(\S+)`).FindStringSubmatch(remedy)
+	if label == nil {
+		t.Fatalf("the remedy sets no label: %s", remedy)
+	}
+	spec := w.redeploy("keys", "w1")
+	spec.TaskTemplate.Placement.Constraints = []string{"node.hostname==w1"}
+	if !w.cluster().Homes()[0].IsUndecided {
+		t.Error("a constraint alone ends the alarm")
+	}
+	spec.Labels = map[string]string{label[1]: label[2]}
+	if w.record(); w.cluster().Homes()[0].IsUndecided {
+		t.Error("the printed command does not end the alarm")
+	}
+	if writeOn("w2", time.Second); !w.cluster().Homes()[0].IsUndecided {
+		t.Error("the label hides later writes")
+	}
+}
+
+func TestRedeploymentWithoutBirthTimes(t *testing.T) {
+	deployedAt := plantest.ObservedAt.Add(-10 * time.Minute)
+	for name, c := range map[string]struct {
+		inode      string
+		firstWrite time.Duration
+		isRenewed  bool
+		fault      state.DirectoryFault
+	}{
+		"a new volume":                    {"2", time.Second, true, ""},
+		"a new volume with the old inode": {"1", time.Second, true, ""},
+		"the old volume":                  {"1", -time.Minute, false, ""},
+		"a volume that was lost before":   {"2", -time.Minute, false, state.DirectoryReplaced},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := recordedOnW1(t)
+			for _, b := range w.st.Repositories[0].Backups {
+				if held := b.Source("volume.keys"); held != nil {
+					held.Lasting = &state.Lasting{Files: 10}
+				}
+			}
+			recorded := &w.st.Swarm.Homes[0]
+			recorded.Directories = []state.HomeDirectory{{Node: "w1", Identity: state.DirectoryIdentity{Inode: "1"}}}
+			recorded.ServiceCreatedAt = deployedAt.Add(-24 * time.Hour)
+			w.st.Host("w1").Storage.Directories = []state.LocalDirectory{{ID: "volume.keys", Identity: state.DirectoryIdentity{Inode: c.inode},
+				Files: &state.DirectoryFiles{Count: 1, FirstWriteAt: deployedAt.Add(c.firstWrite)}}}
+			in := w.input()
+			in.State.Swarm.Applications[0].CreatedAt = deployedAt // a saved observation omits it
+
+			h := cluster.Join(in.Config, in.State).Homes()[0]
+			if h.RenewedAt.Equal(deployedAt) != c.isRenewed || h.Directories[0].Fault != c.fault {
+				t.Errorf("the home is %+v", h)
+			}
+		})
+	}
+}
