@@ -135,13 +135,20 @@ func (n *volume) backUp(ctx context.Context, memory *int64) error {
 
 const backUpByHand = "cd " + volumeOnHost + " && " + resticByHand + "backup ."
 
+// initResticByHand creates an empty repository for resticByHand, and returns restic's name and version.
+func (s *swarm) initResticByHand(ctx context.Context) (string, error) {
+	version, err := s.lab.Run(ctx, "m1", allowSFTP+"\nrm -rf /var/lib/docker/by-hand\n"+
+		resticByHand+"init >/dev/null\nrestic version | cut -d ' ' -f 1,2")
+	return strings.TrimSpace(version), err
+}
+
 func (n *volume) firstBackup(ctx context.Context) error {
-	if _, err := n.lab.Run(ctx, "m1", allowSFTP); err != nil {
+	if _, err := n.initResticByHand(ctx); err != nil {
 		return err
 	}
 	// Their times are no figure, so they run side by side.
 	byHand := make(chan error, 1)
-	go func() { byHand <- n.onHost(ctx, resticByHand+"init && "+backUpByHand) }()
+	go func() { byHand <- n.onHost(ctx, backUpByHand) }()
 	return errors.Join(n.backUp(ctx, &n.firstMemory), <-byHand)
 }
 

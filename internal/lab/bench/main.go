@@ -17,6 +17,7 @@ import (
 // bench is one run of this program.
 type bench struct {
 	program   string // requeen
+	baseline  string // another build of requeen, or ""
 	restic    string // a current one; "" to build it
 	out       string // directory of the results
 	page      string // file that tells them
@@ -37,8 +38,8 @@ type bench struct {
 
 // amounts are the sizes that flags can change.
 type amounts struct {
-	server, rollback, large int64 // bytes
-	sources, files          int
+	server, rollback, large, database int64 // bytes
+	sources, files                    int
 }
 
 func main() {
@@ -58,6 +59,13 @@ func main() {
 	flag.IntVar(&b.amounts.files, "files", 200_000, "`N` files in "+sectionManyFiles)
 	flag.Int64Var(&b.amounts.rollback, "rollback-bytes", smallApplication, "`N` bytes of files in "+sectionRollback+" and "+sectionMove)
 	flag.Int64Var(&b.amounts.large, "large-bytes", largeDataBytes, "`N` bytes of files in "+sectionLargeData+" and "+sectionGrowth)
+	flag.Int64Var(&b.amounts.database, "database-bytes", databaseBytes, "`N` bytes of rows in "+sectionPostgreSQL)
+	flag.Func("baseline", "another built `FILE` to compare with in "+sectionFixedCost, func(file string) (err error) {
+		if b.baseline, err = filepath.Abs(file); err == nil {
+			_, err = os.Stat(file)
+		}
+		return err
+	})
 	flag.StringVar(&b.storage, "storage", "", "measure "+sectionLargeData+" only with this `KIND`, sftp or bucket; for -quick")
 	flag.StringVar(&b.restic, "restic", "", "a `PROGRAM` of restic 0.17 or later for schedules and "+sectionRollback+"; without it one is built")
 	flag.Parse()

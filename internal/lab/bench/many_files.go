@@ -56,7 +56,10 @@ func (s *server) measureManyFiles(ctx context.Context, r *report) error {
 	r.notes = append(r.notes, "Both sides used "+strings.TrimSpace(version)+".")
 	backUp := func(name, script string, pauses, peaks *[]float64) error {
 		pause, err := app.unavailable(ctx, func() error {
-			peak, err := s.peakMemory(ctx, app, name, script)
+			peak, err := s.peakMemory(func() error {
+				return s.logged(name, func() error { return app.onHost(ctx, script) })
+			})
+			s.say("%s: %s", name, megabytes(int64(peak)))
 			*peaks = append(*peaks, peak)
 			return err
 		})
@@ -85,21 +88,20 @@ func (s *server) measureManyFiles(ctx context.Context, r *report) error {
 	return nil
 }
 
-// peakMemory runs a script on the host, and returns how far the host's memory rose meanwhile.
-func (s *server) peakMemory(ctx context.Context, app *application, name, script string) (float64, error) {
+// peakMemory returns how far the host's memory rises during a step.
+func (s *swarm) peakMemory(step func() error) (float64, error) {
 	idle, err := s.lab.Memory("m1")
 	if err != nil {
 		return 0, err
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- s.logged(name, func() error { return app.onHost(ctx, script) }) }()
+	go func() { ended <- step() }()
 	for peak := idle; ; {
 		select {
 		case err := <-ended:
-			s.say("%s: %s", name, megabytes(peak-idle))
 			return float64(peak - idle), err
 		case <-time.After(20 * time.Millisecond):
-			now, _ := s.lab.Memory("m1") // fails only once the host is gone, and then the script does
+			now, _ := s.lab.Memory("m1") // fails only once the host is gone, and then the step does
 			peak = max(peak, now)
 		}
 	}

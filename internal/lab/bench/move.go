@@ -103,7 +103,10 @@ func (m *mover) moveBack(ctx context.Context, node string) error {
 
 // deploy starts the applications and makes their first backup. It returns the database's size in words.
 func (m *mover) deploy(ctx context.Context) (size string, err error) {
-	if size, err = m.fillPostgres(ctx, m.rows); err != nil {
+	if err := m.deployPostgres(ctx); err != nil {
+		return "", err
+	}
+	if size, err = m.fillOrders(ctx, m.rows); err != nil {
 		return "", err
 	}
 	if err := m.lab.DeployBox(ctx, func(line string) { m.say("  %s", line) }); err != nil {
@@ -143,7 +146,7 @@ func (m *mover) writeFiles(first, step int) error {
 // change rewrites every hundredth file, and a hundredth of the rows. Each part, counted from 1, is another one.
 func (m *mover) change(ctx context.Context, part int) error {
 	update := fmt.Sprintf("update orders set customer = md5(customer) where id > %d and id <= %d", m.rows/100*(100-part), m.rows/100*(101-part))
-	_, err := m.lab.Run(ctx, "m1", fmt.Sprintf("%s /sql %q </dev/null", inPostgres, update))
+	_, err := m.lab.Run(ctx, "m1", serviceSQL(update))
 	if err := errors.Join(err, m.writeFiles(part, 100)); err != nil {
 		return err
 	}

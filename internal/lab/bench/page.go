@@ -35,6 +35,13 @@ var figures = []figure{
 	{sectionQuorum, "recovery from the loss", "", true},
 }
 
+var databaseFigures = []figure{
+	{sectionPostgreSQL, "first backup of", "", false},
+	{sectionPostgreSQL, "its next backup, 20,000 rows appended", "", false},
+	{sectionPostgreSQL, "its next backup, 20,000 random updates", "", false},
+	{sectionPostgreSQL, "its restore", "", false},
+}
+
 //go:embed page.md.tmpl
 var pageTemplate string
 
@@ -67,8 +74,10 @@ func (r *Results) table(list []figure) string {
 // page returns docs/reference/performance.md.
 func (r *Results) page() (string, error) {
 	values := template.FuncMap{
-		"ours":  func(section, start string) string { return r.row(section, start).Ours.rough() },
-		"other": func(section, start string) string { return r.row(section, start).Other.rough() },
+		"isMeasured": func(section string) bool { return !slices.Contains(r.missing(), section) },
+		"databases":  func() string { return r.table(databaseFigures) },
+		"ours":       func(section, start string) string { return r.row(section, start).Ours.rough() },
+		"other":      func(section, start string) string { return r.row(section, start).Other.rough() },
 	}
 	machines := lists.Set(lists.Map(r.Sections, func(s Section) string { return s.Machine.words() }))
 	var page strings.Builder

@@ -47,6 +47,17 @@ var about = map[string]struct{ title, method string }{
 		"starts it again, and watches that it stays up.\n\n" +
 		"The pause is the longest gap in a file to which the application writes every 50 ms. The full archive is made once. Memory is the peak of requeen\n" +
 		"and the restic that it starts on its own machine, sampled every 20 ms."},
+	sectionFixedCost: {"Fixed cost of a run", "One service has a volume of 100 one-line files. `requeen apply -backup` runs through ssh, with the\n" +
+		"configuration of `requeen init` and a `file://` repository. restic runs as for [one large volume](#one-large-volume).\n" +
+		"With `-baseline FILE` a second build takes turns with the first. That comparison is printed, and not stored."},
+	sectionPostgreSQL: {"PostgreSQL", "Debian's PostgreSQL 15 has one table with a primary key. requeen and restic run as for\n" +
+		"[one large volume](#one-large-volume), without images. Each manifest has to name `pg_backup_start`. restic reads the\n" +
+		"stopped server's files, without the WAL. pgBackRest backs up a copy of the server to the host's disk, with zstd,\n" +
+		"encryption, two processes and `start-fast`. Its archiving of WAL between backups is not counted.\n\n" +
+		"Appended rows change the table's last file, of up to 1 GiB, and its index. Random updates change every file.\n" +
+		"A restore goes into an empty directory, and ends when the server accepts writes. The rows' count and checksum must\n" +
+		"then be those of before. The ordinary volume is that of the smaller database while its server is stopped.\n" +
+		"The host's memory is measured as for [many files](#many-files)."},
 	sectionApplications: {"Three managers from full archives", "The sample application (`requeen lab app`) runs on three managers, which lose every disk and boot with their\n" +
 		"old names and addresses. The clock runs from the first command until the page counts all rows and files.\n" +
 		"requeen runs `plan` and `apply`, decrypts and checks; the new cluster's first backup is not counted. The script\n" +

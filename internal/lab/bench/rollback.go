@@ -155,8 +155,8 @@ func isSameDisk(a, b string) bool {
 	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
 }
 
-// byRestic returns the downtimes of restores in place. The files come from the snapshot in requeen's backup. That holds
-// the database as a stream, so restic first makes its own copy of the stopped one.
+// byRestic returns the downtimes of restores in place. The files come from the snapshot in requeen's backup. For the
+// database, restic first makes its own copy of the stopped one.
 func (m *rollback) byRestic(ctx context.Context, r *report) (downtimes []float64, err error) {
 	program := m.restic
 	if program == "" {

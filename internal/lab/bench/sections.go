@@ -16,6 +16,8 @@ const (
 	sectionLargeData      = "large-data"
 	sectionGrowth         = "growth" // it needs 42 GB of disk, and runs only if -only names it
 	sectionIncremental    = "incremental"
+	sectionFixedCost      = "fixed-cost"
+	sectionPostgreSQL     = "postgresql"
 	sectionApplications   = "applications"
 	sectionHourly         = "hourly"
 	sectionSize           = "size"
@@ -49,6 +51,10 @@ var groups = []group{
 	{lab.Options{Name: "bnlarge", Managers: 1}, []part{{sectionLargeData, (*server).measureLargeData}}},
 	{lab.Options{Name: "bngrow", Managers: 1}, []part{{sectionGrowth, (*server).measureGrowth}}},
 	{lab.Options{Name: "bninc", Managers: 1}, []part{{sectionIncremental, (*server).measureVolume}}},
+	{lab.Options{Name: "bnpg", Managers: 1}, []part{
+		{sectionFixedCost, (*server).measureFixedCost},
+		{sectionPostgreSQL, (*server).measurePostgreSQL},
+	}},
 	{lab.Options{Name: "bnshop", Managers: 3}, []part{{sectionApplications, (*server).measureShop}}},
 	{lab.Options{Name: "bnhour", Managers: 1}, []part{{sectionHourly, (*server).measureHours}, {sectionSize, (*server).measureSize}}},
 	{lab.Options{Name: "bnfiles", Managers: 1}, []part{{sectionManyFiles, (*server).measureManyFiles}}},
