@@ -135,7 +135,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if r.Progress.SkipsData(t.Sequence, s) {
 		return t.Skip(t.Sequence.Of.MetBy())
 	}
-	if why := r.onFailure.whyOmitted(s); why != "" {
+	if why := cmp.Or(r.onFailure.whyOmitted(s), r.whyUnapproved(s)); why != "" {
 		return t.Omit(why)
 	}
 	if err := r.mayBegin(ctx, t, k); err != nil {

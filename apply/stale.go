@@ -93,20 +93,22 @@ func (r *runner) compare() error {
 	return &StaleError{Changes: changes, Begun: r.Journal.EverActed}
 }
 
-func (r *runner) needsConfirmation() bool { return r.Request.Confirm != nil && !r.Journal.EverActed }
+func (r *runner) needsConfirmation() bool {
+	_, hasReplaced := r.Progress.Replacing()
+	return r.Request.Confirm != nil && !hasReplaced
+}
 
 // awaitsOtherRun reports whether a plan is stale only for a run that may still be at work, such as a scheduled backup.
 // The locks wait for that run, and confirm compares again.
 func (r *runner) awaitsOtherRun(err error) bool {
 	refusal, isStale := errors.AsType[*StaleError](err)
 	isOtherChange := func(c plan.Change) bool { return c.Kind != plan.RunBegun }
-	return isStale && r.needsConfirmation() && !slices.ContainsFunc(refusal.Changes, isOtherChange)
+	return isStale && r.needsConfirmation() && !r.Journal.EverActed && !slices.ContainsFunc(refusal.Changes, isOtherChange)
 }
 
 // confirm observes under the locks, and refuses a plan whose approval no longer holds.
 func (r *runner) confirm(ctx context.Context) error {
-	isLeft := func(s plan.Step) bool { return !r.Progress.ByStep[s.ID].Met }
-	if !r.needsConfirmation() || !slices.ContainsFunc(r.Plan.Steps, isLeft) {
+	if !r.needsConfirmation() || !slices.ContainsFunc(r.Plan.Steps, r.Progress.Remains) {
 		return nil
 	}
 	if err := r.Observe(ctx); err != nil {
@@ -115,7 +117,15 @@ func (r *runner) confirm(ctx context.Context) error {
 	if err := r.compare(); err != nil {
 		return err
 	}
-	return r.Request.Confirm(ctx, r.Seen)
+	return r.Request.Confirm(ctx, r.Seen, r.Journal.EverActed)
+}
+
+// whyUnapproved returns why the request omits a step, or "".
+func (r *runner) whyUnapproved(s plan.Step) string {
+	if r.Request.Omits == nil || r.Journal.Intended(s.ID) {
+		return ""
+	}
+	return r.Request.Omits(s)
 }
 
 // Outdated tells what has changed of what a plan rests on since it was made, as the next

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/ci"
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/rules/review"
@@ -107,8 +109,8 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 		}
 		c.approval = operation.ApplyOptions{Digest: digest, Approve: opts.Approve}
 		effects, page := review.Of(p), a.Review(p, digest, "FILE")
-		for _, loss := range a.AcceptedLosses(opts.Approve) { // so a further loss during the review is not approved
-			effects.Losses = append(effects.Losses, "accepts that "+loss)
+		for _, accepted := range a.Acceptances() { // so a further loss during the review is not approved
+			effects.Losses = append(effects.Losses, "accepts that "+accepted.Clause)
 		}
 		page.IsApprovedByReview, page.HowToApply = true, ci.HowToApply(request, effects, c.mergeApproves)
 		planned = &ci.Plan{Effects: effects, Markdown: page.Markdown(), HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt}
@@ -137,8 +139,13 @@ func inputFiles(cfg *schema.Config) []string {
 }
 
 // Apply leaves a cancellation to the session, which ends the run after its current step.
-func (c *ciCluster) Apply(ctx context.Context) ci.Result {
+func (c *ciCluster) Apply(ctx context.Context, reviewed review.Effects) ci.Result {
+	c.approval.Reviewed = &reviewed
 	return c.run(c.parent.Out, func(a *app) error { return a.ApplyFile(context.WithoutCancel(ctx), c.approval, c.planFile) })
+}
+
+func (c *ciCluster) Judge(ctx context.Context) ci.Result {
+	return c.run(c.parent.Out, func(a *app) error { return a.JudgeFile(ctx, c.planFile) })
 }
 
 // parseCIRequest accepts only the flags that say what to plan. Others could name files on the runner.
@@ -147,6 +154,8 @@ func (a *app) parseCIRequest(request ci.Request) (opts operation.ApplyOptions, e
 	requestFlags(cmd, &opts.Request, "")
 	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "")
 	cmd.Flags().StringVar(&a.AsOf, "as-of", "", "")
+	var names []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "-"+f.Name) })
 	cmd.Flags().Bool("auto-approve", false, "") // has no effect, but is in the commands that messages suggest
 	err = cmd.ParseFlags(normalizeArgs(cmd, request))
 	if err == nil && cmd.Flags().NArg() > 0 {
@@ -154,7 +163,7 @@ func (a *app) parseCIRequest(request ci.Request) (opts operation.ApplyOptions, e
 	}
 	if err != nil {
 		return opts, diag.Diagnostic{Severity: diag.Error, Summary: "The request is not valid", Detail: singleDash(err.Error()),
-			Remedy: "use only -approve, -as-of, -backup, -create, -cut-over, -exclude, -files, -only, -onto, -restore, -skip-backup and -target"}
+			Remedy: "use only " + words.List(names)}
 	}
 	opts.Approve = approvedOf(opts.Approve)
 	return opts, checkEmpty(cmd, nil)

@@ -14,7 +14,8 @@ type Request struct {
 	Only       []string `json:"only,omitempty"`        // the values of -only
 	Exclude    []string `json:"exclude,omitempty"`     // the values of -exclude
 	Files      []string `json:"files,omitempty"`       // the values of -files
-	FromState  bool     `json:"from_state,omitempty"`  // the flag -state, with -restore
+	// IsBackupUnopened reports that the swarm's restore was planned without opening its backup, as with -state.
+	IsBackupUnopened bool `json:"is_backup_unopened,omitempty"`
 	// Accepted are the data that approvals had given up when the plan was made.
 	Accepted []string `json:"accepted,omitempty"`
 	// BackupsAsOf is set if the plan ignores the backups that were stored after an earlier, reviewed plan.

@@ -62,8 +62,11 @@ type Request struct {
 	// RecordOwed has the observed swarm remember what the run owes its applications, before they are changed. It may be nil.
 	RecordOwed func(ctx context.Context, seen *state.State, owed state.Owed) error
 
-	// Confirm is asked under the locks, before the first step of a run, whether the plan's approval still holds. It may be nil.
-	Confirm func(ctx context.Context, seen *state.State) error
+	// Confirm is asked under the locks, before the first step of each try, whether the plan's approval still holds.
+	// It is not asked once the run has begun to replace something. It may be nil.
+	Confirm func(ctx context.Context, seen *state.State, isResumed bool) error
+	// Omits returns why a step that has not begun must not run, or "". It may be nil.
+	Omits func(plan.Step) string
 	// StopForMove stops the applications in the last backup of a move.
 	StopForMove func(context.Context) error
 	// Drill is nil unless the plan has the steps of a drill.

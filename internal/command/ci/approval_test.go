@@ -20,6 +20,7 @@ func TestApprovals(t *testing.T) {
 		worsen  = declare("drain w1", "stop pay")
 		plan    = func(w *team, p *apitest.Pull) { w.succeeds(forge.PullRequestEvent, p) }
 		push    = func(w *team, p *apitest.Pull) { w.Push(p) }
+		rebase  = func(w *team, p *apitest.Pull) { w.Rebase(p) }
 		alone   = func(w *team, _ *apitest.Pull) { w.runner.MergeApproves = true }
 		rotate  = func(w *team, _ *apitest.Pull) { w.runner.Secret += "2" }
 		edit    = func(w *team, p *apitest.Pull) {
@@ -71,6 +72,7 @@ func TestApprovals(t *testing.T) {
 		"between equal effects":  {[]action{plan, declare("label w1"), plan, approve, declare("drain w1"), plan}, tooEarly},
 		"of an edited comment":   {[]action{plan, edit, approve, plan}, tooEarly},
 		"of an earlier commit":   {[]action{plan, approve, push, plan}, "another commit"},
+		"before a rebase":        {[]action{plan, approve, rebase, plan}, nobody},
 		"of an unplanned commit": {[]action{plan, push, approve}, notShown},
 		"of a failed plan":       {[]action{plan, failToPlan, approve}, notShown},
 		"the swarm has changed":  {[]action{plan, approve, worsen}, "stop pay"},

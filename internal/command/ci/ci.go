@@ -25,8 +25,11 @@ type Cluster interface {
 	CheckFormat(ctx context.Context) Result
 	// Plan plans a request, with the same backups as the reviewed effects. A failed result may still come with a plan.
 	Plan(ctx context.Context, request Request, reviewed review.Effects) (*Plan, Result)
-	// Apply runs the last plan. After a cancellation it finishes the current step.
-	Apply(ctx context.Context) Result
+	// Apply runs the last plan, and deletes no other backups than the reviewed effects do. After a cancellation it
+	// finishes the current step.
+	Apply(ctx context.Context, reviewed review.Effects) Result
+	// Judge runs no step of the last plan. It fails if the applications would fail an apply.
+	Judge(ctx context.Context) Result
 	// Check fails on drift, or if status fails.
 	Check(ctx context.Context) Result
 }

@@ -83,7 +83,12 @@ func TestOldRequestsAndDueBackupsNeedNoApproval(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.openRestore()
 		p.Added, p.Renamed = []string{"README.md"}, []string{"prod/requests/shop.txt"}
+		w.succeeds(forge.PullRequestEvent, p)
+		w.wantComment(p, "no new request", "requests/shop.txt")
 		w.Merge(p)
+		w.check.Failed = true
+		w.fails(forge.PushEvent, p, "")
+		w.check.Failed = false
 		w.succeeds(forge.PushEvent, p)
 		w.wantComment(p, "changes nothing")
 		w.wantApplied()

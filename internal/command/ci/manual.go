@@ -18,6 +18,7 @@ import (
 // that plans and the run that applies, so the digest carries the time of the plan and the choice of its backup.
 type digest struct {
 	hash      string
+	deletions string // follows the hash after a dash, if the plan deletes backups
 	plannedAt time.Time
 	backups   review.Effects // only Backup and BackupsAsOf
 }
@@ -28,11 +29,11 @@ func (r *Runner) digestOf(request Request, effects review.Effects, plannedAt tim
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %q %s %d",
 		r.Directory, r.Job.Commit, []string(request), effects.Digest(), plannedAt.Unix()))
 	backups := review.Effects{Backup: effects.Backup, BackupsAsOf: effects.BackupsAsOf}
-	return digest{hash: fmt.Sprintf("%x", sum[:16]), plannedAt: plannedAt, backups: backups}
+	return digest{hash: fmt.Sprintf("%x", sum[:16]), deletions: effects.DeletionsDigest(), plannedAt: plannedAt, backups: backups}
 }
 
 func (d digest) String() string {
-	text := d.hash + "." + strconv.FormatInt(d.plannedAt.Unix(), timeBase)
+	text := strings.TrimSuffix(d.hash+"-"+d.deletions, "-") + "." + strconv.FormatInt(d.plannedAt.Unix(), timeBase)
 	if d.backups.Backup != "" {
 		text += "." + strconv.FormatInt(d.backups.BackupsAsOf.Unix(), timeBase) + "." + d.backups.Backup
 	}
@@ -51,7 +52,8 @@ func parseDigest(text string) (digest, error) {
 	}
 	var fields [4]string
 	copy(fields[:], strings.SplitN(text, ".", len(fields)))
-	d := digest{hash: fields[0], plannedAt: parseTime(fields[1])}
+	d := digest{plannedAt: parseTime(fields[1])}
+	d.hash, d.deletions, _ = strings.Cut(fields[0], "-")
 	if fields[3] != "" {
 		d.backups = review.Effects{BackupsAsOf: parseTime(fields[2]), Backup: fields[3]}
 	}
@@ -121,7 +123,11 @@ func (r *Runner) runManually(ctx context.Context) error {
 	if err := r.Forge.AddCommitNote(ctx, r.Job.Commit, note); err != nil {
 		return err
 	}
-	return r.applyManually(ctx, waiting)
+	reviewed := p.Effects
+	if given.deletions != reviewed.DeletionsDigest() {
+		reviewed.Deletions = nil
+	}
+	return r.applyManually(ctx, waiting, reviewed)
 }
 
 // waitingMerge is a merged pull request that a manual run concludes.
@@ -132,7 +138,7 @@ type waitingMerge struct {
 }
 
 // applyManually marks the merges first, so that no rerun of their jobs repeats a request if this job is killed.
-func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge) error {
+func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, reviewed review.Effects) error {
 	for _, merge := range waiting {
 		if mayBeRepeated := merge.hasRequest && !merge.isContinued; !mayBeRepeated {
 			continue
@@ -141,7 +147,7 @@ func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge) erro
 			return err
 		}
 	}
-	result := r.Cluster.Apply(ctx)
+	result := r.Cluster.Apply(ctx, reviewed)
 	var unreported error
 	for _, merge := range waiting {
 		outcome, message := applied, "A manual run has applied commit "+r.Job.Commit+"."

@@ -147,6 +147,9 @@ func (r *Runner) checkDirectPush(ctx context.Context) error {
 	}
 	if !needsApproval(nil, p.Effects) {
 		r.logf("This commit changes nothing in the swarm.")
+		if p.HasSteps && !result.Failed { // only a plan without steps fails for the applications
+			result = r.Cluster.Judge(ctx)
+		}
 		return result.Err()
 	}
 	r.logf("\nThis commit came through no pull request, so nobody has approved its plan. %s", unchanged)
@@ -209,14 +212,27 @@ func (r *Runner) applyMerge(ctx context.Context, pull forge.PullRequest) error {
 		r.logf("\n%s\n%s\n%s", reason, unchanged, instructions)
 		return r.refuse(ctx, c, codeBlock(reason)+"The current plan, which the job's log also shows:"+
 			codeBlock(result.Output)+"What to do:"+codeBlock(instructions))
-	case reason != "" && p.HasSteps && result.Failed:
-		return r.refuse(ctx, c, "The plan reports a problem."+codeBlock(result.Output))
-	case reason != "" && p.HasSteps && !c.Status.hasStarted():
-		const message = "The merge changes nothing in the swarm. Backups that are due are left to the schedule."
-		r.logf(message)
-		return r.report(ctx, c, applied, message)
+	case reason != "":
+		return r.concludeUnapproved(ctx, c, p, result)
 	}
-	return r.applyAndReport(ctx, c)
+	return r.applyAndReport(ctx, c, c.Effects)
+}
+
+// concludeUnapproved ends a merge that needs no approval and has none. It stops nothing, and deletes no backup.
+func (r *Runner) concludeUnapproved(ctx context.Context, c *comment, p *Plan, result Result) error {
+	finishesEarlierJob := c.Status.hasStarted() && len(p.Effects.Interruptions) == 0 && !result.Failed
+	if !p.HasSteps || finishesEarlierJob {
+		return r.applyAndReport(ctx, c, review.Effects{})
+	}
+	if !result.Failed {
+		result = r.Cluster.Judge(ctx)
+	}
+	if result.Failed {
+		return r.refuse(ctx, c, "The swarm has a problem."+codeBlock(result.Output))
+	}
+	const message = "The merge changes nothing in the swarm. Backups that are due are left to the schedule."
+	r.logf(message)
+	return r.report(ctx, c, applied, message)
 }
 
 func (r *Runner) refuse(ctx context.Context, c *comment, message string) error {
@@ -229,11 +245,11 @@ func (r *Runner) refuse(ctx context.Context, c *comment, message string) error {
 
 const applyingMessage = "If no job is running, it was stopped before it could report: rerun the merge's job to see what is left."
 
-func (r *Runner) applyAndReport(ctx context.Context, c *comment) error {
+func (r *Runner) applyAndReport(ctx context.Context, c *comment, reviewed review.Effects) error {
 	if err := r.write(ctx, c, applying, applyingMessage); err != nil {
 		return err
 	}
-	result := r.Cluster.Apply(ctx)
+	result := r.Cluster.Apply(ctx, reviewed)
 	if result.Failed {
 		return cmp.Or(r.report(ctx, c, applyFailed, "Rerun the job to see what is left."+codeBlock(result.Output)), ErrFailed)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/world/forge"
 )
@@ -50,6 +51,13 @@ func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error
 		c.record, c.plan = record{Commit: r.Job.Commit}, ""
 		return cmp.Or(r.write(ctx, c, planned, driftMessage+codeBlock(result.Output)), result.Err())
 	}
+	renamed, err := r.changedRequests(ctx, pull.Number, isOnlyRenamed)
+	if err != nil {
+		return err
+	}
+	if len(renamed) > 0 {
+		p.Markdown = renamedMessage + codeBlock(words.List(renamed)) + p.Markdown
+	}
 	return cmp.Or(r.showPlan(ctx, c, request, p, result), result.Err())
 }
 
@@ -91,7 +99,7 @@ func (r *Runner) showPlan(ctx context.Context, c *comment, request Request, p *P
 	message := fmt.Sprintf("This is the plan of commit %s.", c.Commit)
 	switch isSameCommit := previous.Commit == c.Commit; {
 	case isSameCommit && slices.Equal(previous.Request, request) && len(previous.differences(p.Effects)) == 0:
-		c.ShownAt = previous.ShownAt
+		c.ShownAt, c.Effects.Deletions = previous.ShownAt, previous.Effects.Deletions // an approval may precede this plan
 	case isSameCommit:
 		message += " Its effects have changed since the last plan, so earlier approvals do not count."
 	}

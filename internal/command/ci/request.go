@@ -1,13 +1,13 @@
 package ci
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/google/shlex"
@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/world/forge"
 )
 
 const (
@@ -28,31 +29,20 @@ type Request []string
 // String returns text that parseRequest reads back.
 func (r Request) String() string { return strings.Join(lists.Map(r, words.Argument), " ") }
 
-var (
-	booleanFlags = []string{"auto-approve", "backup", "create", "cut-over", "skip-backup"}
-	listFlags    = []string{"approve", "exclude", "only"}
-)
-
 // goals returns what a request asks for as a sorted set of NAME=VALUE, whatever the order and spelling of its flags.
 // Approvals count only in a request that has nothing else.
 func (r Request) goals() []string {
 	var goals, approvals []string
 	for i := 0; i < len(r); i++ {
 		name, value, hasValue := strings.Cut(strings.TrimLeft(r[i], "-"), "=")
-		values := []string{value}
-		if slices.Contains(booleanFlags, name) {
-			if isSet, _ := strconv.ParseBool(value); hasValue && !isSet {
-				continue
-			}
-			values[0] = "true"
-		} else if !hasValue && i+1 < len(r) {
+		if isValueNext := !hasValue && i+1 < len(r) && !strings.HasPrefix(r[i+1], "-"); isValueNext {
 			i++
-			values[0] = r[i]
+			value = r[i]
 		}
-		if slices.Contains(listFlags, name) {
-			values = strings.Split(values[0], ",")
+		if value == "false" {
+			continue
 		}
-		flags := lists.Map(values, func(v string) string { return name + "=" + v })
+		flags := lists.Map(strings.Split(cmp.Or(value, "true"), ","), func(v string) string { return name + "=" + v })
 		switch name {
 		case "auto-approve", "skip-backup": // the same data is restored with and without them
 		case "approve":
@@ -96,15 +86,20 @@ func parseRequest(text string) (Request, error) {
 }
 
 // requestFiles returns the request files that a pull request adds or edits, and that the checkout still has.
-func (r *Runner) requestFiles(ctx context.Context, number int64) (files []string, err error) {
+func (r *Runner) requestFiles(ctx context.Context, number int64) ([]string, error) {
+	return r.changedRequests(ctx, number, func(file forge.ChangedFile) bool { return file.HasNewContent })
+}
+
+// Git also shows a new request as a rename if the pull request deletes an old one with the same text.
+const renamedMessage = "**A renamed file is no new request.** To run its flags again, add a comment line to it:"
+
+func isOnlyRenamed(file forge.ChangedFile) bool {
+	return !file.HasNewContent && file.PreviousPath != ""
+}
+
+func (r *Runner) changedRequests(ctx context.Context, number int64, matches func(forge.ChangedFile) bool) (files []string, err error) {
 	changed, err := r.Forge.ChangedFiles(ctx, number)
-	for _, change := range changed {
-		// Git shows a new request as a rename if the pull request also deletes an old one with the same text.
-		hasNewName := change.PreviousPath != "" && change.PreviousPath != change.Path &&
-			path.Dir(change.PreviousPath) == path.Dir(change.Path)
-		if !change.HasNewContent && !hasNewName {
-			continue
-		}
+	for _, change := range lists.Filter(changed, matches) {
 		name := change.Path
 		file := strings.TrimPrefix(name, r.Directory+"/")
 		if !strings.HasPrefix(name, path.Join(r.Directory, requestsDirectory)+"/") || isDocumentation(file) {

@@ -28,6 +28,7 @@ type fakeCluster struct {
 
 func (c *fakeCluster) Validate(context.Context) Result    { return c.validation }
 func (c *fakeCluster) CheckFormat(context.Context) Result { return c.format }
+func (c *fakeCluster) Judge(context.Context) Result       { return c.check }
 func (c *fakeCluster) Check(context.Context) Result       { return c.check }
 
 func (c *fakeCluster) Plan(_ context.Context, request Request, reviewed review.Effects) (*Plan, Result) {
@@ -47,7 +48,7 @@ func (c *fakeCluster) Plan(_ context.Context, request Request, reviewed review.E
 	return p, Result{Output: c.planned}
 }
 
-func (c *fakeCluster) Apply(context.Context) Result {
+func (c *fakeCluster) Apply(context.Context, review.Effects) Result {
 	c.applied, c.changes = append(c.applied, c.planned), nil
 	if c.onApply != nil {
 		c.onApply()

@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/stale"
 )
@@ -48,7 +47,7 @@ func (s *Session) admitSaved(ctx context.Context, p *plan.Plan, digest string) (
 		return false, err
 	}
 	if p.Move.IsCutOver() { // it takes a lock of its own, and its stages are planned under that
-		return false, s.confirmSaved(ctx, p, digest, seen)
+		return false, (&confirmation{session: s, saved: p, digest: digest}).compare(ctx, seen, false)
 	}
 	applied := seen.Swarm.Record.Applied
 	isApplied = applied.Plan == digest && applied.IsFinished && !journal.Exists(s.journal, p.Cluster, digest)
@@ -64,12 +63,11 @@ func (s *Session) nextApplied(p *plan.Plan, result error) func(*state.Applied) {
 	return func(applied *state.Applied) { s.markApplied(applied, p, result == nil) }
 }
 
+// markApplied records that a plan has begun or finished.
 func (s *Session) markApplied(applied *state.Applied, p *plan.Plan, isFinished bool) {
-	changesNothing := review.HasOnlyRoutineSteps(p) && len(p.Protection) == 0
-	isOnlyBackup := changesNothing && p.Request != nil && p.Request.Backup
-	switch isRestore := len(p.Asked) > 0; {
-	case isRestore, isOnlyBackup, applied.ConfigSHA256 == p.ConfigSHA256:
-	case changesNothing && applied.ConfigSHA256 == "": // this configuration was in force before it was first recorded
+	switch {
+	case applied.ConfigSHA256 == p.ConfigSHA256, !review.AppliesConfiguration(p):
+	case applied.ConfigSHA256 == "" && len(review.Of(p).Changes) == 0: // it was in force before it was first recorded
 		applied.ConfigSHA256 = p.ConfigSHA256
 	default:
 		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: s.Now().UTC()}
@@ -79,15 +77,9 @@ func (s *Session) markApplied(applied *state.Applied, p *plan.Plan, isFinished b
 	}
 }
 
-// beginSaved confirms a saved plan under the locks, and records that it begins, so that another machine can continue it.
-func (s *Session) beginSaved(ctx context.Context, p *plan.Plan, seen *state.State) error {
-	if err := s.confirmSaved(ctx, p, s.savedDigest, seen); err != nil || seen.Swarm == nil || review.HasOnlyRoutineSteps(p) {
-		return err
-	}
-	err := s.updateRecord(ctx, seen, func(record *statemgr.Record) { s.markApplied(&record.Applied, p, false) })
-	if err != nil && !IsInterruption(err) { // the steps that need the record refuse to start without it
-		s.warnOfRecord("The state record does not show that this plan has begun", err)
-		return nil
-	}
-	return err
+// mayBeSuperseded reports whether an unusable state record could hide an apply that is later than a saved plan.
+// No recovery waits for the record.
+func (s *Session) mayBeSuperseded(p *plan.Plan, seen *state.State) bool {
+	isUnusable := seen.Swarm != nil && seen.Swarm.Record.IsUnusable() && !s.promised().mayReplaceRecord
+	return isUnusable && s.savedDigest != "" && p.Recovery == nil
 }

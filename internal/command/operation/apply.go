@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
 	"github.com/requeen/requeen/schema"
@@ -20,6 +21,8 @@ type ApplyOptions struct {
 	Request
 	Digest  string   // approves all steps of the plan that has it, and no other plan
 	Approve []string // the codes of the destructive steps that are approved
+	// Reviewed is set if the reviewer has seen an earlier plan than the file. Only the backups that it lists are deleted.
+	Reviewed *review.Effects
 	// unattended leaves a cut run as it is that waits for an approval.
 	unattended bool
 	// atWork: somebody is at work on the run, which says so when this one wants it.
@@ -63,7 +66,7 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 	if err := apply.Check(p, digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve}); err != nil {
 		return err
 	}
-	s.savedDigest = digest
+	s.savedDigest, s.promised().reviewed = digest, opts.Reviewed
 	isApplied, err := s.admitSaved(ctx, p, digest)
 	if err != nil {
 		s.extensions().Listener.AfterPlan(p, s.Now(), err)
@@ -82,6 +85,19 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 		return nil
 	}
 	return s.InTurn(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, false) })
+}
+
+// JudgeFile runs none of the steps of a plan file, and judges the applications as the end of its apply would.
+func (s *Session) JudgeFile(ctx context.Context, file string) error {
+	p, _, err := ReadPlan(file)
+	if err != nil {
+		return err
+	}
+	if err := s.Open(); err != nil {
+		return err
+	}
+	s.applying, p.Steps = p, nil
+	return s.conclude(ctx, ApplyOptions{}, nil)
 }
 
 // takeWithoutSteps applies a plan that has nothing to run.

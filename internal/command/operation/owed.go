@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/internal/world/observe"
@@ -35,6 +36,7 @@ type promises struct {
 	mayReplaceRecord bool
 	// upToDate are the parts that were restored from the backup that a recovery uses.
 	upToDate []string
+	reviewed *review.Effects // see ApplyOptions
 }
 
 // approve notes the approvals that concern the state record.

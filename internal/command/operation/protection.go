@@ -26,7 +26,7 @@ func (s *Session) recordProtection(ctx context.Context, p *plan.Plan) {
 			s.reportUnrecorded("the managers", err)
 		}
 	}
-	if s.seen == nil || s.NoLock {
+	if s.seen == nil || s.NoLock || s.mayBeSuperseded(p, s.seen) {
 		return
 	}
 	record := state.AppliedProtection{At: s.Now().UTC()}

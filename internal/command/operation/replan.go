@@ -5,15 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/stale"
 )
 
 // WithBackupOf returns the request for a plan that restores from the same backups as a reviewed one.
@@ -48,8 +47,8 @@ func (w Request) visible(st *state.State) *state.State {
 func (s *Session) addRequest(p *plan.Plan, w Request, st *state.State) {
 	p.Request = &document.Request{Backup: w.Backup, Create: w.Create, CutOver: w.CutOver, SkipBackup: w.SkipBackup,
 		NoLock: s.NoLock, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude, Files: w.Files,
-		FromState: p.Recovery != nil && w.Restore != "" && !hasOpenedBackup(st),
-		Accepted:  s.promised().accepted, BackupsAsOf: w.backupsAsOf}
+		IsBackupUnopened: p.Recovery != nil && w.Restore != "" && !hasOpenedBackup(st),
+		Accepted:         s.promised().accepted, BackupsAsOf: w.backupsAsOf}
 	if st.Swarm == nil {
 		return
 	}
@@ -60,48 +59,30 @@ func (s *Session) addRequest(p *plan.Plan, w Request, st *state.State) {
 			p.RemovedServices = append(p.RemovedServices, a.Name)
 		}
 	}
+	showRemovedServices(p)
 }
 
-// confirmSaved plans the request of a saved plan again, and refuses the saved plan unless its approval covers the new
-// one. Nothing can be deployed to a swarm that does not answer, so there the guards on hosts and raft logs decide.
-// They also decide for the files of earlier releases, which have no request.
-func (s *Session) confirmSaved(ctx context.Context, saved *plan.Plan, digest string, seen *state.State) error {
-	if err := checkNotSuperseded(saved, seen); err != nil {
-		return err
+// showRemovedServices adds them to the hazard that approves their removal, which each format of a plan shows.
+func showRemovedServices(p *plan.Plan) {
+	hazard := lists.Pointer(p.Hazards, func(h *plan.Hazard) bool { return h.Code == diag.StateGoesBack })
+	if hazard == nil || len(p.RemovedServices) == 0 {
+		return
 	}
-	if seen.Swarm == nil || saved.Request == nil || review.HasOnlyRoutineSteps(saved) {
-		return nil
+	label := " Removed: "
+	if p.Request.IsBackupUnopened {
+		label = " Removed unless they are in the backup, which was not opened: "
 	}
-	reviewed := review.Of(saved)
-	current, err := s.replan(ctx, saved, reviewed)
-	if err != nil {
-		return err
-	}
-	now := review.Of(current)
-	isRerun := seen.Swarm.Record.Applied.Plan == digest
-	if isRerun {
-		now = review.Continued(reviewed, now)
-	}
-	if differences := review.Compare(reviewed, now); len(differences) > 0 {
-		return &apply.StaleError{Changes: lists.Map(differences, func(text string) plan.Change {
-			return plan.Change{Kind: stale.EffectsChanged, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
-		})}
-	}
-	if !isRerun && saved.Fingerprint.Placed != nil && current.Fingerprint.Placed != nil {
-		// The guard of the first step on a node compares from here.
-		saved.Fingerprint.Placed = current.Fingerprint.Placed
-	}
-	return nil
+	hazard.Text += label + words.List(p.RemovedServices) + "."
 }
 
 // replan plans with the flags and the approvals that the saved plan was made with.
 func (s *Session) replan(ctx context.Context, saved *plan.Plan, reviewed review.Effects) (*plan.Plan, error) {
 	r, ownNoLock, ownPromises := saved.Request, s.NoLock, *s.promised()
 	defer func() { s.NoLock, *s.promised(), s.inventoried = ownNoLock, ownPromises, nil }()
-	s.NoLock, *s.promised() = r.NoLock, promises{accepted: r.Accepted}
+	s.NoLock, *s.promised() = r.NoLock, promises{accepted: r.Accepted, mayReplaceRecord: ownPromises.mayReplaceRecord}
 	w := Request{Backup: r.Backup, Create: r.Create, CutOver: r.CutOver, SkipBackup: r.SkipBackup, Restore: r.Restore,
 		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: saved.Targets, holdsLock: !ownNoLock}
-	if w = w.WithBackupOf(reviewed); !r.FromState {
+	if w = w.WithBackupOf(reviewed); !r.IsBackupUnopened {
 		return s.PlanToRun(ctx, w, true)
 	}
 	st, err := s.ObserveWith(ctx, observe.Options{Containers: true, Storage: true})

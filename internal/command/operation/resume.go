@@ -127,7 +127,7 @@ func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c InterruptedRun)
 		s.Printf("Finishing the run that was cut: %s\n", c.Plan.Summary)
 	}
 	since, meant := s.Now(), opts.meant()
-	s.applying = c.Plan
+	s.applying, s.resumedDigest = c.Plan, c.Digest
 	err := s.runPlan(ctx, opts, c.Plan, c.Digest, c.PlanBytes, true)
 	opts.atWork = false
 	if err == nil {

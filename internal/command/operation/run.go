@@ -76,14 +76,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	began := s.Now()
 	request := s.request(opts, p, digest, raw, typed, interrupt)
 	request.Unprotected = func(result apply.Result) []string { return s.unplanned(ctx, p, result) }
-	if digest == s.savedDigest && len(p.Fingerprint.Managers) > 0 {
-		s.isUnconfirmed = true
-		request.Confirm = func(ctx context.Context, seen *state.State) error {
-			err := s.beginSaved(ctx, p, seen)
-			s.isUnconfirmed = err != nil
-			return err
-		}
-	}
+	s.addConfirmation(&request)
 	if BackupOnly(p) != nil {
 		s.inventoried = nil
 	}

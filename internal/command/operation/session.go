@@ -89,7 +89,8 @@ type Session struct {
 	// inventoried is the last observation with the applications' data. It is nil once a run has changed more than backups.
 	inventoried *state.State
 	// savedDigest is that of the plan file which the command applies, or "".
-	savedDigest string
+	savedDigest   string
+	resumedDigest string // of the interrupted run that the command continues
 	// isUnconfirmed reports that the run of that plan has ended before its first step.
 	isUnconfirmed bool
 

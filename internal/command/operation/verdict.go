@@ -154,23 +154,23 @@ func (s *Session) showAccepted(opts ApplyOptions) {
 	if s.JSON {
 		return
 	}
-	for _, loss := range s.AcceptedLosses(opts.Approve) {
-		s.Printf("Accepted (%s): %s.\n", diag.DataShrunk, loss)
+	for _, f := range s.acceptedFlaws(opts.Approve) {
+		s.Printf("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
 	}
 }
 
-// AcceptedLosses returns a clause for each suspect copy of the last observation that some approvals cover.
-func (s *Session) AcceptedLosses(approvals []string) (losses []string) {
+// acceptedFlaws returns the suspect copies of the last observation that some approvals cover.
+func (s *Session) acceptedFlaws(approvals []string) (flaws []verdict.Flaw) {
 	if len(approvals) == 0 {
 		return nil
 	}
 	approval := apply.Approval{Codes: approvals}
 	for _, f := range s.verdictWith(nil, nil).Flaws {
 		if f.Kind == verdict.Suspect && approval.Accepts(f.Sources[0]) {
-			losses = append(losses, f.Reason())
+			flaws = append(flaws, f)
 		}
 	}
-	return losses
+	return flaws
 }
 
 // statusSizeTime is how long hosts may take to measure what no backup holds.

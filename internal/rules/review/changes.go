@@ -38,12 +38,35 @@ func HasOnlyRoutineSteps(p *document.Plan) bool {
 	return lists.Count(p.Steps, isRoutine) == len(p.Steps)
 }
 
+// AppliesConfiguration reports whether a plan's configuration is in force afterwards. It is not if the plan only
+// restores the parts, or makes the backups, that its flags ask for.
+func AppliesConfiguration(p *document.Plan) bool {
+	isOnlyBackup := p.Request != nil && p.Request.Backup && HasOnlyRoutineSteps(p) && len(p.Protection) == 0
+	return len(p.Asked) == 0 && !isOnlyBackup
+}
+
+func changeOf(s document.Step) Change {
+	isDeclared := s.Schedules() || s.Shapes() && s.Tie == nil && s.Kind != document.Rebalance
+	details := stable(s)
+	return newChange(describe(details), details, isDeclared)
+}
+
+// DroppedSteps returns the IDs of the declared steps of a saved plan that a new plan neither has nor postpones.
+func DroppedSteps(saved, current *document.Plan) (ids []int) {
+	changes := changesOf(current)
+	for _, s := range saved.Steps {
+		isPostponed := s.Schedules() && len(current.LaterSchedules) > 0
+		if c := changeOf(s); c.IsDeclared && !isRoutine(s) && !isPostponed && !slices.Contains(changes, c) {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
 func changesOf(p *document.Plan) (changes []Change) {
 	for _, s := range p.Steps {
 		if !isRoutine(s) {
-			isDeclared := s.Schedules() || s.Shapes() && s.Tie == nil && s.Kind != document.Rebalance
-			details := stable(s)
-			changes = append(changes, newChange(describe(details), details, isDeclared))
+			changes = append(changes, changeOf(s))
 		}
 	}
 	for _, c := range p.Protection {
@@ -75,6 +98,7 @@ func stable(s document.Step) document.Step {
 	if s.DataRestore != nil {
 		d := *s.DataRestore
 		d.ID, d.ObjectSHA256, s.DataRestore = "", "", &d
+		d.Bytes, d.Files = 0, 0 // they follow from the backup, and a plan from an observation can't count those of -files
 	}
 	if d := s.Schedule; d != nil { // the rest depends on the machine that plans
 		s.Schedule = &document.Schedule{Backup: d.Backup, At: d.At, TimeZone: d.TimeZone, EverySeconds: d.EverySeconds, Access: d.Access}

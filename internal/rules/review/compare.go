@@ -17,8 +17,8 @@ func Compare(reviewed, now Effects) (differences []string) {
 			differences = append(differences, impact.String()+", which the reviewed plan did not show.")
 		}
 	}
-	for _, loss := range without(now.Losses, reviewed.Losses) {
-		differences = append(differences, "The plan now "+loss+".")
+	for _, clause := range append(without(now.Losses, reviewed.Losses), without(now.Interruptions, reviewed.Interruptions)...) {
+		differences = append(differences, "The plan now "+clause+".")
 	}
 	for _, code := range without(now.Approvals, reviewed.Approvals) {
 		row, _ := diag.Lookup(code)
@@ -86,12 +86,14 @@ func (i Impact) String() string {
 	return text
 }
 
+// Includes reports whether the effects still have each change of a reviewed plan.
+func (e Effects) Includes(reviewed Effects) bool {
+	return len(without(reviewed.Changes, e.Changes)) == 0
+}
+
 // Continued returns the effects of going on with a plan that has been begun. Once its own steps have changed what a new
 // plan says, only troubles, impacts on other services, and further lost data or services can count as new.
 func Continued(reviewed, now Effects) Effects {
-	if hasHadNoEffect := len(without(reviewed.Changes, now.Changes)) == 0; hasHadNoEffect {
-		return now
-	}
 	isNew := func(i Impact) bool {
 		return i.Outcome.IsTrouble() || !slices.ContainsFunc(reviewed.Impacts, func(o Impact) bool { return o.Name == i.Name })
 	}

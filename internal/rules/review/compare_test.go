@@ -38,6 +38,15 @@ func TestCompare(t *testing.T) {
 		"a broken deployment": {func(p *document.Plan) {
 			p.Applications, p.Troubles = append(p.Applications, down), []document.Trouble{{Name: "pay"}}
 		}, ""},
+		"a backup stops a service": {func(p *document.Plan) {
+			p.Steps = append(p.Steps, document.Step{Kind: document.Quiesce, Data: &document.DataWork{Services: []string{"db"}}})
+		}, "stops db for a backup"},
+		"a backup stops a manager": {func(p *document.Plan) {
+			p.Steps = append(p.Steps, document.Step{Kind: document.Stop, Node: "m1"})
+		}, "stops Docker on m1"},
+		"a crashing service loses its node": {func(p *document.Plan) {
+			p.Applications, p.Troubles = append(p.Applications, down), []document.Trouble{{Name: "pay", State: "crashes"}}
+		}, "pay would have no node"},
 		"the drain is refused": {func(p *document.Plan) {
 			p.Steps, p.Unmet = p.Steps[1:], []cluster.Unmet{{Code: "RQ188", Goal: "drain w1"}}
 		}, "No longer planned: update-node on w1"},

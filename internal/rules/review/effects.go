@@ -1,7 +1,7 @@
 // Package review decides whether the approval of one plan covers another plan of the same request.
 //
 // An approval covers effects: what changes, what happens to each service, and what is given up. It does not cover the
-// IDs, times and sizes in a plan, or the backups that the configuration asks for anyway. The package is pure.
+// IDs, times and sizes in a plan, or due backups that stop nothing. The package is pure.
 package review
 
 import (
@@ -15,6 +15,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -30,6 +31,11 @@ type Effects struct {
 	Approvals []string `json:"approvals,omitempty"`
 	// Losses are what the plan destroys or gives up, each as a clause.
 	Losses []string `json:"losses,omitempty"`
+	// Interruptions are what its backups stop or run, each as a clause.
+	Interruptions []string `json:"interruptions,omitempty"`
+	// Deletions are the backups that it prunes, as REPOSITORY/ID. They change with the time alone, so Compare and Digest
+	// ignore them, and a run omits a prune that they do not cover.
+	Deletions []string `json:"deletions,omitempty"`
 	// Unmet are the goals that the plan does not reach.
 	Unmet []string `json:"unmet,omitempty"`
 }
@@ -47,12 +53,12 @@ type Impact struct {
 // Of returns the effects of a plan.
 func Of(p *document.Plan) Effects {
 	e := Effects{Backup: restoredBackup(p), Changes: changesOf(p), Approvals: approvalsOf(p), Losses: lossesOf(p)}
+	e.Interruptions, e.Deletions = interruptionsOf(p), deletionsOf(p.Steps...)
 	if e.Backup != "" {
 		e.BackupsAsOf = cmp.Or(cmp.Or(p.Request, &document.Request{}).BackupsAsOf, p.PlannedAt)
 	}
 	for _, f := range p.Applications {
-		wasInTrouble := slices.ContainsFunc(p.Troubles, func(t document.Trouble) bool { return t.Name == f.Name })
-		if staysAsItIs := wasInTrouble && f.Outcome.IsTrouble() && slices.Equal(f.Before, f.After); staysAsItIs || len(e.Changes) == 0 {
+		if staysInTrouble(p, f) || len(e.Changes) == 0 {
 			continue
 		}
 		impact := Impact{Name: f.Name, Outcome: f.Outcome, Data: lists.Set(f.Data), IsDown: f.Outcome.IsTrouble() && len(f.After) == 0}
@@ -65,6 +71,13 @@ func Of(p *document.Plan) Effects {
 		e.Unmet = lists.AppendNew(e.Unmet, u.Goal+" ("+u.Code+")")
 	}
 	return e
+}
+
+// staysInTrouble reports whether a forecast only repeats a problem that the service has without the plan.
+func staysInTrouble(p *document.Plan, f document.Forecast) bool {
+	trouble := lists.Find(p.Troubles, func(t document.Trouble) bool { return t.Name == f.Name })
+	losesNode := trouble.State == string(health.Crashes) && len(f.After) == 0 // between two tasks, Before is empty too
+	return trouble.Name != "" && f.Outcome.IsTrouble() && slices.Equal(f.Before, f.After) && !losesNode
 }
 
 func restoredBackup(p *document.Plan) string {
@@ -107,7 +120,7 @@ func (e Effects) IsEmpty() bool { return len(e.Changes)+len(e.Approvals)+len(e.L
 
 // Digest identifies the effects. It stays the same when an unchanged cluster is planned again.
 func (e Effects) Digest() string {
-	e.BackupsAsOf, e.Unmet = time.Time{}, nil
+	e.BackupsAsOf, e.Unmet, e.Deletions = time.Time{}, nil, nil
 	e.Changes = slices.SortedFunc(slices.Values(e.Changes), func(a, b Change) int { return strings.Compare(a.ID, b.ID) })
 	return "sha256:" + hash(e)
 }

@@ -37,7 +37,9 @@ func (s *Server) routeShared(route func(method, path string, handle func(call) a
 	route("GET", "/pulls/{number}", func(c call) any { return s.pullObject(c.pull) })
 	route("GET", "/pulls/{number}/files", func(c call) any {
 		added := lists.Map(c.pull.Added, func(name string) object { return object{"filename": name, "status": "added", "changes": 1} })
-		renamed := lists.Map(c.pull.Renamed, func(name string) object { return object{"filename": name, "status": "renamed"} })
+		renamed := lists.Map(c.pull.Renamed, func(name string) object {
+			return object{"filename": name, "previous_filename": name + ".old", "status": "renamed"}
+		})
 		return s.page(c, append(added, renamed...))
 	})
 	route("GET", "/pulls/{number}/reviews", func(c call) any { return s.page(c, lists.Map(c.pull.reviews, s.reviewObject)) })

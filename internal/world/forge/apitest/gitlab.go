@@ -41,8 +41,12 @@ func (s *Server) routeGitLab() {
 	route = s.router("/api/v4/projects/7/merge_requests/{number}")
 	route("GET", "", func(c call) any { return mergeRequest(c.pull) })
 	route("GET", "/diffs", func(c call) any {
-		added := lists.Map(c.pull.Added, func(name string) object { return object{"new_path": name, "new_file": true, "diff": "+"} })
-		renamed := lists.Map(c.pull.Renamed, func(name string) object { return object{"new_path": name, "renamed_file": true} })
+		added := lists.Map(c.pull.Added, func(name string) object {
+			return object{"new_path": name, "old_path": name, "new_file": true, "diff": "+"}
+		})
+		renamed := lists.Map(c.pull.Renamed, func(name string) object {
+			return object{"new_path": name, "old_path": name + ".old", "renamed_file": true}
+		})
 		return s.page(c, append(added, renamed...))
 	})
 	route("GET", "/versions", func(c call) any {

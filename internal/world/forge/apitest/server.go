@@ -147,6 +147,14 @@ func (s *Server) Push(p *Pull) {
 	p.pushes = append(p.pushes, event{commit: p.Head, at: s.tick()})
 }
 
+// Rebase force-pushes the same patch. GitHub then reports the earlier reviews as those of the new commit.
+func (s *Server) Rebase(p *Pull) {
+	s.Push(p)
+	for i := range p.reviews {
+		p.reviews[i].commit = choose(s.Kind == forge.GitHub, p.Head, p.reviews[i].commit)
+	}
+}
+
 // Review reviews the newest commit.
 func (s *Server) Review(p *Pull, user User, verdict Verdict) {
 	p.reviews = append(p.reviews, event{commit: p.Head, at: s.tick(), user: user, verdict: verdict})
