@@ -88,6 +88,7 @@ type item struct {
 
 	postgreSQL        *foundDatabase // whose backup is open while the tree is read
 	hasTriedBackupAPI bool
+	walOwners         []string // the folders of the servers whose separate WAL directories it leaves out
 }
 
 // liveFiles returns, for a move, an item that stores an observed tree as it is while it changes, and else nil. Only
@@ -274,10 +275,7 @@ func (b *batch) readFiles(ctx context.Context) error {
 		return err
 	}
 	for _, it := range waiting {
-		if slices.Contains(laidOut.WithoutWAL, it.folder.Name) {
-			it.readWithoutPause()
-			it.out.Data.MayShrink = true // a copy made while the server was stopped has the WAL
-		}
+		it.walOwners = laidOut.WithoutWAL[it.folder.Name]
 	}
 	parent := b.earlier.Parent(lists.Map(waiting, func(it *item) state.BackupData { return it.req.Source }))
 	if len(b.openBackups()) == 0 { // the snapshot of an interrupted run does not mark the files that changed during it

@@ -101,7 +101,7 @@ type answer struct {
 	Pause    pauseOutcome
 
 	HasStartedBackup bool
-	WithoutWAL       []string // the folders that were laid out without a PostgreSQL's separate WAL directory
+	WithoutWAL       map[string][]string // for a folder that lacks separate WAL directories, the folders of their servers
 }
 
 type observed struct {

@@ -271,11 +271,12 @@ func (h *hostHelper) spool(ctx context.Context, q spoolRequest) ([]byte, error) 
 }
 
 // layOut makes the folders ready for restic.
-func (h *hostHelper) layOut(folders []string) (withoutWAL []string, _ error) {
+func (h *hostHelper) layOut(folders []string) (withoutWAL map[string][]string, _ error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var options, paths []string
 	var trees []*changes.Tree
+	withoutWAL = map[string][]string{}
 	for _, folder := range folders {
 		if file, isStream := h.streams[folder]; isStream {
 			paths = lists.AppendNew(paths, file)
@@ -285,9 +286,7 @@ func (h *hostHelper) layOut(folders []string) (withoutWAL []string, _ error) {
 		if err := os.Symlink(path.Dir(t.Path), path.Join(h.dir, folder)); err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, err
 		}
-		if h.omitSeparateWAL(t) {
-			withoutWAL = append(withoutWAL, folder)
-		}
+		withoutWAL[folder] = h.omitSeparateWAL(t)
 		top := path.Join(folder, path.Base(t.Path)) // by its name: of "." restic would not keep the owner and the mode
 		options, paths, trees = append(options, t.place.ResticOptions(path.Join(h.dir, top))...), append(paths, top), append(trees, t.Tree)
 	}

@@ -83,6 +83,11 @@ func (b *batch) stopBackups(ctx context.Context) {
 			it.failBackupAPI(errStoreChanged)
 		}
 	})
+	for _, it := range b.items {
+		if it.postgreSQL != nil && it.err != nil { // its server need not keep any more WAL
+			_, _ = b.helper.call(ctx, request{CloseBackup: it.folder.Name})
+		}
+	}
 }
 
 // closeBackups checks the WAL that restic has read, and releases it.
@@ -92,6 +97,24 @@ func (b *batch) closeBackups(ctx context.Context) {
 			it.failBackupAPI(err)
 		}
 	})
+	for _, it := range b.good() {
+		b.followWALOwners(it)
+	}
+}
+
+// followWALOwners has a tree read again if a server's WAL was left out of it, and that server's own copy has failed.
+func (b *batch) followWALOwners(it *item) {
+	for _, owner := range b.items {
+		if owner.postgreSQL == nil || !slices.Contains(it.walOwners, owner.folder.Name) {
+			continue
+		}
+		if owner.err != nil {
+			it.err = &backupAPIError{&copyError{*owner.postgreSQL, fmt.Errorf("its WAL in %s is read again", it.req.Source.ID())}}
+		}
+		if hasOnlyWAL := it.census.Lasting.Files == 0; hasOnlyWAL { // a copy made while the server was stopped is larger
+			it.out.Data.MayShrink = true
+		}
+	}
 }
 
 // ownerOfWAL returns the item whose WAL directory has a path that restic names, or nil.

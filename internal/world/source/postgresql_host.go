@@ -46,6 +46,8 @@ type openBackup struct {
 // walLink is the name of the link to a source's WAL directory, in the helper's directory.
 func walLink(folder string) string { return fmt.Sprintf("wal-%x", sha256.Sum256([]byte(folder))) }
 
+func descriptorPath(f *os.File) string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd()) }
+
 // startBackup reports false for a server that is left to pg_basebackup.
 func (h *hostHelper) startBackup(ctx context.Context, q startBackupRequest) (hasStarted bool, _ error) {
 	t := h.tree(q.Folder)
@@ -76,6 +78,7 @@ func (h *hostHelper) startBackup(ctx context.Context, q startBackupRequest) (has
 		return false, err
 	}
 	t.backup = &openBackup{Backup: backup, request: q, wal: wal}
+	go backup.GuardDisk(func() int64 { return changes.Free(descriptorPath(wal)) })
 	t.omit(q.Directory, backup.Omitted...)
 	return true, nil
 }
@@ -110,18 +113,24 @@ func (t *hostTree) omit(dir string, patterns ...string) {
 }
 
 // omitSeparateWAL leaves the WAL directories of the open backups out of a tree, since each copy of a data directory
-// gets its own WAL. It reports whether the tree has one. The caller holds h.mu.
-func (h *hostHelper) omitSeparateWAL(t *hostTree) (hasWAL bool) {
-	for _, other := range h.trees {
-		if other.backup == nil {
+// gets its own WAL. It returns the other trees' folders that have those copies. The caller holds h.mu.
+func (h *hostHelper) omitSeparateWAL(t *hostTree) (owners []string) {
+	for folder, owner := range h.trees {
+		if owner.backup == nil {
 			continue
 		}
-		if dir, isInside := t.PathOf(other.backup.wal); isInside && !t.IsExcluded(dir) {
-			t.omit(dir, "*")
-			hasWAL = true
+		dir, isInside := t.PathOf(owner.backup.wal)
+		isSecondCopy := owner != t && state.Within(path.Join(owner.Path, owner.backup.request.Directory), t.Path)
+		if !isInside || isSecondCopy || t.IsExcluded(dir) {
+			continue
+		}
+		t.omit(dir, "*")
+		t.Emptied = append(t.Emptied, dir)
+		if owner != t {
+			owners = append(owners, folder)
 		}
 	}
-	return hasWAL
+	return owners
 }
 
 // holdsOpenBackup reports whether a path of the tree is in the data directory of its open backup.
@@ -139,8 +148,7 @@ func (h *hostHelper) stopBackup(folder string) error {
 	if !t.readsAllOf(b.request) {
 		return errors.New("exclude_files matches a new file of its data directory")
 	}
-	descriptor := fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), b.wal.Fd())
-	if err := os.Symlink(descriptor, path.Join(h.dir, walLink(folder))); err != nil {
+	if err := os.Symlink(descriptorPath(b.wal), path.Join(h.dir, walLink(folder))); err != nil {
 		return err
 	}
 	for file, content := range additions.Contents {
@@ -195,5 +203,5 @@ func (b *openBackup) add(file string, like fs.FileInfo, copyName string, size in
 func (h *hostHelper) closeBackup(folder string) error {
 	b := h.tree(folder).backup
 	defer b.Close()
-	return cmp.Or(b.Verify(), b.wal.Close())
+	return b.Verify()
 }

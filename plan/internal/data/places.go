@@ -281,7 +281,8 @@ func (d Restored) takesRoom() bool {
 func (d Restored) isCompared() bool {
 	isTree := d.object.InRestic() && !d.object.Snapshot.Of(d.Held).Stream && !d.Held.File
 	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreBegun })
-	return isTree && (!d.IsGone() || isBegun)
+	sharesFiles := !d.IsGone() && !slices.ContainsFunc(d.Held.Databases, state.Database.IsByTool) // a server's files are all copied
+	return isTree && (sharesFiles || isBegun)
 }
 
 // roomWith returns the bytes that a volume needs on its node, with the others that go there.

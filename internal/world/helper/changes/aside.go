@@ -53,7 +53,7 @@ func (t *Tree) compare() (isSame bool, _ error) {
 			defer t.mu.Unlock()
 			in[e.Path] = e
 		}
-		if own := t.mark("", &l.stat); own != d.own {
+		if own := t.mark("", &l.stat); own != d.own && !slices.Contains(t.Emptied, l.path) {
 			note(found, &entry{Entry{Path: l.path, Names: l.names}, l.stat, own})
 		}
 		for i := range l.files {

@@ -52,6 +52,8 @@ type Tree struct {
 	Size // at the last walk
 	// Mounted may be set for a single file, before it is settled.
 	Mounted Mounted
+	// Emptied are directories whose whole content is excluded, so that a new name in one is no change.
+	Emptied []string
 
 	root  *os.Root // the directory, or the one in which the single file lies
 	file  string   // the name of the single file

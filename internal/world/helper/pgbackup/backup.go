@@ -28,6 +28,7 @@ type Backup struct {
 	WAL *os.Root
 
 	session  *session
+	dataPath string // on the host
 	data     *os.Root
 	settings settings
 	control  []byte
@@ -68,7 +69,7 @@ func (s settings) calls() (start, stop string) {
 
 // Start begins a backup. The caller must close it.
 func Start(server Server) (*Backup, error) {
-	b := &Backup{session: connect(server.Client)}
+	b := &Backup{session: connect(server.Client), dataPath: server.DataDirectory}
 	if err := b.start(server); err != nil {
 		b.Close()
 		return nil, err
@@ -114,13 +115,20 @@ func (b *Backup) openDirectories(server Server) error {
 	if b.data, err = root.OpenRoot(path.Join(".", dataPath)); err != nil {
 		return err
 	}
-	inContainer, containerErr := b.data.Stat(".")
-	onHost, hostErr := os.Stat(server.DataDirectory)
-	if containerErr != nil || hostErr != nil || !os.SameFile(inContainer, onHost) {
-		return fmt.Errorf("%w: its data directory is not %s", ErrUnsupported, server.DataDirectory)
+	if b.WAL, err = root.OpenRoot(path.Join(".", walPath)); err != nil {
+		return err
 	}
-	b.WAL, err = root.OpenRoot(path.Join(".", walPath))
-	return err
+	return b.checkDataPath()
+}
+
+// checkDataPath checks that the directory which the caller reads is the server's.
+func (b *Backup) checkDataPath() error {
+	inContainer, containerErr := b.data.Stat(".")
+	onHost, hostErr := os.Stat(b.dataPath)
+	if containerErr != nil || hostErr != nil || !os.SameFile(inContainer, onHost) {
+		return fmt.Errorf("%w: its data directory is not %s", ErrUnsupported, b.dataPath)
+	}
+	return nil
 }
 
 func (b *Backup) readSettings() (err error) {
@@ -154,7 +162,7 @@ func (b *Backup) Stop() (a Additions, _ error) {
 	if err != nil {
 		return a, err
 	}
-	if err := b.readSettings(); err != nil { // a tablespace may be new
+	if err := cmp.Or(b.checkDataPath(), b.readSettings()); err != nil { // a tablespace may be new
 		return a, err
 	}
 	if b.needed, err = parseRange(stopped.LabelFile, stopped.LSN, b.settings); err != nil {
@@ -183,7 +191,12 @@ func (b *Backup) Stop() (a Additions, _ error) {
 
 // Verify checks that the server still has every page of the backup's WAL. A finished segment keeps its content for as
 // long as it keeps its name, so what the caller has read since Stop is complete too.
-func (b *Backup) Verify() error { return b.needed.verify(b.WAL.FS()) }
+func (b *Backup) Verify() error {
+	if b.needed == (walRange{}) {
+		return errors.New("the backup was not stopped")
+	}
+	return b.needed.verify(b.WAL.FS())
+}
 
 // Close ends the session, and with it the slot and a backup that was not stopped.
 func (b *Backup) Close() {

@@ -19,12 +19,15 @@ type session struct {
 	input  *io.PipeWriter
 	output *bufio.Reader
 	ended  chan struct{}
+	// abort ends the session from any goroutine. Later queries fail with the cause.
+	abort func(cause error)
 }
 
 func connect(client Client) *session {
 	stdin, input := io.Pipe()
 	output, stdout := io.Pipe()
 	s := &session{input: input, output: bufio.NewReader(output), ended: make(chan struct{})}
+	s.abort = func(cause error) { _, _ = stdout.CloseWithError(cause), input.Close() }
 	go func() {
 		defer close(s.ended)
 		err := cmp.Or(client(stdin, stdout), errors.New("the connection to the server has ended"))
@@ -40,9 +43,8 @@ func (s *session) line() (string, error) {
 
 // query runs a statement that returns exactly one row, and decodes its columns by their names.
 func query[Row any](s *session, statement string) (row Row, _ error) {
-	if _, err := fmt.Fprintf(s.input, "select row_to_json(result) from (%s) result;\n", statement); err != nil {
-		return row, err
-	}
+	// A write fails only once the session has ended, and the read then returns the cause.
+	_, _ = fmt.Fprintf(s.input, "select row_to_json(result) from (%s) result;\n", statement)
 	line, err := s.line()
 	if err != nil {
 		return row, err

@@ -1,0 +1,27 @@
+package pgbackup
+
+import (
+	"errors"
+	"io"
+	"testing"
+	"testing/synctest"
+)
+
+func TestFillingDiskEndsTheSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &Backup{session: connect(func(stdin io.Reader, _ io.Writer) error {
+			_, err := io.Copy(io.Discard, stdin)
+			return err
+		})}
+		const step = 100 << 20
+		free := int64(10 << 30)
+		b.GuardDisk(func() int64 {
+			free -= step
+			return free
+		})
+		<-b.session.ended
+		if _, err := b.Stop(); !errors.Is(err, errDiskFull) || free >= diskReserve || free < diskReserve-step {
+			t.Errorf("the session has ended with %d bytes free: %v", free, err)
+		}
+	})
+}
