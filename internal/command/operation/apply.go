@@ -156,6 +156,9 @@ func (s *Session) Apply(ctx context.Context, opts ApplyOptions) (err error) {
 	defer func() { err = s.conclude(ctx, opts, err) }()
 	defer s.SendMessages()
 	s.promised().approve(opts.Approve)
+	if opts.Backup {
+		s.ExpectBackup()
+	}
 	if s.JSON && !s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -auto-approve or a plan file",
 			Detail: "apply would have to ask a question in the middle of the JSON lines.", Remedy: "add -auto-approve, or use a plan file: requeen plan -out FILE, then requeen apply FILE"}

@@ -29,6 +29,15 @@ type Dependencies struct {
 	IdentityFile string
 	// Cancelled is closed after an interrupt that the caller has caught. No step starts afterwards.
 	Cancelled <-chan struct{}
+
+	prepareHelper func() // may be nil
+}
+
+// ExpectBackup begins the work for a backup that needs no host, while the command connects and plans.
+func (d Dependencies) ExpectBackup() {
+	if d.prepareHelper != nil {
+		d.prepareHelper()
+	}
 }
 
 func (d Dependencies) isCancelled() bool {
@@ -42,7 +51,7 @@ func (d Dependencies) isCancelled() bool {
 
 // SystemDependencies returns the real clock and environment, ssh, and the storages that repository URLs name.
 func SystemDependencies() Dependencies {
-	return Dependencies{Now: time.Now, Environ: os.Environ, Connect: connectBySSH}
+	return Dependencies{Now: time.Now, Environ: os.Environ, Connect: connectBySSH, prepareHelper: host.PrepareHelper}
 }
 
 func connectBySSH(targets []ssh.Target) (host.Machines, error) {

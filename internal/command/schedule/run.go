@@ -49,6 +49,7 @@ const (
 
 // RunBackup makes a backup without a question, and reports the result to hooks, metrics and the schedule's host.
 func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) error {
+	s.ExpectBackup()
 	if opts.Rehearse {
 		return s.rehearse(ctx, opts)
 	}

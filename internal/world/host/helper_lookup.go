@@ -30,17 +30,26 @@ type Helpers struct {
 	found map[string]*helperFile // by system
 }
 
-// NewHelpers returns the lookup of this program. named is the value of RQ_HELPER.
-func NewHelpers(named string) *Helpers {
+var runningProgram = sync.OnceValue(func() *helperFile {
 	path, _ := os.Executable() // without it, reading the file fails
 	if resolved, err := filepath.EvalSymlinks(path); err == nil {
 		path = resolved
 	}
+	return &helperFile{path: path}
+})
+
+// PrepareHelper computes this program's digest in the background, so that EnsureHelper need not wait for it.
+func PrepareHelper() {
+	go func() { _ = runningProgram().load() }() // EnsureHelper reports the error
+}
+
+// NewHelpers returns the lookup of this program. named is the value of RQ_HELPER.
+func NewHelpers(named string) *Helpers {
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		build = new(debug.BuildInfo)
 	}
-	return &Helpers{named: named, running: &helperFile{path: path}, system: runtime.GOOS + "/" + runtime.GOARCH, build: build, linked: LinkedVersion}
+	return &Helpers{named: named, running: runningProgram(), system: runtime.GOOS + "/" + runtime.GOARCH, build: build, linked: LinkedVersion}
 }
 
 // helperName is the name of the program's file for a system: requeen-linux-arm64.

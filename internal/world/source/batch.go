@@ -148,12 +148,15 @@ func (b *batch) open(ctx context.Context, repo *repository.Repository) error {
 func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	defer b.holding.Wait()
 	defer close(b.over)
+	b.servers = sync.OnceValues(func() (host.Databases, error) { return b.host.Databases(ctx, "") })
+	if slices.ContainsFunc(b.items, func(it *item) bool { return usesDatabaseMethods(it.req) }) {
+		b.holding.Go(func() { _, _ = b.servers() }) // while the helper starts; each item gets the error
+	}
 	if b.helper, err = startHelper(ctx, b.host, b.machineID, b.program); err != nil {
 		return nil, err
 	}
 	defer b.helper.close()
 	b.room = min(spoolLimit, (b.helper.free-changes.Reserve)/4)
-	b.servers = sync.OnceValues(func() (host.Databases, error) { return b.host.Databases(ctx, "") })
 	b.addAll(ctx)
 	for _, it := range b.good() {
 		if it.beside != nil {
@@ -171,9 +174,17 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	}
 	b.stopBackups(ctx)
 	b.settle(ctx, b.settleStores(ctx, stores))
-	parallel.Each(b.trees(), sourcesAtOnce, count)
+	hasCopies, err := b.takeChanges(ctx)
+	if err != nil {
+		return nil, err
+	}
+	trees := b.trees()
+	counting.Go(func() { parallel.Each(trees, sourcesAtOnce, count) })
 	c = &restic.Composition{Host: b.node, Time: b.doors.Now().UTC()}
-	if c.Copies, err = b.readChanges(ctx); err != nil {
+	if hasCopies {
+		c.Copies, err = b.readCopies(ctx)
+	}
+	if counting.Wait(); err != nil {
 		return nil, err
 	}
 	b.closeBackups(ctx)
@@ -312,11 +323,11 @@ func (b *batch) readFiles(ctx context.Context) error {
 	return err
 }
 
-// readChanges gives each tree its changes, and returns the snapshot of the files that were set aside, "" for none.
-func (b *batch) readChanges(ctx context.Context) (string, error) {
-	trees, hasCopies := b.trees(), false
+// takeChanges gives each tree its changes, and reports whether any files were set aside.
+func (b *batch) takeChanges(ctx context.Context) (hasCopies bool, _ error) {
+	trees := b.trees()
 	if len(trees) == 0 {
-		return "", nil
+		return false, nil
 	}
 	a, err := b.helper.call(ctx, request{Changes: folders(trees)})
 	for i, tree := range a.Trees {
@@ -330,9 +341,11 @@ func (b *batch) readChanges(ctx context.Context) (string, error) {
 			it.folder.Changes, hasCopies = append(it.folder.Changes, e), hasCopies || e.Copy != ""
 		}
 	}
-	if err != nil || !hasCopies {
-		return "", err
-	}
+	return hasCopies, err
+}
+
+// readCopies returns the snapshot of the files that were set aside.
+func (b *batch) readCopies(ctx context.Context) (string, error) {
 	snapshot, unread, err := b.runRestic(ctx, "")
 	for _, u := range unread {
 		if it := b.ownerOfWAL(u.Path); it != nil {
