@@ -62,7 +62,7 @@ var hostEvents = []event{
 		a.host.lacksShare = true
 		r.backend.SetShareMounted(a.host.name, false)
 		for _, t := range r.backend.Tasks() { // as after a reboot
-			if s := r.service(t.Service); s.kind == kindShare && t.Host == a.host.name {
+			if s := r.serviceOf(t); s.kind == kindShare && t.Host == a.host.name {
 				r.update(s, "--force")
 			}
 		}

@@ -105,7 +105,7 @@ func (r *Run) tasksOf(s *service) []Task {
 
 // acknowledge returns the name of a task's next write, and adds it to the model. It returns "" if the task has no data.
 func (r *Run) acknowledge(t Task) string {
-	s := r.service(t.Service)
+	s := r.serviceOf(t)
 	if s.directory() == "" {
 		return ""
 	}

@@ -176,6 +176,14 @@ func (r *Run) service(name string) *service {
 	return lists.Find(r.services, func(s *service) bool { return s.name == name })
 }
 
+// serviceOf returns a task's service. One that no deploy event has made counts as having no data.
+func (r *Run) serviceOf(t Task) *service {
+	if s := r.service(t.Service); s != nil {
+		return s
+	}
+	return &service{name: t.Service, kind: kindWeb}
+}
+
 // manager returns a manager that answers, or nil without a quorum.
 func (r *Run) manager() *host {
 	return lists.Find(r.hosts, func(h *host) bool {
@@ -191,7 +199,7 @@ func (r *Run) docker(command string) {
 
 func (r *Run) describeTasks() string {
 	described := lists.Map(r.backend.Tasks(), func(t Task) string {
-		if s := r.service(t.Service); len(without(s.acknowledged, t.Files)) > 0 {
+		if s := r.serviceOf(t); len(without(s.acknowledged, t.Files)) > 0 {
 			return t.Service + "@" + t.Host + " without its data"
 		}
 		return t.Service + "@" + t.Host
