@@ -85,7 +85,7 @@ type Application struct {
 	// replicas have one, and where the time is not known.
 	ShortSince time.Time `json:"short_since,omitzero"`
 	// CreatedAt is when the service was made, by a manager's clock.
-	CreatedAt time.Time `json:"-"`
+	CreatedAt time.Time `json:"created_at,omitzero"`
 	// LastTaskAt is when the swarm made the newest task of a service that has finished.
 	LastTaskAt time.Time `json:"-"`
 	// CrashedAt is when its last task ended, if that has failed.

@@ -62,8 +62,8 @@ func TestRedeploymentWithoutBirthTimes(t *testing.T) {
 			recorded.ServiceCreatedAt = deployedAt.Add(-24 * time.Hour)
 			w.st.Host("w1").Storage.Directories = []state.LocalDirectory{{ID: "volume.keys", Identity: state.DirectoryIdentity{Inode: c.inode},
 				Files: &state.DirectoryFiles{Count: 1, FirstWriteAt: deployedAt.Add(c.firstWrite)}}}
+			w.services[0].CreatedAt = deployedAt
 			in := w.input()
-			in.State.Swarm.Applications[0].CreatedAt = deployedAt // a saved observation omits it
 
 			h := cluster.Join(in.Config, in.State).Homes()[0]
 			if h.RenewedAt.Equal(deployedAt) != c.isRenewed || h.Directories[0].Fault != c.fault {
