@@ -237,6 +237,8 @@ func (s *service) followData() {
 		if d := s.dataOf(t); d.home != nil {
 			d.places = lists.Filter(d.places, func(p place) bool { return !p.isVolatile })
 		}
+		// The service was stopped, so it has not started on a node before that got the data.
+		t.strays = lists.Filter(t.strays, func(n *Node) bool { return len(s.lacking(t, n)) > 0 })
 		s.replace(t)
 	}
 	if homes[0].TakesTasks() { // the tie ends only once a task runs

@@ -349,7 +349,7 @@ func (p *growing) unjoinedWorkers() []*cluster.Node {
 // recovery was interrupted before it removed them. Their hostnames may differ.
 func (p *growing) withLostEntries(left map[*cluster.Node][]string) map[*cluster.Node][]string {
 	from := p.restores.UnfinishedFrom()
-	if from == nil {
+	if from == nil || p.restores.Refill.ComesFirst() {
 		return left
 	}
 	for _, f := range p.Cluster.FormerNodes(from.Backup, nil) {

@@ -117,7 +117,7 @@ func (p *Planner) ContinueRestores() {
 		return
 	}
 	for _, r := range p.Cluster.PendingRestores() {
-		if p.Plan.Recovery == nil {
+		if p.Plan.Recovery == nil && !p.Refill.ComesFirst() {
 			p.goOnRestore(r)
 			continue
 		}
@@ -128,7 +128,7 @@ func (p *Planner) ContinueRestores() {
 			remedy += " To restore the data now, without waiting for them: requeen plan -restore=" + r.Backup + selection.Flags("only", r.Sources)
 		}
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
-			Reason: "A restore of their data was interrupted. This plan brings nodes back, and restores no data at the same time."})
+			Reason: "A restore of their data was interrupted. It continues once the nodes are back."})
 	}
 }
 
@@ -139,7 +139,7 @@ func (p *Planner) FinishRecovery() {
 	if from == nil || through == nil || p.Plan.Recovery != nil || p.IsBusy() {
 		return
 	}
-	if p.Refill.Refills() && len(p.hosts.EmptyHosts()) > 0 {
+	if p.Refill.Refills() && len(p.hosts.EmptyHosts()) > 0 || p.Refill.ComesFirst() {
 		return // their refill waits for the services
 	}
 	swarm := p.Cluster.Observed.Swarm

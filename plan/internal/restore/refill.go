@@ -45,7 +45,10 @@ func (p *Refill) PlanRefill() {
 	if !mayJoin || !p.Refills() {
 		return
 	}
-	hosts = append(hosts, p.heirs()...)
+	if len(p.Cluster.PendingRestores()) == 0 || p.ComesFirst() {
+		heirs, awaited := p.heirs()
+		hosts, p.refill.awaited = append(hosts, heirs...), awaited
+	}
 	f, newest := &p.refill, p.finder.NewestUsable(p.finder.ProtectsApplications)
 	if newest == nil {
 		f.unmet = p.unreadRepository()
@@ -70,11 +73,15 @@ func (p *Refill) refillHosts() []*cluster.Node {
 	return slices.DeleteFunc(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return !p.hosts.CanJoin(n) })
 }
 
-// Refills reports whether empty hosts are filled before they join. An interrupted recovery that has data
-// left to restore brings those itself.
+// Refills reports whether empty hosts are filled before they join. They are not if an interrupted recovery is
+// still to restore all their data.
 func (p *Refill) Refills() bool {
+	return p.isEnabled() && (p.planner.recoveryRestore() == nil || p.ComesFirst())
+}
+
+func (p *Refill) isEnabled() bool {
 	hasApplications := slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil })
-	return hasApplications && p.Cluster.Usable() && p.planner.recoveryRestore() == nil
+	return hasApplications && p.Cluster.Usable()
 }
 
 // unreadRepository says that the applications' backups can't be seen, nil where they can.
@@ -145,11 +152,23 @@ func (p *Refill) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target
 }
 
 // withBestCopies returns a backup with the best copy of each source, also of those that only newer partial backups have.
+// The copies of an interrupted recovery replace all others from before it, since it may have undone those on request.
 func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
+	recovered := p.recoveredBackup()
+	isSuperseded := func(c *lineage.Candidate) bool {
+		return recovered != nil && c != nil && c.Backup.Epoch != p.Cluster.Observed.Swarm.Epoch
+	}
+	if isSuperseded(newest) {
+		newest = recovered
+	}
 	b := *p.finder.Completed(newest, false).Backup
 	b.Data = nil
 	for _, listed := range p.finder.WithNewerSources(newest.Backup).Data {
-		if c := p.bestCopy(listed); c != nil && b.Source(c.Backup.CopyOf(listed).ID()) == nil {
+		c := p.bestCopy(listed)
+		if isSuperseded(c) && recovered.Backup.CopyOf(listed) != nil {
+			c = p.places.Holder(recovered, recovered.Backup.CopyOf(listed).Earlier)
+		}
+		if c != nil && c.Backup.CopyOf(listed) != nil && b.Source(c.Backup.CopyOf(listed).ID()) == nil {
 			b.Data = append(b.Data, latest.Borrow(&b, c.Backup, *c.Backup.CopyOf(listed)))
 		}
 	}
@@ -168,6 +187,9 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 	}
 	unreadable := func(held state.BackupData) string { return p.finder.Unreadable(p.places.Holder(c, held.Earlier)) }
 	before := data.Restore{ID: p.Data.NewRestoreID(c), From: c, To: to, Through: p.Cluster.Through(), WithoutImages: p.finder.Unreadable(c) != ""}
+	if r := p.planner.recoveryRestore(); r != nil {
+		before.ID = r.ID // so that its continuation finds these files done
+	}
 	after := before
 	after.ID, after.Why = p.Data.ContainersRestoreID(c), "More comes back after the join"
 	for _, d := range list {
@@ -192,7 +214,7 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		after.InPlaceOf, after.Withheld = append(after.InPlaceOf, r.ID), append(after.Withheld, r.Waiting...)
 	}
 	lost, _ := p.Data.Containers.ChooseContainers(&after, func(c data.Container) bool {
-		return slices.Contains(to.Arriving, c.Node) && p.isLost(c.Held.NodeID) && c.IsLost() && p.WantsPart(c.Held.ID())
+		return slices.Contains(to.Arriving, c.Node) && p.isLost(c.Held.NodeID) && c.IsLost() && p.wantsAfterJoin(c.Held.ID())
 	})
 	after.List = p.lostDumps(to.Arriving, c, before.List) // the containers' files come before the join
 	after.Wait.Faults = append(f.after.Wait.Faults, lost...)
@@ -254,10 +276,10 @@ func (p *Refill) isLost(nodeID string) bool {
 }
 
 // heirs returns the nodes of the swarm that take the place of lost ones, and lack data for which a service is down.
-// It notes those data.
-func (p *Refill) heirs() (nodes []*cluster.Node) {
-	if p.Partial() || len(p.Cluster.PendingRestores()) > 0 || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.lacksTask) {
-		return nil
+// awaited are the IDs of those data.
+func (p *Refill) heirs() (nodes []*cluster.Node, awaited []string) {
+	if p.Partial() || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.lacksTask) {
+		return nil, nil
 	}
 	world := forecast.Observed(p.Cluster)
 	for _, r := range world.Results() {
@@ -265,10 +287,10 @@ func (p *Refill) heirs() (nodes []*cluster.Node) {
 			continue
 		}
 		if n := world.Successor(r.Homes[0]); r.Homes[0].IsLost() && n != nil && n.Entry != nil && n.Entry.Ready() && n.Doubt == nil {
-			nodes, p.refill.awaited = lists.AppendNew(nodes, n), append(p.refill.awaited, r.Copies...)
+			nodes, awaited = lists.AppendNew(nodes, n), append(awaited, r.Copies...)
 		}
 	}
-	return nodes
+	return nodes, awaited
 }
 
 // FillSteps are the steps before the hosts join.
@@ -319,7 +341,7 @@ func serves(r data.Restore, a *state.Application) bool {
 func (p *Refill) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
 	for _, held := range c.Backup.Data {
 		wasThere := held.Dump != nil && p.isLost(held.NodeID) && slices.Contains(hosts, p.Cluster.Successor(held.Node, held.NodeID))
-		if !wasThere || !p.WantsPart(held.ID()) || p.places.IsRedundant(c.Backup, held, p.WantsPart) {
+		if !wasThere || !p.wantsAfterJoin(held.ID()) || p.places.IsRedundant(c.Backup, held, p.WantsPart) {
 			continue
 		}
 		from, server := p.places.Holder(c, held.Earlier), p.Cluster.Application(held.Dump.Service)
@@ -344,7 +366,7 @@ func (p *Refill) awaitsRefill(r *cluster.PendingRestore) bool {
 	if c != nil {
 		c, _ = p.planner.withRecordedNewer(c, r)
 	}
-	if c == nil || !p.Refills() || len(r.Stopped) > 0 {
+	if c == nil || !p.isEnabled() || p.planner.recoveryRestore() != nil || len(r.Stopped) > 0 {
 		return false
 	}
 	hosts, awaits := p.refillHosts(), false

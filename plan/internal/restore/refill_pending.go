@@ -1,0 +1,64 @@
+package restore
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// ComesFirst reports whether interrupted restores and recoveries wait for a refill. They would join a host, or point
+// constraints to it, while it lacks data that they do not restore, as when a node was lost after it got its data.
+func (p *Refill) ComesFirst() bool {
+	if !p.isEnabled() {
+		return false
+	}
+	hosts, awaited := p.heirs()
+	if p.planner.recoveryRestore() != nil {
+		hosts = append(hosts, p.refillHosts()...)
+	}
+	if len(hosts) == 0 {
+		return false
+	}
+	newest := p.finder.NewestUsable(p.finder.ProtectsApplications)
+	if newest == nil {
+		return false
+	}
+	b := p.withBestCopies(newest).Backup
+	return slices.ContainsFunc(b.Data, func(held state.BackupData) bool {
+		n := p.Cluster.Successor(held.Node, held.NodeID)
+		isLocalData := held.Kind != state.DataImage && !held.Shared && !held.Missing
+		if !isLocalData || !p.isLost(held.NodeID) || !slices.Contains(hosts, n) || p.isWithheldFor(held.ID()) {
+			return false
+		}
+		isLacking := n.Fresh() || slices.Contains(awaited, held.ID()) && n.Content(p.placeOf(b, held)).IsVacant()
+		isNeeded := !p.places.IsNeedless(held) && !p.places.IsRedundant(b, held, p.WantsPart)
+		return isLacking && isNeeded && p.WantsPart(held.ID())
+	})
+}
+
+// isWithheldFor reports whether an interrupted restore keeps its services stopped until a source is back.
+func (p *Refill) isWithheldFor(id string) bool {
+	return slices.ContainsFunc(p.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
+		return slices.Contains(r.Sources, id) && !r.Ending && len(r.Again) == 0
+	})
+}
+
+// wantsAfterJoin reports whether a refill may restore a dump or a container. An interrupted recovery restores its own.
+func (p *Refill) wantsAfterJoin(id string) bool {
+	return p.WantsPart(id) && (p.planner.recoveryRestore() == nil || !p.Cluster.IsPending(id))
+}
+
+// recoveredBackup returns the backup that the interrupted recovery restores, or nil.
+func (p *Refill) recoveredBackup() *lineage.Candidate {
+	r := p.planner.recoveryRestore()
+	if r == nil {
+		return nil
+	}
+	c, _ := p.finder.BackupByID(r.Backup)
+	if c != nil {
+		c, _ = p.planner.withRecordedNewer(c, r)
+	}
+	return c
+}
