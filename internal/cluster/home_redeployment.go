@@ -33,33 +33,24 @@ func (c *directoryCheck) isRedeployed() bool {
 func (c *directoryCheck) isRenewed(n *Node, entry state.HomeDirectory, now *state.LocalDirectory) bool {
 	id, isFirstSeen := c.data.id, entry == state.HomeDirectory{Node: entry.Node}
 	isOther := !now.Identity.Equal(entry.Identity) && (!isFirstSeen || c.isNewerThanBackup(n))
-	if mayBeOther := isOther || now.Identity.MayBeReused(); !mayBeOther || !c.isRedeployed() || !c.belongsToDeployment(n) {
+	if !isOther || !c.isRedeployed() || !c.belongsToDeployment(n) {
 		return false
 	}
-	isNewVolume := PlaceNamed(id).Volume != "" && !now.Identity.BornAt.IsZero() && now.Files != nil && !now.Files.IsCopied
+	isNewVolume := PlaceNamed(id).Volume != "" && now.Files != nil && !now.Files.IsCopied
 	return isNewVolume || now.IsUnlisted || c.hasBackedUpFiles(id, now.Files, c.Baseline(id, n)) == state.Absent
 }
 
-// belongsToDeployment reports whether a node's directory was created with the service, or was unused until then. A
-// directory that the former service has written to was lost before the deployment. n may be nil.
+// belongsToDeployment reports whether a node's directory is known to have been created with the service. An older one
+// may have replaced the data under the former service. The times of its files can't disprove that, since the new
+// service may have rewritten them all. n may be nil.
 func (c *directoryCheck) belongsToDeployment(n *Node) bool {
 	if n == nil {
 		return false
 	}
 	id, manager := c.data.id, cmp.Or(c.Observed.Host(c.Observed.Swarm.SeenFrom), &state.Host{})
 	createdAt := c.data.service.CreatedAt.Add(-manager.ClockSkew)
-	bornAt, preparedAt := n.bornAt(id), createdAt.Add(-preparationTime)
-	if bornAt.After(preparedAt) {
-		return bornAt.Before(createdAt.Add(firstStartTime))
-	}
-	files := cmp.Or(n.Host.Storage.Directory(id), &state.LocalDirectory{}).Files
-	if files == nil || files.IsPartial || files.IsCopied {
-		return false
-	}
-	wasUnused := files.FirstWriteAt.IsZero() || files.FirstWriteAt.Add(-n.Host.ClockSkew).After(preparedAt)
-	volume := n.Host.Storage.Volume(PlaceNamed(id).Volume)
-	mayBeMountPoint := (volume == nil || volume.Device != "") && !c.isNewerThanBackup(n)
-	return wasUnused && !mayBeMountPoint
+	bornAt := n.bornAt(id)
+	return bornAt.After(createdAt.Add(-preparationTime)) && bornAt.Before(createdAt.Add(firstStartTime))
 }
 
 // followRedeployment gives a new home to a service that was removed with its data, and deployed again on other nodes.

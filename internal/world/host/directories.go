@@ -21,6 +21,8 @@ type DirectoryReport struct {
 	Identities map[string]state.DirectoryIdentity
 	// MountedLate are the mounts whose containers lack the file system that the host has at the path now.
 	MountedLate []ContainerPath
+	// HasMounts reports that all mount tables have arrived. Otherwise MountedLate is empty.
+	HasMounts bool
 }
 
 // Directories identifies directories on the host's own disks, and checks which file systems containers have.
@@ -37,14 +39,16 @@ func parseDirectories(lines []string, mounts []ContainerPath) DirectoryReport {
 	tables := map[string][]mountEntry{}
 	for _, line := range lines {
 		owner, rest, _ := strings.Cut(line, " ")
-		if owner != "directory" {
+		if line == "complete" {
+			report.HasMounts = true
+		} else if owner != "directory" {
 			tables[owner] = append(tables[owner], parseMount(rest))
 		} else if fields := strings.SplitN(rest, " ", 3); len(fields) == 3 {
 			report.Identities[fields[2]] = state.DirectoryIdentity{Inode: fields[0], BornAt: birthTime(fields[1])}
 		}
 	}
 	for _, m := range mounts {
-		if lacksFileSystem(tables[m.Container], mountOf(m.Path, tables["host"])) {
+		if report.HasMounts && lacksFileSystem(tables[m.Container], mountOf(m.Path, tables["host"])) {
 			report.MountedLate = append(report.MountedLate, m)
 		}
 	}

@@ -22,7 +22,11 @@ func TestMountedLate(t *testing.T) {
 		"a late disk":                   {[]string{"host 3 1 8:17 / /mnt rw - xfs /dev/sdb1 rw", hostname, bare}, true},
 		"the container has ended":       {[]string{share}, false},
 	} {
-		report := parseDirectories(append([]string{"host " + root}, c.lines...), []ContainerPath{{"c", "/mnt/my share/app"}})
+		lines, mounts := append([]string{"host " + root}, c.lines...), []ContainerPath{{"c", "/mnt/my share/app"}}
+		if partial := parseDirectories(lines, mounts); partial.HasMounts || len(partial.MountedLate) > 0 {
+			t.Errorf("%s: truncated output gives %+v", name, partial)
+		}
+		report := parseDirectories(append(lines, "complete"), mounts)
 		if isLate := len(report.MountedLate) > 0; isLate != c.isLate {
 			t.Errorf("%s: mounted late = %t", name, isLate)
 		}

@@ -1,7 +1,6 @@
 package observe
 
 import (
-	"cmp"
 	"context"
 	"path"
 	"slices"
@@ -34,7 +33,7 @@ func (l *look) directories(ctx context.Context, m machine, s *state.State, h *st
 			identity = state.DirectoryIdentity{Share: d.Path.Server}
 		}
 		observed := state.LocalDirectory{ID: d.ID, Identity: identity}
-		observed.AreMountsUnknown = mayBeMountedLate(d) && len(report.Identities) == 0
+		observed.AreMountsUnknown = mayBeMountedLate(d) && !report.HasMounts
 		for _, task := range d.Tasks {
 			if slices.Contains(report.MountedLate, host.ContainerPath{Container: task.ID, Path: d.Path.Real}) {
 				observed.StartedBeforeMount = lists.AppendNew(observed.StartedBeforeMount, task.Service)
@@ -69,15 +68,18 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 	if len(paths)+len(mounts) == 0 {
 		return host.DirectoryReport{}
 	}
-	if len(paths) == 0 {
-		paths = []string{"/"} // tells an answer without late mounts from no answer
-	}
 	call, cancel := bounded(ctx, l.o.HostTimeout)
 	defer cancel()
 	report := m.Directories(call, paths, mounts)
-	if len(report.Identities) < len(paths) { // a deployment may have been replacing a directory, or the connection has failed
-		if again := m.Directories(call, paths, mounts); len(again.Identities) > len(report.Identities) {
-			return again
+	lacksMounts := len(mounts) > 0 && !report.HasMounts
+	// A deployment may have been replacing a directory, or the connection has failed.
+	if lacksMounts || len(report.Identities) < len(paths) {
+		again := m.Directories(call, paths, mounts)
+		if len(again.Identities) > len(report.Identities) {
+			report.Identities = again.Identities
+		}
+		if again.HasMounts {
+			report.MountedLate, report.HasMounts = again.MountedLate, true
 		}
 	}
 	return report
@@ -91,11 +93,9 @@ func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isIn
 			continue
 		}
 		hasHome = hasHome || len(home.Directories) > 0
-		service := s.Swarm.Application(home.Service)
-		mayBeNew := d.Identity.MayBeReused() && service != nil && service.CreatedAt.After(home.ServiceCreatedAt)
 		for _, recorded := range home.Directories {
 			isRecorded = isRecorded || recorded.Node == h.Name
-			differs = differs || recorded.Node == h.Name && (mayBeNew || !recorded.Identity.Equal(d.Identity))
+			differs = differs || recorded.Node == h.Name && !recorded.Identity.Equal(d.Identity)
 		}
 	}
 	if !differs && (isRecorded || !isInUse || d.Identity.Share != "") {
@@ -105,28 +105,10 @@ func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isIn
 	isSinceBirth := func(c *state.BackupData) bool {
 		return c.Node == h.Name && !c.Shared && !c.IsSuspect() && !c.TakenAt.Before(d.Identity.BornAt.Add(-h.ClockSkew))
 	}
-	if !hasHome && !isDeployedSince(s, d, copies) && slices.ContainsFunc(copies, isSinceBirth) {
+	if !hasHome && slices.ContainsFunc(copies, isSinceBirth) {
 		return nil
 	}
 	return copies
-}
-
-// isDeployedSince reports whether a directory without a birth time may belong to a service that is newer than its copies.
-func isDeployedSince(s *state.State, d state.LocalDirectory, copies []*state.BackupData) bool {
-	volume, isVolume := strings.CutPrefix(d.ID, state.DataVolume+".")
-	return isVolume && d.Identity.MayBeReused() && slices.ContainsFunc(s.Swarm.Applications, func(a state.Application) bool {
-		return a.MountsVolume(volume) && a.CreatedAt.After(lastRead(copies))
-	})
-}
-
-// lastRead returns the time of the newest of some copies.
-func lastRead(copies []*state.BackupData) (last time.Time) {
-	for _, c := range copies {
-		if c.TakenAt.After(last) {
-			last = c.TakenAt
-		}
-	}
-	return last
 }
 
 // backedUpCopies returns the copies that may hold some data. A manifest does not say where a declared source lies.
@@ -175,12 +157,8 @@ func listDirectory(ctx context.Context, m machine, dir string, bornAt time.Time,
 	}
 	summary, isSampled := &state.DirectoryFiles{Count: int64(len(files)), IsPartial: !isComplete}, sampledNames(copies)
 	var identifying []string
-	since := cmp.Or(bornAt, lastRead(copies)).Truncate(time.Second) // older files were copied, as from an image
 	for _, f := range files {
 		summary.Bytes += f.Size
-		if isFirst := summary.FirstWriteAt.IsZero() || f.Modified.Before(summary.FirstWriteAt); isFirst && !f.Modified.Before(since) {
-			summary.FirstWriteAt = f.Modified.UTC()
-		}
 		if entry := state.SampleFile(f.Path, f.Size); isSampled[entry.NameHash()] {
 			summary.Sample = summary.Sample.With(entry)
 			summary.IsCopied = summary.IsCopied || f.Modified.Before(bornAt.Truncate(time.Second))

@@ -40,15 +40,11 @@ func TestThePrintedWayBackCoversOnlyTheWritesThatWereShown(t *testing.T) {
 func TestRedeploymentWithoutBirthTimes(t *testing.T) {
 	deployedAt := plantest.ObservedAt.Add(-10 * time.Minute)
 	for name, c := range map[string]struct {
-		inode      string
-		firstWrite time.Duration
-		isRenewed  bool
-		fault      state.DirectoryFault
+		inode string
+		fault state.DirectoryFault
 	}{
-		"a new volume":                    {"2", time.Second, true, ""},
-		"a new volume with the old inode": {"1", time.Second, true, ""},
-		"the old volume":                  {"1", -time.Minute, false, ""},
-		"a volume that was lost before":   {"2", -time.Minute, false, state.DirectoryReplaced},
+		"an emptied volume":                       {"1", ""},
+		"a volume that may have been lost before": {"2", state.DirectoryReplaced},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := recordedOnW1(t)
@@ -61,12 +57,12 @@ func TestRedeploymentWithoutBirthTimes(t *testing.T) {
 			recorded.Directories = []state.HomeDirectory{{Node: "w1", Identity: state.DirectoryIdentity{Inode: "1"}}}
 			recorded.ServiceCreatedAt = deployedAt.Add(-24 * time.Hour)
 			w.st.Host("w1").Storage.Directories = []state.LocalDirectory{{ID: "volume.keys", Identity: state.DirectoryIdentity{Inode: c.inode},
-				Files: &state.DirectoryFiles{Count: 1, FirstWriteAt: deployedAt.Add(c.firstWrite)}}}
+				Files: &state.DirectoryFiles{Count: 1}}}
 			w.services[0].CreatedAt = deployedAt
 			in := w.input()
 
 			h := cluster.Join(in.Config, in.State).Homes()[0]
-			if h.RenewedAt.Equal(deployedAt) != c.isRenewed || h.Directories[0].Fault != c.fault {
+			if !h.RenewedAt.IsZero() || h.Directories[0].Fault != c.fault {
 				t.Errorf("the home is %+v", h)
 			}
 		})

@@ -105,6 +105,7 @@ func (l *login) Directories(ctx context.Context, paths []string, mounts []host.C
 				report.Identities[name] = state.DirectoryIdentity{Inode: fmt.Sprint(dir.number), BornAt: dir.born.UTC()}
 			}
 		}
+		report.HasMounts = len(mounts) > 0
 		report.MountedLate = lists.Filter(mounts, func(p host.ContainerPath) bool {
 			o := m.container(p.Container)
 			return o != nil && o.isRunning && !slices.Contains(o.mounted, m.find(p.Path))
