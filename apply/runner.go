@@ -54,7 +54,7 @@ func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
 // run is the course of a run. The first phase that fails ends it.
 func (r *runner) run(ctx context.Context) error {
 	defer r.restores.StopTransfers()
-	err := inOrder(ctx, r.check, r.lock, r.confirm, r.ready, r.runSteps, r.finish)
+	err := inOrder(ctx, r.check, r.lock, r.confirm, r.recordOmissions, r.ready, r.runSteps, r.finish)
 	r.forgetFetchedInVain(ctx, err)
 	return err
 }
@@ -70,7 +70,7 @@ func inOrder(ctx context.Context, phases ...func(context.Context) error) error {
 
 // check journals the try, observes the world, and refuses a plan that no longer fits it.
 func (r *runner) check(ctx context.Context) error {
-	if err := inOrder(ctx, r.begin, r.observeFirst); err != nil {
+	if err := inOrder(ctx, r.begin, r.recordOmissions, r.observeFirst); err != nil {
 		return err
 	}
 	if r.SwarmLost() {
@@ -135,7 +135,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if r.Progress.SkipsData(t.Sequence, s) {
 		return t.Skip(t.Sequence.Of.MetBy())
 	}
-	if why := cmp.Or(r.onFailure.whyOmitted(s), r.whyUnapproved(s)); why != "" {
+	if why := cmp.Or(r.onFailure.whyOmitted(s), r.Journal.Omitted[s.ID]); why != "" {
 		return t.Omit(why)
 	}
 	if err := r.mayBegin(ctx, t, k); err != nil {

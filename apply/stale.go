@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -120,12 +121,20 @@ func (r *runner) confirm(ctx context.Context) error {
 	return r.Request.Confirm(ctx, r.Seen, r.Journal.EverActed)
 }
 
-// whyUnapproved returns why the request omits a step, or "".
-func (r *runner) whyUnapproved(s plan.Step) string {
-	if r.Request.Omits == nil || r.Journal.Intended(s.ID) {
-		return ""
+// recordOmissions journals the steps that the request omits, since the request of a later try may not know of them.
+func (r *runner) recordOmissions(context.Context) error {
+	if r.Request.Omits == nil {
+		return nil
 	}
-	return r.Request.Omits(s)
+	for _, s := range r.Plan.Steps {
+		isDecided := r.Journal.Intended(s.ID) || r.Journal.Done(s.ID) || r.Journal.Omitted[s.ID] != ""
+		if why := r.Request.Omits(s); why != "" && !isDecided {
+			if err := r.Record(journal.Record{Type: journal.Omitted, Step: s.ID, Text: why}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // Outdated tells what has changed of what a plan rests on since it was made, as the next

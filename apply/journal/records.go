@@ -19,6 +19,7 @@ const Format = 1
 const (
 	Begin    = "begin"    // a try starts from nothing
 	Resume   = "resume"   // a later try goes on
+	Omitted  = "omitted"  // no try may begin the step, and Text says why
 	Intent   = "intent"   // a step's effect is about to be had
 	Rested   = "rested"   // a service has no tasks any more, and Text is the scale that it is to have again
 	Replaces = "replaces" // a step that announces it is about to replace what is there
@@ -148,6 +149,7 @@ type Progress struct {
 	replaces   map[int]bool   // by step: see Replaces
 	Tried      map[int]Record // by step: its newest intent, even if it begins again
 	Outcomes   map[int]Record
+	Omitted    map[int]string  // by step: why it must not begin
 	Again      map[int]bool    // by step: it failed, and its run is to be started over
 	Stored     map[string]bool // by backup's ID
 	EverActed  bool
@@ -169,6 +171,7 @@ func (p *Progress) reset() {
 	p.Complaints = map[int][]Record{}
 	p.Tried = map[int]Record{}
 	p.EverActed, p.GivenUp = false, nil
+	p.Omitted = map[int]string{}
 	p.Rested = map[string]string{}
 }
 
@@ -186,6 +189,8 @@ func (p *Progress) take(r Record, forget func(stop int) []int) {
 		p.Intents[r.Step] = r
 		p.Tried[r.Step] = r
 		p.EverActed = true
+	case Omitted:
+		p.Omitted[r.Step] = r.Text
 	case Rested:
 		p.Rested[r.Service] = r.Text
 	case Replaces:

@@ -286,3 +286,16 @@ func TestAMergeWithoutItsCommit(t *testing.T) {
 		w.fails(forge.PushEvent, nil, "no merge commit for pull request 1")
 	})
 }
+
+func TestADigestCoversFewerInterruptions(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		w.changes, w.stops = []string{"drain w1"}, []string{"db", "shop"}
+		w.succeeds(forge.ManualEvent, nil)
+		w.copyDigest()
+		w.stops = []string{"db", "pay"}
+		w.fails(forge.ManualEvent, nil, "other effects")
+		w.stops = []string{"shop"}
+		w.succeeds(forge.ManualEvent, nil)
+		w.wantApplied("drain w1")
+	})
+}

@@ -17,23 +17,34 @@ import (
 // digest identifies the plan of a manual run, as HASH.TIME or HASH.TIME.TIME.BACKUP. Nothing is stored between the run
 // that plans and the run that applies, so the digest carries the time of the plan and the choice of its backup.
 type digest struct {
-	hash      string
-	deletions string // follows the hash after a dash, if the plan deletes backups
-	plannedAt time.Time
-	backups   review.Effects // only Backup and BackupsAsOf
+	hash          string
+	deletions     string   // follows the hash after a dash, if the plan deletes backups
+	interruptions []string // follow those, each after an underscore
+	plannedAt     time.Time
+	backups       review.Effects // only Backup and BackupsAsOf
 }
 
 const timeBase = 36
 
 func (r *Runner) digestOf(request Request, effects review.Effects, plannedAt time.Time) digest {
+	interruptions := effects.InterruptionDigests()
+	effects.Interruptions = nil // a scheduled backup may make some of them unnecessary
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %q %s %d",
 		r.Directory, r.Job.Commit, []string(request), effects.Digest(), plannedAt.Unix()))
 	backups := review.Effects{Backup: effects.Backup, BackupsAsOf: effects.BackupsAsOf}
-	return digest{hash: fmt.Sprintf("%x", sum[:16]), deletions: effects.DeletionsDigest(), plannedAt: plannedAt, backups: backups}
+	return digest{hash: fmt.Sprintf("%x", sum[:16]), deletions: effects.DeletionsDigest(), interruptions: interruptions,
+		plannedAt: plannedAt, backups: backups}
+}
+
+// covers reports whether another digest has the same effects, and no further interruptions.
+func (d digest) covers(other digest) bool {
+	isNew := func(interruption string) bool { return !slices.Contains(d.interruptions, interruption) }
+	return d.hash == other.hash && !slices.ContainsFunc(other.interruptions, isNew)
 }
 
 func (d digest) String() string {
-	text := strings.TrimSuffix(d.hash+"-"+d.deletions, "-") + "." + strconv.FormatInt(d.plannedAt.Unix(), timeBase)
+	hashes := append([]string{strings.TrimSuffix(d.hash+"-"+d.deletions, "-")}, d.interruptions...)
+	text := strings.Join(hashes, "_") + "." + strconv.FormatInt(d.plannedAt.Unix(), timeBase)
 	if d.backups.Backup != "" {
 		text += "." + strconv.FormatInt(d.backups.BackupsAsOf.Unix(), timeBase) + "." + d.backups.Backup
 	}
@@ -52,8 +63,9 @@ func parseDigest(text string) (digest, error) {
 	}
 	var fields [4]string
 	copy(fields[:], strings.SplitN(text, ".", len(fields)))
-	d := digest{plannedAt: parseTime(fields[1])}
-	d.hash, d.deletions, _ = strings.Cut(fields[0], "-")
+	hashes := strings.Split(fields[0], "_")
+	d := digest{interruptions: hashes[1:], plannedAt: parseTime(fields[1])}
+	d.hash, d.deletions, _ = strings.Cut(hashes[0], "-")
 	if fields[3] != "" {
 		d.backups = review.Effects{BackupsAsOf: parseTime(fields[2]), Backup: fields[3]}
 	}
@@ -107,7 +119,7 @@ func (r *Runner) runManually(ctx context.Context) error {
 	switch {
 	case slices.Contains(notes, note):
 		reason = "An earlier run has already used this digest."
-	case r.digestOf(request, p.Effects, given.plannedAt).hash != given.hash:
+	case !given.covers(r.digestOf(request, p.Effects, given.plannedAt)):
 		reason = "The digest is for another commit, another request, or other effects than those above."
 	case p.Lifetime > 0 && r.Now().After(given.plannedAt.Add(p.Lifetime)):
 		reason = "The plan of this digest has expired."

@@ -17,6 +17,7 @@ import (
 type fakeCluster struct {
 	now     *time.Time
 	changes []string
+	stops   []string
 	latest  string // the newest backup
 	onApply func()
 
@@ -43,6 +44,7 @@ func (c *fakeCluster) Plan(_ context.Context, request Request, reviewed review.E
 	for _, text := range changes {
 		p.Effects.Changes = append(p.Effects.Changes, review.Change{ID: text, Text: text})
 	}
+	p.Effects.Interruptions = c.stops
 	c.planned = strings.Join(changes, "\n")
 	p.Markdown = "## Plan\n" + c.planned + "\n"
 	return p, Result{Output: c.planned}

@@ -83,7 +83,7 @@ func (c *confirmation) compare(ctx context.Context, seen *state.State, isResumed
 		return err
 	}
 	now, hasBegun := review.Of(current), isResumed || c.isRecorded(seen)
-	now.Interruptions = nil // the backups that run are those of the saved plan
+	now.Interruptions = review.FollowingInterruptions(c.saved, current)
 	if mayHaveActed := isResumed || hasBegun && !now.Includes(reviewed); mayHaveActed {
 		now = review.Continued(reviewed, now)
 	}

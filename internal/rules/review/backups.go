@@ -7,10 +7,9 @@ import (
 
 // interruptionsOf returns what the backups of a plan stop or run, each as a clause.
 func interruptionsOf(p *document.Plan) (clauses []string) {
-	stops := func(name string) string { return "stops " + name + " for a backup" }
 	for _, s := range lists.Filter(p.Steps, isRoutine) {
 		if s.Kind == document.Stop {
-			clauses = append(clauses, stops("Docker on "+s.Node))
+			clauses = append(clauses, stops("Docker on a manager")) // which one depends on the current leader
 		}
 		if s.Kind != document.Quiesce || s.Data == nil {
 			continue
@@ -21,6 +20,23 @@ func interruptionsOf(p *document.Plan) (clauses []string) {
 		}
 	}
 	return lists.Set(append(clauses, lists.Map(p.BackupStops, stops)...))
+}
+
+func stops(name string) string { return "stops " + name + " for a backup" }
+
+// FollowingInterruptions returns those interruptions of a new plan that the run of a saved one would cause. Its steps
+// are fixed, but the backups that follow them are planned when they start.
+func FollowingInterruptions(saved, current *document.Plan) []string {
+	if len(saved.FollowingBackups()) == 0 {
+		return nil
+	}
+	return lists.Map(current.BackupStops, stops)
+}
+
+// InterruptionDigests identifies each of the interruptions.
+func (e Effects) InterruptionDigests() []string {
+	const length = 8
+	return lists.Map(e.Interruptions, func(clause string) string { return hash(clause)[:length] })
 }
 
 func deletionsOf(steps ...document.Step) (backups []string) {

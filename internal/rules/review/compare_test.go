@@ -43,7 +43,7 @@ func TestCompare(t *testing.T) {
 		}, "stops db for a backup"},
 		"a backup stops a manager": {func(p *document.Plan) {
 			p.Steps = append(p.Steps, document.Step{Kind: document.Stop, Node: "m1"})
-		}, "stops Docker on m1"},
+		}, "stops Docker on a manager"},
 		"a crashing service loses its node": {func(p *document.Plan) {
 			p.Applications, p.Troubles = append(p.Applications, down), []document.Trouble{{Name: "pay", State: "crashes"}}
 		}, "pay would have no node"},
@@ -61,5 +61,25 @@ func TestCompare(t *testing.T) {
 		if got != "" && reviewed.Digest() == Of(now).Digest() {
 			t.Errorf("%s: the digest has not changed", name)
 		}
+	}
+}
+
+func TestABackupMayStopAnotherManager(t *testing.T) {
+	stopping := func(node string) Effects {
+		return Of(&document.Plan{Steps: []document.Step{{Kind: document.Stop, Node: node}}})
+	}
+	if got := Compare(stopping("m2"), stopping("m3")); len(got) > 0 {
+		t.Error(got)
+	}
+}
+
+func TestFollowingInterruptions(t *testing.T) {
+	current := &document.Plan{Steps: []document.Step{{Kind: document.Stop, Node: "m1"}}, BackupStops: []string{"db"}}
+	got := FollowingInterruptions(&document.Plan{FirstBackups: []string{"main"}}, current)
+	if len(got) != 1 || got[0] != "stops db for a backup" {
+		t.Errorf("got %q", got)
+	}
+	if got := FollowingInterruptions(&document.Plan{}, current); len(got) > 0 {
+		t.Errorf("no backup follows, but got %q", got)
 	}
 }
