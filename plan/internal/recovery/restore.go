@@ -103,7 +103,37 @@ func (p *restoring) rungRestore() {
 	c = p.restores.WithNewer(c)
 	if target := p.restorable(c, fmt.Sprintf("No declared manager has the swarm's state (%s). Backup %s could be restored", p.gone(), c.Backup.ID)); target != nil {
 		p.restoreSteps(c, target)
+		p.warnOfOtherEpochs(c.Backup)
 	}
+}
+
+// warnOfOtherEpochs names the versions of the swarm whose changes the restored backup lacks.
+func (p *restoring) warnOfOtherEpochs(restored *state.Backup) {
+	epochs := p.Cluster.Lineage().Newest()
+	for _, epoch := range epochs {
+		other := p.newestBackupOf(restored.SwarmID, epoch)
+		if len(epochs) < 2 || epoch == restored.Epoch || other == nil {
+			continue
+		}
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.StateGoesBack,
+			Text: fmt.Sprintf("Another version of the swarm, from %s, is not restored. Its newest backup is %s.",
+				cluster.EpochName(epoch), other.ID),
+			Remedy: "To restore that version instead: requeen plan -restore=" + other.ID})
+	}
+}
+
+// newestBackupOf returns the newest backup of an epoch, or nil.
+func (p *restoring) newestBackupOf(swarmID, epoch string) (newest *state.Backup) {
+	for _, r := range p.Cluster.PlacesFirst() {
+		for i := range r.Backups {
+			b := &r.Backups[i]
+			isOfEpoch := b.SwarmID == swarmID && b.Epoch == epoch && b.Problem == nil
+			if isOfEpoch && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
+				newest = b
+			}
+		}
+	}
+	return newest
 }
 
 func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
