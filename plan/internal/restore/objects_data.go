@@ -158,8 +158,8 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	if u = b.chooseImages(); u != nil {
 		return r, u
 	}
-	b.refuseInactiveHomes(r.List)
 	r.Images = append(b.images.ImageLoads(b.from.Backup, b.to, b.WantsPart, true), b.missingImages()...)
+	b.refuseInactiveHomes(r)
 	b.lacks, u = b.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
 		isMissing := slices.Contains(b.In.Only, selection.PartMissing) && b.Cluster.ContainerPresence(c.Held) == state.Absent
 		return isMissing || b.WantsPart(c.Held.ID())

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // This file keeps a service with its data when it gets its definition from a backup.
@@ -89,6 +90,12 @@ func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 	return homes[0].Entry.ID
 }
 
+// isAwaited reports whether the plan waits for a service of the backup. A tie has to last until its service runs.
+func (b objectWriter) isAwaited(s state.Spec) bool {
+	isTied := func(o objectMade) bool { return o.Part() == s.Part() && o.home != "" }
+	return applicationOf(s).Ran() || slices.ContainsFunc(b.updated, isTied)
+}
+
 func isMember(n *cluster.Node) bool { return n != nil && n.Entry != nil }
 
 // taskNodeCount returns on how many nodes a service had tasks.
@@ -157,13 +164,31 @@ func (b objectData) replaceConstraints(o *objectMade, constraints []string, home
 }
 
 // refuseInactiveHomes refuses each service whose new task would have to wait for the node with its data.
-func (b objectData) refuseInactiveHomes(restored []data.Restored) {
+func (b objectData) refuseInactiveHomes(r data.Restore) {
+	mayRestart := len(r.List)+len(r.Images) > 0 // a loaded image may get another reference
 	for _, o := range slices.Concat(b.made, b.updated) {
-		if home := b.Cluster.EntryOf(b.homeOf(o, restored)); home != nil && !home.TakesTasks() && !b.refused {
+		home := b.Cluster.EntryOf(b.homeOf(o, r.List))
+		if home == nil || home.TakesTasks() || b.refused {
+			continue
+		}
+		if needsNewTask := home.Down() || mayRestart || !b.keepsTasks(o); needsNewTask {
 			b.refuse(o.Spec, "Make that node ready and active first. To bring back the rest: -exclude="+o.Part(),
 				"The data of service %s are on %s, which takes no tasks now", o.Name, home.Hostname)
 		}
 	}
+}
+
+// keepsTasks reports whether a service runs, and its update leaves its tasks alone.
+func (b objectData) keepsTasks(o objectMade) bool {
+	affectsTasks := func(f specdiff.Field) bool {
+		section, _, _ := strings.Cut(f.Path, ".")
+		return !slices.Contains([]string{"labels", "update-config", "rollback-config"}, section)
+	}
+	hasOtherImage := o.now.Fields["image"] != o.Fields["image"] // o.changes omits a local tag
+	isReplaced := slices.ContainsFunc(o.changes, affectsTasks) || hasOtherImage
+	isStopped := b.WantsApplication(selection.OwnerOf(o.Spec))
+	live := b.Cluster.Application(o.Name)
+	return live != nil && live.Ran() && !isReplaced && !isStopped
 }
 
 // laterHomes returns the nodes to which a source has moved since a backup, and which may still have it.

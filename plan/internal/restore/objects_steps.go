@@ -70,7 +70,7 @@ func (b objectWriter) steps(r data.Restore) {
 	}
 	r.Objects, r.Wait.Faults = b.definitions(r, adapted), b.lacks
 	for _, o := range slices.Concat(b.made, b.updated) {
-		if applicationOf(o.Spec).Ran() {
+		if b.isAwaited(o.Spec) {
 			r.Wait.Services, r.Objects.Services = append(r.Wait.Services, o.Name), append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
 		}
 	}

@@ -196,7 +196,7 @@ func (b *rollback) planSteps(r data.Restore) {
 	r.Objects = b.writer().definitions(r, b.heldServices(func(state.Spec) bool { return true }))
 	r.Objects.Rest.Steps = append(b.stopAdded(r), r.Objects.Rest.Steps...)
 	r.Objects.StayStopped = lists.Map(b.addedContainers(), selection.LiveContainer.Id)
-	r.Wait.Services = b.heldServices(func(s state.Spec) bool { return applicationOf(s).Ran() })
+	r.Wait.Services = b.heldServices(b.writer().isAwaited)
 	b.writer().connect(&r)
 	b.Data.RestoreSteps(r)
 	b.writer().warnOfObjects()
