@@ -29,9 +29,9 @@ func TestUsualDatabases(t *testing.T) {
 		s.initialises()
 		s.edit("applications {}", `applications { exclude = ["image.*"] }`)
 
-		s.prints(s.usualNight(1), "MariaDB of data_mariadb can't be copied by mariadb-backup")
+		s.prints(s.usualNight(1, "pg_basebackup"), "MariaDB of data_mariadb can't be copied by mariadb-backup")
 		s.edit("  applications {", "  incremental = true\n  applications {")
-		s.prints(s.usualNight(2), "Copies MariaDB of data_mariadb in a short pause", "Clients of MariaDB of data_mariadb wait")
+		s.prints(s.usualNight(2, "pg_backup_start"), "Copies MariaDB of data_mariadb in a short pause", "Clients of MariaDB of data_mariadb wait")
 
 		drill := s.does("backup", "drill", "-on", s.manager)
 		s.prints(drill, "Valkey of data_caprover has started", "PostgreSQL of data_postgres has started", "Valkey of data_cache was not started: it has no data")
@@ -113,7 +113,7 @@ func (s databases) namesAQueueWithoutAVolume() {
 }
 
 // usualNight writes the night's number into each Valkey, and expects a backup without a failure.
-func (s databases) usualNight(night int) result {
+func (s databases) usualNight(night int, postgresMethod string) result {
 	s.t.Helper()
 	for service := range valkeyClients {
 		s.succeeds(s.worker, s.inValkey(service, fmt.Sprint("set night ", night)))
@@ -122,7 +122,7 @@ func (s databases) usualNight(night int) result {
 	for service := range valkeyClients {
 		s.prints(r, fmt.Sprintf("of data_%s in volume.data_%[1]s was copied from a snapshot of its own", service))
 	}
-	s.prints(r, "volume.data_cache was copied without its keys", "volume.data_postgres was copied by pg_basebackup, "+postgresLacks,
+	s.prints(r, "volume.data_cache was copied without its keys", "volume.data_postgres was copied by "+postgresMethod+", "+postgresLacks,
 		"unlogged tables: postgres.u", "replication slots: standby")
 	s.omits(r, "Redis of data_sentinel", "may not come back", "from-flags", "from-file", strings.TrimSpace(lab.Payload(s.lab.Name(), lab.DatabasesSecret)))
 	return r

@@ -38,6 +38,7 @@
 //	full archives, images, a newer engine         TestApplications
 //	incremental data, single files                TestDataIncremental
 //	databases, counted rows                       TestDatabases
+//	incremental PostgreSQL under pgbench          TestPostgreSQLUnderLoad
 //	containers, panels, rollback, undo, drill     TestRoundTrip
 //	two nodes, slots, subpaths, other engines     TestRoundTripOfTwoNodes
 //	move                                          TestMoveOfAServer

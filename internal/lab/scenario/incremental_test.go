@@ -84,12 +84,13 @@ func (s *shop) rollsBackTheDifference() {
 	since := s.on(s.manager, "date +%s")
 	s.prints(s.applies(0, "-restore=latest", "-only=application.shop"), "To undo the rollback")
 	stopped := s.on(s.manager, "docker events --since "+since+" --until $(date +%s) --filter event=kill --filter label=com.docker.stack.namespace=shop --format '{{.TimeNano}}' | head -n 1")
-	for node, files := range map[string]string{s.manager: shopUploads + "/file-*0", s.worker: "$(find /var/lib/docker/volumes/shop_pgdata/_data -name PG_VERSION)"} {
+	s.answers()
+	const label = "$(find /var/lib/docker/volumes/shop_pgdata/_data -name backup_label.old)" // only the backup had that file
+	for node, files := range map[string]string{s.manager: shopUploads + "/file-*0", s.worker: label} {
 		if fetched := s.on(node, "stat -c %.9W "+files+" | tr -d . | sort | tail -n 1"); fetched < since || fetched >= stopped {
 			s.t.Errorf("the rollback began at %s and stopped the shop at %s, and %s were fetched at %s", since, stopped, files, fetched)
 		}
 	}
-	s.answers()
 	s.on(s.manager, "! docker service inspect -f '{{.Spec.Labels}}' shop_media | grep release")
 	if now := s.on(s.manager, uploads); now != before {
 		s.t.Errorf("the uploads' digests and inodes were\n%s\nand are\n%s", before, now)
