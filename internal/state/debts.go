@@ -23,6 +23,8 @@ type RevertedPart struct {
 	// From is the ID of the restored backup. It is absent if only single files were restored.
 	// @NODE follows if that backup has the restored copy as NAME@NODE.
 	From string `json:"from,omitempty"`
+	// IsComplete reports that all of a source is known to have been replaced by its copy in that backup.
+	IsComplete bool `json:"is_complete,omitempty"`
 	// OutdatedAt is when the backup was taken that a recovery would have used. Any later backup has the restored state.
 	OutdatedAt time.Time `json:"outdated_at"`
 }

@@ -25,9 +25,6 @@ func (d DirectoryIdentity) Equal(other DirectoryIdentity) bool {
 // IsZero reports whether nothing is known of the directory.
 func (d DirectoryIdentity) IsZero() bool { return d.Equal(DirectoryIdentity{}) }
 
-// MayBeReused reports whether a new directory can get the same identity: it has an inode, but no birth time.
-func (d DirectoryIdentity) MayBeReused() bool { return d.Inode != "" && d.BornAt.IsZero() }
-
 // LocalDirectory is the directory that a host has for a service's volume or bind mount.
 type LocalDirectory struct {
 	ID       string            `json:"id"`       // of the data, such as volume.pgdata
@@ -54,9 +51,6 @@ type DirectoryFiles struct {
 	Instances []string `json:"instances,omitempty"`
 	// IsCopied reports that a sampled file is older than the directory, as after cp -a or rsync -a.
 	IsCopied bool `json:"is_copied,omitempty"`
-	// FirstWriteAt is the earliest modification time since the directory's birth, or since its last backup if it has no
-	// birth time. It is by the host's clock, and absent if no file is that new.
-	FirstWriteAt time.Time `json:"first_write_at,omitzero"`
 }
 
 // Directory returns the host's directory for some data, or nil if none was observed. s may be nil.

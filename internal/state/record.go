@@ -40,6 +40,8 @@ type Applied struct {
 	Plan string `json:"plan,omitempty"`
 	// IsFinished reports that all steps of that plan have succeeded.
 	IsFinished bool `json:"is_finished,omitempty"`
+	// DroppedSteps are the IDs of that plan's steps that were no longer needed when it began.
+	DroppedSteps []int `json:"dropped_steps,omitempty"`
 }
 
 // IsUnusable reports whether the record may only be overwritten with an approval.

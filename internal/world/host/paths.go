@@ -16,6 +16,9 @@ import (
 
 // PathReport is what a host says of paths.
 type PathReport struct {
+	// HasMounts reports that the host has begun to answer, with its mount table.
+	HasMounts bool
+
 	Paths []state.LocalPath // in the order of the question
 	// Links lead to the paths, by path. Where one belongs to another user than root, the path has none: a restore
 	// follows no such link.
@@ -51,7 +54,7 @@ func parsePaths(paths, lines []string) PathReport {
 	for _, line := range lines {
 		word, rest, _ := strings.Cut(line, " ")
 		if word == "mount" {
-			mounts = append(mounts, parseMount(rest))
+			mounts, r.HasMounts = append(mounts, parseMount(rest)), true
 			continue
 		}
 		index := word
