@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -144,7 +145,19 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if err := r.OweAhead(ctx, t.Step); err != nil {
 		return err
 	}
+	r.recordRestored(ctx, s)
 	return k.Run(ctx, t) // probe, guard, journalled intent, effect, wait, journalled outcome
+}
+
+// recordRestored reports the sources of a successful restore before its last step, after which no plan continues it.
+func (r *runner) recordRestored(ctx context.Context, next plan.Step) {
+	endsRestore := next.Kind == plan.Resume && next.DataRestore != nil
+	if !endsRestore || r.Request.RecordRestored == nil || r.Seen.Swarm == nil || len(r.restores.Failures()) > 0 {
+		return
+	}
+	r.Request.RecordRestored(ctx, r.Seen, lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.RestoreVolume && r.Journal.Done(s.ID) && r.onFailure.whyOmitted(s) == ""
+	}))
 }
 
 // finish fails a run that has continued after a failure. Any other is journalled as finished, and fails only for

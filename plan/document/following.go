@@ -25,9 +25,9 @@ func (p *Plan) FollowingBackups() []FollowingBackup {
 	return append(first, p.RestoreBackups...)
 }
 
-// RevertedBy returns the parts that a plan restores into a running swarm, and that a recovery would take from another backup.
+// RevertedBy returns the parts that a plan restores, and that a later recovery would take from another backup.
 func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.RevertedPart) {
-	if p.Recovery != nil || p.Move != nil {
+	if p.Move != nil {
 		return nil
 	}
 	add := func(part state.RevertedPart, restored string) {
@@ -47,6 +47,9 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			continue
 		}
 		d := s.DataRestore
+		if mayKeepData := p.Recovery != nil && !d.Replace && !d.Gone; mayKeepData {
+			continue
+		}
 		if _, into := state.SplitRenamed(d.Name); into != "" { // no backup has these data in their new place
 			for _, target := range lists.Filter(c.Sources, s.restoresInto) {
 				add(state.RevertedPart{ID: target.ID()}, "")

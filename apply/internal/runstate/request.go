@@ -61,6 +61,8 @@ type Request struct {
 
 	// RecordOwed has the observed swarm remember what the run owes its applications, before they are changed. It may be nil.
 	RecordOwed func(ctx context.Context, seen *state.State, owed state.Owed) error
+	// RecordRestored gets the steps that have restored sources, before the swarm forgets that restore. It may be nil.
+	RecordRestored func(ctx context.Context, seen *state.State, steps []plan.Step)
 
 	// Confirm is asked under the locks, before the first step of each try, whether the plan's approval still holds.
 	// It is not asked once the run has begun to replace something. It may be nil.

@@ -91,6 +91,24 @@ func (s *Session) addBackupTask(text string) {
 	s.AddTasks(task.AsTask(document.TaskRequired, "requeen apply -backup"))
 }
 
+// restoreRecorder returns Request.RecordRestored for a plan. The refill of a lost host repeats the complete restores.
+func (s *Session) restoreRecorder(p *plan.Plan) func(context.Context, *state.State, []plan.Step) {
+	return func(ctx context.Context, seen *state.State, steps []plan.Step) {
+		done := *p
+		done.Steps = steps
+		parts := document.RevertedBy(&done, cluster.Join(s.cfg, seen), s.Now())
+		for i, part := range parts {
+			parts[i].IsComplete = slices.ContainsFunc(steps, func(step plan.Step) bool {
+				d := step.DataRestore
+				return d.Kind+"."+d.Name == part.ID && d.Inside == nil && (d.Replace || d.Gone)
+			})
+		}
+		if len(parts) > 0 {
+			_ = s.recorder(p)(ctx, seen, state.Owed{Reverted: parts}) // the end of the command tries again
+		}
+	}
+}
+
 // recordReverted has the swarm remember the restores that a recovery would undo, until a backup follows them. It goes by
 // the backups that exist now, since a schedule may have added one after the plan was made.
 func (s *Session) recordReverted(ctx context.Context, p *plan.Plan, result apply.Result) {

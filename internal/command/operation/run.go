@@ -76,6 +76,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	began := s.Now()
 	request := s.request(opts, p, digest, raw, typed, interrupt)
 	request.Unprotected = func(result apply.Result) []string { return s.unplanned(ctx, p, result) }
+	request.RecordRestored = s.restoreRecorder(p)
 	s.addConfirmation(&request)
 	if BackupOnly(p) != nil {
 		s.inventoried = nil

@@ -17,6 +17,9 @@ func Merge(record *state.Owed, more state.Owed) state.Owed {
 	all.Reverted = slices.Clone(record.Reverted)
 	for _, next := range more.Reverted {
 		isEarlier := func(old state.RevertedPart) bool { return old.ID == next.ID }
+		if old := lists.Find(all.Reverted, isEarlier); old.From == next.From && old.OutdatedAt.Equal(next.OutdatedAt) {
+			next.IsComplete = next.IsComplete || old.IsComplete
+		}
 		all.Reverted = append(slices.DeleteFunc(all.Reverted, isEarlier), next)
 	}
 	for i, d := range all.Debts {

@@ -45,7 +45,10 @@ func (p *Planner) mayLackData(n *cluster.Need) bool {
 // AnnounceFollowing adds the backups that keep a recovery from undoing the plan's restores, and names the services that
 // the backups after the steps stop.
 func (p *Planner) AnnounceFollowing() {
-	reverted := document.RevertedBy(p.Plan, p.Cluster, p.In.Now)
+	var reverted []state.RevertedPart
+	if p.Plan.Recovery == nil { // FollowRecovery has chosen the backups
+		reverted = document.RevertedBy(p.Plan, p.Cluster, p.In.Now)
+	}
 	for _, n := range p.Needs {
 		parts := lists.Filter(reverted, func(part state.RevertedPart) bool {
 			return p.Cluster.RecoveryBackupOf(part.ID, p.In.Now).Backup == n.Block.Name && p.existsAfterSteps(part.ID)

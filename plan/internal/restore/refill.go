@@ -169,7 +169,8 @@ func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 			c = p.places.Holder(recovered, recovered.Backup.CopyOf(listed).Earlier)
 		}
 		if c != nil && c.Backup.CopyOf(listed) != nil && b.Source(c.Backup.CopyOf(listed).ID()) == nil {
-			b.Data = append(b.Data, latest.Borrow(&b, c.Backup, *c.Backup.CopyOf(listed)))
+			holder, held := p.lastState(c.Backup, *c.Backup.CopyOf(listed))
+			b.Data = append(b.Data, latest.Borrow(&b, holder, held))
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: newest.Repository}
@@ -298,6 +299,7 @@ func (p *Refill) FillSteps() {
 	if f := p.refill; f.before.From != nil && len(f.before.To.Arriving) > 0 {
 		p.Data.Swap(f.before)
 		p.Data.ContainersHazard(f.before)
+		p.revertedHazards()
 		p.Data.Stop(f.after)
 	}
 }

@@ -1,0 +1,77 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+)
+
+// This file keeps a refill from undoing a restore that no backup has followed.
+
+// restoreAfter returns the recorded restore of a source that is later than a backup, or nil.
+func (p *Refill) restoreAfter(b *state.Backup, id string) *state.RevertedPart {
+	if p.planner.recoveryRestore() != nil { // it is later than any of them
+		return nil
+	}
+	return lists.Pointer(cmp.Or(p.Cluster.Observed.Swarm.Owed, &state.Owed{}).Reverted, func(part *state.RevertedPart) bool {
+		return part.ID == id && !b.TakenAt.After(part.OutdatedAt)
+	})
+}
+
+// lastState returns the copy that a restore has put in place of a source's newest one, or else the newest one.
+func (p *Refill) lastState(holder *state.Backup, newest state.BackupData) (*state.Backup, state.BackupData) {
+	part := p.restoreAfter(holder, newest.ID())
+	if part == nil || !part.IsComplete {
+		return holder, newest
+	}
+	c, _ := p.finder.BackupNamed(part.From)
+	if c == nil || !c.Backup.Holds(part.ID) || c.Backup.IsDamaged(part.ID) {
+		return holder, newest
+	}
+	restored := *c.Backup.Source(part.ID)
+	restored.TakePlaceOf(newest)
+	restored.PassedOver = "" // nothing is wrong with the newest copy
+	return c.Backup, restored
+}
+
+// revertedHazards names the restores that the refill repeats, and requires an approval for those that it undoes.
+func (p *Refill) revertedHazards() {
+	from := p.refill.before.From.Backup
+	for _, d := range slices.Concat(p.refill.before.List, p.refill.after.List) {
+		holder := p.places.Holder(p.refill.before.From, d.Held.Earlier).Backup
+		for _, id := range append(p.dumpsIn(from, d), d.Held.ID()) {
+			switch part := p.restoreAfter(holder, id); {
+			case part == nil:
+			case part.From == holder.ID:
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
+					Text:   fmt.Sprintf("%s comes from backup %s, to which it was restored after its newest backup.", id, holder.ID),
+					Remedy: "To use another backup, restore it after this plan."})
+			default:
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed,
+					Text: fmt.Sprintf("No backup has followed the last restore of %s. Backup %s undoes that restore.",
+						id, holder.ID),
+					Remedy: "Approve this, and repeat that restore afterwards."})
+			}
+		}
+	}
+}
+
+// dumpsIn returns the IDs of a backup's dumps whose servers use some restored files.
+func (p *Refill) dumpsIn(b *state.Backup, files data.Restored) (ids []string) {
+	for _, held := range b.Data {
+		isFed := func(d data.Restored) bool { return d.Held.ID() == held.ID() }
+		if held.Dump == nil || slices.ContainsFunc(p.refill.after.List, isFed) {
+			continue
+		}
+		if server := p.Cluster.Application(held.Dump.Service); server != nil && data.Uses(server, &files.Place) {
+			ids = append(ids, held.ID())
+		}
+	}
+	return ids
+}
