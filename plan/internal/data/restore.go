@@ -94,7 +94,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 			Remedy: fmt.Sprintf("To see those files: requeen backup files %s %s", b.ID, words.Argument(away))})
 	}
 	if r.Purpose != Recovery && !back {
-		p.findsNot(id, d)
+		p.placementHazards(id, r, d)
 	}
 	other := ""
 	if p.In.Restore == "latest" && r.Purpose != Recovery { // else the swarm's own restore tells of it
@@ -193,10 +193,10 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 		Remedy: fmt.Sprintf("To restore that one instead: requeen plan -restore=%s -only=%s", other.Backup.ID, id)})
 }
 
-// findsNot tells of a service that may not find the data which come back for it. Of what it has written on another
+// placementHazards tells of a service that may not find the data which come back for it. Of what it has written on another
 // node, which stays there, somebody has to approve. A service with several tasks is passed over, and so is a
 // replica: each of them has a volume of its own.
-func (p *Planner) findsNot(step int, d Restored) {
+func (p *Planner) placementHazards(step int, r Restore, d Restored) {
 	to := d.Node.Entry
 	if p.Cluster.Observed.Swarm == nil || to == nil {
 		return
@@ -206,7 +206,7 @@ func (p *Planner) findsNot(step int, d Restored) {
 		return
 	}
 	for _, s := range users {
-		away, elsewhere := placement.Unfulfilled(to, s.Constraints), len(s.RunsOn) > 0 && !slices.Contains(s.RunsOn, to.ID)
+		away, elsewhere := r.excludingConstraints(s, to), len(s.RunsOn) > 0 && !slices.Contains(s.RunsOn, to.ID)
 		start := p.LetStart(d.Node, away, s.Name, len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "")
 		switch {
 		case elsewhere:
@@ -225,11 +225,32 @@ func (p *Planner) findsNot(step int, d Restored) {
 		case !to.TakesTasks() && !to.Down():
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + p.Cluster.Entry(to),
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name, d.Place.Node)})
+		case r.redefines(s.Name): // it gets the backup's scale
 		case len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "" && placement.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Node: d.Place.Node, Remedy: start,
 				Text: fmt.Sprintf("%s is scaled to 0, and stays so. When you start it, the swarm may choose another node than %s, and it begins there without its data.", s.Name, d.Place.Node)})
 		}
 	}
+}
+
+// excludingConstraints returns the current constraints of a service that still keep it from a node after the restore.
+func (r Restore) excludingConstraints(s *state.ServiceScale, n *state.SwarmNode) []string {
+	if r.redefines(s.Name) {
+		return nil
+	}
+	constraints := s.Constraints
+	if isAdapted := r.Objects == nil || slices.Contains(r.Objects.Rest.Adapted, s.Name); isAdapted && r.To != nil {
+		constraints = placement.WithSuccessors(constraints, r.To.Successions)
+	}
+	return placement.Unfulfilled(n, constraints)
+}
+
+// redefines reports whether an existing service gets its definition from the backup.
+func (r Restore) redefines(service string) bool {
+	objects := cmp.Or(r.Objects, &Objects{})
+	return slices.ContainsFunc(slices.Concat(objects.First.Steps, objects.Servers.Steps, objects.Rest.Steps), func(d Definition) bool {
+		return d.Step.Kind == document.UpdateService && d.Changes != "" && d.Step.Objects.Objects[0].Name == service
+	})
 }
 
 // LetStart says how a service starts on a node, and on no other, once its data are there; scaled tells that it was

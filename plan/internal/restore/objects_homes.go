@@ -72,8 +72,11 @@ func (b *objectsBack) isGivenUp(a *state.Application, held state.BackupData) boo
 func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 	a := applicationOf(o.Spec)
 	live := b.Cluster.Application(o.Name)
-	keepsRunning := live != nil && live.Ran() && !o.Finished && tasksOf(o.Spec, 1) > 0
-	if a.Mode != state.ModeReplicated || taskNodeCount(o.Spec) > 1 || !a.Ran() && !keepsRunning {
+	runsNow := live != nil && live.Ran()
+	waitedForNode := taskNodeCount(o.Spec) == 1 && o.Tasks[0].NodeID == ""
+	wantsTasks := !o.Finished && tasksOf(o.Spec, 1) > 0
+	isExpectedToRun := a.Ran() || wantsTasks && (runsNow || waitedForNode)
+	if a.Mode != state.ModeReplicated || taskNodeCount(o.Spec) > 1 || !isExpectedToRun {
 		return ""
 	}
 	homes := b.dataNodes(o, restored)
@@ -93,7 +96,7 @@ func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 // isAwaited reports whether the plan waits for a service of the backup. A tie has to last until its service runs.
 func (b objectWriter) isAwaited(s state.Spec) bool {
 	isTied := func(o objectMade) bool { return o.Part() == s.Part() && o.home != "" }
-	return applicationOf(s).Ran() || slices.ContainsFunc(b.updated, isTied)
+	return applicationOf(s).Ran() || slices.ContainsFunc(b.made, isTied) || slices.ContainsFunc(b.updated, isTied)
 }
 
 func isMember(n *cluster.Node) bool { return n != nil && n.Entry != nil }
