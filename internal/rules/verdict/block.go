@@ -118,6 +118,8 @@ func (j *judge) swarmObjects() {
 		f := Flaw{Kind: New, State: NotProtected, Applications: []string{name}, IsNotice: true, Code: diag.DataUnprotected, cause: "it is new since the last backup", remedy: backUpNow}
 		if newest == nil {
 			f.cause = "there is no good backup"
+		} else if held != nil {
+			f.cause = "its data are new since the last backup"
 		}
 		j.flaws = append(j.flaws, f)
 	}

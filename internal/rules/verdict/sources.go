@@ -86,7 +86,9 @@ func (j *judge) source(n *cluster.Need, s source) {
 	if isDisposable {
 		datesApplication = s.good != nil && s.good == n.Newest
 	}
-	if datesApplication {
+	if j.hasNewData(s) {
+		j.holds(s.applications, s.id, nil)
+	} else if datesApplication {
 		for _, name := range s.applications {
 			j.holds([]string{name}, s.id, s.goodFor(name))
 		}
@@ -106,6 +108,11 @@ func (j *judge) source(n *cluster.Need, s source) {
 	if s.newest != nil {
 		j.doubts(n, s, s.newest.Source(s.id))
 	}
+}
+
+// hasNewData reports whether all copies of a source are of data that an approval or a new deployment has given up.
+func (j *judge) hasNewData(s source) bool {
+	return s.live != nil && (j.Cluster.IsNewlyAccepted(s.live) || j.Cluster.IsRenewed(s.live))
 }
 
 // isDisposable reports whether the flaws of a source don't matter. Those of its repository always do.
