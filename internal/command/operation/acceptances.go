@@ -81,7 +81,7 @@ func homeProblems(h cluster.Home) (clauses []string) {
 		clauses = append(clauses, fmt.Sprintf("%s loses what it wrote to %s on %s", h.Service, h.ID, names(h.Others)))
 	}
 	for _, d := range h.Faults() {
-		clauses = append(clauses, fmt.Sprintf("%s lacks its %s on %s (%s)", h.Service, h.ID, d.Node, d.Fault))
+		clauses = append(clauses, h.Service+" "+cluster.FaultText(d.Fault, h.ID, d.Node))
 	}
 	return clauses
 }

@@ -40,7 +40,10 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 		case state.DirectoryMountedLate:
 			stray.Remedy = "What the task has written is in no backup, so save it with docker cp. " +
 				"Then restart the task, on a manager: " + restart
-		case state.DirectoryUnlisted, state.DirectoryMountsUnknown:
+		case state.DirectoryMountsUnknown:
+			stray.Remedy = fmt.Sprintf("If df hangs on %s, repair that disk or share. Otherwise reduce the host's load. "+
+				"The next run checks again: requeen apply", words.Some(nodes))
+		case state.DirectoryUnlisted:
 			stray.Remedy = "Check the host's disk and load, and try again: requeen apply"
 		default:
 			stray.Remedy = restoreRemedy(baselines)

@@ -21,6 +21,8 @@ const (
 	leastPartialListing = 1000
 	// mostIdentifyingFiles bounds the files that are read for the identifiers of databases.
 	mostIdentifyingFiles = 32
+	// retryTimeFactor is how much longer the second try of a probe may take, whose failure would raise an alarm.
+	retryTimeFactor = 3
 )
 
 // directories returns a host's state.Storage.Directories. It lists only those that may have replaced a recorded one.
@@ -68,13 +70,16 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 	if len(paths)+len(mounts) == 0 {
 		return host.DirectoryReport{}
 	}
-	call, cancel := bounded(ctx, l.o.HostTimeout)
-	defer cancel()
-	report := m.Directories(call, paths, mounts)
+	ask := func(timeout time.Duration) host.DirectoryReport {
+		call, cancel := bounded(ctx, timeout)
+		defer cancel()
+		return m.Directories(call, paths, mounts)
+	}
+	report := ask(l.o.HostTimeout)
 	lacksMounts := len(mounts) > 0 && !report.HasMounts
-	// A deployment may have been replacing a directory, or the connection has failed.
+	// A deployment may have been replacing a directory, the connection has failed, or the host is slow.
 	if lacksMounts || len(report.Identities) < len(paths) {
-		again := m.Directories(call, paths, mounts)
+		again := ask(retryTimeFactor * l.o.HostTimeout)
 		if len(again.Identities) > len(report.Identities) {
 			report.Identities = again.Identities
 		}

@@ -75,9 +75,7 @@ func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []stri
 		if len(paths) == 0 {
 			return nil
 		}
-		call, cancel := bounded(ctx, l.o.HostTimeout)
-		defer cancel()
-		r := m.Paths(call, paths)
+		r := l.probePaths(ctx, m, paths)
 		h.Storage.Paths = append(h.Storage.Paths, r.Paths...)
 		h.Storage.Parents = lists.AppendNew(h.Storage.Parents, r.Parents...)
 		maps.Copy(h.Storage.Links, r.Links)
@@ -94,6 +92,20 @@ func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []stri
 	if len(h.Storage.Links) == 0 {
 		h.Storage.Links = nil
 	}
+}
+
+// probePaths asks again if not even the mount table has arrived. A share that hangs does not delay that table.
+func (l *look) probePaths(ctx context.Context, m machine, paths []string) host.PathReport {
+	ask := func(timeout time.Duration) host.PathReport {
+		call, cancel := bounded(ctx, timeout)
+		defer cancel()
+		return m.Paths(call, paths)
+	}
+	isAnswered := func(p state.LocalPath) bool { return p.Kind != "" }
+	if report := ask(l.o.HostTimeout); report.HasMounts || slices.ContainsFunc(report.Paths, isAnswered) {
+		return report
+	}
+	return ask(retryTimeFactor * l.o.HostTimeout)
 }
 
 // sizeSlack is how much longer than its limit a host may take to answer with sizes.
