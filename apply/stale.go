@@ -104,7 +104,9 @@ func (r *runner) needsConfirmation() bool {
 func (r *runner) awaitsOtherRun(err error) bool {
 	refusal, isStale := errors.AsType[*StaleError](err)
 	isOtherChange := func(c plan.Change) bool { return c.Kind != plan.RunBegun }
-	return isStale && r.needsConfirmation() && !r.Journal.EverActed && !slices.ContainsFunc(refusal.Changes, isOtherChange)
+	isOnlyOtherRun := isStale && !slices.ContainsFunc(refusal.Changes, isOtherChange)
+	isComparedBeforeActing := r.needsConfirmation() && !r.Journal.EverActed
+	return isOnlyOtherRun && isComparedBeforeActing
 }
 
 // confirm observes under the locks, and refuses a plan whose approval no longer holds.

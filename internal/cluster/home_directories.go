@@ -32,13 +32,15 @@ func (c *directoryCheck) store(list []state.HomeDirectory) {
 // checkHosts brings the directories of a home on local disks up to date.
 func (c *directoryCheck) checkHosts() {
 	var list []state.HomeDirectory
-	isObserved := true
+	areAllConfirmed := true
 	for _, host := range slices.Concat(c.home.Hosts, c.home.Spares) {
 		entry, n := c.recordedOn(host.Name), c.NodeAt(host)
 		if n != nil && slices.Contains(c.home.Hosts, host) {
 			entry = c.check(n, entry)
 			now := n.Host.Storage.Directory(c.data.id)
-			isObserved = isObserved && now != nil && !now.Identity.IsZero() && now.Identity.Equal(entry.Identity)
+			isIdentified := now != nil && !now.Identity.IsZero()
+			isRecordedDirectory := isIdentified && now.Identity.Equal(entry.Identity)
+			areAllConfirmed = areAllConfirmed && isRecordedDirectory
 		} else {
 			entry.Fault = "" // a lost host has an alarm of its own, and no task needs a spare
 		}
@@ -48,7 +50,7 @@ func (c *directoryCheck) checkHosts() {
 		}
 		list = append(list, entry)
 	}
-	if c.store(list); isObserved {
+	if c.store(list); areAllConfirmed {
 		c.home.ServiceCreatedAt = c.data.service.CreatedAt.UTC()
 	}
 }

@@ -23,10 +23,9 @@ func (c *directoryCheck) isRedeployed() bool {
 		}
 	}
 	hasLoss := slices.ContainsFunc(c.home.Faults(), func(d state.HomeDirectory) bool { return d.Fault.IsCertain() })
-	if since.IsZero() || !c.data.service.CreatedAt.After(since) || hasLoss || c.home.IsUndecided {
-		return false
-	}
-	return !c.hasSuspectCopy(c.data.id)
+	isNewService := !since.IsZero() && c.data.service.CreatedAt.After(since)
+	hasOpenAlarm := hasLoss || c.home.IsUndecided
+	return isNewService && !hasOpenAlarm && !c.hasSuspectCopy(c.data.id)
 }
 
 // isRenewed reports whether the service was deployed again with new data in a node's directory.

@@ -53,7 +53,8 @@ func (c *directoryCheck) checkShare() (isShare bool) {
 func (c *directoryCheck) checkShareOn(n *Node) state.HomeDirectory {
 	id, entry := c.data.id, c.recordedOn(n.Declared.Name)
 	now, wasShare := n.Host.Storage.Directory(id), entry.Identity.Share != ""
-	mayBeRecorded := now != nil && (now.Identity.Equal(entry.Identity) || now.Identity.IsZero() && !wasShare)
+	isRecorded := now != nil && now.Identity.Equal(entry.Identity)
+	isUnidentifiedLocal := now != nil && now.Identity.IsZero() && !wasShare
 	switch {
 	case !c.isAmong(n, c.data.assigned):
 		if entry.Fault = ""; entry.Identity.IsZero() {
@@ -67,7 +68,7 @@ func (c *directoryCheck) checkShareOn(n *Node) state.HomeDirectory {
 	case now.Identity.Share != "" && entry.Identity.IsZero():
 		entry.Identity = now.Identity
 		return c.check(n, entry)
-	case now.Identity.Share != "", mayBeRecorded, c.isGivenUp, slices.Contains(c.restored, n):
+	case now.Identity.Share != "", isRecorded, isUnidentifiedLocal, c.isGivenUp, slices.Contains(c.restored, n):
 		return c.check(n, entry)
 	case wasShare: // even with the backed-up files, since the mount may have hidden an older copy
 		entry.Fault = state.DirectoryNotMounted
