@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/google/shlex"
@@ -22,6 +23,9 @@ const (
 	requestsDirectory = "requests"
 	maxRequestBytes   = 4000
 )
+
+// booleanGoals are the flags whose value is a boolean. In others, 1 or f may be a name.
+var booleanGoals = []string{"backup", "create", "cut-over"}
 
 // Request is a list of flags for plan and apply. No shell ever sees it.
 type Request []string
@@ -39,8 +43,10 @@ func (r Request) goals() []string {
 			i++
 			value = r[i]
 		}
-		if value == "false" {
-			continue
+		if isSet, err := strconv.ParseBool(value); err == nil && slices.Contains(booleanGoals, name) {
+			if value = ""; !isSet {
+				continue
+			}
 		}
 		flags := lists.Map(strings.Split(cmp.Or(value, "true"), ","), func(v string) string { return name + "=" + v })
 		switch name {

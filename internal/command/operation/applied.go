@@ -16,26 +16,29 @@ import (
 	"github.com/requeen/requeen/plan/stale"
 )
 
-// checkNotSuperseded refuses a plan if another configuration has been applied since it was made.
-func checkNotSuperseded(p *plan.Plan, seen *state.State) error {
-	if seen.Swarm == nil {
-		return nil
-	}
-	applied := seen.Swarm.Record.Applied
+// isSuperseded reports whether another configuration has been applied since a plan was made.
+func isSuperseded(p *plan.Plan, applied state.Applied) bool {
 	isLater := applied.At.After(p.PlannedAt)
 	if p.Request != nil {
 		isLater = applied.Generation > p.Request.Generation
 	}
-	if !isLater || applied.ConfigSHA256 == p.ConfigSHA256 {
+	return isLater && applied.ConfigSHA256 != p.ConfigSHA256
+}
+
+// checkNotSuperseded refuses a superseded plan.
+func checkNotSuperseded(p *plan.Plan, seen *state.State, hasBegun bool) error {
+	if seen.Swarm == nil || !isSuperseded(p, seen.Swarm.Record.Applied) {
 		return nil
 	}
+	applied := seen.Swarm.Record.Applied
 	text := fmt.Sprintf("Another configuration (%.12s…) was applied at %s, after this plan was made. The plan could undo it.",
 		applied.ConfigSHA256, words.Time(applied.At))
-	return &apply.StaleError{Changes: []plan.Change{{Kind: stale.Superseded, Text: text, Remedy: diag.Remedy(diag.PlanStale)}}}
+	change := plan.Change{Kind: stale.Superseded, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
+	return &apply.StaleError{Changes: []plan.Change{change}, Begun: hasBegun}
 }
 
 // admitSaved checks a saved plan against the state record before anything is locked or backed up. It reports whether
-// another machine has already applied the plan. An interrupted run may always continue.
+// another machine has already applied the plan. An interrupted run is checked under its locks.
 func (s *Session) admitSaved(ctx context.Context, p *plan.Plan, digest string) (isApplied bool, err error) {
 	runs, err := s.InterruptedRuns()
 	isInterrupted := slices.ContainsFunc(runs, func(run InterruptedRun) bool { return run.Digest == digest })
@@ -51,7 +54,7 @@ func (s *Session) admitSaved(ctx context.Context, p *plan.Plan, digest string) (
 	}
 	applied := seen.Swarm.Record.Applied
 	isApplied = applied.Plan == digest && applied.IsFinished && !journal.Exists(s.journal, p.Cluster, digest)
-	return isApplied, checkNotSuperseded(p, seen)
+	return isApplied, checkNotSuperseded(p, seen, false)
 }
 
 // nextApplied returns how the state record changes once a plan has ended with a result, or nil if the plan has not begun.
@@ -60,7 +63,11 @@ func (s *Session) nextApplied(p *plan.Plan, result error) func(*state.Applied) {
 	if s.isUnconfirmed || isRefused && !refusal.Begun || inTheWay(result) || result != nil && !s.promised().hasRun {
 		return nil
 	}
-	return func(applied *state.Applied) { s.markApplied(applied, p, result == nil) }
+	return func(applied *state.Applied) {
+		if !isRefused || !isSuperseded(p, *applied) {
+			s.markApplied(applied, p, result == nil)
+		}
+	}
 }
 
 // markApplied records that a plan has begun or finished.
@@ -73,6 +80,9 @@ func (s *Session) markApplied(applied *state.Applied, p *plan.Plan, isFinished b
 		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: s.Now().UTC()}
 	}
 	if s.savedDigest != "" && !review.HasOnlyRoutineSteps(p) {
+		if applied.Plan != s.savedDigest {
+			applied.DroppedSteps = nil
+		}
 		applied.Plan, applied.IsFinished = s.savedDigest, isFinished
 	}
 }

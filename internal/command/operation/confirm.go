@@ -28,6 +28,7 @@ type confirmation struct {
 func (s *Session) addConfirmation(request *apply.Request) {
 	c := &confirmation{session: s, saved: request.Plan, digest: request.Digest}
 	request.Omits = c.omits
+	isMoveStage := c.saved.Move != nil && c.saved.Move.Stage != "" // it has the configuration of one side
 	switch {
 	case len(c.saved.Fingerprint.Managers) == 0:
 	case c.digest == s.savedDigest:
@@ -37,10 +38,10 @@ func (s *Session) addConfirmation(request *apply.Request) {
 			s.isUnconfirmed = err != nil
 			return err
 		}
-	case c.digest == s.resumedDigest && s.fits(c.saved) == nil && !review.HasOnlyRoutineSteps(c.saved):
+	case c.digest == s.resumedDigest && !isMoveStage && !review.HasOnlyRoutineSteps(c.saved):
 		request.Confirm = func(ctx context.Context, seen *state.State, isResumed bool) error {
-			if !c.isRecorded(seen) { // it was no plan file
-				return nil
+			if isComparable := c.isRecorded(seen) && s.fits(c.saved) == nil; !isComparable { // only plan files are recorded
+				return checkNotSuperseded(c.saved, seen, isResumed)
 			}
 			return c.compare(ctx, seen, isResumed)
 		}
@@ -59,7 +60,10 @@ func (c *confirmation) begin(ctx context.Context, seen *state.State, isResumed b
 	if err != nil || isResumed || c.mayBeSuperseded || seen.Swarm == nil || review.HasOnlyRoutineSteps(c.saved) {
 		return err
 	}
-	err = s.updateRecord(ctx, seen, func(record *statemgr.Record) { s.markApplied(&record.Applied, c.saved, false) })
+	err = s.updateRecord(ctx, seen, func(record *statemgr.Record) {
+		s.markApplied(&record.Applied, c.saved, false)
+		record.Applied.DroppedSteps = c.dropped
+	})
 	if err != nil && !IsInterruption(err) { // the end of the command writes it again, or fails
 		s.warnOfRecord("The state record does not show that this plan has begun", err)
 		return nil
@@ -71,7 +75,7 @@ func (c *confirmation) begin(ctx context.Context, seen *state.State, isResumed b
 // deployed to a swarm that does not answer, so there the guards on hosts and raft logs decide. They also decide for
 // the files of earlier releases, which have no request.
 func (c *confirmation) compare(ctx context.Context, seen *state.State, isResumed bool) error {
-	if err := checkNotSuperseded(c.saved, seen); err != nil && !isResumed {
+	if err := checkNotSuperseded(c.saved, seen, isResumed); err != nil {
 		return err
 	}
 	if seen.Swarm == nil || c.saved.Request == nil || review.HasOnlyRoutineSteps(c.saved) {
@@ -92,10 +96,13 @@ func (c *confirmation) compare(ctx context.Context, seen *state.State, isResumed
 			return plan.Change{Kind: stale.EffectsChanged, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
 		})}
 	}
-	if hasBegun { // a new plan may lack a step that is half done
+	c.dropped = review.DroppedSteps(c.saved, current)
+	if hasBegun { // a new plan may also lack a step that is half done
+		c.dropped = lists.Filter(c.dropped, func(id int) bool {
+			return c.isRecorded(seen) && slices.Contains(seen.Swarm.Record.Applied.DroppedSteps, id)
+		})
 		return nil
 	}
-	c.dropped = review.DroppedSteps(c.saved, current)
 	if c.saved.Fingerprint.Placed != nil && current.Fingerprint.Placed != nil {
 		// The guard of the first step on a node compares from here.
 		c.saved.Fingerprint.Placed = current.Fingerprint.Placed

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -45,14 +48,14 @@ func (s *Session) PlanInTurn(ctx context.Context, opts ApplyOptions, file string
 		p.Hazards = append(p.Hazards, plan.Hazard{Code: a.Code, Text: "The request accepts that " + a.Clause + ".",
 			Remedy: "If that is not on purpose, see the other remedies: requeen status"})
 	}
+	if err := s.pinRestored(ctx, p); err != nil {
+		return nil, "", err
+	}
 	if _, digest, err = planfile.Encode(p); err != nil {
 		return nil, "", err
 	}
 	if err := planfile.Write(file, p); err != nil {
 		return nil, "", err
-	}
-	if err := s.pinRestored(ctx, p); err != nil {
-		_, _ = fmt.Fprintf(s.Err, "A prune may delete the backup that this plan restores, since it could not be protected: %v\n", err)
 	}
 	if err := s.PrintPlan(p, digest); err != nil {
 		return nil, "", err
@@ -60,28 +63,53 @@ func (s *Session) PlanInTurn(ctx context.Context, opts ApplyOptions, file string
 	return p, digest, planStatus(p, false)
 }
 
-// pinRestored keeps the backups that a plan restores until it expires, from the prunes of any machine.
-func (s *Session) pinRestored(ctx context.Context, p *plan.Plan) (err error) {
-	until := p.BegunUntil()
-	if until.IsZero() || p.AsOf != "" || s.seen == nil { // no removal changes the past
+// pinRestored keeps the backups that a plan restores from the prunes of any machine until it expires, and says so in
+// the plan. That can't be a step, since the review comes before all steps.
+func (s *Session) pinRestored(ctx context.Context, p *plan.Plan) error {
+	if p.BegunUntil().IsZero() || p.AsOf != "" || s.seen == nil { // no removal changes the past
 		return nil
 	}
+	for _, id := range restoredBy(p) {
+		isPinned, err := s.pinForReview(ctx, p, id)
+		switch {
+		case isPinned:
+			p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.OlderHoldsData,
+				Text:   fmt.Sprintf("Backup %s is pinned, so that no prune deletes it before this plan expires.", id),
+				Remedy: "To see the pin: requeen backup show " + id})
+		case err != nil:
+			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + id + " can't be pinned",
+				Detail: words.Sentence(diag.Hide(err.Error())) + " A prune could delete it during the review.",
+				Remedy: "make the repository writable, and run the job again. Or restore without the pipeline"}
+		}
+	}
+	return nil
+}
+
+// pinForReview pins each copy of a backup, and reports whether any is pinned. It returns no error for the newest backup
+// of a repository: no prune deletes that while the repository can't be written, so a full disk blocks no recovery.
+func (s *Session) pinForReview(ctx context.Context, p *plan.Plan, id string) (isPinned bool, err error) {
+	seen := cmp.Or(s.inventoried, s.seen)
 	for _, r := range s.cfg.Repositories {
-		for _, id := range restoredBy(p) {
-			b := backupIn(cmp.Or(s.inventoried, s.seen), backupAt{r.Name, id})
-			if b == nil || outlasts(b.Pinned, until) {
-				continue
-			}
-			pin := *cmp.Or(b.Pinned, &state.Pin{At: p.PlannedAt, Reason: "a plan in review restores it"})
-			pin.Until = until
-			repo, failure := repository.Open(ctx, s.RepositoryOptions(s.cfg, r, s.journal))
-			if failure == nil {
-				failure = errors.Join(repo.Pin(ctx, id, pin), repo.Close())
-			}
+		b := backupIn(seen, backupAt{r.Name, id})
+		if b == nil || outlasts(b.Pinned, p.BegunUntil()) {
+			isPinned = isPinned || b != nil
+			continue
+		}
+		pin := *cmp.Or(b.Pinned, &state.Pin{At: p.PlannedAt, Reason: "a plan in review restores it"})
+		pin.Until = p.BegunUntil()
+		repo, failure := repository.Open(ctx, s.RepositoryOptions(s.cfg, r, s.journal))
+		if failure == nil {
+			failure = errors.Join(repo.Pin(ctx, id, pin), repo.Close())
+		}
+		isPinned = isPinned || failure == nil
+		replacesIt := func(o state.Backup) bool {
+			return o.Backup == b.Backup && o.Kind == state.KindRegular && o.TakenAt.After(b.TakenAt)
+		}
+		if slices.ContainsFunc(seen.Repository(r.Name).Backups, replacesIt) {
 			err = errors.Join(err, failure)
 		}
 	}
-	return err
+	return isPinned, err
 }
 
 func outlasts(pin *state.Pin, until time.Time) bool {

@@ -69,6 +69,19 @@ func TestCIProtectsTheReviewedBackup(t *testing.T) {
 	})
 }
 
+func TestCIShowsOrRequiresThePin(t *testing.T) {
+	inPipeline(t, forge.GitHub, func(p *pipeline) {
+		old := p.keepsOneBackup()
+		p.play("backup")
+		p.fault = simulator.Fault{Nth: 1, Pattern: "storage write", Lasts: true}
+		p.job(forge.PullRequestEvent, p.request(rollbackRequest), 0, "")
+		pull := p.request("-only=volume.shop_data -restore=" + old)
+		p.job(forge.PullRequestEvent, pull, 1, "can't be pinned")
+		p.fault = simulator.Fault{}
+		p.job(forge.PullRequestEvent, pull, 0, old+" is pinned")
+	})
+}
+
 func TestCIJudgesApplicationsWhileABackupIsDue(t *testing.T) {
 	inPipeline(t, forge.GitHub, func(p *pipeline) {
 		p.play("deploy blog files tied m1\nmisplace shop w1")

@@ -28,6 +28,7 @@ type pipeline struct {
 	run     *simulator.Run
 	dir     string
 	env     []string
+	fault   simulator.Fault
 	cancel  func() // ends the current job, as a signal does
 }
 
@@ -75,7 +76,7 @@ func (p *pipeline) job(event forge.Event, pull *apitest.Pull, status int, text s
 	ctx, cancel := context.WithCancel(privatedir.WithPlace(p.t.Context(), private))
 	defer cancel()
 	p.cancel = cancel
-	process := p.cluster.NewProcess(simulator.Fault{}, nil)
+	process := p.cluster.NewProcess(p.fault, nil)
 	dependencies := operation.Dependencies{Now: time.Now, Connect: process.Connect, OpenStore: process.OpenStore,
 		Environ: func() []string { return env }}
 	var log lockedBuffer

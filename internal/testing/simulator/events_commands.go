@@ -37,6 +37,7 @@ var commandEvents = []event{
 	{usage: "apply-saved", weight: 6, requires: func(r *Run, _ arguments) bool { return r.saved != nil }, run: (*Run).applySaved},
 	{usage: "weaken-retention", weight: 1, requires: canWeakenRetention, run: (*Run).weakenRetention},
 	{usage: "clone", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.clones++ }},
+	{usage: "previous-clone", isInstant: true, run: func(r *Run, _ arguments) { r.clones-- }},
 	{usage: "fail NUMBER TEXT", weight: 3, isInstant: true, run: func(r *Run, a arguments) {
 		r.fault = Fault{Nth: a.number, Pattern: strings.Join(a.words, " ")}
 	}},
