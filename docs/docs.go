@@ -2,11 +2,14 @@
 // words: of a message, and of a configuration.
 package docs
 
-import _ "embed" // the pages
+import (
+	_ "embed" // the pages
+	"strings"
+)
 
 // Guide is a page that the program holds: who has nothing but the program has it, too.
 type Guide struct {
-	Name  string // of its file, without .md
+	Name  string // the topic of requeen explain; for a whole page, its file name without .md
 	Short string
 	Text  string // in Markdown
 }
@@ -16,13 +19,15 @@ var Guides = []Guide{
 	{"recovery", "Bring back a swarm that is down, has no leader, or lost managers", recovery},
 	{"new-hosts", "Bring applications back on hosts that replace lost ones", newHosts},
 	{"break-in", "Recover after an intruder has deleted or changed the backups", breakIn},
-	{"bring-back", "Bring back a deleted service, secret or stack", bringBack},
+	{"bring-back", "Bring back a deleted service, secret or stack",
+		section(rollBack, "Restore a deleted stack, service or secret")},
 	{"restore-data", "Restore a volume, a directory or a database", restoreData},
 	{"roll-back", "Roll an application back after a bad release", rollBack},
 	{"panels", "Use requeen with CapRover, Dokploy or Portainer", panels},
-	{"one-file", "Find a file in the backups, and put it back", oneFile},
+	{"one-file", "Find a file in the backups, and put it back", section(restoreData, "Restore a single file")},
 	{"move", "Move to another server", move},
-	{"import", "Restore a backup that was made without requeen", imported},
+	{"import", "Restore a backup that was made without requeen",
+		section(restoreByHand, "Import a backup made without requeen")},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
 	{"protect-bucket", "Keep an intruder from deleting the backups", protectBucket},
 	{"codes", "What each RQ code means, and what to do", codes},
@@ -42,6 +47,13 @@ func GuideOf(name string) (Guide, bool) {
 	return Guide{}, false
 }
 
+// section returns a second-level section of a page as a page of its own.
+func section(page, heading string) string {
+	_, text, _ := strings.Cut(page, "\n## "+heading+"\n")
+	text, _, _ = strings.Cut(text, "\n## ")
+	return "# " + heading + "\n" + strings.ReplaceAll(text, "\n### ", "\n## ")
+}
+
 var (
 	//go:embed how-to/recovery.md
 	recovery string
@@ -49,20 +61,14 @@ var (
 	newHosts string
 	//go:embed how-to/break-in.md
 	breakIn string
-	//go:embed how-to/bring-back.md
-	bringBack string
 	//go:embed how-to/restore-data.md
 	restoreData string
 	//go:embed how-to/roll-back.md
 	rollBack string
 	//go:embed how-to/panels.md
 	panels string
-	//go:embed how-to/one-file.md
-	oneFile string
 	//go:embed how-to/move.md
 	move string
-	//go:embed how-to/import.md
-	imported string
 	//go:embed how-to/restore-by-hand.md
 	restoreByHand string
 	//go:embed how-to/protect-bucket.md

@@ -52,7 +52,7 @@ var applicationsSpec = &blockSpec{
 	name: "applications", count: "at most one",
 	doc: "Backs up what the applications use: volumes, bind-mounted files and directories, images that no registry has, and the containers outside the swarm. requeen finds them anew at each run, on every declared node. A `volume` or `directory` block that names the same data wins. [Application data](../how-to/application-data.md) has the rules.",
 	attrs: []attrSpec{
-		{name: "include", typ: "list of patterns", def: "all applications", doc: "The only applications to take, as `application.NAME`: stacks, Compose projects, and services or containers on their own. `*` stands for anything. It is for [a second block](../how-to/partial-backups.md) that runs more often.",
+		{name: "include", typ: "list of patterns", def: "all applications", doc: "The only applications to take, as `application.NAME`: stacks, Compose projects, and services or containers on their own. `*` stands for anything. It is for [a second block](../how-to/schedules.md#back-up-selected-applications) that runs more often.",
 			misuse: []string{"an empty list", "a pattern that does not begin with `application.`", "no other backup block has `applications` without `include`"}},
 		{name: "exclude", typ: "list of patterns", def: "none", doc: "Sources to leave out, by their names in the plan: `volume.NAME`, `directory./PATH`, `image.NAME:TAG`, `container.NAME`. `*` stands for anything, and `@NODE` at the end limits a pattern to one node. A directory is left out with all that is in it.",
 			misuse: []string{"a pattern that begins with none of these kinds"}},
@@ -64,7 +64,7 @@ var applicationsSpec = &blockSpec{
 			misuse: []string{badFilePattern}},
 		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`, doc: "Which images of services and containers are stored. `local`: those that no registry outside the swarm is known to serve. An unchanged image is stored once.",
 			misuse: []string{"anything else"}},
-		{name: "containers", typ: `"all" or "none"`, def: `"all"`, doc: "Whether [containers outside the swarm](../how-to/containers.md) are stored, with their images, anonymous volumes and Compose files. Their named volumes and bind mounts are stored either way.",
+		{name: "containers", typ: `"all" or "none"`, def: `"all"`, doc: "Whether [containers outside the swarm](../how-to/application-data.md#standalone-containers) are stored, with their images, anonymous volumes and Compose files. Their named volumes and bind mounts are stored either way.",
 			misuse: []string{"anything else"}},
 		{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long the reading of each source may take.",
 			misuse: []string{"less than a second, or more than a week"}},

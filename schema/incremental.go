@@ -13,7 +13,7 @@ const ConsistencyPaused = "paused"
 const DefaultPauseMax = 30 * time.Second
 
 var incrementalAttrs = []attrSpec{
-	{name: "incremental", typ: "bool", def: "false", doc: "Stores volumes, directories, databases and images with restic, so that each backup adds only what has changed. The hosts and the machine where requeen runs need restic 0.14 or later. The swarm's state stays a full archive. See [Incremental backups](../how-to/incremental.md)."},
+	{name: "incremental", typ: "bool", def: "false", doc: "Stores volumes, directories, databases and images with restic, so that each backup adds only what has changed. The hosts and the machine where requeen runs need restic 0.14 or later. The swarm's state stays a full archive. See [Incremental backups](../how-to/repositories.md#incremental-backups)."},
 	{name: "direct", typ: "bool", def: "false", doc: "Lets the hosts write incremental data to the storage themselves, with its credentials. Otherwise a backup passes through the machine where requeen runs.",
 		misuse: []string{"without incremental", "with a `file://` repository"}},
 }

@@ -20,7 +20,7 @@ func keepCount(name, doc string) attrSpec {
 var keepSpec = &blockSpec{
 	name: "keep", count: "at most one",
 	doc:    "Which backups of this block stay. A backup is deleted only if no rule keeps it. Without this block nothing is ever deleted.",
-	effect: "After each new backup the plan has a `prune` step, which lists what goes and what stays. [Retention](../how-to/retention.md) says what stays whatever the rules say.",
+	effect: "After each new backup the plan has a `prune` step, which lists what goes and what stays. [Retention](retention.md) says what stays whatever the rules say.",
 	misuse: []string{"no rule above 0"},
 	attrs: []attrSpec{
 		keepCount("last", "This many of the newest backups."),

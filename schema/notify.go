@@ -35,7 +35,7 @@ func (n *Notify) OnSuccess() bool { return slices.Contains(n.On, NotifySuccess) 
 var notifySpec = &blockSpec{
 	name: "notify", count: "at most one",
 	doc:    "Sends a message when a backup fails, and a sign of life when it succeeds.",
-	effect: "[Notifications](../how-to/notifications.md) has examples. To try it, type `requeen notify test`.",
+	effect: "[Notifications](../how-to/monitoring.md#notifications) has examples. To try it, type `requeen notify test`.",
 	misuse: []string{"neither urls nor heartbeat"},
 	attrs: []attrSpec{
 		{name: "urls", typ: "list of strings", def: "none", secret: true, doc: "Where messages go: `ntfy://…`, `slack://…`, `telegram://…`, `smtp://…`, `generic+https://…` and the other URLs of shoutrrr. They are always sensitive, so take them from `env()`. If one is wrong or not set, a run warns and makes its backup."},

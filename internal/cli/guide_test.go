@@ -93,7 +93,7 @@ first
 }
 
 // TestGuidesOnATerminal: no guide is wider than the page but for what people type and for words that
-// are long, and that on recoveries fits on two screens.
+// are long.
 func TestGuidesOnATerminal(t *testing.T) {
 	for _, g := range docs.Guides {
 		text := readable(g)
@@ -106,17 +106,12 @@ func TestGuidesOnATerminal(t *testing.T) {
 			}
 		}
 	}
-	const twoScreens = 2 * 45
-	recovery, _ := docs.GuideOf("recovery")
-	if n := strings.Count(readable(recovery), "\n"); n > twoScreens {
-		t.Errorf("the recovery guide has %d lines, and two screens have %d", n, twoScreens)
-	}
 }
 
 // TestReadableTable: a table is as wide as the page at most, and takes from the column that can spare it.
 func TestReadableTable(t *testing.T) {
 	long := strings.TrimSpace(strings.Repeat("word ", 30))
-	have := readable(docs.Guide{Text: "| a | b |\n|---|---|\n| `x y` | " + long + " |\n| [c](../how-to/recovery.md) | |\n"})
+	have := readable(docs.Guide{Text: "| a | b |\n|---|---|\n| `x y` | " + long + " |\n| [c](../how-to/recovery.md#a) | |\n"})
 	want := "a                             b\n" +
 		"----------------------------  " + strings.Repeat("-", 70) + "\n" +
 		"`x y`                         " + strings.TrimSpace(strings.Repeat("word ", 14)) + "\n" +

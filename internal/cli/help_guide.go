@@ -23,7 +23,8 @@ var (
 
 // linkedGuide is the guide to which a link leads: other links lead nowhere on a terminal.
 func linkedGuide(target string) (docs.Guide, bool) {
-	return docs.GuideOf(strings.TrimSuffix(path.Base(target), ".md"))
+	file, _, _ := strings.Cut(target, "#")
+	return docs.GuideOf(strings.TrimSuffix(path.Base(file), ".md"))
 }
 
 // guideText is a guide's Markdown without what only its web page shows.

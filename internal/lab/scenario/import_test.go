@@ -49,7 +49,7 @@ func (s *swarm) imports(how string) {
 	must(s.t, err)
 	must(s.t, s.lab.Cut(s.ctx, node.Name, "m1", "m2", "m3", "w1"))
 
-	page, err := pages.Read("../../../docs/how-to/import.md")
+	page, err := pages.Read("../../../docs/how-to/restore-by-hand.md")
 	must(s.t, err)
 	for _, b := range page.Blocks {
 		if strings.HasPrefix(b.Mark, "host:") {

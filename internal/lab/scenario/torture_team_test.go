@@ -52,7 +52,7 @@ var teamStages = []teamStage{
 	{"recover", (*team).recoversAllHosts},
 }
 
-// TestTeam follows docs/how-to/team.md. TestInterruptedJobs has its move, and the simulator its dead host.
+// TestTeam follows docs/how-to/ci.md. TestInterruptedJobs has its move, and the simulator its dead host.
 func TestTeam(t *testing.T) { runStages(t, teamLab{name: "team", hasSchedule: true}, teamStages) }
 
 // runStages runs stages in a lab. With RQ_TEAM_STAGE it begins at that stage, and keeps the lab if it fails.
