@@ -1,0 +1,188 @@
+package layout
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// MaxWidth is the width of text in a log and on a wide terminal.
+const MaxWidth = 100
+
+const (
+	indentStep = "  "
+	// minWrapWidth is the narrowest column in which text wraps. With less room it continues on the next line.
+	minWrapWidth = 30
+	// maxAlignedWidth is the widest cell that makes the other rows of its column wider.
+	maxAlignedWidth = 40
+)
+
+// The ANSI styles.
+const bold = "1"
+
+var toneStyles = map[Tone]string{Good: "32", Warning: "33", Danger: "31", Muted: "2"}
+
+// TextOptions describes a terminal. The zero value is right for a log.
+type TextOptions struct {
+	Width int // 0 and anything above MaxWidth mean MaxWidth
+	Color bool
+}
+
+// Text renders the document for a terminal or a log. Only a command, code or a single word can exceed the width.
+func (d Document) Text(options TextOptions) string {
+	options.Width = min(cmp.Or(options.Width, MaxWidth), MaxWidth)
+	w := &textWriter{TextOptions: options}
+	for i, b := range nonEmpty(d) {
+		if i > 0 {
+			w.line("")
+		}
+		w.blocks("", b)
+	}
+	return w.out.String()
+}
+
+type textWriter struct {
+	TextOptions
+	out strings.Builder
+}
+
+func (w *textWriter) line(text string) { w.out.WriteString(strings.TrimRight(text, " ") + "\n") }
+
+func (w *textWriter) paint(style, text string) string {
+	word := strings.TrimSpace(text)
+	if !w.Color || style == "" || word == "" {
+		return text
+	}
+	return strings.Replace(text, word, "\x1b["+style+"m"+word+"\x1b[0m", 1)
+}
+
+func (w *textWriter) blocks(indent string, blocks ...Block) {
+	for _, block := range nonEmpty(blocks) {
+		switch b := block.(type) {
+		case Section:
+			if b.Title == "" {
+				w.blocks(indent, b.Blocks...)
+				continue
+			}
+			w.flow(styled{text: indent}, styled{b.Title + ":", cmp.Or(toneStyles[b.Tone], bold)}, indent)
+			w.blocks(indent+indentStep, b.Blocks...)
+		case Paragraph:
+			if b.Label == "" {
+				w.flow(styled{text: indent}, styled{b.Text, toneStyles[b.Tone]}, indent)
+				continue
+			}
+			w.flow(label(indent, b.Label, b.Tone), styled{text: b.Text}, indent+indentStep)
+		case Code:
+			for line := range strings.SplitSeq(strings.TrimRight(string(b), "\n"), "\n") {
+				w.line(indent + indentStep + Plain(line))
+			}
+		case Table:
+			w.table(indent, b)
+		case Diff:
+			w.diff(indent, b)
+		case Diagnostic:
+			w.flow(label(indent, b.Label, b.Tone), styled{b.headline(), bold}, indent+indentStep)
+			w.blocks(indent+indentStep, b.Body...)
+		}
+	}
+}
+
+type styled struct{ text, style string }
+
+func label(indent, text string, tone Tone) styled {
+	return styled{indent + Plain(text) + ": ", cmp.Or(toneStyles[tone], bold)}
+}
+
+// flow writes head, which must be plain, and wraps body after it. Further lines start with indent.
+func (w *textWriter) flow(head, body styled, indent string) {
+	parts := segments(body.text)
+	prefix, room := w.paint(head.style, head.text), w.Width-columns(head.text)
+	startsBelow := len(parts) == 0 || parts[0].isCommand ||
+		columns(head.text) > len(indent) && columns(wrap(parts[0].text, room, room)[0]) > room
+	if startsBelow && strings.TrimSpace(head.text) != "" {
+		w.line(prefix)
+		prefix, room = indent, w.Width-len(indent)
+	}
+	for _, part := range parts {
+		if part.isCommand {
+			w.line(indent + indentStep + part.text)
+			continue
+		}
+		for _, line := range wrap(part.text, room, w.Width-len(indent)) {
+			w.line(prefix + w.paint(body.style, line))
+			prefix, room = indent, w.Width-len(indent)
+		}
+	}
+}
+
+// column is flow with further lines aligned below the start of body, if they have enough room there.
+func (w *textWriter) column(head, body styled, indent string) {
+	body.text = Plain(body.text)
+	room := w.Width - columns(head.text)
+	hasLongWord := slices.ContainsFunc(fields(body.text), func(word string) bool { return columns(word) > room })
+	if room < minWrapWidth || hasLongWord {
+		w.flow(head, body, indent+indentStep+indentStep)
+		return
+	}
+	w.flow(head, body, pad("", columns(head.text)))
+}
+
+// widen returns the width of a column after adding a cell to it.
+func widen(width int, cell string) int {
+	if n := columns(Plain(cell)); n <= maxAlignedWidth {
+		return max(width, n)
+	}
+	return max(width, 1)
+}
+
+func (w *textWriter) table(indent string, t Table) {
+	rows := t.Rows
+	if t.Header != nil {
+		rows = append([]Row{{Cells: t.Header}}, rows...)
+	}
+	widths := map[int]int{}
+	for _, row := range rows {
+		for i, cell := range row.Cells {
+			widths[i] = widen(widths[i], cell)
+		}
+	}
+	for n, row := range rows {
+		style := toneStyles[row.Tone]
+		if n == 0 && t.Header != nil {
+			style = bold
+		}
+		head, rest := indent, row.Cells
+		for i := 0; len(rest) > 1 && columns(head+Plain(rest[0])) <= w.Width; i, rest = i+1, rest[1:] {
+			if widths[i] > 0 {
+				head += pad(Plain(rest[0]), widths[i]) + "  "
+			}
+		}
+		w.column(styled{head, style}, styled{strings.Join(rest, "  "), style}, indent)
+		w.blocks(indent+indentStep+indentStep, row.Details...)
+	}
+}
+
+func (w *textWriter) diff(indent string, d Diff) {
+	subjects := 0
+	for _, c := range d {
+		if c.Note != "" {
+			subjects = widen(subjects, c.Subject)
+		}
+	}
+	for _, c := range d {
+		head, note := indent+string(c.Action)+" ", c.Note
+		if subject := Plain(c.Subject); columns(head+subject) > w.Width {
+			note = subject + "  " + note
+		} else if subject != "" {
+			head += pad(subject, subjects) + "  "
+		}
+		w.column(styled{head, toneStyles[c.Action.tone()]}, styled{text: note}, indent)
+		names, inner := 0, indent+indentStep+indentStep
+		for _, a := range c.Attributes {
+			names = widen(names, a.Name)
+		}
+		for _, a := range c.Attributes {
+			w.column(styled{text: inner + pad(Plain(a.Name), names) + " = "}, styled{text: a.value()}, inner)
+		}
+	}
+}
