@@ -164,6 +164,12 @@ type Step struct {
 	Change *NodeChange `json:"change,omitempty"`
 	// Settings tell of an update-swarm step what the swarm is to have.
 	Settings *SwarmChange `json:"settings,omitempty"`
+	// OldNode has the availability and labels from before Change, for the diff. It is absent for a node that joins.
+	OldNode *NodeChange `json:"old_node,omitempty"`
+	// OldSettings has the values from before Settings, for the diff.
+	OldSettings *SwarmChange `json:"old_settings,omitempty"`
+	// Notice repeats the side effects and risks in Reason that no other field has. It is shown without -verbose.
+	Notice string `json:"notice,omitempty"`
 	// Prune tells of a prune step which backups it removes, and why.
 	Prune *Prune `json:"prune,omitempty"`
 	// Copy tells of a copy step which backup it copies, and from where.

@@ -78,7 +78,11 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	case !opts.IsSet() && !s.NoLock && s.State == "" && len(s.Inputs) == 0: // else it would plan something else
 		s.Reasons = view.Typed(s.Chdir, "plan -json"+AsOfFlag(s.AsOf))
 	}
-	if err := s.PrintPlan(p, digest); err != nil {
+	next := ""
+	if isPreview := opts.Out == "" && s.State == "" && !opts.DetailedExitCode; isPreview && len(p.Steps) > 0 {
+		next = "To run these steps, repeat this command with apply instead of plan."
+	}
+	if err := s.printPlan(p, digest, next); err != nil {
 		return err
 	}
 	if err := s.checkSchedules(p); err != nil {
@@ -125,7 +129,9 @@ func (s *Session) saved(p *plan.Plan, digest, file string) {
 	fmt.Fprintln(s.Err, text)
 }
 
-func (s *Session) PrintPlan(p *plan.Plan, digest string) error {
+func (s *Session) PrintPlan(p *plan.Plan, digest string) error { return s.printPlan(p, digest, "") }
+
+func (s *Session) printPlan(p *plan.Plan, digest, next string) error {
 	changes := s.restoreDiff(p)
 	if s.JSON {
 		given := s.recordedLines()
@@ -139,7 +145,7 @@ func (s *Session) PrintPlan(p *plan.Plan, digest string) error {
 		s.Screen(s.Out).RestoreDiff(*changes)
 	}
 	screen := s.Screen(s.Out)
-	screen.IsBackupRun = s.only != ""
+	screen.IsBackupRun, screen.Next = s.only != "", next
 	if p.Recovery != nil && s.pool != nil && s.seen != nil {
 		screen.Traffic = trafficNote(s.cfg, s.seen, p, s.Effects().Direct)
 	}

@@ -70,7 +70,7 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) error {
 	if p == nil || len(p.Steps) == 0 {
 		return nil
 	}
-	s.Screen(s.Out).Steps(p)
+	s.Screen(s.Out).Changes(p)
 	if err := s.RunSchedules(ctx, p); err != nil {
 		unfinished := diag.Diagnostic{Severity: diag.Error, Summary: "The node is declared, but scheduled runs may not reach it yet",
 			Detail: "Its file stays.", Remedy: "fix what is named above, then: requeen apply"}

@@ -22,6 +22,7 @@ const (
 	Good
 	Warning
 	Danger
+	Critical // a loss or an approval; it is the last to be cut from a long comment
 	Muted
 )
 
@@ -30,6 +31,8 @@ type Section struct {
 	Title  string
 	Tone   Tone
 	Blocks []Block
+	// IsFolded makes Markdown and HTML show the blocks after a click.
+	IsFolded bool
 }
 
 // Paragraph is wrapped text, after "Label: " if it has a label. A newline starts a new line. A command that the text
@@ -90,11 +93,19 @@ type Diagnostic struct {
 	Body    []Block
 }
 
+// Figure is a picture, which text omits. It is the only block with markup: the caller must have escaped its texts.
+type Figure struct {
+	Caption string // is escaped like any other text
+	SVG     string // for HTML
+	Mermaid string // for Markdown
+}
+
 // Lines returns a section without a title.
 func Lines(blocks ...Block) Section { return Section{Blocks: blocks} }
 
 func (s Section) isEmpty() bool    { return len(nonEmpty(s.Blocks)) == 0 }
 func (p Paragraph) isEmpty() bool  { return p.Text == "" }
+func (f Figure) isEmpty() bool     { return f.SVG+f.Mermaid == "" }
 func (c Code) isEmpty() bool       { return c == "" }
 func (t Table) isEmpty() bool      { return len(t.Rows) == 0 }
 func (d Diff) isEmpty() bool       { return len(d) == 0 }

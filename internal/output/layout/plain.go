@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // Plain returns a text as one line of visible characters. A hostname, a label or an engine's error must not move the
@@ -42,4 +44,9 @@ func visible(r rune) bool {
 		return r >= ' '
 	}
 	return unicode.IsGraphic(r) && !unicode.In(r, unicode.Zl, unicode.Zp, unicode.Cf)
+}
+
+// plainLines is Plain for a text whose newlines stay.
+func plainLines(text string) string {
+	return strings.Join(lists.Map(strings.Split(text, "\n"), Plain), "\n")
 }

@@ -12,7 +12,7 @@ const MaxWidth = 100
 const (
 	indentStep = "  "
 	// minWrapWidth is the narrowest column in which text wraps. With less room it continues on the next line.
-	minWrapWidth = 30
+	minWrapWidth = 20
 	// maxAlignedWidth is the widest cell that makes the other rows of its column wider.
 	maxAlignedWidth = 40
 )
@@ -20,13 +20,15 @@ const (
 // The ANSI styles.
 const bold = "1"
 
-var toneStyles = map[Tone]string{Good: "32", Warning: "33", Danger: "31", Muted: "2"}
+var toneStyles = map[Tone]string{Good: "32", Warning: "33", Danger: "31", Critical: "31", Muted: "2"}
 
 // TextOptions describes a terminal. The zero value is right for a log.
 type TextOptions struct {
 	Width int // 0 and anything above MaxWidth mean MaxWidth
 	Color bool
 }
+
+var logOptions = TextOptions{Width: MaxWidth}
 
 // Text renders the document for a terminal or a log. Only a command, code or a single word can exceed the width.
 func (d Document) Text(options TextOptions) string {
@@ -77,9 +79,9 @@ func (w *textWriter) blocks(indent string, blocks ...Block) {
 				w.line(indent + indentStep + Plain(line))
 			}
 		case Table:
-			w.table(indent, b)
+			w.out.WriteString(strings.Join(w.rows(indent, b), ""))
 		case Diff:
-			w.diff(indent, b)
+			w.out.WriteString(strings.Join(w.changes(indent, b), ""))
 		case Diagnostic:
 			w.flow(label(indent, b.Label, b.Tone), styled{b.headline(), bold}, indent+indentStep)
 			w.blocks(indent+indentStep, b.Body...)
@@ -117,10 +119,9 @@ func (w *textWriter) flow(head, body styled, indent string) {
 
 // column is flow with further lines aligned below the start of body, if they have enough room there.
 func (w *textWriter) column(head, body styled, indent string) {
-	body.text = Plain(body.text)
 	room := w.Width - columns(head.text)
 	hasLongWord := slices.ContainsFunc(fields(body.text), func(word string) bool { return columns(word) > room })
-	if room < minWrapWidth || hasLongWord {
+	if room < minWrapWidth || hasLongWord || len(Commands(body.text)) > 0 || columns(body.text) > 3*room {
 		w.flow(head, body, indent+indentStep+indentStep)
 		return
 	}
@@ -135,7 +136,8 @@ func widen(width int, cell string) int {
 	return max(width, 1)
 }
 
-func (w *textWriter) table(indent string, t Table) {
+// rows returns the text of the header, if there is one, and of each row.
+func (o TextOptions) rows(indent string, t Table) (texts []string) {
 	rows := t.Rows
 	if t.Header != nil {
 		rows = append([]Row{{Cells: t.Header}}, rows...)
@@ -147,7 +149,7 @@ func (w *textWriter) table(indent string, t Table) {
 		}
 	}
 	for n, row := range rows {
-		style := toneStyles[row.Tone]
+		w, style := &textWriter{TextOptions: o}, toneStyles[row.Tone]
 		if n == 0 && t.Header != nil {
 			style = bold
 		}
@@ -157,12 +159,15 @@ func (w *textWriter) table(indent string, t Table) {
 				head += pad(Plain(rest[0]), widths[i]) + "  "
 			}
 		}
-		w.column(styled{head, style}, styled{strings.Join(rest, "  "), style}, indent)
+		w.column(styled{head, style}, styled{Plain(strings.Join(rest, "  ")), style}, indent)
 		w.blocks(indent+indentStep+indentStep, row.Details...)
+		texts = append(texts, w.out.String())
 	}
+	return texts
 }
 
-func (w *textWriter) diff(indent string, d Diff) {
+// changes returns the text of each change.
+func (o TextOptions) changes(indent string, d Diff) (texts []string) {
 	subjects := 0
 	for _, c := range d {
 		if c.Note != "" {
@@ -170,9 +175,10 @@ func (w *textWriter) diff(indent string, d Diff) {
 		}
 	}
 	for _, c := range d {
+		w := &textWriter{TextOptions: o}
 		head, note := indent+string(c.Action)+" ", c.Note
 		if subject := Plain(c.Subject); columns(head+subject) > w.Width {
-			note = subject + "  " + note
+			note = strings.TrimSuffix(subject+": "+note, ": ")
 		} else if subject != "" {
 			head += pad(subject, subjects) + "  "
 		}
@@ -182,7 +188,9 @@ func (w *textWriter) diff(indent string, d Diff) {
 			names = widen(names, a.Name)
 		}
 		for _, a := range c.Attributes {
-			w.column(styled{text: inner + pad(Plain(a.Name), names) + " = "}, styled{text: a.value()}, inner)
+			w.column(styled{text: inner + pad(Plain(a.Name), names) + " = "}, styled{text: Plain(a.value())}, inner)
 		}
+		texts = append(texts, w.out.String())
 	}
+	return texts
 }

@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -33,19 +34,50 @@ func segments(text string) (list []segment) {
 	return list
 }
 
-// fields splits prose into words. A command in it counts as one word.
-func fields(text string) (list []string) {
-	for text != "" {
-		start, end := words.FindCommand(text)
-		if start == end {
-			return append(list, strings.Fields(text)...)
-		}
-		start = strings.LastIndex(text[:start], " ") + 1
-		punctuation, rest, _ := strings.Cut(text[end:], " ")
-		list = append(append(list, strings.Fields(text[:start])...), text[start:end]+punctuation)
-		text = rest
+// segments returns those of the text. With a label the first one is prose, perhaps empty.
+func (p Paragraph) segments() []segment {
+	list := segments(p.Text)
+	if p.Label != "" && len(list) > 0 && list[0].isCommand {
+		return append([]segment{{}}, list...)
 	}
 	return list
+}
+
+// Commands returns the commands that a text offers.
+func Commands(text string) (commands []string) {
+	for _, s := range segments(text) {
+		if s.isCommand {
+			commands = append(commands, s.text)
+		}
+	}
+	return commands
+}
+
+// fields splits prose where a line may end. That is never inside a command or an assignment, or before a flag. Nor is
+// it before a program's name, since that line would look like a command.
+func fields(text string) (list []string) {
+	isBinding := func(word string) bool { return word == "requeen" || word == "docker" || word == "=" }
+	previous := ""
+	for _, word := range wordsAndCommands(text) {
+		isFlag := strings.HasPrefix(word, "-") && word != "->"
+		if len(list) > 0 && (isFlag || isBinding(word) || isBinding(previous)) {
+			list[len(list)-1] += " " + word
+		} else {
+			list = append(list, word)
+		}
+		previous = word
+	}
+	return list
+}
+
+func wordsAndCommands(text string) []string {
+	start, end := words.FindCommand(text)
+	if start == end {
+		return strings.Fields(text)
+	}
+	start = strings.LastIndex(text[:start], " ") + 1
+	punctuation, rest, _ := strings.Cut(text[end:], " ")
+	return slices.Concat(strings.Fields(text[:start]), []string{text[start:end] + punctuation}, wordsAndCommands(rest))
 }
 
 // wrap breaks prose into lines. The first line has first columns, and the others have rest.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -26,12 +27,6 @@ var outcomeWords = map[document.Outcome][2]string{
 	document.Starts:      {"starts", "start"},
 }
 
-// effect is one outcome, as every format shows it, for all services and containers that have it.
-type effect struct {
-	applications, names, text, remedy string
-	isTrouble                         bool
-}
-
 // forecastsOf returns the plan's forecast. That of a recovery which an older release has planned is in Services.
 func forecastsOf(p *plan.Plan) []plan.Forecast {
 	if len(p.Applications) > 0 {
@@ -46,31 +41,6 @@ func forecastsOf(p *plan.Plan) []plan.Forecast {
 		}
 	}
 	return append(troubles, others...)
-}
-
-// effectsOf returns the plan's forecast, the worst first.
-func effectsOf(p *plan.Plan) (list []effect) {
-	for _, group := range words.Alike(forecastsOf(p), func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }) {
-		f := group[0]
-		most := mostRows
-		if f.Outcome.IsTrouble() {
-			most = len(group)
-		}
-		e := effect{text: f.Text, remedy: f.Remedy, isTrouble: f.Outcome.IsTrouble(),
-			applications: words.Few(lists.Set(lists.Map(group, func(f plan.Forecast) string { return f.Application })), mostRows),
-			names:        words.Few(lists.Map(group, func(f plan.Forecast) string { return f.Name }), most)}
-		if len(group) > 1 {
-			e.text = "each " + e.text
-		}
-		if len(f.Unjudged) > 0 {
-			e.text += " requeen can't judge " + words.List(f.Unjudged) + "."
-		}
-		if f.Refused {
-			e.text += " So the change is refused."
-		}
-		list = append(list, e)
-	}
-	return list
 }
 
 // forecastCounts counts the services and containers by outcome, "" where the plan has no forecast.
@@ -102,58 +72,65 @@ func hasTrouble(p *plan.Plan) bool {
 	return slices.ContainsFunc(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome.IsTrouble() })
 }
 
-// forecast writes every trouble, and the first of the other outcomes. A plan that is shown by its outcome has said those.
-func (s Screen) forecast(p *plan.Plan) {
-	counts, effects := forecastCounts(p), effectsOf(p)
-	troubles := lists.Count(effects, func(e effect) bool { return e.isTrouble })
-	if counts == "" || s.showsOutcome(p) && p.Rollback != nil && troubles == 0 {
-		return
-	}
-	shown := len(effects)
-	if s.showsOutcome(p) || s.Compact {
-		shown = troubles
-	} else if !s.Verbose && shown > troubles+mostRows+1 {
-		shown = troubles + mostRows
-	}
-	s.labelled("", "Services:", counts+".")
-	for _, e := range effects[:shown] {
-		mark := "- "
-		if e.isTrouble {
-			mark = "! "
-		}
-		s.hanging("  ", strings.TrimSpace(mark+e.names+": "+e.text+" "+e.remedy))
-	}
-	if shown < len(effects) && shown > troubles {
-		s.more("  ", fmt.Sprintf("and %d more", len(effects)-shown), s.wholePlan())
-	}
-	s.gap(p)
+// impact returns what the plan does to applications, to the quorum, and to the cost of losing a host.
+func (v planView) impact() layout.Block {
+	return titled("Impact", v.forecast(), slices.Concat(v.quorum(), v.unfenced(), lossDiff(v.IfLost, v.PlannedAt)),
+		layout.Paragraph{Label: "Traffic", Text: v.traffic})
 }
 
-// roomEffects is how many bytes of markdown the forecast may take.
-const roomEffects = 20000
-
-func (m *markdown) forecast(p *plan.Plan) {
-	var rows []entry
-	for _, e := range effectsOf(p) {
-		names := prose(e.names, roomEffects/2)
-		if e.isTrouble {
-			names = "**" + names + "**"
-		}
-		rows = append(rows, entry{fmt.Sprintf("| %s | %s | %s |\n", prose(e.applications, 1000), names, prose(e.text+" "+e.remedy, 1500)), 1 - boolInt(e.isTrouble)})
+// forecast returns every service that is in trouble afterwards, and the first of the other outcomes.
+func (v planView) forecast() (diff layout.Diff) {
+	room, omitted := mostRows, 0
+	if v.isCompact {
+		room = 0
 	}
-	m.table("### Applications\n\n| application | service or container | what happens |\n|---|---|---|\n", rows, roomEffects, "outcomes for applications")
+	for _, group := range words.Alike(forecastsOf(v.Plan), func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }) {
+		f, action, most := group[0], layout.Update, mostRows
+		switch {
+		case f.Outcome.IsTrouble():
+			action, most = layout.Alert, len(group)
+		case v.isVerbose || v.isReview:
+			most = len(group)
+		case room == 0:
+			omitted += len(group)
+			continue
+		default:
+			room--
+		}
+		if f.Outcome == document.Starts {
+			action = layout.Add
+		}
+		text := f.Text
+		if len(group) > 1 {
+			text = "each " + text
+		}
+		if len(f.Unjudged) > 0 {
+			text += " requeen can't judge " + words.List(f.Unjudged) + "."
+		}
+		if f.Refused {
+			text += " So the change is refused."
+		}
+		subjects := lists.Map(group, func(f plan.Forecast) string { return f.Name })
+		diff = append(diff, changeOf(action, words.Few(subjects, most), text+"\n"+f.Remedy))
+	}
+	if omitted > 0 {
+		diff = append(diff, changeOf(layout.Update, "", words.Count(omitted, "more service", "more services")+" (to see all: -verbose)"))
+	}
+	return diff
 }
 
-func (m *markup) forecast(counts string, effects []effect) {
-	if counts == "" {
-		return
+// quorum returns the lowest margin during the plan and the one at its end, if steps change it.
+func (v planView) quorum() layout.Diff {
+	changesNodes := slices.ContainsFunc(v.Steps, func(s plan.Step) bool { return !s.Kind.Unseen() })
+	hasSeveral := slices.ContainsFunc(v.Steps, func(s plan.Step) bool { return s.Margin.Managers > 1 })
+	if !changesNodes || !hasSeveral && len(v.Fingerprint.Managers) <= 1 {
+		return nil
 	}
-	m.section("services", "Applications")
-	m.put("\n<p>Services: %s.</p>", counts)
-	line := func(e effect) string { return plain(strings.TrimSpace(e.names + ": " + e.text + " " + e.remedy)) }
-	m.warn("These won't run as they should:", lists.Map(lists.Filter(effects, func(e effect) bool { return e.isTrouble }), line))
-	if others := lists.Filter(effects, func(e effect) bool { return !e.isTrouble }); len(others) > 0 {
-		m.list(lists.Map(others, line))
+	lowest := slices.MinFunc(v.Steps, func(a, b plan.Step) int { return a.Margin.Spare - b.Margin.Spare })
+	last := v.Steps[len(v.Steps)-1].Margin
+	text := marginShort(last) + " at the end."
+	if lowest.Margin.Spare < last.Spare && lowest.Margin.Managers > 0 {
+		text = fmt.Sprintf("%s after step %d; %s", marginShort(lowest.Margin), lowest.ID, text)
 	}
-	m.put("\n</section>")
+	return layout.Diff{changeOf(layout.Update, "managers", text)}
 }

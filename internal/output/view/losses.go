@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -17,10 +18,10 @@ import (
 // mostLosses is the number of rows above which nodes share one even if their applications differ.
 const mostLosses = 12
 
-var lossHead = []string{"if lost", "the swarm", "applications", "their data go back", "the way back"}
+var lossHead = []string{"IF LOST", "SWARM", "APPLICATIONS", "DATA LOSS", "RECOVERY"}
 
-// lossRows returns the cells of each group of equal losses, and a note for each obstacle.
-func lossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string, notes []string) {
+// LossRows returns the cells of each group of equal losses, and a note for each obstacle.
+func LossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string, notes []string) {
 	cells := func(group ...document.Loss) []string {
 		l := group[0]
 		return []string{lostWords(group), strings.ReplaceAll(string(l.Swarm), "_", " "), sufferers(group), lostDataWords(group, now), wayWords(l)}
@@ -161,27 +162,51 @@ func wayWords(l document.Loss) string {
 	return text
 }
 
-// Losses writes what each loss would cost. It writes nothing for none.
+// Losses writes what each loss would cost. Each clause of a cell has its own line. It writes nothing for none.
 func (s Screen) Losses(list []document.Loss, now time.Time) {
-	rows, notes := lossRows(list, now, s.All)
+	rows, notes := LossRows(list, now, s.All)
 	if len(rows) == 0 {
 		return
 	}
-	s.table("", lists.Map(append([][]string{lists.Map(lossHead, strings.ToUpper)}, rows...), func(row []string) []string { return lists.Map(row, plain) }))
-	for _, note := range notes {
-		s.hanging("", "! "+plain(note))
+	table := layout.Table{Header: lossHead}
+	for _, rest := range rows {
+		for strings.Join(rest, "") != "" {
+			cells := make([]string, len(rest))
+			for i := range rest {
+				cells[i], rest[i], _ = strings.Cut(rest[i], "; ")
+			}
+			table.Rows = append(table.Rows, layout.Row{Cells: cells})
+		}
 	}
+	s.writeDocument(layout.Lines(table, alerts(notes)))
 	s.printf("\n")
 }
 
-// roomLosses is how many bytes of markdown the changed losses may take.
-const roomLosses = 6000
+func alerts(texts []string) layout.Diff {
+	return lists.Map(texts, func(text string) layout.Change { return changeOf(layout.Alert, "", text) })
+}
 
-func (m *markdown) losses(p *plan.Plan) {
-	rows, notes := lossRows(p.IfLost, p.PlannedAt, false)
-	entries := lists.Map(rows, func(row []string) entry {
-		return entry{text: "| " + strings.Join(lists.Map(row, func(cell string) string { return prose(cell, 400) }), " | ") + " |\n"}
-	})
-	m.table("### What a loss would cost afterwards\n\n| "+strings.Join(lossHead, " | ")+" |\n|---|---|---|---|---|\n", entries, roomLosses, "changed losses")
-	m.table("", markdownItems("- ", notes), roomLosses, "obstacles after a loss")
+// lossDiff returns the losses that a plan makes worse, and the names of those that it makes better.
+func lossDiff(list []document.Loss, now time.Time) (diff layout.Diff) {
+	byChange := map[string][]document.Loss{}
+	for _, l := range list {
+		change := l.Change
+		l.Change = ""
+		byChange[change] = append(byChange[change], l)
+	}
+	rows, notes := LossRows(byChange["worse"], now, false)
+	for _, row := range rows {
+		change := changeOf(layout.Alert, "Losing "+row[0]+" would then be worse:", "")
+		for i := 1; i < len(row); i++ {
+			if row[i] != "-" {
+				change.Attributes = append(change.Attributes, attribute(strings.ToLower(lossHead[i]), row[i]))
+			}
+		}
+		diff = append(diff, change)
+	}
+	diff = append(diff, alerts(notes)...)
+	for _, group := range words.Alike(byChange["better"], func(l document.Loss) string { return string(l.Kind) }) {
+		diff = append(diff, changeOf(layout.Add, "", "Losing "+lostWords(group)+" would then do less additional harm."))
+	}
+	return diff
 }

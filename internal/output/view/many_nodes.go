@@ -6,8 +6,6 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -25,22 +23,6 @@ func manyJoins(p *plan.Plan) []plan.Step {
 		return nil
 	}
 	return joins
-}
-
-// joinsText sums up manyJoins.
-func joinsText(joins []plan.Step) string {
-	managers := lists.Count(joins, func(step plan.Step) bool { return step.Join.Role == state.RoleManager })
-	return fmt.Sprintf("%s join under new node IDs: %s and %s. Those with an old entry replace it, with its labels and availability unless others are declared.",
-		words.Some(lists.Map(joins, onNode)), words.Count(managers, "manager", "managers"), words.Count(len(joins)-managers, "worker", "workers"))
-}
-
-// reasonOf returns the reason of a group's first step, and names the nodes of the others. Those of safe steps may be counted.
-func reasonOf(group []plan.Step) string {
-	others := words.Others(group, onNode)
-	if group[0].Risk == plan.Safe {
-		others = countedAfterFew(others)
-	}
-	return words.AlsoTrue(group[0].Reason, others)
 }
 
 // countedAfterFew shortens a long list of names.

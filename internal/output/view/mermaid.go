@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 )
 
 // mermaidText is a text from outside within a quoted label: what could be markup of
 // mermaid, markdown or HTML is written as mermaid's own character code.
 func mermaidText(text string) string {
-	return coded(plain(text), " .,:", "#")
+	return layout.Encode(plain(text), " .,:", "#")
 }
 
 // The looks of boxes, with a contrast that holds on a light and on a dark page.

@@ -16,19 +16,6 @@ func goalOf(u plan.Unmet) string {
 	return u.Goal
 }
 
-// unreached are the goals that a plan does not reach. What is true of several nodes stands there once.
-func unreached(list []plan.Unmet) []plan.Unmet {
-	var once []plan.Unmet
-	for _, group := range words.Alike(list, func(u plan.Unmet) string {
-		return strings.Join([]string{u.Code, words.AnyNode(goalOf(u), u.Node), words.AnyNode(u.Reason, u.Node), words.AnyNode(u.Remedy, u.Node)}, "\n")
-	}) {
-		u := group[0]
-		u.Reason = words.AlsoTrue(u.Reason, words.Others(group, func(u plan.Unmet) string { return u.Node }))
-		once = append(once, u)
-	}
-	return once
-}
-
 // names reports whether a title names a node: "m10 is a worker" does not name m1. All that a plan
 // file has of a goal is its title, so that is read as a person reads it.
 func names(title, node string) bool {

@@ -7,30 +7,33 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Nothing tells of a plan without steps that was to be carried out: there is nothing to
-// do, and what is not reached all the same.
+// Nothing writes why applying a saved plan without steps did nothing, and what it does not reach.
 func (s Screen) Nothing(p *plan.Plan) {
-	s.protection(p)
-	s.partial(p)
-	defer s.dataHazards(p)
-	if len(p.Unmet) == 0 {
-		if len(p.Away)+len(p.Troubles) > 0 || dataGap(p) != "" || protectionNews(p) != "" {
-			s.printf("%s\n", s.paint(yellow, nothingToDo(p)))
-			return
-		}
-		s.printf("%s\n", s.paint(green, "Nothing to do: the plan has no steps."))
-		return
+	v, result := s.planView(p), nothingToDo(p)
+	if len(p.Unmet) > 0 {
+		result = layout.Paragraph{Text: "Nothing was done: the plan has no steps."}
+	} else if result.Tone == layout.Good {
+		result.Text = "Nothing to do: the plan has no steps."
 	}
-	s.printf("%s\n\n", s.paint(bold, "Nothing was done: the plan has no steps."))
-	s.unmet(p)
+	gaps := v.hazards(func(h plan.Hazard) bool { return h.Code == diag.DataUnprotected || h.Code == diag.NodeNotChecked })
+	s.writeDocument(slices.Concat(v.changes(), layout.Document{v.partial(), result}, unmetGoals(p.Unmet, s.Verbose), gaps)...)
 }
 
-// nothingToDo is what a plan without steps and unmet goals comes to.
-func nothingToDo(p *plan.Plan) string {
+// nothingToDo returns the result of a plan without steps and unmet goals.
+func nothingToDo(p *plan.Plan) layout.Paragraph {
+	tone := layout.Good
+	if len(p.Away)+len(p.Troubles) > 0 || dataGap(p) != "" || protectionNews(p) != "" {
+		tone = layout.Warning
+	}
+	return layout.Paragraph{Text: nothingToDoText(p), Tone: tone}
+}
+
+func nothingToDoText(p *plan.Plan) string {
 	if news := protectionNews(p); news != "" {
 		return "No steps, but " + news + "."
 	}
@@ -61,13 +64,4 @@ func dataGap(p *plan.Plan) string {
 		return fmt.Sprintf("the application data of %s were not checked", plain(words.Some(p.NotChecked)))
 	}
 	return ""
-}
-
-// dataHazards writes the hazards that say more about the dataGap.
-func (s Screen) dataHazards(p *plan.Plan) {
-	about := *p
-	about.Hazards = slices.DeleteFunc(slices.Clone(p.Hazards), func(h plan.Hazard) bool {
-		return h.Code != diag.DataUnprotected && h.Code != diag.NodeNotChecked
-	})
-	s.hazards(&about)
 }

@@ -2,6 +2,7 @@ package view
 
 import (
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -14,14 +15,10 @@ func PartialText(p *plan.Plan) string {
 	return "Only " + words.List(p.Targets) + " " + words.Plural(len(p.Targets), "was", "were") + " planned. Other parts of the configuration may need changes or backups, too. To see all: requeen plan"
 }
 
-// longPlan is from how many steps and goals on the top of a plan has left the screen at its end.
-const longPlan = 8
-
-// partial warns above the steps, and again below those of a long plan.
-func (s Screen) partial(p *plan.Plan) {
-	if text := PartialText(p); text != "" && !s.IsBackupRun {
-		s.printf("%s\n", s.paint(yellow, "Warning: this plan is partial"))
-		s.paragraph("  ", text)
-		s.printf("\n")
+func (v planView) partial() layout.Block {
+	if len(v.Targets) == 0 || v.isBackupRun {
+		return nil
 	}
+	return layout.Diagnostic{Label: "Warning", Tone: layout.Warning, Summary: "this plan is partial",
+		Body: []layout.Block{layout.Paragraph{Text: PartialText(v.Plan)}}}
 }

@@ -2,12 +2,11 @@ package view
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -23,63 +22,25 @@ type plannedSource struct {
 	isUnmeasured      bool
 }
 
-// isSourceStep reports whether a short plan can count a step under its application. A dump always has an entry of
-// its own, because a command reads it.
-func isSourceStep(step plan.Step) bool {
-	return step.Origin != nil && step.DataRestore != nil && step.DataRestore.Dump == nil
-}
-
-func sourceID(step plan.Step) string { return step.DataRestore.Kind + "." + step.DataRestore.Name }
-
-// restoredApplications writes many steps that restore sources as one entry.
-func (s Screen) restoredApplications(p *plan.Plan, group []plan.Step) {
-	var backups []string
-	sources := lists.Map(group, func(step plan.Step) plannedSource {
-		r := step.DataRestore
-		backups = lists.AppendNew(backups, fmt.Sprintf("%s (%s old)", r.Backup, words.Span(p.PlannedAt.Sub(step.Origin.TakenAt))))
-		return plannedSource{application: cmp.Or(step.Origin.Application, sourceID(step)), kind: r.Kind,
-			nodes: append([]string{step.Node}, step.With...), bytes: r.Bytes}
-	})
-	s.entry(group, "restore "+kindCounts(sources), group[0].Risk, "From "+words.Plural(len(backups), "backup ", "backups ")+words.List(backups)+".")
-	s.applicationTable(sources)
-	s.remarks(group, func(step plan.Step) string {
-		if step.Origin.Node == "" {
-			return ""
-		}
-		return "From " + step.Origin.Node + " to " + step.Node + "."
-	})
-	// The first sentence of a reason names the source. The others may say anything.
-	s.remarks(group, func(step plan.Step) string {
-		_, rest, _ := strings.Cut(step.Reason, ". ")
-		return rest
-	})
-}
-
-// remarks writes each remark about steps that restore sources once, with those sources or their number.
-func (s Screen) remarks(group []plan.Step, remark func(plan.Step) string) {
-	remarked := lists.Filter(group, func(step plan.Step) bool { return remark(step) != "" })
-	for _, alike := range words.Alike(remarked, remark) {
-		who := words.List(lists.Map(alike, sourceID))
-		if len(alike) > fewSteps {
-			who = words.Count(len(alike), "source", "sources")
-		}
-		s.hanging("      ", who+": "+remark(alike[0]))
+// foundSources returns the found sources that a step reads. Many are listed by application.
+func (v planView) foundSources(step plan.Step) layout.Block {
+	if step.Kind != plan.ArchiveData || step.Data == nil {
+		return nil
 	}
-}
-
-// readApplications writes the found sources that a step reads, by application.
-func (s Screen) readApplications(step plan.Step) {
-	var sources []plannedSource
-	for _, d := range step.Data.Sources {
-		if d.Found && d.LeftOut == "" {
-			sources = append(sources, plannedSource{application: cmp.Or(d.Application, d.ID()), kind: d.Kind, nodes: []string{d.Node}, bytes: d.Bytes, isUnmeasured: d.Bytes == 0})
-		}
+	found := lists.Filter(step.Data.Sources, func(d plan.DataSource) bool { return d.Found && d.LeftOut == "" })
+	if len(found) > mostApplications+1 && !v.isVerbose {
+		return largestApplications(lists.Map(found, func(d plan.DataSource) plannedSource {
+			return plannedSource{application: cmp.Or(d.Application, d.ID()), kind: d.Kind, nodes: []string{d.Node}, bytes: d.Bytes, isUnmeasured: d.Bytes == 0}
+		}))
 	}
-	s.applicationTable(sources)
+	rows := sourceRows(lists.Map(found, func(d plan.DataSource) plan.UnprotectedSource {
+		return plan.UnprotectedSource{Source: d.ID(), Node: d.Node, Bytes: d.Bytes, Services: d.Services, Containers: d.Containers}
+	}))
+	return layout.Table{Header: sourceHead, Rows: lists.Map(rows, func(cells []string) layout.Row { return layout.Row{Cells: cells} })}
 }
 
-// applicationTable writes a row for each of the largest applications, and the names of the others.
-func (s Screen) applicationTable(sources []plannedSource) {
+// largestApplications returns a row for each of the largest applications, and the names of the others.
+func largestApplications(sources []plannedSource) layout.Block {
 	name := func(own []plannedSource) string { return own[0].application }
 	size := func(own []plannedSource) (sum int64) {
 		for _, source := range own {
@@ -90,7 +51,7 @@ func (s Screen) applicationTable(sources []plannedSource) {
 	all := words.Alike(sources, func(source plannedSource) string { return source.application })
 	slices.SortFunc(all, func(a, b []plannedSource) int { return cmp.Compare(name(a), name(b)) })
 	shown, _ := largestBy(all, mostApplications, size)
-	rows := [][]string{{"APPLICATION", "NODE", "SIZE", "DATA"}}
+	table := layout.Table{Header: []string{"APPLICATION", "NODE", "SIZE", "DATA"}}
 	for _, own := range shown {
 		var nodes []string
 		for _, source := range own {
@@ -102,14 +63,14 @@ func (s Screen) applicationTable(sources []plannedSource) {
 		} else if slices.ContainsFunc(own, func(source plannedSource) bool { return source.isUnmeasured }) {
 			bytes = "over " + bytes
 		}
-		rows = append(rows, []string{plain(name(own)), plain(someOf(nodes)), bytes, kindCounts(own)})
+		table.Rows = append(table.Rows, layout.Row{Cells: []string{name(own), someOf(nodes), bytes, kindCounts(own)}})
 	}
-	s.fittedTable("      ", rows)
 	shownNames := lists.Map(shown, name)
 	others := lists.Filter(lists.Map(all, name), func(n string) bool { return !slices.Contains(shownNames, n) })
 	if len(others) > 0 {
-		s.paragraph("      ", plain("also "+words.Few(others, mostNames)+" (each source: -verbose)"))
+		return layout.Lines(table, layout.Paragraph{Text: "also " + words.Few(others, mostNames) + " (each source: -verbose)"})
 	}
+	return table
 }
 
 // kindCounts returns "3 volumes and 1 image".

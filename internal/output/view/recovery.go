@@ -1,34 +1,17 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 )
-
-// recovery writes what a plan brings back and on which evidence: the survivors
-// with what choosing another would lose, and who can't be fenced.
-func (s Screen) recovery(r *plan.Recovery) {
-	if r == nil {
-		return
-	}
-	text := recoveryText(r)
-	if !s.Verbose { // the steps have the address
-		text = strings.NewReplacer(epochText(r), "", " ("+r.Address+")", "").Replace(text)
-	}
-	s.labelled("", "Recovery:", text)
-	if len(r.Survivors) > 0 {
-		s.printf("%s\n", s.paint(bold, "Managers that are left:"))
-		s.survivors(r.Survivors)
-	}
-	if len(r.Unfenced) > 0 {
-		s.printf("%s\n", s.paint(bold, "Could not be stopped (may still be running):"))
-	}
-	for _, u := range r.Unfenced {
-		s.hanging("  ", unfencedText(u))
-	}
-}
 
 func recoveryText(r *plan.Recovery) string {
 	var parts []string
@@ -51,11 +34,7 @@ func recoveryText(r *plan.Recovery) string {
 	if r.FreshIdentity {
 		parts = append(parts, "gives it a new node ID, because the backup is from another host")
 	}
-	text := strings.Join(parts, ", ") + epochText(r)
-	if !r.Expires.IsZero() {
-		text += ". Valid until " + stamp(r.Expires) + ", for one run"
-	}
-	return text + "."
+	return strings.Join(parts, ", ") + epochText(r) + "."
 }
 
 func epochText(r *plan.Recovery) string {
@@ -66,24 +45,62 @@ func epochText(r *plan.Recovery) string {
 	return text
 }
 
-// survivors are a line each where that fits, else what is lost goes below.
-func (s Screen) survivors(list []plan.Survivor) {
-	width := 0
-	for _, v := range list {
-		width = max(width, len([]rune(v.Node)))
+func recoveryDetails(r *plan.Recovery) layout.Block {
+	if r == nil {
+		return nil
 	}
-	for _, v := range list {
-		at := fmt.Sprintf("term %d, index %d, commit %d", v.Term, v.Index, v.Commit)
-		word := s.paint(green, "chosen")
-		if !v.Chosen {
-			word = "with this one you would lose " + v.Loses
-		}
-		name := fmt.Sprintf("%-*s", width, v.Node)
-		if line := "  " + name + "  " + at + "; " + word; v.Chosen || s.Width < 20 || len([]rune(line)) <= s.Width {
-			s.printf("  %s  %s; %s\n", s.paint(bold, name), at, word)
-			continue
-		}
-		s.printf("  %s  %s\n", s.paint(bold, name), at)
-		s.paragraph("      ", word)
+	endings := lists.Map(r.Containers, func(c plan.Ending) layout.Row { return layout.Row{Cells: []string{endingText(c)}} })
+	return layout.Lines(layout.Paragraph{Label: "Recovery", Text: recoveryText(r)}, titled("Containers that stop", layout.Table{Rows: endings}))
+}
+
+// survivors compares the managers from which a new cluster could be made.
+func (v planView) survivors() layout.Block {
+	if v.Recovery == nil {
+		return nil
 	}
+	return titled("Surviving managers", layout.Table{Rows: lists.Map(v.Recovery.Survivors, func(s plan.Survivor) layout.Row {
+		choice := "chosen"
+		if !s.Chosen {
+			choice = "with this one you would lose " + s.Loses
+		}
+		return layout.Row{Cells: []string{s.Node, fmt.Sprintf("term %d, index %d, commit %d", s.Term, s.Index, s.Commit), choice}}
+	})})
+}
+
+// unfenced returns the managers that may still run, except those that a hazard names.
+func (v planView) unfenced() (diff layout.Diff) {
+	for _, u := range cmp.Or(v.Recovery, &plan.Recovery{}).Unfenced {
+		namesIt := func(h plan.Hazard) bool {
+			return h.Code == diag.ManagerUnfenced && names(h.Text, cmp.Or(u.Node, u.Address))
+		}
+		if v.isVerbose || !slices.ContainsFunc(v.Hazards, namesIt) {
+			diff = append(diff, changeOf(layout.Alert, "", "Could not be stopped, and may still be running: "+unfencedText(u)+"."))
+		}
+	}
+	return diff
+}
+
+// unfencedText names who can't be fenced. The step that makes the new cluster says that it is probed again.
+func unfencedText(u plan.Unfenced) string {
+	name, said := u.Node, ""
+	if name == "" {
+		name = "not in the configuration"
+	}
+	if u.Acknowledged {
+		said = ", listed in assume_dead"
+	}
+	return fmt.Sprintf("%s (%s)%s", name, u.Address, said)
+}
+
+// endingText says how a container ends.
+func endingText(c plan.Ending) string {
+	name := cmp.Or(c.Name, c.Container[:min(12, len(c.Container))])
+	text := fmt.Sprintf("container %s on %s is %s", name, c.Node, c.Fate)
+	if c.Restarts {
+		text += "; the swarm starts its service's tasks again"
+	}
+	if n := len(c.AnonymousVolumes); n > 0 {
+		text += ", with " + words.Count(n, "anonymous volume", "anonymous volumes")
+	}
+	return text
 }

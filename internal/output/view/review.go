@@ -3,12 +3,15 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
-	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -72,138 +75,98 @@ func Typed(dir, command string) string {
 	return "requeen -chdir=" + words.Argument(plain(dir)) + " " + command
 }
 
-// verdict is what the plan comes to, in one line.
-func (r Review) verdict() string {
-	counts := forecastCounts(r.Plan)
-	switch {
-	case counts == "":
-		return r.stepsVerdict()
-	case r.Plan.LessensProtection():
-		return r.stepsVerdict() + " Services: " + counts + "."
-	}
-	return "Services: " + counts + ". " + r.stepsVerdict()
-}
-
-func (r Review) stepsVerdict() string {
-	p := r.Plan
-	if len(p.Steps) == 0 {
-		if len(p.Unmet) > 0 {
-			return "No steps, but " + words.Count(len(p.Unmet), "goal is", "goals are") + " not reached."
+// marked is a name for an HTML comment, which it can't end.
+func marked(name string) string {
+	return strings.Map(func(r rune) rune {
+		if r < utf8.RuneSelf && (unicode.IsLetter(r) || unicode.IsDigit(r)) || r == '_' || r == '.' {
+			return r
 		}
-		return nothingToDo(p)
-	}
-	parts := riskCounts(p.Steps)
-	if isAllSafe := !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Risk != plan.Safe }); isAllSafe && hasTrouble(p) {
-		parts = []string{"they stop nothing, but not all services run as they should"}
-	}
-	text := words.Count(len(p.Steps), "step", "steps") + ": " + strings.Join(parts, ", ") + "."
-	if p.LessensProtection() {
-		text = lessProtectionVerdict(p)
-	}
-	if len(p.Unmet) > 0 {
-		text += " " + words.Count(len(p.Unmet), "goal is", "goals are") + " not reached."
-	}
-	return text
+		return '_'
+	}, clip(name, 80))
 }
 
-// summary is the plan's, "" where the verdict has said it.
-func (r Review) summary() string {
-	text := words.Capital(words.Sentence(r.Plan.Summary))
-	if strings.HasSuffix(strings.ToLower(r.verdict()), strings.ToLower(text)) {
-		return ""
-	}
-	return text
+// MaxMarkdown is how many bytes the markdown of a plan has at most. A comment on
+// GitHub may have 65536 characters; the rest is left to the workflow that posts it.
+const MaxMarkdown = 60000
+
+func (r Review) view() planView {
+	return planView{Plan: r.Plan, approvals: r.Approvals, isReview: true, isApprovedByReview: r.IsApprovedByReview}
 }
 
-// riskCounts say how many steps of each risk there are, the worst first.
-func riskCounts(steps []plan.Step) []string {
-	var parts []string
-	for _, risk := range []plan.Risk{plan.Destructive, plan.Deletes, plan.Interrupts, plan.Safe} {
-		n := lists.Count(steps, func(s plan.Step) bool { return s.Risk == risk })
-		if n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", n, riskWords[risk]))
-		}
+// Markdown returns the comment on a pull request. It has at most MaxMarkdown bytes, and says if it is cut.
+func (r Review) Markdown() string {
+	const maxPart, maxNotice, maxCustomRunes, maxGraphSteps = 8000, 300, 4000, 40
+	v, mark, name := r.view(), marked(r.Plan.Cluster), layout.MarkdownCode(r.Plan.Cluster)
+	if values := r.environment(); len(values) > 0 {
+		mark += " " + marked(strings.Join(values, " "))
+		name += " with " + words.Few(lists.Map(values, layout.MarkdownCode), mostRows)
 	}
-	return parts
+	title := "<!-- requeen plan " + mark + " -->\n## requeen plan: " + name + "\n\n" // a workflow finds its comment by the mark
+	left, omitted := MaxMarkdown-maxNotice-len(title), 0
+	render := func(limit int, blocks ...layout.Block) string {
+		text, n := layout.Document(blocks).Markdown(limit)
+		left, omitted = left-len(text), omitted+n
+		return text
+	}
+	result, howToApply := render(maxPart, v.total(), v.conditions()), ""
+	if r.HowToApply == "" {
+		howToApply = render(maxPart, r.howToApply())
+	} else {
+		howToApply = "### How to apply it\n\n" + strings.TrimSpace(clip(r.HowToApply, maxCustomRunes)) + "\n\n"
+		left -= len(howToApply)
+	}
+	body := render(left, v.body()...)
+	details := append(r.details(nil), folded("The cluster", layout.Figure{Mermaid: mermaidCluster(r.Plan)}))
+	if n := len(v.Steps); n > 1 && n <= maxGraphSteps {
+		details = append(details, folded("Dependencies of the steps", layout.Paragraph{Text: graphLegend}, layout.Figure{Mermaid: MermaidGraph(r.Plan)}))
+	}
+	rest := body + howToApply + render(left, details...)
+	if omitted > 0 {
+		result += fmt.Sprintf("> **This page is cut to %d bytes**, and lacks %s. Read the whole plan before you approve it: `requeen show -verbose FILE`\n\n",
+			MaxMarkdown, words.Count(omitted, "entry", "entries"))
+	}
+	return strings.TrimSuffix(title+result+rest, "\n")
 }
 
-// riskWords go with a number.
-var riskWords = map[plan.Risk]string{plan.Destructive: "destructive", plan.Deletes: "deleting", plan.Interrupts: "interrupting", plan.Safe: "safe"}
+const (
+	graphLegend = "Solid arrow: next step on the same node. Dashed arrow: managers are changed one after the other, " +
+		"or the swarm has to answer first."
+	pictureLegend = "Square box: manager. Round box: worker. Crown: leader. Dashed: not running. Dotted: outside the swarm. " +
+		"Bold: changed by the step. Arrow: node of the step. Filled slots: running managers, which must reach the line for a quorum."
+)
 
-// Stake says in a clause why a plan needs its approvals.
-func Stake(p *plan.Plan, approvals []string) string {
-	if isOntoEmptyHosts(p, approvals) {
-		return "This plan restores a backup onto hosts that are in no swarm"
+// HTML writes the plan as one page, with a picture of the cluster before and after each step.
+func (r Review) HTML(w io.Writer) error {
+	v := r.view()
+	pictures := lists.Map(overview(r.Plan), func(f layout.Figure) layout.Block { return f })
+	if len(pictures) > 0 {
+		pictures = append(pictures, layout.Paragraph{Text: pictureLegend, Tone: layout.Muted})
 	}
-	return "This plan destroys something"
+	if v.Picture != nil && len(v.Steps) > mostDrawn {
+		text := fmt.Sprintf("Pictures show only steps that change the cluster, at most %d of the %d steps.", mostDrawn, len(v.Steps))
+		pictures = append(pictures, layout.Paragraph{Text: text, Tone: layout.Muted})
+	}
+	page := slices.Concat(layout.Document{v.total(), v.conditions()}, v.body(),
+		layout.Document{r.howToApply(), titled("The cluster", pictures...)}, r.details(drawnSteps(r.Plan)))
+	_, err := io.WriteString(w, page.HTML("requeen plan: "+v.Cluster))
+	return err
 }
 
-// isOntoEmptyHosts reports whether a plan needs its approvals only to restore a backup where it replaces nothing.
-func isOntoEmptyHosts(p *plan.Plan, approvals []string) bool {
-	isInSwarm := func(h plan.HostPrint) bool { return h.NodeID != "" || h.ClusterID != "" }
-	replacesData := func(s plan.Step) bool { return s.Kind != plan.Restore && s.Risk == plan.Destructive }
-	isLoss := func(code string) bool {
-		return code != diag.StateGoesBack && code != diag.ManagerUnfenced && code != diag.ConstraintDropped && code != diag.OlderCopyUsed
+func (r Review) howToApply() layout.Block {
+	if len(r.Plan.Steps) == 0 && protectionNews(r.Plan) == "" {
+		return layout.Paragraph{Label: "Digest", Text: r.Digest}
 	}
-	goesBackOnly := slices.Contains(approvals, diag.StateGoesBack) && !slices.ContainsFunc(approvals, isLoss)
-	return goesBackOnly && !slices.ContainsFunc(p.Fingerprint.Hosts, isInSwarm) && !slices.ContainsFunc(p.Steps, replacesData)
+	return titled("How to apply it", layout.Paragraph{Text: "This command approves and runs exactly this plan:"}, layout.Code(r.Command()),
+		layout.Paragraph{Text: "If the swarm has changed since, requeen refuses it. Then plan and review again."})
 }
 
-// destroys tells whether anything of the plan must be approved.
-func (r Review) destroys() bool { return len(r.Approvals) > 0 }
-
-// stepHazards are the codes of the hazards of a step.
-func stepHazards(p *plan.Plan, id int) []string {
-	var codes []string
-	for _, h := range p.Hazards {
-		if h.Step == id && !slices.Contains(codes, h.Code) {
-			codes = append(codes, h.Code)
-		}
-	}
-	return codes
+// details returns what -verbose adds, folded. figures has the pictures of steps by their IDs.
+func (r Review) details(figures map[int][]layout.Block) layout.Document {
+	v := r.view()
+	v.isVerbose, v.figures = true, figures
+	return layout.Document{folded("Every step with its reason", v.stepTable()), folded("Basis of the plan", v.basis(), v.fingerprint())}
 }
 
-// onNodes are the node or nodes of a step, as they are called.
-func onNodes(s plan.Step) string {
-	names := append([]string{onNode(s)}, s.With...)
-	if len(names) < 5 { // in a column, a list without an "and"
-		return strings.Join(names, ", ")
-	}
-	return words.Some(names)
-}
-
-// onNode is what a step is on.
-func onNode(s plan.Step) string { return cmp.Or(s.Where(), "-") }
-
-// title is a code's title; a code that this program does not know has none.
-func title(code string) string {
-	row, _ := diag.Lookup(code)
-	return row.Title
-}
-
-// sentences are the first ones of a text, as many as have enough bytes.
-func sentences(text string, enough int) string {
-	for end := 0; ; {
-		next := strings.Index(text[end:], ". ")
-		if next < 0 {
-			return text
-		}
-		if end += next + 1; end >= enough {
-			return text[:end]
-		}
-	}
-}
-
-// short is the beginning of a text: its first sentences, cut at a word.
-func short(text string) string {
-	const enough, most = 60, 150
-	text = sentences(plain(strings.TrimSpace(text)), enough)
-	if runes := []rune(text); len(runes) > most {
-		text = string(runes[:most])
-		if blank := strings.LastIndex(text, " "); blank > most/2 {
-			text = text[:blank]
-		}
-		text = strings.TrimRight(text, " ,;:") + " …"
-	}
-	return text
+func folded(title string, blocks ...layout.Block) layout.Section {
+	return layout.Section{Title: title, Blocks: blocks, IsFolded: true}
 }

@@ -29,6 +29,8 @@ type Screen struct {
 	IsBackupRun bool
 	// Traffic says how much of a recovery passes through this machine, "" for nothing.
 	Traffic string
+	// Next says how to run the plan that is shown, "" where that needs no hint.
+	Next string
 }
 
 type style string

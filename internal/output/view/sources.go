@@ -150,3 +150,11 @@ func (s Screen) statusApplications(a *status.Applications, all bool) {
 	table("In no backup", a.Unprotected)
 	table("In no backup yet", a.Pending)
 }
+
+// oneLine cuts a text to what is left of a line.
+func (s Screen) oneLine(before int, text string) string {
+	if s.Width < 20 {
+		return plain(text)
+	}
+	return clip(plain(text), max(20, s.Width-before))
+}

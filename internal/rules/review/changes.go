@@ -95,6 +95,7 @@ func stable(s document.Step) document.Step {
 	}
 	s.ID, s.Run, s.Recovery, s.Reason, s.Repository = 0, "", "", "", ""
 	s.Margin, s.TimeoutSeconds, s.SetAside, s.Origin, s.Ahead = document.Margin{}, 0, nil, nil, nil
+	s.OldNode, s.OldSettings, s.Notice = nil, nil, ""
 	if s.DataRestore != nil {
 		d := *s.DataRestore
 		d.ID, d.ObjectSHA256, s.DataRestore = "", "", &d

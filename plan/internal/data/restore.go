@@ -64,8 +64,9 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	default:
 		what = "If there are data in that place, they are kept and nothing is restored"
 	}
-	if r.Purpose != Recovery {
-		what += p.finishedWords(d)
+	notice := ""
+	if finished := p.finishedWords(d); finished != "" && r.Purpose != Recovery {
+		what, notice = what+". "+finished, words.Sentence(finished)
 	}
 	if links := d.Held.Links(); len(links) > 0 && d.Place.Path != "" {
 		where += " (by a link to " + d.linkTarget() + ")"
@@ -84,7 +85,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
 		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
-	p.Plan.Steps[id-1].Origin = &origin
+	p.Plan.Steps[id-1].Origin, p.Plan.Steps[id-1].Notice = &origin, notice
 	p.gradeHazards(id, r, d.Held)
 	p.lackHazards(r, d.Held)
 	p.readElsewhere(r.From, d.Held)
@@ -386,5 +387,5 @@ func (p *Planner) finishedWords(d Restored) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return ". " + words.Some(names) + words.Plural(len(names), " has ended, and does", " have ended, and do") + " not run again"
+	return words.Some(names) + words.Plural(len(names), " has ended, and does", " have ended, and do") + " not run again"
 }

@@ -167,6 +167,7 @@ func (p *restoring) prepareFromBackup() {
 	}
 	s := p.step(target, document.Prepare, document.Safe, prepareTimeout, "%s. Builds a new swarm state from backup %s (%s old, made on %s), with %s as the only manager, at %s. Nothing is stopped until this has worked%s. %s",
 		why, b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), b.Node, target.Declared.Name, p.Plan.Recovery.Address, p.otherCopies(c), bootedWords(b, p.In.Now))
+	s.Notice = diag.Hide(words.Sentence(bootedWords(b, p.In.Now) + p.otherCopies(c)))
 	s.Repository = c.Repository
 	switch o := b.Opening; {
 	case o != nil && o.Store != nil:

@@ -104,6 +104,7 @@ func (b objectWriter) connect(r *data.Restore) {
 	}
 	r.Objects.Rest.Steps = append(r.Objects.Rest.Steps, data.Definition{Node: b.through, Step: document.Step{Kind: document.Adapt, Risk: risk, TimeoutSeconds: draft.Seconds(createTimeout),
 		DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup}, Adapt: &document.Adaptation{Connections: b.connections},
+		Notice: strings.TrimSpace(note + strings.Join(notices, "")),
 		Reason: "Connects " + words.List(pairs) + ", as in the backup." + note + strings.Join(notices, "")}})
 }
 

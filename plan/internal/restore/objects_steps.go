@@ -154,6 +154,7 @@ func (b objectWriter) update(o objectMade) data.Definition {
 		d.Step.Reason += " They start on " + n.Declared.Name + ", which has its data."
 	}
 	d.Step.Reason += notice
+	d.Step.Notice = strings.TrimSpace(notice)
 	d.Changes = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
 	return d
 }

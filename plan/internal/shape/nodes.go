@@ -111,6 +111,22 @@ func lostLabels(c document.NodeChange, m *state.SwarmNode) (list []string) {
 	return list
 }
 
+// oldValues returns what a change replaces in an entry. It adds no secret to the plan.
+func oldValues(m *state.SwarmNode, c *document.NodeChange) *document.NodeChange {
+	old := &document.NodeChange{Availability: m.Availability}
+	if c.Labels == nil {
+		return old
+	}
+	old.Labels = cluster.Unmarked(m.Labels)
+	for key, value := range old.Labels {
+		isSecret := diag.HasSecret(key+"="+value) || slices.Contains(m.SecretLabels, key)
+		if isSecret && value != c.Labels[key] {
+			old.Labels[key] = state.HiddenLabel
+		}
+	}
+	return old
+}
+
 // updateNodes plans labels and availability of the nodes that are in the swarm and
 // stay, and takes the tasks off workers that go.
 func (s *shaping) updateNodes() {

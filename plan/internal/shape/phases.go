@@ -177,6 +177,9 @@ func (s *shaping) on(n *cluster.Node, step document.Step, format string, args ..
 // at appends a step on an entry, whose node is nil where no node block declares it.
 func (s *shaping) at(m *state.SwarmNode, n *cluster.Node, step document.Step, format string, args ...any) {
 	step.Entry = m.ID
+	if step.Change != nil {
+		step.OldNode = oldValues(m, step.Change)
+	}
 	if n != nil {
 		s.on(n, step, format, args...)
 		return

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -84,9 +85,11 @@ func (s *shaping) rebalance() {
 		if via == nil {
 			break // no declared manager is left to ask
 		}
-		s.on(via, document.Step{Kind: document.Rebalance, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(rebalanceTimeout), Service: service},
+		notice := s.StopFirstNotice(service, s.StartsFirst(service))
+		s.on(via, document.Step{Kind: document.Rebalance, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(rebalanceTimeout),
+			Service: service, Notice: strings.TrimSpace(notice)},
 			"Restarts the tasks of service %s by its own update rules, so that they are spread over %s, too. A swarm does not do that by itself.%s",
-			service, words.Some(names), s.StopFirstNotice(service, s.StartsFirst(service)))
+			service, words.Some(names), notice)
 	}
 	for _, n := range s.news {
 		step := document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &document.NodeChange{Labels: n.labels}}
@@ -122,6 +125,7 @@ func (s *shaping) updateSwarm(now *cluster.Cluster, via *cluster.Node) {
 		return
 	}
 	step := document.Step{Kind: document.UpdateSwarm, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Settings: &c}
+	step.OldSettings = oldSettings(*now.Observed.Swarm)
 	end := ""
 	if c.Autolock != nil {
 		step.Risk = document.Interrupts
@@ -139,6 +143,17 @@ func (s *shaping) updateSwarm(now *cluster.Cluster, via *cluster.Node) {
 		s.reached[goal] = true
 	}
 	s.on(via, step, "Changes the swarm's settings as declared: %s%s", words.List(parts), end)
+}
+
+// oldSettings returns a copy of the settings that a plan can change.
+func oldSettings(swarm state.Swarm) *document.SwarmChange {
+	if swarm.Settings == nil {
+		return &document.SwarmChange{Autolock: &swarm.Autolock}
+	}
+	v := *swarm.Settings
+	return &document.SwarmChange{Autolock: &swarm.Autolock, TaskHistoryLimit: &v.TaskHistoryLimit, CertExpiry: &v.CertExpiry,
+		SnapshotInterval: &v.SnapshotInterval, LogEntriesForSlowFollowers: &v.LogEntriesForSlowFollowers,
+		HeartbeatTick: &v.HeartbeatTick, ElectionTick: &v.ElectionTick, DispatcherHeartbeat: &v.DispatcherHeartbeat}
 }
 
 // swarmChange is what the swarm's spec is to have, in words too, and the goals of the

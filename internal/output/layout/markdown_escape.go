@@ -1,4 +1,4 @@
-package view
+package layout
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ import (
 // so that it never is cut within a character or a word's markup.
 func prose(text string, limit int) string {
 	var b strings.Builder
-	for _, set := range proseParts(strings.Join(strings.Fields(plain(text)), " ")) {
+	for _, set := range proseParts(strings.Join(strings.Fields(Plain(text)), " ")) {
 		if b.Len() > 0 {
 			set = " " + set
 		}
@@ -70,7 +70,7 @@ func proseWord(word string) string {
 // code is a text as inline code, cut to what a name may have.
 func code(text string) string {
 	const longest = 120
-	return cmp.Or(span(strings.TrimSpace(clip(plain(text), longest))), "-")
+	return cmp.Or(span(strings.TrimSpace(clip(Plain(text), longest))), "-")
 }
 
 // span is a plain text as inline code. A code span holds its text as it is; one with a backtick, which would
@@ -90,11 +90,11 @@ func span(text string) string {
 // entities writes all that could be markup as a character reference: those are text
 // to every reader of markdown, wherever they stand.
 func entities(text string) string {
-	return coded(text, " .,;()=", "&#")
+	return Encode(text, " .,;()=", "&#")
 }
 
-// coded writes each character that is neither of a word nor safe as prefix, its number and a semicolon.
-func coded(text, safe, prefix string) string {
+// Encode writes each character that is neither of a word nor safe as prefix, its number and a semicolon.
+func Encode(text, safe, prefix string) string {
 	var b strings.Builder
 	for _, r := range text {
 		if isWordRune(r) || strings.ContainsRune(safe, r) {
@@ -133,4 +133,12 @@ func harmless(word string) bool {
 	lower := strings.ToLower(word)
 	return !strings.Contains(lower, "http") && !strings.Contains(lower, "www.") &&
 		!reference.MatchString(strings.Trim(word, `.,;:()'"`)) && !emoji.MatchString(word)
+}
+
+// clip cuts a text to a number of characters, the last of which then says so.
+func clip(text string, width int) string {
+	if r := []rune(text); len(r) > width {
+		return string(r[:width-1]) + "…"
+	}
+	return text
 }

@@ -1,0 +1,122 @@
+package layout
+
+import (
+	"crypto/sha256"
+	_ "embed"
+	"encoding/base64"
+	"html"
+	"strconv"
+	"strings"
+)
+
+//go:embed page.css
+var pageStyle string
+
+var toneClasses = map[Tone]string{Good: "good", Warning: "warning", Danger: "danger", Critical: "danger", Muted: "muted"}
+
+// HTML renders the document as one page that loads nothing and runs no script.
+func (d Document) HTML(title string) string {
+	w, sum := &htmlWriter{}, sha256.Sum256([]byte(pageStyle))
+	w.put(`<!DOCTYPE html>
+<html lang="en">
+<head>
+<meta charset="utf-8" />
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'sha256-{}'; base-uri 'none'; form-action 'none'" />
+<meta name="viewport" content="width=device-width, initial-scale=1" />
+<meta name="referrer" content="no-referrer" />
+<title>{}</title>
+<style>`, base64.StdEncoding.EncodeToString(sum[:]), title)
+	w.put(pageStyle)
+	w.put("</style>\n</head>\n<body>\n<main>\n<h1>{}</h1>\n", title)
+	w.blocks(d, "</main>\n</body>\n</html>\n")
+	return w.String()
+}
+
+// htmlWriter stands in for html/template, which makes the linker keep every method: a quarter of the binary.
+type htmlWriter struct{ strings.Builder }
+
+// put writes markup, in which each {} stands for the next text, escaped.
+func (w *htmlWriter) put(markup string, texts ...string) {
+	for _, text := range texts {
+		before, after, _ := strings.Cut(markup, "{}")
+		w.WriteString(before + html.EscapeString(plainLines(text)))
+		markup = after
+	}
+	w.WriteString(markup)
+}
+
+// blocks writes blocks, and then the closing tags.
+func (w *htmlWriter) blocks(blocks []Block, closing string) {
+	for _, block := range nonEmpty(blocks) {
+		switch b := block.(type) {
+		case Section:
+			w.section(b)
+		case Paragraph:
+			w.paragraph(b)
+		case Code:
+			w.put(`<pre class="code">{}</pre>`+"\n", string(b))
+		case Table:
+			w.table(b)
+		case Diff:
+			w.put("<pre>")
+			for i, text := range logOptions.changes("", b) {
+				w.put(`<span class="{}">{}</span>`, toneClasses[b[i].Action.tone()], text)
+			}
+			w.put("</pre>\n")
+		case Diagnostic:
+			w.put(`<div class="note {}"><p><strong>{}: {}</strong></p>`+"\n", toneClasses[b.Tone], b.Label, b.headline())
+			w.blocks(b.Body, "</div>\n")
+		case Figure:
+			w.put("<figure><figcaption>{}</figcaption>", b.Caption)
+			w.put(b.SVG + "</figure>\n")
+		}
+	}
+	w.put(closing)
+}
+
+func (w *htmlWriter) section(s Section) {
+	switch {
+	case s.IsFolded:
+		w.put("<details><summary>{}</summary>\n", s.Title)
+		w.blocks(s.Blocks, "</details>\n")
+	case s.Title != "":
+		w.put(`<section><h2 class="{}">{}</h2>`+"\n", toneClasses[s.Tone], s.Title)
+		w.blocks(s.Blocks, "</section>\n")
+	default:
+		w.blocks(s.Blocks, "")
+	}
+}
+
+func (w *htmlWriter) paragraph(p Paragraph) {
+	for i, s := range p.segments() {
+		switch {
+		case s.isCommand:
+			w.blocks([]Block{Code(s.text)}, "")
+		case i == 0 && p.Label != "":
+			w.put(`<p><strong class="{}">{}:</strong> {}</p>`+"\n", toneClasses[p.Tone], p.Label, s.text)
+		default:
+			w.put(`<p class="{}">{}</p>`+"\n", toneClasses[p.Tone], s.text)
+		}
+	}
+}
+
+func (w *htmlWriter) table(t Table) {
+	writeRow := func(cellMarkup string, row Row) {
+		w.put(`<tr class="{}">`, toneClasses[row.Tone])
+		for _, cell := range row.Cells {
+			w.put(cellMarkup, cell)
+		}
+		w.put("</tr>\n")
+	}
+	w.put(`<div class="scroll" tabindex="0"><table>` + "\n")
+	if t.Header != nil {
+		writeRow(`<th scope="col">{}</th>`, Row{Cells: t.Header})
+	}
+	for _, row := range t.Rows {
+		if writeRow("<td>{}</td>", row); len(nonEmpty(row.Details)) > 0 {
+			w.put(`<tr><td class="details" colspan="{}">`, strconv.Itoa(len(row.Cells)))
+			w.blocks(row.Details, "</td></tr>\n")
+		}
+	}
+	w.put("</table></div>\n")
+}

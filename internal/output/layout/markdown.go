@@ -1,0 +1,139 @@
+package layout
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+// maxProse is the size in bytes at which a paragraph is cut.
+const maxProse = 6000
+
+// Markdown renders the document in at most limit bytes, and returns how many rows, changes and paragraphs did not fit.
+// It keeps critical ones first, and then warnings and changes.
+func (d Document) Markdown(limit int) (text string, omitted int) {
+	w, root := &markdownWriter{}, &fragment{}
+	w.blocks(root, Normal, d)
+	slices.SortStableFunc(w.leaves, func(a, b *fragment) int { return b.priority - a.priority })
+	for _, leaf := range w.leaves {
+		size := 0
+		for f := leaf; f != nil && !f.isKept; f = f.parent {
+			size += len(f.opening) + len(f.closing)
+		}
+		if size > limit {
+			omitted++
+			continue
+		}
+		limit -= size
+		for f := leaf; f != nil; f = f.parent {
+			f.isKept = true
+		}
+	}
+	return root.text(), omitted
+}
+
+// MarkdownCode returns a name as inline code.
+func MarkdownCode(name string) string { return code(name) }
+
+// fragment is a piece of Markdown around its children. It is written if one of its leaves is.
+type fragment struct {
+	opening, closing string
+	parent           *fragment
+	children         []*fragment
+	priority         int
+	isKept           bool
+}
+
+func (f *fragment) add(opening, closing string) *fragment {
+	child := &fragment{opening: opening, closing: closing, parent: f}
+	f.children = append(f.children, child)
+	return child
+}
+
+// addFence adds a code block that none of the texts can end.
+func (f *fragment) addFence(language string, texts ...string) *fragment {
+	fence := "```"
+	for all := strings.Join(texts, "\n"); strings.Contains(all, fence); {
+		fence += "`"
+	}
+	return f.add(fence+language+"\n", fence+"\n\n")
+}
+
+func (f *fragment) text() string {
+	if !f.isKept {
+		return ""
+	}
+	return f.opening + strings.Join(lists.Map(f.children, (*fragment).text), "") + f.closing
+}
+
+var priorities = map[Tone]int{Warning: 1, Danger: 1, Critical: 2}
+
+type markdownWriter struct{ leaves []*fragment }
+
+func (w *markdownWriter) leaf(parent *fragment, tone Tone, text string) *fragment {
+	f := parent.add(text, "")
+	f.priority, w.leaves = priorities[tone], append(w.leaves, f)
+	return f
+}
+
+// blocks adds blocks to a fragment. tone is that of the block around them.
+func (w *markdownWriter) blocks(parent *fragment, tone Tone, blocks []Block) {
+	for _, block := range nonEmpty(blocks) {
+		switch b := block.(type) {
+		case Section:
+			inner := parent
+			if b.IsFolded {
+				inner = parent.add("<details>\n<summary>"+entities(Plain(b.Title))+"</summary>\n\n", "</details>\n\n")
+			} else if b.Title != "" {
+				inner = parent.add("### "+prose(b.Title, maxProse)+"\n\n", "")
+			}
+			w.blocks(inner, cmp.Or(b.Tone, tone), b.Blocks)
+		case Paragraph:
+			w.paragraph(parent, cmp.Or(b.Tone, tone), b)
+		case Code:
+			text := plainLines(strings.TrimRight(string(b), "\n")) + "\n"
+			w.leaf(parent.addFence("", text), tone, text)
+		case Table:
+			rows := logOptions.rows("", b)
+			header := len(rows) - len(b.Rows)
+			fence := parent.addFence("text", rows...).add(strings.Join(rows[:header], ""), "")
+			for i, row := range b.Rows {
+				w.leaf(fence, cmp.Or(row.Tone, tone), rows[header+i])
+			}
+		case Diff:
+			changes := logOptions.changes("", b)
+			fence := parent.addFence("diff", changes...)
+			for _, text := range changes {
+				w.leaf(fence, cmp.Or(tone, Warning), text)
+			}
+		case Diagnostic:
+			headline := "#### " + prose(b.Label+": "+b.Summary, maxProse)
+			if b.Code != "" {
+				headline += " " + code(b.Code)
+			}
+			w.blocks(w.leaf(parent, b.Tone, headline+"\n\n"), b.Tone, b.Body)
+		case Figure:
+			w.leaf(parent.addFence("mermaid", b.Mermaid), tone, b.Mermaid)
+		}
+	}
+}
+
+// paragraph adds a paragraph. A critical one is an alert.
+func (w *markdownWriter) paragraph(parent *fragment, tone Tone, p Paragraph) {
+	for i, s := range p.segments() {
+		if s.isCommand {
+			w.blocks(parent, tone, []Block{Code(s.text)})
+			continue
+		}
+		text := prose(s.text, maxProse)
+		if i == 0 && p.Label != "" {
+			text = "**" + prose(p.Label, maxProse) + ":** " + text
+		}
+		if p.Tone == Critical {
+			text = "> [!CAUTION]\n> " + text
+		}
+		parent = w.leaf(parent, tone, text+"\n\n") // so no command is kept without its explanation
+	}
+}

@@ -1,0 +1,66 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/plan"
+)
+
+// mostDrawn is how many steps are drawn at most: a page with more pictures is too
+// large to be looked at.
+const mostDrawn = 150
+
+// drawnSteps are the pictures of steps, by the step's place: before and after; none
+// where nothing that is drawn changes.
+func drawnSteps(p *plan.Plan) map[int][]layout.Block {
+	figures := map[int][]layout.Block{}
+	few, changes := len(p.Steps) <= mostDrawn, 0
+	last := drawing{}
+	for _, f := range frames(p, func(_ int, news bool) bool {
+		if news {
+			changes++
+		}
+		return few || news && changes <= mostDrawn
+	}) {
+		now := draw(f)
+		if f.after > 0 {
+			if acted := actedOn(p.Steps[f.after-1]); len(f.changed) > 0 || !now.same(last) {
+				figures[f.after] = []layout.Block{layout.Figure{Caption: "Before", SVG: last.svg(marks{acted: acted})},
+					layout.Figure{Caption: "After", SVG: now.svg(marks{acted, f.changed})}}
+			}
+		}
+		last = now
+	}
+	return figures
+}
+
+// actedOn are the names, as the picture has them, of the nodes that a step is about.
+func actedOn(s plan.Step) map[string]bool {
+	acted := map[string]bool{s.Node: true}
+	if s.Node == "" && s.Entry != "" { // an entry that no node block declares
+		acted[fmt.Sprintf("%s (node %s)", s.Host, s.Entry[:min(8, len(s.Entry))])] = true
+	}
+	for _, name := range s.With {
+		acted[name] = true
+	}
+	return acted
+}
+
+// overview are the cluster before, where the fewest managers may fail, and at the end.
+func overview(p *plan.Plan) []layout.Figure {
+	thin := thinnest(p)
+	var list []layout.Figure
+	for _, f := range frames(p, func(place int, _ bool) bool { return place == thin || place == len(p.Steps) }) {
+		caption := f.moment(p)
+		if f.after == thin && thin > 0 {
+			caption += " (least reserve)"
+		}
+		list = append(list, layout.Figure{Caption: caption, SVG: draw(f).svg(marks{})})
+	}
+	if len(p.Steps) > 0 && !slices.ContainsFunc(list, func(f layout.Figure) bool { return f.SVG != list[0].SVG }) {
+		return nil // nothing that is drawn changes
+	}
+	return list
+}

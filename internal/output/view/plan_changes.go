@@ -1,0 +1,158 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+func changeOf(action layout.Action, subject, note string, attributes ...layout.Attribute) layout.Change {
+	return layout.Change{Action: action, Subject: subject, Note: note, Attributes: attributes}
+}
+
+func attribute(name, value string) layout.Attribute { return layout.Attribute{Name: name, New: value} }
+
+// blockName returns `node "w1"`.
+func blockName(kind, name string) string { return kind + " " + strconv.Quote(name) }
+
+// changes returns the diff. What is restored has a section for each backup.
+func (v planView) changes() layout.Document {
+	diff := slices.Concat(protectionDiff(v.Plan, false), v.swarmChanges(), v.nodeChanges())
+	for _, step := range v.Steps {
+		diff = append(diff, stepChanges(step)...)
+	}
+	less := layout.Section{Title: "Less protection", Tone: layout.Danger, Blocks: []layout.Block{protectionDiff(v.Plan, true)}}
+	return append(layout.Document{less, titled("Changes", diff, v.accessChanges())}, v.restores()...)
+}
+
+// swarmChanges returns what a recovery, a creation or a move does as a whole.
+func (v planView) swarmChanges() (diff layout.Diff) {
+	swarm := blockName("swarm", v.Cluster)
+	switch r := cmp.Or(v.Recovery, &plan.Recovery{}); {
+	case v.Creates():
+		diff = append(diff, changeOf(layout.Add, swarm, "created on "+v.Steps[0].Node))
+	case r.Rung == plan.RungForce:
+		diff = append(diff, changeOf(layout.Update, swarm, fmt.Sprintf("rebuilt from the state of %s (%s)", r.Node, r.Address)))
+	case r.Rung == plan.RungRestore:
+		note := fmt.Sprintf("restored on %s (%s) from backup %s in %q", r.Node, r.Address, r.Backup, r.Repository)
+		diff = append(diff, changeOf(layout.Update, swarm, note))
+	}
+	for _, name := range v.RemovedServices {
+		diff = append(diff, changeOf(layout.Remove, blockName("service", name), "unless the restored swarm has it"))
+	}
+	if m := v.Move; m.IsCutOver() {
+		diff = append(diff, changeOf(layout.Update, "applications and their data", "",
+			layout.Attribute{Name: "node", Old: words.List(m.From), New: words.List(m.To)}))
+		for _, c := range m.SetAside {
+			diff = append(diff, changeOf(layout.Remove, c.Source+" on "+c.Node, "is set aside, not deleted"))
+		}
+	}
+	return diff
+}
+
+// stepChanges returns what a step changes, apart from nodes, ssh keys and restored parts.
+func stepChanges(step plan.Step) (diff layout.Diff) {
+	add := func(action layout.Action, subject, note string, attributes ...layout.Attribute) {
+		diff = append(diff, changeOf(action, subject, note, attributes...))
+	}
+	switch {
+	case step.Kind == plan.Verify:
+		note := fmt.Sprintf("in repository %q, only of %s", step.Repository, words.List(step.Only))
+		add(layout.Add, blockName("backup", step.Backup), strings.TrimSuffix(note, ", only of "))
+	case step.Copy != nil:
+		add(layout.Add, "backup "+cmp.Or(step.Copy.ID, strconv.Quote(step.Backup)),
+			fmt.Sprintf("in repository %q, copied from %q", step.Repository, step.Copy.From))
+	case step.Prune != nil:
+		return deletedBackups(step)
+	case step.Settings != nil:
+		add(layout.Update, "swarm settings", "", settingAttributes(cmp.Or(step.OldSettings, &document.SwarmChange{}), step.Settings)...)
+	case step.Kind == plan.PutSchedule && step.Schedule != nil:
+		add(layout.Add, blockName("schedule", step.Schedule.Backup), "installed or updated on "+step.Node, scheduleAttributes(step.Schedule)...)
+	case step.Kind == plan.TakeSchedule && step.Schedule != nil:
+		add(layout.Remove, blockName("schedule", step.Schedule.Backup), "removed from "+step.Node)
+	case step.Adapt != nil:
+		for _, name := range step.Adapt.Stopped {
+			add(layout.Update, blockName("service", name), "stays stopped")
+		}
+		for _, c := range step.Adapt.Connections {
+			add(layout.Update, c.Attachment.Name, "is connected to the network "+c.Attachment.Network)
+		}
+	}
+	for _, c := range step.Containers {
+		if step.Kind == plan.StopContainers && !c.Start {
+			add(layout.Update, blockName("container", c.Name), "stays stopped on "+step.Node)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(step.SetAside)) {
+		add(layout.Remove, step.SetAside[node]+" on "+node, "is damaged, and is set aside")
+	}
+	return diff
+}
+
+func scheduleAttributes(s *document.Schedule) []layout.Attribute {
+	when := attribute("every", words.RoundSpan(time.Duration(s.EverySeconds)*time.Second))
+	if s.At != "" {
+		when = attribute("at", s.At+" ("+cmp.Or(s.TimeZone, "the host's time")+")")
+	}
+	values := slices.Clone(s.Environment)
+	if s.SignKey {
+		values = append(values, "sign_key")
+	}
+	if len(values) == 0 {
+		return []layout.Attribute{when}
+	}
+	return []layout.Attribute{when, attribute("values copied to the host", strings.Join(values, ", "))}
+}
+
+// accessChanges returns the logins that schedules get or lose.
+func (v planView) accessChanges() (diff layout.Diff) {
+	steps := lists.Filter(v.Steps, func(s plan.Step) bool {
+		return s.Schedule != nil && s.Schedule.Access != nil && s.Schedule.Access.On != s.Node
+	})
+	for _, group := range words.Alike(steps, func(s plan.Step) string {
+		return fmt.Sprintln(s.Kind, s.Schedule.Backup, s.Schedule.Access.On, s.Schedule.Access.User)
+	}) {
+		s, action := group[0].Schedule, layout.Remove
+		note := fmt.Sprintf("of schedule %q to %s", s.Backup, words.List(lists.Map(group, onNode)))
+		if group[0].Kind == plan.Authorize {
+			action, note = layout.Add, fmt.Sprintf("%s, as %s, only from %s (%s)", note, s.Access.User, s.Access.On, s.Access.From)
+		}
+		diff = append(diff, changeOf(action, "ssh login", note))
+	}
+	return diff
+}
+
+func settingAttributes(old, next *document.SwarmChange) []layout.Attribute {
+	return slices.Concat(
+		setting("autolock", old.Autolock, next.Autolock),
+		setting("task_history_limit", old.TaskHistoryLimit, next.TaskHistoryLimit),
+		setting("cert_expiry", old.CertExpiry, next.CertExpiry),
+		setting("snapshot_interval", old.SnapshotInterval, next.SnapshotInterval),
+		setting("log_entries_for_slow_followers", old.LogEntriesForSlowFollowers, next.LogEntriesForSlowFollowers),
+		setting("heartbeat_tick", old.HeartbeatTick, next.HeartbeatTick),
+		setting("election_tick", old.ElectionTick, next.ElectionTick),
+		setting("dispatcher_heartbeat", old.DispatcherHeartbeat, next.DispatcherHeartbeat))
+}
+
+// setting returns the attribute of a setting that changes. The plan of an earlier release has no old value.
+func setting[T bool | int | uint64 | ~int64](name string, old, next *T) []layout.Attribute {
+	if next == nil {
+		return nil
+	}
+	format := func(value T) string { return strings.Replace(fmt.Sprint(value), "h0m0s", "h", 1) }
+	a := attribute(name, format(*next))
+	if old != nil {
+		a.Old = format(*old)
+	}
+	return []layout.Attribute{a}
+}

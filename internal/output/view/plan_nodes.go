@@ -1,0 +1,128 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// nodeChanges returns one change for all steps on a node entry. Many nodes with the same change share it.
+func (v planView) nodeChanges() (diff layout.Diff) {
+	var all []layout.Change
+	byEntry := words.Alike(v.Steps, func(s plan.Step) string {
+		isJoining := func(o plan.Step) bool { return o.Kind == plan.Join && o.Node == s.Node }
+		if s.Node != "" && slices.ContainsFunc(v.Steps, isJoining) {
+			return s.Node
+		}
+		return s.Where() + "\n" + s.Entry
+	})
+	for _, steps := range byEntry {
+		if c := nodeChange(steps); c.Note != "" || len(c.Attributes) > 0 {
+			all = append(all, c)
+		}
+	}
+	for _, group := range words.Alike(all, func(c layout.Change) string { return fmt.Sprintln(c.Action, c.Note, c.Attributes) }) {
+		if len(group) <= fewSteps || v.isVerbose {
+			for _, c := range group {
+				diff = append(diff, changeOf(c.Action, blockName("node", c.Subject), c.Note, c.Attributes...))
+			}
+			continue
+		}
+		c, nodes := group[0], lists.Map(group, func(c layout.Change) string { return c.Subject })
+		if c.Action == layout.Add {
+			nodes = countedAfterFew(nodes)
+		}
+		diff = append(diff, changeOf(c.Action, "each of "+words.List(nodes), c.Note, c.Attributes...))
+	}
+	return diff
+}
+
+// nodeChange sums up the steps on one node. Its subject is the node's name.
+func nodeChange(steps []plan.Step) layout.Change {
+	c := changeOf(layout.Update, onNode(steps[0]), "")
+	set := func(attributes ...layout.Attribute) {
+		for _, a := range attributes {
+			if earlier := lists.Pointer(c.Attributes, func(e *layout.Attribute) bool { return e.Name == a.Name }); earlier != nil {
+				earlier.New = a.New
+			} else {
+				c.Attributes = append(c.Attributes, a)
+			}
+		}
+	}
+	removal := lists.Find(steps, func(s plan.Step) bool { return s.Kind == plan.RemoveNode })
+	if i := slices.IndexFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join != nil }); i >= 0 {
+		join := steps[i].Join
+		c.Action, c.Note = layout.Add, "joins as a "+join.Role
+		if join.Keep {
+			c.Action, c.Note = layout.Update, "rejoins as a "+join.Role+", and keeps its node ID"
+		}
+		if removal.Kind != "" {
+			c.Note += "; its old entry is removed"
+		}
+		set(nodeAttributes(nil, &document.NodeChange{Availability: join.Availability, Labels: join.Labels})...)
+		steps = lists.Filter(steps[i:], func(s plan.Step) bool { return s.Entry == "" || s.Entry != removal.Entry })
+	} else if removal.Kind != "" {
+		return changeOf(layout.Remove, c.Subject, "entry "+removal.Entry+" is removed from the swarm")
+	}
+	manager, worker := strconv.Quote(state.RoleManager), strconv.Quote(state.RoleWorker)
+	for _, step := range steps {
+		switch {
+		case step.Kind == plan.Promote:
+			set(layout.Attribute{Name: "role", Old: worker, New: manager})
+		case step.Kind == plan.Demote:
+			set(layout.Attribute{Name: "role", Old: manager, New: worker})
+		case step.Kind == plan.Leave:
+			c.Action, c.Note = layout.Remove, "leaves the swarm"
+		case step.Change != nil:
+			set(nodeAttributes(step.OldNode, step.Change)...)
+		}
+	}
+	c.Attributes = lists.Filter(c.Attributes, func(a layout.Attribute) bool { return c.Action != layout.Add || a.New != "{}" })
+	return c
+}
+
+// nodeAttributes returns what differs in a node. old is nil for a new node, and in the plan of an earlier release.
+func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
+	before := cmp.Or(old, &document.NodeChange{})
+	if next.Availability != "" {
+		list = append(list, attribute("availability", strconv.Quote(next.Availability)))
+		if old != nil {
+			list[0].Old = strconv.Quote(old.Availability)
+		}
+	}
+	if next.Labels == nil {
+		return list
+	}
+	value := func(labels map[string]string, key string) string {
+		if text, isSet := labels[key]; isSet {
+			return strconv.Quote(text)
+		}
+		return "null"
+	}
+	var all []string
+	for _, key := range lists.Set(slices.AppendSeq(slices.Collect(maps.Keys(before.Labels)), maps.Keys(next.Labels))) {
+		was, is := value(before.Labels, key), value(next.Labels, key)
+		switch isTemporary := key == state.MovesLabel || key == state.RebalanceLabel; {
+		case isTemporary || was == is:
+		case old == nil:
+			all = append(all, key+" = "+is)
+		default:
+			list = append(list, layout.Attribute{Name: diag.Hide("labels." + key), Old: diag.Hide(was), New: diag.Hide(is)})
+		}
+	}
+	if old == nil {
+		list = append(list, attribute("labels", diag.Hide("{"+strings.Join(all, ", ")+"}")))
+	}
+	return list
+}

@@ -1,0 +1,235 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// weakens is shown in place of the risk of a safe step that puts less protection in force.
+const weakens plan.Risk = "weakens"
+
+var riskTones = map[plan.Risk]layout.Tone{
+	plan.Interrupts: layout.Warning, weakens: layout.Warning, plan.Deletes: layout.Critical, plan.Destructive: layout.Critical,
+}
+
+func (v planView) risk(step plan.Step) plan.Risk {
+	isOfItsBlock := func(c plan.ProtectionChange) bool { return c.Less && c.Backup == step.Schedule.Backup }
+	switch {
+	case step.Risk == plan.Safe && step.Schedule != nil && slices.ContainsFunc(v.Protection, isOfItsBlock):
+		return weakens
+	case !v.isVerbose && step.Purpose() == document.ForRecovery && isOntoEmptyHosts(v.Plan, v.approvals):
+		return plan.Safe // nothing runs there, and nothing is replaced
+	}
+	return step.Risk
+}
+
+func (v planView) steps() layout.Block {
+	return titled("Steps", v.stepTable(), layout.Paragraph{Text: afterSteps(v.Plan)})
+}
+
+// stepTable has a row for each step. Many steps that differ only in their nodes or sources share one.
+func (v planView) stepTable() (table layout.Table) {
+	var groups [][]plan.Step
+	for _, group := range words.Alike(v.Steps, func(step plan.Step) string {
+		action := v.action(step)
+		if isSourceStep(step) {
+			action = words.AnyNode(action, sourceID(step))
+		}
+		return fmt.Sprintln(step.Kind, v.risk(step), action, v.stepDetails(step))
+	}) {
+		if len(group) > fewSteps && !v.isVerbose {
+			groups = append(groups, group)
+		} else {
+			groups = slices.AppendSeq(groups, slices.Chunk(group, 1))
+		}
+	}
+	slices.SortFunc(groups, func(a, b []plan.Step) int { return a[0].ID - b[0].ID })
+	return layout.Table{Rows: lists.Map(groups, v.stepRow)}
+}
+
+func (v planView) stepRow(group []plan.Step) layout.Row {
+	step, action, risk := group[0], v.action(group[0]), v.risk(group[0])
+	var nodes, remarks []string
+	for _, s := range group {
+		nodes = lists.AppendNew(lists.AppendNew(nodes, onNode(s)), s.With...)
+	}
+	if len(group) > 1 {
+		remarks = append(remarks, words.Count(len(group), "step", "steps"))
+		if isSourceStep(step) {
+			action = strings.Replace(action, sourceID(step), kindCounts(lists.Map(group, restoredSource)), 1)
+		}
+	}
+	if risk != plan.Safe {
+		remarks = append(remarks, string(risk))
+	}
+	if len(remarks) > 0 {
+		action += " (" + strings.Join(remarks, ", ") + ")"
+	}
+	details := v.stepDetails(step)
+	if isShortened := len(nodes) > fewSteps; isShortened && (risk != plan.Safe || v.isVerbose) {
+		details = append(details, layout.Paragraph{Label: "Nodes", Text: strings.Join(nodes, ", ")})
+	}
+	name := fmt.Sprintf("%*d. %s", len(strconv.Itoa(len(v.Steps))), step.ID, step.Kind)
+	return layout.Row{Cells: []string{name, someOf(nodes), action}, Tone: riskTones[risk], Details: details}
+}
+
+// stepDetails returns what must be reviewed with a step: its side effects, the commands that it runs, and its sources.
+func (v planView) stepDetails(step plan.Step) []layout.Block {
+	text := step.Notice
+	if v.isVerbose {
+		text = step.Reason + "\nThen " + Margin(step.Margin) + "."
+		if codes := stepHazards(v.Plan, step.ID); len(codes) > 0 {
+			text += " See " + words.List(codes) + "."
+		}
+	} else if v.shortAction(step) == "" {
+		_, text, _ = strings.Cut(step.Reason, ". ")
+	}
+	details := []layout.Block{layout.Paragraph{Text: text}, layout.Code(diag.Hide(step.Command))}
+	runs := func(label, command string) {
+		details = append(details, layout.Paragraph{Text: label + ":\n$ " + plain(diag.Hide(command))})
+	}
+	quoted := func(args []string) string { return strings.Join(lists.Map(args, words.Argument), " ") }
+	data := cmp.Or(step.Data, &plan.DataWork{})
+	for _, c := range slices.Concat(data.Commands, step.DrillCommands) {
+		runs("Runs for "+c.Source+" on "+strings.TrimSuffix(c.Node+" in "+c.Service, " in "), quoted(c.Args))
+	}
+	for _, d := range data.Sources {
+		if step.Kind == plan.ArchiveData && d.Dump != nil && len(d.Dump.Command) > 0 {
+			runs("Dumps "+d.ID()+" in "+d.Dump.Service, quoted(d.Dump.Command))
+		}
+	}
+	if to := step.KeyTo; to != nil && to.Command != "" {
+		runs("Passes the new key to", to.Command)
+	} else if to != nil && !v.isVerbose {
+		details = append(details, layout.Paragraph{Text: "Writes the new key to " + to.File + ", encrypted."})
+	}
+	return append(append(details, v.foundSources(step), v.retention(step.Prune)), v.figures[step.ID]...)
+}
+
+// action says in a few words what a step does.
+func (v planView) action(step plan.Step) string {
+	first, _, _ := strings.Cut(step.Reason, ". ")
+	return cmp.Or(v.shortAction(step), words.Clause(first))
+}
+
+// stepActions are the actions that follow from the kind alone.
+var stepActions = map[plan.Kind]string{
+	plan.Stop:             "stop Docker",
+	plan.Start:            "start Docker",
+	plan.Unlock:           "unlock the manager",
+	plan.Archive:          "copy the swarm state",
+	plan.CleanUp:          "delete the leftovers of an interrupted run",
+	plan.Retain:           "protect anonymous volumes",
+	plan.Hold:             "stop Docker until the new cluster exists",
+	plan.Fence:            "stop Docker, and move any swarm state aside",
+	plan.Save:             "store a safety copy of the swarm state",
+	plan.Prepare:          "build the new swarm state",
+	plan.Restore:          "install that state, and move any old one aside",
+	plan.Init:             "start the new cluster",
+	plan.RemoveNode:       "remove the node entry",
+	plan.UpdateNode:       "set labels and availability",
+	plan.Await:            "wait for workers to reconnect",
+	plan.RotateJoinTokens: "replace the join tokens",
+	plan.RotateUnlockKey:  "replace the unlock key",
+	plan.Check:            "run your check",
+	plan.Promote:          "make it a manager",
+	plan.Demote:           "make it a worker",
+	plan.Leave:            "leave the swarm",
+	plan.UpdateSwarm:      "change the swarm's settings",
+	plan.Adapt:            "adapt services to their nodes and images",
+	plan.CopyAhead:        "copy the data while the applications run",
+	document.CatchUp:      "back up, and copy the changes while the applications run",
+	document.SetAside:     "rename the old copies",
+	plan.CopyBackup:       "copy the backup",
+	plan.PutSchedule:      "install the binary, the configuration and a timer",
+	plan.TakeSchedule:     "remove the timer, the binary and the keys",
+	plan.Authorize:        "set up the schedule's ssh key",
+	plan.Revoke:           "remove the schedule's ssh key",
+}
+
+// shortAction returns "" for a step whose effects only its reason has, such as one of a cut-over.
+func (v planView) shortAction(step plan.Step) string {
+	host := lists.Find(v.Fingerprint.Hosts, func(h plan.HostPrint) bool { return h.Name == step.Node })
+	switch {
+	case step.Kind.HoldsEngine() && host.NodeID+host.ClusterID == "" && v.risk(step) == plan.Safe:
+		return "make sure that it runs no old swarm"
+	case step.Kind == plan.Start && step.Risk == plan.Interrupts:
+		return "restart Docker"
+	case step.Kind == plan.Verify && step.Drill != "":
+		return "boot the backup on " + step.Drill + ", and store it"
+	case step.Kind == plan.Verify:
+		return "check the backup, and store it"
+	case step.Kind == plan.Join:
+		return "join as a " + cmp.Or(step.Role(), "node")
+	case step.Kind == plan.Rebalance:
+		return "restart " + step.Service + " to spread its tasks"
+	case step.Change != nil && step.Change.Labels == nil:
+		return "set the availability to " + step.Change.Availability
+	case step.Change != nil && step.Change.Availability == "":
+		return "set the labels"
+	case step.Tie != nil && step.Tie.Home == "":
+		return "remove the temporary constraint of " + step.Tie.Service
+	case step.Tie != nil:
+		return "constrain " + step.Tie.Service + " to the node with its data"
+	case step.Prune != nil:
+		return fmt.Sprintf("delete %s of %q, keep %d", words.Count(len(step.Prune.Remove), "backup", "backups"), step.Backup, len(step.Prune.Keep))
+	case step.Await != nil:
+		containers := lists.Map(step.Await.Containers, func(c document.ContainerAt) string { return c.Name })
+		return "wait for " + namesOrCount(slices.Concat(step.Await.Services, containers), "services and containers")
+	}
+	return cmp.Or(dataAction(step), stepActions[step.Kind])
+}
+
+// dataAction is shortAction for the steps on applications and their data.
+func dataAction(step plan.Step) string {
+	data, restore := cmp.Or(step.Data, &plan.DataWork{}), cmp.Or(step.DataRestore, &document.DataRestore{})
+	services := slices.Concat(data.Services, restore.Services)
+	containers := lists.Map(step.Containers, func(c document.ContainerWork) string { return c.Name })
+	switch {
+	case len(data.Commands) > 0 && len(services) == 0:
+		return "run your commands"
+	case step.Kind == plan.Quiesce && len(services) > 0:
+		return "scale " + words.Few(services, mostNames) + " to 0"
+	case step.Kind == plan.Resume && !step.GivesScaleBack() && len(restore.InPlaceOf) == 0:
+		return "start " + namesOrCount(services, "services")
+	case step.Kind == plan.ArchiveData:
+		return data.Words(step.Kind)
+	case step.Kind == plan.RestoreVolume && step.RestoresData() && restore.Dump == nil:
+		return "restore " + sourceID(step)
+	case step.Kind == plan.LoadImage && step.RestoresData():
+		return "load " + sourceID(step)
+	case step.Kind == plan.RestoreFiles && len(restore.Routes) > 0:
+		return "add missing middlewares for the restored routes"
+	case step.Kind == plan.RestoreFiles:
+		return "restore " + words.Count(len(restore.Paths), "path", "paths") + " without stopping anything"
+	case step.Kind == plan.StopContainers:
+		return "stop " + words.List(containers)
+	case step.Kind == plan.RestoreContainers && step.Risk == plan.Safe: // else it replaces others
+		return "restore " + namesOrCount(containers, "containers")
+	case step.Objects != nil:
+		objects := lists.Map(step.Objects.Objects, func(o document.ObjectBack) string { return cmp.Or(o.As, o.Name) })
+		return "restore " + namesOrCount(objects, step.Objects.Kind+"s")
+	case step.Adapt != nil && len(step.Adapt.Stopped) > 0:
+		return "stop " + words.List(step.Adapt.Stopped)
+	case step.Adapt != nil && len(step.Adapt.Connections) > 0:
+		return "connect to the restored networks"
+	}
+	return ""
+}
+
+func namesOrCount(list []string, plural string) string {
+	if len(list) > fewSteps {
+		return fmt.Sprint(len(list), " ", plural)
+	}
+	return cmp.Or(words.List(list), "the "+plural)
+}

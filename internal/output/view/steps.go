@@ -1,0 +1,102 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// fewSteps is how many steps of one sort a short plan still lists singly.
+const fewSteps = 3
+
+var phaseTitles = map[document.Purpose]string{
+	document.ForBackup:   "Back up",
+	document.ForRecovery: "Bring the swarm back",
+	document.ForShape:    "Change the cluster",
+	document.ForData:     "Bring the applications back",
+	document.ForObjects:  "Bring the applications back",
+	document.ForKeeping:  "Copy and delete backups",
+	document.ForSchedule: "Change schedules",
+	document.ForMove:     "Move",
+}
+
+// phase is a sequence of steps with one purpose.
+type phase struct {
+	title string
+	steps []plan.Step
+}
+
+func phasesOf(steps []plan.Step) (list []phase) {
+	for _, step := range steps {
+		title, last := phaseTitles[step.Purpose()], len(list)-1
+		if step.Kind == plan.CopyAhead {
+			title = phaseTitles[document.ForMove]
+		}
+		continuesRecovery := last >= 0 && step.BringsBack() && list[last].title == phaseTitles[document.ForRecovery]
+		if last >= 0 && (title == list[last].title || step.Kind.Judges()) || continuesRecovery {
+			list[last].steps = append(list[last].steps, step)
+			continue
+		}
+		list = append(list, phase{title, []plan.Step{step}})
+	}
+	return list
+}
+
+// isSourceStep reports whether a short plan can count a step under its application. A dump always has an entry of
+// its own, because a command reads it.
+func isSourceStep(step plan.Step) bool {
+	return step.Origin != nil && step.DataRestore != nil && step.DataRestore.Dump == nil
+}
+
+func sourceID(step plan.Step) string { return step.DataRestore.Kind + "." + step.DataRestore.Name }
+
+// onNodes are the node or nodes of a step, as they are called.
+func onNodes(s plan.Step) string {
+	names := append([]string{onNode(s)}, s.With...)
+	if len(names) < 5 { // in a column, a list without an "and"
+		return strings.Join(names, ", ")
+	}
+	return words.Some(names)
+}
+
+// onNode is what a step is on.
+func onNode(s plan.Step) string { return cmp.Or(s.Where(), "-") }
+
+// The widths that the columns of kinds and nodes have at least.
+const leastKind, leastNode = 8, 6
+
+// StepWidths are how wide the kinds and the nodes of a plan's steps are, each at
+// least as wide as those of a plan of backups.
+func StepWidths(p *plan.Plan) (kinds, nodes int) {
+	kinds, nodes = leastKind, leastNode
+	for _, step := range p.Steps {
+		kinds, nodes = max(kinds, len(step.Kind)), max(nodes, utf8.RuneCountInString(plain(onNode(step))))
+	}
+	return kinds, nodes
+}
+
+// Margin says in words how the quorum stands.
+func Margin(m plan.Margin) string {
+	return fmt.Sprintf("%d of %s up, quorum %d, %s", m.Up, words.Count(m.Managers, "manager", "managers"), m.Quorum, spare(m))
+}
+
+// marginShort is Margin in the fewest words.
+func marginShort(m plan.Margin) string {
+	return fmt.Sprintf("%d of %d up, %s", m.Up, m.Managers, spare(m))
+}
+
+// spare says how many more managers may fail.
+func spare(m plan.Margin) string {
+	switch {
+	case m.Spare < 0:
+		return "no quorum"
+	case m.Spare == 0:
+		return "none to spare"
+	}
+	return fmt.Sprintf("%d to spare", m.Spare)
+}
