@@ -53,7 +53,7 @@ func (a *app) compactFlag(cmd *cobra.Command) {
 
 // verboseFlag is for the commands that show a plan.
 func (a *app) verboseFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&a.Verbose, "verbose", false, "show each step of the plan with its risk and the quorum, each hazard, and each step of a run")
+	cmd.Flags().BoolVar(&a.Verbose, "verbose", false, "show each step of the plan with its reason and the quorum, each warning, and each step of a run")
 }
 
 // questionsFlag is for the commands that other tools ask questions in.

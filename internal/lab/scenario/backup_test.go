@@ -161,7 +161,7 @@ func (s *swarm) autolockedStory(t *testing.T) {
 	t.Run("backup verify with the configured key", func(t *testing.T) {
 		s.fresh(t)
 		s.backsUp()
-		if r := s.does("backup", "verify", "latest"); !strings.Contains(r.stdout, "verified: raft") {
+		if r := s.does("backup", "verify", "latest"); !hasText(r.stdout, "verified: raft") {
 			t.Errorf("backup verify says:\n%s", r.stdout)
 		}
 	})

@@ -97,7 +97,7 @@ func TestComposeHost(t *testing.T) {
 	out := s.on(server.Name, "cd /root && requeen backup get -config -out prod -url "+url+" -identity identity.txt "+local+
 		" && requeen -chdir=prod apply -auto-approve -approve=RQ121,RQ125 2>&1")
 	t.Log(out)
-	if strings.Contains(out, "pass through this machine") {
+	if hasText(out, "pass through this machine") {
 		t.Error("a recovery on the new host advises running it there")
 	}
 	if have := s.on(server.Name, "docker exec notes-app-1 cat /data/list && ls /srv/notes"); have != "milk\ncompose.yml" {

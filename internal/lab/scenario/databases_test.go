@@ -106,7 +106,7 @@ func (s databases) backsUpUnderLoad() (map[string]int, result) {
 		acknowledged[service] = n
 	}
 	r := s.does("apply", "-auto-approve", "-backup")
-	if strings.Contains(r.both(), strings.TrimSpace(lab.Payload(s.lab.Name(), lab.DatabasesSecret))) {
+	if hasText(r.both(), strings.TrimSpace(lab.Payload(s.lab.Name(), lab.DatabasesSecret))) {
 		s.t.Error("the run shows the databases' password")
 	}
 	if now := s.on(s.worker, "docker ps -q --filter status=running"); now != containers {

@@ -31,7 +31,7 @@ func TestDemo(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, words := range []string{wikiDatabase, "wiki is proved", "image.localhost/wiki-app:1", "1 of 1 service and 5 of 5 containers run", "nothing of the lab is left"} {
-		if !strings.Contains(string(out), words) {
+		if !hasText(string(out), words) {
 			t.Errorf("the demo does not say %q", words)
 		}
 	}
@@ -71,10 +71,10 @@ func (s *swarm) firstExample() {
 	s.configure(config)
 	s.does("plan")
 	s.does("apply", "-auto-approve")
-	if r := s.does("backup", "list", "-verbose"); !strings.Contains(r.stdout, "verified (raft)") {
+	if r := s.does("backup", "list", "-verbose"); !hasText(r.stdout, "verified (raft)") {
 		s.t.Errorf("backup list says:\n%s", r.stdout)
 	}
-	if r := s.does("backup", "verify", "latest"); !strings.Contains(r.stdout, "verified: raft") {
+	if r := s.does("backup", "verify", "latest"); !hasText(r.stdout, "verified: raft") {
 		s.t.Errorf("backup verify says:\n%s", r.stdout)
 	}
 	s.nothingLeft()

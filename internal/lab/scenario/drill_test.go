@@ -4,6 +4,7 @@ package scenario
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"os/exec"
@@ -60,7 +61,7 @@ func (s *swarm) drills() {
 	s.edit(`from = "follower"`, "from = \"follower\"\n    consistency = \"live\"") // no task moves to w1
 	s.edit("  swarm {", "  drill {\n    every = \"7d\"\n    on    = \"w1\"\n  }\n\n  swarm {")
 	same := s.staysAsItIs()
-	if r := s.does("apply", "-auto-approve"); !strings.Contains(r.stdout, "boots it on w1") {
+	if r := s.does("apply", "-auto-approve"); !hasText(r.stdout, "boot the backup on w1") {
 		s.t.Errorf("the plan does not say that the backup is booted")
 	}
 	same("the first drill")

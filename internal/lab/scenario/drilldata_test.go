@@ -3,7 +3,6 @@
 package scenario
 
 import (
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
@@ -39,7 +38,7 @@ func (s *swarm) drillsData() {
 
 	r := s.run("apply", "-auto-approve")
 	for _, words := range []string{"is suspect", "directory.books: the drill command ended with status", "the drill of directory.books wrote at its end"} {
-		if !strings.Contains(r.both(), words) {
+		if !hasText(r.both(), words) {
 			s.t.Errorf("the run does not say %q", words)
 		}
 	}
@@ -49,7 +48,7 @@ func (s *swarm) drillsData() {
 	s.does("apply", "-backup", "-auto-approve")
 	same("the drill of the whole database")
 	s.does("backup", "drill", "-on", "w1")
-	if r := s.does("backup", "show", "latest"); !strings.Contains(r.stdout, "unpacked, and the drill command succeeded") {
+	if r := s.does("backup", "show", "latest"); !hasText(r.stdout, "unpacked, and the drill command succeeded") {
 		s.t.Error("the manifest does not say that the database is good")
 	}
 

@@ -4,7 +4,6 @@ package scenario
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -39,7 +38,7 @@ func (s *swarm) damagesDatabase(node, file string, page int) {
 func (s *swarm) plansWith(text string) {
 	s.t.Helper()
 	s.eventually(time.Minute, "the plan to say "+text, func() (bool, error) {
-		return strings.Contains(s.run("plan").both(), text), nil
+		return hasText(s.run("plan", "-verbose").both(), text), nil
 	})
 }
 
@@ -86,7 +85,7 @@ func (s *swarm) unknownCause() {
 		systemctl daemon-reload`)
 	s.plansWith("Starts w1's engine")
 	s.refuses([]string{"Docker does not come up on w1", "/etc/hostname"}, "apply", "-auto-approve")
-	if out := s.run("plan").both(); strings.Contains(out, "Starts w1's engine") || !strings.Contains(out, "systemctl start docker") {
+	if out := s.run("plan", "-verbose").both(); hasText(out, "Starts w1's engine") || !hasText(out, "systemctl start docker") {
 		s.t.Errorf("the plan after the failure:\n%s", out)
 	}
 	s.eventually(time.Minute, "systemd to give up", func() (bool, error) {
@@ -95,7 +94,7 @@ func (s *swarm) unknownCause() {
 	s.on("w1", "rm "+file+" && systemctl daemon-reload")
 	s.eventually(time.Minute, "a start after daemon.json has changed", func() (bool, error) {
 		s.on("w1", "echo {} >/etc/docker/daemon.json")
-		return strings.Contains(s.run("plan").both(), "Starts w1's engine"), nil
+		return hasText(s.run("plan", "-verbose").both(), "Starts w1's engine"), nil
 	})
 	s.does("apply", "-auto-approve")
 	s.on("w1", "rm /etc/docker/daemon.json")
@@ -139,7 +138,7 @@ func (s *swarm) notValidYet() {
 	ca := s.ownCA()
 	before := s.holdings("m1")
 	s.powerCut(managerNames, func(n string) error { return s.signsAgain(ca, s.nodeCertificate(n), time.Now().AddDate(0, 0, 120)) })
-	if out := s.run("status").both(); strings.Contains(out, "cause is gone") {
+	if out := s.run("status").both(); hasText(out, "cause is gone") {
 		s.t.Errorf("status:\n%s", out)
 	}
 	s.recovers("force_new_cluster", "")

@@ -110,7 +110,7 @@ func (s *swarm) hostKeyChanged() {
 	s.env = append(s.env, "RQ_SSH_CONFIG="+filepath.Join(s.dir, "ssh_config"))
 	s.refuses([]string{node, "RQ403"}, "apply", "backup.plan")
 	r := s.run("plan")
-	if !strings.Contains(r.both(), "RQ303") && !strings.Contains(r.both(), "host key") {
+	if !strings.Contains(r.both(), "RQ303") && !hasText(r.both(), "host key") {
 		s.t.Errorf("plan does not tell that the host key of %s changed:\n%s", node, r.both())
 	}
 	s.allBack()

@@ -62,7 +62,7 @@ func (s *swarm) imports(how string) {
 		importing = append(importing, "-unlock-key=unlock-key")
 	}
 	s.does(importing...)
-	if r := s.does(importing...); !strings.Contains(r.stdout, "nothing was stored") {
+	if r := s.does(importing...); !hasText(r.stdout, "nothing was stored") {
 		s.t.Errorf("the second import says:\n%s", r.stdout)
 	}
 	must(s.t, removeIfThere(filepath.Join(s.dir, "unlock-key"))) // it lies beside the backup
@@ -73,7 +73,7 @@ func (s *swarm) imports(how string) {
 			s.t.Errorf("%ss: the swarm has %q, the restored one %q", kind, had, has)
 		}
 	}
-	if r := s.does("plan", "-detailed-exitcode"); !strings.Contains(r.stdout, "Nothing to do") {
+	if r := s.does("plan", "-detailed-exitcode"); !hasText(r.stdout, "Nothing to do") {
 		s.t.Errorf("after the restore the plan says:\n%s", r.stdout)
 	}
 	s.partOfAnImport(node.Name, names)

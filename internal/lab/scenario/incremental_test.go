@@ -55,7 +55,7 @@ func (s *shop) readsSnapshots() {
 	s.prints(found, "directory./etc/traefik tonight 8 B", "in "+newest)
 	s.prints(s.does("backup", "files", newest[len(newest)-6:], "/etc/traefik", "*onight"), " tonight")
 	s.does("backup", "verify", "latest")
-	if drill := s.does("backup", "drill", "latest", "-on", s.worker); strings.Contains(drill.stdout+drill.stderr, "are on record") {
+	if drill := s.does("backup", "drill", "latest", "-on", s.worker); hasText(drill.stdout+drill.stderr, "are on record") {
 		s.t.Error("the drill has taken the estimated size of a tree for that of its archive")
 	}
 }

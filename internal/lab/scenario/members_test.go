@@ -130,7 +130,7 @@ func (s members) backsUpUnderLoad(service string) {
 	if failed := s.on("m1", inMember(service, "sh -c 'touch /tmp/end; cat /tmp/failed'")); failed != "" {
 		s.t.Errorf("writes have failed: %s", failed)
 	}
-	if pauses := pauseNote.FindAllStringSubmatch(oneLine(r.stdout), -1); len(pauses) != len(memberNodes) || strings.Contains(r.both(), "not of one moment") {
+	if pauses := pauseNote.FindAllStringSubmatch(oneLine(r.stdout), -1); len(pauses) != len(memberNodes) || hasText(r.both(), "not of one moment") {
 		s.t.Errorf("the members were not paused together: %v", pauses)
 	}
 }

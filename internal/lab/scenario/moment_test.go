@@ -205,7 +205,7 @@ func (c *counter) sparesAContainerWithAHealthCheck() {
 	run := c.does("apply", "-auto-approve", "-backup")
 	c.prints(run, "volume.site is not of one moment", "site is not paused")
 	c.wasPaused(run)
-	if strings.Contains(run.stdout+run.stderr, "volume.first is not of one moment") {
+	if hasText(run.stdout+run.stderr, "volume.first is not of one moment") {
 		c.t.Error("the site has cost the counter its moment")
 	}
 	c.hasCountersInStep()

@@ -121,7 +121,7 @@ func TestRecoveryOfMounts(t *testing.T) {
 	s.applies(0)
 	shown := s.does("backup", "show", "-all", "latest")
 	s.prints(shown, "directory./srv/app/data/disk", "directory./srv/app/media", "/var/log/blog on")
-	if strings.Contains(shown.both(), "volume.wiki@") {
+	if hasText(shown.both(), "volume.wiki@") {
 		t.Error("the volume on the share was read once for each node")
 	}
 

@@ -50,7 +50,7 @@ func (s *shop) declaresSuccessor() string {
 func TestMoveOfAServer(t *testing.T) {
 	s := newCountingServer(t, "moveone")
 	id, next := s.on("m1", "docker node ls -q"), s.declaresSuccessor()
-	s.prints(s.run("plan"), "the move needs it")
+	s.prints(s.run("plan", "-verbose"), "the move needs it")
 	s.prints(s.does(cutOver...), "The applications run on "+next, "Before you deploy counter again, set the volume")
 	s.hasAllCounts(next, 1)
 	if now := s.on(next, "docker node ls -q"); now != id {

@@ -69,7 +69,7 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 	}
 	s.hasOnlyKeyOf(server.Name, nas.Name, own)
 	s.on(server.Name, startNight)
-	s.prints(s.does("-chdir=prod", "plan"), "nothing to do")
+	s.prints(s.does("-chdir=prod", "plan"), "Nothing to do")
 }
 
 // hasOnlyKeyOf asserts that the NAS has its own keys, and one line for the schedule on a node.

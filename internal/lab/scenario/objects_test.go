@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -83,13 +84,13 @@ func (s *swarm) deletedStack() {
 	s.removesStack()
 	s.succeedsOn("w1", "docker volume rm shop_stock")
 	id := s.backups()[0].ID
-	if r := s.does("backup", "diff", "latest", "live"); !strings.Contains(r.stdout, "requeen plan -restore="+id+" -only=missing") || !strings.Contains(r.stdout, "volume   shop_stock removed") {
+	if r := s.does("backup", "diff", "latest", "live"); !hasText(r.stdout, "requeen plan -restore="+id+" -only=missing") || !hasText(r.stdout, "volume   shop_stock removed") {
 		s.t.Errorf("the difference does not say what brings the stack back:\n%s", r.stdout)
 	}
 	began := time.Now()
 	r := s.does("apply", "-restore=latest", "-only=stack.shop", "-auto-approve")
 	s.t.Logf("the stack was back after %.1f s", time.Since(began).Seconds())
-	if strings.Contains(r.both(), value) {
+	if hasText(r.both(), value) {
 		s.t.Error("apply shows the value of a secret")
 	}
 	if have := s.on("w1", "cat "+stock); have != "42" {
@@ -99,7 +100,7 @@ func (s *swarm) deletedStack() {
 	if diff := cmp.Diff(before, s.inspected()); diff != "" {
 		s.t.Errorf("the services are others (-before +after):\n%s", diff)
 	}
-	if r := s.does("plan", "-restore=latest", "-only=stack.shop", "-detailed-exitcode"); !strings.Contains(r.stdout, "nothing to do: the swarm already has all of it") {
+	if r := s.does("plan", "-restore=latest", "-only=stack.shop", "-detailed-exitcode"); !hasText(r.stdout, "Plan: 0 steps. The swarm already has all of it") {
 		s.t.Errorf("there is more to do:\n%s", r.stdout)
 	}
 	s.rolledBackToDeletedSecret(before)

@@ -28,7 +28,7 @@ func (s *others) changesHisMind() {
 	first := s.env
 	s.env = append(s.env, "XDG_STATE_HOME="+filepath.Join(s.dir, "another"))
 	s.edit("backup \"state\" {\n", "backup \"state\" {\n"+scheduleBlock(leader))
-	if r := s.does("plan"); !strings.Contains(r.stdout, "schedule") || !strings.Contains(r.stdout, "requeen abandon") {
+	if r := s.does("plan"); !strings.Contains(r.stdout, "schedule") || !hasText(r.stdout, "requeen abandon") {
 		s.t.Error("the plan of another machine has no schedule, or does not tell how what is left goes")
 	}
 	s.edit(scheduleBlock(leader), "")
@@ -38,7 +38,7 @@ func (s *others) changesHisMind() {
 	s.nothingToDo()
 
 	s.env = first // where the journal is, it is seen that somebody gave it up
-	if r := s.does("apply", "-auto-approve"); !strings.Contains(r.stdout, "was given up") {
+	if r := s.does("apply", "-auto-approve"); !hasText(r.stdout, "was given up") {
 		s.t.Error("apply does not say why it does not go on")
 	}
 	s.does("abandon", "-auto-approve")

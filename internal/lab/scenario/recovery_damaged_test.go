@@ -138,7 +138,7 @@ func (s *swarm) begunOver() {
 	s.on("m1", "docker swarm leave --force && docker swarm init --advertise-addr "+m1.Address+" >/dev/null")
 	s.secret("m1", "new")
 	s.refuses([]string{"requeen plan -restore=latest"}, "plan")
-	if out := s.run("status"); !strings.Contains(out.both(), "requeen plan -restore=latest") {
+	if out := s.run("status"); !hasText(out.both(), "requeen plan -restore=latest") {
 		s.t.Errorf("status names no way back:\n%s", out.both())
 	}
 	p := s.planFile("recovery.plan", "-restore=latest")

@@ -139,7 +139,7 @@ func (s *swarm) opensWith(key string) {
 	if list := s.backups(); len(list) == 0 || list[0].Kind == "safety" {
 		s.t.Errorf("the newest backup is none of the new cluster: %+v", list)
 	}
-	if r := s.does("backup", "verify", "latest"); !strings.Contains(r.stdout, "verified: raft") {
+	if r := s.does("backup", "verify", "latest"); !hasText(r.stdout, "verified: raft") {
 		s.t.Errorf("backup verify with the new key says:\n%s", r.stdout)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/world/raftdir"
@@ -246,7 +245,7 @@ func (s *swarm) untouched(what string, before map[string]string) {
 		}
 	}
 	s.nothingHeld()
-	if r := s.run("status"); strings.Contains(r.both(), "did not finish") {
+	if r := s.run("status"); hasText(r.both(), "did not finish") {
 		s.t.Errorf("%s: status speaks of an unfinished run, and nothing was begun:\n%s", what, r.both())
 	}
 }

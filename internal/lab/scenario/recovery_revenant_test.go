@@ -57,8 +57,8 @@ func (s *swarm) newerRootAsked() {
 	s.rotateRoot()
 	s.secret("m1", "newer")
 	s.does("plan", "-restore=latest", "-out", "restore.plan")
-	r := s.does("show", "restore.plan")
-	if n := strings.Count(r.stdout, "from another root CA"); n < 3 {
+	r := s.does("show", "-verbose", "restore.plan")
+	if n := strings.Count(oneLine(r.stdout), "from another root CA"); n < 3 {
 		s.t.Errorf("of three hosts that stay, %d are said to have another root CA", n)
 	}
 	s.does("apply", "-digest", s.planDocument("restore.plan").Digest, "restore.plan")

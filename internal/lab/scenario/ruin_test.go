@@ -97,7 +97,7 @@ func (s watchedServer) losesRows() {
 	s.sql("insert into a(t) select 'order' from generate_series(1, 500); create table notes as select generate_series(1, 90000)")
 	s.prints(s.night(0, 0), losses...)
 
-	_, choices, _ := strings.Cut(s.does("plan", "-restore=latest").stdout, "To decide:")
+	_, choices, _ := strings.Cut(s.does("plan", "-verbose", "-restore=latest").stdout, "[RQ191]")
 	if choices = strings.Join(strings.Fields(choices), " "); !strings.Contains(choices, "The loss is in ") || !strings.Contains(choices, "restore the older copy") {
 		s.t.Errorf("a recovery names no table, or offers no older copy: %s", choices)
 	}

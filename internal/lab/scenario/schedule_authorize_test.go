@@ -48,7 +48,7 @@ func TestScheduleAuthorize(t *testing.T) {
 	}
 
 	s.on("w1", ": >~ops/.ssh/authorized_keys")
-	if r := s.run("status"); r.status == 0 || !strings.Contains(r.both(), "can't log in to w1") {
+	if r := s.run("status"); r.status == 0 || !hasText(r.both(), "can't log in to w1") {
 		t.Error("status does not report the deleted line")
 	}
 	s.does("apply", "-auto-approve")

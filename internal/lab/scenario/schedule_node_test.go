@@ -30,7 +30,7 @@ func TestScheduleAndNewNode(t *testing.T) {
 	must(t, err)
 	must(t, os.WriteFile(config, regexp.MustCompile(`drill \{[^}]*\}`).ReplaceAll(text, nil), 0o600)) // TestScheduleProves waits for drills
 	missing := "sftp://root@" + m1.Address + "/srv/not-yet"
-	if r := initWith("-repository", missing, "-identity", identity, "-out", "early", "-schedule", "10m"); !strings.Contains(r.stdout, "monthly ones (keep)") {
+	if r := initWith("-repository", missing, "-identity", identity, "-out", "early", "-schedule", "10m"); !hasText(r.stdout, "monthly ones (keep)") {
 		t.Error("init writes no keep block for a directory that it has to make")
 	}
 	s.does("apply", "-auto-approve")

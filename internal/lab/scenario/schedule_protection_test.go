@@ -28,18 +28,18 @@ func (s *swarm) retentionShrinks(node string) {
 	s.on(node, "rm /var/lib/requeen/protection/* && cd /var/lib/requeen/schedules/*/files && sed -i /^protection=/d meta && xargs sha256sum <paths >sums")
 	s.does("observe", "-out", "seen.json")
 	s.edit("  schedule {\n", "  keep { last = 50 }\n  schedule {\n")
-	s.planSays([]string{"Less protection:", "keep: was all; now last 50. 0 of"}, "-state", "seen.json")
+	s.planSays([]string{"Less protection:", "keep = all -> last 50 # 0 of"}, "-state", "seen.json")
 }
 
 // retentionShrinksWithoutSchedule changes those rules where only the managers' record has the old ones.
 func (s *swarm) retentionShrinksWithoutSchedule() {
 	s.t.Helper()
 	s.edit("last = 50", "last = 40")
-	s.planSays([]string{"keep: was last 50; now last 40", "No steps, but the configuration gives less protection"}, "-detailed-exitcode", "-out", "keep.plan")
+	s.planSays([]string{"keep = last 50 -> last 40", "No steps, but the configuration gives less protection"}, "-detailed-exitcode", "-out", "keep.plan")
 	s.does("apply", "keep.plan")
 	s.protectionIsUnchanged()
 	s.edit("last = 40", "last = 45")
-	s.planSays([]string{"keep: was last 40; now last 45", "No steps, but the configuration changes the protection"})
+	s.planSays([]string{"keep = last 40 -> last 45", "No steps, but the configuration changes the protection"})
 	s.does("apply", "-auto-approve")
 	s.protectionIsUnchanged()
 }

@@ -67,7 +67,7 @@ func (s *swarm) confinementCounts() {
 	s.t.Helper()
 	dropIns := "/etc/systemd/system/" + s.scheduleUnit() + ".service.d"
 	s.on("m1", "mkdir "+dropIns+` && printf '[Service]\nReadOnlyPaths=/var/lib/docker/repository\nExecStartPre=/bin/sh -c \\\n  "echo %%n >>/run/pinged"\n' >`+dropIns+"/lab.conf")
-	if r := s.refuses([]string{"can't use repository", "read-only", "can't log in to w1"}, "apply", "-auto-approve"); strings.Contains(r.both(), "same repository") {
+	if r := s.refuses([]string{"can't use repository", "read-only", "can't log in to w1"}, "apply", "-auto-approve"); hasText(r.both(), "same repository") {
 		s.t.Error("m1 has the repository now, and the rehearsal does not find it")
 	}
 	s.statusSays("its rehearsal failed")

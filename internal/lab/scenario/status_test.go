@@ -51,7 +51,7 @@ func (s *swarm) says(status int, command string, words ...string) {
 	s.eventually(time.Minute, "requeen "+command+" to say "+strings.Join(words, ", "), func() (bool, error) {
 		last = s.run(command)
 		for _, w := range words {
-			if !strings.Contains(last.stdout, w) {
+			if !hasText(last.stdout, w) {
 				return false, nil
 			}
 		}

@@ -191,6 +191,9 @@ func (r result) both() string { return r.stdout + r.stderr }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
+// hasText reports whether an output has a text, wherever its lines are wrapped.
+func hasText(output, text string) bool { return strings.Contains(oneLine(output), oneLine(text)) }
+
 func (s *swarm) command(env []string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(s.ctx, cmp.Or(s.program, program), args...)
 	cmd.Dir = s.dir
@@ -223,7 +226,7 @@ func (s *swarm) runWith(env []string, args ...string) result {
 // has named as not reached. Many scenarios leave a lost node declared. The month judges by the exit status itself.
 func (r result) stepsStatus() int {
 	failures, unreached := strings.Count("\n"+r.stderr, "\nError: "), strings.Count(r.stderr, "Error: "+operation.StepsDoneBut)
-	isOfServices := strings.Contains(r.stdout, "Not as planned:") || strings.Contains(r.stderr, diag.ServiceWaits) || strings.Contains(r.stderr, diag.DataStayBehind)
+	isOfServices := hasText(r.stdout, "Not as planned:") || strings.Contains(r.stderr, diag.ServiceWaits) || strings.Contains(r.stderr, diag.DataStayBehind)
 	if r.status == 1 && unreached > 0 && unreached == failures && !isOfServices {
 		return 0
 	}

@@ -64,7 +64,7 @@ func (k *kept) copiedBack(from, id string) {
 	if kindsOf(p) != "copy" || len(p.Unmet) != 0 {
 		k.t.Fatalf("want a copy, have %+v and unmet %+v", p.Steps, p.Unmet)
 	}
-	if r := k.does("show", "copy.plan"); !strings.Contains(strings.Join(strings.Fields(r.stdout), " "), id) || !strings.Contains(r.stdout, from) {
+	if r := k.does("show", "copy.plan"); !strings.Contains(strings.Join(strings.Fields(r.stdout), " "), id) || !hasText(r.stdout, from) {
 		k.t.Errorf("the plan does not name %s in %s:\n%s", id, from, r.stdout)
 	}
 	k.does("apply", "copy.plan")

@@ -89,7 +89,7 @@ func (k *kept) data() {
 	}
 
 	k.edit("    on_error = \"fail\"\n", "    on_error = \"continue\"\n")
-	if r := k.does("apply", "-auto-approve"); !strings.Contains(r.stdout, "does not continue: The configuration was changed") {
+	if r := k.does("apply", "-auto-approve"); !hasText(r.stdout, "does not continue: The configuration was changed") {
 		k.t.Errorf("the run that failed is not said to be given up:\n%s", r.stdout)
 	}
 	k.writersRun()
@@ -105,7 +105,8 @@ func (k *kept) data() {
 // onlyMissing says that the next plan has nothing to do, and tells what no backup holds.
 func (k *kept) onlyMissing() {
 	k.t.Helper()
-	k.refuses([]string{"RQ285 directory.slow", "RQ285 directory.stuck", "Summary: 2 goals not reached"}, "plan")
+	k.refuses([]string{"Goal not reached: directory.slow", "Goal not reached: directory.stuck", "Summary: 2 goals not reached (RQ285)"},
+		"plan", "-verbose")
 }
 
 // deploysWriters has ledger in two tasks on w1 with a volume, and agent on each node

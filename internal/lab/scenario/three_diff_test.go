@@ -11,7 +11,7 @@ import (
 // differs compares a backup with the swarm: directly after it was made nothing differs,
 // and later each change is named, by a plan that restores too.
 func (k *kept) differs() {
-	if r := k.does("backup", "diff", "latest", "live"); !strings.Contains(r.stdout, "No differences between") {
+	if r := k.does("backup", "diff", "latest", "live"); !hasText(r.stdout, "No differences between") {
 		k.t.Errorf("after a backup something differs:\n%s", r.stdout)
 	}
 	k.on("m1", `docker service update -q --detach --env-add REVISION=2 --replicas 2 --label-add tier=front web >/dev/null

@@ -95,7 +95,11 @@ func (s timedServer) triesARecovery() {
 	must(s.t, err)
 	s.edit(s.address("m1")+`"`, trial.Address+`"`)
 	route := "ip route add unreachable " + s.address("m1")
-	s.prints(s.does("plan"), "is not in the configuration", "-cut-over", route, hourly, "web and wiki as of")
+	planned := s.does("plan")
+	s.prints(planned, "is not in the configuration", "-cut-over", route)
+	_, fromHourly, _ := strings.Cut(planned.stdout, "Restored from backup "+hourly)
+	fromHourly, _, _ = strings.Cut(fromHourly, "\n\n")
+	s.prints(result{stdout: fromHourly}, "web", "wiki")
 	recovery := []string{"apply", "-auto-approve", "-approve=RQ121,RQ120,RQ122,RQ124,RQ125"}
 	s.refuses([]string{"RQ410", "-cut-over", route}, recovery...)
 	s.on(trial.Name, route)
@@ -107,7 +111,7 @@ func (s timedServer) triesARecovery() {
 	s.does("backup", "run", "state")
 	s.does("backup", "run", "hourly")
 	r := s.run("status")
-	if s.prints(r, "No problems found", "ago: web"); slices.ContainsFunc([]string{"forked", "suspect"}, func(w string) bool { return strings.Contains(r.stdout, w) }) {
+	if s.prints(r, "No problems found", "ago: web"); slices.ContainsFunc([]string{"forked", "suspect"}, func(w string) bool { return hasText(r.stdout, w) }) {
 		s.t.Errorf("after the trial:\n%s", r.both())
 	}
 	s.prints(s.does("plan", "-restore=latest", "-only=volume.web"), s.backups()[0].ID)

@@ -115,7 +115,7 @@ func TestNeighbours(t *testing.T) {
 	try(1, "apply -restore=latest -only=stack.pair"+approved, "-only=service.pair_b")
 
 	s.on("m1", "head -c 340m /dev/urandom >/srv/bound/large")
-	if out := try(1, "apply -backup"+approved, `"near" had no room`); strings.Contains(out, "leave the source out") || strings.Contains(out, "to exclude") {
+	if out := try(1, "apply -backup"+approved, `"near" had no room`); hasText(out, "leave the source out") || hasText(out, "to exclude") {
 		t.Error("a full repository leads to the advice to exclude data")
 	}
 	try(1, "apply -backup"+approved, "is in far", "is not in near")
@@ -125,7 +125,7 @@ func TestNeighbours(t *testing.T) {
 	must(t, err)
 	s.configure(hosts(server.Address))
 	out := try(1, "apply -restore=latest"+approved, "volume.photos is not restored", `of "weekly"`, "docker start -a fill")
-	if strings.Contains(out, "The current data of volume") {
+	if hasText(out, "The current data of volume") {
 		t.Error("an empty host is said to have data")
 	}
 	s.on(server.Name, "test -s /srv/bound/large")

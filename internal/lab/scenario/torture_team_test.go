@@ -288,7 +288,7 @@ func (m *team) commentHas(pull int, words ...string) {
 	m.t.Helper()
 	comment, _ := m.forge.comment(pull)
 	for _, word := range words {
-		if !strings.Contains(comment, word) {
+		if !hasText(comment, word) {
 			m.t.Errorf("the comment lacks %q:\n%s", word, comment)
 		}
 	}
@@ -406,7 +406,7 @@ func (m *team) addsWorker() {
 	m.forge.setSecret(secret, "of another bucket")
 	m.isRefused("Add web2", "", "RQ210")
 	m.forge.setSecret(secret, m.secret(secret))
-	m.merge("Add web2", "", "| join | `web2` |")
+	m.merge("Add web2", "", `+ node "web2" joins`)
 	m.isSettled()
 }
 

@@ -3,7 +3,6 @@
 package scenario
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/internal/command/notify/notifytest"
@@ -98,7 +97,7 @@ func (s watchedServer) losesItsDatabase() {
 	rowsAre("0")
 	s.prints(s.run("status"), "RQ188", "data_postgres runs on "+s.worker+" without volume.data_postgres, which is on m1")
 	s.night(1, 0, "data is at risk: data_postgres runs on "+s.worker+" without volume.data_postgres, which is on m1")
-	if r := s.run("status"); r.status != 2 || !strings.Contains(r.stdout, "At risk: data") {
+	if r := s.run("status"); r.status != 2 || !hasText(r.stdout, "At risk: data") {
 		s.t.Errorf("status ends with %d:\n%s", r.status, r.both())
 	}
 	s.applies(0, "-restore=latest")

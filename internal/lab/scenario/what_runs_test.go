@@ -2,8 +2,6 @@
 
 package scenario
 
-import "strings"
-
 // whatRunsImages makes two releases of an API and a second one of PostgreSQL. Neither second release can start.
 const whatRunsImages = `set -e
 	release() { docker run --name release --network none "$2" sh -c "$3"; docker commit release "$1"; docker rm release; }
@@ -42,9 +40,9 @@ func (s databases) recoversWhatRan() {
 	s.newestHolds([]string{"image.localhost/api:1"})
 
 	s.emptiesHosts()
-	s.prints(s.does("plan"), "The update of api was stuck. It comes back with the release that was serving (localhost/api:1)",
+	s.prints(s.does("plan", "-verbose"), "The update of api was stuck. It comes back with the release that was serving (localhost/api:1)",
 		"Service data_postgres gets its definition and its image (localhost/postgres:1)", "Service once had failed")
-	if r := s.applies(0, "-verbose"); strings.Contains(r.both(), "jobs that use the data") {
+	if r := s.applies(0, "-verbose"); hasText(r.both(), "jobs that use the data") {
 		s.t.Errorf("the completed job is said to run again:\n%s", r.both())
 	}
 	s.on(s.worker, apiServes+" && "+s.in("postgres", "/check")+" && "+s.in("redis", "/check"))

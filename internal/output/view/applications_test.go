@@ -101,13 +101,13 @@ func TestPlansOfApplications(t *testing.T) {
 	for file, text := range formats {
 		golden(t, filepath.Join("testdata", "applications", file), text)
 	}
-	if !strings.Contains(html, "first backup") || strings.Count(html, `<th scope="row">volume.app`) != 200 {
+	if !strings.Contains(html, "first backup") || strings.Count(html, "</td><td>app") != 200 {
 		t.Error("the page lacks the first backup, or some sources")
 	}
 	formats["html"] = html
 	for format, text := range formats {
 		for _, s := range r.Plan.Services[170:] {
-			if !regexp.MustCompile(s.Name + `(,|:|\*\*|\s+and)`).MatchString(text) {
+			if !regexp.MustCompile(s.Name + `(,|:|\s+and)`).MatchString(text) {
 				t.Errorf("%s does not name the problem of %s", format, s.Name)
 			}
 		}

@@ -73,8 +73,7 @@ func (s Screen) Drift(d *plan.Drift) {
 	s.labelled("", "Condition:", fmt.Sprintf("%s. %s", d.Condition.Name, d.Condition.Reason))
 	s.printf("\n")
 	if len(d.Differs) > 0 {
-		s.printf("%s\n", s.paint(bold, "Different from the configuration:"))
-		s.goals(d.Differs)
+		s.writeDocument(titled("Different from the configuration", unmetGoals(d.Differs, s.Verbose)...))
 		s.printf("\n")
 	}
 	if len(d.Backups) > 0 {

@@ -112,14 +112,14 @@ var (
 // is left: nothing of it may be markup, a mention, a reference or a link.
 func safeMarkdown(t rapid.TB, text, page string) {
 	t.Helper()
-	fence, columns := "", 0
+	fence := ""
 	for i, line := range strings.Split(page, "\n") {
 		if fence == "" && strings.HasPrefix(line, "```") {
 			fence = line[:len(line)-len(strings.TrimLeft(line, "`"))]
 			continue
 		}
 		if fence != "" {
-			if line == fence {
+			if strings.HasPrefix(strings.TrimSpace(line), fence) {
 				fence = ""
 			}
 			continue
@@ -132,24 +132,12 @@ func safeMarkdown(t rapid.TB, text, page string) {
 		}
 		rest := character.ReplaceAllString(ownTags.ReplaceAllString(codeTags.ReplaceAllString(spans.ReplaceAllString(line, "x"), "x"), ""), "x")
 		rest = strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(rest, "> [!WARNING]"), "> [!CAUTION]"), "> "), "### ")
-		rest = strings.TrimPrefix(rest, "## ")
-		rest = strings.TrimPrefix(rest, "#") // the head of the steps' column
-		if strings.HasPrefix(line, "| # |") {
-			rest = strings.Replace(rest, "| # |", "", 1)
-		}
+		rest = strings.TrimPrefix(strings.TrimPrefix(rest, "## "), "#### ")
 		if risky.MatchString(rest) {
 			t.Fatalf("%q: a line of markdown has %q: %s", text, risky.FindString(rest), line)
 		}
-		bars := strings.Count(line, "|") // in a cell a bar counts, whatever is around it
-		switch {
-		case !strings.HasPrefix(line, "|"):
-			if columns = 0; bars > 0 {
-				t.Fatalf("%q: a bar outside of a table: %s", text, line)
-			}
-		case columns == 0:
-			columns = bars
-		case bars != columns:
-			t.Fatalf("%q: a row has %d bars, the head %d: %s", text, bars, columns, line)
+		if strings.Contains(line, "|") {
+			t.Fatalf("%q: a bar could begin a table: %s", text, line)
 		}
 	}
 	if fence != "" {
@@ -202,8 +190,8 @@ func safeScreen(t rapid.TB, text, screen string) {
 
 // Elements and attributes that the page has; nothing from outside may add one.
 var (
-	elements   = setOf("html head meta title style body a header h1 h2 h3 p strong code div nav ul ol li main section figure figcaption svg desc g rect path text table caption thead tbody tr th td span pre details summary dl dt dd footer")
-	attributes = setOf("lang charset http-equiv content name class href id aria-label aria-labelledby viewBox role x y width height rx d text-anchor scope data-head tabindex")
+	elements   = setOf("html head meta title style body h1 h2 p strong div main section figure figcaption svg desc g rect path text table tr th td span pre details summary")
+	attributes = setOf("lang charset http-equiv content name class aria-label viewBox role x y width height rx d text-anchor scope colspan tabindex")
 )
 
 func setOf(list string) map[string]bool {
@@ -215,13 +203,11 @@ func setOf(list string) map[string]bool {
 }
 
 // wellFormed reads the page as strict XML: every element is closed, every attribute
-// quoted, nothing is there that the template does not have, nothing is loaded, and
-// links lead to places on the page.
+// quoted, nothing is there that the template does not have, and nothing is loaded or linked.
 func wellFormed(t rapid.TB, text, page string) {
 	t.Helper()
 	dec := xml.NewDecoder(strings.NewReader(page))
-	ids, links, style := map[string]bool{}, []string{}, ""
-	element := ""
+	style, element := "", ""
 	for {
 		token, err := dec.Token()
 		if errors.Is(err, io.EOF) {
@@ -237,16 +223,8 @@ func wellFormed(t rapid.TB, text, page string) {
 				t.Fatalf("%q: the page has an element <%s>", text, element)
 			}
 			for _, a := range tok.Attr {
-				name := a.Name.Local
-				switch {
-				case !attributes[name]:
-					t.Fatalf("%q: <%s> has an attribute %s", text, element, name)
-				case name == "id" && ids[a.Value]:
-					t.Fatalf("%q: two elements have the id %s", text, a.Value)
-				case name == "id":
-					ids[a.Value] = true
-				case name == "href":
-					links = append(links, a.Value)
+				if !attributes[a.Name.Local] {
+					t.Fatalf("%q: <%s> has an attribute %s", text, element, a.Name.Local)
 				}
 			}
 		case xml.EndElement:
@@ -257,11 +235,6 @@ func wellFormed(t rapid.TB, text, page string) {
 			}
 		case xml.Comment, xml.ProcInst:
 			t.Fatalf("%q: the page has a comment or an instruction", text)
-		}
-	}
-	for _, l := range links {
-		if !strings.HasPrefix(l, "#") || !ids[l[1:]] {
-			t.Fatalf("%q: a link leads to %s", text, l)
 		}
 	}
 	sum := sha256.Sum256([]byte(style))

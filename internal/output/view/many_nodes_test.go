@@ -104,20 +104,20 @@ func TestManyNodesKeepWhatDecides(t *testing.T) {
 	p.Recovery.Unfenced = append(p.Recovery.Unfenced, plan.Unfenced{Node: "m4", Address: "10.0.0.14:2377", Acknowledged: true})
 	stepOn(plan.RestoreVolume, "w9").Origin.Node = "old9"
 	lost := stepOn(plan.RemoveNode, "w8")
-	lost.Entry, lost.Reason = "other", "Removes the entry of the lost node old8."
+	lost.Entry, lost.Node, lost.Host = "other", "", "old8"
 	text := planText(view.Screen{}, p) + fleetRun(p,
 		ports.Event{Type: ports.Note, Step: stepOn(plan.Join, "w7").ID, Text: "it joins anew"},
 		ports.Event{Type: ports.StepFailed, Step: stepOn(plan.UpdateNode, "w6").ID, Error: "no leader"})
-	for _, want := range []string{"  RQ121 ", "10.0.0.11:2377", "10.0.0.12:2377", "10.0.0.13:2377", "m4 (10.0.0.14:2377), listed in assume_dead",
-		"ip route add unreachable 10.0.0.11; ip route add unreachable 10.0.0.12; ip route add unreachable 10.0.0.13\n",
-		"2 managers and 21 workers", "from old9 to w9", lost.Reason, "to the swarm\n", "    w7: it joins anew\n", "update-node w6     failed: no leader",
+	for _, want := range []string{"[RQ121]", "10.0.0.11:2377", "10.0.0.12:2377", "10.0.0.13:2377", "m4 (10.0.0.14:2377), listed in assume_dead",
+		"  ip route add unreachable 10.0.0.11\n", "  ip route add unreachable 10.0.0.12\n", "  ip route add unreachable 10.0.0.13\n",
+		"join as a worker (21 steps)", "from old9 to w9", `- node "old8"`, "to the swarm\n", "    w7: it joins anew\n", "update-node w6     failed: no leader",
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("%q does not stand once in:\n%s", want, text)
 		}
 	}
 	p.Fingerprint.Hosts[5].NodeID = "in-a-swarm"
-	if text = planText(view.Screen{}, p); !strings.Contains(text, "restore m2 (destructive)") || strings.Count(text, "RQ121") != 1 {
+	if text = planText(view.Screen{}, p); !strings.Contains(text, "(destructive)") || strings.Count(text, "[RQ121]") != 1 {
 		t.Errorf("a host is not empty, so the steps are shown, with one approval for the managers:\n%s", text)
 	}
 }

@@ -24,7 +24,7 @@ func TestNothing(t *testing.T) {
 	}
 	b.Reset()
 	s.Nothing(&plan.Plan{Unmet: []plan.Unmet{{Code: "RQ209", Goal: "a backup", Reason: "No leader.", Remedy: "Bring it back."}}})
-	if got := b.String(); !strings.HasPrefix(got, "Nothing was done: ") || !strings.Contains(got, "RQ209 a backup") || !strings.Contains(got, "Bring it back.") {
+	if got := b.String(); !strings.HasPrefix(got, "Nothing was done: ") || !strings.Contains(got, "a backup [RQ209]") || !strings.Contains(got, "Bring it back.") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -52,15 +52,12 @@ func TestNothingIsReviewedOnce(t *testing.T) {
 		targets       []string
 		summary, want string
 	}{
-		{[]string{"m1"}, "partial, for m1 alone: nothing to do", "**Partial, for m1 alone: nothing to do.**"},
-		{nil, "no backup is to be deleted", "**Nothing to do: no backup is to be deleted.**"},
+		{[]string{"m1"}, "partial, for m1 alone: nothing to do", "Partial, for m1 alone: nothing to do."},
+		{nil, "no backup is to be deleted", "Nothing to do: no backup is to be deleted."},
 	} {
 		r := Review{Plan: &plan.Plan{Targets: c.targets, Summary: c.summary}}
-		if have := r.markdownHead(); !strings.Contains(have, "\n"+c.want+"\n") {
+		if have := r.Markdown(); strings.Count(have, "\n"+c.want+"\n") != 1 {
 			t.Errorf("got %q", have)
-		}
-		if r.page().Summary != "" {
-			t.Errorf("the page says again %q", r.page().Summary)
 		}
 	}
 }
@@ -73,7 +70,7 @@ func TestAnotherAddressIsToldOfEachNode(t *testing.T) {
 	}
 	var b bytes.Buffer
 	Screen{Out: &b}.Plan(&plan.Plan{Unmet: []plan.Unmet{goal("m4", "192.168.7.24", "10.0.0.14"), goal("m5", "192.168.9.35", "10.0.0.15")}}, "sha256:00")
-	if strings.Count(b.String(), "RQ218") != 2 || !strings.Contains(b.String(), "m5 has the address 192.168.9.35") {
+	if !strings.Contains(b.String(), "m4 has the address 192.168.7.24") || !strings.Contains(b.String(), "m5 has the address 192.168.9.35") {
 		t.Errorf("got %q", b.String())
 	}
 }
@@ -84,16 +81,10 @@ func TestExpiresIsTold(t *testing.T) {
 	p := &plan.Plan{Cluster: "prod", Expires: at, Steps: []plan.Step{{ID: 1, Kind: plan.RestoreVolume, Node: "w1", Risk: plan.Destructive}}}
 	var b bytes.Buffer
 	Screen{Out: &b}.Plan(p, "sha256:00")
-	if !strings.Contains(b.String(), "valid until 2025-03-10 04:00:00 UTC, for one run") {
+	if !strings.Contains(b.String(), "Valid until 2025-03-10 04:00:00 UTC, for one run") {
 		t.Errorf("got %q", b.String())
 	}
-	b.Reset()
-	p.Steps = []plan.Step{{ID: 1, Kind: plan.CreateObjects, Node: "m1", Risk: plan.Safe}}
-	Screen{Out: &b}.Plan(p, "sha256:00")
-	if !strings.Contains(b.String(), "because it brings back what was deleted") {
-		t.Errorf("got %q", b.String())
-	}
-	if got := (Review{Plan: p}).expires(); got != "Valid until 2025-03-10 04:00:00 UTC, for one run." {
+	if got := (Review{Plan: p}).Markdown(); !strings.Contains(got, "Valid until 2025-03-10 04:00:00 UTC, for one run.") {
 		t.Errorf("got %q", got)
 	}
 }

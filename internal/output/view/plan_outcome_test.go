@@ -40,13 +40,14 @@ func TestPlansUnderAPanelFitTheirScreens(t *testing.T) {
 
 func TestAnOutcomeHidesNoLoss(t *testing.T) {
 	p := panelPlan(t, "rollback")
-	p.Steps = append(p.Steps, plan.Step{ID: 90, Kind: plan.Adapt, Reason: "Stops worker."},
-		plan.Step{ID: 91, Kind: plan.StopContainers, Containers: []document.ContainerWork{{Name: "job"}}, Reason: "Leaves job stopped."})
+	p.Steps = append(p.Steps, plan.Step{ID: 90, Kind: plan.Adapt, Adapt: &document.Adaptation{Stopped: []string{"worker"}}, Notice: "A side effect."},
+		plan.Step{ID: 91, Kind: plan.StopContainers, Containers: []document.ContainerWork{{Name: "job"}}})
 	p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.DataReplaced, Text: "The copy is older.", Remedy: "Use the newer one."},
 		plan.Hazard{Code: diag.NotAsItWas, Text: "A volume is lost.", Remedy: "Restore it."}.AsTask(document.TaskMissing))
 	p.Unmet = []plan.Unmet{{Code: diag.PartUnfit, Reason: "A port is taken."}}
-	text := planText(view.Screen{}, p)
-	for _, want := range []string{"Stops worker.", "Leaves job stopped.", "The copy is older. Use the newer one.", "A volume is lost. Restore it.", "A port is taken."} {
+	text := unwrapped(planText(view.Screen{}, p))
+	for _, want := range []string{`"worker" stays stopped`, `"job" stays stopped`, "A side effect.",
+		"The copy is older. Use the newer one.", "A volume is lost [" + diag.NotAsItWas + "] Restore it.", "A port is taken."} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in:\n%s", want, text)
 		}

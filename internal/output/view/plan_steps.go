@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -91,6 +92,8 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 		if codes := stepHazards(v.Plan, step.ID); len(codes) > 0 {
 			text += " See " + words.List(codes) + "."
 		}
+	} else if step.Kind == plan.ArchiveData && step.Data != nil {
+		text = databaseMethods(step.Data.Sources)
 	} else if v.shortAction(step) == "" {
 		_, text, _ = strings.Cut(step.Reason, ". ")
 	}
@@ -103,17 +106,26 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 	for _, c := range slices.Concat(data.Commands, step.DrillCommands) {
 		runs("Runs for "+c.Source+" on "+strings.TrimSuffix(c.Node+" in "+c.Service, " in "), quoted(c.Args))
 	}
-	for _, d := range data.Sources {
-		if step.Kind == plan.ArchiveData && d.Dump != nil && len(d.Dump.Command) > 0 {
-			runs("Dumps "+d.ID()+" in "+d.Dump.Service, quoted(d.Dump.Command))
-		}
-	}
 	if to := step.KeyTo; to != nil && to.Command != "" {
 		runs("Passes the new key to", to.Command)
 	} else if to != nil && !v.isVerbose {
 		details = append(details, layout.Paragraph{Text: "Writes the new key to " + to.File + ", encrypted."})
 	}
 	return append(append(details, v.foundSources(step), v.retention(step.Prune)), v.figures[step.ID]...)
+}
+
+// databaseMethods returns a line for each dump, and for each method by which databases are copied.
+func databaseMethods(sources []plan.DataSource) (text string) {
+	var databases []state.Database
+	for _, d := range lists.Filter(sources, func(d plan.DataSource) bool { return d.LeftOut == "" }) {
+		if databases = append(databases, d.Databases...); d.Dump != nil {
+			text += d.ID() + " is " + diag.Hide(d.Dump.Words()) + ".\n"
+		}
+	}
+	for _, group := range words.Alike(databases, func(d state.Database) string { return d.Method }) {
+		text += "Copies " + words.Few(lists.Set(lists.Map(group, state.Database.Words)), mostRows) + " " + group[0].MethodWords() + ".\n"
+	}
+	return text
 }
 
 // action says in a few words what a step does.

@@ -48,8 +48,7 @@ func TestRecoveryPlanScreens(t *testing.T) {
 	}
 }
 
-// TestHazardsOfOneKindShareTheirRemedy: a backup of many volumes told each time what to do. What needs approval
-// stands alone.
+// TestHazardsOfOneKindShareTheirRemedy: a backup of many volumes told each time what to do.
 func TestHazardsOfOneKindShareTheirRemedy(t *testing.T) {
 	p := forced()
 	written := plan.Hazard{Code: "RQ161", Step: 1, Text: "volume.a may be written to while it is read.", Remedy: "List its services in quiesce."}
@@ -61,8 +60,8 @@ func TestHazardsOfOneKindShareTheirRemedy(t *testing.T) {
 	var out bytes.Buffer
 	view.Screen{Out: &out, Width: 200, Verbose: true}.Plan(p, "sha256:0")
 	for text, times := range map[string]int{
-		"RQ161 (steps 1, 3)\n      volume.a may be written to while it is read. volume.b may be written to while it is read.\n": 1,
-		written.Remedy: 1, "RQ121 (step 2) needs approval": 2,
+		"[RQ161]\n  " + written.Text + "\n  " + other.Text + "\n": 1,
+		written.Remedy: 1, "Needs approval": 1, "The manager at": 2,
 	} {
 		if n := strings.Count(out.String(), text); n != times {
 			t.Errorf("%q stands there %d times, not %d:\n%s", text, n, times, &out)

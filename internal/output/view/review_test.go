@@ -53,7 +53,7 @@ func TestReviews(t *testing.T) {
 // anew for each node.
 func TestReviewNamesEveryManagerOnce(t *testing.T) {
 	r := reviewed(t, "force-unreachable", "RQ121")
-	_, box, _ := strings.Cut(page(t, r), `<div class="note destructive">`)
+	_, box, _ := strings.Cut(page(t, r), "[RQ121]")
 	box, _, _ = strings.Cut(box, "</div>")
 	if !strings.Contains(box, "m2 can&#39;t be reached") || !strings.Contains(box, "m3") {
 		t.Errorf("two managers may still run: %s", box)
@@ -94,7 +94,7 @@ func TestNoKeyInAReview(t *testing.T) {
 func TestReviewWithoutPicture(t *testing.T) {
 	r := reviewed(t, "due")
 	r.Plan.Picture = nil
-	if text := r.Markdown(); strings.Contains(text, "### The cluster") || !strings.Contains(text, "apply -digest "+r.Digest) {
+	if text := r.Markdown(); strings.Contains(text, "<summary>The cluster") || !strings.Contains(text, "apply -digest "+r.Digest) {
 		t.Error(text)
 	}
 	text := page(t, r)
@@ -109,8 +109,8 @@ func TestReviewWithoutPicture(t *testing.T) {
 func TestPageShowsBeforeAndAfterEachStep(t *testing.T) {
 	r := reviewed(t, "force", "RQ120")
 	text := page(t, r)
-	_, steps, _ := strings.Cut(text, `<ol class="steps">`)
-	for i, part := range strings.Split(steps, `<li class="step`)[1:] {
+	_, steps, _ := strings.Cut(text, "Every step with its reason")
+	for i, part := range strings.Split(steps, `<td class="details"`)[1:] {
 		pictures := strings.Count(part, "<svg ")
 		if pictures != 2 && pictures != 0 || strings.Count(part, "<desc>") != pictures {
 			t.Errorf("step %d has %d pictures", i+1, pictures)
@@ -145,7 +145,7 @@ func TestReviewNamesTheCommand(t *testing.T) {
 func TestReviewTellsWhatApproves(t *testing.T) {
 	r := reviewed(t, "force", "RQ120", "step:7")
 	text := r.Markdown()
-	for _, want := range []string{"| with the digest or `-approve=RQ120` |", "| with the digest or `-approve=step:7` |", "| RQ103 | 12 |", "> [!CAUTION]"} {
+	for _, want := range []string{"its digest or `-approve=RQ120,step:7`", "`RQ103`", "```diff\n~ swarm", "> [!CAUTION]"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing:\n%s", want, text)
 		}
@@ -212,13 +212,8 @@ func TestMarkdownIsBounded(t *testing.T) {
 // the others.
 func boundedButWhole(t *testing.T, text string) {
 	t.Helper()
-	if n := strings.Count(text, "| **destructive** |"); n != 5 {
-		t.Errorf("%d of 5 destructive steps are shown", n)
-	}
-	if n := strings.Count(text, "| interrupts |"); n != 10 {
-		t.Errorf("%d of 10 interrupting steps are shown", n)
-	}
-	for _, want := range []string{"of 500 steps (5 destructive, 10 interrupting, 485 safe in all)", "of 500 goals that are not reached", "the graph of the steps", "requeen show FILE"} {
+	for _, want := range []string{"(5 steps, destructive)", "(10 steps, interrupts)", "It is gone with x.",
+		"500 steps, 10 interrupting, 5 destructive, 500 goals not reached", "requeen show -verbose FILE"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing", want)
 		}

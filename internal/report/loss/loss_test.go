@@ -90,9 +90,9 @@ func shop(t *testing.T) team {
 
 // printed returns the lines of a table, with single blanks.
 func printed(list []document.Loss) string {
-	var b strings.Builder
-	view.Screen{Out: &b}.Losses(list, plantest.ObservedAt)
-	return strings.Join(lists.Map(strings.Split(strings.TrimSpace(b.String()), "\n"), func(line string) string { return strings.Join(strings.Fields(line), " ") }), "\n")
+	rows, notes := view.LossRows(list, plantest.ObservedAt, false)
+	table := strings.Join(lists.Map(rows, func(cells []string) string { return strings.Join(cells, " ") }), "\n")
+	return "\n" + strings.Join(append([]string{table}, notes...), "\n! ")
 }
 
 func TestRows(t *testing.T) {
@@ -187,7 +187,7 @@ func TestChanges(t *testing.T) {
 			if slices.ContainsFunc(p.IfLost, func(l document.Loss) bool { return l.Obstacle != nil }) {
 				t.Errorf("a way back is in doubt:\n%s", printed(p.IfLost))
 			}
-			if comment := (view.Review{Plan: p}).Markdown(); strings.Contains(comment, "| if lost |") != (c.want != "") {
+			if comment := (view.Review{Plan: p}).Markdown(); strings.Contains(comment, " Losing ") != (c.want != "") {
 				t.Errorf("the comment:\n%s", comment)
 			}
 		})

@@ -77,9 +77,23 @@ func (r *Run) applyAndAsk() []finding {
 		if !strings.Contains(text, "Error:") {
 			text = applied.Stdout
 		}
-		problems = append(problems, finding{Code: codePattern.FindString(text), Text: text, Remedy: text})
+		problems = append(problems, finding{Code: codePattern.FindString(text), Text: text, Remedy: unwrap(text)})
 	}
 	return problems
+}
+
+// unwrap joins the lines of each paragraph. A command on its own line keeps its line end.
+func unwrap(output string) string {
+	var b strings.Builder
+	for line := range strings.Lines(output) {
+		line = strings.TrimSpace(line)
+		if line == "" || strings.HasPrefix(line, "docker ") || strings.HasPrefix(line, "requeen ") {
+			b.WriteString("\n" + line + "\n")
+		} else {
+			b.WriteString(" " + line)
+		}
+	}
+	return b.String()
 }
 
 // remedyPattern matches a command up to the end of its sentence, or a line of HCL.

@@ -159,7 +159,7 @@ var deletionAdvice = regexp.MustCompile(`(?:docker volume rm|rm -rf?|, empty) ([
 
 // checkDeletionAdvice checks the part of invariant 4 that needs no command to be typed.
 func (r *Run) checkDeletionAdvice() {
-	for _, match := range deletionAdvice.FindAllStringSubmatch(r.last.output(), -1) {
+	for _, match := range deletionAdvice.FindAllStringSubmatch(unwrap(r.last.output()), -1) {
 		for _, s := range r.services {
 			if s.isDurable() && (match[1] == s.volume() || match[1] == s.directory()) {
 				r.report(UnsafeAdvice, s, "deletion", "the output recommends deleting data: "+match[0])

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/plan"
@@ -44,7 +44,7 @@ func TestServerRecoveryFits35Lines(t *testing.T) {
 	if strings.Contains(text, "destructive") || strings.Contains(text, "quorum") || strings.Contains(text, "stops its engine") {
 		t.Errorf("an empty host loses nothing, and a single server has no quorum to keep:\n%s", text)
 	}
-	verbose := planText(view.Screen{Verbose: true}, p)
+	verbose := unwrapped(planText(view.Screen{Verbose: true}, p))
 	for _, step := range p.Steps {
 		if !strings.Contains(verbose, step.Reason) {
 			t.Errorf("-verbose lacks step %d", step.ID)
@@ -64,7 +64,7 @@ func TestServerRecoveryWithAnHourlyBackupFits35Lines(t *testing.T) {
 	}
 	p.Hazards = append(p.Hazards, plan.Hazard{Code: "RQ153", Text: "app01 and app17 come from backup " + hourly + "."})
 	text := planText(view.Screen{Width: 80}, p)
-	if strings.Count(text, "\n") > 35 || !strings.Contains(strings.Join(strings.Fields(text), " "), "app01 and app17 as of 2026-12-28 08:25 UTC (3 min ago), from backup "+hourly) {
+	if strings.Count(text, "\n") > 35 || !regexp.MustCompile("Restored from backup "+hourly+`(.+\n)+.*app01(.+\n)*.*app17`).MatchString(text) {
 		t.Errorf("the plan is too long, or does not name the hourly backup:\n%s", text)
 	}
 }
@@ -89,12 +89,11 @@ func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 		p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.DataReplaced, Step: step.ID, Node: step.Node, Remedy: "Approve it.",
 			Text: fmt.Sprintf("The current data of volume %q on m1 are replaced. %s", step.DataRestore.Volume, fate)})
 	}
-	text := planText(view.Screen{}, p)
+	text := unwrapped(planText(view.Screen{}, p))
 	for _, want := range []string{
-		"restore 45 volumes (destructive): From backups ", "20 directories and 20 images: From", "volume.app01_db: From w1 to m1.\n", "20250101T000000Z-0a1b2c", "3. restore m1 (destructive)",
-		"44 sources: They are moved aside, not deleted.\n", "volume.app17_state1: What an earlier restore set aside is deleted.\n",
-		"RQ135 (45 steps) needs approval\n", " and volume.app20_uploads1.\n",
-		"The current data of volume \"app17_state1\" on m1 are replaced. What an earlier restore set aside is deleted.\n",
+		"restore 45 volumes (45 steps, destructive)", "+ 20 directories and 20 images", "~ volume.app01_db replaced on m1, from w1",
+		"20250101T000000Z-0a1b2c", "old one aside (destructive)", "They are moved aside, not deleted.", "[RQ135]", " and volume.app20_uploads1.",
+		`The current data of volume "app17_state1" on m1 are replaced. What an earlier restore set aside is deleted.`,
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("%q does not stand once in:\n%s", want, text)
@@ -102,44 +101,47 @@ func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 	}
 }
 
-func TestStepsThatDifferInTheirNodesAreOneEntry(t *testing.T) {
+func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+func TestEqualChangesAndProblemsAppearOnce(t *testing.T) {
 	p := &plan.Plan{}
 	for i, label := range []string{"ssd", "ssd", "hdd", "ssd", "ssd"} {
-		node := fmt.Sprintf("w%d", i+1)
-		p.Steps = append(p.Steps, plan.Step{ID: i + 1, Kind: plan.UpdateNode, Node: node, Risk: plan.Safe, Reason: "Gives " + node + " the label disk=" + label + "."})
+		node, source := fmt.Sprint("w", i+1), fmt.Sprint("volume.data", i+1)
+		p.Steps = append(p.Steps, plan.Step{ID: i + 1, Kind: plan.UpdateNode, Node: node, Risk: plan.Safe,
+			OldNode: &plan.NodeChange{}, Change: &plan.NodeChange{Labels: map[string]string{"disk": label}}})
+		p.Unmet = append(p.Unmet, plan.Unmet{Code: diag.DataUnfit, Goal: source + " is restored", Reason: source + " has no node.",
+			Remedy: "To do without it: requeen plan -exclude=" + source})
 	}
-	want := "   1. update-node w1: Gives w1 the label disk=ssd. The same is true for w2, w4 and w5.\n   3. update-node w3: Gives w3 the label disk=hdd.\n"
-	if text := planText(view.Screen{}, p); !strings.Contains(text, want) {
-		t.Errorf("want\n%s\nin\n%s", want, text)
-	}
+	golden(t, filepath.Join("testdata", "plan", "equal.txt"), planText(view.Screen{}, p))
 }
 
-// Of every plan of the planner's own cases: each hazard is there, and nothing stands between the approvals and the digest.
-func TestShortPlansEndWithTheirDecisions(t *testing.T) {
+// Each of the planner's own cases fits a log, shows its hazards, and asks for the approvals that apply needs.
+func TestPlansHideNoDecision(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join("..", "..", "..", "plan", "testdata", "*", "plan.json"))
 	if err != nil || len(files) == 0 {
 		t.Fatal(len(files), err)
 	}
-	heads := regexp.MustCompile(`(?m)^(\S[^:\n]*):`)
+	commands := regexp.MustCompile(`(?m)^ +(requeen|docker|systemctl|mv) .*`)
 	for _, file := range files {
-		p, _, err := planfile.Read(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		text := planText(view.Screen{}, p)
+		p := reviewed(t, filepath.Base(filepath.Dir(file))).Plan
+		text, verbose := planText(view.Screen{}, p), planText(view.Screen{Verbose: true}, p)
+		fits(t, file, commands.ReplaceAllString(text+verbose, ""), 100)
 		for _, h := range p.Hazards {
-			isShown := strings.Contains(text, "  "+h.Code) && (h.Node != "" || strings.Contains(text, h.Text))
-			if isShown == (h.Code == diag.ContainersPaused) {
+			if isShown := strings.Contains(text, "["+h.Code+"]"); isShown == (h.Code == diag.ContainersPaused) {
 				t.Errorf("%s: %s is shown: %v\n%s", file, h.Code, isShown, text)
 			}
 		}
-		_, decisions, _ := strings.Cut(text, "\nTo decide:\n")
-		asked := strings.Count(planText(view.Screen{Verbose: true}, p), "needs approval\n")
-		if have := strings.Count(decisions, "needs approval\n"); (have > 0) != (asked > 0) || have != strings.Count(text, "needs approval\n") {
-			t.Errorf("%s: the approvals do not all stand under To decide:\n%s", file, text)
+		approvals := apply.NeedsApproval(p)
+		_, decisions, asks := strings.Cut(text, "\nNeeds approval: ")
+		hasFlag := strings.Contains(decisions, "-approve="+strings.Join(approvals, ",")+"\n")
+		if asks != (len(approvals) > 0) || hasFlag != asks || strings.Contains(decisions, "\nGoal") {
+			t.Errorf("%s does not end with the approvals %v:\n%s", file, approvals, text)
 		}
-		if after := heads.FindAllString(decisions, -1); asked > 0 && !slices.Equal(after, []string{"Digest:"}) {
-			t.Errorf("%s: %q follow the decisions", file, after)
-		}
+	}
+}
+
+func TestDiffsHaveOldAndNewValues(t *testing.T) {
+	for _, name := range []string{"shape-availability", "shape-labels", "shape-prune", "reshape-settings", "reshape-swap", "schedule-moved"} {
+		golden(t, filepath.Join("testdata", "plan", name+".txt"), planText(view.Screen{}, reviewed(t, name).Plan))
 	}
 }
