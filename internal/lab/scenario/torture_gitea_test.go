@@ -75,7 +75,7 @@ func (m *team) joinsWorker() {
 	host, err := m.lab.AddNode(m.ctx, "worker")
 	must(m.t, err)
 	m.rewrite(`\z`, fmt.Sprintf("\nnode \"w1\" {\nlabels = {} # w1\n\naddress = %q\nrole = \"worker\"\n\navailability = \"active\" # w1\n}\n", host.Address))
-	m.merge("Add a worker", "", "| join | `w1` |")
+	m.merge("Add a worker", "", `+ node "w1" joins`)
 	m.hasWorker("ready active map[]")
 }
 

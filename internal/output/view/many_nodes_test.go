@@ -104,13 +104,13 @@ func TestManyNodesKeepWhatDecides(t *testing.T) {
 	p.Recovery.Unfenced = append(p.Recovery.Unfenced, plan.Unfenced{Node: "m4", Address: "10.0.0.14:2377", Acknowledged: true})
 	stepOn(plan.RestoreVolume, "w9").Origin.Node = "old9"
 	lost := stepOn(plan.RemoveNode, "w8")
-	lost.Entry, lost.Node, lost.Host = "other", "", "old8"
+	lost.Entry, lost.Node = "old8", "m2"
 	text := planText(view.Screen{}, p) + fleetRun(p,
 		ports.Event{Type: ports.Note, Step: stepOn(plan.Join, "w7").ID, Text: "it joins anew"},
 		ports.Event{Type: ports.StepFailed, Step: stepOn(plan.UpdateNode, "w6").ID, Error: "no leader"})
 	for _, want := range []string{"[RQ121]", "10.0.0.11:2377", "10.0.0.12:2377", "10.0.0.13:2377", "m4 (10.0.0.14:2377), listed in assume_dead",
 		"  ip route add unreachable 10.0.0.11\n", "  ip route add unreachable 10.0.0.12\n", "  ip route add unreachable 10.0.0.13\n",
-		"join as a worker (21 steps)", "from old9 to w9", `- node "old8"`, "to the swarm\n", "    w7: it joins anew\n", "update-node w6     failed: no leader",
+		"join as a worker (21 steps)", "from old9 to w9", "replaces the old entry old8", "to the swarm\n", "    w7: it joins anew\n", "update-node w6     failed: no leader",
 	} {
 		if strings.Count(text, want) != 1 {
 			t.Errorf("%q does not stand once in:\n%s", want, text)

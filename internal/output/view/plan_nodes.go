@@ -60,20 +60,22 @@ func nodeChange(steps []plan.Step) layout.Change {
 			}
 		}
 	}
-	removal := lists.Find(steps, func(s plan.Step) bool { return s.Kind == plan.RemoveNode })
+	removals := lists.Filter(steps, func(s plan.Step) bool { return s.Kind == plan.RemoveNode })
 	if i := slices.IndexFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join != nil }); i >= 0 {
 		join := steps[i].Join
 		c.Action, c.Note = layout.Add, "joins as a "+join.Role
 		if join.Keep {
 			c.Action, c.Note = layout.Update, "rejoins as a "+join.Role+", and keeps its node ID"
 		}
-		if removal.Kind != "" {
-			c.Note += "; its old entry is removed"
+		if len(removals) > 0 {
+			c.Note += ", and replaces " + words.Count(len(removals), "old entry", "old entries")
 		}
 		set(nodeAttributes(nil, &document.NodeChange{Availability: join.Availability, Labels: join.Labels})...)
-		steps = lists.Filter(steps[i:], func(s plan.Step) bool { return s.Entry == "" || s.Entry != removal.Entry })
-	} else if removal.Kind != "" {
-		return changeOf(layout.Remove, c.Subject, "entry "+removal.Entry+" is removed from the swarm")
+		steps = lists.Filter(steps[i:], func(s plan.Step) bool { return s.Entry == "" })
+	} else if len(removals) > 0 && removals[0].Risk == plan.Safe { // the host stays, under another ID
+		return changeOf(layout.Update, c.Subject, "replaces the old entry "+removals[0].Entry)
+	} else if len(removals) > 0 {
+		return changeOf(layout.Remove, c.Subject, "entry "+removals[0].Entry+" is removed from the swarm")
 	}
 	manager, worker := strconv.Quote(state.RoleManager), strconv.Quote(state.RoleWorker)
 	for _, step := range steps {

@@ -99,12 +99,11 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 	}
 	details := []layout.Block{layout.Paragraph{Text: text}, layout.Code(diag.Hide(step.Command))}
 	runs := func(label, command string) {
-		details = append(details, layout.Paragraph{Text: label + ":\n$ " + plain(diag.Hide(command))})
+		details = append(details, layout.Paragraph{Text: commandText(label, command)})
 	}
-	quoted := func(args []string) string { return strings.Join(lists.Map(args, words.Argument), " ") }
 	data := cmp.Or(step.Data, &plan.DataWork{})
 	for _, c := range slices.Concat(data.Commands, step.DrillCommands) {
-		runs("Runs for "+c.Source+" on "+strings.TrimSuffix(c.Node+" in "+c.Service, " in "), quoted(c.Args))
+		runs("Runs for "+c.Source+" on "+strings.TrimSuffix(c.Node+" in "+c.Service, " in "), commandLine(c.Args))
 	}
 	if to := step.KeyTo; to != nil && to.Command != "" {
 		runs("Passes the new key to", to.Command)
@@ -114,16 +113,24 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 	return append(append(details, v.foundSources(step), v.retention(step.Prune)), v.figures[step.ID]...)
 }
 
+func commandText(label, command string) string {
+	return label + ":\n$ " + plain(diag.Hide(command)) + "\n"
+}
+
+func commandLine(args []string) string { return strings.Join(lists.Map(args, words.Argument), " ") }
+
 // databaseMethods returns a line for each dump, and for each method by which databases are copied.
 func databaseMethods(sources []plan.DataSource) (text string) {
 	var databases []state.Database
 	for _, d := range lists.Filter(sources, func(d plan.DataSource) bool { return d.LeftOut == "" }) {
-		if databases = append(databases, d.Databases...); d.Dump != nil {
-			text += d.ID() + " is " + diag.Hide(d.Dump.Words()) + ".\n"
+		if databases = append(databases, d.Databases...); d.Dump != nil && d.Dump.Kind != "" {
+			text += d.ID() + " is " + d.Dump.Words() + ".\n"
+		} else if d.Dump != nil {
+			text += commandText("Dumps "+d.ID()+" in "+d.Dump.Service, commandLine(d.Dump.Command))
 		}
 	}
 	for _, group := range words.Alike(databases, func(d state.Database) string { return d.Method }) {
-		text += "Copies " + words.Few(lists.Set(lists.Map(group, state.Database.Words)), mostRows) + " " + group[0].MethodWords() + ".\n"
+		text += "Copies " + words.Few(lists.AppendNew(nil, lists.Map(group, state.Database.Words)...), mostRows) + " " + group[0].MethodWords() + ".\n"
 	}
 	return text
 }
@@ -181,6 +188,8 @@ func (v planView) shortAction(step plan.Step) string {
 		return "boot the backup on " + step.Drill + ", and store it"
 	case step.Kind == plan.Verify:
 		return "check the backup, and store it"
+	case step.Kind == plan.RemoveNode && step.Risk == plan.Safe:
+		return "remove an old node entry"
 	case step.Kind == plan.Join:
 		return "join as a " + cmp.Or(step.Role(), "node")
 	case step.Kind == plan.Rebalance:
