@@ -136,7 +136,8 @@ func (v planView) total() layout.Block {
 	}
 	parts := slices.Concat([]string{words.Count(len(v.Steps), "step", "steps")},
 		countIfAny(count(plan.Interrupts), "interrupting", "interrupting"), countIfAny(deleted, "backup to delete", "backups to delete"))
-	if n := count(plan.Destructive); n > 0 || len(v.Steps) > 0 && deleted+len(v.approvals) == 0 {
+	losesNothing := len(v.Steps) > 0 && deleted+len(v.approvals) == 0 && !v.LessensProtection()
+	if n := count(plan.Destructive); n > 0 || losesNothing {
 		parts = append(parts, fmt.Sprint(n, " destructive"))
 	}
 	parts = append(parts, countIfAny(len(v.Unmet), "goal not reached", "goals not reached")...)

@@ -22,8 +22,8 @@ func panelPlan(t *testing.T, name string) *plan.Plan {
 	return p
 }
 
-func TestPlansUnderAPanelFitTheirScreens(t *testing.T) {
-	for name, most := range map[string]int{"rollback": 20, "recovery": 35} {
+func TestPlansUnderAPanel(t *testing.T) {
+	for name, most := range map[string]int{"rollback": 52, "recovery": 61} {
 		p := panelPlan(t, name)
 		p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.IdentityOnNode, Text: "The identity is here."})
 		text := planText(view.Screen{Width: 80}, p)

@@ -153,7 +153,7 @@ var stepActions = map[plan.Kind]string{
 	plan.Fence:            "stop Docker, and move any swarm state aside",
 	plan.Save:             "store a safety copy of the swarm state",
 	plan.Prepare:          "build the new swarm state",
-	plan.Restore:          "install that state, and move any old one aside",
+	plan.Restore:          "install the new state, move any old one aside",
 	plan.Init:             "start the new cluster",
 	plan.RemoveNode:       "remove the node entry",
 	plan.UpdateNode:       "set labels and availability",

@@ -55,7 +55,8 @@ func recoveryDetails(r *plan.Recovery) layout.Block {
 
 // survivors compares the managers from which a new cluster could be made.
 func (v planView) survivors() layout.Block {
-	if v.Recovery == nil {
+	isInHazard := slices.ContainsFunc(v.Hazards, func(h plan.Hazard) bool { return h.Code == diag.StateReplaced })
+	if v.Recovery == nil || isInHazard && !v.isVerbose {
 		return nil
 	}
 	return titled("Surviving managers", layout.Table{Rows: lists.Map(v.Recovery.Survivors, func(s plan.Survivor) layout.Row {
