@@ -44,7 +44,7 @@ func TestASavedPlanRepeatsItsVariables(t *testing.T) {
 		t.Errorf("exit %d, and the command has the words %q (%v):\n%s", status, words, err, errOut)
 	}
 	_, comment, _ := typed("show", "-format=markdown", "a.plan")
-	if !strings.Contains(comment, "## requeen plan: `prod` with `vars/staging.rqvars`, `note=it's two words`\n") || !strings.Contains(comment, command) {
+	if !strings.Contains(comment, "## requeen plan: `prod` with `vars/staging.rqvars` and `note=it's two words`\n") || !strings.Contains(comment, command) {
 		t.Errorf("the comment lacks the variables:\n%s", comment)
 	}
 	if file, err := os.ReadFile("a.plan"); err != nil || strings.Contains(string(file)+errOut+comment, "hush") {

@@ -74,7 +74,7 @@ func hasTrouble(p *plan.Plan) bool {
 
 // impact returns what the plan does to applications, to the quorum, and to the cost of losing a host.
 func (v planView) impact() layout.Block {
-	return titled("Impact", v.forecast(), slices.Concat(v.quorum(), v.unfenced(), lossDiff(v.IfLost, v.PlannedAt)),
+	return titled("Impact", slices.Concat(v.forecast(), v.quorum(), v.unfenced(), lossDiff(v.IfLost, v.PlannedAt)),
 		layout.Paragraph{Label: "Traffic", Text: v.traffic})
 }
 
@@ -84,7 +84,8 @@ func (v planView) forecast() (diff layout.Diff) {
 	if v.isCompact {
 		room = 0
 	}
-	for _, group := range words.Alike(forecastsOf(v.Plan), func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }) {
+	news := lists.Filter(forecastsOf(v.Plan), func(f plan.Forecast) bool { return f.Refused || !v.isCurrentProblem(f.Name+" "+f.Text, f.Remedy) })
+	for _, group := range words.Alike(news, func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }) {
 		f, action, most := group[0], layout.Update, mostRows
 		switch {
 		case f.Outcome.IsTrouble():
@@ -110,8 +111,11 @@ func (v planView) forecast() (diff layout.Diff) {
 		if f.Refused {
 			text += " So the change is refused."
 		}
+		if !slices.ContainsFunc(v.Unmet, func(u plan.Unmet) bool { return u.Remedy == f.Remedy }) {
+			text += "\n" + f.Remedy
+		}
 		subjects := lists.Map(group, func(f plan.Forecast) string { return f.Name })
-		diff = append(diff, changeOf(action, words.Few(subjects, most), text+"\n"+f.Remedy))
+		diff = append(diff, changeOf(action, words.Few(subjects, most), text))
 	}
 	if omitted > 0 {
 		diff = append(diff, changeOf(layout.Update, "", words.Count(omitted, "more service", "more services")+" (to see all: -verbose)"))

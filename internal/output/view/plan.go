@@ -59,7 +59,7 @@ func (v planView) body() layout.Document {
 		layout.Document{v.header(), titled("Current problems", troubleDiff(v.Troubles, "", !v.isVerbose && !v.isReview))},
 		v.changes(),
 		layout.Document{v.survivors(), v.impact(), v.steps()},
-		v.warnings(), layout.Document{v.partial()}, unmetGoals(v.Unmet, v.isVerbose), v.decisions())
+		v.warnings(), layout.Document{v.partial()}, v.unmet(), v.decisions())
 }
 
 var soleQuorum = regexp.MustCompile(`; 1 of 1 manager is reachable, quorum 1`)

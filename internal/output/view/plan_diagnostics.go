@@ -53,6 +53,15 @@ func messageBody(group []message, namesAll bool) (texts []string, remedy layout.
 	return texts, layout.Lines(layout.Paragraph{Text: text}, layout.Code(strings.Trim(strings.Join(hcl, "\n"), "\n")))
 }
 
+func (v planView) unmet() layout.Document {
+	return unmetGoals(lists.Map(v.Unmet, func(u plan.Unmet) plan.Unmet {
+		if !v.isVerbose && v.isCurrentProblem(u.Reason, u.Remedy) {
+			u.Reason, u.Remedy = "See the current problems above.", ""
+		}
+		return u
+	}), v.isVerbose)
+}
+
 // unmetGoals returns a diagnostic for each problem that keeps the plan from a goal.
 func unmetGoals(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document) {
 	messages := lists.Map(list, func(u plan.Unmet) message {

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/planfile"
 )
 
@@ -112,6 +113,10 @@ func TestEqualChangesAndProblemsAppearOnce(t *testing.T) {
 		p.Unmet = append(p.Unmet, plan.Unmet{Code: diag.DataUnfit, Goal: source + " is restored", Reason: source + " has no node.",
 			Remedy: "To do without it: requeen plan -exclude=" + source})
 	}
+	const text, remedy = "runs on w2 without its data.", "Send it back."
+	p.Troubles = []document.Trouble{{Name: "shop", Text: text, Remedy: remedy, Fails: true}}
+	p.Applications = []plan.Forecast{{Name: "shop", Outcome: document.WithoutData, Text: text, Remedy: remedy}}
+	p.Unmet = append(p.Unmet, plan.Unmet{Code: diag.DataLeftBehind, Goal: "run shop with its data", Reason: "shop " + text, Remedy: remedy})
 	golden(t, filepath.Join("testdata", "plan", "equal.txt"), planText(view.Screen{}, p))
 }
 
