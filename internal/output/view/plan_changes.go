@@ -51,7 +51,9 @@ func (v planView) swarmChanges() (diff layout.Diff) {
 		diff = append(diff, changeOf(layout.Remove, blockName("service", name), "unless the restored swarm has it"))
 	}
 	if m := v.Move; m.IsCutOver() {
-		diff = append(diff, changeOf(layout.Update, "applications and their data", "",
+		moving := lists.Filter(v.Applications, func(f plan.Forecast) bool { return f.Outcome == document.Moves })
+		subject := words.Few(lists.Map(moving, func(f plan.Forecast) string { return f.Name }), mostRows)
+		diff = append(diff, changeOf(layout.Update, cmp.Or(subject, "applications"), "",
 			layout.Attribute{Name: "node", Old: words.List(m.From), New: words.List(m.To)}))
 		for _, c := range m.SetAside {
 			diff = append(diff, changeOf(layout.Remove, c.Source+" on "+c.Node, "is set aside, not deleted"))

@@ -182,6 +182,8 @@ func (v planView) shortAction(step plan.Step) string {
 	switch {
 	case step.Kind.HoldsEngine() && host.NodeID+host.ClusterID == "" && v.risk(step) == plan.Safe:
 		return "make sure that it runs no old swarm"
+	case step.Kind == plan.Resume && step.RestoresData() && v.Recovery == nil && !slices.ContainsFunc(v.Steps, plan.Step.RestoresSource):
+		return "" // it may end an interrupted restore without its data
 	case step.Kind == plan.Start && step.Risk == plan.Interrupts:
 		return "restart Docker"
 	case step.Kind == plan.Verify && step.Drill != "":
