@@ -15,7 +15,7 @@ import (
 // TestTheReasonsAreThoseOfTheListThatIsShown: a backup is due, too, so that requeen plan -json would tell of another
 // list than backup prune has shown.
 func TestTheReasonsAreThoseOfTheListThatIsShown(t *testing.T) {
-	const asks = "To see the reason for each backup: "
+	const asks = "To see the reason for each backup:\n        "
 	for _, c := range goldenCases(t) {
 		if c.name != "prune" {
 			continue
@@ -44,7 +44,7 @@ func TestTheReasonsAreThoseOfTheListThatIsShown(t *testing.T) {
 				err = s.Plan(t.Context(), PlanOptions{})
 			}
 			_, have, _ := strings.Cut(said.String(), asks)
-			if err != nil || !strings.Contains(said.String(), "Deleted:") || !strings.HasPrefix(have, want) || want == "" && have != "" {
+			if err != nil || !strings.Contains(said.String(), "  - backups ") || !strings.HasPrefix(have, want) || want == "" && have != "" {
 				t.Errorf("%s: %v\n%s", name, err, said.String())
 			}
 		}

@@ -4,7 +4,6 @@ package scenario
 
 import (
 	"bufio"
-	"cmp"
 	"fmt"
 	"io"
 	"os/exec"
