@@ -55,7 +55,7 @@ A second Ctrl-C ends at once; the host then restarts its manager by itself.
 
 Exit status: 1 after an error, if a goal is not reached, if an application that this or
 an earlier run has changed is not as planned, or if a service runs without its data.
-Otherwise 0. The last line names services that are down for their own reasons.
+Otherwise 0. The last line gives the result, and names what still needs attention.
 A recovery or a restore does not fail for a backup or a node that it leaves for later.`,
 		Annotations: map[string]string{more: applyMore},
 		Example: `  requeen apply

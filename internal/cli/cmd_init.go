@@ -327,7 +327,7 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 		}
 	}
 	path := filepath.Join(f.out, initFile)
-	fmt.Fprintf(a.Out, "Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
+	a.Sayf("Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
 	if !in.ForRecovery {
 		terminal.WideScreen(a.Out).FirstSources(used)
 		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, lastingAdvice(made.Config, managers)...)
@@ -336,7 +336,7 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 		}
 		name := made.Config.Backups[0].Repository
 		notes = append(notes, safetyFromHere(name, a.schedule.ProbeSafety(ctx, made.Config, name)))
-		_, _ = fmt.Fprintf(a.Out, "%s\n\n", strings.Join(notes, "\n"))
+		a.Sayf("%s\n\n", strings.Join(notes, "\n"))
 	}
 	chdir := ""
 	if filepath.Clean(f.out) != "." {
@@ -348,11 +348,11 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 		step++
 	}
 	if note := repositoryNote(made.Config); note != "" {
-		_, _ = fmt.Fprintf(a.Out, "%s\n\n", note)
+		a.Sayf("%s\n\n", note)
 	}
 	fmt.Fprintln(a.Out, "Next:")
 	if f.identity != "" {
-		next("keep a copy of %s off the swarm, as in a password manager: without it no backup can be opened", f.identity)
+		next("keep a copy of %s off the swarm,\n     as in a password manager: without it no backup can be opened", f.identity)
 	}
 	for _, name := range []string{f.notify, f.heartbeat} {
 		if name != "" && os.Getenv(name) == "" {

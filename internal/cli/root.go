@@ -107,7 +107,7 @@ func (a *app) finish(err error) int {
 	case errors.As(err, &status):
 		return int(status)
 	case errors.Is(err, apply.ErrInterrupted):
-		fmt.Fprintln(a.Err, err)
+		a.Noticef("%v", err)
 		return diag.ExitInterrupted
 	}
 	terminal.ScreenOf(a.Err).Diagnostics(terminal.Explain(err))

@@ -6,14 +6,18 @@ import (
 )
 
 const (
-	program = `(?:requeen (?:-chdir=|(?:abandon|apply|backup|force-unlock|host|init|node|plan|show|status)\b)|(?:docker|systemctl|journalctl|timedatectl|sudo|mv|ip route|sed -i|echo dockremap:\S+|ss -lntup) )`
+	program = `(?:requeen (?:-chdir=|(?:abandon|apply|backup|explain|fmt|force-unlock|host|init|keygen|node|notify|observe|plan|show|status|validate)\b)|` +
+		`(?:age -d|apt(?:-get)? install|ctr -n|mkdir -p|rm|ssh -L|ssh-keygen -[tR]) |` +
+		`(?:docker|systemctl|journalctl|timedatectl|sudo|mv|ip route|sed -i|echo dockremap:\S+|ss -lntup) )`
+	// setting is a list or a block of HCL.
+	setting = `\w+ = \[[^\]\n]*\]|\w+ \{[^{}\n]*\}`
 	// arguments ends as early as it can. Punctuation belongs to it inside a word or quotes, and before a further program.
 	arguments = `(?:'[^']*'|"[^"]*"|\\.|[^'"()\\\n])*?`
 )
 
 var (
 	// offeredCommand matches a command that begins a text or follows a colon, "then", "run" or "type", up to the end of its clause.
-	offeredCommand = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) |^or )(` + program + arguments + `(?:; ` + program + arguments + `)*)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
+	offeredCommand = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) |^or )(` + program + arguments + `(?:; ` + program + arguments + `)*|` + setting + `)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
 	inParentheses  = regexp.MustCompile(`\(([^()]+)\)`)
 	// sentenceWord shows that a clause only speaks of a command, as in "requeen plan shows how".
 	sentenceWord = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)

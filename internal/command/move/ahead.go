@@ -29,11 +29,11 @@ func (s *Mover) CopyAhead(ctx context.Context, p *plan.Plan) error {
 	if m == nil || g.before.moveRecord().IsOpen() {
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveUnfit, Summary: "Nothing was copied ahead", Detail: "The swarm has changed since the plan was made.", Remedy: "requeen apply"}
 	}
-	s.Printf("\nThe copy ahead to %s follows.\n", words.Some(m.Targets()))
+	s.Sayf("\nThe copy ahead to %s follows.\n", words.Some(m.Targets()))
 	if _, err := g.copyAndCheck(ctx, &m.Move); err != nil {
 		return err
 	}
-	s.Printf("\nNothing runs on the new side yet. To copy what changes, apply again. To move:\n  %s\n", view.Typed(s.Chdir, "apply -cut-over"))
+	s.Sayf("\nNothing runs on the new side yet. To copy what changes, apply again. To move:\n$ %s\n", view.Typed(s.Chdir, "apply -cut-over"))
 	return nil
 }
 

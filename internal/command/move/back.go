@@ -66,7 +66,7 @@ func (s *Mover) confirmOff(ctx context.Context, m *state.Move) ([]string, error)
 	if len(silent) == 0 {
 		return nil, nil
 	}
-	s.Printf("  %s does not answer or is not declared, so requeen can't stop it. If it runs, both sides will.\n", words.List(silent))
+	s.Sayf("  %s does not answer or is not declared, so requeen can't stop it. If it runs, both sides will.\n", words.List(silent))
 	if s.AutoApprove && !m.IsDecided() {
 		return silent, nil
 	}
@@ -161,9 +161,9 @@ func (s *Mover) AbandonMove(ctx context.Context, isForced bool) (bool, error) {
 		return false, nil
 	}
 	old, next := words.Some(m.Origins()), words.Some(m.Targets())
-	s.Printf("The cut-over from %s to %s: requeen starts the applications on %[1]s again, with the data that they had there.\n", old, next)
+	s.Sayf("The cut-over from %s to %s: requeen starts the applications on %[1]s again, with the data that they had there.\n", old, next)
 	if m.HasStarted {
-		s.Printf("  It first stops them on %s. What was written there since the cut-over stays in its volumes, and does not come back.\n", next)
+		s.Sayf("  It first stops them on %s. What was written there since the cut-over stays in its volumes, and does not come back.\n", next)
 	}
 	var areOff []string
 	if isForced && m.HasStarted {
@@ -192,7 +192,7 @@ func (s *Mover) AbandonMove(ctx context.Context, isForced bool) (bool, error) {
 		if c.trouble != nil {
 			return withCause(fmt.Sprintf("The move is given up, but not all is as it was on %s", old), c.trouble, "to see how it stands: requeen status")
 		}
-		s.Printf("\nThe applications run on %s again. If DNS points to %s, change it back.\n", old, next)
+		s.Sayf("\nThe applications run on %s again. If DNS points to %s, change it back.\n", old, next)
 		return nil
 	})
 }

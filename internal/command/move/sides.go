@@ -133,9 +133,9 @@ func (c *cutOver) begin(kind plan.Kind) {
 	c.current, c.hasStepFailed = kind, false
 	c.emitStep(apply.StepStarted)
 	if at := slices.IndexFunc(c.reviewed.Steps, func(s plan.Step) bool { return s.Kind == kind }); at >= 0 {
-		c.before.Printf("\nStep %d of %d: %s %s\n", at+1, len(c.reviewed.Steps), kind.Word(), c.reviewed.Steps[at].Node)
+		c.before.Sayf("\nStep %d of %d: %s %s\n", at+1, len(c.reviewed.Steps), kind.Word(), c.reviewed.Steps[at].Node)
 	} else if kind == plan.GoBack {
-		c.before.Printf("\nBack to the old side.\n")
+		c.before.Sayf("\nBack to the old side.\n")
 	}
 }
 
@@ -154,5 +154,5 @@ func (c *cutOver) emit(e apply.Event) {
 
 func (c *cutOver) note(text string) {
 	c.emit(apply.Event{Type: apply.Note, Text: text})
-	c.before.Printf("  %s\n", text)
+	c.before.Sayf("  %s\n", text)
 }

@@ -178,7 +178,7 @@ func (s *Session) giveUpOnHosts(ctx context.Context, left []cluster.LeftRecovery
 	world := effects.New(s.Effects())
 	repositories := lists.Map(s.cfg.Repositories, func(r schema.Repository) string { return r.Name })
 	token, release, err := s.LockAll(ctx, world.Locks, st, "abandon", repositories, func(name string, err error) bool {
-		fmt.Fprintf(s.Err, "Continuing without the lock of repository %q: %v\n", name, err)
+		s.Noticef("Continuing without the lock of repository %q: %v\n", name, err)
 		return true
 	})
 	defer release()
@@ -227,7 +227,7 @@ func (s *Session) ReportUnseen(st *state.State, nodes []string) bool {
 		}
 		if h.Looked == state.Present {
 			if h.VolumeHoldersLooked != state.Present {
-				fmt.Fprintf(s.Err, "%s: Docker does not list its containers, so requeen can't tell if one protects volumes there.\n", h.Name)
+				s.Noticef("%s: Docker does not list its containers, so requeen can't tell if one protects volumes there.\n", h.Name)
 			}
 			continue
 		}

@@ -31,7 +31,7 @@ type ApplyOptions struct {
 
 // ApplyFile runs the steps of a plan file, if its approval still covers their effects.
 func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) (err error) {
-	defer func() { err = s.conclude(ctx, opts, err) }()
+	defer func() { err = s.endApply(ctx, opts, err) }()
 	defer s.SendMessages()
 	s.promised().approve(opts.Approve)
 	if opts.Create {
@@ -153,7 +153,7 @@ func (s *Session) fits(p *plan.Plan) error {
 
 // Apply finishes what was cut, plans, asks and runs.
 func (s *Session) Apply(ctx context.Context, opts ApplyOptions) (err error) {
-	defer func() { err = s.conclude(ctx, opts, err) }()
+	defer func() { err = s.endApply(ctx, opts, err) }()
 	defer s.SendMessages()
 	s.promised().approve(opts.Approve)
 	if opts.Backup {
@@ -268,7 +268,7 @@ func (s *Session) Prune(ctx context.Context, dryRun bool) error {
 	}
 	hasRules := slices.ContainsFunc(s.cfg.Backups, func(b schema.Backup) bool { return b.Keep != nil })
 	if hasRules && len(p.Steps) == 0 && !s.JSON {
-		_, _ = fmt.Fprintln(s.Err, "Whatever keep says, a backup stays for an hour after a newer one was made: a saved plan may restore it.")
+		s.Noticef("Whatever keep says, a backup stays for an hour after a newer one was made: a saved plan may restore it.")
 	}
 	if dryRun || len(p.Steps) == 0 {
 		return planStatus(p, false)

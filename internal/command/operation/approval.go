@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/plan"
 )
@@ -23,6 +24,7 @@ func (s *Session) ask(opts ApplyOptions, p *plan.Plan) (typed bool, err error) {
 		question, answer = fmt.Sprintf("\n%s (%s). To run it, type the cluster's name: ", view.Stake(p, need), strings.Join(need, ", ")), p.Cluster
 	}
 	err = s.Confirm(question, answer, "Nothing was changed.", "-auto-approve, or use a reviewed plan file: requeen plan -out FILE, then requeen apply FILE")
+	s.result.isDeclined = errors.As(err, new(terminal.ExitStatus))
 	return err == nil && answer != "yes", err
 }
 

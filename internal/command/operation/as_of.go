@@ -77,7 +77,7 @@ func (s *Session) ResolveAsOf(repositories []schema.Repository) error {
 	case len(read) > 1 && path.IsAbs(past):
 		return asOfError("The snapshot may belong to "+strings.Join(read, " or "), "name its repository: -as-of "+words.Argument(read[0]+"="+past))
 	}
-	_, _ = fmt.Fprintf(s.Err, "Reading the backups as of %s.%s Other commands that read them need%s too.\n", past, leftOut, AsOfFlag(s.AsOf))
+	s.Noticef("Reading the backups as of %s.%s Other commands that read them need%s too.\n", past, leftOut, AsOfFlag(s.AsOf))
 	return nil
 }
 
@@ -137,7 +137,7 @@ func (s *Session) leavePast(ctx context.Context, p *plan.Plan, isBack bool) erro
 // adviseNewSecrets ends a recovery with -as-of.
 func (s *Session) adviseNewSecrets(p *plan.Plan) {
 	if p.Recovery.MakesCluster() && s.drilled == nil {
-		s.Printf("\nThe old passwords and keys are back too. After a break-in, replace them: requeen explain break-in\n")
+		s.Sayf("\nThe old passwords and keys are back too. After a break-in, replace them: requeen explain break-in\n")
 	}
 }
 

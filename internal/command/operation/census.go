@@ -217,7 +217,7 @@ func (s *Session) noteLosses(ctx context.Context, p pendingCensus, isAccepted bo
 	if err := repo.UpdateAbsences(ctx, &p.seen, lost); err != nil {
 		return err
 	}
-	s.Printf("Accepted (%s): repository %q has lost at least %s.\n", diag.BackupsVanished, name, words.Count(len(lost), "backup", "backups"))
+	s.Sayf("Accepted (%s): repository %q has lost at least %s.\n", diag.BackupsVanished, name, words.Count(len(lost), "backup", "backups"))
 	s.inventoried = nil // the verdict needs a new observation
 	return nil
 }

@@ -51,8 +51,8 @@ func (s *Session) checkWithoutSteps(ctx context.Context, p *plan.Plan) error {
 		Detail: strings.Join(lists.Map(missing, func(h plan.Hazard) string { return h.Text + " " + h.Remedy }), "\n")}
 }
 
-// ShowEnding writes a command's last lines, once: its tasks, the undo of a rollback, and the services that are down for
-// their own reasons. They follow its error.
+// ShowEnding writes a command's last lines, once: its tasks, the undo of a rollback, the services that are down for
+// their own reasons, and the result of an apply. They follow its error.
 func (s *Session) ShowEnding() {
 	if s.JSON {
 		for _, h := range document.Tasks(s.tasks, document.TaskOptional, document.TaskMissing, document.TaskRequired) {
@@ -63,5 +63,8 @@ func (s *Session) ShowEnding() {
 	}
 	s.showUndo()
 	s.showOwnTroubles()
-	s.tasks, s.rollback = nil, nil
+	if s.result.hasEnded && !s.JSON {
+		s.Screen(s.Out).Result(s.resultLine())
+	}
+	s.tasks, s.rollback, s.ownTroubles, s.result = nil, nil, nil, applyResult{}
 }

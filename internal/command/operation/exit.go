@@ -49,11 +49,11 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked", Next: "to check them: requeen apply"}
 	}
 	if accepted := s.promised().accepted; len(accepted) > 0 && unjudged == nil {
-		s.Printf("Accepted (%s): the home of %s is where %s services run.\n", diag.DataLeftBehind, words.List(accepted), words.Plural(len(accepted), "its", "their"))
+		s.Sayf("Accepted (%s): the home of %s is where %s services run.\n", diag.DataLeftBehind, words.List(accepted), words.Plural(len(accepted), "its", "their"))
 	}
 	for _, code := range opts.Approve {
 		if id, isForgiven := strings.CutPrefix(code, diag.ServicesDown+":"); isForgiven && unjudged == nil {
-			s.Printf("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
+			s.Sayf("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
 		}
 	}
 	if hasOtherError := err != nil || len(goals) > 0; hasOtherError && isRecordError(unjudged) && !isRecordError(err) {
@@ -178,7 +178,7 @@ func (s *Session) showTroubles(failing []health.Finding) {
 	}
 }
 
-// showOwnTroubles writes the last line of an apply: the services that are not as they should be for their own reasons.
+// showOwnTroubles names the services that are not as they should be for their own reasons.
 func (s *Session) showOwnTroubles() {
 	if len(s.ownTroubles) == 0 {
 		return
@@ -190,11 +190,11 @@ func (s *Session) showOwnTroubles() {
 		return f.Subject() + " " + f.Standing()
 	})
 	text := "Not caused by requeen: " + strings.Join(each, ", ") + "."
-	if s.ownTroubles = nil; s.JSON {
+	if s.JSON {
 		s.writeNote("", text, "To see why: requeen status")
 		return
 	}
-	s.Screen(s.Out).LastLine(text + " To see why: " + view.Typed(s.Chdir, "status"))
+	s.Sayf("%s To see why:\n$ %s", text, view.Typed(s.Chdir, "status"))
 }
 
 func (s *Session) writeNote(node, text, remedy string) {

@@ -59,7 +59,7 @@ func (s *Session) choosesFiles(ctx context.Context, p *plan.Plan, st *state.Stat
 	}
 	step := p.Steps[at]
 	if !quiet {
-		_, _ = fmt.Fprintf(s.Err, "Looking for the files in backup %s …\n", step.DataRestore.Backup)
+		s.Noticef("Looking for the files in backup %s …\n", step.DataRestore.Backup)
 	}
 	choice := archive.NewChoice(step.DataRestore.Paths)
 	err := s.countChosen(ctx, step, choice)

@@ -57,7 +57,7 @@ func (s *Session) makeFollowing(ctx context.Context, opts ApplyOptions, done *pl
 		return err
 	}
 	if len(p.Steps) > 0 {
-		s.Printf("\n%s\n", heading)
+		s.Sayf("\n%s\n", heading)
 		if err := s.runPlan(ctx, opts, p, digest, raw, false); err != nil {
 			return err
 		}

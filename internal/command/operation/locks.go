@@ -141,7 +141,7 @@ func (s *Session) ForceUnlock(ctx context.Context, number uint64) error {
 	switch {
 	case removed:
 		for _, err := range unseen {
-			fmt.Fprintf(s.Err, "Could not be checked: %v\n", err)
+			s.Noticef("Could not be checked: %v\n", err)
 		}
 		return nil
 	case len(unseen) > 0:

@@ -93,7 +93,7 @@ func (s *Session) backUpLivingMembers(ctx context.Context, stores []document.Sto
 	if err != nil {
 		return err
 	}
-	s.Printf("\nFirst a backup of %s, with the newest data.\n", who)
+	s.Sayf("\nFirst a backup of %s, with the newest data.\n", who)
 	made, err := s.runUndoBackup(ctx, backup, block)
 	switch {
 	case errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled) || made == nil && IsWait(err):
@@ -111,7 +111,7 @@ func (s *Session) backUpLivingMembers(ctx context.Context, stores []document.Sto
 	if err := s.pinWherever(ctx, made); err != nil {
 		return livingUnsaved(err)
 	}
-	s.Printf("\nBackup %s is kept for %s.\n", made.ID, words.Span(undoKept))
+	s.Sayf("\nBackup %s is kept for %s.\n", made.ID, words.Span(undoKept))
 	return nil
 }
 

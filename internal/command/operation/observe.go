@@ -83,7 +83,7 @@ func (s *Session) ObserveWith(ctx context.Context, o observe.Options) (*state.St
 // waitsFor says once of each host that answers slowly that it is waited for.
 func (s *Session) waitsFor(node string, patience time.Duration) {
 	if _, told := s.slow.LoadOrStore(node, true); !told {
-		fmt.Fprintf(s.Err, "%s answers slowly. requeen waits up to %s without progress (connection { timeout }).\n", node, schema.FormatDuration(patience))
+		s.Noticef("%s answers slowly. requeen waits up to %s without progress (connection { timeout }).\n", node, schema.FormatDuration(patience))
 	}
 }
 

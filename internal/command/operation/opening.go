@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -63,7 +62,7 @@ func (s *Session) opens(ctx context.Context, p *plan.Plan, st *state.State, quie
 		return false
 	}
 	if !quiet {
-		fmt.Fprintf(s.Err, "Decrypting backup %s from repository %s …\n", at.id, at.repository)
+		s.Noticef("Decrypting backup %s from repository %s …\n", at.id, at.repository)
 	}
 	o, specs := s.openBackup(ctx, *cfg, *b)
 	if ctx.Err() != nil {
@@ -130,7 +129,7 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 		return true
 	}
 	if !quiet {
-		fmt.Fprintf(s.Err, "Decrypting backup %s from repository %s …\n", at.id, at.repository)
+		s.Noticef("Decrypting backup %s from repository %s …\n", at.id, at.repository)
 	}
 	if s.world == nil {
 		s.world = effects.New(s.Effects())

@@ -3,7 +3,6 @@ package operation
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -126,7 +125,7 @@ func (s *Session) judgeApplications(ctx context.Context, q judging) (findings []
 		open := lists.Filter(findings, func(f health.Finding) bool { return isOfOthers(f) || !health.AreSteady([]health.Finding{f}) })
 		if text := subjects(open); len(open) > 0 && text != shown && time.Since(began) > 10*time.Second {
 			shown = text
-			_, _ = fmt.Fprintf(s.Err, "Waiting up to %s for %s.\n", words.Span(time.Until(began.Add(limit)).Round(time.Second)), text)
+			s.Noticef("Waiting up to %s for %s.\n", words.Span(time.Until(began.Add(limit)).Round(time.Second)), text)
 		}
 		return len(open) == 0, nil
 	})
@@ -157,7 +156,7 @@ func (s *Session) forceGivenUp(ctx context.Context, st *state.State, watch *heal
 			continue
 		}
 		found = true
-		_, _ = fmt.Fprintf(s.Err, "The swarm has given up %s, so its tasks are replaced.\n", f.Name)
+		s.Noticef("The swarm has given up %s, so its tasks are replaced.\n", f.Name)
 		if err := s.runWorld().Shapes.ForceTasks(ctx, st, f.Name); err != nil {
 			s.Warn("The tasks of "+f.Name+" can't be replaced", err)
 		}

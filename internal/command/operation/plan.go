@@ -69,7 +69,7 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 			return err
 		}
 		if err := s.noteRestore(p); err != nil {
-			fmt.Fprintf(s.Err, "requeen could not protect the backup that this plan restores (%v): a prune may delete it before you apply the plan.\n", err)
+			s.Noticef("requeen could not protect the backup that this plan restores (%v): a prune may delete it before you apply the plan.\n", err)
 		}
 	}
 	switch {
@@ -293,7 +293,7 @@ func (s *Session) settled(ctx context.Context, w Request, o observe.Options, qui
 			told = true
 			for _, u := range p.Unmet {
 				if u.Code == diag.Undecided {
-					fmt.Fprintf(s.Err, "%s\nChecking again every %s until %s …\n", u.Reason, lookAgain, p.UndecidedUntil.Local().Format("15:04:05"))
+					s.Noticef("%s\nChecking again every %s until %s …\n", u.Reason, lookAgain, p.UndecidedUntil.Local().Format("15:04:05"))
 				}
 			}
 		}

@@ -3,7 +3,6 @@ package operation
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -73,5 +72,5 @@ func (s *Session) mayHideChange(p *plan.Plan, last *state.AppliedProtection) boo
 }
 
 func (s *Session) reportUnrecorded(where string, err error) {
-	_, _ = fmt.Fprintf(s.Err, "The protection was not recorded on %s, so the next plan may show its changes again: %s\n", where, diag.Hide(err.Error()))
+	s.Noticef("The protection was not recorded on %s, so the next plan may show its changes again: %s\n", where, diag.Hide(err.Error()))
 }

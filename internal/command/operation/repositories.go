@@ -61,7 +61,7 @@ func (s *Session) OpenToRead(ctx context.Context, only string) (catalog.Catalog,
 
 // newSalvage lets readers take damaged parts from any repository of a configuration.
 func (s *Session) newSalvage(cfg *schema.Config) *repository.Salvage {
-	salvage := &repository.Salvage{Notify: func(line string) { _, _ = fmt.Fprintln(s.Err, line) }}
+	salvage := &repository.Salvage{Notify: func(line string) { s.Noticef("%s", line) }}
 	for _, r := range cfg.Repositories {
 		salvage.Copies = append(salvage.Copies, s.RepositoryOptions(cfg, r, s.journal))
 	}

@@ -87,14 +87,14 @@ func (s *Session) resume(ctx context.Context, opts ApplyOptions) error {
 			}
 		}
 		if opts.meant().LeavesOut(c.cut()) {
-			s.Printf("The interrupted run does not continue, because -exclude leaves out what it restores: %s\n", c.Plan.Summary)
+			s.Sayf("The interrupted run does not continue, because -exclude leaves out what it restores: %s\n", c.Plan.Summary)
 			if err := s.CloseRun(ctx, opts, c); err != nil {
 				return err
 			}
 			continue
 		}
 		if s.isDumpOutdated(opts, c) {
-			s.Printf("The interrupted run does not continue, because its database block or your request has changed: %s\n", c.Plan.Summary)
+			s.Sayf("The interrupted run does not continue, because its database block or your request has changed: %s\n", c.Plan.Summary)
 			if err := s.CloseRun(ctx, opts, c); err != nil {
 				return err
 			}
@@ -124,7 +124,7 @@ func (s *Session) isDumpOutdated(opts ApplyOptions, c InterruptedRun) bool {
 // goOn finishes a run, or closes one that can't be finished.
 func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c InterruptedRun) error {
 	if opts.atWork = c.Running; !c.Running { // else it is not cut, and Start says so
-		s.Printf("Finishing the run that was cut: %s\n", c.Plan.Summary)
+		s.Sayf("Finishing the run that was cut: %s\n", c.Plan.Summary)
 	}
 	since, meant := s.Now(), opts.meant()
 	s.applying, s.resumedDigest = c.Plan, c.Digest
@@ -150,12 +150,12 @@ func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c InterruptedRun)
 			return err
 		}
 	}
-	s.Printf("  does not continue: %s\n", why(stale.Changes))
+	s.Sayf("  does not continue: %s\n", why(stale.Changes))
 	if meant.Restore == "" {
 		return nil
 	}
 	if st, err := s.Observe(ctx); err == nil && meant.FinishedElsewhere(c.cut(), st, since) {
-		s.Printf("  Someone else has finished this restore.\n")
+		s.Sayf("  Someone else has finished this restore.\n")
 		s.restored = true
 	}
 	return nil
@@ -175,10 +175,10 @@ func (s *Session) stillGood(ctx context.Context, opts ApplyOptions, c Interrupte
 	}
 	switch fate {
 	case asked.Closed:
-		s.Printf("The interrupted restore is not finished, since you ask for another one: %s\n", c.Plan.Summary)
+		s.Sayf("The interrupted restore is not finished, since you ask for another one: %s\n", c.Plan.Summary)
 		return false, s.CloseRun(ctx, opts, c)
 	case asked.GivenUp:
-		s.Printf("requeen gives up the interrupted run, since you ask for a restore: %s\n", c.Plan.Summary)
+		s.Sayf("requeen gives up the interrupted run, since you ask for a restore: %s\n", c.Plan.Summary)
 		return false, s.GiveUpOrClose(ctx, opts, c)
 	}
 	if c.replaced() || c.Running {
@@ -192,7 +192,7 @@ func (s *Session) stillGood(ctx context.Context, opts ApplyOptions, c Interrupte
 		return false, err
 	}
 	if len(changes) > 0 {
-		s.Printf("The interrupted run does not continue: %s\n  %s\n  It has replaced nothing, so requeen gives it up.\n", c.Plan.Summary, why(changes))
+		s.Sayf("The interrupted run does not continue: %s\n  %s\n  It has replaced nothing, so requeen gives it up.\n", c.Plan.Summary, why(changes))
 		return false, s.GiveUpOrClose(ctx, opts, c)
 	}
 	missing := apply.Check(c.Plan, c.Digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve})
@@ -207,7 +207,7 @@ func (s *Session) stillGood(ctx context.Context, opts ApplyOptions, c Interrupte
 	case s.AutoApprove || opts.Digest != "" || s.CannotAsk() != "":
 		return false, s.lapsed(c, missing)
 	}
-	s.Printf("A run was interrupted before it replaced or destroyed anything. It needs your approval again. To give it up: requeen abandon\n\n")
+	s.Sayf("A run was interrupted before it replaced or destroyed anything. It needs your approval again. To give it up: requeen abandon\n\n")
 	if err := s.PrintPlan(c.Plan, c.Digest); err != nil {
 		return false, err
 	}

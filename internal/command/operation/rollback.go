@@ -42,7 +42,7 @@ func (s *Session) backUpBeforeRollback(ctx context.Context, opts ApplyOptions, p
 	if err != nil || s.undoBackup(p.Rollback) != nil {
 		return err
 	}
-	s.Printf("\nFirst a backup of %s, so that the rollback can be undone.\n", words.Some(p.Rollback.Applications))
+	s.Sayf("\nFirst a backup of %s, so that the rollback can be undone.\n", words.Some(p.Rollback.Applications))
 	if s.markNewLosses(ctx); p.AsOf != "" {
 		_ = s.markRepositories(ctx, (*repository.Repository).Suspect) // it has warned
 	}
@@ -61,7 +61,7 @@ func (s *Session) backUpBeforeRollback(ctx context.Context, opts ApplyOptions, p
 	if err := s.pinWherever(ctx, made); err != nil {
 		return noUndo(err)
 	}
-	s.Printf("\nBackup %s is kept for %s. The rollback follows.\n", made.ID, words.Span(undoKept))
+	s.Sayf("\nBackup %s is kept for %s. The rollback follows.\n", made.ID, words.Span(undoKept))
 	return s.MayBegin()
 }
 
@@ -159,7 +159,7 @@ func (s *Session) showUndo() {
 		_ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, apply.Event{Type: apply.Note, At: s.Now().UTC(), Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command}})
 		return
 	}
-	s.Printf("\nBackup %s %s.\nTo undo the rollback:\n  %s\n", b.ID, limit, command)
+	s.Sayf("\nBackup %s %s.\nTo undo the rollback:\n$ %s\n", b.ID, limit, command)
 }
 
 // undoFlags returns the flags that select what a rollback has replaced, in the backup that was made before it.

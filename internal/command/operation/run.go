@@ -214,7 +214,7 @@ func Interrupts(p *plan.Plan) (<-chan struct{}, func()) {
 		}
 		select {
 		case <-signals:
-			fmt.Fprintln(os.Stderr, endedText(p))
+			terminal.ScreenOf(os.Stderr).Prose(endedText(p))
 			os.Exit(diag.ExitInterrupted)
 		case <-done:
 		}

@@ -118,7 +118,7 @@ func (s *Session) RunSchedules(ctx context.Context, p *plan.Plan) error {
 	if err != nil {
 		return err
 	}
-	s.Printf("\nThe schedule follows.\n")
+	s.Sayf("\nThe schedule follows.\n")
 	return s.InTurn(ctx, func() error {
 		_, err := s.runSteps(ctx, ApplyOptions{}, p, digest, raw, false)
 		return err

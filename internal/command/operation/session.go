@@ -108,6 +108,7 @@ type Session struct {
 	applying    *plan.Plan       // the last plan that apply has taken up, see conclude
 	promises    promises         // see promised
 	ownTroubles []health.Finding // see showOwnTroubles
+	result      applyResult
 
 	parent       *Session   // of a side
 	hostnameLock sync.Mutex // see noteHostname
@@ -216,6 +217,13 @@ func (s *Options) Warn(summary string, err error) {
 func (s *Options) Printf(format string, args ...any) {
 	if !s.JSON {
 		fmt.Fprintf(s.Out, format, args...)
+	}
+}
+
+// Sayf is Printf for sentences, which it wraps.
+func (s *Options) Sayf(format string, args ...any) {
+	if !s.JSON {
+		s.Screen(s.Out).Prose(fmt.Sprintf(format, args...))
 	}
 }
 

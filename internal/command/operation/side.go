@@ -2,7 +2,6 @@ package operation
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -49,7 +48,7 @@ func (s *Session) FollowMove(ctx context.Context, st *state.State) bool {
 	for i := range s.cfg.Nodes { // the next move waits until the configuration shows that this one is over
 		s.cfg.Nodes[i].Takes = nil
 	}
-	_, _ = fmt.Fprintf(s.Err, "The applications have moved to %s. The block of %s is ignored while replaces names it, and so is takes. Remove that block.\n",
+	s.Noticef("The applications have moved to %s. The block of %s is ignored while replaces names it, and so is takes. Remove that block.\n",
 		words.Some(swarm.Move.Targets()), words.Some(swarm.Move.Origins()))
 	return true
 }

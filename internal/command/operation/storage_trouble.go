@@ -27,7 +27,7 @@ func (s *Session) watchStorages(all map[string]repository.Options) {
 		o.Outage = &repository.Outage{Interrupt: s.storages.interrupt, Report: func(news string) {
 			s.storages.mu.Lock()
 			defer s.storages.mu.Unlock()
-			_, _ = fmt.Fprintf(s.Err, "The storage of repository %q %s.\n", name, diag.Hide(news))
+			s.Noticef("The storage of repository %q %s.\n", name, diag.Hide(news))
 		}}
 		all[name] = o
 	}

@@ -139,8 +139,10 @@ func (s *Session) showVerdict(ctx context.Context, p *plan.Plan, result apply.Re
 	switch {
 	case s.JSON || p.Recovery != nil:
 	case !v.Cluster.Usable(): // the backups alone know no undeclared node
-		s.Printf("\nThe swarm could not be observed after the backup, so it is not known whether all applications are protected. To check: requeen status\n")
+		s.Sayf("\nThe swarm could not be observed after the backup, so it is not known whether all applications are protected. To check: requeen status\n")
 	default:
+		alarming := lists.Filter(v.Applications, verdict.Application.IsAlarming)
+		s.result.atRisk = lists.Map(alarming, func(a verdict.Application) string { return a.Name })
 		dir := s.Chdir
 		if s.scheduledOn != "" { // a schedule's copy of the configuration has no identity, so it can't restore
 			dir = ""
@@ -155,7 +157,7 @@ func (s *Session) showAccepted(opts ApplyOptions) {
 		return
 	}
 	for _, f := range s.acceptedFlaws(opts.Approve) {
-		s.Printf("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
+		s.Sayf("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
 	}
 }
 

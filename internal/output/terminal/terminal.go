@@ -22,6 +22,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/output/view"
 )
 
@@ -59,6 +60,11 @@ func (t *Terminal) Screen(w io.Writer) view.Screen {
 	s := ScreenOf(w)
 	s.Compact, s.Verbose, s.Reasons = t.Compact, t.Verbose, t.Reasons
 	return s
+}
+
+// Noticef writes wrapped text to standard error.
+func (t *Terminal) Noticef(format string, args ...any) {
+	ScreenOf(t.Err).Prose(fmt.Sprintf(format, args...))
 }
 
 // IsTerminal tells whether a person can be asked.
@@ -150,8 +156,7 @@ func ShownText(text string) string {
 }
 
 // WideScreen has the terminal's whole width, for a table is read better
-// unbroken. COLUMNS says the width where there is no terminal; 80 is meant
-// without it.
+// unbroken. COLUMNS says the width where there is no terminal.
 func WideScreen(out io.Writer) view.Screen {
 	s := ScreenOf(out)
 	if f, ok := out.(*os.File); ok {
@@ -160,7 +165,7 @@ func WideScreen(out io.Writer) view.Screen {
 			return s
 		}
 	}
-	s.Width = 80
+	s.Width = layout.MaxWidth
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n >= 40 {
 		s.Width = n
 	}

@@ -1,29 +1,21 @@
 package view
 
 import (
-	"time"
-
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// statusDatabases is a line for each database of a backup.
-func (s Screen) statusDatabases(now time.Time, list []status.Database) {
-	for i, d := range list {
-		if i == mostRows && !s.All {
-			s.more("   ", "and "+words.Count(len(list)-i, "more database", "more databases"), "-all")
-			return
-		}
-		db := state.Database{Kind: d.Kind, Name: d.Name, Method: d.Method}
-		drill := "not yet " + drillVerb(d.Kind) + " in a drill"
-		if !d.StartedAt.IsZero() {
-			drill = "last " + drillVerb(d.Kind) + " in a drill " + words.ShortSpan(now.Sub(d.StartedAt)) + " ago"
-		} else if d.Untried != "" {
-			drill = "not " + drillVerb(d.Kind) + " in a drill: " + words.Clause(d.Untried)
-		}
-		s.hanging("   ", plain(db.Words()+": copied "+db.MethodWords()+", "+drill))
+// databaseStatus says how a database was copied and drilled.
+func databaseStatus(r *status.Report, d status.Database) string {
+	db := state.Database{Kind: d.Kind, Name: d.Name, Method: d.Method}
+	drill := "not yet " + drillVerb(d.Kind) + " in a drill"
+	if !d.StartedAt.IsZero() {
+		drill = "last " + drillVerb(d.Kind) + " in a drill " + since(r, d.StartedAt)
+	} else if d.Untried != "" {
+		drill = "not " + drillVerb(d.Kind) + " in a drill: " + words.Clause(d.Untried)
 	}
+	return plain(db.Words() + ": copied " + db.MethodWords() + ", " + drill)
 }
 
 // drillVerb returns what a drill has done with a kind of database.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 )
 
 // Diagnostics writes each diagnostic with its place, snippet and remedy, and
@@ -34,25 +35,24 @@ func (s Screen) Diagnostics(ds diag.Diagnostics) {
 
 func (s Screen) diagnostic(d diag.Diagnostic) {
 	d = d.Hidden()
-	word := s.paint(red, "Error:")
+	head := layout.Diagnostic{Label: "Error", Tone: layout.Danger, Summary: d.Summary}
 	if d.Severity == diag.Warning {
-		word = s.paint(yellow, "Warning:")
+		head.Label, head.Tone = "Warning", layout.Warning
 	}
-	summary := d.Summary
-	if d.Node != "" && !names(summary, d.Node) {
-		summary = d.Node + ": " + summary
+	if d.Node != "" && !names(head.Summary, d.Node) {
+		head.Summary = d.Node + ": " + head.Summary
 	}
 	if d.Code != "" {
-		summary += " [" + d.Code + "]"
+		head.Summary += " [" + d.Code + "]"
 	}
 	if s.Compact && d.Severity == diag.Warning {
 		if d.Subject != nil {
-			summary += " (" + d.Subject.String() + ")"
+			head.Summary += " (" + d.Subject.String() + ")"
 		}
-		s.printf("%s %s\n", word, summary)
+		s.render(head)
 		return
 	}
-	s.printf("%s %s\n", word, s.paint(bold, summary))
+	s.render(head)
 	if d.Subject != nil {
 		s.printf("\n  on %s:\n", d.Subject)
 		s.snippet(d)
@@ -63,7 +63,7 @@ func (s Screen) diagnostic(d diag.Diagnostic) {
 	}
 	if d.Remedy != "" {
 		s.printf("\n")
-		s.labelled("  ", "What to do:", d.Remedy)
+		s.labelled("  ", "What to do", d.Remedy)
 	}
 	s.printf("\n")
 }

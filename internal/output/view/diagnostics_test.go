@@ -24,7 +24,7 @@ func TestDiagnosticsShowPlaceSnippetAndRemedy(t *testing.T) {
   node blocks have no attribute "adress".
 
   What to do: Did you mean "address"? It is the static
-              address that the node advertises.
+    address that the node advertises.
 
 Warning: m2: An earlier run is unfinished [RQ401]
 

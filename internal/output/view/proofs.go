@@ -1,24 +1,9 @@
 package view
 
 import (
-	"strings"
-
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/rules/verdict"
 )
-
-// statusDrills sums up the applications' last drills. all adds a line for each.
-func (s Screen) statusDrills(r *status.Report, all bool) {
-	if text := r.DrillSummary(); text != "" {
-		s.hanging("", plain(text))
-	}
-	for _, a := range r.Protection {
-		if all && a.Drills.Result != "" {
-			s.hanging("  ", plain(strings.TrimSuffix(a.Name+": "+a.Drills.Text(verdict.Ago(r.ObservedAt))+": "+a.Drills.Reason, ": ")))
-		}
-	}
-}
 
 func (m *metrics) drills(list []verdict.Application) {
 	proved := lists.Filter(list, func(a verdict.Application) bool { return !a.Drills.ProvedAt.IsZero() })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 )
 
 // Run writes the progress of a run: on a live screen the current step's line
@@ -19,6 +20,7 @@ type Run struct {
 	Kinds, Nodes int
 
 	isShort   bool      // progress stands below a line of ShortRun, and does not name its step
+	isJournal bool      // journald stores each line as an entry, so an event is not wrapped
 	started   time.Time // of the current step
 	stage     string
 	stageFrom time.Time
@@ -36,15 +38,15 @@ func (r *Run) Event(e ports.Event) {
 	case ports.StepProgress:
 		r.progress(e)
 	case ports.StepDone:
-		r.finish(e, r.Screen.paint(green, "done"), e.At.Sub(r.started))
+		r.finish(e, "done", layout.Good, e.At.Sub(r.started))
 	case ports.StepSkipped:
 		if e.Omitted {
-			r.finish(e, r.Screen.paint(yellow, "not done"), 0)
+			r.finish(e, "not done", layout.Warning, 0)
 		} else {
-			r.finish(e, r.Screen.paint(green, "already done"), 0)
+			r.finish(e, "already done", layout.Good, 0)
 		}
 	case ports.StepFailed:
-		r.finish(e, r.Screen.paint(red, "failed"), e.At.Sub(r.started))
+		r.finish(e, "failed", layout.Danger, e.At.Sub(r.started))
 	case ports.RunFailed:
 		r.close() // the error itself is written as a diagnostic by the command
 	default:
@@ -53,7 +55,7 @@ func (r *Run) Event(e ports.Event) {
 		}
 		r.close()
 		if e.Text != "" {
-			r.Screen.paragraph("  ", e.Text)
+			r.write(" ", e.Text, layout.Normal)
 		}
 	}
 }
@@ -70,7 +72,19 @@ func (r *Run) line(e ports.Event, text string) {
 		r.overwrite(r.head(e) + " " + text)
 		return
 	}
-	r.Screen.printf("%s %s\n", r.head(e), text)
+	r.write(r.head(e), text, layout.Normal)
+}
+
+// write wraps a text beside its head, which may be only an indentation.
+func (r *Run) write(head, text string, tone layout.Tone) {
+	switch {
+	case r.isJournal:
+		r.Screen.printf("%s %s\n", head, text)
+	case strings.TrimSpace(head) == "":
+		r.Screen.paragraph(head+" ", text)
+	default:
+		r.Screen.render(layout.Table{Rows: []layout.Row{{Cells: []string{head, text}, Tone: tone}}})
+	}
 }
 
 func (r *Run) overwrite(line string) {
@@ -133,7 +147,7 @@ func (r *Run) overall(e ports.Event) {
 	case o.Total > 0:
 		head += fmt.Sprintf(" %d %%,", share(o, 100))
 	}
-	line := withCurrent(head+" "+overallWords(o, &r.pace), o, r.Screen.Width)
+	line := withCurrent(head+" "+overallWords(o, &r.pace), o, r.Screen.columns())
 	if r.Screen.Live {
 		r.overwrite(line)
 	} else if isLong := e.At.Sub(r.started) >= plainEvery; isLong && r.takePlainTurn(e.At) {
@@ -156,7 +170,7 @@ func (r *Run) transfer(e ports.Event) string {
 	return b.String()
 }
 
-func (r *Run) finish(e ports.Event, word string, took time.Duration) {
+func (r *Run) finish(e ports.Event, word string, tone layout.Tone, took time.Duration) {
 	if r.Screen.Live {
 		fmt.Fprint(r.Screen.Out, "\r\x1b[K")
 	}
@@ -171,7 +185,7 @@ func (r *Run) finish(e ports.Event, word string, took time.Duration) {
 	if e.Error != "" {
 		text += ": " + e.Error
 	}
-	r.Screen.printf("%s %s\n", r.head(e), text)
+	r.write(r.head(e), text, tone)
 }
 
 func (r *Run) close() {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -16,7 +17,7 @@ const logSilence = 10 * time.Minute
 func RunLog(s Screen, p *plan.Plan) func(ports.Event) {
 	var mu sync.Mutex
 	var last time.Time
-	run := &Run{Screen: s, Steps: len(p.Steps)}
+	run := &Run{Screen: s, Steps: len(p.Steps), isJournal: true}
 	return func(e ports.Event) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -26,7 +27,7 @@ func RunLog(s Screen, p *plan.Plan) func(ports.Event) {
 		switch isProgress := e.Type == ports.StepStarted || e.Type == ports.StepProgress; {
 		case isProgress && e.At.Sub(last) < logSilence, e.Type == ports.Note && e.Routine.Has(e.Text):
 		case e.Type == ports.StepDone && e.Kind == string(plan.Verify):
-			s.paragraph("  ", e.Text)
+			run.write(" ", e.Text, layout.Normal)
 		case e.Type == ports.RunStarted:
 			last = e.At
 		case e.Type == ports.StepDone, e.Type == ports.StepSkipped && !e.Omitted:

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -68,7 +69,8 @@ func (r *ShortRun) begin(step plan.Step, e ports.Event) {
 	for _, ph := range phasesOf(r.steps) {
 		if ph.title != r.phase && slices.ContainsFunc(ph.steps, func(s plan.Step) bool { return s.ID == step.ID }) {
 			r.phase, r.activity = ph.title, ""
-			r.write("", r.run.Screen.paint(bold, ph.title+":"))
+			r.run.erase()
+			r.run.Screen.printf("%s\n", r.run.Screen.paint(bold, ph.title+":"))
 		}
 	}
 	verify := lists.Find(r.steps, func(s plan.Step) bool { return s.Kind == plan.Verify && s.Backup == step.Backup })
@@ -111,9 +113,9 @@ func (r *ShortRun) end(step plan.Step, e ports.Event) {
 	r.run.erase()
 	switch text := withoutRoutine(e); {
 	case e.Type == ports.StepFailed:
-		r.run.finish(e, source+r.run.Screen.paint(red, "failed"), 0)
+		r.run.finish(e, source+"failed", layout.Danger, 0)
 	case e.Omitted:
-		r.run.finish(e, source+r.run.Screen.paint(yellow, "not done"), 0)
+		r.run.finish(e, source+"not done", layout.Warning, 0)
 	case text != "" && text != r.outcome:
 		r.outcome = text
 		r.write("    ", source+r.withNode(e, text))

@@ -1,21 +1,21 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 )
 
 // Screen is where words go and what the place can show.
 type Screen struct {
 	Out   io.Writer
 	Color bool // ANSI colours
-	Width int  // columns, 0 when not a terminal: lines are then not wrapped
+	Width int  // columns, 0 when not a terminal
 	Live  bool // the last line may be written over
 	// Compact shows warnings, and hazards that need no approval, in a line each.
 	Compact bool
@@ -72,87 +72,40 @@ func (s Screen) printf(format string, args ...any) {
 // painted is what paint writes around a text.
 var painted = regexp.MustCompile(`\x1b\[(0|1|2|31|32|33|36)m`)
 
-// paragraph writes text wrapped to the screen's width, every line indented.
+// render writes blocks with an empty line between them.
+func (s Screen) render(blocks ...layout.Block) { s.indented("", blocks...) }
+
+// columns is the width at which text wraps.
+func (s Screen) columns() int { return min(cmp.Or(s.Width, layout.MaxWidth), layout.MaxWidth) }
+
+func (s Screen) indented(indent string, blocks ...layout.Block) {
+	options := layout.TextOptions{Width: s.columns() - len(indent), Color: s.Color}
+	for line := range strings.Lines(layout.Document(blocks).Text(options)) {
+		s.printf("%s%s", indent, line)
+	}
+}
+
+func sentence(format string, args ...any) layout.Paragraph {
+	return layout.Paragraph{Text: fmt.Sprintf(format, args...)}
+}
+
+// Prose writes wrapped text. Its lines keep their indentation.
+func (s Screen) Prose(text string) { s.paragraph("", strings.TrimSuffix(text, "\n")) }
+
+// paragraph is Prose with a further indentation.
 func (s Screen) paragraph(indent, text string) {
-	for _, line := range strings.Split(text, "\n") {
-		if strings.HasPrefix(line, "$ ") { // it stays a marked command
-			line = "\n" + line
+	for line := range strings.SplitSeq(text, "\n") {
+		if line == "" {
+			s.printf("\n")
 		}
-		for _, part := range wrap(line, s.Width-utf8.RuneCountInString(indent)) {
-			s.printf("%s%s\n", indent, part)
-		}
+		rest := strings.TrimLeft(line, " ")
+		s.indented(indent+strings.TrimSuffix(line, rest), layout.Paragraph{Text: rest})
 	}
 }
 
-// hanging is paragraph with every line but the first one set in further.
-func (s Screen) hanging(indent, text string) {
-	for i, part := range wrap(text, s.Width-utf8.RuneCountInString(indent)-4) {
-		if i > 0 {
-			part = "    " + part
-		}
-		s.printf("%s%s\n", indent, part)
-	}
-}
-
-// labelled writes "label: text" with the text's further lines aligned below it.
+// labelled writes "label: text".
 func (s Screen) labelled(indent, label, text string) {
-	pad := strings.Repeat(" ", utf8.RuneCountInString(painted.ReplaceAllString(label, ""))+1)
-	head := s.paint(bold, label) + " "
-	for i, part := range wrap(text, s.Width-utf8.RuneCountInString(indent)-len(pad)) {
-		if strings.HasPrefix(part, commandIndent) {
-			if head = ""; i == 0 {
-				s.printf("%s%s\n", indent, s.paint(bold, label))
-			}
-		}
-		s.printf("%s%s%s\n", indent, head, part)
-		head = pad
-	}
-}
-
-// commandIndent begins each line of wrap that is a command.
-const commandIndent = "  "
-
-// wrap is wrapWords, but gives each command a whole line, so that it can be pasted. Text that is not wrapped stays one
-// line for scripts, except for a command that is marked by "\n$ ".
-func wrap(text string, width int) []string {
-	before, rest, isMarked := strings.Cut(text, "\n$ ")
-	command, after, _ := strings.Cut(rest, "\n")
-	if !isMarked && width >= 20 {
-		before, command, after = words.CutCommand(text)
-	}
-	if command == "" {
-		return wrapWords(text, width)
-	}
-	if after = strings.TrimSpace(after); strings.HasPrefix(after, "$ ") { // it stays a marked command
-		after = "\n" + after
-	}
-	all := slices.Concat(wrap(before, width), []string{commandIndent + command}, wrap(after, width))
-	return slices.DeleteFunc(all, func(line string) bool { return line == "" })
-}
-
-// wrapWords breaks text at spaces into lines of at most width columns; a width of
-// less than 20 means that it isn't broken.
-func wrapWords(text string, width int) []string {
-	if width < 20 || utf8.RuneCountInString(text) <= width {
-		return []string{text}
-	}
-	var lines []string
-	line := ""
-	for _, word := range strings.Fields(text) {
-		switch {
-		case line == "":
-			line = word
-		case utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > width:
-			lines = append(lines, line)
-			line = word
-		default:
-			line += " " + word
-		}
-	}
-	if line != "" {
-		lines = append(lines, line)
-	}
-	return lines
+	s.indented(indent, layout.Paragraph{Label: label, Text: text})
 }
 
 // table writes rows with their columns aligned, two spaces between.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/plan"
 )
@@ -116,9 +117,15 @@ func (s Screen) FirstSources(a *status.Applications) {
 	switch {
 	case len(a.Pending) > 0:
 		s.paragraph("", fmt.Sprintf("In no backup yet (%s). The first backup takes them:", sourcesWords(a.Pending)))
-		s.sourceTable("  ", a.Pending, mostRows, "requeen status -all")
 		isImage := func(p plan.UnprotectedSource) bool { return strings.HasPrefix(p.Source, "image.") }
-		if bytes := status.SizeOf(lists.Filter(a.Pending, isImage)); bytes > 0 {
+		images := lists.Filter(a.Pending, isImage)
+		data, _ := largest(slices.DeleteFunc(slices.Clone(a.Pending), isImage), mostRows)
+		shownImages, _ := largest(images, max(0, mostRows-len(data)))
+		s.indented("  ", sourceList(slices.Concat(data, shownImages)))
+		if rest := len(a.Pending) - len(data) - len(shownImages); rest > 0 {
+			s.paragraph("  ", fmt.Sprintf("and %d more. To see all: requeen status -all", rest))
+		}
+		if bytes := status.SizeOf(images); bytes > 0 {
 			s.paragraph("", fmt.Sprintf("The images take up to %s, once. A recovery needs no registry for them.", words.Size(bytes)))
 		}
 	case len(a.NotChecked) == 0:
@@ -130,25 +137,13 @@ func (s Screen) FirstSources(a *status.Applications) {
 	s.printf("\n")
 }
 
-// statusApplications writes what the applications use and no backup holds.
-func (s Screen) statusApplications(a *status.Applications, all bool) {
-	if a == nil {
-		return
-	}
-	table := func(title string, list []plan.UnprotectedSource) {
-		if len(list) == 0 {
-			return
-		}
-		most := mostRows
-		if all {
-			most = len(list)
-		}
-		s.printf("%s\n", s.paint(bold, fmt.Sprintf("%s (%s):", title, sourcesWords(list))))
-		s.sourceTable("  ", list, most, "-all")
-		s.printf("\n")
-	}
-	table("In no backup", a.Unprotected)
-	table("In no backup yet", a.Pending)
+func sourceSection(title string, list []plan.UnprotectedSource) layout.Block {
+	return layout.Section{Title: title + " (" + sourcesWords(list) + ")", Blocks: []layout.Block{sourceList(list)}}
+}
+
+func sourceList(list []plan.UnprotectedSource) layout.Table {
+	rows := lists.Map(sourceRows(list), func(cells []string) layout.Row { return layout.Row{Cells: cells} })
+	return layout.Table{Header: sourceHead, Rows: rows}
 }
 
 // oneLine cuts a text to what is left of a line.

@@ -6,11 +6,15 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // Outcome writes the result of a move.
-func (s Screen) Outcome(text string) { s.printf("\n%s\n", s.paint(green, plain(text))) }
+func (s Screen) Outcome(text string) {
+	s.printf("\n")
+	s.render(layout.Paragraph{Text: plain(text), Tone: layout.Good})
+}
 
 // Tasks writes the work that a command leaves to the user. Optional tasks come first, so that every command below
 // "Left to do" is required. Only commands are indented. dir is the value of -chdir.

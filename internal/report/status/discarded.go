@@ -46,6 +46,6 @@ func (j *judge) changingHostnames() {
 			continue
 		}
 		text := fmt.Sprintf("%s has no fixed hostname, and RabbitMQ keeps its data in %s under its hostname. Its next deployment starts empty.", a.Name, id)
-		j.find(Note, "", "", text, "To keep the data, set hostname in the stack's file to the one that its container has now.\n"+state.DisposableAdvice(id))
+		j.note(changingHostnames.of(a.Name), "", "", text, "To keep the data, set hostname in the stack's file to the one that its container has now.\n"+state.DisposableAdvice(id))
 	}
 }

@@ -2,7 +2,6 @@ package status
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -12,7 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// mostSingle is how many untied services or old copies get a finding each.
+// mostSingle is how many untied services get a finding each.
 const mostSingle = 5
 
 // untiedServices reports the services that the swarm may start without their data. Many are named by their homes.
@@ -34,14 +33,15 @@ func (j *judge) untiedServices() {
 		}
 		text += " A deployment or a reboot may choose another node."
 		if len(u.Homes) > 1 { // no constraint ties each replica to its own node
-			j.find(Note, diag.DataLeftBehind, "", text, "Give those nodes a label, and the service a constraint on it. Or make one service for each node.")
+			j.note(untiedServices.of(names...), diag.DataLeftBehind, "", text, "Give those nodes a label, and the service a constraint on it. Or make one service for each node.")
 			continue
 		}
 		severity := Note
 		if j.in.Config.Cluster.StrictStatus {
 			severity = NeedsHand
 		}
-		j.find(severity, diag.DataLeftBehind, "", text, j.tyingRemedy(names, &u.Homes[0].SwarmNode)+"\n"+state.DisposableAdvice(u.Data...))
+		j.add(Finding{Severity: severity, Code: diag.DataLeftBehind, Text: text, topic: untiedServices.of(names...),
+			Remedy: j.tyingRemedy(names, &u.Homes[0].SwarmNode) + "\n" + state.DisposableAdvice(u.Data...)})
 	}
 }
 
@@ -59,21 +59,13 @@ func (j *judge) tyingRemedy(services []string, home *state.SwarmNode) string {
 // oldCopies notes the copies of services' data on nodes that are not their home. The notes have no remedy: requeen
 // can't know whether such a copy has writes that somebody needs.
 func (j *judge) oldCopies() {
-	var further []string
-	for i, old := range j.cluster.OldCopies() {
+	for _, old := range j.cluster.OldCopies() {
 		node, measures := old.Node.Declared.Name, "could not be measured"
 		if measured := old.Node.Host.Storage.Copy(old.ID); measured != nil && !measured.ChangedAt.IsZero() {
 			measures = measured.Words()
 		}
-		if i >= mostSingle {
-			further = append(further, fmt.Sprintf("%s on %s %s.", old.ID, node, measures))
-			continue
-		}
 		homes := words.Some(lists.Map(old.Hosts, func(h state.HomeHost) string { return h.Name }))
-		j.find(Note, "", "", fmt.Sprintf("%s has another copy of %s, which %s. The home of %s is %s.",
+		j.note(unusedCopies.of(old.ID+" on "+node), "", "", fmt.Sprintf("%s has another copy of %s, which %s. The home of %s is %s.",
 			node, old.ID, measures, old.Service, homes), "")
-	}
-	if len(further) > 0 {
-		j.find(Note, "", "", "There are further unused copies. "+strings.Join(further, " "), "")
 	}
 }

@@ -22,7 +22,7 @@ func (j *judge) registryImages() {
 		switch {
 		case p.Kind != state.DataImage || !p.LeftOut || !j.hasBackedUpUser(p.Source):
 		case p.OnlyInRegistry:
-			j.find(Note, "", "", fmt.Sprintf("Docker on %s can't save the image %s whole, so a recovery needs its registry, which has it now.", p.Node, tag),
+			j.note(unsavedImages.of(tag), "", "", fmt.Sprintf("Docker on %s can't save the image %s whole, so a recovery needs its registry, which has it now.", p.Node, tag),
 				fmt.Sprintf("For the next backup to hold it, run this on %s, with --user NAME before a private image: %s", p.Node, p.FetchCommand()))
 		default:
 			configured = lists.AppendNew(configured, tag)

@@ -28,8 +28,8 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 			return "run"
 		case !all && f.data != nil:
 			return fmt.Sprint("data ", f.data.IsLeftBehind, f.Remedy)
-		case !all && f.isOldChange:
-			return f.Code
+		case !all && f.Severity == Note && f.topic != nil:
+			return string(f.topic.kind)
 		}
 		return fmt.Sprint(f.Severity, "\n", f.Code, "\n", words.AnyNode(f.Text, f.Node), "\n", words.AnyNode(f.Remedy, f.Node))
 	}) {
@@ -40,8 +40,8 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 		case !all && f.isTraceOf(run):
 		case !all && f.data != nil:
 			f.Text = setAsideText(group)
-		case !all && f.isOldChange:
-			f.Text, f.Remedy = words.Count(len(group), "earlier change", "earlier changes")+" of data can still be undone; see -all.", ""
+		case !all && f.Severity == Note && f.topic != nil:
+			f = collapse(group)
 		default:
 			f.Text = words.AlsoTrue(f.Text, words.Others(group, func(f Finding) string { return f.Node }))
 		}

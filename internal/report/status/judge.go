@@ -52,7 +52,7 @@ func Judge(in Input) (*Report, error) {
 	j.untiedServices()
 	j.oldCopies()
 	for _, w := range j.cluster.StartFirstWarnings() {
-		j.find(Note, w.Code, "", w.Text, w.Remedy)
+		j.note(startFirstDatabases.of(), w.Code, "", w.Text, w.Remedy)
 	}
 	j.schedules()
 	j.keys()
@@ -81,6 +81,11 @@ func (j *judge) find(s Severity, code, node, text, remedy string) {
 	j.add(Finding{Severity: s, Code: code, Node: node, Text: text, Remedy: remedy})
 }
 
+// note adds a note that Items may collapse with others of its kind.
+func (j *judge) note(t *topic, code, node, text, remedy string) {
+	j.add(Finding{Severity: Note, Code: code, Node: node, Text: text, Remedy: remedy, topic: t})
+}
+
 func (j *judge) add(f Finding) {
 	if row, known := diag.Lookup(f.Code); known && f.Remedy == "" && f.Severity != Note {
 		f.Remedy = row.Remedy
@@ -92,7 +97,7 @@ func (j *judge) add(f Finding) {
 
 // saysTheSame tells whether a reader sees no difference between two findings.
 func (f Finding) saysTheSame(o Finding) bool {
-	o.because, o.alone = f.because, f.alone
+	o.because, o.alone, o.topic = f.because, f.alone, f.topic
 	return f == o
 }
 

@@ -4,17 +4,20 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/rules/verdict"
-	"github.com/requeen/requeen/internal/state"
 )
 
 // protection takes over the verdict, with a finding for each flaw.
 func (j *judge) protection() {
 	v := verdict.Judge(verdict.Input{Cluster: j.cluster, Needs: j.needs, Now: j.in.Now})
 	for _, n := range j.needs {
-		recent := v.ChangesSince(n.Block.Name, j.in.Now.AddDate(0, 0, -3))
-		for _, w := range v.Changes(n.Block.Name) {
-			isRecent := slices.ContainsFunc(recent, func(o state.Problem) bool { return o.Remedy == w.Remedy })
-			j.add(Finding{Severity: Note, Code: w.Code, Text: w.Text, Remedy: w.Remedy, isOldChange: !isRecent})
+		for _, c := range v.Changes(n.Block.Name) {
+			var about *topic
+			if c.Removed != "" {
+				about = removedApplications.of(c.Removed)
+			} else if isRecent := c.At.After(j.in.Now.AddDate(0, 0, -3)); !isRecent {
+				about = earlierChanges.of()
+			}
+			j.note(about, c.Code, "", c.Text, c.Remedy)
 		}
 	}
 	j.r.Protection, j.flaws = v.Applications, v.Flaws

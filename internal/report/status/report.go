@@ -205,7 +205,7 @@ type Finding struct {
 	because cluster.Cause
 	alone   bool
 	// Items merges findings by these.
-	data        *Aside
-	lock        *state.Lock
-	isOldChange bool
+	data  *Aside
+	lock  *state.Lock
+	topic *topic
 }

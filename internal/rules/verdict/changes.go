@@ -14,9 +14,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
+// Change is a warning of a loss that may be on purpose.
+type Change struct {
+	state.Problem
+	At      time.Time // when its last part was found
+	Removed string    // the application, if it was removed and no other has taken its place
+}
+
 // Changes returns a warning for each loss in a block's newest backup that may be on purpose. Its text stays the same
 // from night to night.
-func (r Report) Changes(block string) []state.Problem { return r.warnings(r.changes[block]) }
+func (r Report) Changes(block string) []Change { return r.warnings(r.changes[block]) }
 
 // NewChanges returns the changes that the newest backups have found, as notices for the end of their run.
 func (r Report) NewChanges() (list []Flaw) {
@@ -28,7 +35,7 @@ func (r Report) NewChanges() (list []Flaw) {
 	return list
 }
 
-func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
+func (r Report) warnings(changes []state.DataChange) (list []Change) {
 	changes = lists.Filter(changes, func(c state.DataChange) bool {
 		return c.Before != "" && !slices.ContainsFunc(r.Applications, func(a Application) bool {
 			return slices.Contains(a.LeftOut, c.Source) || a.isDeployed && c.Source == "application."+a.Name
@@ -61,8 +68,12 @@ func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
 				text += ", and has lost all or most of " + words.Count(len(group)-1, "more table", "more tables")
 			}
 		}
+		change := Change{At: slices.MaxFunc(group, func(a, b state.DataChange) int { return a.At.Compare(b.At) }).At}
+		isDeployed := func(a Application) bool { return a.isDeployed && a.Name == c.Application }
 		if twin := lists.Find(group, func(c state.DataChange) bool { return c.Twin != "" }).Twin; twin != "" {
 			text += ". At the same time " + twin + " appeared without those data: a stack gets new volumes if it is renamed"
+		} else if c.Kind == state.SourceGone && !slices.ContainsFunc(r.Applications, isDeployed) {
+			change.Removed = c.Application
 		}
 		if c.Application == "" || c.Text != "" || c.Kind == state.FilesRewritten && len(group) == 1 {
 			part = c.Source
@@ -75,8 +86,9 @@ func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
 		case len(names) > 0:
 			remedy = "The loss is in " + words.Few(names, mostNamed) + ". " + remedy
 		}
-		list = append(list, state.Problem{Code: diag.DataChanged, Remedy: remedy + r.restoreCommand(c.Before, part),
-			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.", text, c.Before, c.RetainedUntil().Format(time.DateOnly))})
+		change.Problem = state.Problem{Code: diag.DataChanged, Remedy: remedy + r.restoreCommand(c.Before, part),
+			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.", text, c.Before, c.RetainedUntil().Format(time.DateOnly))}
+		list = append(list, change)
 	}
 	return list
 }
@@ -94,9 +106,4 @@ func (all backupsByID) copyIn(id, source string) pastCopy {
 
 func (all backupsByID) restoreCommand(id, part string) string {
 	return "requeen " + strings.Join(lists.Map(all.copyIn(id, part).backup.RestoreArguments(part), words.Argument), " ")
-}
-
-// ChangesSince returns those of Changes that were found after a time.
-func (r Report) ChangesSince(block string, since time.Time) []state.Problem {
-	return r.warnings(lists.Filter(r.changes[block], func(c state.DataChange) bool { return c.At.After(since) }))
 }

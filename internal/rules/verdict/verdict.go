@@ -50,6 +50,11 @@ type Application struct {
 	isDeployed         bool // it has a service or a container
 }
 
+// IsAlarming reports whether it is at risk, or unexpectedly not protected.
+func (a Application) IsAlarming() bool {
+	return !a.IsExpected && (a.State == AtRisk || a.State == NotProtected)
+}
+
 // Copy is the last good copy of a source.
 type Copy struct {
 	Source   string `json:"source"`              // such as volume.shop_pgdata

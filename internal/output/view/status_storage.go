@@ -1,0 +1,104 @@
+package view
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// statusStorage describes each backup block and each repository.
+func statusStorage(r *status.Report, all bool) layout.Block {
+	var blocks []layout.Block
+	for _, b := range r.Backups {
+		text := strings.Join(append([]string{keptWords(r, b)}, backupDetails(r, b, all)...), "\n")
+		blocks = append(blocks, layout.Paragraph{Label: fmt.Sprintf("Backup %q", b.Name), Text: text})
+	}
+	showsAdvice := all || r.Verdict != status.Attention // it waits until the problems are solved
+	for _, repository := range r.Repositories {
+		text := usageWords(repository)
+		if showsAdvice && repository.Downloads.Runs > 0 {
+			text += "\n" + repository.Downloads.String()
+		}
+		if showsAdvice && repository.Safety != nil {
+			text += "\n" + status.SafetyLine(repository.Name, *repository.Safety, "")
+		}
+		blocks = append(blocks, layout.Paragraph{Label: fmt.Sprintf("Repository %q", repository.Name), Text: text})
+	}
+	return layout.Lines(blocks...)
+}
+
+func usageWords(r status.Repository) string {
+	if !r.Looked {
+		return "could not be checked"
+	}
+	text := "size unknown"
+	if r.Bytes != nil {
+		text = fmt.Sprintf("%s (%s new in %d days)", words.Size(*r.Bytes), words.Size(r.RecentBytes), state.RecentDays)
+	}
+	if r.FreeBytes != nil {
+		text += ", " + words.RoundSize(*r.FreeBytes) + " free"
+	}
+	return text
+}
+
+func keptWords(r *status.Report, b status.Backup) string {
+	text := fmt.Sprintf("%d kept", b.Stored)
+	if !b.Looked {
+		text = "could not be checked"
+	}
+	if b.NoUse > 0 {
+		text += fmt.Sprintf(" (%d damaged or suspect)", b.NoUse)
+	}
+	if b.NewestID != "" {
+		text += ", newest " + since(r, b.TakenAt)
+	}
+	if b.InClear {
+		text += ", unencrypted"
+	}
+	isActive := func(s status.Schedule) bool { return s.Backup == b.Name && s.Next != "" }
+	if next := lists.Find(r.Schedules, isActive).Next; next != "" {
+		text += "; next run " + next
+	}
+	return text
+}
+
+// backupDetails returns the lines below a backup block. Without all, those are only missing copies and drills.
+func backupDetails(r *status.Report, b status.Backup, all bool) (details []string) {
+	if all && b.NewestID != "" {
+		text := fmt.Sprintf("newest: %s, %s, uploaded to %q %s", b.NewestID, words.Size(b.Bytes), b.Repository, since(r, b.UploadedAt))
+		if details = append(details, text); !b.InClear {
+			details = append(details, "test-decrypted: "+since(r, b.OpenedAt))
+		}
+	}
+	for _, c := range b.Copies {
+		switch {
+		case !c.Looked:
+			details = append(details, fmt.Sprintf("%q could not be checked", c.Repository))
+		case !c.Holds:
+			details = append(details, fmt.Sprintf("%q lacks the newest backup (%d kept)", c.Repository, c.Stored))
+		case all:
+			details = append(details, fmt.Sprintf("%q has the newest backup (%d kept)", c.Repository, c.Stored))
+		}
+	}
+	for _, source := range b.Sources {
+		switch {
+		case !all || source.Name == plan.PartSwarm:
+		case source.BackupID == "":
+			details = append(details, source.Name+": in no backup")
+		default:
+			details = append(details, source.Name+": "+since(r, source.TakenAt)+", in "+source.BackupID)
+		}
+	}
+	for _, d := range b.Databases {
+		if all || d.Untried != "" {
+			details = append(details, databaseStatus(r, d))
+		}
+	}
+	return details
+}
