@@ -54,6 +54,9 @@ func (r *Room) AwaitServices(ctx context.Context, base *step.Task) (string, erro
 	if err := t.complainOfServices(ctx, list); err != nil {
 		return "", err
 	}
+	if len(list) == 0 {
+		return "", t.judgeStores(ctx, list)
+	}
 	return health.Tally(list), t.judgeStores(ctx, list)
 }
 

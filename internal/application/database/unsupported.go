@@ -16,7 +16,8 @@ type Unsupported struct {
 
 const (
 	noFileCopy  = "its manual supports no copy of its files, which may lose data without an error"
-	ownSnapshot = "Have it write snapshots of its own into another volume, or exclude the source if its index can be built anew."
+	ownSnapshot = "If this source holds only its snapshots, nothing is needed. " +
+		"Otherwise have it write snapshots of its own into another volume, or exclude the source if its index can be built anew."
 )
 
 var unsupported = []Unsupported{

@@ -42,8 +42,7 @@ func (s *Notifier) runReport(e hookEvent) (r verdict.Night) {
 		return r
 	}
 	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Usable()
-	changes := lists.Map(v.Changes(e.Backup), func(c verdict.Change) state.Problem { return c.Problem })
-	r.Warnings = slices.Concat(s.Warnings, changes, v.Cluster.StartFirstWarnings())
+	r.Warnings = slices.Concat(s.Warnings, v.Changes(e.Backup), v.Cluster.StartFirstWarnings())
 	isAway := func(f verdict.Flaw) bool { return f.Kind == verdict.Away || f.Kind == verdict.Suspect }
 	isExplained := e.Code == diag.SourcesFailed && !r.IsWhole() || e.Code == diag.DataLeftBehind && slices.ContainsFunc(r.Flaws, isAway)
 	if e.Event == eventFailed && !isExplained {

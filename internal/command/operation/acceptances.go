@@ -85,3 +85,26 @@ func homeProblems(h cluster.Home) (clauses []string) {
 	}
 	return clauses
 }
+
+// dividedData names the services that no longer share their data once the command has accepted another copy.
+func (s *Session) dividedData() (text string) {
+	st, accepted := cmp.Or(s.inventoried, s.seen), s.promised().accepted
+	if len(accepted) == 0 || st == nil || st.Swarm == nil {
+		return ""
+	}
+	homes := cluster.Join(s.cfg, st).Homes()
+	for _, id := range accepted {
+		users := lists.Filter(homes, func(h cluster.Home) bool { return h.ID == id })
+		away := lists.Find(users, func(h cluster.Home) bool { return len(h.Away) > 0 })
+		staying := lists.Find(users, func(h cluster.Home) bool {
+			isFormerHome := func(host state.HomeHost) bool {
+				return slices.ContainsFunc(away.Hosts, func(o state.HomeHost) bool { return o.Name == host.Name })
+			}
+			return len(h.Away) == 0 && slices.ContainsFunc(h.Hosts, isFormerHome)
+		})
+		if staying.Service != "" {
+			text += fmt.Sprintf(" %s and %s now use different copies of %s.", away.Service, staying.Service, id)
+		}
+	}
+	return text
+}

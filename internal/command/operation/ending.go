@@ -58,13 +58,15 @@ func (s *Session) ShowEnding() {
 		for _, h := range document.Tasks(s.tasks, document.TaskOptional, document.TaskMissing, document.TaskRequired) {
 			s.writeNote(h.Node, h.Text, h.Remedy)
 		}
+		s.showUndo()
+		s.showOwnTroubles()
 	} else {
+		s.showOwnTroubles()
 		s.Screen(s.Out).Tasks(s.tasks, s.Chdir)
-	}
-	s.showUndo()
-	s.showOwnTroubles()
-	if s.result.hasEnded && !s.JSON {
-		s.Screen(s.Out).Result(s.resultLine())
+		s.showUndo()
+		if s.result.hasEnded {
+			s.Screen(s.Out).Result(s.resultLine())
+		}
 	}
 	s.tasks, s.rollback, s.ownTroubles, s.result = nil, nil, nil, applyResult{}
 }

@@ -38,7 +38,7 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 	if len(opts.Approve) > 0 && len(s.made) > 0 { // a backup that accepts a loss also accepts the directory
 		s.inventoried = nil
 	}
-	goals := p.OpenGoals()
+	goals, divided := p.OpenGoals(), s.dividedData()
 	givenUp, recordApplied := s.givenUp(), s.nextApplied(p, err)
 	if hasNotBegun := recordApplied == nil; hasNotBegun { // only the command's own approvals count
 		givenUp = s.promised().accepted
@@ -49,7 +49,8 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked", Next: "to check them: requeen apply"}
 	}
 	if accepted := s.promised().accepted; len(accepted) > 0 && unjudged == nil {
-		s.Sayf("Accepted (%s): the home of %s is where %s services run.\n", diag.DataLeftBehind, words.List(accepted), words.Plural(len(accepted), "its", "their"))
+		s.Sayf("Accepted (%s): the home of %s is where %s services run.%s\n",
+			diag.DataLeftBehind, words.List(accepted), words.Plural(len(accepted), "its", "their"), divided)
 	}
 	for _, code := range opts.Approve {
 		if id, isForgiven := strings.CutPrefix(code, diag.ServicesDown+":"); isForgiven && unjudged == nil {

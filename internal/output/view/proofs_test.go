@@ -18,8 +18,9 @@ func TestProofsAreShown(t *testing.T) {
 		st.Repositories[0].Proofs = []state.Proof{{Application: "app000", At: at, Result: state.Proved, Took: 14 * time.Second},
 			{Application: "app001", At: at, Result: state.NotJudged, Reason: "it is privileged"}}
 	})
-	const want = "Drills: 0 of 3 proved, 1 only started, 1 not judged (oldest 3 d ago)\n  app000: started 3 days ago"
-	if text := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, true) }); !strings.Contains(text, want) || !strings.Contains(text, "it is privileged") {
+	const want = "Drills: 0 of 3 proved, 1 only started, 1 not judged (oldest 3 d ago)"
+	if text := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, true) }); !strings.Contains(text, want) || !strings.Contains(text, "it is privileged") ||
+		!strings.Contains(text, "app000: started 3 days ago") {
 		t.Error(text)
 	}
 	const series = "requeen_application_proved_duration_seconds{"

@@ -13,25 +13,28 @@ func TestACommandStandsAloneOnItsLine(t *testing.T) {
 		`Type: requeen -chdir='a. b' backup find 'it'\''s on the (top)'.`:  "Type:\n  " + `requeen -chdir='a. b' backup find 'it'\''s on the (top)'`,
 		"There: systemctl stop docker; mv -T x y && docker info; or wait.": "There:\n  systemctl stop docker; mv -T x y && docker info\nor wait.",
 		"Run systemctl restart docker on m1.":                              "Run\n  systemctl restart docker\non m1.",
-		"As root:\n$ ssh-copy-id u@nas\n Then run: requeen apply":          "As root:\n  ssh-copy-id u@nas\nThen run:\n  requeen apply",
+		"As root:\n$ ssh-copy-id u@nas\nThen run: requeen apply":           "As root:\n  ssh-copy-id u@nas\nThen run:\n  requeen apply",
 		"requeen plan shows how. Then: requeen apply":                      "requeen plan shows how. Then:\n  requeen apply",
 		"Don't run docker swarm init. Wait.":                               "Don't run docker swarm init. Wait.",
 		"One: requeen plan, or requeen status":                             "One:\n  requeen plan\nor\n  requeen status",
+		"First:\n$ one\n$ two\nThen:\n$ three":                             "First:\n  one\n  two\nThen:\n  three",
+		`Add: disposable = ["a", "b"]. Or: keep { daily = 7 }`:             "Add:\n  disposable = [\"a\", \"b\"]\nOr:\n  keep { daily = 7 }",
 		"Nothing: requeen waits.":                                          "Nothing: requeen waits.",
 	} {
-		if have := strings.Join(wrap(text, 40), "\n"); have != want {
-			t.Errorf("have\n%s\nwant\n%s", have, want)
-		}
-		if have := wrap(text, 0); have[0] != text && !strings.Contains(text, "\n$ ") {
-			t.Errorf("a script reads %q", have)
+		for _, width := range []int{0, 40} {
+			var out strings.Builder
+			Screen{Out: &out, Width: width}.Prose(text)
+			if out.String() != want+"\n" {
+				t.Errorf("have\n%s\nwant\n%s", &out, want)
+			}
 		}
 	}
 }
 
 func TestALabelIsNoPartOfACommand(t *testing.T) {
 	var out strings.Builder
-	Screen{Out: &out, Width: 80}.labelled("  ", "What to do:", "requeen apply")
-	if want := "  What to do:\n    requeen apply\n"; out.String() != want {
+	Screen{Out: &out, Width: 80}.labelled("  ", "What to do", "requeen apply")
+	if want := "  What to do:\n      requeen apply\n"; out.String() != want {
 		t.Errorf("have %q", out.String())
 	}
 }

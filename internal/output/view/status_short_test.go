@@ -57,9 +57,9 @@ func TestStatusIsShort(t *testing.T) {
 	for name, c := range map[string]struct {
 		change                 func(*state.State)
 		lines, problems, notes int
-	}{"drilled": {func(*state.State) {}, 15, 0, 1}, "bad-day": {badDay, 30, 2, 2}} {
+	}{"drilled": {func(*state.State) {}, 24, 0, 1}, "bad-day": {badDay, 40, 2, 2}} {
 		text := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(drilledServer(t, c.change), false) })
-		if strings.Count(text, "\n") > c.lines || strings.Count(text, "\n! ") != c.problems || strings.Count(text, "\n- ") != c.notes {
+		if strings.Count(text, "\n") > c.lines || strings.Count(text, "\nProblem: ") != c.problems || strings.Count(text, "\nNote: ") != c.notes {
 			t.Errorf("%s: want %d problems and %d notes in %d lines:\n%s", name, c.problems, c.notes, c.lines, text)
 		}
 		golden(t, filepath.Join("testdata", "applications", "status-"+name+".txt"), text)

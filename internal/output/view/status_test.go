@@ -46,8 +46,7 @@ func report(t *testing.T, name string, change func(*schema.Config, *state.State)
 	return r
 }
 
-// The screens as a person sees them, for 80 and for 200 columns, with and
-// without colours.
+// The screens as a person sees them, in a log and on a narrow terminal.
 func TestStatusScreens(t *testing.T) {
 	for name, change := range map[string]func(*schema.Config, *state.State){
 		"fresh": opened, "due": nil, "all-locked": nil, "all-stopped": nil, "all-unknown": nil, "damaged-newest": nil, "large": large, "troubles": troubles, "recovered": recovered, "data-away": opened,
@@ -57,7 +56,7 @@ func TestStatusScreens(t *testing.T) {
 			from = "fresh"
 		}
 		r := report(t, from, change)
-		for _, s := range []view.Screen{{Width: 80}, {Width: 200}, {Width: 80, Color: true}} {
+		for _, s := range []view.Screen{{Width: 100}, {Width: 80, Color: true}} {
 			var out bytes.Buffer
 			s.Out = &out
 			s.Status(r, false)

@@ -29,6 +29,7 @@ func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 	after, was := before.after(p), before.losses()
 	losses := after.losses()
 	runsInBoth := func(f document.Forecast) bool { return runs(was, f.Name) && runs(losses, f.Name) } // being down is no gain
+	stopsApplication := slices.ContainsFunc(p.Applications, func(f document.Forecast) bool { return f.Outcome.IsTrouble() && runs(was, f.Name) })
 	for _, l := range losses {
 		old := lists.Find(was, func(o scenario) bool { return o.Kind == l.Kind && o.Name == l.Name })
 		inherits := func(step plan.Step) bool { return step.RestoresData() && slices.Contains(l.Nodes, step.Node) }
@@ -39,7 +40,7 @@ func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 		now.Applications, old.Applications = lists.Filter(now.Applications, runsInBoth), lists.Filter(old.Applications, runsInBoth)
 		if isWorse(now, old.Loss) {
 			l.Change = "worse"
-		} else if isWorse(old.Loss, now) {
+		} else if isWorse(old.Loss, now) && !stopsApplication {
 			l.Change = "better"
 		}
 		if l.Change != "" {

@@ -173,6 +173,7 @@ func TestChanges(t *testing.T) {
 		"the zones are spread":   {func(w *team) { block(*w, "m1").Labels = map[string]string{"zone": "b"} }, "better a"},
 		"the spare is drained":   {func(w *team) { block(*w, "w2").Availability = "drain" }, "better w1"},
 		"a database is drained":  {func(w *team) { block(*w, "m2").Availability = "drain" }, ""},
+		"both are drained":       {func(w *team) { block(*w, "w2").Availability, block(*w, "m2").Availability = "drain", "drain" }, ""},
 		"backups become daily":   {func(w *team) { w.Config.Backups[0].Schedule.Every = 24 * time.Hour }, "worse m2, worse w1, worse a, worse "},
 		"a volume is excluded":   {func(w *team) { w.Config.Backups[0].Applications.Exclude = []string{"volume.wiki"} }, "worse m2, worse a, worse "},
 	} {

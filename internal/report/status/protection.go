@@ -10,7 +10,7 @@ import (
 func (j *judge) protection() {
 	v := verdict.Judge(verdict.Input{Cluster: j.cluster, Needs: j.needs, Now: j.in.Now})
 	for _, n := range j.needs {
-		for _, c := range v.Changes(n.Block.Name) {
+		for _, c := range v.DatedChanges(n.Block.Name) {
 			var about *topic
 			if c.Removed != "" {
 				about = removedApplications.of(c.Removed)

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -263,6 +264,9 @@ func (r *Result) down(tasks []*task) {
 	case hasLivingKeeper:
 		r.Outcome = document.Waits
 		r.Text = fmt.Sprintf("is down until %s is active again, because it needs %s there.", r.Keeper.Name, words.Some(r.Data))
+		if slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return slices.Contains(s.world.nodesAt(h.Away), r.Keeper) }) {
+			r.Text = fmt.Sprintf("is down until %s is active again, because its latest writes to %s are there.", r.Keeper.Name, words.Some(r.Data))
+		}
 	case len(r.Data) > 0 && (r.Keeper != nil || s.tie != ""):
 		r.Outcome, r.Text = document.Waits, fmt.Sprintf("is down, because it needs %s.", r.whereData())
 	case len(r.Data) > 0:

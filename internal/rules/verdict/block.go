@@ -128,9 +128,11 @@ func (j *judge) swarmObjects() {
 // isNew reports whether a backup has none of an application's services and containers, nor any of its data. An image
 // or a directory that was copied for other applications does not count.
 func (j *judge) isNew(name string, b *state.Backup) bool {
+	isUnlisted := b.Applications != nil && b.Applications[name] == "" // older manifests list no applications
 	hasData := slices.ContainsFunc(j.applications[name].Sources, func(c Copy) bool {
 		held := j.copyIn(c.BackupID, c.Source).BackupData
-		isOfOthers := held != nil && held.Application != "" && c.Source != name && !slices.Contains(applicationsOf(held), name)
+		hasKnownUsers := held != nil && (held.Application != "" || isUnlisted)
+		isOfOthers := hasKnownUsers && c.Source != name && !slices.Contains(applicationsOf(held), name)
 		return c.BackupID != "" && !isOfOthers
 	})
 	if hasData || !j.Cluster.Usable() || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return c.Application == name }) {

@@ -23,7 +23,12 @@ type Change struct {
 
 // Changes returns a warning for each loss in a block's newest backup that may be on purpose. Its text stays the same
 // from night to night.
-func (r Report) Changes(block string) []Change { return r.warnings(r.changes[block]) }
+func (r Report) Changes(block string) []state.Problem {
+	return lists.Map(r.DatedChanges(block), func(c Change) state.Problem { return c.Problem })
+}
+
+// DatedChanges is Changes with their times and subjects.
+func (r Report) DatedChanges(block string) []Change { return r.warnings(r.changes[block]) }
 
 // NewChanges returns the changes that the newest backups have found, as notices for the end of their run.
 func (r Report) NewChanges() (list []Flaw) {
@@ -72,7 +77,7 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 		isDeployed := func(a Application) bool { return a.isDeployed && a.Name == c.Application }
 		if twin := lists.Find(group, func(c state.DataChange) bool { return c.Twin != "" }).Twin; twin != "" {
 			text += ". At the same time " + twin + " appeared without those data: a stack gets new volumes if it is renamed"
-		} else if c.Kind == state.SourceGone && !slices.ContainsFunc(r.Applications, isDeployed) {
+		} else if c.Kind == state.SourceAbandoned && !slices.ContainsFunc(r.Applications, isDeployed) {
 			change.Removed = c.Application
 		}
 		if c.Application == "" || c.Text != "" || c.Kind == state.FilesRewritten && len(group) == 1 {

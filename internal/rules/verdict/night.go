@@ -133,12 +133,25 @@ func (n Night) News(before History) News {
 	if before.Trouble != "" && len(n.Flaws) == 0 {
 		out.Ended = append(out.Ended, Trouble{Text: "the trouble of the last run", Applications: out.After.Applications})
 	}
+	if isFirstRunHere := before.LastGood.IsZero() && len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0; isFirstRunHere {
+		before.Warned = n.earlierChanges()
+	}
 	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(before.Warned, w.Text) })
 	out.After.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
 	if out.IsDue = out.IsDue || len(out.Ended)+len(out.Warnings) > 0; out.IsDue {
 		out.markReported()
 	}
 	return out
+}
+
+// earlierChanges returns the texts of the changes that runs on earlier days have found, and so have reported.
+func (n Night) earlierChanges() (texts []string) {
+	for _, c := range n.Report.DatedChanges(n.Block) {
+		if n.Report.newest[n.Block].Sub(c.At) > shortestSilence {
+			texts = append(texts, c.Text)
+		}
+	}
+	return texts
 }
 
 func (n News) markReported() {

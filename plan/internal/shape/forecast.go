@@ -33,9 +33,11 @@ func (p *Planner) Forecast() {
 	list := slices.Concat(p.restraints.refused, p.world.Containers())
 	for _, r := range p.results {
 		isRefused := slices.ContainsFunc(p.restraints.refused, func(f document.Forecast) bool { return f.Name == r.Name })
+		// A global service may be meant for nodes that the swarm does not have.
+		isDormant := r.Outcome == document.NoNode && r.Service.Mode == state.ModeGlobal && len(r.Before)+len(r.Data) == 0
 		switch {
 		case isRefused:
-		case r.Outcome != "" && (r.IsChanged || changesNodes), r.Outcome == document.WithoutData && p.judgesPlacement():
+		case r.Outcome != "" && (r.IsChanged || changesNodes && !isDormant), r.Outcome == document.WithoutData && p.judgesPlacement():
 			r.Remedy = cmp.Or(r.Remedy, p.otherWay(r))
 			list = append(list, r.Forecast)
 			p.raiseRisk(r)

@@ -1,0 +1,39 @@
+package verdict_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/verdict"
+)
+
+func TestAFreshMachineSendsOnlyNewChanges(t *testing.T) {
+	s := newServer(t)
+	for _, name := range []string{"shop", "recent", "early"} {
+		s.deploy(name, "w1", false, 500, 50<<20)
+	}
+	s.night()
+	s.applications = s.applications[:2]
+	s.night()
+	s.applications, s.history = s.applications[:1], verdict.History{}
+	if sent := s.night().Warnings; len(sent) != 1 || !strings.HasPrefix(sent[0].Text, "recent is gone") {
+		t.Errorf("the first run sends %+v", sent)
+	}
+	if sent := s.night().Warnings; len(sent) > 0 {
+		t.Errorf("the second run sends %+v", sent)
+	}
+}
+
+func TestAnApplicationIsNotProtectedByABackupFromBeforeItExisted(t *testing.T) {
+	s := newServer(t)
+	a := s.deploy("shop", "w1", false, 500, 50<<20)
+	s.night()
+	s.backups[0].Data[0].Application = "" // as of a declared source that nothing used
+	a.name, a.createdAt = "later", s.now
+	r, _ := s.verdict()
+	got := lists.Find(r.Applications, func(a verdict.Application) bool { return a.Name == "later" })
+	if got.State != verdict.NotProtected || !got.IsExpected {
+		t.Errorf("%+v", got)
+	}
+}
