@@ -45,7 +45,7 @@ func (s Screen) Asides(list []status.Aside, now time.Time) {
 			if a.Superfluous {
 				sum += a.Bytes
 			} else if a.Remedy != "" {
-				s.labelled("      ", "->", a.Remedy)
+				s.paragraph("      ", a.Remedy)
 			}
 		}
 	}

@@ -63,7 +63,7 @@ func (s Screen) Contents(list []state.Spec) {
 			kind = o.Kind
 			s.printf("  %s\n", s.paint(bold, kind+"s"))
 		}
-		s.hanging("    ", plain(cmp.Or(o.Name, o.ID)+contentWords(o)))
+		s.printf("    %s\n", plain(cmp.Or(o.Name, o.ID)+contentWords(o)))
 	}
 }
 

@@ -49,10 +49,10 @@ func (s Screen) diagnostic(d diag.Diagnostic) {
 		if d.Subject != nil {
 			head.Summary += " (" + d.Subject.String() + ")"
 		}
-		s.render(head)
+		s.writeDocument(head)
 		return
 	}
-	s.render(head)
+	s.writeDocument(head)
 	if d.Subject != nil {
 		s.printf("\n  on %s:\n", d.Subject)
 		s.snippet(d)

@@ -70,7 +70,7 @@ func DriftLines(d *plan.Drift, tool string, given ...any) []any {
 // Drift writes what differs between the declaration and what was observed.
 func (s Screen) Drift(d *plan.Drift) {
 	s.printf("%s %s\n", s.paint(bold, "Cluster "+d.Cluster), s.paint(dim, "observed "+stamp(d.ObservedAt)))
-	s.labelled("", "Condition:", fmt.Sprintf("%s. %s", d.Condition.Name, d.Condition.Reason))
+	s.labelled("", "Condition", fmt.Sprintf("%s. %s", d.Condition.Name, d.Condition.Reason))
 	s.printf("\n")
 	if len(d.Differs) > 0 {
 		s.writeDocument(titled("Different from the configuration", unmetGoals(d.Differs, s.Verbose)...))
@@ -97,7 +97,7 @@ func (s Screen) Drift(d *plan.Drift) {
 	if !d.Drifted() && d.Sure() {
 		s.printf("%s\n\n", s.paint(green, "No differences: everything is as configured."))
 	}
-	s.labelled("", "Summary:", driftSummary(d))
+	s.labelled("", "Summary", driftSummary(d))
 }
 
 // Unseen writes what was not looked at, and why.

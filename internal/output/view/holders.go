@@ -42,6 +42,6 @@ func (s Screen) holder(l status.Holder, st style, now time.Time) {
 	s.printf("  %s %s\n", s.paint(st, l.Node), l.Name)
 	s.paragraph("      ", "recovery "+l.Recovery+"; "+made+l.Why+"; "+words.Count(len(l.Volumes), "volume", "volumes")+": "+strings.Join(l.Volumes, ", "))
 	if l.Remedy != "" {
-		s.labelled("      ", "->", l.Remedy)
+		s.paragraph("      ", l.Remedy)
 	}
 }

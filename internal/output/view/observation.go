@@ -25,5 +25,5 @@ func (s Screen) Observation(o Observation) {
 	if o.At.After(o.Now) {
 		age = "which is in the future: the clocks differ"
 	}
-	s.labelled("", "Observation:", fmt.Sprintf("%s, from %s, %s. requeen contacted no host; apply checks the plan against the hosts before it changes anything.", o.File, stamp(o.At), age))
+	s.labelled("", "Observation", fmt.Sprintf("%s, from %s, %s. requeen contacted no host; apply checks the plan against the hosts before it changes anything.", o.File, stamp(o.At), age))
 }

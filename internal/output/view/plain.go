@@ -1,40 +1,14 @@
 package view
 
 import (
-	"fmt"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
 )
 
-// plain is a text from outside as one line of characters that can be seen: a
-// hostname, a label or an engine's error must not move a terminal's cursor, end a
-// line, or turn the direction of what stands beside it. What can't be seen is
-// written as its code.
-func plain(text string) string {
-	if printable(text) {
-		return text
-	}
-	var b strings.Builder
-	for i, r := range text {
-		switch {
-		case r == '\n' || r == '\t' || r == '\r':
-			b.WriteByte(' ')
-		case r == utf8.RuneError && !strings.HasPrefix(text[i:], string(utf8.RuneError)):
-			fmt.Fprintf(&b, `\x%02x`, text[i])
-		case visible(r):
-			b.WriteRune(r)
-		case r < 0x80:
-			fmt.Fprintf(&b, `\x%02x`, r)
-		default:
-			fmt.Fprintf(&b, `\u%04x`, r)
-		}
-	}
-	return b.String()
-}
+func plain(text string) string { return layout.Plain(text) }
 
 // lines is plain for a text whose line ends stay.
 func lines(text string) string {
@@ -43,19 +17,6 @@ func lines(text string) string {
 		parts[i] = plain(parts[i])
 	}
 	return strings.Join(parts, "\n")
-}
-
-func printable(text string) bool {
-	return utf8.ValidString(text) && strings.IndexFunc(text, func(r rune) bool { return !visible(r) }) < 0
-}
-
-// visible leaves out controls, and format characters such as those that turn the
-// direction of writing or take no room.
-func visible(r rune) bool {
-	if r < 0x7f {
-		return r >= ' '
-	}
-	return unicode.IsGraphic(r) && !unicode.In(r, unicode.Zl, unicode.Zp, unicode.Cf)
 }
 
 // clip cuts a text to a number of characters, the last of which then says so.

@@ -83,7 +83,7 @@ func (r *Run) write(head, text string, tone layout.Tone) {
 	case strings.TrimSpace(head) == "":
 		r.Screen.paragraph(head+" ", text)
 	default:
-		r.Screen.render(layout.Table{Rows: []layout.Row{{Cells: []string{head, text}, Tone: tone}}})
+		r.Screen.writeDocument(layout.Table{Rows: []layout.Row{{Cells: []string{head, text}, Tone: tone}}})
 	}
 }
 

@@ -72,9 +72,6 @@ func (s Screen) printf(format string, args ...any) {
 // painted is what paint writes around a text.
 var painted = regexp.MustCompile(`\x1b\[(0|1|2|31|32|33|36)m`)
 
-// render writes blocks with an empty line between them.
-func (s Screen) render(blocks ...layout.Block) { s.indented("", blocks...) }
-
 // columns is the width at which text wraps.
 func (s Screen) columns() int { return min(cmp.Or(s.Width, layout.MaxWidth), layout.MaxWidth) }
 

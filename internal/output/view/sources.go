@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -64,34 +63,11 @@ func someOf(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// sourceTable writes the largest sources of a list; toSeeAll says how to get the others.
-func (s Screen) sourceTable(indent string, list []plan.UnprotectedSource, most int, toSeeAll string) {
-	shown, rest := largest(list, most)
-	s.fittedTable(indent, slices.Concat([][]string{slices.Clone(sourceHead)}, sourceRows(shown)))
-	s.more(indent, rest, toSeeAll)
-}
-
 // more writes the clause about the rows that a table leaves out, if there are any.
 func (s Screen) more(indent, rest, toSeeAll string) {
 	if rest != "" {
-		s.hanging(indent, fmt.Sprintf("%s (to see all: %s)", rest, toSeeAll))
+		s.printf("%s%s (to see all: %s)\n", indent, rest, toSeeAll)
 	}
-}
-
-// fittedTable is table with the last column shortened to the screen's width.
-func (s Screen) fittedTable(indent string, rows [][]string) {
-	last, before := len(rows[0])-1, len(indent)
-	for column := range last + 1 {
-		width := 0
-		for _, row := range rows {
-			if column == last {
-				row[column] = s.oneLine(before, row[column])
-			}
-			width = max(width, utf8.RuneCountInString(row[column]))
-		}
-		before += width + 2
-	}
-	s.table(indent, rows)
 }
 
 // sourcesWords counts sources, with their size as far as it is known.
@@ -144,12 +120,4 @@ func sourceSection(title string, list []plan.UnprotectedSource) layout.Block {
 func sourceList(list []plan.UnprotectedSource) layout.Table {
 	rows := lists.Map(sourceRows(list), func(cells []string) layout.Row { return layout.Row{Cells: cells} })
 	return layout.Table{Header: sourceHead, Rows: rows}
-}
-
-// oneLine cuts a text to what is left of a line.
-func (s Screen) oneLine(before int, text string) string {
-	if s.Width < 20 {
-		return plain(text)
-	}
-	return clip(plain(text), max(20, s.Width-before))
 }

@@ -21,7 +21,7 @@ type BackupDiff struct {
 // DiffNotChecked writes the sources that could not be compared with the running swarm.
 func (s Screen) DiffNotChecked(sources []string) {
 	if len(sources) > 0 {
-		s.hanging("", plain("Not checked: "+strings.Join(sources, ", ")))
+		s.paragraph("", plain("Not checked: "+strings.Join(sources, ", ")))
 	}
 }
 
@@ -40,7 +40,7 @@ func (s Screen) SpecDiff(first, second string, list []specdiff.Object) {
 			if f.Hidden {
 				text = f.Path + ": another value (not shown)"
 			}
-			s.hanging("      ", plain(text))
+			s.printf("      %s\n", plain(text))
 		}
 	}
 }

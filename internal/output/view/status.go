@@ -26,7 +26,7 @@ func (s Screen) Status(r *status.Report, all bool) {
 	if a := r.Applications; all && a != nil {
 		blocks = append(blocks, sourceSection("In no backup", a.Unprotected), sourceSection("In no backup yet", a.Pending))
 	}
-	s.render(append(blocks, layout.Lines(statusStorage(r, all), statusFooter(r, all)))...)
+	s.writeDocument(append(blocks, layout.Lines(statusStorage(r, all), statusFooter(r, all)))...)
 }
 
 func statusVerdict(r *status.Report, problems []status.Finding) layout.Block {

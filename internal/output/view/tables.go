@@ -16,7 +16,7 @@ func (s Screen) Tables(b state.Backup) {
 	const mostTables = 5
 	for _, d := range b.Data {
 		for _, c := range d.Contents {
-			s.hanging("  ", plain(c.Words()+" in "+d.ID()+": "+c.Summary()))
+			s.printf("  %s\n", plain(c.Words()+" in "+d.ID()+": "+c.Summary()))
 			shown, rest := c.Tables, ""
 			if !s.All && len(shown) > mostTables {
 				shown, rest = shown[:mostTables], fmt.Sprintf("and %d more", len(shown)-mostTables)
@@ -26,7 +26,7 @@ func (s Screen) Tables(b state.Backup) {
 		}
 		for _, db := range d.Databases {
 			if d.ContentsLike(state.Contents{Kind: db.Kind, Name: db.Name}) == nil {
-				s.hanging("  ", plain(db.Words()+" in "+d.ID()+": not counted"))
+				s.printf("  %s\n", plain(db.Words()+" in "+d.ID()+": not counted"))
 			}
 		}
 	}
@@ -108,6 +108,6 @@ func (s Screen) TableHistory(h *TableHistory) {
 
 // RestoreBeforeLoss writes the command that restores a table's source from a backup. dir is that of -chdir.
 func (s Screen) RestoreBeforeLoss(h *TableHistory, b state.Backup, dir, asOfFlag string) {
-	s.hanging("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+" lost its rows, without the writes since:"))
+	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+" lost its rows, without the writes since:"))
 	s.printf("%s\n", plain(Typed(dir, strings.Join(lists.Map(b.RestoreArguments(h.Source), words.Argument), " ")+asOfFlag)))
 }

@@ -13,7 +13,7 @@ import (
 // Outcome writes the result of a move.
 func (s Screen) Outcome(text string) {
 	s.printf("\n")
-	s.render(layout.Paragraph{Text: plain(text), Tone: layout.Good})
+	s.writeDocument(layout.Paragraph{Text: plain(text), Tone: layout.Good})
 }
 
 // Tasks writes the work that a command leaves to the user. Optional tasks come first, so that every command below

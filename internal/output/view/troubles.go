@@ -81,9 +81,6 @@ func (s Screen) FailingTroubles(troubles []document.Trouble, dir string) {
 	}
 }
 
-// LastLine writes one line that is never broken, since scripts and logs show the last line alone.
-func (s Screen) LastLine(text string) { s.printf("%s\n", s.paint(yellow, plain(text))) }
-
 // isCurrentProblem reports whether the plan's current problems already have a sentence and its remedy.
 func (v planView) isCurrentProblem(sentence, remedy string) bool {
 	return slices.ContainsFunc(v.Troubles, func(t document.Trouble) bool {
