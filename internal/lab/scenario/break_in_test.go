@@ -72,7 +72,7 @@ func TestBreakIn(t *testing.T) {
 
 	lost := time.Now()
 	advice := s.does("backup", "list").both()
-	found := regexp.MustCompile(`requeen backup list -as-of=(\S+)`).FindStringSubmatch(advice)
+	found := regexp.MustCompile(`requeen backup list -as-of=(\S+)`).FindStringSubmatch(oneLine(advice))
 	if found == nil {
 		t.Fatal("backup list suggests no time")
 	}

@@ -149,7 +149,7 @@ func (s databases) survivesInterruptions(k databaseKind) {
 	must(s.t, killed.Start())
 	s.on(s.worker, k.whileCopying(""))
 	must(s.t, killed.Process.Kill())
-	if _ = killed.Wait(); strings.Contains(output.String(), k.wasCopied("")) {
+	if _ = killed.Wait(); hasText(output.String(), k.wasCopied("")) {
 		s.t.Errorf("requeen was killed after the copy:\n%s", &output)
 	}
 	s.hasNoLeftovers(k)

@@ -42,7 +42,7 @@ func TestDumps(t *testing.T) {
 	acknowledged, r := s.backsUpUnderLoad()
 	s.prints(r, "database.orders is a dump of PostgreSQL of data_postgres", "database.blog is a dump of MariaDB of data_mariadb")
 	s.prints(s.does("backup", "show", "latest"), "PostgreSQL of data_postgres in database.orders: ", "MariaDB of data_mariadb in database.blog: ")
-	if status := s.run("status").both(); strings.Contains(status, "In no backup") {
+	if status := s.run("status", "-all").both(); hasText(status, "In no backup") {
 		t.Errorf("a volume beside a dump counts as not backed up:\n%s", status)
 	}
 	s.on(s.worker, "pkill -STOP -x write")

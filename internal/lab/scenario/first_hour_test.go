@@ -94,7 +94,8 @@ func (s *shop) types(placeholders *strings.Replacer) {
 	out, err := shell.CombinedOutput()
 	s.t.Logf("%s", out)
 	must(s.t, err)
-	s.reportsByPhase(string(out), "Back up:\n  reading the data of notes and shop", "copying the swarm's state on m1\n  checking", "installing the schedule on m1")
+	s.reportsByPhase(string(out), "Back up:\n  reading the data of notes and shop", "copying the swarm's state on m1\n  checking", "installing the schedule on m1",
+		"\nApply complete.")
 }
 
 var verboseLine = regexp.MustCompile(`(?m)^\[\d+/\d+\].*|^ *…$|read and stored|no task is left`)

@@ -50,7 +50,8 @@ func (s *shop) keepsARollbackThroughALoss() {
 	if s.prints(r, "the same apply backs up application.shop", "To undo the rollback"); strings.Contains(r.both(), "suspect") {
 		s.t.Error("the restored copy is suspect")
 	}
-	undo := strings.Fields(r.stdout[strings.LastIndex(r.stdout, "requeen apply"):])[2:]
+	command, _, _ := strings.Cut(r.stdout[strings.LastIndex(r.stdout, "requeen apply"):], "\n")
+	undo := strings.Fields(command)[2:]
 	s.exitsWith(0, "status")
 	must(s.t, s.lab.Break(s.ctx, "w1", lab.Destroy, lab.BreakOptions{}))
 	must(s.t, s.lab.Heal(s.ctx, "w1"))

@@ -64,7 +64,7 @@ func TestMoveOfASwarm(t *testing.T) {
 	s.prints(s.does(cutOver...), "The applications run on "+next, "DNS", "Remove the block of m1")
 	client.servedBy(next)
 	must(t, s.lab.Kill(s.ctx, "m1"))
-	s.prints(s.does("status"), "Protected as of")
+	s.showsProtected()
 	must(t, s.lab.StartNode(s.ctx, "m1"))
 	s.succeeds("m1", "docker node ls")
 	client.servedBy(next)
@@ -96,7 +96,7 @@ func TestMoveWithinASwarm(t *testing.T) {
 	s.prints(s.does(cutOver...), "The applications run on "+next, "node.hostname=="+next)
 	client.servedBy(next)
 	s.hasNodes(next, next+" w1")
-	s.prints(s.does("status"), "Protected as of")
+	s.showsProtected()
 }
 
 func (s moving) hasNodes(manager, want string) {

@@ -92,7 +92,7 @@ func (s *shop) followsCapRoverAdvice() {
 	s.t.Helper()
 	const only, image, record = "-only=application.srv-captain--shop", "localhost:996/captain/img-captain-shop", "/captain/data/config-captain.json"
 	s.on(s.manager, "docker service update -d --update-order start-first srv-captain--db")
-	s.prints(s.run("status"), "RQ166", "--update-order stop-first srv-captain--db")
+	s.prints(s.run("status", "-all"), "RQ166", "--update-order stop-first srv-captain--db")
 	s.on(s.manager, "docker service update -d --update-order stop-first srv-captain--db")
 
 	s.on(s.manager, "docker tag "+image+":1 "+image+":2; docker service update -q --no-resolve-image --env-add MODE=new --image "+image+":2 srv-captain--shop")

@@ -59,7 +59,7 @@ func (s *swarm) stillElsewhere(node, how string) {
 func (s *swarm) asideAt(node, path string) {
 	s.t.Helper()
 	s.on(node, "ls "+path+"/raft/*/*.wal "+path+"/certificates/swarm-node.key")
-	if r := s.run("status"); !strings.Contains(strings.Join(strings.Fields(r.stdout), ""), path) {
+	if r := s.run("status", "-all"); !strings.Contains(strings.Join(strings.Fields(r.stdout), ""), path) {
 		s.t.Errorf("status does not list %s of %s:\n%s", path, node, r.stdout)
 	}
 }

@@ -61,7 +61,7 @@ func (s *swarm) volumesReleased(p recoveryPlan, node string, volumes []string) {
 		} `json:"volume_holders"`
 	}
 	must(s.t, json.Unmarshal([]byte(s.run("status", "-json").stdout), &r))
-	words := strings.Join(strings.Fields(s.run("status").stdout), " ")
+	words := strings.Join(strings.Fields(s.run("status", "-all").stdout), " ")
 	var held, ids []string
 	for _, h := range r.Holders {
 		held = append(held, h.Volumes...)
@@ -76,7 +76,7 @@ func (s *swarm) volumesReleased(p recoveryPlan, node string, volumes []string) {
 	}
 	out := s.does("host", "cleanup", node, "-auto-approve").stdout
 	for _, want := range append([]string{"the volumes stay"}, ids...) {
-		if !strings.Contains(out, want) {
+		if !hasText(out, want) {
 			s.t.Errorf("host cleanup does not say %q:\n%s", want, out)
 		}
 	}

@@ -252,7 +252,7 @@ func (s *swarm) asideOf(p recoveryPlan, node string) {
 	s.t.Helper()
 	path := "/var/lib/docker/swarm.requeen-" + p.Recovery.ID
 	s.on(node, "ls "+path+"/raft/*/*.wal "+path+"/certificates/swarm-node.key")
-	if r := s.run("status"); !strings.Contains(strings.Join(strings.Fields(r.stdout), ""), path) {
+	if r := s.run("status", "-all"); !strings.Contains(strings.Join(strings.Fields(r.stdout), ""), path) {
 		s.t.Errorf("status does not list %s of %s:\n%s", path, node, r.stdout)
 	}
 }

@@ -76,7 +76,7 @@ func TestRecoveryWithoutARegistry(t *testing.T) {
 	s.does("apply", "-restore=latest", "-only=container.late", "-auto-approve")
 	s.runOwnImages("late")
 
-	report := s.run("status")
+	report := s.run("status", "-all")
 	s.prints(report, "can't save the image")
 	fetch := regexp.MustCompile(`(ctr -n moby content fetch) (\S+)`).FindStringSubmatch(strings.Join(strings.Fields(report.both()), " "))
 	if fetch == nil {

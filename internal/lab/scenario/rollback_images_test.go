@@ -110,7 +110,7 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 // bringsImageFirst checks that a verbose run notes an action on an image, and stops the application only afterwards.
 func (s movedTag) bringsImageFirst(r result, action string) {
 	s.t.Helper()
-	if !regexp.MustCompile(action + ` before anything is stopped(?s:.*)\] quiesce `).MatchString(r.stdout) {
+	if !regexp.MustCompile(action + ` before anything is stopped(?s:.*)\] quiesce `).MatchString(oneLine(r.stdout)) {
 		s.t.Errorf("the run lacks %s before its stop:\n%s", action, r.both())
 	}
 }

@@ -84,7 +84,7 @@ func TestRollback(t *testing.T) {
 	s.undoOf(s.does("apply", "-auto-approve"))
 	s.runs("old", "200000", good)
 	s.does("backup", "run", "state")
-	s.prints(s.does("status"), "Protected as of")
+	s.showsProtected()
 
 	// Specs alone: the service waits without a task, also through an interruption.
 	s.on("m1", "docker service update -q --no-resolve-image --env-add BAD=1 data_mail")
@@ -121,13 +121,13 @@ func (s rolledBack) runs(release, rows, names string) {
 	}
 }
 
-// undoOf returns the arguments of the command in a run's last line, with their approval.
+// undoOf returns the arguments of the command above a run's result, with their approval.
 func (s rolledBack) undoOf(r result) []string {
 	s.t.Helper()
-	out := strings.TrimSpace(r.stdout)
+	out, _, _ := strings.Cut(r.stdout, "\n\nApply ")
 	last := strings.Fields(out[strings.LastIndex(out, "\n"):])
 	if len(last) < 4 || last[0] != "requeen" {
-		s.t.Fatalf("the last line is %q", last)
+		s.t.Fatalf("the line above the result is %q", last)
 	}
 	return append(last[1:], "-auto-approve", rollbackApproval)
 }

@@ -41,7 +41,7 @@ func TestScheduleRehearsal(t *testing.T) {
 	s.edit(unsetNotify, "")
 	s.confinementCounts()
 	s.reachesOthers("m1")
-	if out := s.does("apply", "-auto-approve").both(); !strings.Contains(out, "its rehearsal passed") {
+	if out := s.does("apply", "-auto-approve").both(); !hasText(out, "its rehearsal passed") {
 		t.Errorf("the step does not report its rehearsal:\n%s", out)
 	}
 	s.nothingToDo()

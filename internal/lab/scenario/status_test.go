@@ -3,9 +3,13 @@
 package scenario
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // testStatus looks at a swarm that is due, fine, degraded, masked, and fine
@@ -15,7 +19,7 @@ func testStatus(t *testing.T, s *swarm) {
 	s.says(2, "status", "is healthy: 3 of 3 managers up, quorum 2, 1 to spare", `Backup "state" is overdue`, "requeen apply")
 	s.does("apply", "-auto-approve")
 	s.allBack()
-	s.says(0, "status", "No problems found, but some application data are in no backup", "image.localhost/lab-web:1", "applications {}") // the identity is at hand: it was opened after it was stored
+	s.says(0, "status -all", "no problems found, but some application data are in no backup", "image.localhost/lab-web:1", "applications {}") // the identity is at hand: it was opened after it was stored
 	s.does("backup", "verify", "latest")
 
 	follower := "m3"
@@ -23,13 +27,13 @@ func testStatus(t *testing.T, s *swarm) {
 		follower = "m2"
 	}
 	s.on(follower, "cp -a /var/lib/docker/swarm/certificates /tmp/c && mkdir /var/lib/docker/swarm.old && mv /tmp/c /var/lib/docker/swarm.old/certificates")
-	s.says(0, "status", "/var/lib/docker/swarm.old on "+follower+" holds certificates of the swarm")
+	s.says(0, "status -all", "/var/lib/docker/swarm.old on "+follower+" holds certificates of the swarm")
 	s.on(follower, "rm -rf /var/lib/docker/swarm.old; systemctl stop docker.socket docker.service; systemctl mask docker.service")
 	s.says(2, "status", "is degraded: 2 of 3 managers up, quorum 2, none to spare", "docker.service on "+follower+" is masked")
 	s.on(follower, "systemctl unmask docker.service; systemctl start docker.socket docker.service")
 	s.allBack()
 	s.readyAgain(follower)
-	s.says(0, "status", "No problems found")
+	s.says(0, "status", "no problems found")
 }
 
 // readyAgain waits until the swarm sees a node. Rarely an engine of 28.5.2 takes part after its start and its node stays
@@ -49,7 +53,7 @@ func (s *swarm) says(status int, command string, words ...string) {
 	s.t.Helper()
 	var last result
 	s.eventually(time.Minute, "requeen "+command+" to say "+strings.Join(words, ", "), func() (bool, error) {
-		last = s.run(command)
+		last = s.run(strings.Fields(command)...)
 		for _, w := range words {
 			if !hasText(last.stdout, w) {
 				return false, nil
@@ -57,4 +61,16 @@ func (s *swarm) says(status int, command string, words ...string) {
 		}
 		return last.status == status, nil
 	})
+}
+
+var protectedRow = regexp.MustCompile(`(?m)^(\S+) +protected +\S.* ago`)
+
+// showsProtected expects that status succeeds and lists protected applications, with the named ones among them.
+func (s *swarm) showsProtected(names ...string) {
+	s.t.Helper()
+	rows := protectedRow.FindAllStringSubmatch(s.does("status", "-all").stdout, -1)
+	protected := lists.Map(rows, func(match []string) string { return match[1] })
+	if len(rows) == 0 || slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(protected, name) }) {
+		s.t.Errorf("status lists %q as protected, want at least one and %q", protected, names)
+	}
 }

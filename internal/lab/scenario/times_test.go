@@ -3,12 +3,14 @@
 package scenario
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/report/status"
 )
 
 const twoApplications = `set -e
@@ -82,7 +84,8 @@ func (s timedServer) backsUpHourly() {
 	s.on("m1", twoApplications+`write web page hourly; create wiki localhost/box:1; write wiki page hourly
 echo hourly | docker secret create key -; docker service update -q --no-resolve-image --secret-add key web`)
 	s.does("backup", "run", "hourly")
-	s.prints(s.run("status"), "No problems found", "ago: web")
+	s.prints(s.run("status"), "no problems found", "web protected")
+	s.hasNewerBackupOfWeb()
 	s.edit(`"application.wiki"]`, `"application.wiki", "application.shop"]`)
 	s.prints(s.run("status"), "RQ178", "includes application.shop")
 	s.edit(`, "application.shop"`, "")
@@ -110,8 +113,9 @@ func (s timedServer) triesARecovery() {
 	s.prints(s.does("plan"), "RQ179")
 	s.does("backup", "run", "state")
 	s.does("backup", "run", "hourly")
+	s.hasNewerBackupOfWeb()
 	r := s.run("status")
-	if s.prints(r, "No problems found", "ago: web"); slices.ContainsFunc([]string{"forked", "suspect"}, func(w string) bool { return hasText(r.stdout, w) }) {
+	if s.prints(r, "no problems found", "web protected"); slices.ContainsFunc([]string{"forked", "suspect"}, func(w string) bool { return hasText(r.stdout, w) }) {
 		s.t.Errorf("after the trial:\n%s", r.both())
 	}
 	s.prints(s.does("plan", "-restore=latest", "-only=volume.web"), s.backups()[0].ID)
@@ -124,5 +128,19 @@ func (s timedServer) runsTheHourlyRelease(node string) {
 	const read = "echo $(docker exec $(docker ps -qf name=web.1) cat /release /run/secrets/key /files/page; docker exec $(docker ps -qf name=wiki.1) cat /files/page)"
 	if got := s.on(node, read); got != "new hourly hourly hourly" {
 		s.t.Errorf("release, secret and pages are %q", got)
+	}
+}
+
+// hasNewerBackupOfWeb expects that web counts from the hourly block's backup, and blog from the earlier nightly one.
+func (s timedServer) hasNewerBackupOfWeb() {
+	s.t.Helper()
+	var r status.Report
+	must(s.t, json.Unmarshal([]byte(s.run("status", "-json").stdout), &r))
+	asOf := map[string]time.Time{}
+	for _, a := range r.Protection {
+		asOf[a.Name] = a.AsOf
+	}
+	if !asOf["web"].After(asOf["blog"]) {
+		s.t.Errorf("the applications are protected as of %v", asOf)
 	}
 }

@@ -19,7 +19,7 @@ const createsMarkingService = `create() {
 `
 
 // statusProblem matches a problem of status with its indented lines.
-var statusProblem = regexp.MustCompile(`(?m)^! .*(?:\n+ .*)*`)
+var statusProblem = regexp.MustCompile(`(?m)^Problem: .*(?:\n+ .*)*`)
 
 // printedDocker matches a docker command on a line of its own.
 var printedDocker = regexp.MustCompile(`(?m)^\s+(docker .*)$`)

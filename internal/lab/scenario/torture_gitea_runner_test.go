@@ -162,7 +162,7 @@ func (j *giteaJob) finish(wantsSuccess bool, parts ...string) *giteaJob {
 		t.Fatalf("the job has ended with %s", result)
 	}
 	for _, part := range append(parts, "Install requeen") { // act also succeeds if it skips the job
-		if !strings.Contains(j.log(), part) {
+		if !hasText(j.log(), part) {
 			t.Errorf("the job's log lacks %q", part)
 		}
 	}

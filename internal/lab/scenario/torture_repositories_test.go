@@ -87,7 +87,7 @@ func TestNeighbours(t *testing.T) {
 		if r.status != status {
 			t.Errorf("requeen %s exits %d, want %d", args, r.status, status)
 		}
-		return r.both()
+		return oneLine(r.both())
 	}
 	const approved = " -auto-approve -approve=RQ121,RQ125,RQ135,RQ137"
 	first := regexp.MustCompile(`the backup (\S+) is in near`).FindStringSubmatch(try(0, "apply"+approved))[1]

@@ -19,7 +19,7 @@ type watchedServer struct {
 func TestVerdicts(t *testing.T) {
 	s := newWatchedServer(t, "data_mariadb data_redis data_queue data_sqlite")
 	s.night(0, 1)
-	s.prints(s.does("status"), "Protected as of", " blog", " data")
+	s.showsProtected("blog", "data")
 
 	s.on("m1", ": >/srv/blog/access.log")
 	s.night(0, 1)
@@ -97,7 +97,7 @@ func (s watchedServer) losesItsDatabase() {
 	rowsAre("0")
 	s.prints(s.run("status"), "RQ188", "data_postgres runs on "+s.worker+" without volume.data_postgres, which is on m1")
 	s.night(1, 0, "data is at risk: data_postgres runs on "+s.worker+" without volume.data_postgres, which is on m1")
-	if r := s.run("status"); r.status != 2 || !hasText(r.stdout, "At risk: data") {
+	if r := s.run("status"); r.status != 2 || !hasText(r.stdout, "data at risk") {
 		s.t.Errorf("status ends with %d:\n%s", r.status, r.both())
 	}
 	s.applies(0, "-restore=latest")

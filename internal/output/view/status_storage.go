@@ -53,7 +53,7 @@ func keptWords(r *status.Report, b status.Backup) string {
 		text = "could not be checked"
 	}
 	if b.NoUse > 0 {
-		text += fmt.Sprintf(" (%d damaged or suspect)", b.NoUse)
+		text += fmt.Sprintf(" (%d unusable)", b.NoUse)
 	}
 	if b.NewestID != "" {
 		text += ", newest " + since(r, b.TakenAt)
