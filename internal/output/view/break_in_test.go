@@ -20,8 +20,8 @@ func TestRestoreCommandsKeepAsOf(t *testing.T) {
 
 func TestStatusNamesEarlierDamage(t *testing.T) {
 	out := &strings.Builder{}
-	Screen{Out: out}.findings(&status.Report{Findings: []status.Finding{{Severity: status.Note, Code: diag.SourcesDamaged}}}, false)
-	if !strings.HasPrefix(out.String(), "The newest backup is good, but earlier backups are damaged") {
+	Screen{Out: out}.Status(&status.Report{Cluster: "prod", Findings: []status.Finding{{Severity: status.Note, Code: diag.SourcesDamaged}}}, false)
+	if !strings.HasPrefix(out.String(), "Cluster prod: the newest backup is good, but earlier backups are damaged") {
 		t.Error(out)
 	}
 }

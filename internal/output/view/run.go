@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
 )
@@ -55,7 +56,7 @@ func (r *Run) Event(e ports.Event) {
 		}
 		r.close()
 		if e.Text != "" {
-			r.write(" ", e.Text, layout.Normal)
+			r.write(" ", e.Text)
 		}
 	}
 }
@@ -72,18 +73,17 @@ func (r *Run) line(e ports.Event, text string) {
 		r.overwrite(r.head(e) + " " + text)
 		return
 	}
-	r.write(r.head(e), text, layout.Normal)
+	r.write(r.head(e), text)
 }
 
-// write wraps a text beside its head, which may be only an indentation.
-func (r *Run) write(head, text string, tone layout.Tone) {
-	switch {
-	case r.isJournal:
+// write writes a text after its head, which may be only an indentation.
+func (r *Run) write(head, text string) {
+	if r.isJournal {
 		r.Screen.printf("%s %s\n", head, text)
-	case strings.TrimSpace(head) == "":
+	} else if strings.TrimSpace(head) == "" {
 		r.Screen.paragraph(head+" ", text)
-	default:
-		r.Screen.writeDocument(layout.Table{Rows: []layout.Row{{Cells: []string{head, text}, Tone: tone}}})
+	} else {
+		r.Screen.Prose(head + " " + text)
 	}
 }
 
@@ -179,13 +179,15 @@ func (r *Run) finish(e ports.Event, word string, tone layout.Tone, took time.Dur
 	if took >= 100*time.Millisecond {
 		text += fmt.Sprintf(" after %.1f s", took.Seconds())
 	}
-	if e.Text != "" {
-		text += ": " + e.Text
+	detail := strings.Join(lists.Filter([]string{e.Text, e.Error}, func(part string) bool { return part != "" }), ": ")
+	switch {
+	case detail == "":
+		r.Screen.writeDocument(layout.Paragraph{Text: r.head(e) + " " + text, Tone: tone})
+	case r.isJournal:
+		r.write(r.head(e), text+": "+detail)
+	default:
+		r.Screen.writeDocument(layout.Paragraph{Label: r.head(e) + " " + text, Text: detail, Tone: tone})
 	}
-	if e.Error != "" {
-		text += ": " + e.Error
-	}
-	r.write(r.head(e), text, tone)
 }
 
 func (r *Run) close() {

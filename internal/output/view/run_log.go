@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -27,7 +26,7 @@ func RunLog(s Screen, p *plan.Plan) func(ports.Event) {
 		switch isProgress := e.Type == ports.StepStarted || e.Type == ports.StepProgress; {
 		case isProgress && e.At.Sub(last) < logSilence, e.Type == ports.Note && e.Routine.Has(e.Text):
 		case e.Type == ports.StepDone && e.Kind == string(plan.Verify):
-			run.write(" ", e.Text, layout.Normal)
+			run.write(" ", e.Text)
 		case e.Type == ports.RunStarted:
 			last = e.At
 		case e.Type == ports.StepDone, e.Type == ports.StepSkipped && !e.Omitted:

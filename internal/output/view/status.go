@@ -20,7 +20,7 @@ func (s Screen) Status(r *status.Report, all bool) {
 	blocks := []layout.Block{statusVerdict(r, problems), statusApplications(r, all)}
 	blocks = append(blocks, lists.Map(problems, statusProblem)...)
 	if r.Condition.Name != plan.Healthy && r.Condition.Name != plan.Degraded {
-		blocks = append(blocks, sentence("Step by step: requeen explain recovery"))
+		blocks = append(blocks, sentence("To read how a recovery works: requeen explain recovery"))
 	}
 	blocks = append(blocks, layout.Lines(lists.Map(notes, statusNote)...), statusNodes(r, all))
 	if a := r.Applications; all && a != nil {

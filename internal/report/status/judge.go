@@ -109,7 +109,7 @@ func (j *judge) swarm() {
 	case plan.Unknown:
 		j.lost(CannotTell, "", "The state of the cluster is unknown. "+c.Reason)
 	case plan.Degraded:
-		j.find(NeedsHand, "", "", "The cluster is degraded. "+c.Reason, cmp.Or(comesBack(j.plan), "The items below say what to do."))
+		j.find(NeedsHand, "", "", "The cluster is degraded. "+c.Reason, cmp.Or(comesBack(j.plan), "The other problems say what to do."))
 	default:
 		j.lost(NeedsHand, diag.NotHealthy, fmt.Sprintf("The cluster is %s. %s", c.Name, c.Reason))
 	}
