@@ -124,7 +124,8 @@ func (s rolledBack) runs(release, rows, names string) {
 // undoOf returns the arguments of the command above a run's result, with their approval.
 func (s rolledBack) undoOf(r result) []string {
 	s.t.Helper()
-	out, _, _ := strings.Cut(r.stdout, "\n\nApply ")
+	out, _, _ := strings.Cut(r.stdout, "\nApply ")
+	out = strings.TrimSpace(out)
 	last := strings.Fields(out[strings.LastIndex(out, "\n"):])
 	if len(last) < 4 || last[0] != "requeen" {
 		s.t.Fatalf("the line above the result is %q", last)

@@ -36,5 +36,8 @@ func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw
 // Result writes the last line of an apply. It is never wrapped, since scripts and logs show that line alone.
 func (s Screen) Result(text string, tone layout.Tone) {
 	color := map[layout.Tone]style{layout.Good: green, layout.Warning: yellow, layout.Danger: red}[tone]
-	s.printf("\n%s\n", s.paint(color, clip(plain(text), layout.MaxWidth)))
+	if tone != layout.Danger { // an error ends with an empty line
+		s.printf("\n")
+	}
+	s.printf("%s\n", s.paint(color, clip(plain(text), layout.MaxWidth)))
 }

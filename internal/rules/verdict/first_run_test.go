@@ -10,15 +10,15 @@ import (
 
 func TestAFreshMachineSendsOnlyNewChanges(t *testing.T) {
 	s := newServer(t)
-	for _, name := range []string{"shop", "recent", "early"} {
+	for _, name := range []string{"blog", "shop", "wiki"} {
 		s.deploy(name, "w1", false, 500, 50<<20)
 	}
 	s.night()
 	s.applications = s.applications[:2]
 	s.night()
 	s.applications, s.history = s.applications[:1], verdict.History{}
-	if sent := s.night().Warnings; len(sent) != 1 || !strings.HasPrefix(sent[0].Text, "recent is gone") {
-		t.Errorf("the first run sends %+v", sent)
+	if sent := s.night().Warnings; len(sent) != 1 || !strings.HasPrefix(sent[0].Text, "shop is gone") {
+		t.Errorf("the first run sends %+v of %+v", sent, s.backups[0].Changes)
 	}
 	if sent := s.night().Warnings; len(sent) > 0 {
 		t.Errorf("the second run sends %+v", sent)
