@@ -69,8 +69,11 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 	}
 	switch {
 	case step.Kind == plan.Verify:
-		note := fmt.Sprintf("in repository %q, only of %s", step.Repository, words.List(step.Only))
-		add(layout.Add, blockName("backup", step.Backup), strings.TrimSuffix(note, ", only of "))
+		note := fmt.Sprintf("in repository %q", step.Repository)
+		if len(step.Only) > 0 {
+			note += ", only of " + words.List(step.Only)
+		}
+		add(layout.Add, blockName("backup", step.Backup), note)
 	case step.Copy != nil:
 		add(layout.Add, "backup "+cmp.Or(step.Copy.ID, strconv.Quote(step.Backup)),
 			fmt.Sprintf("in repository %q, copied from %q", step.Repository, step.Copy.From))

@@ -103,7 +103,11 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 	}
 	data := cmp.Or(step.Data, &plan.DataWork{})
 	for _, c := range slices.Concat(data.Commands, step.DrillCommands) {
-		runs("Runs for "+c.Source+" on "+strings.TrimSuffix(c.Node+" in "+c.Service, " in "), commandLine(c.Args))
+		place := c.Node
+		if c.Service != "" {
+			place += " in " + c.Service
+		}
+		runs("Runs for "+c.Source+" on "+place, commandLine(c.Args))
 	}
 	if to := step.KeyTo; to != nil && to.Command != "" {
 		runs("Passes the new key to", to.Command)

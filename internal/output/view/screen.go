@@ -41,7 +41,6 @@ const (
 	red    style = "31"
 	green  style = "32"
 	yellow style = "33"
-	cyan   style = "36"
 )
 
 func (s Screen) paint(st style, text string) string {
