@@ -36,7 +36,7 @@ func TestDamageThatCannotBeNotedIsTold(t *testing.T) {
 			t.Fatal(err)
 		}
 		status, out, errOut := typed("backup", "verify", "-level=objects", id)
-		if status != 1 || !strings.Contains(errOut, "is damaged") || strings.Contains(errOut, "still counts as good") == noted || strings.Contains(errOut, "as good as before") {
+		if status != 1 || !strings.Contains(unwrapped(errOut), "is damaged") || strings.Contains(unwrapped(errOut), "still counts as good") == noted || strings.Contains(unwrapped(errOut), "as good as before") {
 			t.Errorf("noted %v: status %d\n%s\n%s", noted, status, out, errOut)
 		}
 	}

@@ -110,7 +110,7 @@ func TestBackupFiles(t *testing.T) {
 		if tt.args[0] == "latest" && tt.status == 0 { // the newest backup lacks the data
 			tt.err = "Using the older " + id
 		}
-		if status != tt.status || !regexp.MustCompile(tt.out).MatchString(out) || !strings.Contains(errOut, tt.err) || (tt.err == "") != (errOut == "") {
+		if status != tt.status || !regexp.MustCompile(tt.out).MatchString(out) || !strings.Contains(unwrapped(errOut), tt.err) || (tt.err == "") != (errOut == "") {
 			t.Errorf("%q: status %d\n%s\n%s", tt.args, status, out, errOut)
 		}
 	}
@@ -123,14 +123,14 @@ func TestBackupFiles(t *testing.T) {
 		t.Errorf("%+v, %v", info, err)
 	}
 	// What is there is not written over, and nothing is written beside it.
-	if status, _, errOut := typed("backup", "files", "latest", "volume.web", "-out", "found"); status != 1 || !strings.Contains(errOut, "nothing is written over") {
+	if status, _, errOut := typed("backup", "files", "latest", "volume.web", "-out", "found"); status != 1 || !strings.Contains(unwrapped(errOut), "nothing is written over") {
 		t.Errorf("status %d\n%s", status, errOut)
 	}
 	if _, err := os.Lstat("found/top.txt"); err == nil {
 		t.Error("something was written beside it")
 	}
 	// A link that leads out is left out and named.
-	if status, out, errOut := typed("backup", "files", "latest", "volume.web", "-out", "all"); status != 1 || !strings.Contains(out, "4 files of volume.web are in all") || !strings.Contains(errOut, `"out" is left out: it is a link that leads out, to "/etc/passwd"`) {
+	if status, out, errOut := typed("backup", "files", "latest", "volume.web", "-out", "all"); status != 1 || !strings.Contains(out, "4 files of volume.web are in all") || !strings.Contains(unwrapped(errOut), `"out" is left out: it is a link that leads out, to "/etc/passwd"`) {
 		t.Errorf("status %d\n%s\n%s", status, out, errOut)
 	}
 	if _, err := os.Lstat("all/out"); err == nil {
@@ -147,7 +147,7 @@ func TestBackupFiles(t *testing.T) {
 	if err := os.WriteFile(stored, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if status, _, errOut := typed("backup", "files", id, "volume.web", "-out", "damaged"); status != 1 || !strings.Contains(errOut, "RQ") {
+	if status, _, errOut := typed("backup", "files", id, "volume.web", "-out", "damaged"); status != 1 || !strings.Contains(unwrapped(errOut), "RQ") {
 		t.Errorf("status %d\n%s", status, errOut)
 	}
 	if _, err := os.Lstat("damaged"); err == nil {
@@ -164,3 +164,6 @@ func swarmIn(t *testing.T, repo *repository.Repository) string {
 	}
 	return list[0].SwarmID
 }
+
+// unwrapped returns an output as one line. Where it wraps depends on the length of temporary paths.
+func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -30,7 +30,7 @@ func TestRemoveKeepsTheLastGoodCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	newest := list[0].Name()
-	if status, _, errOut := typed("backup", "remove", "-auto-approve", newest); status != 1 || !strings.Contains(errOut, "is the newest verified one of the swarm") {
+	if status, _, errOut := typed("backup", "remove", "-auto-approve", newest); status != 1 || !strings.Contains(unwrapped(errOut), "is the newest verified one of the swarm") {
 		t.Fatalf("with two good copies: status %d\n%s", status, errOut)
 	}
 	if err := os.Remove(filepath.Join(root, newest, "config.tar.zst.age")); err != nil {

@@ -65,11 +65,11 @@ func TestLatestIsOneBackup(t *testing.T) {
 			for command, want := range map[string]int{"verify -level=objects latest": c.proves, "files latest web": c.reads, "copy -to-url=file://" + t.TempDir() + " latest": c.reads, "pin latest": c.reads} {
 				status, out, errOut := typed(strings.Fields("backup " + command)...)
 				switch {
-				case want == refused && (status == 0 || !strings.Contains(errOut, ids[0]) || !strings.Contains(errOut, ids[1])):
+				case want == refused && (status == 0 || !strings.Contains(unwrapped(errOut), ids[0]) || !strings.Contains(unwrapped(errOut), ids[1])):
 					t.Errorf("%s does not refuse with both IDs: %d\n%s%s", command, status, out, errOut)
 				case want != refused && (status != 0 || !strings.Contains(out, id(want))):
 					t.Errorf("%s does not take %s: %d\n%s%s", command, id(want), status, out, errOut)
-				case !strings.Contains(errOut, c.says):
+				case !strings.Contains(unwrapped(errOut), c.says):
 					t.Errorf("%s does not say %q: %s", command, c.says, errOut)
 				}
 			}

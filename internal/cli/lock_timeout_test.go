@@ -42,7 +42,7 @@ func TestWaitsForALivingRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	remove := []string{"backup", "remove", "-force", "-auto-approve", id}
-	if status, _, errOut := typed(remove...); status != 1 || !strings.Contains(errOut, "held by bob@ci pid 7") {
+	if status, _, errOut := typed(remove...); status != 1 || !strings.Contains(unwrapped(errOut), "held by bob@ci pid 7") {
 		t.Errorf("status %d\n%s", status, errOut)
 	}
 	errOut := &once{text: "bob@ci pid 7", does: func() {

@@ -55,7 +55,7 @@ func TestASavedPlanRepeatsItsVariables(t *testing.T) {
 func TestPlanRefusesAScheduleThatApplyWouldRefuse(t *testing.T) {
 	inReviewWith(t, "  schedule {\n    at = \"03:10\"\n    on = \"m1\"\n  }\n")
 	status, _, errOut := typed("plan", "-state", "state.json", "-out", "a.plan", "-var-file", "vars/staging.rqvars")
-	if status != 1 || !strings.Contains(errOut, "Scheduled runs can't read vars/staging.rqvars") || strings.Contains(errOut, "To run exactly") {
+	if status != 1 || !strings.Contains(unwrapped(errOut), "Scheduled runs can't read vars/staging.rqvars") || strings.Contains(unwrapped(errOut), "To run exactly") {
 		t.Errorf("exit %d:\n%s", status, errOut)
 	}
 	if status, _, errOut := typed("plan", "-state", "state.json", "-var", "stage=staging"); status != 0 {
