@@ -125,17 +125,21 @@ func TestTheReadmeShowsARealPlan(t *testing.T) {
 		t.Errorf("the README's configuration is not that of the example: %v", err)
 	}
 	saved := filepath.Join(t.TempDir(), "review.plan")
-	if status, _, errOut := typed(append(strings.Fields(command)[1:], "-out", saved)...); status != 0 {
+	status, printed, errOut := typed(append(strings.Fields(command)[1:], "-out", saved)...)
+	if status != 0 {
 		t.Fatal(errOut)
 	}
-	_, comment, _ := typed("show", "-format=markdown", saved)
-	text, err := os.ReadFile(filepath.Join("..", "..", "README.md")) // -chdir has entered the example
-	if err != nil || !strings.Contains(string(text), command) {
-		t.Errorf("the README lacks the command: %v", err)
+	if !strings.Contains(block("sh"), command) || !strings.Contains(printed, strings.TrimSuffix(block("text"), "…\n")) {
+		t.Errorf("the README lacks the command, or its plan is not a part of the real one:\n%s", printed)
 	}
-	quoted := regexp.MustCompile(`(?m)^> (?:#+ )?(.+)$`).FindAllStringSubmatch(string(text), -1)
+	_, comment, _ := typed("show", "-format=markdown", saved)
+	text, err := os.ReadFile("../../docs/how-to/ci.md") // -chdir has entered the example
+	if err != nil {
+		t.Fatal(err)
+	}
+	quoted := regexp.MustCompile(`(?m)^> ([^…\n]+)$`).FindAllStringSubmatch(string(text), -1)
 	if len(quoted) == 0 || slices.ContainsFunc(quoted, func(line []string) bool { return !strings.Contains(comment, line[1]) }) {
-		t.Errorf("the README's comment is not a part of the real one:\n%s", comment)
+		t.Errorf("the comment in docs/how-to/ci.md is not a part of the real one:\n%s", comment)
 	}
 }
 
