@@ -29,7 +29,9 @@ func (s *scene) useApplications() {
 	w.Apps["db"].Image, w.Apps["db"].Constraint = "db:1", "node.hostname==w1"
 	w.Apps["web"].Image, w.Apps["web"].Constraint = pinnedImage, "node.id==id-w1"
 	w.Apps["proxy"].Image, w.Apps["proxy"].Uses = "proxy:1", foundSettings
-	for i := range s.cfg.Nodes[:3] { // an image is loaded on several nodes side by side, where no hook can interrupt
+	// An image is loaded side by side on all nodes that its service fits, and no hook can interrupt that.
+	w.Apps["proxy"].Constraint = "node.role==worker"
+	for i := range s.cfg.Nodes[:3] {
 		s.cfg.Nodes[i].Availability = schema.AvailabilityDrain
 	}
 	state := *s.cfg.Backup("state")

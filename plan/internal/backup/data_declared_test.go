@@ -42,7 +42,8 @@ func TestABlockKeepsTheMethodAndThePause(t *testing.T) {
 	}
 	const finds, incremental = "applications {}\n", "incremental = true\n"
 	users, both := []string{"shop_db", "admin-du-1"}, []string{"shop", "admin"}
-	postgres := []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByBaseBackup}}
+	postgres := []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: "pg_backup_start"}}
+	archived := []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: "pg_basebackup"}}
 	for name, c := range map[string]struct {
 		blocks string
 		want   source
@@ -50,7 +51,7 @@ func TestABlockKeepsTheMethodAndThePause(t *testing.T) {
 	}{
 		"found":           {incremental + finds, source{state.DataPaused, 30, users, both, postgres}, false},
 		"declared":        {incremental + finds + block(""), source{state.DataPaused, 30, users, both, postgres}, false},
-		"not incremental": {finds + block(""), source{state.DataLive, 0, users, both, postgres}, false},
+		"not incremental": {finds + block(""), source{state.DataLive, 0, users, both, archived}, false},
 		"quiesce":         {incremental + finds + block("quiesce = [\"db_postgres\"]\n"), source{Consistency: state.DataQuiesced, Applications: both}, false},
 		"before":          {incremental + finds + block("before { command = [\"sync\"] }\n"), source{Consistency: state.DataCommands, Applications: both}, false},
 		"no applications": {incremental + block(""), source{Consistency: state.DataLive}, true},
