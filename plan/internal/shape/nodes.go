@@ -105,7 +105,11 @@ func lostLabels(c document.NodeChange, m *state.SwarmNode) (list []string) {
 	have := cluster.Unmarked(m.Labels)
 	for _, k := range cluster.SortedKeys(have) {
 		if value, stays := c.Labels[k]; !stays || value != have[k] {
-			list = append(list, words.Argument(diag.Hide(k+"="+have[k])))
+			shown := have[k]
+			if slices.Contains(m.SecretLabels, k) {
+				shown = state.HiddenLabel
+			}
+			list = append(list, words.Argument(diag.Hide(k+"="+shown)))
 		}
 	}
 	return list
