@@ -115,6 +115,8 @@ type BackupData struct {
 	Durability Durability `json:"durability,omitempty"`
 	// RabbitNodes is the largest number of RabbitMQ's folders NAME@HOSTNAME in one of its directories.
 	RabbitNodes int `json:"rabbit_nodes,omitempty"`
+	// WALOf are the sources whose PostgreSQL keeps its WAL in this source. Their copies have that WAL, and this one lacks it.
+	WALOf []string `json:"wal_of,omitempty"`
 	// Instances are the data directories of databases among its files, whether or not a server ran on them.
 	Instances []Instance `json:"instances,omitempty"`
 

@@ -53,7 +53,7 @@ type copyError struct {
 }
 
 func (e *copyError) Error() string {
-	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), e.db.MethodWords(), causeOf(e.err))
+	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), database.MethodWords(e.db.Method), causeOf(e.err))
 }
 
 // causeOf returns an error's text. Of a host's refusal it leaves out the title and the remedy, which are for an outdated plan.

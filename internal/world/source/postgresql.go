@@ -111,6 +111,7 @@ func (b *batch) followWALOwners(it *item) {
 		if owner.err != nil {
 			it.err = &backupAPIError{&copyError{*owner.postgreSQL, fmt.Errorf("its WAL in %s is read again", it.req.Source.ID())}}
 		}
+		it.out.Data.WALOf = lists.AppendNew(it.out.Data.WALOf, owner.req.Source.ID())
 		if hasOnlyWAL := it.census.Lasting.Files == 0; hasOnlyWAL { // a copy made while the server was stopped is larger
 			it.out.Data.MayShrink = true
 		}

@@ -99,6 +99,7 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 	// A directory comes before what lies in it, which would make it look filled.
 	all := slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b Restored) int { return a.depthIn(all) - b.depthIn(all) })
+	refusals = append(refusals, p.walRefusals(c.Backup, list, wanted)...)
 	if refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list)); len(refusals) > 0 {
 		return nil, refusedData(c.Backup, refusals)
 	}

@@ -5,7 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
 )
 
 func TestARecoveryNamesWhatDatabasesComeBackWithout(t *testing.T) {
@@ -29,5 +32,20 @@ func TestTheSlotsOfRestoredStandbysAreNotLeftToDo(t *testing.T) {
 	})
 	if all := fmt.Sprint(p.Hazards); strings.Contains(all, "without its replication slots") || !strings.Contains(all, "only the replication slots of its standbys") {
 		t.Error(all)
+	}
+}
+
+func TestSeparateWALIsRestoredOnlyWithItsDatabase(t *testing.T) {
+	const wal, data = "directory.traefik", "volume.pgdata"
+	holdsWAL := func(_ *state.State, b *state.Backup) { b.Source(wal).WALOf = []string{data} }
+	for only, isRefused := range map[string]bool{wal: true, data: false, wal + "," + data: false, wal + "=/srv/new": false} {
+		p, err := plan.Build(plantest.Given(t, plantest.HeldCase("wal", "", strings.Split(only, ","), holdsWAL)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		hasSteps := len(p.Steps) > 0
+		if hasSteps == isRefused || plantest.Says(p, diag.DataUnfit, "holds the WAL") != isRefused {
+			t.Errorf("-only=%s: %s; %s", only, p.Summary, plantest.UnmetText(p))
+		}
 	}
 }

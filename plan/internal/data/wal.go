@@ -1,0 +1,29 @@
+package data
+
+import (
+	"fmt"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// walRefusals refuses a request for a PostgreSQL's separate WAL directory without its data directory.
+// The server would keep its current data files, and lose the WAL that they need.
+func (p *Places) walRefusals(b *state.Backup, list []Restored, wanted func(id string) bool) (refusals []dataRefusal) {
+	for _, d := range list {
+		id := d.Held.ID()
+		if _, into := state.SplitRenamed(id); into != "" || !p.WantsPart(id) {
+			continue
+		}
+		for _, owner := range d.Held.WALOf {
+			if isRestoredToo := p.WantsPart(owner) || wanted(owner); isRestoredToo || !b.Holds(owner) {
+				continue
+			}
+			refusals = append(refusals, dataRefusal{id: id, code: diag.DataUnfit, node: d.Place.Node,
+				reason: fmt.Sprintf("%s holds the WAL of the PostgreSQL in %s, which would not start "+
+					"if only its WAL directory were restored", id, owner),
+				remedy: "Restore " + owner + " in the same plan."})
+		}
+	}
+	return refusals
+}
