@@ -80,6 +80,10 @@ func (s *Session) pinRestored(ctx context.Context, p *plan.Plan) error {
 			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + id + " can't be pinned",
 				Detail: words.Sentence(diag.Hide(err.Error())) + " A prune could delete it during the review.",
 				Remedy: "make the repository writable, and run the job again. Or restore without the pipeline"}
+		default:
+			p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.OlderHoldsData,
+				Text:   fmt.Sprintf("Backup %s could not be pinned. A prune may delete it once a newer backup exists.", id),
+				Remedy: "To keep it: requeen backup pin " + id})
 		}
 	}
 	return nil

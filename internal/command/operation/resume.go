@@ -150,6 +150,7 @@ func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c InterruptedRun)
 			return err
 		}
 	}
+	s.applying = nil // a later failure must not record the closed plan as applied
 	s.Sayf("  does not continue: %s\n", why(stale.Changes))
 	if meant.Restore == "" {
 		return nil
