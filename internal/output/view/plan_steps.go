@@ -151,7 +151,6 @@ var stepActions = map[plan.Kind]string{
 	plan.Start:            "start Docker",
 	plan.Unlock:           "unlock the manager",
 	plan.Archive:          "copy the swarm state",
-	plan.CleanUp:          "delete the leftovers of an interrupted run",
 	plan.Retain:           "protect anonymous volumes",
 	plan.Hold:             "stop Docker until the new cluster exists",
 	plan.Fence:            "stop Docker, and move any swarm state aside",
