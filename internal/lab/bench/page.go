@@ -26,18 +26,17 @@ var figures = []figure{
 	{sectionServerRecovery, "its recovery from an empty host, through ssh", "its recovery from an empty host", true},
 	{sectionLargeData, "first backup of 4 GB, in", "", false},
 	{sectionLargeData, "first backup of 4 GB, by", "", false},
-	{sectionLargeData, "recovery of 4 GB, in", "recovery of 4 GB from a bucket", true},
+	{sectionLargeData, "recovery of 4 GB, in", "recovery of 4 GB from a bucket", false},
 	{sectionLargeData, "recovery of 4 GB, by", "", false},
 	{sectionHourly, "hourly run", "", false},
 	{sectionManyNodes, "backup of", "", false},
 	{sectionManyFiles, "pause in a backup", "pause in a backup of 200,000 files", true},
-	{sectionRollback, "downtime in a rollback", "", false},
 	{sectionQuorum, "recovery from the loss", "", true},
 }
 
 var databaseFigures = []figure{
 	{sectionPostgreSQL, "first backup of", "", false},
-	{sectionPostgreSQL, "its next backup, 20,000 rows appended", "", false},
+	{sectionPostgreSQL, "its next backup, 20,000 rows appended", "next backup of 3 GB of PostgreSQL, 20,000 rows appended", true},
 	{sectionPostgreSQL, "its next backup, 20,000 random updates", "", false},
 	{sectionPostgreSQL, "its restore", "", false},
 }
@@ -87,7 +86,8 @@ func (r *Results) page() (string, error) {
 
 // withKeyFigures returns the README with its table rendered.
 func (r *Results) withKeyFigures(readme string) string {
-	return readmeTable.ReplaceAllLiteralString(readme, r.table(slices.DeleteFunc(slices.Clone(figures), func(f figure) bool { return !f.isInReadme })))
+	shown := lists.Filter(slices.Concat(figures, databaseFigures), func(f figure) bool { return f.isInReadme })
+	return readmeTable.ReplaceAllLiteralString(readme, r.table(shown))
 }
 
 func (r *Results) saveReadme(file string) error {
