@@ -42,6 +42,9 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 			users = lists.Filter(users, func(a *state.Application) bool { return p.Plan.ImageOf(a.Name).Service != "" })
 		}
 		takers, forContainers := imageTakers(to, users), p.containerNodes(b, reference)
+		if len(users) == 0 { // no service will need it on a drained node
+			takers = inReach(to.Nodes)
+		}
 		if len(takers) == 0 { // its services fit no node, but later backups need the image
 			takers = lists.Filter(imageTakers(to, nil), func(n *cluster.Node) bool { return n == p.Cluster.Successor(d.Node, d.NodeID) })
 		}
