@@ -188,7 +188,8 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 	}
 	unreadable := func(held state.BackupData) string { return p.finder.Unreadable(p.places.Holder(c, held.Earlier)) }
 	before := data.Restore{ID: p.Data.NewRestoreID(c), From: c, To: to, Through: p.Cluster.Through(), WithoutImages: p.finder.Unreadable(c) != ""}
-	if r := p.planner.recoveryRestore(); r != nil {
+	// No step of the recovery's restore may run while one of its services is scaled up again.
+	if r := p.planner.recoveryRestore(); r != nil && len(r.Again) == 0 {
 		before.ID = r.ID // so that its continuation finds these files done
 	}
 	after := before

@@ -39,9 +39,10 @@ func (p *Refill) ComesFirst() bool {
 }
 
 // isWithheldFor reports whether an interrupted restore keeps its services stopped until a source is back.
+// Its continuation also stops those that were scaled up meanwhile, which a refill does not.
 func (p *Refill) isWithheldFor(id string) bool {
 	return slices.ContainsFunc(p.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
-		return slices.Contains(r.Sources, id) && !r.Ending && len(r.Again) == 0
+		return slices.Contains(r.Sources, id) && !r.Ending
 	})
 }
 
