@@ -159,9 +159,9 @@ func (h *postgresHost) hasWALOnAnotherVolume() {
 	b := h.backsUpByAPI()
 	h.on("m1", "! docker events --since "+since+" --until $(date +%s) -f event=pause | grep . >&2")
 	h.hasNoAlarm(h.does("status"))
-	refused := h.applies(1, "-restore="+b.ID, "-only=volume.wal")
-	if !hasText(refused.both(), "holds the WAL of the PostgreSQL in volume.linked") {
-		h.t.Errorf("the restore of the WAL alone is refused for another reason:\n%s", refused.both())
+	refused := h.run("plan", "-restore="+b.ID, "-only=volume.wal")
+	if refused.status != 1 || !hasText(refused.both(), "holds the WAL of the PostgreSQL in volume.linked") {
+		h.t.Errorf("the restore of the WAL alone is not refused for that reason:\n%s", refused.both())
 	}
 	for _, only := range []string{"volume.linked", "application.linked"} {
 		h.applies(0, "-restore="+b.ID, "-only="+only)
