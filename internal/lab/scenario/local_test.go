@@ -37,7 +37,7 @@ func (s *swarm) locally() {
 			s.t.Errorf("line %d of apply -json is %q (%v)", i+1, line, err)
 		}
 	}
-	if out := s.on(node, run+"backup verify latest"); !strings.Contains(out, "verified: raft") {
+	if out := s.on(node, run+"backup verify latest"); !hasText(out, "verified: raft") {
 		s.t.Errorf("backup verify says:\n%s", out)
 	}
 	if out := s.on(node, run+"backup drill 2>&1"); !strings.Contains(out, node) {

@@ -46,7 +46,7 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 	s.hasOnlyKeyOf("m1", nas.Name, own)
 
 	s.on(nas.Name, "sed -i /requeen-schedule/d "+nasKeys)
-	s.prints(s.does("apply", "-auto-approve"), "the login at repository")
+	s.prints(s.does("apply", "-auto-approve", "-verbose"), "the login at repository")
 	s.hasOnlyKeyOf("m1", nas.Name, own)
 	own = s.on(nas.Name, "cat "+nasKeys) // the old host may still be in production
 

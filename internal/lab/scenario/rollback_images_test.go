@@ -3,7 +3,9 @@
 package scenario
 
 import (
+	"errors"
 	"fmt"
+	"os/exec"
 	"regexp"
 	"testing"
 
@@ -98,13 +100,19 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.serves("3")
 	s.ranOnly("site", "3")
 
-	// The tag moves between the plan and its run.
+	// The tag moves after apply has confirmed the plan.
 	s.releases("5")
 	s.does("backup", "run", "state")
 	planned := s.does("plan", "-restore=latest", "-only=application.site", "-skip-backup", "-out", "late.plan")
 	digest := regexp.MustCompile(`Digest: (\S+)`).FindStringSubmatch(planned.stdout)
+	const confirmed = 2 // journal writes: the run begins, and then its first step
+	run := s.pausedAfter(confirmed, "apply", "-digest", digest[1], "late.plan")
 	s.script("r1", "push site 6")
-	s.refuses([]string{"its task on m1 has the image"}, "apply", "-digest", digest[1], "late.plan")
+	run.goesOn()
+	exit, hasFailed := errors.AsType[*exec.ExitError](<-run.ended)
+	if !hasFailed || exit.ExitCode() != 1 || !hasText(run.says(), "its task on m1 has the image") {
+		t.Errorf("want exit 1 for the other image, got %v:\n%s", exit, run.says())
+	}
 }
 
 // bringsImageFirst checks that a verbose run notes an action on an image, and stops the application only afterwards.

@@ -110,7 +110,7 @@ func (s watchedServer) losesItsDatabase() {
 	s.succeeds(s.worker, "docker container prune -f && docker volume rm data_postgres")
 	s.on("m1", "docker service scale -d data_postgres=1")
 	rowsAre("0")
-	s.night(0, 0, "data is at risk: volume.data_postgres holds a new PostgreSQL")
+	s.prints(s.night(1, 0, "data is at risk: volume.data_postgres holds a new PostgreSQL"), "RQ188")
 	s.applies(0, "-restore=latest", "-only=database.data_postgres")
 	rowsAre("1")
 	s.night(0, 1, "data is protected again")
