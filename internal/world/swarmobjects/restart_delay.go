@@ -1,6 +1,7 @@
 package swarmobjects
 
 import (
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -12,6 +13,8 @@ const (
 	minTimerDelay = time.Minute
 	// maxServerDelay is the longest restart delay after which a server is still expected back within a run's wait.
 	maxServerDelay = 3 * time.Minute
+	// certainTimerDelay is the shortest restart delay that counts as a timer although no run is on record.
+	certainTimerDelay = time.Hour
 )
 
 // restartDelay returns the restart delay in the spec of a task, or 0.
@@ -31,13 +34,22 @@ func isDelayed(s *swarm.Service, t swarm.Task, earlier []swarm.Task) bool {
 
 // isBetweenRuns reports whether a task waits out its restart delay after a successful run, as in place of a cron job.
 func isBetweenRuns(s *swarm.Service, t swarm.Task, earlier []swarm.Task) bool {
-	hasCompleted := len(earlier) > 0 && earlier[0].Status.State == swarm.TaskStateComplete
 	isRefused := t.Status.State == swarm.TaskStateRejected || t.Status.State == swarm.TaskStateFailed || t.Status.Err != ""
-	if !hasCompleted || isRefused || !isDelayed(s, t, earlier) {
+	if isRefused || !isDelayed(s, t, earlier) {
 		return false
 	}
+	delay, last := restartDelay(s, &t), slices.IndexFunc(earlier, tellsOfRun)
+	if last < 0 { // the swarm forgets the runs on a removed node
+		followsFailure := specOf(&t, s).RestartPolicy.Condition == swarm.RestartPolicyConditionOnFailure
+		return delay >= certainTimerDelay && !followsFailure
+	}
 	// A server may also end with status 0, when its engine stops. The life of its task includes at most one delay.
-	delay := restartDelay(s, &t)
-	isStoppedServer := delay <= maxServerDelay && t.CreatedAt.Sub(earlier[0].CreatedAt) > 2*delay
-	return !isStoppedServer
+	isStoppedServer := delay <= maxServerDelay && t.CreatedAt.Sub(earlier[last].CreatedAt) > 2*delay
+	return earlier[last].Status.State == swarm.TaskStateComplete && !isStoppedServer
+}
+
+// tellsOfRun is false for a task that the swarm has replaced while the task waited, or whose node was removed.
+func tellsOfRun(t swarm.Task) bool {
+	withoutResult := []swarm.TaskState{swarm.TaskStateAssigned, swarm.TaskStateReady, swarm.TaskStateOrphaned}
+	return !slices.Contains(withoutResult, t.Status.State)
 }

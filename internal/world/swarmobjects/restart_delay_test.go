@@ -20,6 +20,8 @@ func TestWhichTasksAreBetweenRuns(t *testing.T) {
 		"a crash":                  {day, time.Second, swarm.TaskStateFailed, ready, false},
 		"a rejected next task":     {day, time.Second, complete, swarm.TaskStateRejected, false},
 		"a server that daemonizes": {5 * time.Second, 6 * time.Second, complete, ready, false},
+		"a forgotten daily task":   {day, time.Hour, swarm.TaskStateOrphaned, ready, true},
+		"a forgotten server":       {5 * time.Minute, day, swarm.TaskStateOrphaned, ready, false},
 		"a stopped server":         {time.Minute, day, complete, ready, false},
 	} {
 		service := swarm.Service{ID: "s"}
