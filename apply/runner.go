@@ -152,7 +152,8 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 // recordRestored reports the sources of a successful restore before its last step, after which no plan continues it.
 func (r *runner) recordRestored(ctx context.Context, next plan.Step) {
 	endsRestore := next.Kind == plan.Resume && next.DataRestore != nil
-	if !endsRestore || r.Request.RecordRestored == nil || r.Seen.Swarm == nil || len(r.restores.Failures()) > 0 {
+	canRecord := r.Request.RecordRestored != nil && r.Seen.Swarm != nil
+	if !endsRestore || !canRecord || len(r.restores.Failures()) > 0 {
 		return
 	}
 	r.Request.RecordRestored(ctx, r.Seen, lists.Filter(r.Plan.Steps, func(s plan.Step) bool {

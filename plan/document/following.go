@@ -73,6 +73,11 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			add(part, "") // even the restored backup has other data under the home's name
 			continue
 		}
+		isSamePart := func(earlier state.RevertedPart) bool { return earlier.ID == part.ID }
+		if s.Kind == RestoreFiles && slices.ContainsFunc(c.Reverted(now), isSamePart) {
+			add(part, "") // no backup has this mix of two restores
+			continue
+		}
 		add(part, d.Backup)
 	}
 	return parts

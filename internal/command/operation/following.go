@@ -100,7 +100,8 @@ func (s *Session) restoreRecorder(p *plan.Plan) func(context.Context, *state.Sta
 		for i, part := range parts {
 			parts[i].IsComplete = slices.ContainsFunc(steps, func(step plan.Step) bool {
 				d := step.DataRestore
-				return d.Kind+"."+d.Name == part.ID && d.Inside == nil && (d.Replace || d.Gone)
+				replacesAllFiles := d.Inside == nil && (d.Replace || d.Gone)
+				return d.Kind+"."+d.Name == part.ID && replacesAllFiles
 			})
 		}
 		if len(parts) > 0 {
