@@ -2,9 +2,11 @@ package data
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // walRefusals refuses a request for a PostgreSQL's separate WAL directory without its data directory.
@@ -12,7 +14,8 @@ import (
 func (p *Places) walRefusals(b *state.Backup, list []Restored, wanted func(id string) bool) (refusals []dataRefusal) {
 	for _, d := range list {
 		id := d.Held.ID()
-		if _, into := state.SplitRenamed(id); into != "" || !p.WantsPart(id) {
+		isRequested := p.WantsPart(id) || slices.Contains(p.In.Only, selection.PartMissing)
+		if _, into := state.SplitRenamed(id); into != "" || !isRequested {
 			continue
 		}
 		for _, owner := range d.Held.WALOf {

@@ -2,6 +2,7 @@ package restore_test
 
 import (
 	"fmt"
+	"path"
 	"strings"
 	"testing"
 
@@ -47,5 +48,20 @@ func TestSeparateWALIsRestoredOnlyWithItsDatabase(t *testing.T) {
 		if hasSteps == isRefused || plantest.Says(p, diag.DataUnfit, "holds the WAL") != isRefused {
 			t.Errorf("-only=%s: %s; %s", only, p.Summary, plantest.UnmetText(p))
 		}
+	}
+}
+
+func TestMissingWALIsNotRestoredWithoutItsDatabase(t *testing.T) {
+	p := plantest.BadRelease(t, "missing", "", func(in *plan.Input) {
+		b := &in.State.Repositories[0].Backups[0]
+		for _, d := range []state.BackupData{{Name: "/srv/db"}, {Name: "/srv/wal", WALOf: []string{"directory./srv/db"}}} {
+			d.Kind, d.Node, d.Found, d.Files, d.Object = state.DataDirectory, "w1", true, 50, path.Base(d.Name)+".tar"
+			b.Data, b.Stored = append(b.Data, d), append(b.Stored, state.StoredObject{Name: d.Object})
+		}
+		in.State.Host("w1").Storage.Paths = []state.LocalPath{
+			{Path: "/srv/db", Kind: state.PathDirectory}, {Path: "/srv/wal", Kind: state.PathMissing}}
+	})
+	if len(p.Steps) > 0 || !plantest.Says(p, diag.DataUnfit, "holds the WAL") {
+		t.Errorf("%s; %s", p.Summary, plantest.UnmetText(p))
 	}
 }
