@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"sync"
@@ -273,56 +272,6 @@ func (it *item) failed(err error) error {
 	return fmt.Errorf("%s: %s in %s: %w", it.req.Source.Node, it.req.Source.ID(), it.place.path, err)
 }
 
-// readFiles has one restic read the trees, and the streams that wait for it. A file that it can't read costs only
-// its own source the backup, and none if the file has vanished.
-func (b *batch) readFiles(ctx context.Context) error {
-	waiting := lists.Filter(b.good(), func(it *item) bool { return it.folder.Snapshot == "" })
-	if len(waiting) == 0 {
-		return nil
-	}
-	b.expect(waiting)
-	laidOut, err := b.helper.call(ctx, request{LayOut: folders(waiting)})
-	if err != nil {
-		return err
-	}
-	for _, it := range waiting {
-		it.walOwners = laidOut.WithoutWAL[it.folder.Name]
-	}
-	parent := b.earlier.Parent(lists.Map(waiting, func(it *item) state.BackupData { return it.req.Source }))
-	if len(b.openBackups()) == 0 { // the snapshot of an interrupted run does not mark the files that changed during it
-		parent = cmp.Or(parent, b.in.Parent)
-	}
-	snapshot, unread, err := b.runRestic(ctx, parent)
-	if err != nil {
-		if trees := b.trees(); ctx.Err() == nil { // restic ends where the directory around a source is removed
-			if (&moment{batch: b, items: trees}).step(ctx, settleRequest{}); len(b.trees()) < len(trees) {
-				return b.readFiles(ctx)
-			}
-		}
-		return err
-	}
-	for _, it := range waiting {
-		it.folder.Snapshot = snapshot
-	}
-	if len(unread) == 0 {
-		return nil
-	}
-	located, err := b.helper.call(ctx, request{Locate: lists.Map(unread, func(u restic.Unread) string { return u.Path })})
-	for i, at := range located.Located {
-		switch n := slices.Index(folders(waiting), at.Folder); {
-		case n < 0:
-			return fmt.Errorf("%s: restic can't read %s: %s", b.node, unread[i].Path, unread[i].Cause)
-		case at.IsOfOpenBackup:
-			waiting[n].noteUnreadData(at, unread[i].HasVanished(), unread[i].Cause)
-		case waiting[n].isTree && (unread[i].HasVanished() || unread[i].Cause == "" && at.HasChanged):
-			waiting[n].vanished = at.Path
-		case waiting[n].err == nil:
-			waiting[n].err = waiting[n].failed(unreadError(at.Path, unread[i].Cause))
-		}
-	}
-	return err
-}
-
 // takeChanges gives each tree its changes, and reports whether any files were set aside.
 func (b *batch) takeChanges(ctx context.Context) (hasCopies bool, _ error) {
 	trees := b.trees()
@@ -342,50 +291,6 @@ func (b *batch) takeChanges(ctx context.Context) (hasCopies bool, _ error) {
 		}
 	}
 	return hasCopies, err
-}
-
-// readCopies returns the snapshot of the files that were set aside.
-func (b *batch) readCopies(ctx context.Context) (string, error) {
-	snapshot, unread, err := b.runRestic(ctx, "")
-	for _, u := range unread {
-		if it := b.ownerOfWAL(u.Path); it != nil {
-			it.failBackupAPI(unreadError(path.Base(u.Path), u.Cause))
-		} else if err == nil {
-			err = fmt.Errorf("%s: %w", b.node, unreadError(u.Path, u.Cause))
-		}
-	}
-	return snapshot, err
-}
-
-// runRestic has the host's restic read what the helper has laid out.
-func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, unread []restic.Unread, err error) {
-	report := restic.Report{Progress: b.counter()}
-	snapshot, err = b.serve(ctx, parent, func(ctx context.Context, link host.ResticLink) error {
-		isIncomplete, err := b.host.BackUp(ctx, host.ResticBackup{MachineID: b.machineID, From: b.helper.dir, Parent: parent, Lines: report.Line}, link)
-		switch {
-		case report.Failure != "":
-			return errors.New(report.Failure)
-		case isIncomplete && len(report.Unread) == 0:
-			return errors.New("restic has not read all files, and does not say why")
-		}
-		return err
-	})
-	return snapshot, report.Unread, err
-}
-
-// serve lets the restic that run starts add one snapshot.
-func (b *batch) serve(ctx context.Context, parent string, run func(context.Context, host.ResticLink) error) (string, error) {
-	b.oneRun.Lock()
-	defer b.oneRun.Unlock()
-	s, err := b.in.Serve(ctx, parent, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		link := host.ResticLink{Password: password, Conn: conn}
-		if b.in.IsOneOfMany {
-			link.Connections = restic.PacksPerHost
-		}
-		return run(ctx, link)
-	})
-	b.added += s.Added
-	return s.ID, err
 }
 
 // commit composes the snapshot, and makes it a part of a backup. Only a few nodes do that at a time, since each has
@@ -429,38 +334,5 @@ func (b *batch) awaitCommit(ctx context.Context) (release func(), _ error) {
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
-	}
-}
-
-// moved reports further bytes that were read.
-func (b *batch) moved(bytes int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.bytes += bytes
-	b.progress(ports.StoreProgress{Stage: StageData, Bytes: b.bytes, Total: b.total})
-}
-
-// expect reports the total, once only these items are left to read.
-func (b *batch) expect(waiting []*item) {
-	if !b.isLast {
-		return
-	}
-	b.mu.Lock()
-	b.total = b.bytes
-	for _, it := range waiting {
-		if b.total += it.out.Data.Bytes; it.isTree {
-			b.total -= it.out.Data.Files * entrySize // restic counts the content alone
-		}
-	}
-	b.mu.Unlock()
-	b.moved(0)
-}
-
-// counter returns the function for the growing count of one restic.
-func (b *batch) counter() func(int64) {
-	var counted int64
-	return func(n int64) {
-		b.moved(max(0, n-counted))
-		counted = max(n, counted)
 	}
 }
