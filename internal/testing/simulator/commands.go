@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/planfile"
 )
 
@@ -131,6 +132,14 @@ func replacesData(p *plan.Plan, s *service) bool {
 	})
 }
 
+// startsWithoutData reports whether a plan needs an approval because it starts a service without its data.
+func startsWithoutData(p *plan.Plan, s *service) bool {
+	isAnnounced := slices.ContainsFunc(p.Applications, func(f document.Forecast) bool {
+		return f.Name == s.name && f.Outcome == document.WithoutData && !f.Refused && len(f.Before) == 0
+	})
+	return isAnnounced && slices.Contains(apply.NeedsApproval(p), diag.DataLeftBehind)
+}
+
 // noteApprovedChanges updates the model after a plan has run. To approve a restore gives up the writes since its
 // backup, and no others.
 func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, result Result) {
@@ -138,7 +147,8 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	if requested != "" || p.Recovery != nil {
 		r.followDefinition(s)
 	}
-	if p.Recovery != nil && r.backsUpData { // writes that died with their host are among the later changes that it gives up
+	// Writes that died with their host, and that no backup has, are given up by a recovery or an approved empty start.
+	if p.Recovery != nil && r.backsUpData || startsWithoutData(p.Plan, s) {
 		s.acknowledged = without(s.acknowledged, without(r.destroyed, s.backedUp))
 	}
 	if !replacesData(p.Plan, s) || p.hasSucceeded {
