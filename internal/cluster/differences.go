@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -158,12 +159,13 @@ func labelDifferences(want, have map[string]string) (text, flags string) {
 		case !there:
 			parts = append(parts, fmt.Sprintf("the label %q is missing", k))
 		case v != want[k]:
-			parts = append(parts, fmt.Sprintf("the label %q is %q instead of %q", k, diag.Hide(v), diag.Hide(want[k])))
+			parts = append(parts, fmt.Sprintf("the label %q is %q instead of %q",
+				k, sensitive.Label(k, v), sensitive.Label(k, want[k])))
 		default:
 			continue
 		}
 		value := want[k]
-		if diag.HasSecret(value) {
+		if sensitive.IsLabel(k, value) {
 			value = "VALUE" // for whoever types the command to put in
 		}
 		args = append(args, "--label-add "+words.Argument(diag.Hide(k)+"="+value))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
@@ -123,7 +124,7 @@ func LabelAdvice(n *Node) string {
 	maps.Copy(labels, n.Declared.Labels)
 	items := lists.Map(SortedKeys(labels), func(key string) string {
 		value := labels[key]
-		if diag.HasSecret(value) || value == state.HiddenLabel || slices.Contains(n.Entry.SecretLabels, key) {
+		if sensitive.Label(key, value) == sensitive.Mask {
 			value = "VALUE"
 		}
 		if !plainKey.MatchString(key) || key == "for" {

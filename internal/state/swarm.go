@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/base/words"
 )
 
@@ -140,7 +141,7 @@ const (
 const AvailabilityDrain = "drain"
 
 // HiddenLabel stands for the value of a label that a file does not tell.
-const HiddenLabel = "(sensitive)"
+const HiddenLabel = sensitive.Mask
 
 // SwarmNode is an entry in the swarm's list of nodes.
 type SwarmNode struct {
@@ -155,8 +156,6 @@ type SwarmNode struct {
 	Leader        bool              `json:"leader,omitempty"`
 	EngineVersion string            `json:"engine_version,omitempty"`
 	Labels        map[string]string `json:"labels,omitempty"`
-	// SecretLabels are the keys of the labels that look like a password or a key, sorted. No message has their values.
-	SecretLabels []string `json:"-"`
 	// HiddenLabels are digests of the labels that hold a password or a key, whose values no file tells.
 	HiddenLabels map[string]string `json:"hidden_labels,omitempty"`
 	RunningTasks int               `json:"running_tasks"`

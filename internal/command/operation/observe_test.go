@@ -12,7 +12,6 @@ import (
 
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/internal/world/swarmobjects"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
 )
@@ -95,7 +94,6 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 		for i, n := range swarm.Nodes {
 			if n.Hostname == "w1" {
 				swarm.Nodes[i].Labels = map[bool]map[string]string{true: c.now, false: c.before}[n.Ready()]
-				swarm.Nodes[i].SecretLabels = swarmobjects.SecretKeys(swarm.Nodes[i].Labels) // as the engine client does
 			}
 		}
 		read, err := observe.Declared(s.cfg, observe.Recorded(&st))

@@ -9,11 +9,11 @@ import (
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/report/status"
-	"github.com/requeen/requeen/internal/world/observe"
 )
 
 // StatusOptions are the options of Status.
@@ -108,7 +108,7 @@ func verdictStatus(v status.Verdict) error {
 func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 	if s.JSON {
 		for i := range r.Nodes {
-			r.Nodes[i].Labels = observe.ShownLabels(r.Nodes[i].Labels)
+			r.Nodes[i].Labels = sensitive.Labels(r.Nodes[i].Labels)
 		}
 		enc := json.NewEncoder(s.Out)
 		enc.SetEscapeHTML(false)

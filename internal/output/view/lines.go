@@ -170,7 +170,7 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 		lines = append(lines, RecoveryLine{of(LineRecovery), *p.Recovery})
 	}
 	for _, step := range p.Steps {
-		lines = append(lines, StepLine{of(LineStep), step})
+		lines = append(lines, StepLine{of(LineStep), withMaskedLabels(step)})
 	}
 	for _, h := range p.Hazards {
 		lines = append(lines, HazardLine{of(LineHazard), h})

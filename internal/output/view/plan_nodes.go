@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/state"
@@ -108,15 +109,16 @@ func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
 	}
 	value := func(labels map[string]string, key string) string {
 		if text, isSet := labels[key]; isSet {
-			return strconv.Quote(text)
+			return strconv.Quote(sensitive.Label(key, text))
 		}
 		return "null"
 	}
 	var all []string
 	for _, key := range lists.Set(slices.AppendSeq(slices.Collect(maps.Keys(before.Labels)), maps.Keys(next.Labels))) {
 		was, is := value(before.Labels, key), value(next.Labels, key)
+		isSame := was == is && before.Labels[key] == next.Labels[key] // two masked values may differ
 		switch isTemporary := key == state.MovesLabel || key == state.RebalanceLabel; {
-		case isTemporary || was == is:
+		case isTemporary || isSame:
 		case old == nil:
 			all = append(all, key+" = "+is)
 		default:
@@ -127,4 +129,19 @@ func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
 		list = append(list, attribute("labels", diag.Hide("{"+strings.Join(all, ", ")+"}")))
 	}
 	return list
+}
+
+// withMaskedLabels returns a copy of a step that may be shown.
+func withMaskedLabels(step plan.Step) plan.Step {
+	for _, field := range []**document.NodeChange{&step.Change, &step.OldNode} {
+		if *field != nil {
+			change := **field
+			change.Labels, *field = sensitive.Labels(change.Labels), &change
+		}
+	}
+	if step.Join != nil {
+		join := *step.Join
+		join.Labels, step.Join = sensitive.Labels(join.Labels), &join
+	}
+	return step
 }

@@ -107,7 +107,7 @@ func NodeOf(n swarm.Node) state.SwarmNode {
 		node.ChangedAt = n.UpdatedAt.UTC()
 	}
 	if len(n.Spec.Labels) > 0 {
-		node.Labels, node.SecretLabels = maps.Clone(n.Spec.Labels), swarmobjects.SecretKeys(n.Spec.Labels)
+		node.Labels = maps.Clone(n.Spec.Labels)
 	}
 	if m := n.ManagerStatus; m != nil {
 		node.ManagerAddr = m.Addr

@@ -7,10 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/swarmobjects"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -26,8 +25,8 @@ func Recorded(seen *state.State) *state.State {
 		h.Volumes, h.Engine.Description = slices.Clone(h.Volumes), shownDescription(h.Engine.Description)
 		for k := range h.Volumes {
 			v := &h.Volumes[k]
-			v.Labels = ShownLabels(v.Labels)
-			v.Options = without(v.Options, func(string, string) bool { return true }) // as everywhere: a share has its password there
+			v.Labels = sensitive.Labels(v.Labels)
+			v.Options = masked(v.Options) // as everywhere: a share has its password there
 		}
 	}
 	if seen.Swarm == nil {
@@ -40,7 +39,7 @@ func Recorded(seen *state.State) *state.State {
 		n.Description = shownDescription(n.Description)
 		hidden := map[string]string{}
 		for key, value := range n.Labels {
-			if secretLabel(key, value) {
+			if sensitive.IsLabel(key, value) {
 				hidden[key] = d.of(swarm.ID, key, value)
 			}
 		}
@@ -59,22 +58,15 @@ func shownDescription(d *state.NodeDescription) *state.NodeDescription {
 		return nil
 	}
 	shown := *d
-	shown.EngineLabels = ShownLabels(d.EngineLabels)
+	shown.EngineLabels = sensitive.Labels(d.EngineLabels)
 	return &shown
 }
 
-func secretLabel(key, value string) bool {
-	return swarmobjects.SecretLabel(key, value) || diag.HasSecret(value)
-}
-
-// ShownLabels are labels as they may be shown: without the passwords and keys in them.
-func ShownLabels(labels map[string]string) map[string]string { return without(labels, secretLabel) }
-
-// without hides the values that are secret.
-func without(values map[string]string, secret func(key, value string) bool) map[string]string {
+// masked hides every value.
+func masked(values map[string]string) map[string]string {
 	values = maps.Clone(values)
 	for key, value := range values {
-		if value != "" && secret(key, value) {
+		if value != "" {
 			values[key] = state.HiddenLabel
 		}
 	}
@@ -112,7 +104,6 @@ func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 		if len(n.HiddenLabels) == 0 {
 			continue
 		}
-		n.SecretLabels = slices.Sorted(maps.Keys(n.HiddenLabels))
 		labels, unknown := map[string]string{}, map[string]string{}
 		maps.Copy(labels, n.Labels)
 		for key, digest := range n.HiddenLabels {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
@@ -83,7 +84,7 @@ func changeWords(c document.NodeChange) string {
 		parts = append(parts, "the availability "+c.Availability)
 	}
 	if c.Labels != nil {
-		labels := lists.Map(cluster.SortedKeys(c.Labels), func(k string) string { return words.Argument(diag.Hide(k + "=" + c.Labels[k])) })
+		labels := lists.Map(cluster.SortedKeys(c.Labels), func(k string) string { return labelWords(k, c.Labels[k]) })
 		switch len(labels) {
 		case 0:
 			parts = append(parts, "no labels")
@@ -96,8 +97,12 @@ func changeWords(c document.NodeChange) string {
 	return words.List(parts)
 }
 
-// lostLabels are the labels that an entry has and will not have, as they are shown: a key that somebody
-// has put there is hidden, and goes into no plan file.
+// labelWords returns key=value as it may be shown.
+func labelWords(key, value string) string {
+	return words.Argument(diag.Hide(key + "=" + sensitive.Label(key, value)))
+}
+
+// lostLabels returns the labels that a change removes or replaces, as they may be shown.
 func lostLabels(c document.NodeChange, m *state.SwarmNode) (list []string) {
 	if c.Labels == nil {
 		return nil
@@ -105,11 +110,7 @@ func lostLabels(c document.NodeChange, m *state.SwarmNode) (list []string) {
 	have := cluster.Unmarked(m.Labels)
 	for _, k := range cluster.SortedKeys(have) {
 		if value, stays := c.Labels[k]; !stays || value != have[k] {
-			shown := have[k]
-			if slices.Contains(m.SecretLabels, k) {
-				shown = state.HiddenLabel
-			}
-			list = append(list, words.Argument(diag.Hide(k+"="+shown)))
+			list = append(list, labelWords(k, have[k]))
 		}
 	}
 	return list
@@ -123,9 +124,8 @@ func oldValues(m *state.SwarmNode, c *document.NodeChange) *document.NodeChange 
 	}
 	old.Labels = cluster.Unmarked(m.Labels)
 	for key, value := range old.Labels {
-		isSecret := diag.HasSecret(key+"="+value) || slices.Contains(m.SecretLabels, key)
-		if isSecret && value != c.Labels[key] {
-			old.Labels[key] = state.HiddenLabel
+		if value != c.Labels[key] {
+			old.Labels[key] = sensitive.Label(key, value)
 		}
 	}
 	return old

@@ -8,11 +8,14 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-func TestARemovedPasswordLabelIsNamedWithoutItsValue(t *testing.T) {
-	node := &state.SwarmNode{Labels: map[string]string{"db_password": "hunter2", "zone": "a"},
-		SecretLabels: []string{"db_password"}}
-	shown := strings.Join(lostLabels(document.NodeChange{Labels: map[string]string{}}, node), " ")
-	if strings.Contains(shown, "hunter2") || !strings.Contains(shown, "db_password") || !strings.Contains(shown, "zone=a") {
-		t.Errorf("the removed labels are shown as %s", shown)
+func TestAPasswordLabelIsNamedWithoutItsValue(t *testing.T) {
+	node := &state.SwarmNode{Labels: map[string]string{"db_password": "hunter2", "zone": "a"}}
+	for name, shown := range map[string]string{
+		"removed":   strings.Join(lostLabels(document.NodeChange{Labels: map[string]string{}}, node), " "),
+		"inherited": changeWords(document.NodeChange{Labels: node.Labels}),
+	} {
+		if !strings.HasSuffix(shown, "'db_password=(sensitive)' zone=a") {
+			t.Errorf("the %s labels are shown as %s", name, shown)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/forecast"
@@ -288,7 +289,7 @@ func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string
 func (e *blockEdits) addLabels(r forecast.Result, n *cluster.Node) {
 	b := lists.Find(e.blocks, func(b *schema.Node) bool { return b.Address == n.Declared.Address })
 	if missing, _ := missingLabels(r, n); len(missing) > 0 {
-		labels := cluster.Unmarked(labelsOf(n))
+		labels := sensitive.Labels(cluster.Unmarked(labelsOf(n)))
 		maps.Copy(labels, b.Labels)
 		maps.Copy(labels, missing)
 		b.Labels = labels
