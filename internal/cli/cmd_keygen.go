@@ -45,7 +45,9 @@ Signing backups needs another key: requeen backup keygen`,
 					Identity  string `json:"identity"`
 				}{recipient, out})
 			}
-			fmt.Fprintf(a.Out, "The private key (identity) is in %s. Keep a copy on another machine: without it, you can't restore any backup.\nIn the repository block:\n  recipients = [%q]\n  identity   = %q\n", out, recipient, out)
+			a.Sayf("The private key (identity) is in %s.\n"+
+				"Keep a copy on another machine: without it, you can't restore any backup.", out)
+			_, _ = fmt.Fprintf(a.Out, "In the repository block:\n  recipients = [%q]\n  identity   = %q\n", recipient, out)
 			return nil
 		},
 	}

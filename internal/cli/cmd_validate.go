@@ -2,7 +2,6 @@ package cli
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -62,7 +61,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 			}
 			terminal.ScreenOf(a.Err).Diagnostics(ds)
 			managers := len(operation.Managers(cfg))
-			fmt.Fprintf(a.Out, "The configuration is valid: cluster %s with %s and %s, %s, in %s.\n", cfg.Cluster.Name,
+			a.Sayf("The configuration is valid: cluster %s with %s and %s, %s, in %s.\n", cfg.Cluster.Name,
 				words.Count(managers, "manager", "managers"), words.Count(len(cfg.Nodes)-managers, "worker", "workers"), words.Count(len(cfg.Backups), "backup", "backups"), words.Count(len(cfg.Files), "file", "files"))
 			return a.sayRepositories(found)
 		},
@@ -83,12 +82,12 @@ func (a *app) sayRepositories(found []backup.RepositoryCheck) error {
 			broken = append(broken, ds...)
 			continue
 		}
-		fmt.Fprintln(a.Out, r.Summary())
+		a.Sayf("%s", r.Summary())
 		if r.Safety != nil {
-			_, _ = fmt.Fprintln(a.Out, safetyFromHere(r.Name, *r.Safety))
+			a.Sayf("%s", safetyFromHere(r.Name, *r.Safety))
 		}
 		if r.Safety != nil && !r.Safety.CheckedAt.IsZero() {
-			_, _ = fmt.Fprintln(a.Out, "Not tried: changing the bucket's settings, and other keys on the server. For the schedule's own key: requeen status")
+			a.Sayf("Not tried: changing the bucket's settings, and other keys on the server. For the schedule's own key: requeen status")
 		}
 		terminal.ScreenOf(a.Err).Diagnostics(ds)
 	}

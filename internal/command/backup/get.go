@@ -92,7 +92,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 			Missing []string `json:"missing,omitempty"`
 		}{b.ID, opts.Out, names, missing})
 	}
-	fmt.Fprintf(s.Out, "Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.ShownText(b.Cluster), opts.Out)
+	s.Sayf("Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.ShownText(b.Cluster), opts.Out)
 	for _, name := range names {
 		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(name))
 	}

@@ -190,13 +190,13 @@ func (s *Driller) showDrill(b state.Backup, d state.Drill, unrecorded string) {
 		if Failure(s.Config(), b, d) != nil {
 			format = "Backup %s did not pass the test of its data. Docker %s on %s restored its swarm in %s.\n"
 		}
-		_, _ = fmt.Fprintf(s.Out, format, b.ID, d.EngineVersion, d.Node, d.Took.Round(time.Second))
-		fmt.Fprintf(s.Out, "  found %s\n", b.Raft.Objects.All())
+		s.Sayf(format, b.ID, d.EngineVersion, d.Node, d.Took.Round(time.Second))
+		s.Sayf("  found %s\n", b.Raft.Objects.All())
 	}
 	for _, line := range view.DrilledSources(b, d.Data, false) {
-		fmt.Fprintf(s.Out, "  %s\n", line)
+		s.Sayf("  %s\n", line)
 	}
 	if unrecorded != "" {
-		fmt.Fprintf(s.Out, "  the result could not be recorded: %s\n", unrecorded)
+		s.Sayf("  the result could not be recorded: %s\n", unrecorded)
 	}
 }

@@ -92,15 +92,15 @@ func TestLastLines(t *testing.T) {
 	s.ShowEnding()
 	const want = `
 Optional:
-- Set aside. Remove it:
-  docker rm c
+-  Set aside. Remove it:
+      docker rm c
 
 Left to do:
-1. Empty. Restore it:
-  requeen -chdir=prod apply -as-of=3d -restore=B -only=volume.v
-2. Old file. Restart:
-  docker restart a
-  docker restart b
+1.  Empty. Restore it:
+      requeen -chdir=prod apply -as-of=3d -restore=B -only=volume.v
+2.  Old file. Restart:
+      docker restart a
+      docker restart b
 `
 	if out.String() != want {
 		t.Errorf("got:%s\nwant:%s", out.String(), want)

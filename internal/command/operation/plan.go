@@ -82,7 +82,11 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	if isPreview := opts.Out == "" && s.State == "" && !opts.DetailedExitCode; isPreview && len(p.Steps) > 0 {
 		next = "To run these steps, repeat this command with apply instead of plan."
 	}
-	if err := s.printPlan(p, digest, next); err != nil {
+	shown, interrupted, err := s.previewResume(p, opts.Request)
+	if err != nil {
+		return err
+	}
+	if err := s.printPlan(shown, digest, next, interrupted...); err != nil {
 		return err
 	}
 	if err := s.checkSchedules(p); err != nil {
@@ -131,7 +135,7 @@ func (s *Session) saved(p *plan.Plan, digest, file string) {
 
 func (s *Session) PrintPlan(p *plan.Plan, digest string) error { return s.printPlan(p, digest, "") }
 
-func (s *Session) printPlan(p *plan.Plan, digest, next string) error {
+func (s *Session) printPlan(p *plan.Plan, digest, next string, interrupted ...view.InterruptedRun) error {
 	changes := s.restoreDiff(p)
 	if s.JSON {
 		given := s.recordedLines()
@@ -145,7 +149,7 @@ func (s *Session) printPlan(p *plan.Plan, digest, next string) error {
 		s.Screen(s.Out).RestoreDiff(*changes)
 	}
 	screen := s.Screen(s.Out)
-	screen.IsBackupRun, screen.Next = s.only != "", next
+	screen.IsBackupRun, screen.Next, screen.Interrupted = s.only != "", next, interrupted
 	if p.Recovery != nil && s.pool != nil && s.seen != nil {
 		screen.Traffic = trafficNote(s.cfg, s.seen, p, s.Effects().Direct)
 	}

@@ -34,8 +34,8 @@ func (s *Session) resultLine() (string, layout.Tone) {
 	switch err := s.result.err; {
 	case errors.Is(err, apply.ErrInterrupted):
 		return "Apply interrupted. The lines above say how to continue.", layout.Warning
-	case IsInterruption(err):
-		return "Apply interrupted.", layout.Warning
+	case IsInterruption(err): // outside a run, so the exit status is 1
+		return "Apply cancelled by a signal.", layout.Warning
 	case err != nil && s.result.isDeclined:
 		return "Apply cancelled: the plan was not approved.", layout.Warning
 	case err != nil:

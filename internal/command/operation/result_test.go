@@ -16,7 +16,7 @@ func TestApplyEndsWithOneResultLine(t *testing.T) {
 		"Apply complete: no steps were needed.\n": {},
 		"shop needs attention.":                   {atRisk: []string{"shop"}},
 		"how to continue.":                        {err: &apply.InterruptedError{}},
-		"Apply interrupted.":                      {err: context.Canceled},
+		"Apply cancelled by a signal.":            {err: context.Canceled},
 		"Apply cancelled":                         {err: terminal.ExitStatus(1), isDeclined: true},
 		"Apply failed.":                           {err: terminal.ExitStatus(1)},
 		"Apply failed [RQ451]: long":              {err: diag.Diagnostic{Severity: diag.Error, Code: "RQ451", Summary: strings.Repeat("long\n", 50)}},

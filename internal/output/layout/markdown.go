@@ -11,9 +11,9 @@ import (
 // maxProse is the size in bytes at which a paragraph is cut.
 const maxProse = 6000
 
-// Markdown renders the document in at most limit bytes, and returns how many rows, changes and paragraphs did not fit.
+// Markdown renders the document in at most limit bytes, and reports whether anything was left out or shortened.
 // It keeps critical ones first, and then warnings and changes.
-func (d Document) Markdown(limit int) (text string, omitted int) {
+func (d Document) Markdown(limit int) (text string, isCut bool) {
 	w, root := &markdownWriter{}, &fragment{}
 	w.blocks(root, Normal, d)
 	slices.SortStableFunc(w.leaves, func(a, b *fragment) int { return b.priority - a.priority })
@@ -23,7 +23,7 @@ func (d Document) Markdown(limit int) (text string, omitted int) {
 			size += len(f.opening) + len(f.closing)
 		}
 		if size > limit {
-			omitted++
+			w.isCut = true
 			continue
 		}
 		limit -= size
@@ -31,7 +31,7 @@ func (d Document) Markdown(limit int) (text string, omitted int) {
 			f.isKept = true
 		}
 	}
-	return root.text(), omitted
+	return root.text(), w.isCut
 }
 
 // MarkdownCode returns a name as inline code.
@@ -70,7 +70,16 @@ func (f *fragment) text() string {
 
 var priorities = map[Tone]int{Warning: 1, Danger: 1, Critical: 2}
 
-type markdownWriter struct{ leaves []*fragment }
+type markdownWriter struct {
+	leaves []*fragment
+	isCut  bool
+}
+
+func (w *markdownWriter) prose(text string) string {
+	text, isCut := prose(text, maxProse)
+	w.isCut = w.isCut || isCut
+	return text
+}
 
 func (w *markdownWriter) leaf(parent *fragment, tone Tone, text string) *fragment {
 	f := parent.add(text, "")
@@ -87,7 +96,7 @@ func (w *markdownWriter) blocks(parent *fragment, tone Tone, blocks []Block) {
 			if b.IsFolded {
 				inner = parent.add("<details>\n<summary>"+entities(Plain(b.Title))+"</summary>\n\n", "</details>\n\n")
 			} else if b.Title != "" {
-				inner = parent.add("### "+prose(b.Title, maxProse)+"\n\n", "")
+				inner = parent.add("### "+w.prose(b.Title)+"\n\n", "")
 			}
 			w.blocks(inner, cmp.Or(b.Tone, tone), b.Blocks)
 		case Paragraph:
@@ -109,7 +118,7 @@ func (w *markdownWriter) blocks(parent *fragment, tone Tone, blocks []Block) {
 				w.leaf(fence, cmp.Or(tone, Warning), text)
 			}
 		case Diagnostic:
-			headline := "#### " + prose(b.Label+": "+b.Summary, maxProse)
+			headline := "#### " + w.prose(b.Label+": "+b.Summary)
 			if b.Code != "" {
 				headline += " " + code(b.Code)
 			}
@@ -127,9 +136,9 @@ func (w *markdownWriter) paragraph(parent *fragment, tone Tone, p Paragraph) {
 			w.blocks(parent, tone, []Block{Code(s.text)})
 			continue
 		}
-		text := prose(s.text, maxProse)
+		text := w.prose(s.text)
 		if i == 0 && p.Label != "" {
-			text = "**" + prose(p.Label, maxProse) + ":** " + text
+			text = "**" + w.prose(p.Label) + ":** " + text
 		}
 		if p.Tone == Critical {
 			text = "> [!CAUTION]\n> " + text

@@ -18,22 +18,23 @@ import (
 
 // prose is a text as a part of a paragraph or table cell, at most limit bytes of it,
 // so that it never is cut within a character or a word's markup.
-func prose(text string, limit int) string {
+func prose(text string, limit int) (_ string, isCut bool) {
 	var b strings.Builder
-	for _, set := range proseParts(strings.Join(strings.Fields(Plain(text)), " ")) {
+	parts, isCut := proseParts(strings.Join(strings.Fields(Plain(text)), " "))
+	for _, set := range parts {
 		if b.Len() > 0 {
 			set = " " + set
 		}
 		if b.Len()+len(set)+len(" …") > limit {
-			return strings.TrimSpace(b.String() + " …")
+			return strings.TrimSpace(b.String() + " …"), true
 		}
 		b.WriteString(set)
 	}
-	return b.String()
+	return b.String(), isCut
 }
 
 // proseParts sets each command of a text as one code span, and the rest word by word. The text has single blanks.
-func proseParts(text string) (parts []string) {
+func proseParts(text string) (parts []string, isCut bool) {
 	const longest = 200
 	for text != "" {
 		start, end := words.FindCommand(text)
@@ -41,13 +42,14 @@ func proseParts(text string) (parts []string) {
 		opening := before[len(strings.TrimRight(before, "(")):]
 		for _, word := range strings.Fields(strings.TrimSuffix(before, opening)) {
 			parts = append(parts, proseWord(clip(word, longest)))
+			isCut = isCut || columns(word) > longest
 		}
 		if text = strings.TrimLeft(after, ".,;:)"); command+opening != "" {
 			parts = append(parts, opening+span(command)+strings.TrimSuffix(after, text))
 		}
 		text = strings.TrimSpace(text)
 	}
-	return parts
+	return parts, isCut
 }
 
 // proseWord sets one word, with the sentence's punctuation outside of what is code. Quotes, leading dots and

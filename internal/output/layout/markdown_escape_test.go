@@ -14,7 +14,7 @@ func TestPunctuationOfAWordStaysInItsCode(t *testing.T) {
 		"(see f_x(1))":                        "(see `f_x(1)`)",
 		"./my_plan ../my_plan":                "`./my_plan` `../my_plan`",
 	} {
-		if have := prose(text, 200); have != want {
+		if have, _ := prose(text, 200); have != want {
 			t.Errorf("%s is set as %s, want %s", text, have, want)
 		}
 	}
@@ -31,7 +31,7 @@ func TestACommandIsOneCodeSpan(t *testing.T) {
 		"To start it empty: " + long:                                                                   "To start it empty: `" + long + "`",
 		"It is not cut: " + long + long:                                                                "It is not cut: …",
 	} {
-		if have := prose(text, 400); have != want {
+		if have, _ := prose(text, 400); have != want {
 			t.Errorf("%s is set as %s, want %s", text, have, want)
 		}
 	}

@@ -2,6 +2,7 @@ package layout
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 )
@@ -15,6 +16,8 @@ const (
 	minWrapWidth = 20
 	// maxAlignedWidth is the widest cell that makes the other rows of its column wider.
 	maxAlignedWidth = 40
+	// maxColumnLines is how many lines a text may fill in its column. A longer one uses the whole width.
+	maxColumnLines = 3
 )
 
 // The ANSI styles.
@@ -26,6 +29,8 @@ var toneStyles = map[Tone]string{Good: "32", Warning: "33", Danger: "31", Critic
 type TextOptions struct {
 	Width int // 0 and anything above MaxWidth mean MaxWidth
 	Color bool
+	// IsUnwrapped ignores the width.
+	IsUnwrapped bool
 }
 
 var logOptions = TextOptions{Width: MaxWidth}
@@ -33,6 +38,9 @@ var logOptions = TextOptions{Width: MaxWidth}
 // Text renders the document for a terminal or a log. Only a command, code or a single word can exceed the width.
 func (d Document) Text(options TextOptions) string {
 	options.Width = min(cmp.Or(options.Width, MaxWidth), MaxWidth)
+	if options.IsUnwrapped {
+		options.Width = math.MaxInt16
+	}
 	w := &textWriter{TextOptions: options}
 	for i, b := range nonEmpty(d) {
 		if i > 0 {
@@ -99,10 +107,14 @@ func label(indent, text string, tone Tone) styled {
 func (w *textWriter) flow(head, body styled, indent string) {
 	parts := segments(body.text)
 	prefix, room := w.paint(head.style, head.text), w.Width-columns(head.text)
-	startsBelow := len(parts) == 0 || parts[0].isCommand ||
-		columns(head.text) > len(indent) && columns(wrap(parts[0].text, room, room)[0]) > room
-	if startsBelow && strings.TrimSpace(head.text) != "" {
-		w.line(prefix)
+	startsWithProse := len(parts) > 0 && !parts[0].isCommand
+	isFirstWordTooLong := startsWithProse && columns(wrap(parts[0].text, room, room)[0]) > room
+	hasMoreRoomBelow := columns(head.text) > len(indent)
+	startsBelow := !startsWithProse || isFirstWordTooLong && hasMoreRoomBelow
+	if startsBelow {
+		if strings.TrimSpace(head.text) != "" {
+			w.line(prefix)
+		}
 		prefix, room = indent, w.Width-len(indent)
 	}
 	for _, part := range parts {
@@ -121,7 +133,8 @@ func (w *textWriter) flow(head, body styled, indent string) {
 func (w *textWriter) column(head, body styled, indent string) {
 	room := w.Width - columns(head.text)
 	hasLongWord := slices.ContainsFunc(fields(body.text), func(word string) bool { return columns(word) > room })
-	if room < minWrapWidth || hasLongWord || len(Commands(body.text)) > 0 || columns(body.text) > 3*room {
+	isTooNarrow := room < minWrapWidth || hasLongWord || columns(body.text) > maxColumnLines*room
+	if hasCommand := len(Commands(body.text)) > 0; isTooNarrow || hasCommand {
 		w.flow(head, body, indent+indentStep+indentStep)
 		return
 	}
@@ -155,8 +168,13 @@ func (o TextOptions) rows(indent string, t Table) (texts []string) {
 		}
 		head, rest := indent, row.Cells
 		for i := 0; len(rest) > 1 && columns(head+Plain(rest[0])) <= w.Width; i, rest = i+1, rest[1:] {
+			cell := Plain(rest[0])
+			if columns(cell) > widths[i] { // the row continues below, so that its columns stay aligned
+				w.line(w.paint(style, head+cell))
+				head, cell = pad("", columns(head)), ""
+			}
 			if widths[i] > 0 {
-				head += pad(Plain(rest[0]), widths[i]) + "  "
+				head += pad(cell, widths[i]) + "  "
 			}
 		}
 		w.column(styled{head, style}, styled{Plain(strings.Join(rest, "  ")), style}, indent)

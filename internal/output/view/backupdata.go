@@ -128,7 +128,7 @@ func (s Screen) foundData(b state.Backup, row func(label, text string)) {
 		}
 		rows = append(rows, append(cells, plain(foundNote(d))))
 	}
-	s.table("    ", rows)
+	s.table("    ", rows[0], rows[1:])
 	s.more("    ", rest, "-all")
 }
 
@@ -255,6 +255,6 @@ func (s Screen) containers(b state.Backup, row func(label, text string)) {
 		}
 		rows = append(rows, []string{plain(state.ContainerPart + "." + c.Name), plain(c.Node), plain(c.Image), note})
 	}
-	s.table("    ", rows)
+	s.table("    ", rows[0], rows[1:])
 	s.more("    ", rest, "-all")
 }

@@ -21,7 +21,8 @@ func (s Screen) Backups(repositories []state.Repository, now time.Time) {
 			continue
 		}
 		if len(r.Backups) == 0 && r.FirstUse != nil { // of a file:// repository alone
-			s.printf("  no backup: nothing was ever stored here. If you expect backups, check the URL, and check that the disk or share is mounted\n")
+			s.printf("  no backup: nothing was ever stored here.\n")
+			s.paragraph("  ", "If you expect backups, check the URL, and check that the disk or share is mounted.")
 			continue
 		}
 		if len(r.Backups) == 0 {
@@ -36,7 +37,7 @@ func (s Screen) Backups(repositories []state.Repository, now time.Time) {
 		for _, b := range r.Backups {
 			rows = append(rows, append(backupCells(b, now)[:len(head)], plain(pinnedState(b, s.Verbose))))
 		}
-		s.table("  ", rows)
+		s.table("  ", rows[0], rows[1:])
 	}
 }
 

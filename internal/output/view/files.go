@@ -39,7 +39,7 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 		s.printf("%s  %s\n", plain(versions[0].Source), s.paint(bold, plain(versions[0].Path)))
 		var rows [][]string
 		for _, v := range versions {
-			size, changed := words.Size(v.Size), "changed "+words.Time(time.Unix(v.Modified, 0))
+			size, changed := words.Size(v.Size), words.Time(time.Unix(v.Modified, 0))
 			if v.IsDirectory {
 				size, changed = "directory", ""
 			}
@@ -49,7 +49,7 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 			}
 			rows = append(rows, []string{size, changed, span})
 		}
-		s.table("  ", rows)
+		s.table("  ", nil, rows)
 	}
 	s.printf("\n%s\n", putBack(shown[len(shown)-1], apply))
 }

@@ -103,7 +103,7 @@ func (v planView) forecast() (diff layout.Diff) {
 		}
 		text := f.Text
 		if len(group) > 1 {
-			text = "each " + text
+			text = "each one " + text
 		}
 		if len(f.Unjudged) > 0 {
 			text += " requeen can't judge " + words.List(f.Unjudged) + "."

@@ -22,13 +22,14 @@ type planView struct {
 	isReview           bool // the reader can't add -verbose
 	isApprovedByReview bool
 	isBackupRun        bool
-	traffic, reasons   string                 // see Screen
+	traffic, reasons   string // see Screen
+	interrupted        []InterruptedRun
 	figures            map[int][]layout.Block // by step ID
 }
 
 func (s Screen) planView(p *plan.Plan) planView {
 	return planView{Plan: p, approvals: approvalsOf(p), isVerbose: s.Verbose, isCompact: s.Compact,
-		isBackupRun: s.IsBackupRun, traffic: s.Traffic, reasons: s.Reasons}
+		isBackupRun: s.IsBackupRun, traffic: s.Traffic, reasons: s.Reasons, interrupted: s.Interrupted}
 }
 
 func (s Screen) writeDocument(blocks ...layout.Block) {
@@ -56,7 +57,8 @@ func titled(title string, blocks ...layout.Block) layout.Section {
 // body returns all but the conditions and the total. The decisions come last, next to the prompt.
 func (v planView) body() layout.Document {
 	return slices.Concat(
-		layout.Document{v.header(), titled("Current problems", troubleDiff(v.Troubles, "", !v.isVerbose && !v.isReview))},
+		layout.Document{v.header()}, lists.Map(v.interrupted, InterruptedRun.section),
+		layout.Document{titled("Current problems", troubleDiff(v.Troubles, "", !v.isVerbose && !v.isReview))},
 		v.changes(),
 		layout.Document{v.survivors(), v.impact(), v.steps()},
 		v.warnings(), layout.Document{v.partial()}, v.unmet(), v.decisions())
@@ -151,7 +153,14 @@ func (v planView) total() layout.Block {
 	if counts := forecastCounts(v.Plan); counts != "" {
 		total.Text += " Services: " + counts + "."
 	}
-	if len(v.Steps)+len(v.Unmet) > 0 {
+	if len(v.interrupted) > 0 {
+		verb := "closes"
+		if slices.ContainsFunc(v.interrupted, func(r InterruptedRun) bool { return r.Continues }) {
+			verb = "finishes"
+		}
+		total.Text += " But apply first " + verb + " an interrupted run; see above."
+	}
+	if len(v.Steps)+len(v.Unmet)+len(v.interrupted) > 0 {
 		return total
 	}
 	if why, hasReason := strings.CutPrefix(v.Summary, "nothing to do: "); hasReason {

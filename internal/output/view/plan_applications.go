@@ -33,10 +33,9 @@ func (v planView) foundSources(step plan.Step) layout.Block {
 			return plannedSource{application: cmp.Or(d.Application, d.ID()), kind: d.Kind, nodes: []string{d.Node}, bytes: d.Bytes, isUnmeasured: d.Bytes == 0}
 		}))
 	}
-	rows := sourceRows(lists.Map(found, func(d plan.DataSource) plan.UnprotectedSource {
+	return sourceList(lists.Map(found, func(d plan.DataSource) plan.UnprotectedSource {
 		return plan.UnprotectedSource{Source: d.ID(), Node: d.Node, Bytes: d.Bytes, Services: d.Services, Containers: d.Containers}
 	}))
-	return layout.Table{Header: sourceHead, Rows: lists.Map(rows, func(cells []string) layout.Row { return layout.Row{Cells: cells} })}
 }
 
 // largestApplications returns a row for each of the largest applications, and the names of the others.

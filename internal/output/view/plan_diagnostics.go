@@ -110,6 +110,9 @@ func (v planView) hazards(isSelected func(plan.Hazard) bool) (diagnostics layout
 	for _, group := range words.Alike(lists.Filter(v.Hazards, isSelected), key) {
 		code, needsApproval := group[0].Code, approvalNeeded(v.Plan, group[0])
 		texts, remedy := messageBody(lists.Map(group, v.message), needsApproval || v.isReview)
+		if len(texts) == 1 && len(group) > 1 && v.coversAllReplaced(group) {
+			texts[0] = words.AlsoTrue(group[0].Text, []string{"all data that are listed as replaced above"})
+		}
 		d := layout.Diagnostic{Label: "Warning", Tone: layout.Warning, Summary: cmp.Or(title(code), "see below"), Code: code}
 		first, rest, _ := strings.Cut(texts[0], ". ")
 		isHeadline := len(texts) == 1 && first != "" && len(first) <= maxHeadline && len(layout.Commands(first)) == 0
@@ -124,6 +127,13 @@ func (v planView) hazards(isSelected func(plan.Hazard) bool) (diagnostics layout
 		diagnostics = append(diagnostics, d)
 	}
 	return diagnostics
+}
+
+// coversAllReplaced reports whether hazards approve exactly the sources that the diff lists as replaced.
+func (v planView) coversAllReplaced(group []plan.Hazard) bool {
+	replaced := lists.Filter(v.Steps, func(s plan.Step) bool { return isSourceStep(s) && s.Risk == plan.Destructive })
+	approves := func(h plan.Hazard, s plan.Step) bool { return h.Code == diag.DataReplaced && h.Step == s.ID }
+	return !v.isReview && slices.EqualFunc(group, replaced, approves) // a comment may cut the diff
 }
 
 // maxHeadline is the longest first sentence that heads a warning in place of its code's title.
@@ -142,8 +152,11 @@ func (v planView) message(h plan.Hazard) message {
 	}
 	step := lists.Find(v.Steps, func(s plan.Step) bool { return s.ID == h.Step })
 	switch address := lostAddress(v.Plan, h); {
+	case h.Code == diag.BackupsRemoved && step.Prune != nil:
+		m.text, _, _ = strings.Cut(h.Text, ": ") // the diff has the IDs
 	case isSourceStep(step):
-		m.subject, m.aliases = sourceID(step), []string{blockName("volume", step.DataRestore.Volume), step.DataRestore.Path}
+		m.subject, m.aliases = sourceID(step), []string{blockName("volume", step.DataRestore.Volume), step.DataRestore.Path,
+			"the anonymous volume " + state.SourceSubject(step.DataRestore.Name)}
 	case address != "":
 		m.subject, m.aliases = address, []string{state.HostOf(address)}
 	default:

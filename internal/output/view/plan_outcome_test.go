@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -23,7 +24,7 @@ func panelPlan(t *testing.T, name string) *plan.Plan {
 }
 
 func TestPlansUnderAPanel(t *testing.T) {
-	for name, most := range map[string]int{"rollback": 52, "recovery": 61} {
+	for name, most := range map[string]int{"rollback": 52, "recovery": 62} {
 		p := panelPlan(t, name)
 		p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.IdentityOnNode, Text: "The identity is here."})
 		text := planText(view.Screen{Width: 80}, p)
@@ -51,5 +52,34 @@ func TestAnOutcomeHidesNoLoss(t *testing.T) {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in:\n%s", want, text)
 		}
+	}
+}
+
+func TestAnEarlierReleasesPlanShowsSideEffects(t *testing.T) {
+	p := panelPlan(t, "rollback")
+	restore := lists.Pointer(p.Steps, func(s *plan.Step) bool { return s.Kind == plan.RestoreVolume })
+	restore.Reason += " The job runs again."
+	p.Steps = append(p.Steps, plan.Step{ID: 90, Kind: plan.RetireOld, Reason: "Takes w1 out of the swarm."},
+		plan.Step{ID: 91, Kind: plan.Adapt, Reason: "Connects a to the network b. A service gets new tasks for that."})
+	text := unwrapped(planText(view.Screen{}, p))
+	for _, want := range []string{"The job runs again.", "Takes w1 out of the swarm.", "gets new tasks"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is not in:\n%s", want, text)
+		}
+	}
+}
+
+func TestAnApprovalDoesNotRepeatTheReplacedSources(t *testing.T) {
+	p := serverRecovery(t)
+	for i, step := range p.Steps {
+		if step.Kind == plan.RestoreVolume && step.DataRestore.Volume != "" {
+			p.Steps[i].Risk = plan.Destructive
+			p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.DataReplaced, Step: step.ID,
+				Text: `The data of volume "` + step.DataRestore.Volume + `" are replaced.`})
+		}
+	}
+	text := unwrapped(planText(view.Screen{}, p))
+	if strings.Count(text, "volume.app20_uploads1") != 1 || !strings.Contains(text, "listed as replaced above") {
+		t.Error(text)
 	}
 }

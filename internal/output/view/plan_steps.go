@@ -86,7 +86,7 @@ func (v planView) stepRow(group []plan.Step) layout.Row {
 
 // stepDetails returns what must be reviewed with a step: its side effects, the commands that it runs, and its sources.
 func (v planView) stepDetails(step plan.Step) []layout.Block {
-	text := step.Notice
+	text := v.notice(step)
 	if v.isVerbose {
 		text = step.Reason + "\nThen " + Margin(step.Margin) + "."
 		if codes := stepHazards(v.Plan, step.ID); len(codes) > 0 {
@@ -115,6 +115,23 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 		details = append(details, layout.Paragraph{Text: "Writes the new key to " + to.File + ", encrypted."})
 	}
 	return append(append(details, v.foundSources(step), v.retention(step.Prune)), v.figures[step.ID]...)
+}
+
+// coveredSentences has the kinds of steps that can have a notice. The number is how many sentences at the start of
+// the reason say nothing more than the step's row and the diff.
+var coveredSentences = map[plan.Kind]int{
+	plan.StopOld: 0, plan.StartNew: 0, plan.RetireOld: 0,
+	plan.Adapt: 1, plan.Rebalance: 2, plan.RestoreVolume: 2, plan.UpdateService: 2, plan.Prepare: 3,
+}
+
+// notice returns a step's side effects. The plan of an earlier release has them only at the end of the reason.
+func (v planView) notice(step plan.Step) string {
+	covered, canHaveNotice := coveredSentences[step.Kind]
+	if isCurrent := v.Request != nil || step.Notice != ""; isCurrent || !canHaveNotice {
+		return step.Notice
+	}
+	sentences := strings.SplitAfter(step.Reason, ". ")
+	return strings.Join(sentences[min(covered, len(sentences)):], "")
 }
 
 func commandText(label, command string) string {
@@ -171,6 +188,9 @@ var stepActions = map[plan.Kind]string{
 	plan.Adapt:            "adapt services to their nodes and images",
 	plan.CopyAhead:        "copy the data while the applications run",
 	document.CatchUp:      "back up, and copy the changes while the applications run",
+	plan.StopOld:          "stop the applications, and back up their last writes",
+	plan.StartNew:         "restore the last changes, and start the applications",
+	plan.RetireOld:        "finish the move, and make a backup",
 	document.SetAside:     "rename the old copies",
 	plan.CopyBackup:       "copy the backup",
 	plan.PutSchedule:      "install the binary, the configuration and a timer",
@@ -179,14 +199,20 @@ var stepActions = map[plan.Kind]string{
 	plan.Revoke:           "remove the schedule's ssh key",
 }
 
-// shortAction returns "" for a step whose effects only its reason has, such as one of a cut-over.
+// shortAction returns "" for a step whose effects only its reason has.
 func (v planView) shortAction(step plan.Step) string {
 	host := lists.Find(v.Fingerprint.Hosts, func(h plan.HostPrint) bool { return h.Name == step.Node })
+	endsRestore := step.Kind == plan.Resume && step.RestoresData() && v.Recovery == nil
+	beginsOrRestores := func(s plan.Step) bool {
+		return s.RestoresSource() || s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == step.DataRestore.ID
+	}
 	switch {
 	case step.Kind.HoldsEngine() && host.NodeID+host.ClusterID == "" && v.risk(step) == plan.Safe:
 		return "make sure that it runs no old swarm"
-	case step.Kind == plan.Resume && step.RestoresData() && v.Recovery == nil && !slices.ContainsFunc(v.Steps, plan.Step.RestoresSource):
+	case endsRestore && !slices.ContainsFunc(v.Steps, beginsOrRestores):
 		return "" // it may end an interrupted restore without its data
+	case endsRestore && len(step.DataRestore.Services)+len(step.DataRestore.InPlaceOf) == 0:
+		return "finish the restore, and start what it stopped"
 	case step.Kind == plan.Start && step.Risk == plan.Interrupts:
 		return "restart Docker"
 	case step.Kind == plan.Verify && step.Drill != "":
@@ -226,6 +252,8 @@ func dataAction(step plan.Step) string {
 		return "run your commands"
 	case step.Kind == plan.Quiesce && len(services) > 0:
 		return "scale " + words.Few(services, mostNames) + " to 0"
+	case step.Kind == plan.Quiesce && step.RestoresData():
+		return "record the restore in the swarm"
 	case step.Kind == plan.Resume && !step.GivesScaleBack() && len(restore.InPlaceOf) == 0:
 		return "start " + namesOrCount(services, "services")
 	case step.Kind == plan.ArchiveData:

@@ -102,10 +102,10 @@ func (r Review) Markdown() string {
 		name += " with " + words.Few(lists.Map(values, layout.MarkdownCode), mostRows)
 	}
 	title := "<!-- requeen plan " + mark + " -->\n## requeen plan: " + name + "\n\n" // a workflow finds its comment by the mark
-	left, omitted := MaxMarkdown-maxNotice-len(title), 0
+	left, isCut := MaxMarkdown-maxNotice-len(title), false
 	render := func(limit int, blocks ...layout.Block) string {
-		text, n := layout.Document(blocks).Markdown(limit)
-		left, omitted = left-len(text), omitted+n
+		text, isPartCut := layout.Document(blocks).Markdown(limit)
+		left, isCut = left-len(text), isCut || isPartCut
 		return text
 	}
 	result, howToApply := render(maxPart, v.total(), v.conditions()), ""
@@ -121,9 +121,9 @@ func (r Review) Markdown() string {
 		details = append(details, folded("Dependencies of the steps", layout.Paragraph{Text: graphLegend}, layout.Figure{Mermaid: MermaidGraph(r.Plan)}))
 	}
 	rest := body + howToApply + render(left, details...)
-	if omitted > 0 {
-		result += fmt.Sprintf("> **This page is cut to %d bytes**, and lacks %s. Read the whole plan before you approve it: `requeen show -verbose FILE`\n\n",
-			MaxMarkdown, words.Count(omitted, "entry", "entries"))
+	if isCut {
+		result += "> **This page is cut to fit a comment.** Read the whole plan before you approve it: " +
+			"`requeen show -verbose FILE`\n\n"
 	}
 	return strings.TrimSuffix(title+result+rest, "\n")
 }

@@ -2,6 +2,7 @@ package view_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -194,7 +195,7 @@ func TestMarkdownIsBounded(t *testing.T) {
 			if !strings.Contains(text, "\nrequeen apply -digest "+r.Digest+" large.plan\n") {
 				t.Errorf("%d steps of %.10q: the command is missing", steps, word)
 			}
-			if cut := strings.Contains(text, "This page is cut"); cut != (steps > 60 || steps > 1 && len(word) > 20) && steps != 60 {
+			if cut := strings.Contains(text, "This page is cut"); cut != (steps > 60 || len(word) > 20) && steps != 60 {
 				t.Errorf("%d steps of %.10q: cut is %v", steps, word, cut)
 			}
 			if steps == 500 && word == "x" {
@@ -229,5 +230,31 @@ func TestPageIsBounded(t *testing.T) {
 	}
 	if len(text) > 16<<20 {
 		t.Errorf("%d bytes", len(text))
+	}
+}
+
+func TestNoFormatShowsAPasswordLabel(t *testing.T) {
+	r, labels := reviewed(t, "fresh"), map[string]string{"db_password": "hunter2"}
+	r.Plan.Steps = []plan.Step{{ID: 1, Kind: plan.Join, Node: "w1", Join: &plan.JoinAs{Role: "worker", Labels: labels}},
+		{ID: 2, Kind: plan.UpdateNode, Node: "w2", Change: &plan.NodeChange{Labels: labels},
+			OldNode: &plan.NodeChange{Labels: map[string]string{"db_password": "hunter1"}}}}
+	lines, err := json.Marshal(view.PlanLines(r.Plan, r.Digest))
+	if err != nil || r.Plan.Steps[0].Join.Labels["db_password"] != "hunter2" {
+		t.Fatalf("the plan has lost the value: %v", err)
+	}
+	for _, text := range []string{planText(view.Screen{}, r.Plan), r.Markdown(), page(t, r), string(lines)} {
+		if strings.Contains(text, "hunter") || strings.Count(text, "(sensitive)") != 3 {
+			t.Errorf("a password is shown, or its change is not:\n%s", text)
+		}
+	}
+}
+
+func TestACommentSaysThatAParagraphIsCut(t *testing.T) {
+	for text, isCut := range map[string]bool{"Short.": false, strings.Repeat("word ", 1300): true, strings.Repeat("x", 300): true} {
+		r := reviewed(t, "force", "RQ120")
+		r.Plan.Hazards[0].Text = text
+		if strings.Contains(r.Markdown(), "This page is cut") != isCut {
+			t.Errorf("a text of %d bytes: want a notice: %v", len(text), isCut)
+		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"io"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/layout"
 )
 
@@ -31,6 +31,10 @@ type Screen struct {
 	Traffic string
 	// Next says how to run the plan that is shown, "" where that needs no hint.
 	Next string
+	// Interrupted are the runs that come before the plan that is shown.
+	Interrupted []InterruptedRun
+
+	isUnwrapped bool
 }
 
 type style string
@@ -75,7 +79,7 @@ var painted = regexp.MustCompile(`\x1b\[(0|1|2|31|32|33|36)m`)
 func (s Screen) columns() int { return min(cmp.Or(s.Width, layout.MaxWidth), layout.MaxWidth) }
 
 func (s Screen) indented(indent string, blocks ...layout.Block) {
-	options := layout.TextOptions{Width: s.columns() - len(indent), Color: s.Color}
+	options := layout.TextOptions{Width: s.columns() - len(indent), Color: s.Color, IsUnwrapped: s.isUnwrapped}
 	for line := range strings.Lines(layout.Document(blocks).Text(options)) {
 		s.printf("%s%s", indent, line)
 	}
@@ -104,29 +108,13 @@ func (s Screen) labelled(indent, label, text string) {
 	s.indented(indent, layout.Paragraph{Label: label, Text: text})
 }
 
-// table writes rows with their columns aligned, two spaces between.
-func (s Screen) table(indent string, rows [][]string) {
-	var widths []int
-	for _, row := range rows {
-		for i, cell := range row {
-			if i == len(widths) {
-				widths = append(widths, 0)
-			}
-			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
-		}
-	}
-	for n, row := range rows {
-		var b strings.Builder
-		for i, cell := range row {
-			b.WriteString(cell)
-			if i < len(row)-1 {
-				b.WriteString(strings.Repeat(" ", widths[i]-utf8.RuneCountInString(cell)+2))
-			}
-		}
-		line := strings.TrimRight(b.String(), " ")
-		if n == 0 {
-			line = s.paint(bold, line)
-		}
-		s.printf("%s%s\n", indent, line)
-	}
+// table writes rows with aligned columns. header may be nil.
+func (s Screen) table(indent string, header []string, rows [][]string) {
+	s.isUnwrapped = s.Verbose // its additional columns leave no room to wrap in
+	s.indented(indent, tableOf(header, rows))
+}
+
+func tableOf(header []string, rows [][]string) layout.Table {
+	row := func(cells []string) layout.Row { return layout.Row{Cells: cells} }
+	return layout.Table{Header: header, Rows: lists.Map(rows, row)}
 }

@@ -118,6 +118,5 @@ func sourceSection(title string, list []plan.UnprotectedSource) layout.Block {
 }
 
 func sourceList(list []plan.UnprotectedSource) layout.Table {
-	rows := lists.Map(sourceRows(list), func(cells []string) layout.Row { return layout.Row{Cells: cells} })
-	return layout.Table{Header: sourceHead, Rows: rows}
+	return tableOf(sourceHead, sourceRows(list))
 }

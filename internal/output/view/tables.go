@@ -21,7 +21,7 @@ func (s Screen) Tables(b state.Backup) {
 			if !s.All && len(shown) > mostTables {
 				shown, rest = shown[:mostTables], fmt.Sprintf("and %d more", len(shown)-mostTables)
 			}
-			s.table("    ", lists.Map(shown, func(t state.Table) []string { return []string{plain(t.Name), t.RowsWords()} }))
+			s.table("    ", nil, lists.Map(shown, func(t state.Table) []string { return []string{plain(t.Name), t.RowsWords()} }))
 			s.more("    ", rest, "-all")
 		}
 		for _, db := range d.Databases {
@@ -90,7 +90,7 @@ func (s Screen) TableHistory(h *TableHistory) {
 			rows = append(rows, span.cells())
 		}
 	}
-	if s.table("  ", rows); len(rows) < len(h.Spans) {
+	if s.table("  ", nil, rows); len(rows) < len(h.Spans) {
 		s.more("  ", words.Count(len(h.Spans)-len(rows), "older count is", "older counts are")+" not shown", "-all")
 	}
 	if before == nil {

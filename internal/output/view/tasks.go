@@ -17,7 +17,7 @@ func (s Screen) Outcome(text string) {
 }
 
 // Tasks writes the work that a command leaves to the user. Optional tasks come first, so that every command below
-// "Left to do" is required. Only commands are indented. dir is the value of -chdir.
+// "Left to do" is required. dir is the value of -chdir.
 func (s Screen) Tasks(hazards []document.Hazard, dir string) {
 	s.taskList("Optional:", document.Tasks(hazards, document.TaskOptional), dir)
 	s.taskList("Left to do:", document.Tasks(hazards, document.TaskMissing, document.TaskRequired), dir)
@@ -29,17 +29,18 @@ func (s Screen) taskList(heading string, hazards []document.Hazard, dir string) 
 		s.printf("\n%s\n", s.paint(bold, heading))
 	}
 	for i, group := range words.Alike(hazards, func(h document.Hazard) string { return h.Remedy }) {
-		task, mark := group[0].Task, fmt.Sprintf("%d. ", i+1)
+		task, mark := group[0].Task, fmt.Sprintf("%d.", i+1)
 		if task.Kind == document.TaskOptional {
-			mark = "- "
+			mark = "-"
 		}
 		causes := lists.Map(group, func(h document.Hazard) string { return h.Text })
-		s.paragraph("", mark+plain(strings.TrimSpace(strings.Join(append(causes, task.Instruction), " "))))
+		row := layout.Row{Cells: []string{mark, strings.TrimSpace(strings.Join(append(causes, task.Instruction), " "))}}
 		for command := range strings.Lines(task.Commands) {
 			if arguments, isOwn := strings.CutPrefix(command, "requeen "); isOwn {
 				command = Typed(dir, arguments)
 			}
-			s.printf("  %s\n", strings.TrimSpace(command))
+			row.Details = append(row.Details, layout.Code(strings.TrimSpace(command)))
 		}
+		s.writeDocument(layout.Table{Rows: []layout.Row{row}})
 	}
 }

@@ -34,7 +34,7 @@ func troubleDiff(troubles []document.Trouble, dir string, isShort bool) (diff la
 			return append(diff, changeOf(action, "", fmt.Sprintf("and %d more. To see all: requeen status", len(groups)-i)))
 		}
 		if len(group) > 1 {
-			text = "each " + text
+			text = "each one " + text
 		}
 		subjects := lists.Map(group, func(t document.Trouble) string { return health.Finding{Name: t.Name, Node: t.Node}.Subject() })
 		remedy := diag.Hide(withDir.Replace(strings.Join(ways(group[0]), "\n")))

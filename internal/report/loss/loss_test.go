@@ -121,7 +121,7 @@ func TestRows(t *testing.T) {
 			"", []string{"shop stops up to 1 h a new host"}},
 		"the unlock key is not known": {func(w team) { plantest.Autolock(w.State) }, "", []string{"no quorum wiki stops up to 1 h refused RQ"}},
 		"there is no backup":          {func(w team) { plantest.Keep(w.State) }, "", []string{"m2 works wiki stops no backup of volume.wiki", "and 1 more refused RQ"}},
-		"there is no schedule":        {func(w team) { w.State.Host("m1").Schedules = nil }, "", []string{"wiki stops 10 min, no schedule"}},
+		"there is no schedule":        {func(w team) { w.State.Host("m1").Schedules = nil }, "", []string{"wiki stops the last 10 min; grows without a schedule"}},
 		"the repository is on a node": {func(team) {}, "m2", []string{"m2 works wiki stops no backup of volume.wiki refused", "shop stops up to 1 h a new host"}},
 		"a node serves the bucket": {func(w team) {
 			w.State.Repositories[0].URL = "s3://b/p?endpoint=http://" + w.State.Host("m2").Address + ":9000"

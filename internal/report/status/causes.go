@@ -3,6 +3,7 @@ package status
 import (
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -43,4 +44,16 @@ func (j *judge) hangsOn(node string) bool {
 	}
 	n, r := j.in.Config.Node(node), j.plan.Recovery
 	return n != nil && n.Role == schema.RoleManager && j.r.Condition.Name != plan.Healthy && (r == nil || r.Rung != plan.RungStart)
+}
+
+// keepUnexplainedCondition shows the finding on a degraded cluster unless each manager that is down has its own problem.
+func (j *judge) keepUnexplainedCondition() {
+	explained := lists.Count(j.r.Nodes, func(n Node) bool {
+		isItsProblem := func(f Finding) bool { return f.Node == n.Name && f.Severity == NeedsHand }
+		return n.Role == schema.RoleManager && n.Ails() && slices.ContainsFunc(j.r.Findings, isItsProblem)
+	})
+	condition := lists.Pointer(j.r.Findings, func(f *Finding) bool { return f.IsRedundant && f.Node == "" })
+	if condition != nil {
+		condition.IsRedundant = explained > 0 && explained >= j.r.Quorum.Managers-j.r.Quorum.Up
+	}
 }

@@ -20,7 +20,7 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 	run := r.activeRun()
 	shown := lists.Filter(r.Findings, func(f Finding) bool {
 		isDetail := f.Severity == Note && (f.Code == diag.SingleManager || f.Code == diag.IdentityOnNode && r.Verdict == Attention)
-		return !f.InCondition && (all || !isDetail)
+		return !f.IsRedundant && (all || !isDetail)
 	})
 	for _, group := range words.Alike(shown, func(f Finding) string {
 		switch {

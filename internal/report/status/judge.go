@@ -109,7 +109,9 @@ func (j *judge) swarm() {
 	case plan.Unknown:
 		j.lost(CannotTell, "", "The state of the cluster is unknown. "+c.Reason)
 	case plan.Degraded:
-		j.find(NeedsHand, "", "", "The cluster is degraded. "+c.Reason, cmp.Or(comesBack(j.plan), "The other problems say what to do."))
+		remedy := comesBack(j.plan)
+		j.add(Finding{Severity: NeedsHand, Text: "The cluster is degraded. " + c.Reason,
+			Remedy: cmp.Or(remedy, "The other problems say what to do."), IsRedundant: remedy == ""})
 	default:
 		j.lost(NeedsHand, diag.NotHealthy, fmt.Sprintf("The cluster is %s. %s", c.Name, c.Reason))
 	}
@@ -262,6 +264,7 @@ func (j *judge) settle() {
 		n := &j.r.Nodes[i]
 		n.Fine = !slices.ContainsFunc(j.r.Findings, func(f Finding) bool { return f.Node == n.Name && f.Severity != Note })
 	}
+	j.keepUnexplainedCondition()
 }
 
 // clusterLock reports the run that is at work on the cluster.

@@ -126,6 +126,10 @@ func (j *judge) unjudged(n Node, h *state.Host, down bool) {
 	is := " is unknown: "
 	if h.Looked == state.Absent && code == diag.HostUnreachable && !h.Answers {
 		is = " can't be reached: "
+		if down {
+			remedy += "\nIf " + n.Name + " is gone for good, put a new host's address in its node block and apply. " +
+				"See: requeen explain new-hosts"
+		}
 	}
 	j.unseen[n.Name] = n.Because
 	j.cause(n.Because, severity, code, n.Name, n.Name+is+n.Reason+"."+lastWords(n, h), remedy)

@@ -166,5 +166,5 @@ func (j *judge) down(n Node, code, text, remedy string) {
 	c := j.r.Condition
 	told := c.Name != plan.Healthy && c.Name != plan.Degraded && strings.Contains(c.Reason, "("+words.Clause(n.Reason)+")")
 	j.add(Finding{Severity: NeedsHand, Code: code, Node: n.Name, Text: text, Remedy: remedy,
-		InCondition: told && text == stateOf(n) && n.Role == schema.RoleManager && (remedy == seePlan || remedy == followCluster)})
+		IsRedundant: told && text == stateOf(n) && n.Role == schema.RoleManager && (remedy == seePlan || remedy == followCluster)})
 }

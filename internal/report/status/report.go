@@ -198,8 +198,8 @@ type Finding struct {
 	Node     string   `json:"node,omitempty"`
 	Text     string   `json:"text"`
 	Remedy   string   `json:"remedy,omitempty"`
-	// InCondition tells that the finding on the cluster's condition says all of this.
-	InCondition bool `json:"-"`
+	// IsRedundant reports that other findings say all of this. Only JSON has it.
+	IsRedundant bool `json:"-"`
 	// because is what of the observation the text repeats, and alone tells that it says no more;
 	// see judge.toldOnce.
 	because cluster.Cause

@@ -186,10 +186,11 @@ func (r *Result) wayToBring() string {
 		changedAt := cmp.Or(home.storage().Copy(id), &state.LocalCopy{}).ChangedAt
 		return c != nil && c.Backup.ID == r.Backup && c.Held.AwayOn != "" && !changedAt.After(c.Backup.TakenAt)
 	}
+	bring := "To bring its data to " + words.Some(names(r.Strays))
 	if lists.Count(r.Data, isBackedUp) < len(r.Data) {
-		return "To bring its data here, back them up first. That run prints the restore: requeen apply -backup"
+		return bring + ", back them up first. That run prints the restore: requeen apply -backup"
 	}
-	return fmt.Sprintf("To bring its data here, which sets its newer writes aside: requeen apply -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Data, ",")))
+	return bring + fmt.Sprintf(", which sets its newer writes aside: requeen apply -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Data, ",")))
 }
 
 // homeVolumes returns the volumes of a service with the IDs of the nodes that are their homes.

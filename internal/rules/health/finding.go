@@ -189,7 +189,7 @@ func GivingUp(s State, command string) string {
 	case command == "":
 		return ""
 	case s == WithoutData:
-		return "To keep it there, with the data that it has there: " + command
+		return "To keep it on its current node, with only the data on that node: " + command
 	case s == Differs:
 		return "Once that is fixed, or if it may stay so: " + command
 	case strings.Fields(command)[0] == "docker":

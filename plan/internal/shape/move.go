@@ -172,13 +172,17 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets()}
 	p.Plan.Expires, p.Plan.Applications = p.Plan.PlannedAt.Add(document.Expiry), forecast.Move(p.Cluster, m, p.In.Move.Arriving)
 	joins, starts, retires := "", fmt.Sprintf("Restores what has changed on %s, and starts the applications there", next), "Makes a backup"
+	notices := map[document.Kind]string{}
 	switch {
 	case m.Whole:
 		starts = fmt.Sprintf("Recovers the swarm on %s, and transfers only what has changed since the copy", next)
 		retires = fmt.Sprintf("Removes the schedule from %s. Makes the first backup of %s, and installs the schedule there. The data on %[1]s stay as they are", old, next)
+		notices[document.StartNew], notices[document.RetireOld] = "Recovers the swarm on "+next+". ", retires+"."
 	case m.ReplacesNodes():
 		joins = fmt.Sprintf("Lets %s join the swarm without tasks. ", next)
 		retires = fmt.Sprintf("Takes %s out of the swarm. Makes a backup, and moves the schedule if it was there", old)
+		notices[document.StopOld] = joins
+		notices[document.RetireOld] = "Takes " + old + " out of the swarm, and moves any schedule from there."
 	}
 	if from == state.MoveStopping {
 		p.moveStep(document.CatchUp, m.Targets(), document.Safe, "Makes a backup, copies what has changed to %s, and checks that it can be restored there. The applications run on", next)
@@ -191,12 +195,17 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 		}
 		isData := func(id string) bool { return !strings.HasPrefix(id, state.DataImage+".") }
 		if sources := lists.Filter(m.Sources, isData); len(sources) > 0 {
-			starts += ". Sets aside any files that are already there in " + words.List(sources)
+			setsAside := "Sets aside any files that are already there in " + words.List(sources)
+			starts += ". " + setsAside
+			notices[document.StartNew] += setsAside + "."
 		}
 		p.moveStep(document.StartNew, m.Targets(), document.Interrupts, "%s. Waits for all that ran before. %s", starts, failure)
 	}
 	p.setAsideStep(m.OldCopies)
 	p.moveStep(document.RetireOld, m.Origins(), document.Safe, "%s", retires)
+	for i, step := range p.Plan.Steps {
+		p.Plan.Steps[i].Notice += strings.TrimSpace(notices[step.Kind])
+	}
 }
 
 // setAsideStep adds the step that renames the old copies. It names every copy, however many there are.
