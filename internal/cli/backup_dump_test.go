@@ -55,6 +55,10 @@ func withDatabases(t *testing.T) {
 	add("notes", state.SQLite, "wiki", "a/main.db="+sqliteHeader, "a/main.db-wal=", "Thumbs.db=picture")
 	add("index", state.SQLite, "wiki", "my index="+sqliteHeader, "my index-wal=\x37\x7f\x06\x82")
 	add("pgdata", state.PostgreSQL, "shop_db", "PG_VERSION=17")
+	add("olddata", state.PostgreSQL, "old_db", "PG_VERSION=17")
+	stopped := &b.Data[len(b.Data)-1]
+	stopped.Found, stopped.Databases, b.StoppedServers = true, nil, []string{"old_db"}
+	stopped.Instances = []state.Instance{{Kind: state.PostgreSQL, Directory: ".", Mark: "1"}}
 	check(into.Commit(t.Context(), b))
 }
 
@@ -71,6 +75,9 @@ func TestBackupDump(t *testing.T) {
 		"shop_queue":          {err: "volume.queue dump.rdb appendonly.aof -out DIR"},
 		"index":               {err: "volume.index 'my index' 'my index-wal' -out DIR"},
 		"cache -database=0":   {err: "do not apply to Redis of shop_cache"},
+		"old_db":              {err: "The database server was stopped when backup"},
+		"volume.olddata":      {err: "The files in volume.olddata can be restored"},
+		"-table=shop.orders":  {err: "use: -database shop -table orders"},
 		"shop_db":             {err: "m1 does not have its image, or can't be reached"},
 	} {
 		status, _, errOut := typed(strings.Fields("backup dump latest -out=dump.out " + args)...)

@@ -204,6 +204,7 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored ports.Sto
 			r.t.Note(r.t.Step, "%s", diag.Hide(text))
 		}
 		for _, db := range stored.Data.Databases {
+			db.Lacks = "" // the Fallbacks have named that
 			step, routine := r.t.Step, &ports.Routine{}
 			r.t.Run.Emit(ports.Event{Type: ports.Note, Step: step.ID, Kind: string(step.Kind), Node: step.Node, Routine: routine,
 				Text: routine.Mark(db.Words() + " in " + s.ID() + " was copied " + db.MethodWords())})

@@ -34,6 +34,17 @@ type DumpOptions struct {
 	Database, Table string // to dump only a part
 }
 
+// splitTableAdvice returns the flags for a table that may be named as backup rows prints it, or "". The name is not
+// split without asking, because its first part may also be a schema.
+func (o DumpOptions) splitTableAdvice() string {
+	db, table, _ := strings.Cut(o.Table, ".")
+	if db == "" || table == "" || o.Database != "" && o.Database != db {
+		return ""
+	}
+	return fmt.Sprintf("name the database only in -database. If it is %s, use: -database %[1]s -table %s",
+		words.Argument(db), words.Argument(table))
+}
+
 func dumpError(summary, detail, remedy string) error {
 	return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 }
@@ -46,7 +57,8 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 	case opts.Out == "":
 		return dumpError("-out is missing", "requeen needs a new file for the dump.", "add -out FILE, or -out - for the standard output")
 	case opts.Table != "" && opts.Database == "":
-		return dumpError("-table needs -database", "A server may have several databases.", "add -database NAME")
+		return dumpError("-table needs -database", "A server may have several databases.",
+			cmp.Or(opts.splitTableAdvice(), "add -database NAME"))
 	case opts.Out != "-":
 		if err := isNewFile(opts.Out); err != nil {
 			return err
@@ -178,7 +190,16 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 		return heldDatabase{}, err
 	}
 	found, all := databasesNamed(b, name), databasesNamed(b, "")
+	stopped := stoppedSourcesNamed(b, name)
 	switch {
+	case len(found) == 0 && len(stopped) > 0:
+		remedy := "use a backup that was made while it ran, such as latest. To see all backups: requeen backup list"
+		if id == "latest" {
+			remedy = "start the server, then make a new backup: requeen apply -backup"
+		}
+		return heldDatabase{}, dumpError("The database server was stopped when backup "+b.ID+" was made",
+			"The files in "+words.Some(stopped)+" can be restored, but the backup does not record how to start "+
+				"their server for a dump.", remedy)
 	case len(all) == 0:
 		return heldDatabase{}, dumpError("Backup "+b.ID+" holds no database that requeen has recognised",
 			"Databases are recognised in what applications {} finds, while they run.", "to see what it holds: requeen backup show "+b.ID)
@@ -191,6 +212,19 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 	}
 	found[0].repo = repo
 	return found[0], nil
+}
+
+// stoppedSourcesNamed returns the sources of stopped database servers that a name may mean.
+func stoppedSourcesNamed(b state.Backup, name string) []string {
+	stopped := drill.StoppedDatabases(b)
+	server, sources := strings.TrimPrefix(name, state.DatabasePart+"."), catalog.SourcesNamed(&b, name)
+	if name == "" || slices.Contains(b.StoppedServers, server) {
+		return stopped
+	}
+	return slices.DeleteFunc(stopped, func(id string) bool {
+		d := b.Source(id)
+		return !slices.Contains(sources, d) && !slices.Contains(d.Containers, server)
+	})
 }
 
 // filesCommand returns the command that unpacks files of the database's source, and all without names.
@@ -273,7 +307,7 @@ func (s *Commands) dumpServer(ctx context.Context, opts DumpOptions, h heldDatab
 	case !errors.As(err, &failure):
 		return dumpError(summary, err.Error()+".", "fix that, or name another node that has its image with -on NODE")
 	case opts.Database != "" && !failure.Untried:
-		files = "check the names in -database and -table, or " + files
+		files = cmp.Or(opts.splitTableAdvice(), "check the names in -database and -table, or "+files)
 	}
 	return dumpError(summary, words.Sentence(diag.Hide(failure.Said)), files)
 }

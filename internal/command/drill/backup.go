@@ -196,6 +196,10 @@ func (s *Driller) showDrill(b state.Backup, d state.Drill, unrecorded string) {
 	for _, line := range view.DrilledSources(b, d.Data, false) {
 		s.Sayf("  %s\n", line)
 	}
+	for _, source := range StoppedDatabases(b) {
+		s.Sayf("  the database in %s was not started: its server was stopped during this backup\n", source)
+		s.Sayf("    To test it, drill a backup that was made while the server ran.\n")
+	}
 	if unrecorded != "" {
 		s.Sayf("  the result could not be recorded: %s\n", unrecorded)
 	}

@@ -99,7 +99,13 @@ func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []pl
 		text += fmt.Sprintf(" They were down for at most %s.", words.Span(c.downtime))
 	}
 	for _, n := range m.Nodes {
-		if from, to := c.during.Config().Node(n.Name), c.during.Config().Node(n.To); from != nil && to != nil {
+		switch from, to := c.during.Config().Node(n.Name), c.during.Config().Node(n.To); {
+		case from == nil || to == nil:
+		case movesNoFixedPort(m, newSide.Seen()): // an observation shows neither networks nor random ports
+			add(document.TaskOptional, fmt.Sprintf(
+				"If a moved service uses the host network or a random host port, point its clients to %s (%s).",
+				to.Name, to.Address))
+		default:
 			add(document.TaskRequired, fmt.Sprintf("Where DNS or a proxy points to %s (%s), point it to %s (%s).", from.Name, from.Address, to.Name, to.Address))
 		}
 	}
@@ -121,6 +127,17 @@ func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []pl
 	add(document.TaskRequired, fmt.Sprintf("Remove the block of %s from the configuration, and keep replaces. Where another block names %[1]s, write the new name. Then", old), "requeen apply")
 	add(document.TaskOptional, fmt.Sprintf("Switch %s off once you trust the move. Its data are not deleted. What runs there outside Docker, such as cron jobs, has not moved.", old))
 	return text, left
+}
+
+// movesNoFixedPort reports whether the old nodes stay, and only services that publish no fixed port have left them.
+func movesNoFixedPort(m *state.Move, now *state.State) bool {
+	if len(m.Applications) == 0 || len(m.Containers) > 0 || now == nil || now.Swarm == nil {
+		return false
+	}
+	return !slices.ContainsFunc(m.Services, func(s state.MovedService) bool {
+		a := state.FindApplication(now.Swarm.Applications, s.Name)
+		return a == nil || len(a.Ports)+len(a.HostPorts) > 0
+	})
 }
 
 // deploymentChanges returns a line for each change that the user has to repeat where the services are deployed from.

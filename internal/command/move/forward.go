@@ -48,6 +48,9 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 				Remedy: "Mount the SQLite file's directory instead. To see what to do about a replaced path: requeen apply -backup"}
 		}
 	}
+	for _, db := range incompleteDatabases(b, m) {
+		c.note(db.Words() + " moves with all its files: they are copied again once it has stopped")
+	}
 	trial, err := c.copyAndCheck(ctx, m)
 	if err != nil {
 		return nil, err
@@ -60,6 +63,18 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 		return nil, err
 	}
 	return m, cmp.Or(c.old.ReadContainers(ctx, m), c.mayGoOn())
+}
+
+// incompleteDatabases returns the moving databases whose copies in a backup lack something, because they were running.
+func incompleteDatabases(b *state.Backup, m *state.Move) (list []state.Database) {
+	for _, d := range b.Data {
+		for _, db := range d.Databases {
+			if db.Lacks != "" && slices.Contains(m.Sources, d.ID()) {
+				list = append(list, db)
+			}
+		}
+	}
+	return list
 }
 
 // approvedMove returns what is to move now, unless that is refused or loses more than the plan has said.

@@ -133,7 +133,11 @@ func (c *cutOver) begin(kind plan.Kind) {
 	c.current, c.hasStepFailed = kind, false
 	c.emitStep(apply.StepStarted)
 	if at := slices.IndexFunc(c.reviewed.Steps, func(s plan.Step) bool { return s.Kind == kind }); at >= 0 {
-		c.before.Sayf("\nStep %d of %d: %s %s\n", at+1, len(c.reviewed.Steps), kind.Word(), c.reviewed.Steps[at].Node)
+		title := kind.Word()
+		if kind == plan.RetireOld { // the node stays if only some of its applications move
+			title = "finish the move from"
+		}
+		c.before.Sayf("\nStep %d of %d: %s %s\n", at+1, len(c.reviewed.Steps), title, c.reviewed.Steps[at].Node)
 	} else if kind == plan.GoBack {
 		c.before.Sayf("\nBack to the old side.\n")
 	}

@@ -122,7 +122,7 @@ func (s databases) usualNight(night int, postgresMethod string) result {
 	for service := range valkeyClients {
 		s.prints(r, fmt.Sprintf("of data_%s in volume.data_%[1]s was copied from a snapshot of its own", service))
 	}
-	s.prints(r, "volume.data_cache was copied without its keys", "volume.data_postgres was copied by "+postgresMethod+", "+postgresLacks,
+	s.prints(r, "volume.data_cache was copied without its keys", "volume.data_postgres was copied by "+postgresMethod,
 		"unlogged tables: postgres.u", "replication slots: standby")
 	s.omits(r, "Redis of data_sentinel", "may not come back", "from-flags", "from-file", strings.TrimSpace(lab.Payload(s.lab.Name(), lab.DatabasesSecret)))
 	return r

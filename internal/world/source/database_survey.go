@@ -33,9 +33,11 @@ func (r *Reader) survey(ctx context.Context, node string, db *foundDatabase) err
 // lackNotes names what the copy lacks. The names are of the data, so no manifest has them.
 func (db foundDatabase) lackNotes() (notes []string) {
 	for _, lack := range db.survey.Lacks {
+		note := fmt.Sprintf("the copy of %s lacks %s", db.Words(), lack.Words)
 		if len(lack.Names) > 0 {
-			notes = append(notes, fmt.Sprintf("the copy of %s lacks %s: %s", db.Words(), lack.Words, words.Few(lack.Names, 8)))
+			note += ": " + words.Few(lack.Names, 8)
 		}
+		notes = append(notes, note)
 	}
 	return notes
 }

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,10 +36,29 @@ func (p *Planner) lackHazards(r Restore, held state.BackupData) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "If other consumers had slots, set them up anew.",
 				Text: db.Words() + " gets back only the replication slots of its standbys."}.AsTask(document.TaskOptional))
 		} else if db.Lacks != "" {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: diag.Remedy(diag.DatabaseLacks),
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: lackRemedy(db),
 				Text: words.Sentence(db.Words() + " comes back without " + db.Lacks)}.AsTask(document.TaskRequired))
 		}
 	}
+}
+
+// omissionRemedies has the advice for each database.Omission, by its Word.
+var omissionRemedies = map[string]string{
+	"unlogged": "Fill those tables again. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, " +
+		"or add a database block.",
+	"slot": "A restored standby gets its slot back; set up other consumers anew.",
+	"wal":  "The WAL is restored into the data directory. To move it, stop the server and recreate the link.",
+}
+
+// lackRemedy returns the advice for what the copy of a database lacks. A manifest stores only the omissions' words.
+func lackRemedy(db state.Database) string {
+	var remedies []string
+	for _, o := range database.Named(db.Kind).Omissions {
+		if strings.Contains(db.Lacks, o.Words) {
+			remedies = append(remedies, omissionRemedies[o.Word])
+		}
+	}
+	return cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.DatabaseLacks))
 }
 
 // refilledStore returns the store of a source if a restore fills its secondaries from their primary, and else nil.

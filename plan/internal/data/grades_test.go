@@ -1,0 +1,16 @@
+package data
+
+import (
+	"testing"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestEachOmissionGetsOnlyItsOwnAdvice(t *testing.T) {
+	for _, o := range database.Named(state.PostgreSQL).Omissions {
+		if got := lackRemedy(state.Database{Kind: state.PostgreSQL, Lacks: o.Words}); got != omissionRemedies[o.Word] {
+			t.Errorf("without %s: %s", o.Words, got)
+		}
+	}
+}
