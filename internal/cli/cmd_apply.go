@@ -99,7 +99,6 @@ A recovery or a restore does not fail for a backup or a node that it leaves for 
 	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "approve destructive steps by their `CODES`, separated by commas; RQ188:SOURCE accepts the copy that a service runs with, RQ191:SOURCE a suspect copy, RQ451:service.NAME or RQ451:container.NAME@NODE one that is not as planned, RQ189 vanished backups, and RQ106 a swarm that you emptied")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=apply-stream); needs FILE or -auto-approve")
 	a.questionsFlag(cmd)
-	a.completeNodes(cmd)
 	return cmd
 }
 

@@ -88,6 +88,7 @@ func isCompletion(args []string) bool {
 // the form that it knows, and the answers in the form that was typed: -out for
 // -o, --out for --o.
 func (a *app) complete(root *cobra.Command, args []string) error {
+	a.registerCompletions(root)
 	typed := args[len(args)-1]
 	reader := argReader{current: root}
 	asked := []string{args[0]}
@@ -114,37 +115,49 @@ func (a *app) complete(root *cobra.Command, args []string) error {
 	return err
 }
 
-// finishCompletion says what the values of flags and the arguments of commands
-// can be: files and directories where the help says FILE and DIR, nothing where
-// only the operator knows.
-func finishCompletion(cmd *cobra.Command) {
+// The annotations of a flag that say what its values can be.
+const (
+	fixedValuesAnnotation = "requeen_values"
+	valueKindAnnotation   = "requeen_value_kind"
+)
+
+// registerCompletions says what the values of flags and the arguments of commands can be: files and directories where
+// the help says FILE and DIR, nothing where only the operator knows. Only a completion calls it, because cobra never
+// frees what is registered, and one process can run many commands.
+func (a *app) registerCompletions(cmd *cobra.Command) {
 	if cmd.ValidArgsFunction == nil && len(cmd.ValidArgs) == 0 && !strings.Contains(cmd.Use, "FILE") {
 		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for _, flags := range []*pflag.FlagSet{cmd.LocalNonPersistentFlags(), cmd.PersistentFlags()} {
 		flags.VisitAll(func(f *pflag.Flag) {
-			if _, has := cmd.GetFlagCompletionFunc(f.Name); has {
-				return
-			}
-			switch value, _ := pflag.UnquoteUsage(f); value {
-			case "FILE":
-			case "DIR":
+			values, kinds := f.Annotations[fixedValuesAnnotation], f.Annotations[valueKindAnnotation]
+			switch placeholder, _ := pflag.UnquoteUsage(f); {
+			case len(kinds) > 0:
+				_ = cmd.RegisterFlagCompletionFunc(f.Name, a.completionOf(valueKind(kinds[0])))
+			case placeholder == "FILE":
+			case placeholder == "DIR":
 				_ = cmd.MarkFlagDirname(f.Name)
 			default:
-				_ = cmd.RegisterFlagCompletionFunc(f.Name, cobra.NoFileCompletions)
+				_ = cmd.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 			}
 		})
 	}
 	for _, c := range cmd.Commands() {
-		finishCompletion(c)
+		a.registerCompletions(c)
 	}
 }
 
 // mayBe offers fixed values for a flag.
 func mayBe(cmd *cobra.Command, flag string, values ...string) {
-	if err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)); err != nil {
-		panic(err) // the flag does not exist
+	annotateFlag(cmd, flag, fixedValuesAnnotation, values...)
+}
+
+func annotateFlag(cmd *cobra.Command, flag, key string, values ...string) {
+	f := cmd.Flag(flag)
+	if f.Annotations == nil {
+		f.Annotations = map[string][]string{}
 	}
+	f.Annotations[key] = values
 }
 
 // completeCommand offers the commands below those that were typed, and first the guides too.

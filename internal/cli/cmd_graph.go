@@ -45,7 +45,6 @@ dot is for Graphviz; mermaid is for markdown on GitHub and GitLab.`,
 	a.stateFlag(cmd, "without FILE: ")
 	cmd.Flags().StringVar(&format, "format", formatDot, "output `LANGUAGE`: dot or mermaid")
 	mayBe(cmd, "format", cobra.CompletionWithDesc(formatDot, "for Graphviz"), cobra.CompletionWithDesc(formatMermaid, "for markdown"))
-	a.completeNodes(cmd)
 	return cmd
 }
 

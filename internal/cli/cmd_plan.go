@@ -100,6 +100,5 @@ func newPlanCommand(a *app) *cobra.Command {
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=plan-stream)")
 	cmd.Flags().BoolVar(&opts.DetailedExitCode, "detailed-exitcode", false, "exit with 2 if there are steps")
 	a.questionsFlag(cmd)
-	a.completeNodes(cmd)
 	return cmd
 }

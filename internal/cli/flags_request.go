@@ -24,12 +24,20 @@ func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
 	cmd.Flags().StringArrayVar(&w.Files, "files", nil, "with -restore and one volume or directory in -only: put only this file or folder back, and stop nothing; `PATH` begins at the top of that source; may be repeated")
 	cmd.Flags().StringArrayVar(&w.Targets, "target", nil, when+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
 	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
-	for _, flag := range []string{"only", "exclude"} {
-		if err := cmd.RegisterFlagCompletionFunc(flag, completeParts); err != nil {
-			panic(err) // the flag does not exist
-		}
+	kinds := map[string]valueKind{"only": partValues, "exclude": partValues, "target": targetValues, "onto": managerValues}
+	for flag, kind := range kinds {
+		annotateFlag(cmd, flag, valueKindAnnotation, string(kind))
 	}
 }
+
+// valueKind says what the completion offers for a flag of a request.
+type valueKind string
+
+const (
+	partValues    valueKind = "parts"
+	targetValues  valueKind = "targets"
+	managerValues valueKind = "managers"
+)
 
 // completeParts offers how the last of a list of parts may begin.
 func completeParts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
@@ -44,24 +52,22 @@ func completeParts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.
 	return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }
 
-// completeNodes offers what the configuration declares for the flags that name
-// nodes; nothing where it does not load.
-func (a *app) completeNodes(cmd *cobra.Command) {
-	declared := func(list func(*schema.Config) []string) cobra.CompletionFunc {
-		return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			if a.enter() != nil {
-				return nil, cobra.ShellCompDirectiveNoFileComp
-			}
-			cfg, _ := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ()})
-			if cfg == nil {
-				return nil, cobra.ShellCompDirectiveNoFileComp
-			}
-			return list(cfg), cobra.ShellCompDirectiveNoFileComp
-		}
+// completionOf returns the completion of a kind of values. It offers no nodes if the configuration does not load.
+func (a *app) completionOf(kind valueKind) cobra.CompletionFunc {
+	if kind == partValues {
+		return completeParts
 	}
-	for flag, list := range map[string]func(*schema.Config) []string{"target": operation.Targets, "onto": operation.Managers} {
-		if err := cmd.RegisterFlagCompletionFunc(flag, declared(list)); err != nil {
-			panic(err) // the flag does not exist
+	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		if a.enter() != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		switch cfg, _ := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ()}); {
+		case cfg == nil:
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		case kind == managerValues:
+			return operation.Managers(cfg), cobra.ShellCompDirectiveNoFileComp
+		default:
+			return operation.Targets(cfg), cobra.ShellCompDirectiveNoFileComp
 		}
 	}
 }

@@ -161,7 +161,6 @@ If the swarm is lost: requeen explain recovery`,
 		newForceUnlockCommand(a), newValidateCommand(a), newFmtCommand(a), newConsoleCommand(a), newSchemaCommand(a), newLabCommand(), newKeygenCommand(a), newExplainCommand(a), newManCommand(a), newCompletionCommand(a), newVersionCommand(a))
 	a.asOfFlags(root)
 	finishHelp(root)
-	finishCompletion(root)
 	return root
 }
 
