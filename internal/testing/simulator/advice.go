@@ -42,6 +42,9 @@ func (r *Run) check() {
 			r.report(FalseSuccess, s, "down", "apply and status succeed, and do not say that "+s.name+" is down")
 		}
 	}
+	if r.saved != nil && len(r.harms) > 0 {
+		r.saved.isFromBeforeRepair = true
+	}
 	r.harms = nil
 	for _, h := range r.hosts {
 		h.isEmpty = false
@@ -98,7 +101,7 @@ func unwrap(output string) string {
 
 // remedyPattern matches a command up to the end of its sentence, or a line of HCL.
 var remedyPattern = regexp.MustCompile(`(?m)(docker (?:service (?:update|rollback|scale|rm)|node (?:update|rm|demote)) .*?)(?:[.,;] |\.?$)` +
-	`|(requeen (?:plan|apply|abandon|backup run \w+)(?: '?-\S*[^\s.,;:)])*)|(availability = "active")`)
+	`|(requeen (?:plan|apply|abandon|backup run \w+)(?: '?-\S*[^\s.,;:)])*)|(availability = "active"|block of \w+: labels = \{.*?\})`)
 
 // subject identifies a problem across rounds.
 type subject struct {
@@ -144,6 +147,8 @@ func (r *Run) follow(command string) {
 		for _, h := range r.hosts {
 			r.declareAvailability(h, "active")
 		}
+	case words[0] == "block":
+		r.setAttribute(nodeHeader(strings.TrimSuffix(words[2], ":")), words[3], strings.Join(words[5:], " "))
 	case words[1] == "backup":
 		r.noteBackup(func() Result { return r.requeen(Fault{}, words[1:]...) })
 	case words[1] == "abandon":

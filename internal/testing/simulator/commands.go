@@ -56,6 +56,8 @@ type savedPlan struct {
 	// backedUp is each service's field of that name, as of the review.
 	backedUp     map[*service][]string
 	hasSucceeded bool
+	// isFromBeforeRepair is set if a check has ended harmful events since the review, so the plan may be out of date.
+	isFromBeforeRepair bool
 }
 
 // plan saves a plan. It returns nil if requeen has refused to make one.

@@ -2,6 +2,8 @@ package simulator
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -36,6 +38,9 @@ var commandEvents = []event{
 	}},
 	{usage: "apply-saved", weight: 6, requires: func(r *Run, _ arguments) bool { return r.saved != nil }, run: (*Run).applySaved},
 	{usage: "weaken-retention", weight: 1, requires: canWeakenRetention, run: (*Run).weakenRetention},
+	{usage: "lose-identity", isHarmful: true, isInstant: true, run: func(r *Run, _ arguments) {
+		r.must(os.Remove(filepath.Join(r.dir, "identity.txt")))
+	}},
 	{usage: "clone", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.clones++ }},
 	{usage: "previous-clone", isInstant: true, run: func(r *Run, _ arguments) { r.clones-- }},
 	{usage: "fail NUMBER TEXT", weight: 3, isInstant: true, run: func(r *Run, a arguments) {
@@ -111,7 +116,7 @@ func (r *Run) applySaved(arguments) {
 	current := r.configuration()
 	r.writeConfiguration(r.saved.configuration)
 	isRerun, tasks := r.saved.hasSucceeded, r.describeTasks()
-	if current != r.saved.configuration || isRerun {
+	if current != r.saved.configuration || isRerun || r.saved.isFromBeforeRepair {
 		r.harm()
 	}
 	r.applyPlan(r.saved, nil)

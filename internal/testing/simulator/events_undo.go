@@ -3,8 +3,6 @@ package simulator
 import (
 	"regexp"
 	"strings"
-
-	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // undoEvents give a service the very data back that it had, also if it is away from their home.
@@ -33,7 +31,7 @@ func (r *Run) rollBackAndUndo(a arguments) {
 // returnTo runs a restore after which a service must have the writes that an earlier task saw, and no others.
 func (r *Run) returnTo(earlier Task, flags ...string) {
 	r.settle()
-	s, writes := r.service(earlier.Service), lists.Filter(earlier.Files, isWrite)
+	s, writes := r.service(earlier.Service), earlier.writes()
 	s.acknowledged = writes
 	r.expectSuccess(r.apply(flags...))
 	s.acknowledged, s.backedUp, s.discarded = writes, writes, without(r.storedWrites(), writes)

@@ -93,6 +93,11 @@ func writeName(number int) string { return fmt.Sprintf("%s%04d", writePrefix, nu
 
 func isWrite(file string) bool { return strings.HasPrefix(path.Base(file), writePrefix) }
 
+// writes returns the writes that a task sees, without those that a restore has set aside within its mount.
+func (t Task) writes() []string {
+	return lists.Filter(t.Files, func(file string) bool { return strings.HasPrefix(file, writePrefix) })
+}
+
 func without(list, others []string) []string {
 	return lists.Filter(list, func(name string) bool { return !slices.Contains(others, name) })
 }
@@ -168,7 +173,7 @@ func (r *Run) dataProblem(s *service) string {
 func (r *Run) acceptCurrentData(s *service) {
 	for i, t := range r.tasksOf(s) {
 		if i == 0 {
-			s.acknowledged = lists.Filter(t.Files, isWrite)
+			s.acknowledged = t.writes()
 		}
 		s.acknowledged, s.discarded = intersection(s.acknowledged, t.Files), without(s.discarded, t.Files)
 		s.diverged, s.wasReported, s.cause = nil, false, ""
