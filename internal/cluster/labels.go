@@ -122,6 +122,29 @@ func LabelAdvice(n *Node) string {
 	}
 	labels := Unmarked(n.Entry.Labels)
 	maps.Copy(labels, n.Declared.Labels)
+	return labelsAdvice(n, labels)
+}
+
+// NeededLabelAdvice returns a sentence with the HCL line that gives a node the labels which some constraints ask for,
+// or "" if the node lacks none.
+func (c *Cluster) NeededLabelAdvice(n *Node, constraints []string) string {
+	labels := Unmarked(c.WantedLabels(n))
+	if n.Declared.Labels == nil && n.Entry != nil {
+		labels = Unmarked(n.Entry.Labels)
+	}
+	lacksLabel := false
+	for _, constraint := range lists.Map(state.OwnConstraints(constraints), placement.Parse) {
+		if key := constraint.Label(); key != "" && constraint.IsEqual && labels[key] == "" {
+			labels[key], lacksLabel = constraint.Value, true
+		}
+	}
+	if !lacksLabel {
+		return ""
+	}
+	return labelsAdvice(n, labels)
+}
+
+func labelsAdvice(n *Node, labels map[string]string) string {
 	items := lists.Map(SortedKeys(labels), func(key string) string {
 		value := labels[key]
 		if sensitive.Label(key, value) == sensitive.Mask {
