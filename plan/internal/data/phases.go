@@ -258,7 +258,7 @@ func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []docume
 	}
 	b := r.From.Backup
 	for _, held := range b.Data {
-		if p.Cluster.IsDisposableCopy(held) {
+		if p.Cluster.IsDisposableCopy(held) || held.IsLeftBehind {
 			continue
 		}
 		d, isPlaced := p.Cluster.PlaceOf(b, held)

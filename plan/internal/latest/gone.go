@@ -284,7 +284,8 @@ func (p *Search) goneParts(parts *state.Parts, isNewest bool) []string {
 	}
 	for _, held := range b.Data {
 		_, isPlaced := p.Cluster.PlaceOf(b, held)
-		if !held.Missing && held.Dump == nil && (isNewest || isPlaced && held.Image == nil) && p.Cluster.Presence(b, held) == state.Absent {
+		counts := isNewest || isPlaced && held.Image == nil && !held.IsLeftBehind
+		if !held.Missing && held.Dump == nil && counts && p.Cluster.Presence(b, held) == state.Absent {
 			add(held.ID(), held.Application)
 		}
 	}
