@@ -23,6 +23,12 @@ func Expected(c *cluster.Cluster) health.Expected {
 	if swarm.Lock.Alive(c.Observed.ObservedAt) {
 		expected.ActiveRun = swarm.Lock.Run
 	}
+	expected.Joining = map[string]string{}
+	for _, n := range lists.Filter(c.Nodes, (*cluster.Node).Fresh) {
+		for _, old := range c.OldEntries(n) {
+			expected.Joining[old.ID] = n.Declared.Name
+		}
+	}
 	for _, n := range c.Nodes {
 		if n.Entry != nil {
 			expected.Nodes[n.Entry.ID] = health.Node{Name: n.Declared.Name, Availability: n.Declared.Availability}

@@ -142,6 +142,9 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 // awaited returns why a node takes no tasks, and how it takes them again.
 func (j *judge) awaited(n *state.SwarmNode) (cause, remedy string) {
 	name, block := j.nameOf(n), j.Nodes[n.ID]
+	if host := j.Joining[n.ID]; host != "" && n.Down() {
+		return "it waits for " + name + ", which is down", "The host " + host + " is in no swarm. To join it: requeen apply"
+	}
 	if n.Down() && !j.isHeldAsDeclared(n) {
 		return "it waits for " + name + ", which is down",
 			fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, write replaces = [%[1]q] into the block of its successor, and then: requeen apply", name)

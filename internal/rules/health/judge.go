@@ -13,6 +13,8 @@ import (
 type Expected struct {
 	// Nodes are the declared nodes, by their IDs in the swarm. With nil, every node counts as declared as it is.
 	Nodes map[string]Node
+	// Joining are the names of the empty hosts that take the places of lost nodes, by the IDs of those nodes.
+	Joining map[string]string
 	// Strays are the services that run away from the homes of their data, by name.
 	Strays map[string]Stray
 	// Homes are the living nodes that have the data of the services, by the services' names.

@@ -33,7 +33,7 @@ func (room *Room) IsRemoved(ctx context.Context, s ports.Shape) (removed bool, s
 	if err != nil || n != nil {
 		return false, "", err
 	}
-	return true, "the swarm has no entry of " + called(s), nil
+	return true, "that entry of " + called(s) + " is removed", nil
 }
 
 // ownID is the node ID under which the host is in the swarm now.
