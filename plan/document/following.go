@@ -74,13 +74,23 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			continue
 		}
 		isSamePart := func(earlier state.RevertedPart) bool { return earlier.ID == part.ID }
-		if s.Kind == RestoreFiles && slices.ContainsFunc(c.Reverted(now), isSamePart) {
-			add(part, "") // no backup has this mix of two restores
+		mixesRestores := s.Kind == RestoreFiles && slices.ContainsFunc(c.Reverted(now), isSamePart)
+		if mixesRestores || s.changesNode(c, c.RecoveryBackupOf(part.ID, now), part.ID) {
+			add(part, "") // not even the restored backup has this state
 			continue
 		}
 		add(part, d.Backup)
 	}
 	return parts
+}
+
+// changesNode reports whether a step restores a source on another node than a recovery from a backup would. b may be nil.
+func (s Step) changesNode(c *cluster.Cluster, b *state.Backup, id string) bool {
+	if b == nil || s.Kind != RestoreVolume {
+		return false
+	}
+	held := b.Source(id)
+	return held.Found && !held.Shared && held.Dump == nil && c.Successor(held.Node, held.NodeID) != c.Node(s.Node)
 }
 
 // replacesNested reports whether a step restores a nested source from a backup that has it inside another source.
