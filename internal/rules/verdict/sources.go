@@ -169,11 +169,23 @@ func (j *judge) missing(n *cluster.Need, s source) {
 		f.remedy = "Fix that, or leave the source out of the configuration. Then: requeen apply -backup"
 		if j.Cluster.AwayOn(s.id) != nil || s.live != nil && j.Cluster.DirectoryFault(s.live) != "" {
 			f.remedy = "Its service lacks these data (" + diag.DataLeftBehind + "). To see the choices: requeen status"
+		} else if s.good != nil && j.isGone(s) {
+			f.remedy = "To do without the source, leave it out of the configuration. To restore its last good copy: " +
+				"requeen plan -restore=" + s.good.ID + " -only=" + words.Argument(s.id)
 		}
 	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // whatever was in the way is gone
 		f.remedy = backUpNow
 	}
 	j.flaws = append(j.flaws, f)
+}
+
+// isGone reports whether a volume or directory is known to be no longer where its backups have read it.
+func (j *judge) isGone(s source) bool {
+	if s.live == nil || s.live.Kind != state.DataVolume && s.live.Kind != state.DataDirectory {
+		return false
+	}
+	node := j.Cluster.Successor(s.node, "")
+	return node != nil && node.Content(s.live).IsVacant()
 }
 
 // doubts finds the flaws of a source's newest copy.
