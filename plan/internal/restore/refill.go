@@ -313,7 +313,7 @@ func (p *Refill) StartSteps() {
 	}
 	for i := range to.Services {
 		a := &to.Services[i]
-		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.IsAdrift(a)
+		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.IsAdrift(a) && !p.crashesOnLivingNode(a)
 		isTaken := isDown && slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool { return slices.Contains(to.Arriving, n.Declared) })
 		getsNode := isTaken || len(to.Arriving) == 0 || data.Adaptation(a, to, nil) != ""
 		if !getsNode || !isDown || !serves(before, a) {
@@ -330,6 +330,13 @@ func (p *Refill) StartSteps() {
 	p.Data.Define(after)
 	p.Data.Start(after)
 	p.Data.Await(after)
+}
+
+// crashesOnLivingNode reports whether a service is down for its own program, which no further host changes.
+func (p *Refill) crashesOnLivingNode(a *state.Application) bool {
+	hasNode := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return !p.isLost(t.NodeID) })
+	getsData := slices.ContainsFunc(p.refill.before.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) })
+	return hasNode && !getsData && !a.CrashedAt.IsZero() && !a.IsRefused()
 }
 
 // serves reports whether a restore brings something that a service needs.
