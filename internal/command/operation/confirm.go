@@ -92,6 +92,7 @@ func (c *confirmation) compare(ctx context.Context, seen *state.State, isResumed
 		now = review.Continued(reviewed, now)
 	}
 	if differences := review.Compare(reviewed, now); len(differences) > 0 {
+		differences = append(review.NewObstacles(reviewed, current), differences...)
 		return &apply.StaleError{Begun: isResumed, Changes: lists.Map(differences, func(text string) plan.Change {
 			return plan.Change{Kind: stale.EffectsChanged, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
 		})}

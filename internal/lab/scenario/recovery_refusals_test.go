@@ -33,7 +33,7 @@ func (s *swarm) refusesThenRestores() {
 	p := s.restorePlan("latest")
 	for _, h := range append(s.identityHarms(), s.archiveHarms(good)...) {
 		h.do()
-		s.refuses(append(h.words, "Nothing was stopped"), "apply", "-digest", p.Digest, "latest.plan")
+		s.refuses(append(h.words, "Nothing was changed"), "apply", "-digest", p.Digest, "latest.plan")
 		s.untouched(h.what, engines)
 		h.mend()
 	}
@@ -93,7 +93,7 @@ func (s *swarm) refusesOtherKey() {
 	file := filepath.Join(s.dir, "unlock-key")
 	p := s.restorePlan("latest")
 	must(s.t, os.WriteFile(file, []byte(s.rotates()+"\n"), 0o600))
-	s.refuses([]string{"RQ205", "cluster.unlock_key", "fingerprint", "Nothing was stopped"}, "apply", "-digest", p.Digest, "latest.plan")
+	s.refuses([]string{"RQ205", "cluster.unlock_key", "fingerprint", "Nothing was changed"}, "apply", "-digest", p.Digest, "latest.plan")
 	s.untouched("another unlock key", engines)
 	must(s.t, os.WriteFile(file, []byte(key+"\n"), 0o600))
 	s.does("apply", "-digest", p.Digest, "latest.plan")
@@ -162,7 +162,7 @@ func (s *swarm) identityHarms() []harm {
 	must(s.t, err)
 	mend := func() { must(s.t, os.WriteFile(file, data, 0o600)) }
 	return []harm{
-		{"the identity's file is not there", func() { must(s.t, os.Remove(file)) }, mend, []string{file, "no such file", "set identity in the repository block"}},
+		{"the identity's file is not there", func() { must(s.t, os.Remove(file)) }, mend, []string{file, "no such file", "correct identity in repository"}},
 		{"an identity that is no recipient", func() {
 			must(s.t, os.Remove(file))
 			out, err := exec.Command("age-keygen", "-o", file).CombinedOutput()

@@ -3,10 +3,12 @@ package review
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -36,14 +38,26 @@ func Compare(reviewed, now Effects) (differences []string) {
 	// A declared change is dropped because it has been made, unless a new obstacle may have kept it out of the plan.
 	obstacles := without(now.Unmet, reviewed.Unmet)
 	dropped = lists.Filter(dropped, func(c Change) bool { return !c.IsDeclared || len(obstacles) > 0 })
-	for _, change := range dropped {
-		differences = append(differences, "No longer planned: "+change.Text+".")
+	if texts := lists.Map(dropped, func(c Change) string { return c.Text }); len(texts) > 0 {
+		differences = append(differences, "No longer planned: "+words.Some(texts)+".")
 	}
 	if len(dropped) > 0 && len(obstacles) > 0 {
 		differences = append(differences, "No longer reached: "+words.List(obstacles)+".")
 	}
 	return differences
 }
+
+// NewObstacles returns the cause and the remedy for each goal that a new plan does not reach, unlike a reviewed one.
+func NewObstacles(reviewed Effects, now *document.Plan) (texts []string) {
+	for _, u := range now.Unmet {
+		if !slices.Contains(reviewed.Unmet, goalWithCode(u)) {
+			texts = lists.AppendNew(texts, strings.TrimSpace(u.Reason+" "+words.Sentence(u.Remedy)))
+		}
+	}
+	return texts
+}
+
+func goalWithCode(u cluster.Unmet) string { return u.Goal + " (" + u.Code + ")" }
 
 func without[T comparable](list, others []T) []T {
 	return lists.Filter(list, func(item T) bool { return !slices.Contains(others, item) })

@@ -68,7 +68,7 @@ func Of(p *document.Plan) Effects {
 		e.Impacts = append(e.Impacts, impact)
 	}
 	for _, u := range p.Unmet {
-		e.Unmet = lists.AppendNew(e.Unmet, u.Goal+" ("+u.Code+")")
+		e.Unmet = lists.AppendNew(e.Unmet, goalWithCode(u))
 	}
 	return e
 }
