@@ -106,7 +106,8 @@ func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
 	check := directoryCheck{homeFinder: f, data: d, home: &h, restored: f.followRestores(&h, d),
 		isGivenUp: state.NamedBy(cmp.Or(f.Observed.Swarm.Owed, &state.Owed{}).GivenUp, d.id)}
 	if check.checkShare() {
-		return h, h.IsShare() && !f.areExcluded(d, d.assigned)
+		// The record may still be that of a local directory, if a share without its files was mounted over it.
+		return h, len(h.Directories) > 0 && !f.areExcluded(d, d.assigned)
 	}
 	isShared := func(host state.HomeHost) bool { return f.isShared(d, f.NodeAt(host)) }
 	isUnplaced := recorded == nil && len(before.Hosts) == 0
