@@ -64,6 +64,11 @@ func read(st *state.State, labels map[string]string) (r reading) {
 	r.snapshot = lists.Find(versions, func(s snapshot) bool { return s.status == state.RecordPresent })
 	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.node, Applied: r.Applied}
 	r.readLegacy(labels, isEpochKnown)
+	if isNewerThanRestored := r.node != "" && r.Epoch != epoch; isNewerThanRestored {
+		for i, h := range r.Homes { // older constraints may have sent a service back, which is nobody's choice of a copy
+			r.Homes[i].HasUnseenWrites = h.HasUnseenWrites || h.IsUndecided
+		}
+	}
 
 	r.Epoch, r.ParentEpoch = epoch, labels[state.ParentEpochLabel]
 	if len(versions) > 0 {
