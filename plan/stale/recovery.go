@@ -45,6 +45,7 @@ func (c *comparison) recovery() {
 	c.survivors()
 	c.rolledBack()
 	c.found()
+	c.lostBeforeSaved()
 }
 
 // stands tells of a swarm that lives on though the recovery has begun to replace it. To go on
@@ -136,6 +137,17 @@ func (c *comparison) found() {
 			continue
 		}
 		c.add(HostChanged, f.Name, "%s has a swarm state in %s, where there was none when the plan was made", f.Name, h.SwarmDir.Path)
+	}
+}
+
+// lostBeforeSaved reports a host that has lost the swarm state of which the plan is still to store a safety copy.
+func (c *comparison) lostBeforeSaved() {
+	for _, s := range c.plan.Steps {
+		h := c.st.Host(s.Node)
+		isSeen := h != nil && h.Looked == state.Present && h.SwarmDir.Presence != state.Unknown
+		if s.Kind == document.Save && !c.ran(s) && isSeen && !h.SwarmDir.HasRaft {
+			c.add(HostChanged, s.Node, "%s no longer has the swarm state of which the plan stores a safety copy", s.Node)
+		}
 	}
 }
 
