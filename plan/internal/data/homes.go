@@ -39,6 +39,9 @@ func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []d
 			continue
 		}
 		homes := p.homesOfService(r.From.Backup, a)
+		if len(homes) == 0 && result.Keeper != nil && result.Keeper.Declared != nil { // the backup has none of its data
+			homes = []string{result.Keeper.Declared.Declared.Name}
+		}
 		if len(homes) != 1 || slices.Equal(result.After, homes) {
 			continue
 		}
