@@ -221,7 +221,8 @@ func (t *awaitTask) keptOut(ctx context.Context) (texts []string) {
 		held, h := t.room.heldSource(s.DataRestore.Backup, Source(s)), t.Seen.Host(s.Node)
 		isOnNewHost := h != nil && held.Machine != state.MachineMark(h.MachineID)
 		wasRestoredSince := h != nil && h.LastRestoreOf(Source(s)) > s.DataRestore.Backup // the IDs begin with their times
-		if isOnNewHost && !wasRestoredSince && held.Found && !held.Shared && !t.room.cameWithAnother(s, held) {
+		isNeeded := held.Found && !held.Shared && !held.Durability.IsDisposable()
+		if isOnNewHost && !wasRestoredSince && isNeeded && !t.room.cameWithAnother(s, held) {
 			texts = append(texts, fmt.Sprintf("%s is not restored, because its place on %s holds other data. If those are not the ones that you want: requeen plan -restore=%s -only=%s",
 				Source(s), s.Node, s.DataRestore.Backup, words.Argument(Source(s))))
 			for _, a := range t.Seen.Swarm.Applications {
