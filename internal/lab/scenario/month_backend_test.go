@@ -174,6 +174,8 @@ func (b *labBackend) SetSwarmLabel(_, _, _ string) error {
 
 func (b *labBackend) RemoveRecordCopy(string) { b.unsupported("removing a copy of the state record") }
 
+func (b *labBackend) RemoveHolds(string) { b.unsupported("removing the holds of a recovery") }
+
 func (b *labBackend) unsupported(what string) {
 	b.t.Helper()
 	b.t.Fatalf("the lab's backend does not support %s: add that to labBackend, or run the script only in memory", what)

@@ -14,6 +14,8 @@ import (
 const (
 	// mostRemedies is how many printed commands may be needed for one problem.
 	mostRemedies = 3
+	// mostRepeats is how often one of them may be needed again, as a backup is after each further attempt.
+	mostRepeats = 1
 	// plainApply follows every remedy.
 	plainApply = "requeen apply"
 	// lockExpiry is longer than the locks of a killed run last.
@@ -101,7 +103,8 @@ func unwrap(output string) string {
 
 // remedyPattern matches a command up to the end of its sentence, or a line of HCL.
 var remedyPattern = regexp.MustCompile(`(?m)(docker (?:service (?:update|rollback|scale|rm)|node (?:update|rm|demote)) .*?)(?:[.,;] |\.?$)` +
-	`|(requeen (?:plan|apply|abandon|backup run \w+)(?: '?-\S*[^\s.,;:)])*)|(availability = "active"|block of \w+: labels = \{.*?\})`)
+	`|(requeen (?:plan|apply|abandon|backup run \w+)(?: '?-\S*[^\s.,;:)])*)` +
+	`|(On \w+: rm \S+/hold|availability = "active"|block of \w+: labels = \{.*?\})`)
 
 // subject identifies a problem across rounds.
 type subject struct {
@@ -120,7 +123,8 @@ func (r *Run) followRemedies(problems []finding, tried map[subject][]string) {
 	untried := func(f finding) []string { return without(commandsOf(f), tried[subjectOf(f)]) }
 	f := problems[max(0, slices.IndexFunc(problems, func(f finding) bool { return len(untried(f)) > 0 }))]
 	about, command := subjectOf(f), slices.Concat(untried(f), commandsOf(f), []string{plainApply})[0]
-	if len(tried[about]) == mostRemedies {
+	typed := append(slices.Clone(tried[about]), command)
+	if len(typed) > mostRemedies+mostRepeats || len(lists.Set(typed)) > mostRemedies {
 		r.report(UnsafeAdvice, about.service, f.Code, "the printed commands do not lead to success: "+f.Text)
 		return
 	}
@@ -140,6 +144,10 @@ func (r *Run) follow(command string) {
 	words := strings.Fields(strings.ReplaceAll(command, "'", ""))
 	switch {
 	case words[0] == "docker":
+		if s := r.mentionedIn(words[len(words)-1]); s != nil && slices.Contains(words, "--constraint-add") {
+			// To choose a copy gives up the writes that are on no disk and in no good backup.
+			s.acknowledged = intersection(s.acknowledged, slices.Concat(r.storedWrites(), s.backedUp))
+		}
 		if err := r.typeDocker(words[1:]); err != nil {
 			r.report(UnsafeAdvice, r.mentionedIn(command), "typed", fmt.Sprintf("%q fails: %v", command, err))
 		}
@@ -147,6 +155,8 @@ func (r *Run) follow(command string) {
 		for _, h := range r.hosts {
 			r.declareAvailability(h, "active")
 		}
+	case words[0] == "On":
+		r.backend.RemoveHolds(strings.TrimSuffix(words[1], ":"))
 	case words[0] == "block":
 		r.setAttribute(nodeHeader(strings.TrimSuffix(words[2], ":")), words[3], strings.Join(words[5:], " "))
 	case words[1] == "backup":

@@ -31,6 +31,7 @@ type Backend interface {
 	EraseSwarmLabels(manager string) error
 	SetSwarmLabel(manager, name, value string) error
 	RemoveRecordCopy(host string)
+	RemoveHolds(host string)
 	// Prefer makes the scheduler choose a host among otherwise equal ones.
 	Prefer(host string)
 

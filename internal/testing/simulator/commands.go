@@ -80,6 +80,10 @@ func (r *Run) plan(flags []string) *savedPlan {
 func (r *Run) apply(flags ...string) Result {
 	approvals := lists.Filter(flags, func(flag string) bool { return strings.HasPrefix(flag, "-approve=") })
 	p := r.plan(without(flags, approvals))
+	if p != nil && len(flags) > 0 && isBlockedByRun(p.Plan) { // apply would close that run, and show the real plan
+		r.requeen(Fault{}, "abandon", "-auto-approve")
+		p = r.plan(without(flags, approvals))
+	}
 	if p == nil {
 		if len(flags) == 0 {
 			r.expectNoAlarm(r.last, r.last.output())
@@ -90,6 +94,11 @@ func (r *Run) apply(flags ...string) Result {
 		r.report(FalseAlarm, r.mentionedIn(r.last.output()), codes[0], "the plan asks for an approval after harmless events")
 	}
 	return r.applyPlan(p, approvals)
+}
+
+// isBlockedByRun reports whether a plan has no steps because an earlier run still seems to be at work.
+func isBlockedByRun(p *plan.Plan) bool {
+	return len(p.Steps) == 0 && slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RunInProgress })
 }
 
 func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -84,6 +85,11 @@ func (r *Run) expectNoAlarm(result Result, alarm string) {
 	if len(r.harms) == 0 {
 		r.report(FalseAlarm, r.mentionedIn(alarm), codePattern.FindString(alarm), "an alarm follows harmless events: "+alarm)
 	}
+	r.noteReported(alarm)
+}
+
+// noteReported notes the services of whose second copies an alarm has told.
+func (r *Run) noteReported(alarm string) {
 	for _, s := range r.services {
 		s.wasReported = s.wasReported || len(s.diverged) > 0 && mentions(alarm, s.name)
 	}
@@ -108,7 +114,14 @@ func (r *Run) checkApply(p *savedPlan, result Result) {
 		return
 	}
 	if isRefusal := len(p.flags) > 0 && len(p.Steps) == 0; isRefusal {
+		if strings.Contains(result.Stderr, diag.DataLeftBehind) {
+			r.noteReported(result.Stderr)
+		}
 		return
+	}
+	isSentAway := func(f document.Forecast) bool { return f.Outcome == document.WithoutData && len(f.After) == 1 }
+	if r.event == "restore" && slices.ContainsFunc(p.Applications, isSentAway) { // by the constraints of the requested backup
+		r.harm()
 	}
 	r.expectNoAlarm(result, alarm)
 	isComplete := r.manager() != nil && !slices.ContainsFunc(r.services, func(s *service) bool { return r.isDown(s) || r.dataProblem(s) != "" })

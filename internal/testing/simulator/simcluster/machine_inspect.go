@@ -23,6 +23,9 @@ func (l *login) Probe(ctx context.Context, _ host.ProbeOptions) (host.Facts, err
 		if m.isEngineUp {
 			h.Service.ActiveState = "active"
 		}
+		for _, r := range lists.Filter(h.Recoveries, func(r state.HostRecovery) bool { return r.Held }) {
+			h.Service.Holds = append(h.Service.Holds, "/var/lib/requeen/recoveries/"+r.ID+"/hold")
+		}
 		const space = 100 << 30
 		h.SwarmDir = state.SwarmDir{Presence: state.Present, Path: swarmPath, Bytes: 1 << 20, Managers: m.node.peers,
 			HasRaft: m.node.log != nil, HasStateFile: m.node.isActive,

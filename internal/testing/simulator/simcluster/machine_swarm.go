@@ -98,6 +98,14 @@ func (m *machine) isHeld() bool {
 	return slices.ContainsFunc(m.records.Recoveries, func(r state.HostRecovery) bool { return r.Held })
 }
 
+// RemoveHolds deletes the files by which recoveries keep a host's engine from starting.
+func (c *Cluster) RemoveHolds(name string) {
+	defer c.lock()()
+	for i := range c.host(name).records.Recoveries {
+		c.host(name).records.Recoveries[i].Held = false
+	}
+}
+
 // recover is one step of a recovery, with the host's record of that recovery.
 func (l *login) recover(ctx context.Context, call string, s host.Surgery, f func(*machine, *state.HostRecovery)) error {
 	return l.change(ctx, call, s.MachineID, s.Token, func(m *machine) {
