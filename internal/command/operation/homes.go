@@ -39,6 +39,28 @@ func (s *Session) acceptReplacedDirectories(st *state.State) {
 	}
 }
 
+// markReplacedSources marks the sources of a plan's backups whose directories were replaced after the plan was made.
+// Their copies would otherwise count as good, and take the place of the real data.
+func (s *Session) markReplacedSources(ctx context.Context, p *plan.Plan) {
+	reads := lists.Filter(p.Steps, func(step plan.Step) bool { return step.Kind == plan.ArchiveData && step.Data != nil })
+	if len(reads) == 0 || slices.ContainsFunc(p.Steps, plan.Step.RestoresData) {
+		return
+	}
+	st, err := s.ObserveWith(ctx, observe.Options{Storage: true})
+	if s.inventoried = nil; err != nil { // an interruption, which ends the run as well
+		return
+	}
+	c := cluster.Join(s.cfg, withAccepted(st, s.givenUp()))
+	for _, step := range reads {
+		for i, d := range step.Data.Sources {
+			fault := c.DirectoryFault(&cluster.Source{Kind: d.Kind, Node: d.Node, Volume: d.Volume, Path: d.Path})
+			if !d.IsAccepted && (fault.IsOtherDirectory() || fault == state.DirectoryNotMounted) {
+				step.Data.Sources[i].IsOtherDirectory = true
+			}
+		}
+	}
+}
+
 // givenUp returns the data that the command gives up, by its plan or by its approvals.
 func (s *Session) givenUp() []string {
 	return slices.Concat(cmp.Or(s.applying, &plan.Plan{}).GivenUp, s.promised().accepted)
