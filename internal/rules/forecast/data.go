@@ -71,7 +71,7 @@ func (s *service) dataOf(t *task) *taskData {
 	if t.data = (&taskData{}); s.IsJob() {
 		return t.data
 	}
-	home, isRecorded := cmp.Or(t.was, s.tiedNode()), false
+	home, isRecorded := cmp.Or(s.homeBeforeRestore(), t.was, s.tiedNode()), false
 	if home == nil {
 		home, isRecorded = s.recordedHome(t)
 	}

@@ -34,6 +34,25 @@ func (s *service) homes() cluster.Homes {
 	return s.world.cluster.Homes().OfService(s.Name)
 }
 
+// homeBeforeRestore returns the one node that has a service's data in the living swarm which a restore replaces, or
+// nil. The backup's tasks may be from before the data came there.
+func (s *service) homeBeforeRestore() (home *Node) {
+	if s.world.isSpared == nil || len(s.tasks) != 1 {
+		return nil
+	}
+	for _, h := range s.world.cluster.Homes().OfService(s.Name) {
+		if len(h.Hosts) != 1 || len(h.Away) > 0 {
+			return nil
+		}
+		n := s.world.byID[h.Hosts[0].NodeID]
+		if n == nil || n.isLost || home != nil && home != n {
+			return nil
+		}
+		home = n
+	}
+	return home
+}
+
 // recordedHome returns the home of a task that runs nowhere, and reports whether its data have a record. Of several homes,
 // a task gets the one that ran it last, or else one that no other task has.
 func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {

@@ -40,7 +40,7 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 		if p.Cluster.HasOnlyDisposableVolumes(a) {
 			p.Plan.Recovery.Untied = lists.AppendNew(p.Plan.Recovery.Untied, a.Name)
 		}
-		if result.Outcome == document.WithoutData && result.IsGivenUp() {
+		if result.Outcome == document.WithoutData && result.IsGivenUp() && f.Ran { // a crashing task may have been anywhere
 			isHeld := func(d *state.BackupData) bool { return !d.IsLeftBehind }
 			p.Plan.GivenUp = append(p.Plan.GivenUp, lists.Filter(result.Data, func(id string) bool { return p.Cluster.NewestCopy(id, isHeld) == nil })...)
 		}
