@@ -145,8 +145,7 @@ func (r *Run) follow(command string) {
 	switch {
 	case words[0] == "docker":
 		if s := r.mentionedIn(words[len(words)-1]); s != nil && slices.Contains(words, "--constraint-add") {
-			// To choose a copy gives up the writes that are on no disk and in no good backup.
-			s.acknowledged = intersection(s.acknowledged, slices.Concat(r.storedWrites(), s.backedUp))
+			r.giveUpDeletedWrites(s) // by choosing a copy
 		}
 		if err := r.typeDocker(words[1:]); err != nil {
 			r.report(UnsafeAdvice, r.mentionedIn(command), "typed", fmt.Sprintf("%q fails: %v", command, err))

@@ -155,6 +155,13 @@ func startsWithoutData(p *plan.Plan, s *service) bool {
 // backup, and no others.
 func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, result Result) {
 	requested := lists.Find(p.flags, func(flag string) bool { return strings.HasPrefix(flag, "-restore=") })
+	if requested != "" && s.isRemoved {
+		r.giveUpDeletedWrites(s)
+	}
+	leavesWrites := func(h plan.Hazard) bool { return strings.HasPrefix(h.Text, s.name+" leaves its newer writes") }
+	if slices.ContainsFunc(p.Hazards, leavesWrites) {
+		s.acknowledged, s.wasReported = intersection(s.acknowledged, s.backedUp), true
+	}
 	if requested != "" || p.Recovery != nil {
 		r.followDefinition(s)
 	}

@@ -54,6 +54,7 @@ var serviceEvents = []event{
 		r.removeVolume(s, "service rm "+s.name)
 		r.services = slices.DeleteFunc(r.services, func(o *service) bool { return o == s })
 		r.deploy(arguments{host: a.host, words: []string{s.name, s.kind, "tied"}})
+		r.service(s.name).isAfresh = true
 	}},
 	{usage: "remove SERVICE", weight: 1, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -114,17 +113,20 @@ func (r *Run) checkApply(p *savedPlan, result Result) {
 		return
 	}
 	if isRefusal := len(p.flags) > 0 && len(p.Steps) == 0; isRefusal {
-		if strings.Contains(result.Stderr, diag.DataLeftBehind) {
-			r.noteReported(result.Stderr)
-		}
+		_, problems, _ := strings.Cut(result.Stdout, "Not as planned:")
+		r.noteReported(problems)
 		return
 	}
-	isSentAway := func(f document.Forecast) bool { return f.Outcome == document.WithoutData && len(f.After) == 1 }
-	if r.event == "restore" && slices.ContainsFunc(p.Applications, isSentAway) { // by the constraints of the requested backup
+	isKeptFromData := func(f document.Forecast) bool { // by a drain, or by the constraints of the requested backup
+		return f.Outcome == document.Waits || f.Outcome == document.WithoutData && len(f.After) == 1
+	}
+	if r.event == "restore" && slices.ContainsFunc(p.Applications, isKeptFromData) {
 		r.harm()
 	}
 	r.expectNoAlarm(result, alarm)
-	isComplete := r.manager() != nil && !slices.ContainsFunc(r.services, func(s *service) bool { return r.isDown(s) || r.dataProblem(s) != "" })
+	isComplete := r.manager() != nil && !slices.ContainsFunc(r.services, func(s *service) bool {
+		return r.isDown(s) || r.dataProblem(s) != "" || s.isAfresh && !s.isKnown
+	})
 	if p.Recovery != nil && p != r.saved && isComplete && len(without(r.harms, []string{"wipe-managers", "reinstall"})) == 0 {
 		r.report(FalseAlarm, r.mentionedIn(alarm), "recovery", "a complete recovery fails: "+alarm)
 	}

@@ -32,6 +32,8 @@ type service struct {
 	isRemoved  bool
 	// isKnown is set once a successful apply or backup has met the service. requeen can't know what happened before.
 	isKnown bool
+	// isAfresh is set if it has replaced a service of its name and that one's data. A recovery may bring that one back.
+	isAfresh bool
 
 	// acknowledged are the writes that every task must see.
 	acknowledged []string
@@ -205,4 +207,9 @@ func (r *Run) forgetLostCopies() {
 	for _, s := range r.services {
 		s.diverged = intersection(s.diverged, r.storedWrites())
 	}
+}
+
+// giveUpDeletedWrites drops the acknowledged writes that are on no disk and in no good backup.
+func (r *Run) giveUpDeletedWrites(s *service) {
+	s.acknowledged = intersection(s.acknowledged, slices.Concat(r.storedWrites(), s.backedUp))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/state"
@@ -20,8 +21,11 @@ func rowsIn(dir *inode) []string {
 // the newer half of the rows is lost.
 func (c *Cluster) startDatabase(dir *inode) {
 	for _, name := range databaseFiles {
-		dir.write(name, "17")
+		if dir.find(name) == nil {
+			dir.write(name, time.Now().Format(time.TimeOnly)) // the start of pg_control identifies the database
+		}
 	}
+	dir.write("PG_VERSION", "17")
 	delete(dir.entries, "backup_label")
 	isServing := func(o *container) bool { return o.isRunning && o.isDatabase() && o.data() == dir }
 	if slices.ContainsFunc(c.hosts, func(m *machine) bool { return slices.ContainsFunc(m.containers, isServing) }) {
