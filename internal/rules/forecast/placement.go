@@ -39,6 +39,8 @@ type task struct {
 	was  *Node          // runs it before the changes; nil for none
 	last *Node          // ran it last, where none runs it now; nil where that is not known
 	on   map[*Node]bool // may run it now
+	// runningID is the ID of the task that the swarm lists as running, or "".
+	runningID string
 	// isLoose reports that the swarm has to find a node for it, or had to. Each node that comes to fit may get it.
 	isLoose bool
 	// isCrowded reports that other tasks have kept it from a node, or may have.
@@ -82,6 +84,9 @@ func (w *World) addService(a *state.Application, constraints []string, scale *st
 func (s *service) newTask(p state.PlannedTask, n *Node) *task {
 	t := &task{slot: p.Slot, was: n, on: map[*Node]bool{}, isLoose: n == nil, isCrowded: n == nil, reserved: s.Demands.Reserved,
 		restarts: restarts{limit: p.Restart, isOutdated: p.Outdated}}
+	if p.Running {
+		t.runningID = p.ID
+	}
 	if p.Outdated {
 		t.reserved = *cmp.Or(p.Reserved, &state.Resources{})
 	}

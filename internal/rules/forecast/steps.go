@@ -314,6 +314,17 @@ func (w *World) addContainer(f document.Forecast) {
 	w.containers = append(slices.DeleteFunc(w.containers, isSame), f)
 }
 
+// hasLostContainer reports whether the host of a recovered task is seen not to run it any more, as after a deployment
+// or a reboot since the backup. The swarm then replaces the task, on any node that fits.
+func (t *task) hasLostContainer() bool {
+	if t.runningID == "" || t.was == nil || t.was.Declared == nil || t.was.Declared.Host.ContainersLooked != state.Present {
+		return false
+	}
+	return !slices.ContainsFunc(t.was.Declared.Host.Containers, func(c state.Container) bool {
+		return c.TaskID == t.runningID && (c.State == "running" || c.State == "paused")
+	})
+}
+
 // recover starts the services of a recovered swarm. Those on hosts whose engines keep running stay there.
 func (w *World) recover(steps []document.Step, ties []document.Tie) {
 	w.noteDumps(steps)
@@ -335,7 +346,8 @@ func (w *World) recover(steps []document.Step, ties []document.Tie) {
 			isRestarted := func(step document.Step) bool {
 				return step.Kind.HoldsEngine() && t.was != nil && step.Node == t.was.Name
 			}
-			if len(t.on) == 0 && !t.isGivenUp || !t.isLoose && slices.ContainsFunc(steps, isRestarted) {
+			needsNewContainer := slices.ContainsFunc(steps, isRestarted) || t.hasLostContainer()
+			if len(t.on) == 0 && !t.isGivenUp || !t.isLoose && needsNewContainer {
 				s.end(t, t.limit.IsReached(), false)
 			}
 		}
