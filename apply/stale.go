@@ -179,11 +179,13 @@ func (r *runner) changed(done plan.Done) []plan.Change {
 }
 
 // foundAnew tells whether a step that was begun is about nothing but what a plan finds by
-// itself: a schedule, or what an earlier run left on a host that can't be looked at any more.
+// itself: a schedule, what an earlier run left on a host that can't be looked at any more, or a recovery that has lost
+// the state of a host.
 func (r *runner) foundAnew(step int, changes []plan.Change) bool {
 	q := r.Progress.ByStep[step]
 	gone := slices.ContainsFunc(changes, func(c plan.Change) bool { return c.Kind == plan.HostGone && c.Node == q.First().Node })
-	return q.First().Schedules() || gone && !q.Own && slices.Contains(r.Progress.Backups, q)
+	hasLostState := slices.ContainsFunc(changes, func(c plan.Change) bool { return c.Kind == plan.SwarmGone && c.Node != "" })
+	return q.First().Schedules() || hasLostState || gone && !q.Own && slices.Contains(r.Progress.Backups, q)
 }
 
 // leftToRecovery ends such a run: a new plan brings the swarm back, and a later one finds what

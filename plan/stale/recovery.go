@@ -19,6 +19,7 @@ import (
 // cut step has started may lead already, which is what it is for.
 func (c *comparison) recovery() {
 	c.machines()
+	c.lostBeforeSaved()
 	r, f, s := c.plan.Recovery, c.plan.Fingerprint, c.st.Swarm
 	mends := r.Rung == document.RungStart || r.Rung == document.RungGrow
 	if c.replaced() || mends && (c.done.Steps > 0 || r.Rung == document.RungStart && c.done.Node != "") {
@@ -45,7 +46,6 @@ func (c *comparison) recovery() {
 	c.survivors()
 	c.rolledBack()
 	c.found()
-	c.lostBeforeSaved()
 }
 
 // stands tells of a swarm that lives on though the recovery has begun to replace it. To go on
@@ -146,7 +146,7 @@ func (c *comparison) lostBeforeSaved() {
 		h := c.st.Host(s.Node)
 		isSeen := h != nil && h.Looked == state.Present && h.SwarmDir.Presence != state.Unknown
 		if s.Kind == document.Save && !c.ran(s) && isSeen && !h.SwarmDir.HasRaft {
-			c.add(HostChanged, s.Node, "%s no longer has the swarm state of which the plan stores a safety copy", s.Node)
+			c.add(SwarmGone, s.Node, "%s no longer has the swarm state of which the plan stores a safety copy", s.Node)
 		}
 	}
 }

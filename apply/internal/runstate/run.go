@@ -248,7 +248,7 @@ const (
 // finished before the swarm is back. Nor can one that has started the managers already, or a recovery
 // whose swarm state is lost again.
 func (r *Run) SwarmLost() bool {
-	if r.Result.Resumed && r.Seen.Swarm == nil && r.hasLostRecoveredState() {
+	if r.Result.Resumed && r.Seen.Swarm == nil && (r.hasLostRecoveredState() || r.hasLostAllManagers()) {
 		return true
 	}
 	if recovery := r.Plan.Recovery; recovery != nil && recovery.Rung == plan.RungStart {
@@ -277,4 +277,14 @@ func (r *Run) hasLostRecoveredState() bool {
 	h := r.Seen.Host(r.Plan.Recovery.Node)
 	isUndeclared := h == nil && len(r.Seen.Hosts) > 0
 	return isUndeclared || h != nil && h.Fresh()
+}
+
+// hasLostAllManagers reports whether all managers of the plan's swarm are seen to be empty, and no step recovers it.
+func (r *Run) hasLostAllManagers() bool {
+	for _, m := range r.Plan.Fingerprint.Managers {
+		if h := r.Seen.Host(m.Name); h == nil || !h.Fresh() {
+			return false
+		}
+	}
+	return len(r.Plan.Fingerprint.Managers) > 0 && !slices.ContainsFunc(r.Plan.Steps, plan.Step.OfRecovery)
 }
