@@ -115,7 +115,11 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	for _, s := range r.services {
 		before[s] = s.acknowledged
 	}
+	tasks := r.backend.Tasks()
 	result := r.requeen(r.takeFault(), args...)
+	if r.backsUpData && result.Hit == "" {
+		r.checkStaysWithData(tasks)
+	}
 	for _, s := range r.services {
 		r.noteApprovedChanges(p, s, before[s], result)
 		if slices.Contains(approvals, acceptFlag+s.source()) || slices.Contains(approvals, acceptLossFlag+s.source()) {

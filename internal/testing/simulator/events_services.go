@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strconv"
+
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // serviceEvents are what people do with the docker command.
@@ -172,8 +174,8 @@ func (r *Run) removeVolume(s *service, stop string) {
 // canDeployAfresh requires that the service's volume is the only one of its name, so that it starts with a new one.
 func canDeployAfresh(r *Run, a arguments) bool {
 	holders := 0
-	for _, files := range r.copies() {
-		if slices.ContainsFunc(files, func(file string) bool { return path.Dir(file) == a.service.directory() }) {
+	for _, h := range lists.Filter(r.hosts, func(h *host) bool { return !h.isOff }) {
+		if slices.ContainsFunc(r.backend.Files(h.name), func(file string) bool { return path.Dir(file) == a.service.directory() }) {
 			holders++
 		}
 	}

@@ -108,7 +108,11 @@ func (r *Run) checkApply(p *savedPlan, result Result) {
 	if result.Status == 0 {
 		r.checkSuccess("apply")
 		for _, s := range r.services {
-			s.isKnown = s.isKnown || len(r.tasksOf(s)) > 0 && result.Hit == ""
+			_, wasPlannedFor := p.backedUp[s]
+			s.isKnown = s.isKnown || wasPlannedFor && len(r.tasksOf(s)) > 0 && result.Hit == ""
+		}
+		if r.event == "restore" && p.Recovery != nil && slices.ContainsFunc(r.hosts, func(h *host) bool { return h.isDrained }) {
+			r.harm() // the backup's availability is drift
 		}
 		return
 	}
@@ -125,7 +129,9 @@ func (r *Run) checkApply(p *savedPlan, result Result) {
 	}
 	r.expectNoAlarm(result, alarm)
 	isComplete := r.manager() != nil && !slices.ContainsFunc(r.services, func(s *service) bool {
-		return r.isDown(s) || r.dataProblem(s) != "" || s.isAfresh && !s.isKnown
+		isInTrouble := func(f document.Forecast) bool { return f.Name == s.name && f.Outcome.IsTrouble() }
+		isDownAsAnnounced := len(r.tasksOf(s)) == 0 && slices.ContainsFunc(p.Applications, isInTrouble) // at the backup's scale
+		return r.isDown(s) || isDownAsAnnounced || r.dataProblem(s) != "" || s.isAfresh && !s.isKnown
 	})
 	if p.Recovery != nil && p != r.saved && isComplete && len(without(r.harms, []string{"wipe-managers", "reinstall"})) == 0 {
 		r.report(FalseAlarm, r.mentionedIn(alarm), "recovery", "a complete recovery fails: "+alarm)
@@ -152,6 +158,23 @@ func (r *Run) checkNoSurprise(tasks []Task, copies map[string][]string) {
 			if s != nil && !slices.ContainsFunc(r.unfinished, announces) {
 				r.report(Surprise, s, r.event, fmt.Sprintf("no step has said that %s changes on %s", s.source(), hostName))
 			}
+		}
+	}
+}
+
+// checkStaysWithData checks that a run has taken no service from its data, unless a plan has said that it might.
+func (r *Run) checkStaysWithData(before []Task) {
+	for _, t := range before {
+		s := r.serviceOf(t)
+		hadData := len(s.acknowledged) > 0 && len(without(s.acknowledged, t.Files)) == 0
+		isAway := func(now Task) bool { return now.Host != t.Host && len(intersection(s.acknowledged, now.Files)) == 0 }
+		isWarning := func(f document.Forecast) bool {
+			return f.Name == s.name && (f.Outcome.IsTrouble() || f.Outcome == document.Restored)
+		}
+		announces := func(p *plan.Plan) bool { return slices.ContainsFunc(p.Applications, isWarning) }
+		isOnlyTask := s.replicas == 1 && s.kind != kindShare && lists.Count(before, func(o Task) bool { return o.Service == s.name }) == 1
+		if hadData && isOnlyTask && slices.ContainsFunc(r.tasksOf(s), isAway) && !slices.ContainsFunc(r.unfinished, announces) {
+			r.report(Surprise, s, "left-data", fmt.Sprintf("no plan has said that %s may leave its data on %s", s.name, t.Host))
 		}
 	}
 }
