@@ -88,7 +88,6 @@ func isCompletion(args []string) bool {
 // the form that it knows, and the answers in the form that was typed: -out for
 // -o, --out for --o.
 func (a *app) complete(root *cobra.Command, args []string) error {
-	a.registerCompletions(root)
 	typed := args[len(args)-1]
 	reader := argReader{current: root}
 	asked := []string{args[0]}

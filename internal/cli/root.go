@@ -115,6 +115,9 @@ func (a *app) finish(err error) int {
 }
 
 func (a *app) execute(ctx context.Context, root *cobra.Command, args []string) error {
+	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
+		a.registerCompletions(root) // an alias may put flags before the request
+	}
 	if isCompletion(args) {
 		return a.complete(root, args)
 	}
