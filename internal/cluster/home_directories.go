@@ -148,12 +148,7 @@ func (c *directoryCheck) compare(n *Node, entry state.HomeDirectory, now *state.
 	if isFirstSeen := entry == (state.HomeDirectory{Node: entry.Node}); isFirstSeen && !c.isNewerThanBackup(n) {
 		return state.Present
 	}
-	baseline := c.Baseline(id, n)
-	hasOnlyFormerData := baseline != nil && baseline.Held.TakenAt.Before(c.home.RenewedAt)
-	if hasOnlyFormerData && now.Files != nil && now.Files.IsCopied {
-		return state.Present
-	}
-	presence := c.hasBackedUpFiles(id, now.Files, baseline)
+	presence := c.hasBackedUpFiles(id, now.Files, c.Baseline(id, n))
 	if presence == state.Present || !c.isGivenUp {
 		return presence
 	}
