@@ -54,7 +54,7 @@ func (s *Session) markReplacedSources(ctx context.Context, p *plan.Plan) {
 	for _, step := range reads {
 		for i, d := range step.Data.Sources {
 			fault := c.DirectoryFault(&cluster.Source{Kind: d.Kind, Node: d.Node, Volume: d.Volume, Path: d.Path})
-			if !d.IsAccepted && (fault.IsOtherDirectory() || fault == state.DirectoryNotMounted) {
+			if fault.IsOtherDirectory() || fault == state.DirectoryNotMounted {
 				step.Data.Sources[i].IsOtherDirectory = true
 			}
 		}
