@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -45,13 +46,34 @@ func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source
 		}
 	} else if n := c.Successor(held.Node, held.NodeID); n != nil {
 		node = n.Declared.Name
+	} else if found != nil && c.Successor(found.Node, "") != nil { // its host was replaced twice since the backup
+		node = c.Successor(found.Node, "").Declared.Name
 	}
 	place = foundAt(held.Kind, held.Name, subject, node)
+	if former := c.Successor(held.Node, held.NodeID); former != nil && !suitsRestored(b, place, c.Node(node)) {
+		place.Node = former.Declared.Name
+	}
 	place.IsInner = held.Inside != nil || held.OuterPath() != ""
 	if v, isOfService := held.ServiceVolume(); isOfService {
 		place.Volume, place.Replaces = v.Named(), &v
 	}
 	return place, node != ""
+}
+
+// suitsRestored reports whether a service of some data can run on a node, once the swarm of a backup is restored.
+// Only such a restore opens the backup. n may be nil.
+func suitsRestored(b *state.Backup, place *Source, n *Node) bool {
+	if n == nil || n.Entry == nil {
+		return true
+	}
+	users := lists.Filter(b.Opening.Applications(), func(a state.Application) bool { return place.isMountedBy(&a) })
+	return len(users) == 0 || slices.ContainsFunc(users, func(a state.Application) bool {
+		entry := *n.Entry
+		if labels, isListed := b.Opening.Store.NodeLabels[entry.ID]; isListed {
+			entry.Labels = labels
+		}
+		return len(placement.Unfulfilled(&entry, state.OwnConstraints(a.Constraints))) == 0
+	})
 }
 
 // Presence reports whether the hosts still have a source of a backup. It is Unknown where the host that it
