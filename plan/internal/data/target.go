@@ -293,6 +293,13 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 }
 
+// AdaptOnly is AdaptStep for some of the target's services.
+func (p *Planner) AdaptOnly(r Restore, mayChange func(state.Application) bool) {
+	if r = r.withServices(mayChange); len(r.To.Services) > 0 {
+		p.AdaptStep(r, lists.Map(r.To.Services, func(a state.Application) string { return a.Name }))
+	}
+}
+
 // VolumeHazard says that a service gets a named volume in place of an anonymous one.
 func VolumeHazard(v state.ServiceVolume) document.Hazard {
 	return document.Hazard{Code: diag.ServiceAdapted,
