@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -78,6 +79,7 @@ func (f *homeFinder) firstRecord(d serviceData) state.DataHome {
 	switch held := f.backedUpHome(d); {
 	case held != nil:
 		h.Since = held.Backup.TakenAt.UTC().Format(state.IDTime)
+		h.ReviewedAt = f.recoveredAsOf(d)
 		h.Hosts = []state.HomeHost{{Name: held.Held.Node, NodeID: held.Held.NodeID, Machine: held.Held.Machine}}
 		if node := lists.Find(held.Backup.Nodes, func(n state.BackupNode) bool { return n.NodeID == held.Held.NodeID }); node.NodeID != "" {
 			h.Hosts[0].Hostname, h.Hosts[0].Address = node.Hostname, node.Setup.Address
@@ -91,6 +93,18 @@ func (f *homeFinder) firstRecord(d serviceData) state.DataHome {
 		h.Since = f.newestRestore(d)
 	}
 	return h
+}
+
+// recoveredAsOf returns the time of the last backup of some data before a recovery that is still to check their
+// service, or the zero time. The service may have written to another copy between that backup and the loss of the swarm.
+func (f *homeFinder) recoveredAsOf(d serviceData) time.Time {
+	swarm := f.Observed.Swarm
+	isOfService := func(check state.Debt) bool { return check.Name == d.service.Name }
+	if swarm.Owed == nil || !slices.ContainsFunc(swarm.Owed.Debts, isOfService) {
+		return time.Time{}
+	}
+	before := f.NewestBackup(func(b *state.Backup) bool { return b.Epoch != swarm.Epoch && b.Holds(d.id) })
+	return cmp.Or(before, &state.Backup{}).TakenAt.UTC()
 }
 
 // backedUpHome returns the newest good copy of the data of a service that has one copy, nil for none.
