@@ -1,6 +1,7 @@
 package raftdir
 
 import (
+	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -156,6 +157,20 @@ func (n *successor) withhold(src *source, w Withheld) error {
 	})
 }
 
+// endTasksAway ends the tasks of a service that are not on its home. The swarm would both update and restart such a
+// task, and under start-first two servers would then write to the same files.
+func endTasksAway(tx store.Tx, serviceID string, home state.Home) error {
+	tasks, err := store.FindTasks(tx, store.ByServiceID(serviceID))
+	for _, t := range tasks {
+		isAtHome := t.NodeID != "" && home.Is(&state.SwarmNode{ID: t.NodeID, Hostname: hostnameOf(tx, t.NodeID)})
+		if t.DesiredState <= api.TaskStateRunning && !isAtHome {
+			t.DesiredState = api.TaskStateShutdown
+			err = errors.Join(err, store.UpdateTask(tx, t))
+		}
+	}
+	return err
+}
+
 // tie gives services the constraint for the node with their data.
 func tie(tx store.Tx, services []*api.Service, homes map[string]state.Home) error {
 	for _, s := range services {
@@ -165,7 +180,7 @@ func tie(tx store.Tx, services []*api.Service, homes map[string]state.Home) erro
 		}
 		next := s.Copy()
 		next.Spec.Task.Placement.Constraints = state.WithHome(s.Spec.Task.Placement.Constraints, homes[name])
-		if err := store.UpdateService(tx, next); err != nil {
+		if err := errors.Join(store.UpdateService(tx, next), endTasksAway(tx, s.ID, homes[name])); err != nil {
 			return storeError(fileRaft, "its service "+name+" can't be changed", err)
 		}
 	}
