@@ -61,7 +61,9 @@ func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []d
 func (p *Planner) homesOfService(b *state.Backup, a *state.Application) (homes []string) {
 	for _, held := range b.Data {
 		place, isPlaced := p.Cluster.PlaceOf(b, held)
-		if isPlaced && !held.Shared && WorkedWith(a, place, held) && !p.Cluster.IsDisposableCopy(held) {
+		isOnlyCopyOfOtherBackup := held.Earlier != "" && !held.IsLeftBehind && !b.HoldsPerNode(held) // which had other tasks
+		isOwn := WorkedWith(a, place, held) || isOnlyCopyOfOtherBackup && Uses(a, place)
+		if isPlaced && !held.Shared && isOwn && !p.Cluster.IsDisposableCopy(held) {
 			homes = lists.AppendNew(homes, p.Cluster.HomeNodes(b, held, place)...)
 		}
 	}
