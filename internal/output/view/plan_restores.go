@@ -76,6 +76,7 @@ func restoredParts(step plan.Step) (diff layout.Diff) {
 		action, where = layout.Update, "replaced "+where
 	}
 	switch r := step.DataRestore; {
+	case step.Kind == plan.AwaitServices: // its objects are those of earlier steps
 	case step.Objects != nil:
 		for _, o := range step.Objects.Objects {
 			c := changeOf(action, blockName(step.Objects.Kind, cmp.Or(o.As, o.Name)), "")

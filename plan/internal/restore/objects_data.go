@@ -260,7 +260,7 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 				if isRestored || entry == nil || len(placement.Unfulfilled(entry, o.Constraints)) == 0 {
 					continue
 				}
-				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.ReadElsewhere, Node: host.Name,
+				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: host.Name,
 					Text:   fmt.Sprintf("%s leaves its newer writes to %s on %s.", o.Name, h.ID, host.Name),
 					Remedy: "That copy is not deleted. If the service needs those writes, see the choices first: requeen status"})
 			}

@@ -290,6 +290,11 @@ func (e *blockEdits) addLabels(r forecast.Result, n *cluster.Node) {
 	b := lists.Find(e.blocks, func(b *schema.Node) bool { return b.Address == n.Declared.Address })
 	if missing, _ := missingLabels(r, n); len(missing) > 0 {
 		labels := sensitive.Labels(cluster.Unmarked(labelsOf(n)))
+		for key, value := range labels {
+			if value == sensitive.Mask {
+				labels[key] = "VALUE" // for the user to fill in
+			}
+		}
 		maps.Copy(labels, b.Labels)
 		maps.Copy(labels, missing)
 		b.Labels = labels
