@@ -46,11 +46,12 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 			nodes = lists.AppendNew(nodes, b.holdersFor(a, held)...)
 		}
 	}
-	if !exists || len(nodes) > 0 {
+	if len(nodes) > 0 {
 		return nodes
 	}
 	for _, h := range b.Cluster.Homes().OfService(o.Name) {
-		if h.IsShare() || !data.Uses(a, cluster.PlaceNamed(h.ID)) {
+		isGivenUp := !exists && state.NamedBy(b.In.Exclude, h.ID)
+		if h.IsShare() || isGivenUp || !data.Uses(a, cluster.PlaceNamed(h.ID)) {
 			continue
 		}
 		if len(h.Away) > 0 {
