@@ -163,10 +163,11 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 		r.giveUpDeletedWrites(s)
 	}
 	leavesWrites := func(h plan.Hazard) bool { return strings.HasPrefix(h.Text, s.name+" leaves its newer writes") }
-	if slices.ContainsFunc(p.Hazards, leavesWrites) {
-		s.acknowledged, s.wasReported = intersection(s.acknowledged, s.backedUp), true
+	if left := lists.Find(p.Hazards, leavesWrites).Node; left != "" && result.Status == 0 {
+		s.acknowledged, s.wasReported = intersection(s.acknowledged, slices.Concat(r.storedWrites(left), s.backedUp)), true
 	}
-	if requested != "" || p.Recovery != nil {
+	restoresDefinitions := func(approved *plan.Plan) bool { return approved.Recovery != nil || len(approved.Asked) > 0 }
+	if requested != "" || slices.ContainsFunc(r.unfinished, restoresDefinitions) {
 		r.followDefinition(s)
 	}
 	// Writes that died with their host, and that no backup has, are given up by a recovery or an approved empty start.
@@ -235,6 +236,9 @@ func (r *Run) noteBackup(command func() Result) {
 func (r *Run) backUp() {
 	r.noteBackup(func() Result { return r.requeen(r.takeFault(), "backup", "run", backupName) })
 	r.expectNoAlarm(r.last, r.last.Stderr)
+	if _, verdict, _ := strings.Cut(r.last.Stdout, "\nApplications: "); r.last.Status != 0 {
+		r.noteReported(verdict)
+	}
 }
 
 // finding is a problem or a note of status -json.

@@ -86,6 +86,9 @@ func (r *Run) restore(a arguments) {
 	case "database", "application", "service":
 		flags = append(flags, "-only="+selector+"."+s.name)
 	}
+	if s.isAfresh && a.words[1] == "service" { // the former definition meets other data
+		r.harm()
+	}
 	mustSucceed := a.words[1] == "source" && hasOneTask(r, a) && len(r.harms) == 0 && r.fault == Fault{}
 	if result := r.apply(flags...); mustSucceed {
 		r.expectSuccess(result)

@@ -120,6 +120,11 @@ func (r *Run) provision(h *host) {
 func (r *Run) mountShare(h *host) {
 	h.lacksShare = false
 	r.backend.SetShareMounted(h.name, true)
+	for _, s := range r.services {
+		if s.kind == kindShare && len(r.tasksOf(s)) == 0 { // the mount hides these writes, and no task shows them
+			s.diverged = nil
+		}
+	}
 }
 
 func (r *Run) powerOn(h *host) {

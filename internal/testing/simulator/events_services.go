@@ -185,6 +185,9 @@ func canDeployAfresh(r *Run, a arguments) bool {
 // migrateDisk gives a service a new volume on the same host, with the same files.
 func (r *Run) migrateDisk(a arguments) {
 	s, on := a.service, r.tasksOf(a.service)[0].Host
+	if s.isAfresh && len(s.backedUp) == 0 { // only the former data may be there to compare with
+		r.harm()
+	}
 	r.update(s, "--replicas 0")
 	r.backend.Settle()
 	r.backend.CopyDirectory(on, on, s.directory())

@@ -122,7 +122,8 @@ func (r *Run) checkApply(p *savedPlan, result Result) {
 		return
 	}
 	isKeptFromData := func(f document.Forecast) bool { // by a drain, or by the constraints of the requested backup
-		return f.Outcome == document.Waits || f.Outcome == document.WithoutData && len(f.After) == 1
+		getsData := replacesData(p.Plan, r.serviceOf(Task{Service: f.Name}))
+		return f.Outcome == document.Waits || f.Outcome == document.WithoutData && len(f.After) == 1 && !getsData
 	}
 	if r.event == "restore" && slices.ContainsFunc(p.Applications, isKeptFromData) {
 		r.harm()

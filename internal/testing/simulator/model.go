@@ -194,10 +194,12 @@ func (r *Run) copies() map[string][]string {
 	return all
 }
 
-// storedWrites returns the writes that are on any disk, under any name.
-func (r *Run) storedWrites() (names []string) {
-	for _, files := range r.copies() {
-		names = append(names, lists.Map(files, path.Base)...)
+// storedWrites returns the writes that are on any disk, under any name, except for those of some hosts.
+func (r *Run) storedWrites(except ...string) (names []string) {
+	for hostName, files := range r.copies() {
+		if !slices.Contains(except, hostName) {
+			names = append(names, lists.Map(files, path.Base)...)
+		}
 	}
 	return lists.Set(names)
 }
