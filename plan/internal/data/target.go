@@ -293,9 +293,15 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 }
 
-// AdaptOnly is AdaptStep for some of the target's services.
+// AdaptOnly is AdaptStep for some of the target's services, and for those that get a named volume.
 func (p *Planner) AdaptOnly(r Restore, mayChange func(state.Application) bool) {
-	if r = r.withServices(mayChange); len(r.To.Services) > 0 {
+	images := lists.Map(r.Images, func(load ImageLoad) string { return load.Held.Image.Reference })
+	changes := func(a state.Application) bool {
+		getsVolume := func(d Restored) bool { return d.Place.Replaces != nil && d.Place.Replaces.Service == a.Name }
+		getsOtherSpec := Adaptation(&a, r.To, lists.Filter(images, state.IsPinned)) != "" || p.Plan.ImageOf(a.Name).Pin != ""
+		return slices.ContainsFunc(r.List, getsVolume) || getsOtherSpec && mayChange(a)
+	}
+	if r = r.withServices(changes); len(r.To.Services) > 0 {
 		p.AdaptStep(r, lists.Map(r.To.Services, func(a state.Application) string { return a.Name }))
 	}
 }

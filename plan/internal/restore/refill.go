@@ -335,13 +335,12 @@ func (p *Refill) StartSteps() {
 // needsAdaptation reports whether the refill may change a service. Another image would restart the tasks that have
 // their nodes, perhaps away from their data.
 func (p *Refill) needsAdaptation(a state.Application) bool {
-	hasLostTask := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return !t.Running || p.isLost(t.NodeID) })
+	hasLostTask := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+		return !t.Running && !t.IsBetweenRuns || p.isLost(t.NodeID)
+	})
 	hasAllTasks := a.Mode == state.ModeReplicated && a.Replicas > 0 && uint64(len(a.Tasks)) >= a.Replicas && !hasLostTask
 	namesLostNode := data.Adaptation(&a, p.refill.before.To, nil) != ""
-	getsVolume := slices.ContainsFunc(p.refill.before.List, func(d data.Restored) bool {
-		return d.Place.Replaces != nil && d.Place.Replaces.Service == a.Name
-	})
-	return namesLostNode || getsVolume || !hasAllTasks && !p.crashesOnLivingNode(&a)
+	return namesLostNode || !hasAllTasks && !p.crashesOnLivingNode(&a)
 }
 
 // crashesOnLivingNode reports whether a service is down for its own program, which no further host changes.
