@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
 )
 
 // emptiedID begins the ID of a home that has no node ID.
@@ -190,6 +191,9 @@ func (r *Result) choices() (ways []string) {
 		return []string{health.WayToHomes(c.Observed, s.Application, s.homeVolumes())}
 	}
 	ways = []string{health.WayBack(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
+	if home.Declared != nil && home.Declared.Declared.Availability == schema.AvailabilityDrain {
+		ways[0] = fmt.Sprintf(`%s is drained: first write availability = "active" into its block, and apply. `, home.Name) + ways[0]
+	}
 	if canBeBrought {
 		ways = append(ways, r.wayToBring())
 	}
