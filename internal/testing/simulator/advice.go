@@ -141,11 +141,14 @@ func (r *Run) followRemedies(problems []finding, tried map[subject][]string) {
 
 func (r *Run) follow(command string) {
 	r.log("--- as printed: " + command)
+	command = strings.TrimSuffix(command, " && docker swarm ca --rotate") // which is not simulated
 	words := strings.Fields(strings.ReplaceAll(command, "'", ""))
 	switch {
 	case words[0] == "docker":
 		if s := r.mentionedIn(words[len(words)-1]); s != nil && slices.Contains(words, "--constraint-add") {
 			r.giveUpDeletedWrites(s) // by choosing a copy
+		} else if s != nil && s.kind == kindShare && slices.Contains(words, "--force") && r.dataProblem(s) == "" {
+			s.acknowledged = intersection(s.acknowledged, s.inFirstBackup) // the advice is to save the local writes by hand
 		}
 		if err := r.typeDocker(words[1:]); err != nil {
 			r.report(UnsafeAdvice, r.mentionedIn(command), "typed", fmt.Sprintf("%q fails: %v", command, err))

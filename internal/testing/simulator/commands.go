@@ -124,6 +124,9 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 		r.noteApprovedChanges(p, s, before[s], result)
 		if slices.Contains(approvals, acceptFlag+s.source()) || slices.Contains(approvals, acceptLossFlag+s.source()) {
 			r.acceptCurrentData(s)
+			if last := lists.Find(tasks, func(t Task) bool { return t.Service == s.name }); last.ID != "" && len(r.tasksOf(s)) == 0 {
+				s.acknowledged, s.backedUp, s.diverged = last.writes(), intersection(s.backedUp, last.Files), nil
+			}
 		}
 	}
 	r.checkApply(p, result)
@@ -169,6 +172,10 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	restoresDefinitions := func(approved *plan.Plan) bool { return approved.Recovery != nil || len(approved.Asked) > 0 }
 	if requested != "" || slices.ContainsFunc(r.unfinished, restoresDefinitions) {
 		r.followDefinition(s)
+	}
+	if p.Recovery != nil && s.kind == kindShare { // the plan says to save what only the containers have, as below a mount
+		isOwn := func(e document.Ending) bool { return e.Service == s.name && e.Running }
+		s.wasReported = s.wasReported || slices.ContainsFunc(p.Recovery.Containers, isOwn)
 	}
 	// Writes that died with their host, and that no backup has, are given up by a recovery or an approved empty start.
 	if p.Recovery != nil && r.backsUpData || startsWithoutData(p.Plan, s) {

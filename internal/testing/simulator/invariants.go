@@ -50,7 +50,7 @@ func (r *Run) checkSuccess(command string) {
 	for _, s := range r.services {
 		if problem := r.dataProblem(s); problem != "" && r.backsUpData && s.isKnown {
 			r.report(invariant, s, r.causeOfProblem(s), command+" exits 0, but "+problem)
-		} else if len(r.tasksOf(s)) > 0 && s.isDurable() {
+		} else if len(r.tasksOf(s)) > 0 && s.isDurable() && !r.awaitsRestore(s) {
 			r.acceptCurrentData(s)
 		}
 	}

@@ -119,7 +119,7 @@ func (r *Run) acknowledge(t Task) string {
 	name := writeName(r.nextNumber())
 	switch {
 	case !s.isDurable():
-	case slices.ContainsFunc(r.unfinished, func(p *plan.Plan) bool { return replacesData(p, s) }): // a later command may continue it
+	case r.awaitsRestore(s):
 	case len(without(s.acknowledged, t.Files)) == 0:
 		s.acknowledged = append(s.acknowledged, name)
 	default:
@@ -214,4 +214,9 @@ func (r *Run) forgetLostCopies() {
 // giveUpDeletedWrites drops the acknowledged writes that are on no disk and in no good backup.
 func (r *Run) giveUpDeletedWrites(s *service) {
 	s.acknowledged = intersection(s.acknowledged, slices.Concat(r.storedWrites(), s.backedUp))
+}
+
+// awaitsRestore reports whether a later command may continue an approved restore of a service's data.
+func (r *Run) awaitsRestore(s *service) bool {
+	return slices.ContainsFunc(r.unfinished, func(p *plan.Plan) bool { return replacesData(p, s) })
 }
