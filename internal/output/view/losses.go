@@ -127,7 +127,7 @@ func lostDataWords(group []document.Loss, now time.Time) string {
 	switch age, interval := now.Sub(l.DataAsOf), time.Duration(l.IntervalSeconds)*time.Second; {
 	case l.DataAsOf.IsZero():
 	case interval == 0:
-		parts = append(parts, "the last "+strings.TrimSuffix(words.Age(now, l.DataAsOf), " 0 min"), "grows without a schedule")
+		parts = append(parts, "the last "+words.Span(age), "grows without a schedule")
 	case age <= interval && interval%time.Hour == 0:
 		parts = append(parts, "up to "+words.RoundSpan(interval))
 	default:
