@@ -124,7 +124,8 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 		r.noteApprovedChanges(p, s, before[s], result)
 		if slices.Contains(approvals, acceptFlag+s.source()) || slices.Contains(approvals, acceptLossFlag+s.source()) {
 			r.acceptCurrentData(s)
-			if last := lists.Find(tasks, func(t Task) bool { return t.Service == s.name }); last.ID != "" && len(r.tasksOf(s)) == 0 {
+			last := lists.Find(tasks, func(t Task) bool { return t.Service == s.name })
+			if hasStopped := last.ID != "" && len(r.tasksOf(s)) == 0; hasStopped {
 				s.acknowledged, s.backedUp, s.diverged = last.writes(), intersection(s.backedUp, last.Files), nil
 			}
 		}

@@ -173,7 +173,8 @@ func (r *Run) checkStaysWithData(before []Task) {
 			return f.Name == s.name && (f.Outcome.IsTrouble() || f.Outcome == document.Restored)
 		}
 		announces := func(p *plan.Plan) bool { return slices.ContainsFunc(p.Applications, isWarning) }
-		isOnlyTask := s.replicas == 1 && s.kind != kindShare && lists.Count(before, func(o Task) bool { return o.Service == s.name }) == 1
+		taskCount := lists.Count(before, func(o Task) bool { return o.Service == s.name })
+		isOnlyTask := s.replicas == 1 && s.kind != kindShare && taskCount == 1
 		if hadData && isOnlyTask && slices.ContainsFunc(r.tasksOf(s), isAway) && !slices.ContainsFunc(r.unfinished, announces) {
 			r.report(Surprise, s, "left-data", fmt.Sprintf("no plan has said that %s may leave its data on %s", s.name, t.Host))
 		}

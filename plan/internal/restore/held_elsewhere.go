@@ -110,8 +110,8 @@ func (s otherSource) isLackedBy(a state.Application) bool {
 		user := &state.Application{Name: a.Name, Mounts: mounts}
 		return usesSource(user, s.held, place) && !slices.ContainsFunc(s.own.Data, func(d state.BackupData) bool {
 			isOfOtherNode := isThere && !d.Shared && !s.held.Shared && d.Dump == nil && s.held.Dump == nil && d.NodeID != s.held.NodeID && d.Node != s.held.Node
-			isAccounted := d.Found || !d.Missing                                                   // lackingFound names a found source that is missing
-			hasMoved := d.ID() == s.held.ID() && d.Earlier > s.holder.ID && !s.own.HoldsPerNode(d) // as a newer backup shows
+			isAccounted := d.Found || !d.Missing // lackingFound names a found source that is missing
+			hasMoved := d.ID() == s.held.ID() && d.Earlier > s.holder.ID && !s.own.HoldsPerNode(d)
 			return isAccounted && (!isOfOtherNode || hasMoved) && s.standsIn(d, user, place)
 		})
 	}

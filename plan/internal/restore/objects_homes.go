@@ -176,7 +176,8 @@ func (b objectData) refuseInactiveHomes(r data.Restore) {
 			continue
 		}
 		if needsNewTask := home.Down() || mayRestart || !b.keepsTasks(o); needsNewTask {
-			b.refuse(o.Spec, "Make that node ready and active first, or replace it if it is lost. To bring back the rest: -exclude="+o.Part(),
+			b.refuse(o.Spec, "Make that node ready and active first, or replace it if it is lost. "+
+				"To bring back the rest: -exclude="+o.Part(),
 				"The data of service %s are on %s, which takes no tasks now", o.Name, home.Hostname)
 		}
 	}

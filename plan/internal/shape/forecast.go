@@ -98,8 +98,9 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	case r.Outcome == document.NoNode && heir.Entry != nil && len(placement.Unfulfilled(heir.Entry, pins)) > 0:
 		return health.Repin(p.Cluster.Observed, r.Name, placement.Unfulfilled(heir.Entry, pins), heir.Entry)
 	case r.Outcome == document.NoNode:
-		return strings.TrimSpace(fmt.Sprintf("Give %s, which takes the place of %s, the labels and the role that the service needs. %s",
-			heir.Declared.Name, home.Name, p.Cluster.NeededLabelAdvice(heir, r.Service.Constraints)))
+		text := fmt.Sprintf("Give %s, which takes the place of %s, the labels and the role that the service needs. ",
+			heir.Declared.Name, home.Name)
+		return strings.TrimSpace(text + p.Cluster.NeededLabelAdvice(heir, r.Service.Constraints))
 	case r.Backup == "":
 		return "To start it empty: " + withoutData(r)
 	}
