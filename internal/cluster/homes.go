@@ -147,7 +147,10 @@ func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.Data
 	}
 	isOpen := len(h.Others) > 0 && !isDecided
 	isSentBack := len(h.Away) == 0 && (len(h.Hosts) != 1 || !slices.ContainsFunc(h.Others, stillFits))
-	h.HasUnseenWrites = isOpen && (h.HasUnseenWrites || len(written) > 0)
+	// The constraints with which a removed service comes back, perhaps from a backup, are nobody's choice of a copy.
+	isRecreated := !before.ServiceCreatedAt.IsZero() && d.service.CreatedAt.After(before.ServiceCreatedAt)
+	leavesWrites := len(written) > 0 || isRecreated && before.IsUndecided && len(h.Away) == 0
+	h.HasUnseenWrites = isOpen && (h.HasUnseenWrites || leavesWrites)
 	h.IsUndecided = h.HasUnseenWrites || isOpen && (h.IsUndecided || len(strays) > 0) && !isSentBack
 	wasAway := before.IsUndecided || len(left) > 0
 	hasChanged := isDecided || wasAway || !slices.Equal(h.Hosts, before.Hosts) || f.Observed.Swarm.Move.IsOpen()

@@ -249,25 +249,6 @@ func (b objectData) chooseImages() *cluster.Unmet {
 	return b.images.GoneImages(b.goal)
 }
 
-// warnOfLeftWrites names the copies that a service has written away from its home, if its restored constraints take
-// the service from there.
-func (b objectData) warnOfLeftWrites(restored []data.Restored) {
-	for _, o := range b.updated {
-		for _, h := range b.Cluster.Homes().OfService(o.Name) {
-			isRestored := slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == h.ID })
-			for _, host := range h.Away {
-				entry := b.Cluster.EntryOf(host.NodeID)
-				if isRestored || entry == nil || len(placement.Unfulfilled(entry, o.Constraints)) == 0 {
-					continue
-				}
-				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: host.Name,
-					Text:   fmt.Sprintf("%s leaves its newer writes to %s on %s.", o.Name, h.ID, host.Name),
-					Remedy: "That copy is not deleted. If the service needs those writes, see the choices first: requeen status"})
-			}
-		}
-	}
-}
-
 // updateImage has the update of a living service lead to a pin, which the service may have already.
 func (b objectData) updateImage(held, now state.Spec, pin string) {
 	at := slices.IndexFunc(b.updated, func(o objectMade) bool { return o.Part() == held.Part() })

@@ -167,6 +167,36 @@ func (b objectData) replaceConstraints(o *objectMade, constraints []string, home
 			words.Plural(len(constraints), "the constraint", "the constraints"), words.List(constraints), cluster.Names(homes))})
 }
 
+// warnOfLeftWrites names the copies that a service has written away from its home, if the restore takes the service
+// from there.
+func (b objectData) warnOfLeftWrites(restored []data.Restored) {
+	for _, o := range slices.Concat(b.made, b.updated) {
+		for _, h := range b.Cluster.Homes().OfService(o.Name) {
+			if slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == h.ID }) {
+				continue
+			}
+			hosts, remedy := b.leftHosts(o, h)
+			for _, host := range hosts {
+				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: host.Name,
+					Text:   fmt.Sprintf("%s leaves its newer writes to %s on %s.", o.Name, h.ID, host.Name),
+					Remedy: "That copy is not deleted. " + remedy})
+			}
+		}
+	}
+}
+
+// leftHosts returns the hosts with newer writes than a home's, on which a restored service no longer runs.
+func (b objectData) leftHosts(o objectMade, h cluster.Home) (hosts []state.HomeHost, remedy string) {
+	if isRemoved := o.now.ID == ""; isRemoved && h.IsUndecided { // it starts at its home
+		return h.Others, "apply starts the service, and then exits 1 (" + diag.DataLeftBehind + ") until you choose a copy."
+	}
+	hosts = lists.Filter(h.Away, func(host state.HomeHost) bool {
+		entry := b.Cluster.EntryOf(host.NodeID)
+		return entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0
+	})
+	return hosts, "If the service needs those writes, see the choices first: requeen status"
+}
+
 // refuseInactiveHomes refuses each service whose new task would have to wait for the node with its data.
 func (b objectData) refuseInactiveHomes(r data.Restore) {
 	mayRestart := len(r.List)+len(r.Images) > 0 // a loaded image may get another reference
