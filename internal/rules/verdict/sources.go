@@ -179,8 +179,11 @@ func (j *judge) missing(n *cluster.Need, s source) {
 	j.flaws = append(j.flaws, f)
 }
 
-// isGone reports whether a volume or directory is known to be no longer where its backups have read it.
+// isGone reports whether a source with a good copy is known to be no longer where its backups have read it.
 func (j *judge) isGone(s source) bool {
+	if held := s.good.Source(s.id); held != nil && held.Image != nil {
+		return j.Cluster.Presence(s.good, *held) == state.Absent
+	}
 	if s.live == nil || s.live.Kind != state.DataVolume && s.live.Kind != state.DataDirectory {
 		return false
 	}
