@@ -123,7 +123,8 @@ func (r *Run) checkApply(p *savedPlan, result Result) {
 	}
 	isKeptFromData := func(f document.Forecast) bool { // by a drain, or by the constraints of the requested backup
 		getsData := replacesData(p.Plan, r.serviceOf(Task{Service: f.Name}))
-		return f.Outcome == document.Waits || f.Outcome == document.WithoutData && len(f.After) == 1 && !getsData
+		isKept := f.Outcome == document.Waits || f.Outcome == document.WithoutData && len(f.After) == 1 && !getsData
+		return isKept && mentions(alarm, f.Name)
 	}
 	if r.event == "restore" && slices.ContainsFunc(p.Applications, isKeptFromData) {
 		r.harm()
