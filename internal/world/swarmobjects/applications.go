@@ -181,7 +181,8 @@ func MountSource(s *swarm.Service, m mount.Mount) string {
 func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.Task) {
 	for i := range tasks {
 		t := &tasks[i]
-		if t.Status.Err != "" && (failed == nil || t.Status.Timestamp.After(failed.Status.Timestamp)) {
+		hasFailed := t.Status.Err != "" && !awaitsPredecessor(t, tasks)
+		if hasFailed && (failed == nil || t.Status.Timestamp.After(failed.Status.Timestamp)) {
 			failed = t
 		}
 		if t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady {
@@ -191,6 +192,16 @@ func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.T
 	}
 	slices.SortFunc(list, bySlot)
 	return list, failed
+}
+
+// awaitsPredecessor reports whether an update holds a task back until the former task of its replica has stopped. Until
+// then the scheduler may refuse the task, for a host port or for resources that the former one still has.
+func awaitsPredecessor(t *swarm.Task, tasks []swarm.Task) bool {
+	isHeldBack := t.DesiredState == swarm.TaskStateReady && t.Status.State == swarm.TaskStatePending
+	return isHeldBack && slices.ContainsFunc(tasks, func(o swarm.Task) bool {
+		isOfReplica := o.Slot == t.Slot && (t.Slot != 0 || o.NodeID == t.NodeID)
+		return isOfReplica && o.DesiredState == swarm.TaskStateShutdown && o.Status.State == swarm.TaskStateRunning
+	})
 }
 
 // formerNode returns the node of the newest task that had a container in the slot of one without a node, or "".
