@@ -19,13 +19,41 @@ func (j *judge) currentChanges(n *cluster.Need) []state.DataChange {
 			isRepetition := func(o state.DataChange) bool { return o.Kind == c.Kind && o.Source == c.Source && o.At.After(c.At) }
 			return j.isUsedAgain(n, c) || slices.ContainsFunc(n.Newest.Changes, isRepetition)
 		case c.Kind == state.SourceRenewed:
-			held := cmp.Or(n.Newest.Source(c.Source), j.copyIn(c.Before, c.Source).BackupData)
-			isWhole := func(r state.HostRestore) bool { return !r.IsPartial }
-			return held != nil && slices.ContainsFunc(j.Cluster.Node(held.Node).RestoresSince(c.Source, c.At), isWhole)
+			return j.isRestoredSince(n, c)
+		case c.Kind == state.RowsPurged, isWholeShrunk(c): // new rows alone don't bring the lost ones back
+			before := j.copyIn(c.Before, c.Source).BackupData
+			return j.isRestoredSince(n, c) && hasDataAgain(c, before, n.Newest.Source(c.Source))
 		case c.Kind == state.RowsUncounted:
 			return isCountedAgain(j.copyIn(c.Before, c.Source).BackupData, n.Newest.Source(c.Source))
 		}
 		return false
+	})
+}
+
+// isRestoredSince reports whether all of a change's source was restored after the change.
+func (j *judge) isRestoredSince(n *cluster.Need, c state.DataChange) bool {
+	held := cmp.Or(n.Newest.Source(c.Source), j.copyIn(c.Before, c.Source).BackupData)
+	isWhole := func(r state.HostRestore) bool { return !r.IsPartial }
+	return held != nil && slices.ContainsFunc(j.Cluster.Node(held.Node).RestoresSince(c.Source, c.At), isWhole)
+}
+
+// hasDataAgain reports whether a copy has four fifths of the rows or bytes from before a drop. Either copy may be nil.
+func hasDataAgain(c state.DataChange, before, now *state.BackupData) bool {
+	if before == nil || now == nil {
+		return false
+	}
+	if c.Kind == state.SourceShrunk {
+		had, size := sizesOf(before, now)
+		return !hasLost(had.Bytes, size.Bytes, 0, true)
+	}
+	return slices.ContainsFunc(before.Contents, func(was state.Contents) bool {
+		contents := now.ContentsLike(was)
+		old, _ := was.Index()(c.Part)
+		if contents == nil || old.Rows == 0 {
+			return false
+		}
+		table, _ := contents.Index()(c.Part)
+		return !hasLost(old.Rows, table.Rows, 0, true)
 	})
 }
 

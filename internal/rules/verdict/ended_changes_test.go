@@ -15,3 +15,26 @@ func TestRowsAreCountedAgainOnceEveryDatabaseIs(t *testing.T) {
 		t.Error("the note ends although a database is not counted")
 	}
 }
+
+func TestWhenACopyHasItsLostDataAgain(t *testing.T) {
+	before := describedCopy("orders=20000 users=50 MIB=100")
+	purge := state.DataChange{Kind: state.RowsPurged, Part: state.NewTable("orders", 0).Mark, Had: 20000}
+	shrinking := state.DataChange{Kind: state.SourceShrunk}
+	for _, c := range []struct {
+		change state.DataChange
+		copy   string
+		want   bool
+	}{
+		{purge, "orders=~19000 users=50", true},
+		{purge, "orders=400 users=30000", false},
+		{purge, "orders=? users=50", false},
+		{purge, "users=50", false},
+		{purge, "DOWN", false},
+		{shrinking, "MIB=95", true},
+		{shrinking, "MIB=55", false},
+	} {
+		if got := hasDataAgain(c.change, &before, new(describedCopy(c.copy))); got != c.want {
+			t.Errorf("%s, and then %s: the data are back is %t, want %t", c.change.Kind, c.copy, got, c.want)
+		}
+	}
+}
