@@ -82,6 +82,9 @@ func awaited(sw *state.Swarm, part string) bool {
 // restores tells of restores of data that were cut, with which a plan goes on: their
 // services have no tasks. Those with which none can go on are goals of the plan.
 func (j *judge) restores() {
+	if len(j.cluster.PendingRestores()) == 0 { // the plan for an empty host resumes services, too
+		return
+	}
 	for _, s := range j.plan.Steps {
 		if r := s.DataRestore; r != nil && s.Kind == plan.Resume && !s.OfRecovery() && j.plan.Recovery == nil {
 			who := "Services wait for it"

@@ -7,6 +7,8 @@ import (
 
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
 )
 
 // TestServicesThatWaitAreToldBesideNodes: a database has no tasks since its restore was cut, and a
@@ -20,5 +22,26 @@ func TestServicesThatWaitAreToldBesideNodes(t *testing.T) {
 		return f.Severity == status.NeedsHand && strings.Contains(f.Text, "restore of their data was interrupted")
 	}) {
 		t.Errorf("%+v", r.Findings)
+	}
+}
+
+func TestTheRefillOfAnEmptyHostIsNoInterruptedRestore(t *testing.T) {
+	g := plantest.ReplacedWorker(func(st *state.State) {
+		st.Repositories[0].Backups[0].Containers = []state.BackupContainer{plantest.HeldContainer("agent", "w1", nil)}
+	})
+	g.Config = strings.Replace(g.Config, "  swarm {", "  applications {}\n  swarm {", 1)
+	in := plantest.Given(t, g)
+	p, err := plan.Build(in)
+	if err != nil || !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Resume }) {
+		t.Fatalf("the plan has no step that looks like the end of a restore: %v", err)
+	}
+	r, err := status.Judge(status.Input{Config: in.Config, State: in.State, Now: in.Now, Thresholds: status.Defaults()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range r.Findings {
+		if strings.Contains(f.Text, "interrupted") {
+			t.Errorf("no restore has begun, but status says: %s", f.Text)
+		}
 	}
 }
