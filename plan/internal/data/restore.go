@@ -171,7 +171,7 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 		isBeforeRecovery := !mayBeOfTrial && b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
 		wasRecovered := isBeforeRecovery && !held.IsSuspect() // a volume that the recovery left out has shrunk
 		hasGoodCopy := b.HoldsAny(id) && !b.Source(id).IsSuspect()
-		return hasGoodCopy && !wasRecovered && !b.Source(id).SamePlace(&held)
+		return hasGoodCopy && !wasRecovered && !b.Source(id).SamePlace(&held) && !p.continuesRestore(held, b)
 	})
 	if held.Kind != schema.DataVolume || other == nil {
 		return
@@ -192,6 +192,18 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 		Text: fmt.Sprintf("Backup %s has %s as it was on %s. Backup %s (%s old) has it as it was on %s.",
 			from.Backup.ID, id, here, other.Backup.ID, words.Span(p.In.Now.Sub(other.Backup.TakenAt)), there),
 		Remedy: fmt.Sprintf("To restore that one instead: requeen plan -restore=%s -only=%s", other.Backup.ID, id)})
+}
+
+// continuesRestore reports whether a good copy was read on a host that had got these data by a restore after an
+// earlier backup, as the successor of a lost host does.
+func (p *Planner) continuesRestore(held state.BackupData, earlier *state.Backup) bool {
+	n := p.Cluster.Node(held.Node)
+	if n == nil || held.IsSuspect() || held.Machine != state.MachineMark(n.Host.MachineID) {
+		return false
+	}
+	return slices.ContainsFunc(n.RestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
+		return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
+	})
 }
 
 // placementHazards tells of a service that may not find the data which come back for it. Of what it has written on another
