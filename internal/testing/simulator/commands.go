@@ -194,7 +194,9 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	if requested != "" {
 		s.discarded = nil
 	}
-	if result.Status == 0 && r.event == "restore" && !slices.Contains(p.flags, "-only=missing") && len(r.harms) == 0 {
+	// No backup follows the restore of a removed service's volume. A recovery brings that service back as it last ran.
+	undoesWrites := r.event == "restore" && !slices.Contains(p.flags, "-only=missing") && !s.isRemoved
+	if result.Status == 0 && undoesWrites && len(r.harms) == 0 {
 		s.discarded = r.writesAfterBackup(requested, before)
 	}
 	if len(r.tasksOf(s)) == 0 || r.dataProblem(s) != "" || result.Status != 0 {
