@@ -194,14 +194,16 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 		Remedy: fmt.Sprintf("To restore that one instead: requeen plan -restore=%s -only=%s", other.Backup.ID, id)})
 }
 
-// continuesRestore reports whether a good copy was read on a host that had got these data by a restore after an
-// earlier backup, as the successor of a lost host does.
+// continuesRestore reports whether a good copy was read on the successor of an earlier backup's host, after that
+// successor had got the data by a restore.
 func (p *Planner) continuesRestore(held state.BackupData, earlier *state.Backup) bool {
 	n := p.Cluster.Node(held.Node)
 	if n == nil || held.IsSuspect() || held.Machine != state.MachineMark(n.Host.MachineID) {
 		return false
 	}
-	return slices.ContainsFunc(n.RestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
+	former := earlier.Source(held.ID())
+	isSuccessor := p.Cluster.Successor(former.Node, former.NodeID) == n
+	return isSuccessor && slices.ContainsFunc(n.RestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
 		return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
 	})
 }
