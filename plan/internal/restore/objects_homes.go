@@ -175,26 +175,37 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 			if slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == h.ID }) {
 				continue
 			}
-			hosts, remedy := b.leftHosts(o, h)
-			for _, host := range hosts {
-				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: host.Name,
-					Text:   fmt.Sprintf("%s leaves its newer writes to %s on %s.", o.Name, h.ID, host.Name),
-					Remedy: "That copy is not deleted. " + remedy})
+			if isRemoved := o.now.ID == ""; isRemoved && h.IsUndecided { // it starts at its home
+				b.warnOfOpenChoice(h)
+			}
+			for _, host := range h.Away {
+				if entry := b.Cluster.EntryOf(host.NodeID); entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0 {
+					b.warnOfLeftCopy(h, host,
+						"That copy is not deleted. If the service needs those writes, see the choices first: requeen status")
+				}
 			}
 		}
 	}
 }
 
-// leftHosts returns the hosts with newer writes than a home's, on which a restored service no longer runs.
-func (b objectData) leftHosts(o objectMade, h cluster.Home) (hosts []state.HomeHost, remedy string) {
-	if isRemoved := o.now.ID == ""; isRemoved && h.IsUndecided { // it starts at its home
-		return h.Others, "apply starts the service, and then exits 1 (" + diag.DataLeftBehind + ") until you choose a copy."
+// warnOfOpenChoice says where the newer writes of a removed service are, for which nobody has chosen a copy.
+func (b objectData) warnOfOpenChoice(h cluster.Home) {
+	for _, host := range h.Others {
+		n, id := b.Cluster.NodeAt(host), h.ID+"@"+host.Name
+		holder := b.Cluster.NewestBackup(func(backup *state.Backup) bool { return backup.Holds(id) })
+		if n != nil && !n.HasNoCopy(h.ID) {
+			b.warnOfLeftCopy(h, host, "That copy is not deleted. apply starts the service, and then exits 1 ("+
+				diag.DataLeftBehind+") until you choose a copy.")
+		} else if holder != nil {
+			b.warnOfLeftCopy(h, host, "That copy is gone. To restore it from its last backup: "+
+				"requeen plan -restore="+holder.ID+" -only="+words.Argument(id))
+		}
 	}
-	hosts = lists.Filter(h.Away, func(host state.HomeHost) bool {
-		entry := b.Cluster.EntryOf(host.NodeID)
-		return entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0
-	})
-	return hosts, "If the service needs those writes, see the choices first: requeen status"
+}
+
+func (b objectData) warnOfLeftCopy(h cluster.Home, host state.HomeHost, remedy string) {
+	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: host.Name, Remedy: remedy,
+		Text: fmt.Sprintf("%s leaves its newer writes to %s on %s.", h.Service, h.ID, host.Name)})
 }
 
 // refuseInactiveHomes refuses each service whose new task would have to wait for the node with its data.
