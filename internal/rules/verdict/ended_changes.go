@@ -37,14 +37,16 @@ func (j *judge) isRestoredSince(n *cluster.Need, c state.DataChange) bool {
 	return held != nil && slices.ContainsFunc(j.Cluster.Node(held.Node).RestoresSince(c.Source, c.At), isWhole)
 }
 
-// hasDataAgain reports whether a copy has four fifths of the rows or bytes from before a drop. Either copy may be nil.
+// hasDataAgain reports whether a copy has four fifths of the rows, or of the files and bytes, from before a drop.
+// Either copy may be nil.
 func hasDataAgain(c state.DataChange, before, now *state.BackupData) bool {
 	if before == nil || now == nil {
 		return false
 	}
 	if c.Kind == state.SourceShrunk {
 		had, size := sizesOf(before, now)
-		return !hasLost(had.Bytes, size.Bytes, 0, true)
+		isComparable := had.Bytes > 0
+		return isComparable && !hasLost(had.Bytes, size.Bytes, 0, true) && !hasLost(had.Files, size.Files, 0, true)
 	}
 	return slices.ContainsFunc(before.Contents, func(was state.Contents) bool {
 		contents := now.ContentsLike(was)

@@ -37,4 +37,9 @@ func TestWhenACopyHasItsLostDataAgain(t *testing.T) {
 			t.Errorf("%s, and then %s: the data are back is %t, want %t", c.change.Kind, c.copy, got, c.want)
 		}
 	}
+	fewFiles := describedCopy("MIB=95")
+	fewFiles.Lasting.Files = 9
+	if hasDataAgain(shrinking, &before, &fewFiles) {
+		t.Error("a copy with most bytes but few files counts as whole")
+	}
 }
