@@ -22,7 +22,9 @@ import (
 
 const (
 	writeBlocks = "write the node blocks below in place of those with the same names"
-	moveOrder   = "Then run requeen apply, requeen apply -cut-over for each node that gets data, and requeen apply again."
+	moveOrder   = "To copy the data while the services run: requeen apply. " +
+		"To switch over, once for each node that gets data: requeen apply -cut-over. " +
+		"To finish the change: requeen apply."
 )
 
 func refusalToPart(goal, reason, remedy string) cluster.Unmet {
