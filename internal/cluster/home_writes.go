@@ -59,15 +59,18 @@ func (f *homeFinder) isOnlyWriter(d serviceData, n *Node) bool {
 	hasOtherUsers := len(users) > 0 || slices.ContainsFunc(f.Observed.Swarm.Applications, func(o state.Application) bool {
 		return o.Name != d.service.Name && place.isMountedBy(&o)
 	})
-	return slices.ContainsFunc(users, isOwn) || place.Volume != "" && !hasOtherUsers
+	hasRun := slices.ContainsFunc(slices.Concat(users, writersOf(n.Host.Storage.EarlierTasks, place)), isOwn)
+	return hasRun || place.Volume != "" && !hasOtherUsers
 }
 
 // containersMounting returns the node's containers, stopped ones too, that may write to a volume or directory.
 func (n *Node) containersMounting(place *Source) []state.LocalContainer {
+	return writersOf(cmp.Or(n.Host.Storage, &state.Storage{}).Containers, place)
+}
+
+func writersOf(containers []state.LocalContainer, place *Source) []state.LocalContainer {
 	writes := func(m state.DataMount) bool { return !m.ReadOnly && m.Source == cmp.Or(place.Volume, place.Path) }
-	return lists.Filter(cmp.Or(n.Host.Storage, &state.Storage{}).Containers, func(o state.LocalContainer) bool {
-		return slices.ContainsFunc(o.Mounts, writes)
-	})
+	return lists.Filter(containers, func(o state.LocalContainer) bool { return slices.ContainsFunc(o.Mounts, writes) })
 }
 
 // isRestoredSince reports whether a node has got some data from a backup since a time.

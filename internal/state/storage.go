@@ -26,6 +26,8 @@ type Storage struct {
 	Databases []LocalDatabase `json:"databases,omitempty"`
 	// AreDatabasesUnknown reports that the search for database servers has failed.
 	AreDatabasesUnknown bool `json:"are_databases_unknown,omitempty"`
+	// EarlierTasks are the services' containers that the same command has seen here before. Its steps may have removed them.
+	EarlierTasks []LocalContainer `json:"-"`
 }
 
 // LocalVolume is a named volume of one engine.

@@ -61,6 +61,33 @@ func (s *Session) markReplacedSources(ctx context.Context, p *plan.Plan) {
 	}
 }
 
+// addEarlierTasks gives an observation the services' containers from the command's earlier ones. A container is the only
+// proof that its service has written to a host's directory, and a restore or a recovery may remove it.
+func (s *Session) addEarlierTasks(st *state.State) {
+	if s.seenTasks == nil {
+		s.seenTasks = map[string][]state.LocalContainer{}
+	}
+	for _, h := range st.Hosts {
+		seen, now := s.seenTasks[h.Name], lists.Map(h.Containers, asLocalContainer)
+		if h.Storage != nil {
+			h.Storage.EarlierTasks, now = slices.Clone(seen), append(now, h.Storage.Containers...)
+		}
+		for _, c := range now {
+			isSame := func(o state.LocalContainer) bool { return o.Name == c.Name }
+			if c.Service != "" && !slices.ContainsFunc(seen, isSame) {
+				seen = append(seen, c)
+			}
+		}
+		s.seenTasks[h.Name] = seen
+	}
+}
+
+// asLocalContainer converts a task's container. A recovery observes those even where it takes no inventory of a host.
+func asLocalContainer(c state.Container) state.LocalContainer {
+	mounts := lists.Map(c.Writable, func(m state.Mount) state.DataMount { return state.DataMount{Type: m.Type, Source: m.Source} })
+	return state.LocalContainer{ID: c.ID, Name: c.Name, Service: c.ServiceName, Mounts: mounts}
+}
+
 // givenUp returns the data that the command gives up, by its plan or by its approvals.
 func (s *Session) givenUp() []string {
 	return slices.Concat(cmp.Or(s.applying, &plan.Plan{}).GivenUp, s.promised().accepted)

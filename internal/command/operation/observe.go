@@ -61,6 +61,7 @@ func (s *Session) ObserveWith(ctx context.Context, o observe.Options) (*state.St
 		if o.Storage {
 			s.inventoried = st
 		}
+		s.addEarlierTasks(st)
 		for _, h := range st.Hosts {
 			if h.Engine.DataRoot != "" {
 				if s.roots == nil {

@@ -88,6 +88,8 @@ type Session struct {
 	leftOut map[string][]apply.LeftOut // of made
 	// inventoried is the last observation with the applications' data. It is nil once a run has changed more than backups.
 	inventoried *state.State
+	// seenTasks are the services' containers in the command's observations so far, by node.
+	seenTasks map[string][]state.LocalContainer
 	// savedDigest is that of the plan file which the command applies, or "".
 	savedDigest   string
 	resumedDigest string // of the interrupted run that the command continues
