@@ -107,11 +107,15 @@ func (c *Client) startContainer(ctx context.Context, one container.InspectRespon
 const triesPerNetwork = 40
 
 // startInAnyOrder repeats a start that fails by the order of the networks. The engine connects them in a random order,
-// and an overlay that is the network mode has to come first unless the node has it already. Such a try starts no process.
+// and an overlay that is the network mode has to come first unless the node has it already. A failed try does not run
+// the container's command, but its process ends like any other, so the next try waits for attachPause.
 func (c *Client) startInAnyOrder(ctx context.Context, one container.InspectResponse) error {
 	for try := 1; ; try++ {
 		err := c.api.ContainerStart(ctx, one.ID, container.StartOptions{})
 		if err == nil || !modeComesLate.MatchString(err.Error()) || try >= triesPerNetwork*len(one.NetworkSettings.Networks) {
+			return err
+		}
+		if wait.Sleep(ctx, attachPause) != nil {
 			return err
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func init() { attachPause = time.Millisecond }
+func init() { attachPause = 20 * time.Millisecond }
 
 func TestAnOverlayAddressComesFromTheSwarm(t *testing.T) {
 	inspected := func(isRunning bool, ipam string) answer {
@@ -37,7 +37,11 @@ func TestAnOverlayAddressComesFromTheSwarm(t *testing.T) {
 	} {
 		r := newReplay(t, "1.51", map[string]answer{"GET /containers/side/json": inspected(c.isRunning, "null"), "GET /containers/c1/json": c.after,
 			"POST /containers/c1/start": c.start, "POST /containers/c1/stop": {}, "GET /networks/n1": {body: `{"Scope": "swarm", "Driver": "` + c.driver + `"}`}})
+		began := time.Now()
 		failures, err := r.client().StartContainers(t.Context(), []string{"side"})
+		if repeats := len(r.sent("POST /containers/c1/start")) - 1; time.Since(began) < time.Duration(repeats)*attachPause {
+			t.Errorf("%s: the start was repeated %d times without a pause before each", name, repeats)
+		}
 		if got := fmt.Sprint(len(r.sent("POST /containers/c1/start")), len(r.sent("POST /containers/c1/stop")), len(failures)); err != nil || got != c.want {
 			t.Errorf("%s: got %s, want %s: %v, %v", name, got, c.want, failures, err)
 		}
