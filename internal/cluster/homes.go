@@ -149,7 +149,11 @@ func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.Data
 	isSentBack := len(h.Away) == 0 && (len(h.Hosts) != 1 || !slices.ContainsFunc(h.Others, stillFits))
 	// The constraints with which a removed service comes back, perhaps from a backup, are nobody's choice of a copy.
 	isRecreated := !before.ServiceCreatedAt.IsZero() && d.service.CreatedAt.After(before.ServiceCreatedAt)
-	leavesWrites := len(written) > 0 || isRecreated && before.IsUndecided && len(h.Away) == 0
+	hasReturnedByChance := isRecreated && before.IsUndecided && len(h.Away) == 0
+	// The command that sends the service back names only the node on which it is now.
+	hasMovedOn := before.IsUndecided && len(h.Away) > 0 && len(before.Others) > 0 &&
+		slices.Contains(without(h.Others, h.Away), before.Others[0])
+	leavesWrites := len(written) > 0 || hasReturnedByChance || hasMovedOn
 	h.HasUnseenWrites = isOpen && (h.HasUnseenWrites || leavesWrites)
 	h.IsUndecided = h.HasUnseenWrites || isOpen && (h.IsUndecided || len(strays) > 0) && !isSentBack
 	wasAway := before.IsUndecided || len(left) > 0

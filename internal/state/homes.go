@@ -36,7 +36,8 @@ type DataHome struct {
 	RenewedAt time.Time `json:"renewed_at,omitzero"`
 	// ReviewedAt is the time up to which the service's writes to other copies are known, or were given up.
 	ReviewedAt time.Time `json:"reviewed_at,omitzero"`
-	// HasUnseenWrites reports that the service has been on one of the Others between two runs. No constraint ends that alarm.
+	// HasUnseenWrites reports that the service has written on one of the Others, and that nobody has knowingly sent
+	// the service home from there. No constraint ends that alarm.
 	HasUnseenWrites bool `json:"has_unseen_writes,omitempty"`
 }
 

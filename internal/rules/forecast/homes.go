@@ -62,7 +62,14 @@ func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 			return s.world.former(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
 		}
 		h := s.homes().Of(s.Name, p.id())
-		if h == nil || h.IsShare() || slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return host.NodeID == "" }) {
+		if h == nil || h.IsShare() {
+			continue
+		}
+		if slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return host.NodeID == "" }) {
+			// The data were restored on a host that has yet to join, which stands in for the node of their backup.
+			if c := s.world.newestCopy(p, ""); c != nil && len(h.Hosts) == 1 && c.Held.Node == h.Hosts[0].Name {
+				return s.world.former(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
+			}
 			continue
 		}
 		nodes := s.world.nodesAt(h.Hosts)
@@ -106,8 +113,23 @@ func (r *Result) isAway() bool {
 	if r.isMovedByHand() {
 		r.Text = fmt.Sprintf("runs on %s with a copy of %s, whose home is %s.", r.Strays[0].Name, words.Some(r.Data), r.Homes[0].Name)
 	}
+	if left := s.leftWritesOn(); len(left) > 0 {
+		r.Text += " It has also written on " + words.Some(left) + "."
+	}
 	r.offer(r.choices()...)
 	return true
+}
+
+// leftWritesOn returns the names of further hosts with writes of a service that is away from its home.
+func (s *service) leftWritesOn() (hosts []string) {
+	for _, h := range lists.Filter(s.homes(), func(h cluster.Home) bool { return h.HasUnseenWrites }) {
+		for _, host := range h.Others {
+			if !slices.Contains(h.Away, host) {
+				hosts = lists.AppendNew(hosts, host.Name)
+			}
+		}
+	}
+	return hosts
 }
 
 // offer notes the choices for a service without its data. Its remedy is the first, with the restore that follows a wait in vain.

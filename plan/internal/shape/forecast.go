@@ -92,9 +92,14 @@ func (p *Planner) otherWay(r forecast.Result) string {
 func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	home := r.Homes[0]
 	heir := p.world.Successor(home)
+	startsElsewhere := len(r.Strays) > 0 &&
+		!slices.ContainsFunc(r.Strays, func(n *forecast.Node) bool { return n.Declared == heir })
 	switch pins := placement.Pins(r.Service.Constraints); {
 	case heir == nil:
 		return fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, and write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
+	case startsElsewhere && len(pins) > 0: // a restore on the heir would not reach the service
+		return "To tie it to the node of its data, on a manager: " +
+			health.TieCommand(p.Cluster.Observed, r.Service, &home.SwarmNode)
 	case r.Outcome == document.NoNode && heir.Entry != nil && len(placement.Unfulfilled(heir.Entry, pins)) > 0:
 		return health.Repin(p.Cluster.Observed, r.Name, placement.Unfulfilled(heir.Entry, pins), heir.Entry)
 	case r.Outcome == document.NoNode:
