@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,23 @@ func (w *World) newestCopy(p place, nodeID string) *cluster.BackupCopy {
 	return w.cluster.NewestCopy(p.id(), func(d *state.BackupData) bool {
 		return !d.IsLeftBehind && (d.NodeID == nodeID || nodeID == "" && d.NodeID != "" && !strings.Contains(d.Name, "@"))
 	})
+}
+
+// copyToRestore returns the copy by which a service gets a place of its home back, or nil. Once the home is lost, the
+// last good copy comes before a newer suspect one, as it does for -restore=latest.
+func (w *World) copyToRestore(p place, home *Node) *cluster.BackupCopy {
+	readOn := home.ID
+	if strings.HasPrefix(readOn, emptiedID) {
+		readOn = ""
+	}
+	newest := cmp.Or(w.newestCopy(p, readOn), w.formerCopy(p, home))
+	if newest == nil || !home.isLost || !newest.Held.IsSuspect() {
+		return newest
+	}
+	isGood := func(d *state.BackupData) bool {
+		return !d.IsSuspect() && !d.IsLeftBehind && d.ID() == newest.Held.ID()
+	}
+	return cmp.Or(w.cluster.NewestCopy(p.id(), isGood), newest)
 }
 
 // deserted returns, in a recovery, the newest copy of a place if its service was away from it then. It is nil otherwise.

@@ -182,11 +182,7 @@ func (r *Result) about(tasks []*task) {
 				continue
 			}
 			r.Data, r.Homes, r.IsVolatile = lists.AppendNew(r.Data, p.id()), lists.AppendNew(r.Homes, d.home), r.IsVolatile || p.isVolatile
-			readOn := d.home.ID
-			if strings.HasPrefix(readOn, emptiedID) {
-				readOn = ""
-			}
-			if c := cmp.Or(s.world.newestCopy(p, readOn), s.world.formerCopy(p, d.home)); c != nil {
+			if c := s.world.copyToRestore(p, d.home); c != nil {
 				r.Backup, r.Copies = max(r.Backup, c.Backup.ID), lists.AppendNew(r.Copies, c.Held.ID())
 			}
 		}

@@ -179,9 +179,9 @@ func (j *judge) missing(n *cluster.Need, s source) {
 	j.flaws = append(j.flaws, f)
 }
 
-// isGone reports whether a source with a good copy is known to be no longer where its backups have read it.
+// isGone reports whether a source is known to be no longer where its backups have read it.
 func (j *judge) isGone(s source) bool {
-	if held := s.good.Source(s.id); held != nil && held.Image != nil {
+	if held := cmp.Or(s.good, &state.Backup{}).Source(s.id); held != nil && held.Image != nil {
 		return j.Cluster.Presence(s.good, *held) == state.Absent
 	}
 	if s.live == nil || s.live.Kind != state.DataVolume && s.live.Kind != state.DataDirectory {
@@ -206,7 +206,7 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 			Code: diag.DataShrunk, Sources: []string{s.id}, cause: s.id + " " + loss.SuspectWords(), remedy: j.suspectRemedy(n, loss, before.backup.ID)}
 		if loss == d && isRestored { // a second restore would replace the newer writes
 			f.remedy = "It has been restored since. The next backup checks it: requeen backup run " + n.Block.Name
-		} else if loss == d && hasDirectoryAgain {
+		} else if loss == d && hasDirectoryAgain && !j.isGone(s) {
 			f.remedy = "The directory has its files again. The next backup checks them: requeen backup run " + n.Block.Name
 		}
 		if names := LostTableNames(loss, before.BackupData); loss.HasLostRows() && len(names) > 0 {
