@@ -136,7 +136,10 @@ func faultOfUnchecked(entry state.HomeDirectory) state.DirectoryFault {
 func (c *directoryCheck) faultOfMissing(n *Node) state.DirectoryFault {
 	isIdle := c.data.service.Mode == state.ModeReplicated && c.data.service.Replicas == 0
 	isBetweenRuns := slices.ContainsFunc(c.data.service.Tasks, func(t state.PlannedTask) bool { return t.IsBetweenRuns })
-	if (isIdle || isBetweenRuns) && !c.isRedeployed() && c.hasBackedUpFiles(c.data.id, &state.DirectoryFiles{}, c.Baseline(c.data.id, n)) == state.Absent {
+	if !isIdle && !isBetweenRuns {
+		return ""
+	}
+	if c.hasBackedUpFiles(c.data.id, &state.DirectoryFiles{}, c.Baseline(c.data.id, n)) == state.Absent {
 		return state.DirectoryRemoved
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -52,9 +53,18 @@ func (c *directoryCheck) belongsToDeployment(n *Node) bool {
 	return bornAt.After(createdAt.Add(-preparationTime)) && bornAt.Before(createdAt.Add(firstStartTime))
 }
 
+// deployedOn returns the hosts on which the service runs. For a service without tasks, it returns those on which
+// the service's deployment has created a volume.
+func (c *directoryCheck) deployedOn() []state.HomeHost {
+	if len(c.data.assigned) > 0 || PlaceNamed(c.data.id).Volume == "" {
+		return c.data.running
+	}
+	return lists.Map(lists.Filter(c.Nodes, c.belongsToDeployment), hostOf)
+}
+
 // followRedeployment gives a new home to a service that was removed with its data, and deployed again on other nodes.
 func (c *directoryCheck) followRedeployment() {
-	away, unused := without(c.data.running, c.home.Hosts), without(c.home.Hosts, c.data.assigned)
+	away, unused := without(c.deployedOn(), c.home.Hosts), without(c.home.Hosts, c.data.assigned)
 	mayHaveData := func(host state.HomeHost) bool {
 		n := c.NodeAt(host)
 		return n == nil || n.Content(PlaceNamed(c.data.id)) != ContentMissing
