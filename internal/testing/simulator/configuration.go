@@ -5,7 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 const (
@@ -92,6 +95,19 @@ func (r *Run) declareSuccessor(lost, successor *host) {
 	r.setAttribute(header, "address", fmt.Sprintf("%q", successor.address))
 	r.setAttribute(header, "replaces", fmt.Sprintf("[%q]", lost.name))
 	r.setAttribute("cluster", "prune_nodes", "true")
+}
+
+// declareFormerName declares that the host which has replaced a lost one, perhaps after others, takes its place.
+func (r *Run) declareFormerName(lost string) {
+	isSuccessor := func(h *host) bool { return strings.HasPrefix(h.name, lost+"b") }
+	if h := lists.Find(r.hosts, isSuccessor); h != nil {
+		var formerNames []string
+		for name := h.name; strings.HasSuffix(name, "b"); {
+			name = strings.TrimSuffix(name, "b")
+			formerNames = append(formerNames, strconv.Quote(name))
+		}
+		r.setAttribute(nodeHeader(h.name), "replaces", "["+strings.Join(formerNames, ", ")+"]")
+	}
 }
 
 func (r *Run) declareAvailability(h *host, availability string) {

@@ -61,6 +61,8 @@ var serviceEvents = []event{
 	{usage: "remove SERVICE", weight: 1, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true
 		r.docker("service rm " + a.service.name)
+		// Without the service's containers, nothing shows who has written to a directory. status only has a note then.
+		a.service.wasReported = a.service.wasReported || a.service.kind == kindBind && len(a.service.diverged) > 0
 	}},
 	{usage: "delete SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: hasVolume, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true

@@ -133,7 +133,8 @@ func (r *Run) checkApply(p *savedPlan, result Result) {
 	isComplete := r.manager() != nil && !slices.ContainsFunc(r.services, func(s *service) bool {
 		isInTrouble := func(f document.Forecast) bool { return f.Name == s.name && f.Outcome.IsTrouble() }
 		isDownAsAnnounced := len(r.tasksOf(s)) == 0 && slices.ContainsFunc(p.Applications, isInTrouble) // at the backup's scale
-		return r.isDown(s) || isDownAsAnnounced || r.dataProblem(s) != "" || s.isAfresh && !s.isKnown
+		mayBeFormerService := s.isAfresh && len(s.backedUp) == 0
+		return r.isDown(s) || isDownAsAnnounced || r.dataProblem(s) != "" || mayBeFormerService
 	})
 	if p.Recovery != nil && p != r.saved && isComplete && len(without(r.harms, []string{"wipe-managers", "reinstall"})) == 0 {
 		r.report(FalseAlarm, r.mentionedIn(alarm), "recovery", "a complete recovery fails: "+alarm)

@@ -123,7 +123,13 @@ func (c *Cluster) Reinstall(name string) {
 // WipeSwarmDirectory removes a host's swarm state, and restarts its engine. Its volumes stay.
 func (c *Cluster) WipeSwarmDirectory(name string) {
 	defer c.lock()()
-	c.host(name).leave()
+	m := c.host(name)
+	for _, o := range m.containers {
+		if o.taskID() != "" {
+			m.stopContainer(o)
+		}
+	}
+	m.node = nodeState{}
 }
 
 // SetHostname changes the name that a host reports. The cluster's methods still take its first name.
