@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -82,11 +84,13 @@ func awaited(sw *state.Swarm, part string) bool {
 // restores tells of restores of data that were cut, with which a plan goes on: their
 // services have no tasks. Those with which none can go on are goals of the plan.
 func (j *judge) restores() {
-	if len(j.cluster.PendingRestores()) == 0 { // the plan for an empty host resumes services, too
-		return
-	}
+	pending := lists.Map(j.cluster.PendingRestores(), func(r *cluster.PendingRestore) string { return r.ID })
+	isPending := func(id string) bool { return slices.Contains(pending, id) }
 	for _, s := range j.plan.Steps {
-		if r := s.DataRestore; r != nil && s.Kind == plan.Resume && !s.OfRecovery() && j.plan.Recovery == nil {
+		r := s.DataRestore
+		// The plan for an empty host resumes services, too.
+		endsPending := r != nil && s.Kind == plan.Resume && (isPending(r.ID) || slices.ContainsFunc(r.InPlaceOf, isPending))
+		if endsPending && !s.OfRecovery() && j.plan.Recovery == nil {
 			who := "Services wait for it"
 			if len(r.Services) > 0 {
 				who = "These services wait for it: " + strings.Join(r.Services, ", ")

@@ -171,6 +171,9 @@ func (b objectData) replaceConstraints(o *objectMade, constraints []string, home
 // from there.
 func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 	for _, o := range slices.Concat(b.made, b.updated) {
+		if o.Kind != "service" {
+			continue
+		}
 		for _, h := range b.Cluster.Homes().OfService(o.Name) {
 			if slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == h.ID }) {
 				continue
