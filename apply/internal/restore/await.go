@@ -270,7 +270,13 @@ func (r *Room) restoreComplaints() (list []journal.Record) {
 }
 
 func complaintTexts(list []journal.Record) []string {
-	return lists.AppendNew(nil, lists.Map(list, func(c journal.Record) string { return sentenceOrCommand(words.Capital(c.Text)) })...)
+	return lists.AppendNew(nil, lists.Map(list, func(c journal.Record) string {
+		firstWord, _, _ := strings.Cut(c.Text, " ")
+		if isSourceID := strings.Contains(firstWord, "."); isSourceID {
+			return sentenceOrCommand(c.Text)
+		}
+		return sentenceOrCommand(words.Capital(c.Text))
+	})...)
 }
 
 // sentenceOrCommand ends a text with a full stop, unless it ends with a command: that would be copied with it.

@@ -160,7 +160,11 @@ func withoutData(strays []health.Finding) string {
 }
 
 func subjects(list []health.Finding) string {
-	return words.Few(lists.Map(list, health.Finding.Subject), 8)
+	names := lists.Map(list, health.Finding.Subject)
+	for i := 1; i < len(names); i++ {
+		names[i] = health.MidSentence(names[i])
+	}
+	return words.Few(names, 8)
 }
 
 // showTroubles writes the findings that fail an apply, each with its ways out.

@@ -38,6 +38,9 @@ func Stake(p *plan.Plan, approvals []string) string {
 	if isOntoEmptyHosts(p, approvals) {
 		return "This plan restores a backup onto hosts that are in no swarm"
 	}
+	if slices.Equal(approvals, []string{diag.OlderCopyUsed}) {
+		return "This plan restores an older copy, which lacks later work"
+	}
 	return "This plan destroys something"
 }
 

@@ -50,7 +50,7 @@ func applyEnd(p *plan.Plan) string {
 		reasons = append(reasons, words.Count(n, "goal is", "goals are")+" not reached")
 	}
 	if failing := lists.Filter(p.Troubles, func(t document.Trouble) bool { return t.Fails }); len(failing) > 0 {
-		names := lists.Map(failing, func(t document.Trouble) string { return t.Name })
+		names := lists.Map(failing, func(t document.Trouble) string { return health.MidSentence(t.Name) })
 		mayComeUp := func(t document.Trouble) bool {
 			return t.State == string(health.Starting) || t.State == string(health.Crashes)
 		}

@@ -131,7 +131,17 @@ func (f Finding) Subject() string {
 	if f.Node != "" {
 		return f.Name + " on " + f.Node
 	}
-	return cmp.Or(f.Name, "The restore")
+	return cmp.Or(f.Name, restoreSubject)
+}
+
+const restoreSubject = "The restore"
+
+// MidSentence returns a finding's subject as it is written after the first word of a sentence.
+func MidSentence(subject string) string {
+	if subject == restoreSubject {
+		return strings.ToLower(subject)
+	}
+	return subject
 }
 
 // Standing says in a clause without its subject how many replicas run.
