@@ -196,17 +196,27 @@ func (c *Cluster) homesOfSource(d *Source) Homes {
 		return c.Homes().OfService(d.Dump.Service)
 	}
 	id := d.Kind + "." + state.SourceName(cmp.Or(d.Volume, d.Path), "")
-	isOnNode := func(o state.HomeDirectory) bool { return o.Node == d.Node }
+	isRead := func(o state.HomeDirectory) bool { return c.reads(d, id, o) }
 	return lists.Filter(c.Homes(), func(h Home) bool {
-		return h.ID == id && c.Application(h.Service) != nil && slices.ContainsFunc(h.Directories, isOnNode)
+		return h.ID == id && c.Application(h.Service) != nil && slices.ContainsFunc(h.Directories, isRead)
 	})
+}
+
+// reads reports whether a source reads a home's directory. A share that has replaced the directory is the same on
+// every node.
+func (c *Cluster) reads(d *Source, id string, directory state.HomeDirectory) bool {
+	if directory.Node == d.Node {
+		return true
+	}
+	share := c.Node(directory.Node).shareOf(id)
+	return directory.Fault.IsOtherDirectory() && share != "" && share == c.Node(d.Node).shareOf(id)
 }
 
 // DirectoryFault returns why the directory of a source is not its service's data, or "".
 func (c *Cluster) DirectoryFault(d *Source) state.DirectoryFault {
 	for _, h := range c.homesOfSource(d) {
 		for _, faulty := range h.Faults() {
-			if faulty.Node == d.Node && d.Dump == nil {
+			if d.Dump == nil && c.reads(d, h.ID, faulty) {
 				return faulty.Fault
 			}
 		}

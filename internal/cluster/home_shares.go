@@ -34,7 +34,7 @@ func (c *directoryCheck) checkShare() (isShare bool) {
 	h, id := c.home, c.data.id
 	hasShare := func(host state.HomeHost) bool { return c.NodeAt(host).shareOf(id) != "" }
 	isMounted := slices.ContainsFunc(slices.Concat(h.Hosts, c.data.assigned), hasShare)
-	if !isMounted && !h.IsShare() {
+	if !isMounted && !h.IsShare() || c.isOnOtherShare() {
 		return false
 	}
 	var list []state.HomeDirectory
@@ -50,6 +50,22 @@ func (c *directoryCheck) checkShare() (isShare bool) {
 	return true
 }
 
+// isOnOtherShare reports whether the home is a local directory, and the service has gone to a node on which that path
+// is a share without the backed-up files. The service is then away, as on any other node.
+func (c *directoryCheck) isOnOtherShare() bool {
+	h, id := c.home, c.data.id
+	isLocal := len(h.Hosts) > 0 && len(h.Directories) > 0 && !h.IsShare()
+	lacksFiles := func(host state.HomeHost) bool {
+		n := c.NodeAt(host)
+		if n.shareOf(id) == "" {
+			return false
+		}
+		return c.hasBackedUpFiles(id, n.Host.Storage.Directory(id).Files, c.NewestCopy(id, isGoodCopy)) != state.Present
+	}
+	isDecided := c.isGivenUp || len(c.restored) > 0
+	return isLocal && !isDecided && slices.ContainsFunc(without(c.data.assigned, h.Hosts), lacksFiles)
+}
+
 func (c *directoryCheck) checkShareOn(n *Node) state.HomeDirectory {
 	id, entry := c.data.id, c.recordedOn(n.Declared.Name)
 	now, wasShare := n.Host.Storage.Directory(id), entry.Identity.Share != ""
@@ -57,8 +73,9 @@ func (c *directoryCheck) checkShareOn(n *Node) state.HomeDirectory {
 	isUnidentifiedLocal := now != nil && now.Identity.IsZero() && !wasShare
 	switch {
 	case !c.isAmong(n, c.data.assigned):
-		if entry.Fault = ""; entry.Identity.IsZero() {
-			entry.Identity.Share = n.shareOf(id)
+		// An approval is for the data that the tasks have, so a local directory elsewhere has to be compared again.
+		if entry.Fault = ""; entry.Identity.IsZero() || c.isGivenUp && !wasShare {
+			entry.Identity = state.DirectoryIdentity{Share: n.shareOf(id)}
 		}
 	case now == nil:
 		if wasShare && n.Content(PlaceNamed(id)) == ContentMissing && !c.hasMountedShareAbove(n) {

@@ -111,7 +111,8 @@ func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
 	}
 	isShared := func(host state.HomeHost) bool { return f.isShared(d, f.NodeAt(host)) }
 	isUnplaced := recorded == nil && len(before.Hosts) == 0
-	if isUnplaced || d.isPerNode || slices.ContainsFunc(slices.Concat(before.Hosts, d.assigned), isShared) || f.areExcluded(d, before.Hosts) {
+	isOnSharedStorage := slices.ContainsFunc(slices.Concat(before.Hosts, d.assigned), isShared) && !check.isOnOtherShare()
+	if isUnplaced || d.isPerNode || isOnSharedStorage || f.areExcluded(d, before.Hosts) {
 		return h, false
 	}
 	check.followRedeployment()
