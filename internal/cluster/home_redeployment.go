@@ -53,13 +53,16 @@ func (c *directoryCheck) belongsToDeployment(n *Node) bool {
 	return bornAt.After(createdAt.Add(-preparationTime)) && bornAt.Before(createdAt.Add(firstStartTime))
 }
 
-// deployedOn returns the hosts on which the service runs. For a service without tasks, it returns those on which
-// the service's deployment has created a volume.
+// deployedOn returns the hosts on which the service runs. If it runs nowhere, as after a crash or at 0 replicas, that
+// is the only host on which its deployment has created the volume.
 func (c *directoryCheck) deployedOn() []state.HomeHost {
-	if len(c.data.assigned) > 0 || PlaceNamed(c.data.id).Volume == "" {
+	if len(c.data.running) > 0 || PlaceNamed(c.data.id).Volume == "" {
 		return c.data.running
 	}
-	return lists.Map(lists.Filter(c.Nodes, c.belongsToDeployment), hostOf)
+	if holders := lists.Filter(c.Nodes, c.belongsToDeployment); len(holders) == 1 {
+		return []state.HomeHost{hostOf(holders[0])}
+	}
+	return nil
 }
 
 // followRedeployment gives a new home to a service that was removed with its data, and deployed again on other nodes.

@@ -179,6 +179,10 @@ func (f *homeFinder) followTasks(h *Home, d serviceData, isGivenUp bool) {
 	case isScaledDown:
 		h.Hosts, h.Spares = without(h.Hosts, unused), lists.AppendNew(h.Spares, unused...)
 	case isGivenUp:
+		if len(d.running) == 0 { // a task that keeps crashing has a copy, too
+			hasCopy := func(host state.HomeHost) bool { return f.NodeAt(host) != nil && f.NodeAt(host).hasOwnFiles(d.id) }
+			away = lists.Filter(without(d.assigned, h.Hosts), hasCopy)
+		}
 		losers := lists.Filter(unused, func(host state.HomeHost) bool { return f.isGone(host) || len(away) > 0 && (allRun || !hasCopyEach) })
 		h.IsAccepted = h.IsAccepted || len(away)+len(losers) > 0
 		h.replace(losers, away...)
