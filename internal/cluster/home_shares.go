@@ -73,9 +73,13 @@ func (c *directoryCheck) checkShareOn(n *Node) state.HomeDirectory {
 	isUnidentifiedLocal := now != nil && now.Identity.IsZero() && !wasShare
 	switch {
 	case !c.isAmong(n, c.data.assigned):
+		hasStrayWrites := wasShare && c.hasWrittenToMountPoint(n)
 		// An approval is for the data that the tasks have, so a local directory elsewhere has to be compared again.
-		if entry.Fault = ""; entry.Identity.IsZero() || c.isGivenUp && !wasShare {
+		isForgotten := c.isGivenUp && (!wasShare || hasStrayWrites)
+		if entry.Fault = ""; entry.Identity.IsZero() || isForgotten {
 			entry.Identity = state.DirectoryIdentity{Share: n.shareOf(id)}
+		} else if hasStrayWrites {
+			entry.Fault = state.DirectoryNotMounted
 		}
 	case now == nil:
 		if wasShare && n.Content(PlaceNamed(id)) == ContentMissing && !c.hasMountedShareAbove(n) {
@@ -98,6 +102,12 @@ func (c *directoryCheck) checkShareOn(n *Node) state.HomeDirectory {
 		}
 	}
 	return entry
+}
+
+// hasWrittenToMountPoint reports whether a node without the share has files in its place, and a container of the service.
+func (c *directoryCheck) hasWrittenToMountPoint(n *Node) bool {
+	isOwn := func(o state.LocalContainer) bool { return o.Service == c.data.service.Name }
+	return n.hasOwnFiles(c.data.id) && slices.ContainsFunc(n.containersMounting(PlaceNamed(c.data.id)), isOwn)
 }
 
 // hasMountedShareAbove reports whether the missing directory of the data would lie on a share.

@@ -53,6 +53,19 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 	return stray, false
 }
 
+// mountedLateOn returns the IDs of the data that were mounted after the service's tasks on some nodes had started.
+func (s *service) mountedLateOn(nodes []string) (ids []string) {
+	isLate := func(d state.HomeDirectory) bool {
+		return d.Fault == state.DirectoryMountedLate && slices.Contains(nodes, d.Node)
+	}
+	for _, h := range s.homes() {
+		if slices.ContainsFunc(h.Directories, isLate) {
+			ids = append(ids, h.ID)
+		}
+	}
+	return ids
+}
+
 // baseline is the copy whose files some data lack. The copy is nil if the repository can't be read.
 type baseline struct {
 	id   string

@@ -37,7 +37,9 @@ type Result struct {
 	IsLeftBehind bool
 	// IsVolatile reports that some of them end with its container.
 	IsVolatile bool
-	Tie        state.Home // its tie in the end
+	// LosesWrites reports that the service leaves a node on which only its container has what it has written.
+	LosesWrites bool
+	Tie         state.Home // its tie in the end
 
 	service *service
 	ways    []string // all choices of a service without its data
@@ -306,6 +308,10 @@ func (r *Result) placed(before, after []*Node, replicas []*task) {
 		if len(r.Data) > 0 {
 			r.Text += fmt.Sprintf(" It leaves %s there.", words.Some(r.Data))
 		}
+	case len(s.mountedLateOn(left)) > 0:
+		r.Outcome, r.LosesWrites = document.Restarts, true
+		r.Text = fmt.Sprintf("leaves %s, and restarts on %s without what it has written to %s before that was mounted.",
+			words.Some(left), s.onNodes(r.After), words.Some(s.mountedLateOn(left)))
 	case len(left) > 0:
 		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("leaves %s, and restarts on %s with nothing to lose.", words.Some(left), s.onNodes(r.After))
 	case s.isRestarted && len(before) > 0:

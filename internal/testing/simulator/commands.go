@@ -178,6 +178,8 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 		isOwn := func(e document.Ending) bool { return e.Service == s.name && e.Running }
 		s.wasReported = s.wasReported || slices.ContainsFunc(p.Recovery.Containers, isOwn)
 	}
+	dropsWrites := func(h plan.Hazard) bool { return mentions(h.Text, s.name) && strings.Contains(h.Remedy, "docker cp") }
+	s.wasReported = s.wasReported || s.kind == kindShare && slices.ContainsFunc(p.Hazards, dropsWrites)
 	// Writes that died with their host, and that no backup has, are given up by a recovery or an approved empty start.
 	if p.Recovery != nil && r.backsUpData || startsWithoutData(p.Plan, s) {
 		s.acknowledged = without(s.acknowledged, without(r.destroyed, s.backedUp))

@@ -121,8 +121,8 @@ func (r *Run) mountShare(h *host) {
 	h.lacksShare = false
 	r.backend.SetShareMounted(h.name, true)
 	for _, s := range r.services {
-		if s.kind == kindShare && len(r.tasksOf(s)) == 0 { // the mount hides these writes, and no task shows them
-			s.diverged = nil
+		if s.kind == kindShare { // the mount hides the writes that no task shows
+			s.diverged = intersection(s.diverged, slices.Concat(lists.Map(r.tasksOf(s), Task.writes)...))
 		}
 	}
 }

@@ -57,12 +57,16 @@ func (p *Planner) Forecast() {
 
 // raiseRisk marks the step that leaves a service without a node. One that parts it from its data needs an approval.
 func (p *Planner) raiseRisk(r forecast.Result) {
-	if !r.IsChanged || !r.Outcome.IsTrouble() || r.Step == 0 {
+	if !r.IsChanged || !r.Outcome.IsTrouble() && !r.LosesWrites || r.Step == 0 {
 		return
 	}
 	step := &p.Plan.Steps[r.Step-1]
 	switch {
 	case !step.Shapes() && !step.OfRecovery(): // a restore has its own approvals
+	case r.LosesWrites:
+		step.Risk = document.Destructive
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step,
+			Text: r.Name + " " + r.Text, Remedy: "Save those files with docker cp, and then approve this code."})
 	case r.Outcome == document.WithoutData:
 		step.Risk, p.Plan.GivenUp = document.Destructive, append(p.Plan.GivenUp, r.Data...)
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step, Text: r.Name + " " + r.Text, Remedy: "If it is to start empty, approve this code."})
