@@ -55,12 +55,13 @@ func (c *directoryCheck) checkShare() (isShare bool) {
 func (c *directoryCheck) isOnOtherShare() bool {
 	h, id := c.home, c.data.id
 	isLocal := len(h.Hosts) > 0 && len(h.Directories) > 0 && !h.IsShare()
+	isOfHome := func(held *state.BackupData) bool { return isGoodCopy(held) && !held.Shared }
 	lacksFiles := func(host state.HomeHost) bool {
 		n := c.NodeAt(host)
 		if n.shareOf(id) == "" {
 			return false
 		}
-		return c.hasBackedUpFiles(id, n.Host.Storage.Directory(id).Files, c.NewestCopy(id, isGoodCopy)) != state.Present
+		return c.hasBackedUpFiles(id, n.Host.Storage.Directory(id).Files, c.NewestCopy(id, isOfHome)) != state.Present
 	}
 	isDecided := c.isGivenUp || len(c.restored) > 0
 	return isLocal && !isDecided && slices.ContainsFunc(without(c.data.assigned, h.Hosts), lacksFiles)
@@ -106,8 +107,7 @@ func (c *directoryCheck) checkShareOn(n *Node) state.HomeDirectory {
 
 // hasWrittenToMountPoint reports whether a node without the share has files in its place, and a container of the service.
 func (c *directoryCheck) hasWrittenToMountPoint(n *Node) bool {
-	isOwn := func(o state.LocalContainer) bool { return o.Service == c.data.service.Name }
-	return n.hasOwnFiles(c.data.id) && slices.ContainsFunc(n.containersMounting(PlaceNamed(c.data.id)), isOwn)
+	return n.hasOwnFiles(c.data.id) && n.hasRun(c.data)
 }
 
 // hasMountedShareAbove reports whether the missing directory of the data would lie on a share.

@@ -59,8 +59,14 @@ func (f *homeFinder) isOnlyWriter(d serviceData, n *Node) bool {
 	hasOtherUsers := len(users) > 0 || slices.ContainsFunc(f.Observed.Swarm.Applications, func(o state.Application) bool {
 		return o.Name != d.service.Name && place.isMountedBy(&o)
 	})
-	hasRun := slices.ContainsFunc(slices.Concat(users, writersOf(n.Host.Storage.EarlierTasks, place)), isOwn)
-	return hasRun || place.Volume != "" && !hasOtherUsers
+	return n.hasRun(d) || place.Volume != "" && !hasOtherUsers
+}
+
+// hasRun reports whether a container shows that a service has run on the node with some data. The node was observed.
+func (n *Node) hasRun(d serviceData) bool {
+	containers := slices.Concat(n.Host.Storage.Containers, n.Host.Storage.EarlierTasks)
+	isOwn := func(o state.LocalContainer) bool { return o.Service == d.service.Name }
+	return slices.ContainsFunc(writersOf(containers, PlaceNamed(d.id)), isOwn)
 }
 
 // containersMounting returns the node's containers, stopped ones too, that may write to a volume or directory.

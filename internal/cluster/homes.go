@@ -152,8 +152,9 @@ func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.Data
 	isRecreated := !before.ServiceCreatedAt.IsZero() && d.service.CreatedAt.After(before.ServiceCreatedAt)
 	hasReturnedByChance := isRecreated && before.IsUndecided && len(h.Away) == 0
 	// The command that sends the service back names only the node on which it is now.
-	hasMovedOn := before.IsUndecided && len(h.Away) > 0 && len(before.Others) > 0 &&
-		slices.Contains(without(h.Others, h.Away), before.Others[0])
+	lastOn := slices.Concat(h.Away, left)
+	hasMovedOn := before.IsUndecided && len(lastOn) > 0 && len(before.Others) > 0 &&
+		slices.Contains(without(h.Others, lastOn), before.Others[0])
 	leavesWrites := len(written) > 0 || hasReturnedByChance || hasMovedOn
 	h.HasUnseenWrites = isOpen && (h.HasUnseenWrites || leavesWrites)
 	h.IsUndecided = h.HasUnseenWrites || isOpen && (h.IsUndecided || len(strays) > 0) && !isSentBack

@@ -22,7 +22,7 @@ func (f *finder) homesOf(kind, subject string) []Home {
 func (f *finder) markHomes() {
 	for key, s := range f.sources {
 		homes := f.homesOf(s.Kind, s.Subject)
-		if len(homes) == 0 || s.Shared {
+		if len(homes) == 0 || s.Shared && !s.inUse { // a share in use may be another copy than a local home
 			continue
 		}
 		n := f.node(s.Node)

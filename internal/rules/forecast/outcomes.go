@@ -107,6 +107,8 @@ func (s *service) result() Result {
 		return r
 	}
 	r.IsChanged = s.isRestarted || !slices.Equal(before, after)
+	mountedLate := s.mountedLateOn(lists.Filter(r.Before, func(name string) bool { return !slices.Contains(r.After, name) }))
+	r.LosesWrites = len(mountedLate) > 0
 	parted := lists.Filter(replicas, func(t *task) bool { return len(t.strays) > 0 })
 	restores := lists.Filter(s.restores(), func(o restored) bool {
 		d := o.step.DataRestore
@@ -130,6 +132,9 @@ func (s *service) result() Result {
 	}
 	if gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) }); len(gained) > 0 {
 		r.Unjudged = s.unjudged(gained)
+	}
+	if r.LosesWrites && r.Outcome != "" {
+		r.Text += " It loses what it has written to " + words.Some(mountedLate) + ", which was mounted after its start."
 	}
 	if r.IsChanged && s.isUpdating() {
 		r.Unjudged = append(r.Unjudged, "its update that is under way")
@@ -308,12 +313,12 @@ func (r *Result) placed(before, after []*Node, replicas []*task) {
 		if len(r.Data) > 0 {
 			r.Text += fmt.Sprintf(" It leaves %s there.", words.Some(r.Data))
 		}
-	case len(s.mountedLateOn(left)) > 0:
-		r.Outcome, r.LosesWrites = document.Restarts, true
-		r.Text = fmt.Sprintf("leaves %s, and restarts on %s without what it has written to %s before that was mounted.",
-			words.Some(left), s.onNodes(r.After), words.Some(s.mountedLateOn(left)))
 	case len(left) > 0:
-		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("leaves %s, and restarts on %s with nothing to lose.", words.Some(left), s.onNodes(r.After))
+		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("leaves %s, and restarts on %s", words.Some(left), s.onNodes(r.After))
+		if !r.LosesWrites {
+			r.Text += " with nothing to lose"
+		}
+		r.Text += "."
 	case s.isRestarted && len(before) > 0:
 		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("restarts on %s.", s.onNodes(r.After))
 	default:

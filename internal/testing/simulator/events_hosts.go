@@ -2,6 +2,7 @@ package simulator
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -118,11 +119,13 @@ func (r *Run) provision(h *host) {
 
 // mountShare mounts the share late. Running tasks keep the bare mount point.
 func (r *Run) mountShare(h *host) {
+	covered := lists.Map(r.backend.Files(h.name), path.Base)
 	h.lacksShare = false
 	r.backend.SetShareMounted(h.name, true)
 	for _, s := range r.services {
-		if s.kind == kindShare { // the mount hides the writes that no task shows
-			s.diverged = intersection(s.diverged, slices.Concat(lists.Map(r.tasksOf(s), Task.writes)...))
+		if s.kind == kindShare { // the mount hides the host's writes, unless a task shows them
+			shown := slices.Concat(lists.Map(r.tasksOf(s), Task.writes)...)
+			s.diverged = without(s.diverged, without(covered, shown))
 		}
 	}
 }

@@ -93,13 +93,16 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 // copiesToCompare returns the backed-up copies with which package cluster may have to compare a directory.
 func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isInUse bool) []*state.BackupData {
 	hasHome, isRecorded, differs := false, false, false
-	isShareInUse := d.Identity.Share != "" && isInUse
+	isHere := func(t state.PlannedTask) bool { return t.NodeID != "" && h.IsNode(t.NodeID) }
 	for _, home := range s.Swarm.Homes {
 		if home.ID != d.ID {
 			continue
 		}
 		hasHome = hasHome || len(home.Directories) > 0
-		differs = differs || isShareInUse && len(home.Directories) > 0 && !home.IsShare()
+		if followsLocal := d.Identity.Share != "" && len(home.Directories) > 0 && !home.IsShare(); followsLocal {
+			service := s.Swarm.Application(home.Service)
+			differs = differs || service != nil && slices.ContainsFunc(service.Tasks, isHere)
+		}
 		for _, recorded := range home.Directories {
 			isRecorded = isRecorded || recorded.Node == h.Name
 			differs = differs || recorded.Node == h.Name && !recorded.Identity.Equal(d.Identity)

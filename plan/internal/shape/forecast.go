@@ -63,7 +63,7 @@ func (p *Planner) raiseRisk(r forecast.Result) {
 	step := &p.Plan.Steps[r.Step-1]
 	switch {
 	case !step.Shapes() && !step.OfRecovery(): // a restore has its own approvals
-	case r.LosesWrites:
+	case r.LosesWrites && r.Outcome != document.WithoutData:
 		step.Risk = document.Destructive
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step,
 			Text: r.Name + " " + r.Text, Remedy: "Save those files with docker cp, and then approve this code."})
