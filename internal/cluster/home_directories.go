@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -58,7 +59,7 @@ func (c *directoryCheck) checkHosts() {
 // check returns the record of a node's directory. An entry stays as it is for as long as nothing else is known.
 func (c *directoryCheck) check(n *Node, entry state.HomeDirectory) state.HomeDirectory {
 	now := n.Host.Storage.Directory(c.data.id)
-	isRestored := slices.Contains(c.restored, n)
+	isRestored := slices.Contains(c.restored, n) && c.isRestoredInEpoch(n)
 	switch {
 	case isRestored && (now == nil || now.Identity.IsZero()):
 		return state.HomeDirectory{Node: entry.Node}
@@ -170,7 +171,14 @@ func (c *directoryCheck) isNewerThanBackup(n *Node) bool {
 	}
 	takenAt := newest.Held.TakenAt
 	isGivenUp := c.home.IsAccepted || c.home.AcceptedAt.After(takenAt) || c.home.RenewedAt.After(takenAt)
-	return !isGivenUp && !c.isRestoredSince(c.data, n, takenAt)
+	isRestored := c.isRestoredSince(c.data, n, takenAt) && c.isRestoredInEpoch(n)
+	return !isGivenUp && !isRestored
+}
+
+// isRestoredInEpoch reports whether a node has got the data from a backup in or after the swarm's last recovery. An
+// earlier restore says nothing about the directory that is there now, since the record of its directory is lost.
+func (c *directoryCheck) isRestoredInEpoch(n *Node) bool {
+	return c.isRestoredSince(c.data, n, lineage.BegunAt(c.Observed.Swarm.Epoch))
 }
 
 // hasSuspectCopy reports whether the newest copy of some data is suspect.
