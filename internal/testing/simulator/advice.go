@@ -133,11 +133,19 @@ func (r *Run) followRemedies(problems []finding, tried map[subject][]string) {
 		return
 	}
 	before := r.storedWrites()
+	if left := leftWritesPattern(command).FindStringSubmatch(f.Remedy); left != nil && about.service != nil {
+		r.giveUpWritesOn(about.service, left[1])
+	}
 	r.follow(command)
 	r.settle()
 	if lost := without(before, r.storedWrites()); len(lost) > 0 {
 		r.report(UnsafeAdvice, about.service, "loss", fmt.Sprintf("%q has destroyed the only copy of %s", command, lost[0]))
 	}
+}
+
+// leftWritesPattern matches the advice for a command if that names a host whose writes the command leaves behind.
+func leftWritesPattern(command string) *regexp.Regexp {
+	return regexp.MustCompile(`leaves its newer writes on (\w+), on a manager:\s+` + regexp.QuoteMeta(command))
 }
 
 func (r *Run) follow(command string) {

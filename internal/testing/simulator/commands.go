@@ -130,7 +130,7 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 			}
 		}
 	}
-	r.checkApply(p, result)
+	r.checkApply(p, result, tasks)
 	if result.Status == 0 {
 		isEnded := func(approved *plan.Plan) bool { return continuesOthers || approved == p.Plan }
 		p.hasSucceeded, r.unfinished = true, slices.DeleteFunc(r.unfinished, isEnded)
@@ -168,7 +168,7 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	}
 	leavesWrites := func(h plan.Hazard) bool { return strings.HasPrefix(h.Text, s.name+" leaves its newer writes") }
 	if left := lists.Find(p.Hazards, leavesWrites).Node; left != "" && result.Status == 0 {
-		s.acknowledged, s.wasReported = intersection(s.acknowledged, slices.Concat(r.storedWrites(left), s.backedUp)), true
+		r.giveUpWritesOn(s, left)
 	}
 	restoresDefinitions := func(approved *plan.Plan) bool { return approved.Recovery != nil || len(approved.Asked) > 0 }
 	if requested != "" || slices.ContainsFunc(r.unfinished, restoresDefinitions) {

@@ -181,7 +181,11 @@ func canDeployAfresh(r *Run, a arguments) bool {
 			holders++
 		}
 	}
-	return hasVolume(r, a) && takesTasks(r, a) && len(r.harms) == 0 && holders == 1
+	if !hasVolume(r, a) || !takesTasks(r, a) || len(r.harms) > 0 || holders != 1 {
+		return false
+	}
+	isElsewhere := r.tasksOf(a.service)[0].Host != a.host.name
+	return !isElsewhere || r.backend.Docker(a.host.name, "volume", "inspect", a.service.volume()) != nil
 }
 
 // migrateDisk gives a service a new volume on the same host, with the same files.

@@ -103,7 +103,16 @@ func (r *Run) isPrecaution(f finding) bool {
 	return strings.Contains(f.Text, "can leave its data") || strings.Contains(f.Text, "start-first")
 }
 
-func (r *Run) checkApply(p *savedPlan, result Result) {
+// hasLeftWrites reports whether a service runs on another host than before, without the writes that it had there.
+func (r *Run) hasLeftWrites(s *service, before []Task) bool {
+	return slices.ContainsFunc(before, func(was Task) bool {
+		lacksWrites := func(t Task) bool { return t.Host != was.Host && len(without(was.writes(), t.Files)) > 0 }
+		return was.Service == s.name && s.isDurable() && slices.ContainsFunc(r.tasksOf(s), lacksWrites)
+	})
+}
+
+// checkApply checks the result of a plan, given the tasks from before it.
+func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 	alarm := cmp.Or(result.Stderr, result.Stdout)
 	if result.Status == 0 {
 		r.checkSuccess("apply")
@@ -134,7 +143,8 @@ func (r *Run) checkApply(p *savedPlan, result Result) {
 		isInTrouble := func(f document.Forecast) bool { return f.Name == s.name && f.Outcome.IsTrouble() }
 		isDownAsAnnounced := len(r.tasksOf(s)) == 0 && slices.ContainsFunc(p.Applications, isInTrouble) // at the backup's scale
 		mayBeFormerService := s.isAfresh && len(s.backedUp) == 0
-		return r.isDown(s) || isDownAsAnnounced || r.dataProblem(s) != "" || mayBeFormerService
+		isDown := r.isDown(s) || isDownAsAnnounced || s.isBroken && !s.isRemoved
+		return isDown || r.dataProblem(s) != "" || mayBeFormerService || r.hasLeftWrites(s, before)
 	})
 	if p.Recovery != nil && p != r.saved && isComplete && len(without(r.harms, []string{"wipe-managers", "reinstall"})) == 0 {
 		r.report(FalseAlarm, r.mentionedIn(alarm), "recovery", "a complete recovery fails: "+alarm)

@@ -216,6 +216,12 @@ func (r *Run) giveUpDeletedWrites(s *service) {
 	s.acknowledged = intersection(s.acknowledged, slices.Concat(r.storedWrites(), s.backedUp))
 }
 
+// giveUpWritesOn drops the acknowledged writes that only one host has, after the user was told that they stay there.
+func (r *Run) giveUpWritesOn(s *service, hostName string) {
+	s.acknowledged = intersection(s.acknowledged, slices.Concat(r.storedWrites(hostName), s.backedUp))
+	s.wasReported = true
+}
+
 // awaitsRestore reports whether a later command may continue an approved restore of a service's data.
 func (r *Run) awaitsRestore(s *service) bool {
 	return slices.ContainsFunc(r.unfinished, func(p *plan.Plan) bool { return replacesData(p, s) })

@@ -48,6 +48,10 @@ func (c *Cluster) Docker(hostName string, args ...string) error {
 	switch command {
 	case "volume create":
 		m.createVolume(operands[0], nil)
+	case "volume inspect":
+		if _, exists := m.volumes[operands[0]]; !exists {
+			return errors.New("no such volume")
+		}
 	case "volume rm":
 		return m.removeVolume(operands[0])
 	case "container prune":
