@@ -235,10 +235,14 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 // needsImage reports whether one of the hosts had an image, or a service can't run without it there. On
 // any other node the image would let a service start without its data.
 func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
+	waitsThere := func(t state.PlannedTask) bool { // no other node gets the task, and its image, before the delay is over
+		former := lists.Find(b.Nodes, func(o state.BackupNode) bool { return o.NodeID == t.NodeID })
+		return t.IsBetweenRuns && p.Cluster.Successor(former.Name, t.NodeID) == n
+	}
 	isBound := func(a *state.Application) bool {
 		takers := to.Takers(a)
 		hasOther := slices.ContainsFunc(takers, func(o data.TargetNode) bool { return !slices.Contains(to.Arriving, o.Declared) })
-		return a.Mode == state.ModeGlobal || !hasOther
+		return a.Mode == state.ModeGlobal || !hasOther || slices.ContainsFunc(a.Tasks, waitsThere)
 	}
 	hadIt := p.Cluster.Successor(held.Node, held.NodeID) == n || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
 		return c.Image == held.Image.Reference && p.Cluster.Successor(c.Node, c.NodeID) == n
