@@ -24,7 +24,9 @@ var serviceEvents = []event{
 	}},
 	{usage: "scale SERVICE 0|1|2", weight: 2, needsManager: true, requires: canScale, run: func(r *Run, a arguments) {
 		a.service.replicas, _ = strconv.Atoi(a.words[0]) // one of the choices
-		r.update(a.service, "--replicas "+a.words[0])
+		if r.update(a.service, "--replicas "+a.words[0]); a.service.replicas == 0 {
+			a.service.forgetContainers()
+		}
 	}},
 	{usage: "break SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: isRunning, run: func(r *Run, a arguments) {
 		a.service.isBroken = true
@@ -61,8 +63,7 @@ var serviceEvents = []event{
 	{usage: "remove SERVICE", weight: 1, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true
 		r.docker("service rm " + a.service.name)
-		// Without the service's containers, nothing shows who has written to a directory. status only has a note then.
-		a.service.wasReported = a.service.wasReported || a.service.kind == kindBind && len(a.service.diverged) > 0
+		a.service.forgetContainers()
 	}},
 	{usage: "delete SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: hasVolume, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true

@@ -48,6 +48,9 @@ func (r *Run) checkSuccess(command string) {
 		invariant = ClearedProblem
 	}
 	for _, s := range r.services {
+		if r.isSecondCopyOff(s) {
+			continue
+		}
 		if problem := r.dataProblem(s); problem != "" && r.backsUpData && s.isKnown {
 			r.report(invariant, s, r.causeOfProblem(s), command+" exits 0, but "+problem)
 		} else if len(r.tasksOf(s)) > 0 && s.isDurable() && !r.awaitsRestore(s) {
@@ -55,6 +58,17 @@ func (r *Run) checkSuccess(command string) {
 		}
 	}
 }
+
+// isSecondCopyOff reports whether a service's only problem is a copy on a host that is switched off. No command can
+// report that copy until the host is back.
+func (r *Run) isSecondCopyOff(s *service) bool {
+	if len(s.diverged) == 0 || !slices.ContainsFunc(r.hosts, func(h *host) bool { return h.isOff }) {
+		return false
+	}
+	return r.causeOfProblem(s) == unreportedCopy && len(intersection(s.diverged, r.storedWrites())) == 0
+}
+
+const unreportedCopy = "unreported-copy"
 
 func (r *Run) causeOfProblem(s *service) string {
 	for _, t := range r.tasksOf(s) {
@@ -65,7 +79,7 @@ func (r *Run) causeOfProblem(s *service) string {
 			return "undone-restore"
 		}
 	}
-	return "unreported-copy"
+	return unreportedCopy
 }
 
 var codePattern = regexp.MustCompile(`RQ\d+`)
@@ -135,7 +149,13 @@ func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 		isKept := f.Outcome == document.Waits || f.Outcome == document.WithoutData && len(f.After) == 1 && !getsData
 		return isKept && mentions(alarm, f.Name)
 	}
-	if r.event == "restore" && slices.ContainsFunc(p.Applications, isKeptFromData) {
+	staysDown := func(h plan.Hazard) bool { // it had no task before, and no node fulfils the restored constraints
+		s := r.mentionedIn(h.Text)
+		hadTask := slices.ContainsFunc(before, func(t Task) bool { return r.serviceOf(t) == s })
+		return s != nil && !hadTask && strings.Contains(h.Text, "will not start") && mentions(alarm, s.name)
+	}
+	isAnnounced := slices.ContainsFunc(p.Applications, isKeptFromData) || slices.ContainsFunc(p.Hazards, staysDown)
+	if r.event == "restore" && isAnnounced {
 		r.harm()
 	}
 	r.expectNoAlarm(result, alarm)
