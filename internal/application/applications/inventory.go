@@ -265,6 +265,8 @@ func (f *finder) sharedOnce() (list []*Source) {
 		if other.rank() > kept.rank() {
 			kept, other = other, kept
 		}
+		isNeededElsewhere := other.inUse && !other.IsLeftBehind
+		kept.IsLeftBehind = kept.IsLeftBehind && !isNeededElsewhere
 		kept.absorb(other)
 		kept.writers = lists.AppendNew(kept.writers, other.writers...)
 		for _, node := range other.sharers {

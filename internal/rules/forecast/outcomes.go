@@ -37,7 +37,7 @@ type Result struct {
 	IsLeftBehind bool
 	// IsVolatile reports that some of them end with its container.
 	IsVolatile bool
-	// LosesWrites reports that the service leaves a node on which only its container has what it has written.
+	// LosesWrites reports that the changes may end a task whose writes are only in its container.
 	LosesWrites bool
 	Tie         state.Home // its tie in the end
 
@@ -107,8 +107,8 @@ func (s *service) result() Result {
 		return r
 	}
 	r.IsChanged = s.isRestarted || !slices.Equal(before, after)
-	mountedLate := s.mountedLateOn(lists.Filter(r.Before, func(name string) bool { return !slices.Contains(r.After, name) }))
-	r.LosesWrites = len(mountedLate) > 0
+	mountedLate := s.mountedLateOn(r.Before)
+	r.LosesWrites = s.isRestarted && len(mountedLate) > 0
 	parted := lists.Filter(replicas, func(t *task) bool { return len(t.strays) > 0 })
 	restores := lists.Filter(s.restores(), func(o restored) bool {
 		d := o.step.DataRestore

@@ -101,7 +101,7 @@ func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isIn
 		hasHome = hasHome || len(home.Directories) > 0
 		if followsLocal := d.Identity.Share != "" && len(home.Directories) > 0 && !home.IsShare(); followsLocal {
 			service := s.Swarm.Application(home.Service)
-			differs = differs || service != nil && slices.ContainsFunc(service.Tasks, isHere)
+			differs = differs || isInUse || service != nil && slices.ContainsFunc(service.Tasks, isHere)
 		}
 		for _, recorded := range home.Directories {
 			isRecorded = isRecorded || recorded.Node == h.Name

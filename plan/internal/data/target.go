@@ -203,10 +203,11 @@ func (p *Places) usersNow(d Restored) (names []string) {
 	if v := storage.Volume(d.Place.Volume); v != nil {
 		device = v.Device
 	}
+	isShared := d.Held.Shared || cmp.Or(storage.Path(d.Place.Path), &state.LocalPath{}).Server != ""
 	for i := range p.Cluster.Observed.Swarm.Applications {
 		a := &p.Cluster.Observed.Swarm.Applications[i]
 		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
-		mayBeHere := d.Held.Shared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
+		mayBeHere := isShared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
 		hasBoundVolume := slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool { // which its spec may only name
 			return c.Service == a.Name && c.Running && mounts(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Place)
 		})
