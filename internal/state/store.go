@@ -17,6 +17,8 @@ type Store struct {
 type StoreNode struct {
 	Hostname string `json:"hostname,omitempty"`
 	Addr     string `json:"addr,omitempty"` // as the dispatcher saw it last
+	// IsInactive reports that it is drained or paused.
+	IsInactive bool `json:"is_inactive,omitempty"`
 }
 
 // StoreService is a service as a raft log holds it.

@@ -203,6 +203,7 @@ func (r *Run) migrateDisk(a arguments) {
 
 func (r *Run) moveByHand(a arguments) {
 	s, from := a.service, r.tasksOf(a.service)[0].Host
+	s.wasMovedByHand = true
 	r.update(s, "--replicas 0")
 	r.backend.Settle()
 	r.must(r.backend.Docker(a.host.name, "volume", "create", s.volume()))

@@ -34,6 +34,8 @@ type service struct {
 	isKnown bool
 	// isAfresh is set if it has replaced a service of its name and that one's data. A recovery may bring that one back.
 	isAfresh bool
+	// wasMovedByHand is set once it has two good copies. A recovery may find the choice between them still open.
+	wasMovedByHand bool
 
 	// acknowledged are the writes that every task must see.
 	acknowledged []string

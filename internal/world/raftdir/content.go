@@ -66,7 +66,7 @@ func savedBy(ctx context.Context, read func(context.Context, string) (*survivor,
 func content(all *api.StoreSnapshot) state.Store {
 	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}, Applications: applications(all, nil)}
 	for _, n := range all.Nodes {
-		node := state.StoreNode{Addr: n.Status.Addr}
+		node := state.StoreNode{Addr: n.Status.Addr, IsInactive: n.Spec.Availability != api.NodeAvailabilityActive}
 		if n.Description != nil {
 			node.Hostname = n.Description.Hostname
 		}

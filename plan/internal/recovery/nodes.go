@@ -118,7 +118,11 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 	}
 	for _, n := range p.Cluster.Nodes {
 		hasInheritedID := p.Plan.Move != nil && p.recoveredID(n, b) == b.NodeID
-		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && (isNew(n) || hasInheritedID) {
+		declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""
+		// The forecast counts on a node that is declared as active, also if the backup is from a time when it was drained.
+		wasInactive := store != nil && store.Nodes[p.recoveredID(n, b)].IsInactive
+		needsActivation := wasInactive && n.Declared.Availability == schema.AvailabilityActive
+		if declares && (isNew(n) || hasInheritedID) || needsActivation {
 			p.Add(n, document.Step{Kind: document.UpdateNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
 				Join:   &document.JoinAs{Role: n.Declared.Role, Labels: p.wantedLabels(n, p.recoveredID(n, b)), Availability: n.Declared.Availability},
 				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name)})
