@@ -118,11 +118,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 	}
 	for _, n := range p.Cluster.Nodes {
 		hasInheritedID := p.Plan.Move != nil && p.recoveredID(n, b) == b.NodeID
-		declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""
-		// The forecast counts on a node that is declared as active, also if the backup is from a time when it was drained.
-		wasInactive := store != nil && store.Nodes[p.recoveredID(n, b)].IsInactive
-		needsActivation := wasInactive && n.Declared.Availability == schema.AvailabilityActive
-		if declares && (isNew(n) || hasInheritedID) || needsActivation {
+		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && (isNew(n) || hasInheritedID) {
 			p.Add(n, document.Step{Kind: document.UpdateNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
 				Join:   &document.JoinAs{Role: n.Declared.Role, Labels: p.wantedLabels(n, p.recoveredID(n, b)), Availability: n.Declared.Availability},
 				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name)})
@@ -150,10 +146,10 @@ func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Ta
 		labels, areKnown := p.recoveredLabels(n, b, store)
 		entry := state.SwarmNode{ID: id, Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: labels}
 		node := data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: areKnown}
-		if cmp.Or(n.Declared.Availability, schema.AvailabilityActive) == schema.AvailabilityActive {
+		if availability := p.recoveredAvailability(n, id, store); availability == schema.AvailabilityActive {
 			d.Nodes = append(d.Nodes, node)
 		} else {
-			node.Availability = n.Declared.Availability
+			node.Availability = availability
 			d.Inactive = append(d.Inactive, node)
 		}
 	}
@@ -167,6 +163,20 @@ func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Ta
 		}
 	}
 	return d
+}
+
+// recoveredAvailability returns the availability of a node in the new cluster. A node that keeps its entry stays
+// drained if the store has it so, until the next apply.
+func (p *takeover) recoveredAvailability(n *cluster.Node, id string, store *state.Store) string {
+	setsAvailability := func(s document.Step) bool {
+		return s.Kind == document.UpdateNode && s.Node == n.Declared.Name && n.Declared.Availability != ""
+	}
+	declared := cmp.Or(n.Declared.Availability, schema.AvailabilityActive)
+	staysInactive := store != nil && store.Nodes[id].IsInactive && !slices.ContainsFunc(p.Plan.Steps, setsAvailability)
+	if staysInactive && declared == schema.AvailabilityActive {
+		return schema.AvailabilityDrain
+	}
+	return declared
 }
 
 // recoveredLabels returns the labels of a node in the new cluster: the declared and the needed ones, or those of the
