@@ -24,9 +24,7 @@ var serviceEvents = []event{
 	}},
 	{usage: "scale SERVICE 0|1|2", weight: 2, needsManager: true, requires: canScale, run: func(r *Run, a arguments) {
 		a.service.replicas, _ = strconv.Atoi(a.words[0]) // one of the choices
-		if r.update(a.service, "--replicas "+a.words[0]); a.service.replicas == 0 {
-			a.service.forgetContainers()
-		}
+		r.update(a.service, "--replicas "+a.words[0])
 	}},
 	{usage: "break SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: isRunning, run: func(r *Run, a arguments) {
 		a.service.isBroken = true
@@ -63,7 +61,6 @@ var serviceEvents = []event{
 	{usage: "remove SERVICE", weight: 1, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true
 		r.docker("service rm " + a.service.name)
-		a.service.forgetContainers()
 	}},
 	{usage: "delete SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: hasVolume, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true

@@ -59,12 +59,6 @@ func (s *service) shouldRun() bool {
 	return s.replicas > 0 && !s.isBroken && !s.isRemoved && s.kind != kindCron
 }
 
-// forgetContainers notes that the service's containers are removed. Nothing shows any more who has written to another
-// host's directory, so no alarm is expected for that copy.
-func (s *service) forgetContainers() {
-	s.wasReported = s.wasReported || s.volume() == "" && len(s.diverged) > 0
-}
-
 // volume returns the name of the service's volume, or "".
 func (s *service) volume() string {
 	switch s.kind {
