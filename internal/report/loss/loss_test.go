@@ -2,7 +2,9 @@ package loss_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -195,12 +197,30 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-func processorTime(t *testing.T) time.Duration {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+// processorTime returns how much of it some work takes.
+func processorTime(t *testing.T, work func() error) time.Duration {
+	t.Helper()
+	var before, after syscall.Rusage
+	runtime.GC()
+	err := errors.Join(syscall.Getrusage(syscall.RUSAGE_SELF, &before), work(), syscall.Getrusage(syscall.RUSAGE_SELF, &after))
+	if err != nil {
 		t.Fatal(err)
 	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	return time.Duration(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
+}
+
+// referenceTime returns the processor time of encoding and decoding an observation. It is a unit for other work, since
+// a slow or busy machine lengthens both.
+func referenceTime(t *testing.T, st *state.State) time.Duration {
+	t.Helper()
+	const rounds = 20
+	return processorTime(t, func() (err error) {
+		for range rounds {
+			text, encodeErr := json.Marshal(st)
+			err = errors.Join(err, encodeErr, json.Unmarshal(text, new(state.State)))
+		}
+		return err
+	}) / rounds
 }
 
 // TestFiftyNodes has a database of its own on each worker, and two days of hourly backups.
@@ -213,14 +233,18 @@ func TestFiftyNodes(t *testing.T) {
 		}
 	}
 	w.backUp(48)
-	began := processorTime(t)
-	table, err := loss.Of(w.Input, "")
-	if err != nil {
-		t.Fatal(err)
+	var table *loss.Table
+	spent := processorTime(t, func() (err error) {
+		table, err = loss.Of(w.Input, "")
+		return err
+	})
+	text, units := printed(table.Losses), spent/referenceTime(t, w.State)
+	t.Logf("%s of processor time, or %d units:\n%s", spent, units, text)
+	if strings.Count(text, "\n") > 23 || len(table.Losses) != 54 || strings.Contains(text, "refused") {
+		t.Error("want 54 losses with a way back, on one screen")
 	}
-	spent, text := processorTime(t)-began, printed(table.Losses)
-	t.Logf("%s of processor time:\n%s", spent, text)
-	if spent > 2*time.Second || strings.Count(text, "\n") > 23 || len(table.Losses) != 54 || strings.Contains(text, "refused") {
-		t.Error("want 54 losses with a way back, on one screen and in two seconds")
+	const mostUnits = 60 // about twice the usual figure
+	if units > mostUnits {
+		t.Errorf("want at most %d units", mostUnits)
 	}
 }
