@@ -118,6 +118,11 @@ type PlannedTask struct {
 	IsDelayed bool `json:"-"`
 	// IsBetweenRuns reports that it waits out a restart delay of a minute or more, after a task that ended with status 0.
 	IsBetweenRuns bool `json:"is_between_runs,omitempty"`
+	// WaitsSince is when the swarm made it, if it waits out a long restart delay. LastRunAt is then when the swarm made
+	// the last task that has run in its place, or zero if the swarm has forgotten that task.
+	WaitsSince, LastRunAt time.Time `json:"-"`
+	// HasLongRestartDelay reports that it runs, and that the next task would wait more than three minutes.
+	HasLongRestartDelay bool `json:"has_long_restart_delay,omitempty"`
 	// Restart is absent if the swarm always makes a next task in its place.
 	Restart RestartLimit `json:"restart,omitzero"`
 	// Image is the reference in its spec, if the service has another one by now.

@@ -53,7 +53,7 @@ type Forecast struct {
 	Replicas *Replicas `json:"replicas,omitempty"`
 	// Members is set, of a loss, if its store keeps members on other nodes. Wanted counts all, and Least those that stay.
 	Members *Replicas `json:"members,omitempty"`
-	// IsForced reports that requeen replaces all its tasks if its restart policy leaves it without one.
+	// IsForced reports that requeen replaces all its tasks if its restart policy leaves it without a running one.
 	IsForced bool `json:"is_forced,omitempty"`
 	// OldCopies are, of a loss, the nodes of After that have an old copy of its data.
 	OldCopies []string `json:"old_copies,omitempty"`

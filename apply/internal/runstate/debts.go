@@ -118,7 +118,7 @@ func (r *Run) plannedDebts() []state.Debt {
 		hasRunWithoutFinishing := a != nil && a.Ran() && a.Completed == 0
 		endsOnExitZero := a != nil && a.RestartCondition == "on-failure"
 		mayEndWithEngine := stopsEngine && r.Plan.MayForce(d.Name)
-		debts[i].MustStay = r.Plan.Recovery == nil && hasRunWithoutFinishing && (endsOnExitZero || mayEndWithEngine)
+		debts[i].MustStay = d.MustStay || r.Plan.Recovery == nil && hasRunWithoutFinishing && (endsOnExitZero || mayEndWithEngine)
 	}
 	return debts
 }
@@ -165,6 +165,9 @@ func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.
 	}
 	for _, debt.Name = range names {
 		was := lists.Find(before, func(o health.Finding) bool { return o.Name == debt.Name && o.Node == "" })
+		// Under the restart condition any, no task finishes its work. It only ends, or waits out its restart delay.
+		a := cmp.Or(r.Seen.Swarm, &state.Swarm{}).Application(debt.Name)
+		debt.MustStay = r.Plan.MayForce(debt.Name) && a != nil && a.RestartCondition == ""
 		debts = append(debts, debt)
 		if hasOwnFault := was.Blame() == health.Itself && was.Running > 0 && was.Unplaced == 0; hasOwnFault && s.Shapes() {
 			debts[len(debts)-1].AllPlaced = false

@@ -143,7 +143,11 @@ func (s *service) result() Result {
 		r.Text += " Its task may run again before its restart delay is over."
 	}
 	if r.IsForced = s.isForced && r.Outcome != ""; r.IsForced {
-		r.Text += " If its restart policy starts no next task, requeen replaces all its tasks."
+		cause := "If its restart policy starts no next task"
+		if slices.ContainsFunc(s.Tasks, func(t state.PlannedTask) bool { return t.HasLongRestartDelay }) {
+			cause = "If its restart policy starts no next task at once"
+		}
+		r.Text += " " + cause + ", requeen replaces all its tasks."
 		if s.StartsFirst && applications.HasWritableMounts(s.Application) {
 			r.Text += " The service has data, so each old task stops first, despite start-first."
 		}

@@ -19,6 +19,7 @@ type restarts struct {
 	isComplete bool // it is a job's, and has done its work
 	isGivenUp  bool // the swarm makes no next task
 	isUnsure   bool // the swarm may have made none
+	isSlow     bool // the next one waits out a long restart delay
 	// mayHaveMoved reports that requeen may have replaced it, so that it has a node only if one fits now.
 	mayHaveMoved bool
 }
@@ -44,7 +45,15 @@ func (s *service) restartOn(n *Node) {
 			isSure := t.limit.Condition == "none" || t.limit.IsReached() && !t.limit.MayBeFewer && !t.limit.HasWindow
 			t.last = n
 			s.end(t, t.limit.IsReached() || t.limit.Condition != "" || s.IsJob(), isSure && len(t.on) == 1)
+			s.forceIfSlow(t, n)
 		}
+	}
+}
+
+// forceIfSlow lets requeen end the long restart delay after a task that it has stopped on a node.
+func (s *service) forceIfSlow(t *task, n *Node) {
+	if t.isSlow && s.isForceable(n) {
+		s.isForced, s.awaitsForce = true, true
 	}
 }
 
@@ -58,7 +67,7 @@ func (s *service) end(t *task, mayBeLast, isSure bool) {
 		s.replace(t)
 		t.isUnsure = mayBeLast || wasUnsure
 	}
-	if mayBeLast && s.isForceable(t) {
+	if mayBeLast && s.isForceable(t.last) {
 		s.isForced, s.awaitsForce = true, true
 	}
 	if s.isJobDue = s.Mode == "global-job"; s.isJobDue {
@@ -68,10 +77,11 @@ func (s *service) end(t *task, mayBeLast, isSure bool) {
 	}
 }
 
-// isForceable reports whether requeen may replace all tasks of the service for the sake of one. That would resume an
-// unfinished update, run completed replicas again, and could part the other tasks from their data.
-func (s *service) isForceable(ended *task) bool {
-	hasDataElsewhere := func(t *task) bool { return !t.isLoose && t.was != ended.last && len(s.dataOf(t).places) > 0 }
+// isForceable reports whether requeen may replace all tasks of the service for the sake of one that has ended on
+// a node. That would resume an unfinished update, run completed replicas again, and could part the other tasks from
+// their data.
+func (s *service) isForceable(endedOn *Node) bool {
+	hasDataElsewhere := func(t *task) bool { return !t.isLoose && t.was != endedOn && len(s.dataOf(t).places) > 0 }
 	return !s.IsJob() && s.Update == "" && s.Completed == 0 && !s.world.forcesNone && !slices.ContainsFunc(s.all(), hasDataElsewhere)
 }
 
@@ -115,7 +125,7 @@ func (s *service) force(isSure bool) {
 
 // forceIfRestored lets requeen start a service that the swarm has given up with its lost node, once its data are back.
 func (s *service) forceIfRestored() {
-	if t := lists.Find(s.tasks, func(t *task) bool { return t.isGivenUp }); t != nil && len(s.restores()) > 0 && s.isForceable(t) {
+	if t := lists.Find(s.tasks, func(t *task) bool { return t.isGivenUp }); t != nil && len(s.restores()) > 0 && s.isForceable(t.last) {
 		s.isForced, s.awaitsForce, s.changedAt = true, true, s.world.step
 	}
 }

@@ -349,6 +349,7 @@ func (w *World) recover(steps []document.Step, ties []document.Tie) {
 			needsNewContainer := slices.ContainsFunc(steps, isRestarted) || t.hasLostContainer()
 			if len(t.on) == 0 && !t.isGivenUp || !t.isLoose && needsNewContainer {
 				s.end(t, t.limit.IsReached(), false)
+				s.forceIfSlow(t, t.was)
 			}
 		}
 	}

@@ -39,6 +39,9 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 	case f.IsUp() && a.IsUpdatePaused():
 		f.State, f.Remedy = UpdateStuck, reasons
 	case f.IsUp():
+	case r.isDelayedByRun:
+		f.State, f.Cause = GivenUp, "its task was stopped, and the next one waits out a long restart delay"
+		f.Remedy = "To start it now, on a manager: " + RestartCommand(j.swarm, a.Name)
 	case r.missing > 0 && isRestartLimited:
 		f.State, f.Cause = GivenUp, "its task has ended, and its restart condition starts no other"
 		if a.MaxAttempts > 0 && a.RestartCondition != "none" && a.Completed == 0 {

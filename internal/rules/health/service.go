@@ -33,6 +33,7 @@ type replicas struct {
 	unplaced        []state.PlannedTask // a global service without any node has one that is empty
 	missing         int                 // they have no task at all
 	isCrashing      bool
+	isDelayedByRun  bool // a missing one waits out its restart delay, because a run of requeen has ended its task
 }
 
 func (j *judge) service(a *state.Application) Finding {
@@ -56,7 +57,7 @@ func (j *judge) service(a *state.Application) Finding {
 		if debt == nil && state.HomeIn(a.Constraints) != "" {
 			debt = &state.Debt{Name: a.Name, Action: state.DebtStopped, Run: j.ActiveRun, Replicas: 1, MayWait: true}
 		}
-		j.judgeReplicas(&f, a, j.count(a, wasEndedByRun, debt != nil))
+		j.judgeReplicas(&f, a, j.count(a, wasEndedByRun, debt))
 		j.judgeData(&f, a, debt)
 		if debt != nil && !isKept(f, a, debt) {
 			f.Debt = debt
@@ -105,10 +106,20 @@ func (j *judge) waitsForRestore(a *state.Application) bool {
 	return s != nil && s.Waits != "" && s.Scale != "0" || slices.ContainsFunc(j.swarm.Restores, isWithheld)
 }
 
-// count counts the replicas of a service that is to run.
-func (j *judge) count(a *state.Application, wasEndedByRun, isOwed bool) (r replicas) {
+// isDelayedByRun reports whether a task waits out a long restart delay because a run of requeen has ended the task
+// before it. The exit status does not matter: a server that is stopped may exit with 0. debt may be nil.
+func isDelayedByRun(t state.PlannedTask, debt *state.Debt) bool {
+	return debt != nil && debt.MustStay && t.LastRunAt.Before(debt.Since) && t.WaitsSince.After(debt.Since)
+}
+
+// count counts the replicas of a service that is to run. debt may be nil.
+func (j *judge) count(a *state.Application, wasEndedByRun bool, debt *state.Debt) (r replicas) {
 	slots := map[replica]bool{} // whether a task of it runs, or is between two runs
 	for _, t := range a.Tasks {
+		if isDelayedByRun(t, debt) {
+			r.isDelayedByRun = true
+			continue
+		}
 		slot, n := replica{slot: t.Slot}, j.nodes[t.NodeID]
 		isOnLostNode := t.NodeID != "" && (n == nil || n.Down())
 		if t.IsBetweenRuns { // the swarm moves such a task only when its delay is over
@@ -146,8 +157,8 @@ func (j *judge) count(a *state.Application, wasEndedByRun, isOwed bool) (r repli
 	if !wasEndedByRun {
 		r.wanted -= min(int(a.Completed), max(r.wanted-len(slots), 0))
 	}
-	hasHadNode := isOwed || len(j.fitting(a)) > 0
-	if a.Mode == state.ModeGlobal && r.wanted == 0 && a.Completed == 0 && hasHadNode {
+	hasHadNode := func() bool { return debt != nil || len(j.fitting(a)) > 0 }
+	if a.Mode == state.ModeGlobal && r.wanted == 0 && a.Completed == 0 && hasHadNode() {
 		r.wanted, r.unplaced = 1, []state.PlannedTask{{}}
 		return r
 	}

@@ -267,7 +267,9 @@ func (w *Watch) NeedsForce(st *state.State, f Finding) bool {
 	if h.wasForced || f.Node != "" || f.State != GivenUp || f.Debt == nil || a.Update != "" {
 		return false
 	}
-	if wasEndedByStep := func(t state.PlannedTask) bool { return !t.IsComplete || f.Debt.MustStay }; !slices.ContainsFunc(a.EndedTasks, wasEndedByStep) {
+	wasEndedByStep := func(t state.PlannedTask) bool { return !t.IsComplete || f.Debt.MustStay }
+	isDelayedByStep := func(t state.PlannedTask) bool { return isDelayedByRun(t, f.Debt) }
+	if !slices.ContainsFunc(a.EndedTasks, wasEndedByStep) && !slices.ContainsFunc(a.Tasks, isDelayedByStep) {
 		return false
 	}
 	*h = history{wasForced: true}

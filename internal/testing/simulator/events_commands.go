@@ -26,6 +26,9 @@ var commandEvents = []event{
 	{usage: "set cluster|node|backup NAME NAME TEXT", isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
 		r.setAttribute(fmt.Sprintf("%s %q", a.words[0], a.words[1]), a.words[2], strings.Join(a.words[3:], " "))
 	}},
+	{usage: "stop-for-backups", isHarmful: true, isInstant: true, run: func(r *Run, _ arguments) {
+		r.writeConfiguration(strings.ReplaceAll(r.configuration(), `"live"`, `"stopped"`))
+	}},
 	{usage: "undeclare HOST", isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
 		r.writeConfiguration(blockPattern(nodeHeader(a.host.name)).ReplaceAllString(r.configuration(), ""))
 		r.setAttribute("cluster", "prune_nodes", "true")

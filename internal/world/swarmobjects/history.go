@@ -43,7 +43,7 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 					planned.Reserved = &reserved
 				}
 				planned.Crashes, planned.OutlastsAt = failedStarts(t, history[i+1:])
-				planned.IsDelayed, planned.IsBetweenRuns = isDelayed(s, t, history[i+1:]), isBetweenRuns(s, t, history[i+1:])
+				addRestartDelay(planned, s, t, history[i+1:])
 			}
 		}
 		earliest := &a.ShortSince

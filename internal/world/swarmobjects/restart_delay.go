@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
 )
 
 const (
@@ -23,6 +26,18 @@ func restartDelay(s *swarm.Service, t *swarm.Task) time.Duration {
 		return *policy.Delay
 	}
 	return 0
+}
+
+// addRestartDelay adds to a planned task what its restart delay means for it. earlier is as for isDelayed.
+func addRestartDelay(planned *state.PlannedTask, s *swarm.Service, t swarm.Task, earlier []swarm.Task) {
+	planned.IsDelayed, planned.IsBetweenRuns = isDelayed(s, t, earlier), isBetweenRuns(s, t, earlier)
+	if restartDelay(s, &t) <= maxServerDelay || mayFinish(s) {
+		return
+	}
+	planned.HasLongRestartDelay = planned.Running
+	if planned.IsDelayed {
+		planned.WaitsSince, planned.LastRunAt = t.CreatedAt, lists.Find(earlier, tellsOfRun).CreatedAt
+	}
 }
 
 // isDelayed reports whether the swarm holds a task back for a long restart delay. earlier are the tasks before it in
