@@ -26,7 +26,7 @@ func (f *homeFinder) writtenElsewhere(d serviceData, recorded state.DataHome) (h
 		}
 		writtenAt := measured.ChangedAt.Add(-n.Host.ClockSkew)
 		isNew := writtenAt.After(recorded.ReviewedAt) && writtenAt.Before(f.Observed.ObservedAt.Add(MaxSkew))
-		if isNew && f.isOnlyWriter(d, n) && !f.isRestoredSince(d, n, writtenAt) {
+		if isNew && f.isOnlyWriter(d, n, writtenAt) && !f.isRestoredSince(d, n, writtenAt) {
 			hosts = append(hosts, hostOf(n))
 		}
 	}
@@ -44,9 +44,9 @@ func (f *homeFinder) sentBackFrom(d serviceData, recorded state.DataHome) (hosts
 	return hosts
 }
 
-// isOnlyWriter reports whether the files in a node's copy must be the service's. Anything on a host may write to a
-// directory, so there a container of the service has to show that it has run.
-func (f *homeFinder) isOnlyWriter(d serviceData, n *Node) bool {
+// isOnlyWriter reports whether a write to a node's copy counts as the service's. Anything on a host may write to a
+// directory, so there it takes a container of the service, or a directory to which nothing else has written before.
+func (f *homeFinder) isOnlyWriter(d serviceData, n *Node, writtenAt time.Time) bool {
 	place := PlaceNamed(d.id)
 	isHomeOfOther := slices.ContainsFunc(f.recorded, func(o Home) bool {
 		return o.ID == d.id && f.isAmong(n, slices.Concat(o.Hosts, o.Spares))
@@ -59,7 +59,7 @@ func (f *homeFinder) isOnlyWriter(d serviceData, n *Node) bool {
 	hasOtherUsers := len(users) > 0 || slices.ContainsFunc(f.Observed.Swarm.Applications, func(o state.Application) bool {
 		return o.Name != d.service.Name && place.isMountedBy(&o)
 	})
-	return n.hasRun(d) || place.Volume != "" && !hasOtherUsers
+	return n.hasRun(d) || !hasOtherUsers && (place.Volume != "" || f.isSoleWriter(d, n, writtenAt))
 }
 
 // hasRun reports whether a container shows that a service has run on the node with some data. The node was observed.

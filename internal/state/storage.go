@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Storage is what one engine and its host keep for applications. It holds no label and no driver
@@ -56,6 +57,8 @@ type LocalContainer struct {
 	Mounts   []DataMount `json:"mounts,omitempty"`   // volumes and paths of the host; anonymous volumes of a task only while it runs
 	Stack    string      `json:"stack,omitempty"`    // of its service
 	Project  string      `json:"project,omitempty"`  // of Docker Compose
+	// CreatedAt is known of a service's container. It is by the host's clock.
+	CreatedAt time.Time `json:"created_at,omitzero"`
 	// MayShrink is the value of its label io.requeen.may_shrink.
 	MayShrink string `json:"may_shrink,omitempty"`
 	// HealthCheck reports that it runs with a health check.

@@ -208,12 +208,12 @@ func (f *finder) tasksOn(a *state.Application, n *Node) []state.PlannedTask {
 }
 
 // PathsToCheck returns the paths of which a host has to say what they are, sorted: those that its
-// services and containers mount, and those that the newest backups and the record of homes list. swarm may be nil.
+// services and containers mount, those that the newest backups list, and those that have a home. swarm may be nil.
 func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) []string {
 	if swarm == nil {
 		swarm = &state.Swarm{}
 	}
-	paths := homeDirectories(swarm.Homes, h)
+	paths := homeDirectories(swarm, h)
 	for _, b := range newFinder(Input{Swarm: swarm}).binds(&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
 		paths = with(paths, b.path)
 	}

@@ -105,16 +105,20 @@ func (n *Node) isMounted(p CopyPlace) bool {
 	return slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return c.Running && slices.ContainsFunc(c.Mounts, mounts) })
 }
 
-// homeDirectories returns the directories in the record of homes of which a host has, or had, a copy.
-func homeDirectories(homes []state.DataHome, h *state.Host) (paths []string) {
-	mark := state.MachineMark(h.MachineID)
-	isHost := func(o state.HomeHost) bool {
-		return h.IsNode(o.NodeID) || o.Machine != "" && o.Machine == mark
-	}
-	for _, home := range homes {
-		name, isDirectory := strings.CutPrefix(home.ID, state.DataDirectory+".")
-		if isDirectory && slices.ContainsFunc(slices.Concat(home.Hosts, home.Others), isHost) {
+// homeDirectories returns the directories of which any host may have a copy: those in the record of homes, and those
+// that a service may write to, which may get a home.
+func homeDirectories(swarm *state.Swarm, h *state.Host) (paths []string) {
+	for _, home := range swarm.Homes {
+		if name, isDirectory := strings.CutPrefix(home.ID, state.DataDirectory+"."); isDirectory {
 			paths = with(paths, state.SourceSubject(name))
+		}
+	}
+	for i := range swarm.Applications {
+		for _, m := range swarm.Applications[i].Mounts {
+			isFixed := path.IsAbs(m.Source) && !state.IsTemplate(m.Source)
+			if m.Type == state.MountBind && !m.ReadOnly && isFixed && IsData(m.Source, h.Engine.DataRoot) {
+				paths = with(paths, m.Source)
+			}
 		}
 	}
 	return paths

@@ -39,9 +39,9 @@ func (s *Session) acceptReplacedDirectories(st *state.State) {
 	}
 }
 
-// markReplacedSources marks the sources of a plan's backups whose directories were replaced after the plan was made.
-// Their copies would otherwise count as good, and take the place of the real data.
-func (s *Session) markReplacedSources(ctx context.Context, p *plan.Plan) {
+// markSources gives the sources of a plan's backups the present facts of their homes. The copy of a directory that was
+// replaced after the plan was made would otherwise count as good, and take the place of the real data.
+func (s *Session) markSources(ctx context.Context, p *plan.Plan) {
 	reads := lists.Filter(p.Steps, func(step plan.Step) bool { return step.Kind == plan.ArchiveData && step.Data != nil })
 	if len(reads) == 0 || slices.ContainsFunc(p.Steps, plan.Step.RestoresData) {
 		return
@@ -53,10 +53,11 @@ func (s *Session) markReplacedSources(ctx context.Context, p *plan.Plan) {
 	c := cluster.Join(s.cfg, withAccepted(st, s.givenUp()))
 	for _, step := range reads {
 		for i, d := range step.Data.Sources {
-			fault := c.DirectoryFault(&cluster.Source{Kind: d.Kind, Node: d.Node, Volume: d.Volume, Path: d.Path})
-			if fault.IsOtherDirectory() || fault == state.DirectoryNotMounted {
+			source := &cluster.Source{Kind: d.Kind, Node: d.Node, Volume: d.Volume, Path: d.Path}
+			if fault := c.DirectoryFault(source); fault.IsOtherDirectory() || fault == state.DirectoryNotMounted {
 				step.Data.Sources[i].IsOtherDirectory = true
 			}
+			step.Data.Sources[i].SoleWriterAt = c.SoleWriterAt(source)
 		}
 	}
 }

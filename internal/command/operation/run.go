@@ -69,7 +69,7 @@ func WithProbesFor(ctx context.Context, p *plan.Plan) context.Context {
 
 func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) (apply.Result, error) {
 	if isFromEarlierCommand := digest == s.savedDigest || digest == s.resumedDigest; isFromEarlierCommand {
-		s.markReplacedSources(ctx, p)
+		s.markSources(ctx, p)
 	}
 	if slices.ContainsFunc(p.Steps, plan.Step.Writes) {
 		s.markNewLosses(ctx)

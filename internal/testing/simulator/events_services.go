@@ -40,6 +40,9 @@ var serviceEvents = []event{
 		r.settle()
 		r.constrain(a.service, "node.hostname=="+home)
 	}},
+	{usage: "mirror SERVICE HOST", requires: canMisplace, run: func(r *Run, a arguments) {
+		r.backend.CopyDirectory(r.tasksOf(a.service)[0].Host, a.host.name, a.service.directory())
+	}},
 	{usage: "move-by-hand SERVICE HOST", weight: 1, needsManager: true, isHarmful: true, run: (*Run).moveByHand,
 		requires: func(r *Run, a arguments) bool { return canMisplace(r, a) && hasVolume(r, a) }},
 	{usage: "recreate-volume SERVICE", weight: 1, needsManager: true, requires: hasVolume, run: func(r *Run, a arguments) {

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -135,6 +136,9 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 		MayShrink: s.Labels[state.MayShrinkLabel],
 		Running:   s.State == container.StateRunning || s.State == container.StatePaused,
 		Stack:     s.Labels[state.StackLabel], Project: s.Labels[state.ProjectLabel], HealthCheck: healthStatus.MatchString(s.Status)}
+	if c.Service != "" && s.Created > 0 {
+		c.CreatedAt = time.Unix(s.Created, 0).UTC()
+	}
 	if c.Service == "" {
 		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Created, s.Labels), isTemporary, s.State == container.StateRestarting
 		c.Unhealthy, c.GuestOf = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)"), container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
