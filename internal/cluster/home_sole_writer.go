@@ -62,5 +62,9 @@ func (f *homeFinder) isSoleWriter(d serviceData, n *Node, writtenAt time.Time) b
 			return o.Service == d.service.Name && o.Running && o.CreatedAt.Add(-other.Host.ClockSkew).Before(writtenAt)
 		})
 	}
-	return wasSoleWriter && writtenAt.After(newest.Held.SoleWriterAt) && !slices.ContainsFunc(f.Nodes, hasStayedOn)
+	// Without an update or a recovery since the write, the swarm has removed no container that would show it.
+	isUpdated := d.service.UpdatedAt.After(writtenAt.Add(-shutdownTime))
+	isRecovered := f.Observed.Swarm.Epoch > writtenAt.UTC().Format(state.IDTime) // an epoch's name begins with its time
+	isFirstWrite := wasSoleWriter && writtenAt.After(newest.Held.SoleWriterAt)
+	return isFirstWrite && (isUpdated || isRecovered) && !slices.ContainsFunc(f.Nodes, hasStayedOn)
 }

@@ -86,6 +86,8 @@ type Application struct {
 	ShortSince time.Time `json:"short_since,omitzero"`
 	// CreatedAt is when the service was made, by a manager's clock.
 	CreatedAt time.Time `json:"created_at,omitzero"`
+	// UpdatedAt is when its spec was last written, by a manager's clock.
+	UpdatedAt time.Time `json:"-"`
 	// LastTaskAt is when the swarm made the newest task of a service that has finished.
 	LastTaskAt time.Time `json:"-"`
 	// CrashedAt is when its last task ended, if that has failed.
@@ -118,10 +120,10 @@ type PlannedTask struct {
 	IsDelayed bool `json:"-"`
 	// IsBetweenRuns reports that it waits out a restart delay of a minute or more, after a task that ended with status 0.
 	IsBetweenRuns bool `json:"is_between_runs,omitempty"`
-	// WaitsSince is when the swarm made it, if it waits out a long restart delay. LastRunAt is then when the swarm made
-	// the last task that has run in its place, or zero if the swarm has forgotten that task.
-	WaitsSince, LastRunAt time.Time `json:"-"`
-	// HasLongRestartDelay reports that it runs, and that the next task would wait more than three minutes.
+	// CreatedAt is when the swarm made it. LastRunAt is the same of the last task that has run in its place, if the
+	// swarm remembers one. Both are by a manager's clock, and known only with HasLongRestartDelay.
+	CreatedAt, LastRunAt time.Time `json:"-"`
+	// HasLongRestartDelay reports that the swarm restarts it after any exit status, and waits over three minutes first.
 	HasLongRestartDelay bool `json:"has_long_restart_delay,omitempty"`
 	// Restart is absent if the swarm always makes a next task in its place.
 	Restart RestartLimit `json:"restart,omitzero"`
@@ -132,6 +134,12 @@ type PlannedTask struct {
 	// OutlastsAt is when it will have lived longer than most of those, by a manager's clock.
 	OutlastsAt time.Time `json:"outlasts_at,omitzero"`
 }
+
+// IsSlowToReplace reports whether the task runs, and the next one would wait out a long restart delay.
+func (t PlannedTask) IsSlowToReplace() bool { return t.Running && t.HasLongRestartDelay }
+
+// WaitsLong reports whether the task waits out a long restart delay.
+func (t PlannedTask) WaitsLong() bool { return t.IsDelayed && t.HasLongRestartDelay }
 
 // LastNodeID returns the node of the task, or else the one that ran its slot last.
 func (t PlannedTask) LastNodeID() string { return cmp.Or(t.NodeID, t.FormerNodeID) }

@@ -119,6 +119,10 @@ func (r *Run) plannedDebts() []state.Debt {
 		endsOnExitZero := a != nil && a.RestartCondition == "on-failure"
 		mayEndWithEngine := stopsEngine && r.Plan.MayForce(d.Name)
 		debts[i].MustStay = d.MustStay || r.Plan.Recovery == nil && hasRunWithoutFinishing && (endsOnExitZero || mayEndWithEngine)
+		if r.Plan.Recovery == nil && stopsEngine && a != nil && slices.ContainsFunc(a.Tasks, state.PlannedTask.IsSlowToReplace) {
+			newest := slices.MaxFunc(a.Tasks, func(x, y state.PlannedTask) int { return x.CreatedAt.Compare(y.CreatedAt) })
+			debts[i].MustStay, debts[i].Since = true, newest.CreatedAt // which may be later than a saved plan
+		}
 	}
 	return debts
 }

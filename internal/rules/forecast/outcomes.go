@@ -144,7 +144,7 @@ func (s *service) result() Result {
 	}
 	if r.IsForced = s.isForced && r.Outcome != ""; r.IsForced {
 		cause := "If its restart policy starts no next task"
-		if slices.ContainsFunc(s.Tasks, func(t state.PlannedTask) bool { return t.HasLongRestartDelay }) {
+		if slices.ContainsFunc(s.Tasks, state.PlannedTask.IsSlowToReplace) {
 			cause = "If its restart policy starts no next task at once"
 		}
 		r.Text += " " + cause + ", requeen replaces all its tasks."

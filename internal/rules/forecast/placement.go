@@ -83,7 +83,7 @@ func (w *World) addService(a *state.Application, constraints []string, scale *st
 // newTask returns a task that runs on a node, or nowhere for nil.
 func (s *service) newTask(p state.PlannedTask, n *Node) *task {
 	t := &task{slot: p.Slot, was: n, on: map[*Node]bool{}, isLoose: n == nil, isCrowded: n == nil, reserved: s.Demands.Reserved,
-		restarts: restarts{limit: p.Restart, isOutdated: p.Outdated, isSlow: p.HasLongRestartDelay}}
+		restarts: restarts{limit: p.Restart, isOutdated: p.Outdated, isSlow: p.IsSlowToReplace()}}
 	if p.Running {
 		t.runningID = p.ID
 	}

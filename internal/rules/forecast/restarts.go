@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // provingTime is how much longer than its failed starts a task has to run until its release counts as working.
@@ -54,6 +55,17 @@ func (s *service) restartOn(n *Node) {
 func (s *service) forceIfSlow(t *task, n *Node) {
 	if t.isSlow && s.isForceable(n) {
 		s.isForced, s.awaitsForce = true, true
+	}
+}
+
+// forceSlowNodeTasks is forceIfSlow for a global service in a recovery. A new host may take over an old node's task.
+func (s *service) forceSlowNodeTasks(steps []document.Step) {
+	for _, p := range lists.Filter(s.Tasks, state.PlannedTask.IsSlowToReplace) {
+		n := s.world.byID[p.NodeID]
+		t := s.taskOn(n)
+		if mayBeEnded := t == nil || t.needsNewContainer(steps); mayBeEnded && s.isForceable(n) {
+			s.isForced, s.awaitsForce = true, true
+		}
 	}
 }
 

@@ -343,16 +343,23 @@ func (w *World) recover(steps []document.Step, ties []document.Tie) {
 			}
 		}
 		for _, t := range s.tasks {
-			isRestarted := func(step document.Step) bool {
-				return step.Kind.HoldsEngine() && t.was != nil && step.Node == t.was.Name
-			}
-			needsNewContainer := slices.ContainsFunc(steps, isRestarted) || t.hasLostContainer()
-			if len(t.on) == 0 && !t.isGivenUp || !t.isLoose && needsNewContainer {
+			if len(t.on) == 0 && !t.isGivenUp || !t.isLoose && t.needsNewContainer(steps) {
 				s.end(t, t.limit.IsReached(), false)
 				s.forceIfSlow(t, t.was)
 			}
 		}
+		if s.Mode == state.ModeGlobal {
+			s.forceSlowNodeTasks(steps)
+		}
 	}
 	w.offerVacancies()
 	w.forceGivenUp()
+}
+
+// needsNewContainer reports whether the container of a task does not outlast the steps of a recovery.
+func (t *task) needsNewContainer(steps []document.Step) bool {
+	isRestarted := func(step document.Step) bool {
+		return step.Kind.HoldsEngine() && t.was != nil && step.Node == t.was.Name
+	}
+	return slices.ContainsFunc(steps, isRestarted) || t.hasLostContainer()
 }

@@ -109,7 +109,7 @@ func (j *judge) waitsForRestore(a *state.Application) bool {
 // isDelayedByRun reports whether a task waits out a long restart delay because a run of requeen has ended the task
 // before it. The exit status does not matter: a server that is stopped may exit with 0. debt may be nil.
 func isDelayedByRun(t state.PlannedTask, debt *state.Debt) bool {
-	return debt != nil && debt.MustStay && t.LastRunAt.Before(debt.Since) && t.WaitsSince.After(debt.Since)
+	return debt != nil && debt.MustStay && t.WaitsLong() && !t.LastRunAt.After(debt.Since) && t.CreatedAt.After(debt.Since)
 }
 
 // count counts the replicas of a service that is to run. debt may be nil.

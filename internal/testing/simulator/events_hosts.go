@@ -35,7 +35,7 @@ var hostEvents = []event{
 		r.backend.Reinstall(a.host.name)
 		a.host.isEmpty, a.host.lacksShare = true, false
 		r.provision(a.host)
-		r.destroyed = append(r.destroyed, without(stored, r.storedWrites())...)
+		r.destroyed = slices.Concat(r.destroyed, a.host.deleted, without(stored, r.storedWrites()))
 		r.forgetLostCopies()
 	}},
 	{usage: "replace HOST", weight: 1, isHarmful: true, run: (*Run).replaceHost,

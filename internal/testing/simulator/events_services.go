@@ -170,7 +170,9 @@ func (r *Run) removeVolume(s *service, stop string) {
 	r.docker(stop)
 	r.backend.Settle()
 	r.must(r.backend.Docker(on, "container", "prune", "--force"))
+	stored, h := r.storedWrites(), r.host(on)
 	r.must(r.backend.Docker(on, "volume", "rm", s.volume()))
+	h.deleted = append(h.deleted, without(stored, r.storedWrites())...)
 	r.forgetLostCopies()
 }
 

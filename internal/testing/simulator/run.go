@@ -83,6 +83,8 @@ type host struct {
 	isManager, isOff, isDrained, isEmpty bool
 	// lacksShare is set while the share is not mounted there.
 	lacksShare bool
+	// deleted are the writes whose only copy a person has removed there. The loss of the disk would have taken them, too.
+	deleted []string
 }
 
 // NewRun begins a script. dir is the working directory of requeen.

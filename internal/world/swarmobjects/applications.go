@@ -29,7 +29,7 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 		if a.Tasks, failed = plannedTasks(byService[services[i].ID]); failed != nil {
 			a.FailedTask, a.Failure = failed.ID, mountPassword.ReplaceAllString(strings.Join(strings.Fields(failed.Status.Err), " "), "$1=(sensitive)")
 		}
-		a.CrashedAt = crashTime(byService[services[i].ID])
+		a.CrashedAt, a.UpdatedAt = crashTime(byService[services[i].ID]), services[i].UpdatedAt
 		isScaled := a.Replicas > 0 || a.Mode == state.ModeGlobal
 		a.Finished = isScaled && len(a.Tasks) == 0 && mayFinish(&services[i]) && WorkDone(byService[services[i].ID]) > 0
 		if a.Finished {

@@ -31,12 +31,8 @@ func restartDelay(s *swarm.Service, t *swarm.Task) time.Duration {
 // addRestartDelay adds to a planned task what its restart delay means for it. earlier is as for isDelayed.
 func addRestartDelay(planned *state.PlannedTask, s *swarm.Service, t swarm.Task, earlier []swarm.Task) {
 	planned.IsDelayed, planned.IsBetweenRuns = isDelayed(s, t, earlier), isBetweenRuns(s, t, earlier)
-	if restartDelay(s, &t) <= maxServerDelay || mayFinish(s) {
-		return
-	}
-	planned.HasLongRestartDelay = planned.Running
-	if planned.IsDelayed {
-		planned.WaitsSince, planned.LastRunAt = t.CreatedAt, lists.Find(earlier, tellsOfRun).CreatedAt
+	if planned.HasLongRestartDelay = restartDelay(s, &t) > maxServerDelay && !mayFinish(s); planned.HasLongRestartDelay {
+		planned.CreatedAt, planned.LastRunAt = t.CreatedAt, lists.Find(earlier, tellsOfRun).CreatedAt
 	}
 }
 
