@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -62,9 +63,15 @@ func (f *homeFinder) isSoleWriter(d serviceData, n *Node, writtenAt time.Time) b
 			return o.Service == d.service.Name && o.Running && o.CreatedAt.Add(-other.Host.ClockSkew).Before(writtenAt)
 		})
 	}
-	// Without an update or a recovery since the write, the swarm has removed no container that would show it.
-	isUpdated := d.service.UpdatedAt.After(writtenAt.Add(-shutdownTime))
-	isRecovered := f.Observed.Swarm.Epoch > writtenAt.UTC().Format(state.IDTime) // an epoch's name begins with its time
 	isFirstWrite := wasSoleWriter && writtenAt.After(newest.Held.SoleWriterAt)
-	return isFirstWrite && (isUpdated || isRecovered) && !slices.ContainsFunc(f.Nodes, hasStayedOn)
+	return isFirstWrite && !f.wasKeptFrom(d, n, writtenAt) && !slices.ContainsFunc(f.Nodes, hasStayedOn)
+}
+
+// wasKeptFrom reports whether the constraints of a service have kept it from a node since a time. An update or a
+// recovery may have changed them.
+func (f *homeFinder) wasKeptFrom(d serviceData, n *Node, since time.Time) bool {
+	isExcluded := n.Entry != nil && len(placement.Unfulfilled(n.Entry, d.service.Constraints)) > 0
+	isUpdated := d.service.UpdatedAt.After(since.Add(-shutdownTime))
+	isRecovered := f.Observed.Swarm.Epoch > since.UTC().Format(state.IDTime) // an epoch's name begins with its time
+	return isExcluded && !isUpdated && !isRecovered
 }

@@ -43,7 +43,7 @@ type Debt struct {
 	MayWait bool `json:"may_wait,omitempty"`
 	// Since is when the run was planned. An older task that has completed was ended by the run, and has not finished.
 	Since time.Time `json:"since,omitzero"`
-	// MustStay reports that it ran before, and is restarted on failure. So a task that completes has not finished its work.
+	// MustStay reports that the run may end a task that ran before. So a task that completes has not finished its work.
 	MustStay bool `json:"must_stay,omitempty"`
 	// Volumes are those that its tasks have to find, with their nodes.
 	Volumes []NodeVolume `json:"volumes,omitempty"`

@@ -61,6 +61,9 @@ type ServiceWait struct {
 	// where the plan could not know them.
 	Services []string `json:"services,omitempty"`
 	All      bool     `json:"all,omitempty"` // see Services
+	// SlowToRestart are the services with a long restart delay of which a recovery ends a running task. A task that
+	// waits out the delay afterwards does not count as running.
+	SlowToRestart []string `json:"slow_to_restart,omitempty"`
 	// Containers are those outside the swarm that ran before.
 	Containers []ContainerAt `json:"containers,omitempty"`
 	// Volumes are those that tasks worked with, with the nodes that have them now.

@@ -119,12 +119,19 @@ func (r *Run) plannedDebts() []state.Debt {
 		endsOnExitZero := a != nil && a.RestartCondition == "on-failure"
 		mayEndWithEngine := stopsEngine && r.Plan.MayForce(d.Name)
 		debts[i].MustStay = d.MustStay || r.Plan.Recovery == nil && hasRunWithoutFinishing && (endsOnExitZero || mayEndWithEngine)
-		if r.Plan.Recovery == nil && stopsEngine && a != nil && slices.ContainsFunc(a.Tasks, state.PlannedTask.IsSlowToReplace) {
+		if r.Plan.Recovery == nil && a != nil && slices.ContainsFunc(a.Tasks, r.stopsSlowTask) {
 			newest := slices.MaxFunc(a.Tasks, func(x, y state.PlannedTask) int { return x.CreatedAt.Compare(y.CreatedAt) })
 			debts[i].MustStay, debts[i].Since = true, newest.CreatedAt // which may be later than a saved plan
 		}
 	}
 	return debts
+}
+
+// stopsSlowTask reports whether the plan stops the engine of a task whose successor would wait out a long restart delay.
+func (r *Run) stopsSlowTask(t state.PlannedTask) bool {
+	return t.IsSlowToReplace() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.Stop && cmp.Or(r.Seen.Host(s.Node), &state.Host{}).IsNode(t.NodeID)
+	})
 }
 
 // forecastDebts returns the debt for a service that the plan restarts or lets wait: it gets the replicas back that run
@@ -169,9 +176,7 @@ func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.
 	}
 	for _, debt.Name = range names {
 		was := lists.Find(before, func(o health.Finding) bool { return o.Name == debt.Name && o.Node == "" })
-		// Under the restart condition any, no task finishes its work. It only ends, or waits out its restart delay.
-		a := cmp.Or(r.Seen.Swarm, &state.Swarm{}).Application(debt.Name)
-		debt.MustStay = r.Plan.MayForce(debt.Name) && a != nil && a.RestartCondition == ""
+		debt.MustStay = slices.Contains(s.Await.SlowToRestart, debt.Name)
 		debts = append(debts, debt)
 		if hasOwnFault := was.Blame() == health.Itself && was.Running > 0 && was.Unplaced == 0; hasOwnFault && s.Shapes() {
 			debts[len(debts)-1].AllPlaced = false

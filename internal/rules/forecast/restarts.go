@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
@@ -53,7 +54,10 @@ func (s *service) restartOn(n *Node) {
 
 // forceIfSlow lets requeen end the long restart delay after a task that it has stopped on a node.
 func (s *service) forceIfSlow(t *task, n *Node) {
-	if t.isSlow && s.isForceable(n) {
+	// A recovery does not count the data that need no restore, and the other tasks could leave those.
+	isElsewhere := func(o *task) bool { return !o.isLoose && o.was != n }
+	mayPartData := s.world.isSpared != nil && applications.HasWritableMounts(s.Application) && slices.ContainsFunc(s.all(), isElsewhere)
+	if t.isSlow && s.isForceable(n) && !mayPartData {
 		s.isForced, s.awaitsForce = true, true
 	}
 }

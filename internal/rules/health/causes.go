@@ -65,8 +65,10 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 			f.Cause = "its last starts have failed, and its new task has not outlasted them yet"
 		}
 	case slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.WaitsLong() && !t.IsBetweenRuns }):
-		f.State, f.Cause = Starting, "its next task waits out a long restart delay"
-		f.Remedy = "To start it now, on a manager: " + RestartCommand(j.swarm, a.Name)
+		f.State, f.Cause, f.Remedy = Starting, "its next task waits out a long restart delay", reasons
+		if a.Failure == "" {
+			f.Remedy = "To start it now, on a manager: " + RestartCommand(j.swarm, a.Name)
+		}
 	case len(a.Tasks) == 0:
 		f.State, f.Cause, f.Remedy = Starting, "the swarm has no task for it", reasons
 	default:

@@ -86,7 +86,7 @@ func TestLocalCopies(t *testing.T) {
 	}
 }
 
-func TestHostsAreAskedForTheDirectoriesOfTheirHomes(t *testing.T) {
+func TestHostsAreAskedForAllDirectoriesThatMayHaveAHome(t *testing.T) {
 	there := []state.HomeHost{{NodeID: "there"}, {Name: "new"}}
 	swarm := &state.Swarm{Homes: []state.DataHome{
 		{ID: "directory./srv/a%20b", Hosts: []state.HomeHost{{NodeID: "here"}}},
@@ -94,7 +94,10 @@ func TestHostsAreAskedForTheDirectoriesOfTheirHomes(t *testing.T) {
 		{ID: "directory./srv/other", Hosts: there},
 		{ID: "volume.data", Hosts: []state.HomeHost{{NodeID: "here"}}},
 	}}
-	if got := applications.PathsToCheck(swarm, hostWithCopies(), nil); !slices.Equal(got, []string{"/srv/a b", "/srv/former"}) {
+	mounts := []state.DataMount{{Type: state.MountBind, Source: "/srv/new"}, {Type: state.MountBind, Source: "/srv/read", ReadOnly: true}}
+	swarm.Applications = []state.Application{{Name: "app", Mounts: mounts, Tasks: []state.PlannedTask{{NodeID: "there"}}}}
+	want := []string{"/srv/a b", "/srv/former", "/srv/new", "/srv/other"}
+	if got := applications.PathsToCheck(swarm, hostWithCopies(), nil); !slices.Equal(got, want) {
 		t.Errorf("it is asked for %q", got)
 	}
 }

@@ -75,6 +75,17 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 	return awaited, lacks
 }
 
+// slowToRestart returns document.ServiceWait.SlowToRestart, once the plan has its forecast.
+func (p *Planner) slowToRestart(r Restore) (names []string) {
+	for _, f := range p.Plan.Applications {
+		a := state.FindApplication(r.To.Services, f.Name)
+		if !f.Container && a != nil && slices.ContainsFunc(a.Tasks, state.PlannedTask.IsSlowToReplace) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
 // waitsForActivation reports whether a service can only run on nodes that are declared as drained or paused.
 func (r Restore) waitsForActivation(a *state.Application, result forecast.Result) bool {
 	return slices.ContainsFunc(r.To.inactiveTakers(a), func(n TargetNode) bool {

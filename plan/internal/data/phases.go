@@ -205,7 +205,7 @@ func (p *Planner) Await(r Restore) {
 	if r.Purpose == Recovery && r.To != nil {
 		awaited, lacks := p.Forecast(r)
 		if wait.Faults = append(wait.Faults, lacks...); !r.AwaitsNone {
-			wait.Services = lists.AppendNew(wait.Services, awaited...)
+			wait.Services, wait.SlowToRestart = lists.AppendNew(wait.Services, awaited...), p.slowToRestart(r)
 		}
 	} else {
 		wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
