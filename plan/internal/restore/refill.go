@@ -196,7 +196,7 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 	after.ID, after.Why = p.Data.ContainersRestoreID(c), "More comes back after the join"
 	for _, d := range list {
 		switch isItsOwn := d.Held.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d); {
-		case isItsOwn && !d.IsGone():
+		case isItsOwn && !d.IsGone(), p.isContinued(d):
 		case unreadable(d.Held) != "":
 			return &cluster.Unmet{Code: diag.BackupUnfit, Reason: unreadable(d.Held), Remedy: "Plan where the identity is. " + withoutRefill}
 		default:

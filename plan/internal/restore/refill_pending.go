@@ -6,6 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // ComesFirst reports whether interrupted restores and recoveries wait for a refill. They would join a host, or point
@@ -35,6 +37,14 @@ func (p *Refill) ComesFirst() bool {
 		isLacking := n.Fresh() || slices.Contains(awaited, held.ID()) && n.Content(p.placeOf(b, held)).IsVacant()
 		isNeeded := !p.places.IsNeedless(held) && !p.places.IsRedundant(b, held, p.WantsPart)
 		return isLacking && isNeeded && p.WantsPart(held.ID())
+	})
+}
+
+// isContinued reports whether the plan already brings some data to their host, by continuing an interrupted restore.
+func (p *Refill) isContinued(d data.Restored) bool {
+	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
+		isOfSource := s.Kind == document.RestoreVolume && s.DataRestore.Kind == d.Held.Kind && s.DataRestore.Name == d.Held.Name
+		return isOfSource && s.Node == d.Node.Declared.Name
 	})
 }
 
