@@ -72,6 +72,9 @@ func (c *directoryCheck) checkShareOn(n *Node) state.HomeDirectory {
 	now, wasShare := n.Host.Storage.Directory(id), entry.Identity.Share != ""
 	isRecorded := now != nil && now.Identity.Equal(entry.Identity)
 	isUnidentifiedLocal := now != nil && now.Identity.IsZero() && !wasShare
+	// A restore that has filled the share too has not chosen a local directory in its place.
+	hasShare := func(other *Node) bool { return other.shareOf(id) != "" }
+	isChosenByRestore := slices.Contains(c.restored, n) && !slices.ContainsFunc(c.restored, hasShare)
 	switch {
 	case !c.isAmong(n, c.data.assigned):
 		hasStrayWrites := wasShare && c.hasWrittenToMountPoint(n)
@@ -90,7 +93,7 @@ func (c *directoryCheck) checkShareOn(n *Node) state.HomeDirectory {
 	case now.Identity.Share != "" && entry.Identity.IsZero():
 		entry.Identity = now.Identity
 		return c.check(n, entry)
-	case now.Identity.Share != "", isRecorded, isUnidentifiedLocal, c.isGivenUp, slices.Contains(c.restored, n):
+	case now.Identity.Share != "", isRecorded, isUnidentifiedLocal, c.isGivenUp, isChosenByRestore:
 		return c.check(n, entry)
 	case wasShare: // even with the backed-up files, since the mount may have hidden an older copy
 		entry.Fault = state.DirectoryNotMounted
