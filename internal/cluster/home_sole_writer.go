@@ -60,7 +60,9 @@ func (f *homeFinder) isSoleWriter(d serviceData, n *Node, writtenAt time.Time) b
 	wasSoleWriter := !newest.Held.SoleWriterAt.IsZero() && slices.ContainsFunc(newest.Backup.Nodes, isNode)
 	hasStayedOn := func(other *Node) bool {
 		return slices.ContainsFunc(other.containersMounting(PlaceNamed(d.id)), func(o state.LocalContainer) bool {
-			return o.Service == d.service.Name && o.Running && o.CreatedAt.Add(-other.Host.ClockSkew).Before(writtenAt)
+			// The task before it may have written while it was being stopped.
+			predecessorEndedBy := o.CreatedAt.Add(shutdownTime - other.Host.ClockSkew)
+			return o.Service == d.service.Name && o.Running && predecessorEndedBy.Before(writtenAt)
 		})
 	}
 	isFirstWrite := wasSoleWriter && writtenAt.After(newest.Held.SoleWriterAt)
@@ -68,9 +70,10 @@ func (f *homeFinder) isSoleWriter(d serviceData, n *Node, writtenAt time.Time) b
 }
 
 // wasKeptFrom reports whether the constraints of a service have kept it from a node since a time. An update or a
-// recovery may have changed them.
+// recovery may have changed them. Constraints on labels do not count, since a node may have had other labels then.
 func (f *homeFinder) wasKeptFrom(d serviceData, n *Node, since time.Time) bool {
-	isExcluded := n.Entry != nil && len(placement.Unfulfilled(n.Entry, d.service.Constraints)) > 0
+	fixed := lists.Filter(d.service.Constraints, func(text string) bool { return placement.Parse(text).Label() == "" })
+	isExcluded := n.Entry != nil && len(placement.Unfulfilled(n.Entry, fixed)) > 0
 	isUpdated := d.service.UpdatedAt.After(since.Add(-shutdownTime))
 	isRecovered := f.Observed.Swarm.Epoch > since.UTC().Format(state.IDTime) // an epoch's name begins with its time
 	return isExcluded && !isUpdated && !isRecovered
