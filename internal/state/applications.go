@@ -141,6 +141,12 @@ func (t PlannedTask) IsSlowToReplace() bool { return t.Running && t.HasLongResta
 // WaitsLong reports whether the task waits out a long restart delay.
 func (t PlannedTask) WaitsLong() bool { return t.IsDelayed && t.HasLongRestartDelay }
 
+// IsDelayedSince reports whether the task waits out a long restart delay that began after a time, and no task has been
+// started in its place since then. The exit status does not matter: a server that is stopped may exit with 0.
+func (t PlannedTask) IsDelayedSince(at time.Time) bool {
+	return t.WaitsLong() && !t.LastRunAt.After(at) && t.CreatedAt.After(at)
+}
+
 // LastNodeID returns the node of the task, or else the one that ran its slot last.
 func (t PlannedTask) LastNodeID() string { return cmp.Or(t.NodeID, t.FormerNodeID) }
 

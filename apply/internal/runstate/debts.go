@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -176,13 +177,25 @@ func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.
 	}
 	for _, debt.Name = range names {
 		was := lists.Find(before, func(o health.Finding) bool { return o.Name == debt.Name && o.Node == "" })
-		debt.MustStay = slices.Contains(s.Await.SlowToRestart, debt.Name)
-		debts = append(debts, debt)
+		debts = append(debts, r.withRestartPolicy(s, debt))
 		if hasOwnFault := was.Blame() == health.Itself && was.Running > 0 && was.Unplaced == 0; hasOwnFault && s.Shapes() {
 			debts[len(debts)-1].AllPlaced = false
 		}
 	}
 	return debts
+}
+
+// withRestartPolicy returns a debt that accounts for tasks which the plan ends, and which the swarm does not replace at once.
+func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
+	swarm := cmp.Or(r.Seen.Swarm, &state.Swarm{})
+	isSlow := slices.Contains(s.Await.SlowToRestart, debt.Name)
+	// Under the restart condition any, no task finishes its work, even if it exits with 0.
+	a := swarm.Application(debt.Name)
+	debt.MustStay = isSlow || r.Plan.MayForce(debt.Name) && a != nil && a.RestartCondition == ""
+	if isSlow && debt.Since.IsZero() {
+		debt.Since = lineage.BegunAt(cmp.Or(s.Recovery, swarm.Epoch))
+	}
+	return debt
 }
 
 // ContainerDebt returns the debt for a container that a step waits for.

@@ -107,9 +107,9 @@ func (j *judge) waitsForRestore(a *state.Application) bool {
 }
 
 // isDelayedByRun reports whether a task waits out a long restart delay because a run of requeen has ended the task
-// before it. The exit status does not matter: a server that is stopped may exit with 0. debt may be nil.
+// before it. debt may be nil.
 func isDelayedByRun(t state.PlannedTask, debt *state.Debt) bool {
-	return debt != nil && debt.MustStay && t.WaitsLong() && !t.LastRunAt.After(debt.Since) && t.CreatedAt.After(debt.Since)
+	return debt != nil && debt.MustStay && t.IsDelayedSince(debt.Since)
 }
 
 // count counts the replicas of a service that is to run. debt may be nil.

@@ -151,13 +151,16 @@ func (p *Planner) FinishRecovery() {
 	if !slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt }) {
 		p.Data.AdaptStep(r, nil)
 	}
-	if !slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) && !slices.ContainsFunc(swarm.Applications, p.lacksTask) {
+	delayed := delayedByRecovery(swarm)
+	lacksTasks := len(delayed) > 0 || slices.ContainsFunc(swarm.Applications, p.lacksTask)
+	if !slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) && !lacksTasks {
 		return
 	}
 	if last := len(p.Plan.Steps) - 1; continues && p.Plan.Steps[last].Await != nil { // one wait serves both
 		r.Wait, p.Plan.Steps = *p.Plan.Steps[last].Await, p.Plan.Steps[:last]
 	}
 	r.Wait.All, r.Wait.Services, r.Wait.Volumes = true, nil, p.workingVolumes(r)
+	r.Wait.SlowToRestart = delayed
 	p.Data.Await(r)
 	s := &p.Plan.Steps[len(p.Plan.Steps)-1]
 	s.Reason = "Recovery " + r.ID + " has not ended with a backup. " + s.Reason

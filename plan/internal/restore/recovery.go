@@ -228,6 +228,17 @@ func (p *Planner) recoveryRestore() *cluster.PendingRestore {
 	return nil
 }
 
+// delayedByRecovery returns the services that have waited out a long restart delay since the swarm's recovery.
+func delayedByRecovery(swarm *state.Swarm) (names []string) {
+	isDelayed := func(t state.PlannedTask) bool { return t.IsDelayedSince(lineage.BegunAt(swarm.Epoch)) }
+	for _, a := range swarm.Applications {
+		if slices.ContainsFunc(a.Tasks, isDelayed) {
+			names = append(names, a.Name)
+		}
+	}
+	return names
+}
+
 // lacksTask reports whether a service is to have a task, and none runs on a node that is ready.
 func (p *Planner) lacksTask(a state.Application) bool {
 	f := health.Service(p.Cluster.Observed, a.Name)
