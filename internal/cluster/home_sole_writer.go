@@ -13,6 +13,10 @@ import (
 // The swarm removes a task's container when the service is removed or scaled down. Then nothing shows who has written
 // to a host's directory. So each backup notes whether anything but the service has put files there, such as rsync.
 
+// taskOverlap is how long a task usually goes on writing after its successor's container was created. Docker's default
+// stop grace period is ten seconds.
+const taskOverlap = 30 * time.Second
+
 // SoleWriterAt returns the value of state.BackupData.SoleWriterAt for a new backup of a source.
 func (c *Cluster) SoleWriterAt(d *Source) time.Time {
 	if d.Path == "" {
@@ -60,8 +64,7 @@ func (f *homeFinder) isSoleWriter(d serviceData, n *Node, writtenAt time.Time) b
 	wasSoleWriter := !newest.Held.SoleWriterAt.IsZero() && slices.ContainsFunc(newest.Backup.Nodes, isNode)
 	hasStayedOn := func(other *Node) bool {
 		return slices.ContainsFunc(other.containersMounting(PlaceNamed(d.id)), func(o state.LocalContainer) bool {
-			// The task before it may have written while it was being stopped.
-			predecessorEndedBy := o.CreatedAt.Add(shutdownTime - other.Host.ClockSkew)
+			predecessorEndedBy := o.CreatedAt.Add(taskOverlap - other.Host.ClockSkew)
 			return o.Service == d.service.Name && o.Running && predecessorEndedBy.Before(writtenAt)
 		})
 	}
@@ -70,11 +73,16 @@ func (f *homeFinder) isSoleWriter(d serviceData, n *Node, writtenAt time.Time) b
 }
 
 // wasKeptFrom reports whether the constraints of a service have kept it from a node since a time. An update or a
-// recovery may have changed them. Constraints on labels do not count, since a node may have had other labels then.
+// recovery may have changed them. Constraints on labels count only if the node has not been updated either.
 func (f *homeFinder) wasKeptFrom(d serviceData, n *Node, since time.Time) bool {
-	fixed := lists.Filter(d.service.Constraints, func(text string) bool { return placement.Parse(text).Label() == "" })
-	isExcluded := n.Entry != nil && len(placement.Unfulfilled(n.Entry, fixed)) > 0
-	isUpdated := d.service.UpdatedAt.After(since.Add(-shutdownTime))
+	if n.Entry == nil {
+		return false
+	}
+	stoppedAt := since.Add(-shutdownTime)
+	hasSameLabels := !n.Entry.ChangedAt.IsZero() && n.Entry.ChangedAt.Before(stoppedAt)
+	isLasting := func(constraint string) bool { return hasSameLabels || placement.Parse(constraint).Label() == "" }
+	isExcluded := slices.ContainsFunc(placement.Unfulfilled(n.Entry, d.service.Constraints), isLasting)
+	isUpdated := d.service.UpdatedAt.After(stoppedAt)
 	isRecovered := f.Observed.Swarm.Epoch > since.UTC().Format(state.IDTime) // an epoch's name begins with its time
 	return isExcluded && !isUpdated && !isRecovered
 }
