@@ -127,6 +127,9 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 			last := lists.Find(tasks, func(t Task) bool { return t.Service == s.name })
 			if hasStopped := last.ID != "" && len(r.tasksOf(s)) == 0; hasStopped {
 				s.acknowledged, s.backedUp, s.diverged = last.writes(), intersection(s.backedUp, last.Files), nil
+			} else if isCrashing := s.isBroken && len(r.tasksOf(s)) == 0; isCrashing {
+				s.acknowledged, s.backedUp = intersection(s.acknowledged, s.lastSeen), intersection(s.backedUp, s.lastSeen)
+				s.diverged = nil
 			}
 		}
 	}
@@ -173,6 +176,10 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	restoresDefinitions := func(approved *plan.Plan) bool { return approved.Recovery != nil || len(approved.Asked) > 0 }
 	if requested != "" || slices.ContainsFunc(r.unfinished, restoresDefinitions) {
 		r.followDefinition(s)
+	}
+	isRestored := slices.ContainsFunc(p.Applications, func(f document.Forecast) bool { return f.Name == s.name })
+	if mayCrashAgain := requested != "" && isRestored && s.isBroken && !s.isRemoved; mayCrashAgain {
+		r.harm() // even if it had no replicas before
 	}
 	if p.Recovery != nil && s.kind == kindShare { // the plan says to save what only the containers have, as below a mount
 		isOwn := func(e document.Ending) bool { return e.Service == s.name && e.Running }

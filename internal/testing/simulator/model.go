@@ -47,6 +47,8 @@ type service struct {
 	backedUp, inFirstBackup []string
 	// discarded are the writes that a requested restore has undone. No recovery may bring them back.
 	discarded []string
+	// lastSeen are the writes that its last task had when it wrote.
+	lastSeen []string
 	// cause is the event after which a task first lacked writes.
 	cause string
 }
@@ -119,6 +121,7 @@ func (r *Run) acknowledge(t Task) string {
 		return ""
 	}
 	name := writeName(r.nextNumber())
+	s.lastSeen = append(t.writes(), name)
 	switch {
 	case !s.isDurable():
 	case r.awaitsRestore(s):
