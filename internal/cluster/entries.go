@@ -17,7 +17,7 @@ import (
 // first: they are down, the node's host was read and holds another ID or none, and
 // they have its hostname and address, or the mark that an address move put there; of a
 // manager the address is enough, since an installer may have given the host another name.
-// A host holds one ID, so they never come back. Backups of applications know the entry of a replaced host, too.
+// A host holds one ID, so they never come back. Homes and backups know the entry of a replaced host, too.
 func (c *Cluster) OldEntries(n *Node) []*state.SwarmNode {
 	if n.Host.Looked != state.Present || n.Doubt != nil || n.unread() || n.Entry != nil && n.MatchedBy != ByNodeID {
 		return nil
@@ -39,7 +39,7 @@ func (c *Cluster) OldEntries(n *Node) []*state.SwarmNode {
 		}
 	}
 	for _, m := range c.Index.lost {
-		if !slices.Contains(list, m) && c.wasBackedUpAs(n, m.ID) {
+		if !slices.Contains(list, m) && c.wasRecordedAs(n, m.ID) {
 			list = append(list, m)
 		}
 	}

@@ -244,8 +244,8 @@ type index struct {
 	ByPlace   map[string][]*state.SwarmNode // the same by address
 	places    map[string]bool               // addresses of declared nodes that may have one of these
 	rivals    map[string]bool               // IDs of entries that may be a node's that can't be told apart
-	// backedUpNames are those that backups have for the lost entries, by their IDs.
-	backedUpNames map[string][]string
+	// recordedNames are those that homes and backups have for the lost entries, by their IDs.
+	recordedNames map[string][]string
 }
 
 // indexed fills the index.
@@ -285,7 +285,7 @@ func (c *Cluster) indexed() {
 			}
 		}
 	}
-	x.backedUpNames = c.backedUpNames(x.lost)
+	x.recordedNames = c.recordedNames(x.lost)
 	c.Index = x
 }
 

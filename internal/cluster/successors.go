@@ -52,11 +52,38 @@ func (c *Cluster) FormerNodes(b *state.Backup, store *state.Store) (list []Forme
 			continue
 		}
 		seen[n.NodeID] = true
-		if successor := c.Successor(n.Name, n.NodeID); successor != nil {
+		successor := c.Successor(n.Name, n.NodeID)
+		if successor == nil {
+			successor = c.successorByData(b, n.NodeID, known)
+		}
+		if successor != nil {
 			list = append(list, Former{n, successor})
 		}
 	}
 	return list
+}
+
+// successorByData returns the node that has all data of a removed node of a backup, and that stands for none of the
+// known nodes of that backup. It is nil where there is none. A block need not list its predecessors for ever.
+func (c *Cluster) successorByData(b *state.Backup, nodeID string, known []state.BackupNode) *Node {
+	if !c.Usable() || c.EntryOf(nodeID) != nil {
+		return nil
+	}
+	var holders []*Node
+	for _, held := range b.Data {
+		isOnItsDisk := held.NodeID == nodeID && held.Found && !held.Shared && held.Kind != state.DataImage
+		if !isOnItsDisk {
+			continue
+		}
+		if place, isPlaced := c.PlaceOf(b, held); isPlaced {
+			holders = lists.AppendNew(holders, c.Node(place.Node))
+		}
+	}
+	isStoodFor := func(n state.BackupNode) bool { return c.Successor(n.Name, n.NodeID) == holders[0] }
+	if len(holders) != 1 || slices.ContainsFunc(known, isStoodFor) {
+		return nil
+	}
+	return holders[0]
 }
 
 // holdsCopyFor reports whether a backup has another live copy of a source, which belongs on a node.
@@ -67,16 +94,23 @@ func (c *Cluster) holdsCopyFor(b *state.Backup, held state.BackupData, node stri
 	})
 }
 
-// wasBackedUpAs reports whether a backup of applications lists a lost entry under a name that a node has or replaces.
-func (c *Cluster) wasBackedUpAs(n *Node, nodeID string) bool {
-	return slices.ContainsFunc(c.Index.backedUpNames[nodeID], func(name string) bool { return c.Successor(name, nodeID) == n })
+// wasRecordedAs reports whether a lost entry was recorded under a name that a node has or replaces.
+func (c *Cluster) wasRecordedAs(n *Node, nodeID string) bool {
+	isOfNode := func(name string) bool { return c.Successor(name, nodeID) == n }
+	return slices.ContainsFunc(c.Index.recordedNames[nodeID], isOfNode)
 }
 
-// backedUpNames returns the names under which backups of applications list some entries, by their IDs.
-func (c *Cluster) backedUpNames(entries []*state.SwarmNode) map[string][]string {
+// recordedNames returns the names under which the data's homes and the backups of applications list some entries, by
+// their IDs. Only a home knows a node that has joined since the last backup.
+func (c *Cluster) recordedNames(entries []*state.SwarmNode) map[string][]string {
 	names := map[string][]string{}
 	for _, m := range entries {
 		names[m.ID] = nil
+		for _, home := range c.Observed.Swarm.Homes {
+			if at := slices.IndexFunc(home.Hosts, func(h state.HomeHost) bool { return h.NodeID == m.ID }); at >= 0 {
+				names[m.ID] = lists.AppendNew(names[m.ID], home.Hosts[at].Name)
+			}
+		}
 	}
 	for _, r := range c.Observed.Repositories {
 		for i := range r.Backups {
