@@ -35,6 +35,32 @@ type Former struct {
 // FormerNodes returns the nodes of a backup's time that have a successor. store is what the backup holds, nil
 // where it was not opened. A node of which the manifest has no name goes by its hostname.
 func (c *Cluster) FormerNodes(b *state.Backup, store *state.Store) (list []Former) {
+	for _, n := range nodesOfBackup(b, store) {
+		if successor := c.Successor(n.Name, n.NodeID); successor != nil {
+			list = append(list, Former{n, successor})
+		}
+	}
+	return list
+}
+
+// FormerNodesOfSwarm is FormerNodes for the restore of a whole swarm, which brings removed nodes back. A block need not
+// list its predecessor for ever: if only one node lacks a successor, the newer node with all its data takes its place.
+func (c *Cluster) FormerNodesOfSwarm(b *state.Backup, store *state.Store) []Former {
+	list := c.FormerNodes(b, store)
+	lacksSuccessor := func(n state.BackupNode) bool { return c.Successor(n.Name, n.NodeID) == nil }
+	orphans := lists.Filter(nodesOfBackup(b, store), lacksSuccessor)
+	if len(orphans) != 1 || !c.Usable() || c.EntryOf(orphans[0].NodeID) != nil {
+		return list
+	}
+	holder := c.holderOfAllData(b, orphans[0].NodeID)
+	if holder == nil || slices.ContainsFunc(list, func(f Former) bool { return f.Successor == holder }) {
+		return list
+	}
+	return append(list, Former{orphans[0], holder})
+}
+
+// nodesOfBackup returns each node that a backup or its store lists, once. store may be nil.
+func nodesOfBackup(b *state.Backup, store *state.Store) (list []state.BackupNode) {
 	var entries map[string]state.StoreNode
 	if store != nil {
 		entries = store.Nodes
@@ -48,27 +74,16 @@ func (c *Cluster) FormerNodes(b *state.Backup, store *state.Store) (list []Forme
 	}
 	seen := map[string]bool{"": true}
 	for _, n := range known {
-		if n.Hostname = cmp.Or(n.Hostname, entries[n.NodeID].Hostname); seen[n.NodeID] {
-			continue
-		}
-		seen[n.NodeID] = true
-		successor := c.Successor(n.Name, n.NodeID)
-		if successor == nil {
-			successor = c.successorByData(b, n.NodeID, known)
-		}
-		if successor != nil {
-			list = append(list, Former{n, successor})
+		if n.Hostname = cmp.Or(n.Hostname, entries[n.NodeID].Hostname); !seen[n.NodeID] {
+			seen[n.NodeID] = true
+			list = append(list, n)
 		}
 	}
 	return list
 }
 
-// successorByData returns the node that has all data of a removed node of a backup, and that stands for none of the
-// known nodes of that backup. It is nil where there is none. A block need not list its predecessors for ever.
-func (c *Cluster) successorByData(b *state.Backup, nodeID string, known []state.BackupNode) *Node {
-	if !c.Usable() || c.EntryOf(nodeID) != nil {
-		return nil
-	}
+// holderOfAllData returns the node on which all data belong now that a backup has from a node's own disk, or nil.
+func (c *Cluster) holderOfAllData(b *state.Backup, nodeID string) *Node {
 	var holders []*Node
 	for _, held := range b.Data {
 		isOnItsDisk := held.NodeID == nodeID && held.Found && !held.Shared && held.Kind != state.DataImage
@@ -79,8 +94,7 @@ func (c *Cluster) successorByData(b *state.Backup, nodeID string, known []state.
 			holders = lists.AppendNew(holders, c.Node(place.Node))
 		}
 	}
-	isStoodFor := func(n state.BackupNode) bool { return c.Successor(n.Name, n.NodeID) == holders[0] }
-	if len(holders) != 1 || slices.ContainsFunc(known, isStoodFor) {
+	if len(holders) != 1 {
 		return nil
 	}
 	return holders[0]

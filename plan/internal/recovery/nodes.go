@@ -104,7 +104,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 	isNew := func(n *cluster.Node) bool {
 		return p.recoveredID(n, b) == data.NewID(n) && !has(document.UpdateNode, func(s document.Step) bool { return s.Node == n.Declared.Name })
 	}
-	for _, f := range p.Cluster.FormerNodes(b, store) {
+	for _, f := range p.Cluster.FormerNodesOfSwarm(b, store) {
 		n := f.Successor
 		isKept := slices.ContainsFunc(p.Cluster.Nodes, func(o *cluster.Node) bool { return p.recoveredID(o, b) == f.NodeID })
 		switch {
@@ -137,7 +137,7 @@ func isListed(store *state.Store, nodeID string) bool {
 
 // recoveredTarget returns the swarm that the steps so far make of a store, which may be nil.
 func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Target {
-	d := &data.Target{Known: store != nil, Formers: p.Cluster.FormerNodes(b, store)}
+	d := &data.Target{Known: store != nil, Formers: p.Cluster.FormerNodesOfSwarm(b, store)}
 	for _, n := range p.Cluster.Nodes {
 		id := p.recoveredID(n, b)
 		if id == "" {
