@@ -39,6 +39,8 @@ type Cluster struct {
 	lastNumber int
 	changed    chan struct{}
 	closed     chan struct{}
+
+	databaseStarts int
 }
 
 // New returns a cluster without hosts. It writes raft files into the scratch directory.

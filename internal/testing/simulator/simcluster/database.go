@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/state"
@@ -20,9 +19,10 @@ func rowsIn(dir *inode) []string {
 // startDatabase prepares the data directory of a server that starts. If another server runs on the same directory,
 // the newer half of the rows is lost.
 func (c *Cluster) startDatabase(dir *inode) {
+	c.databaseStarts++
 	for _, name := range databaseFiles {
 		if dir.find(name) == nil {
-			dir.write(name, time.Now().Format(time.TimeOnly)) // the start of pg_control identifies the database
+			dir.write(name, fmt.Sprintf("%08d", c.databaseStarts)) // the start of pg_control identifies the database
 		}
 	}
 	dir.write("PG_VERSION", "17")
