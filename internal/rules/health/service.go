@@ -137,7 +137,10 @@ func (j *judge) count(a *state.Application, wasEndedByRun bool, debt *state.Debt
 		}
 		isRetry := t.Crashes >= FailedStarts && (!t.Running || j.now.Before(t.OutlastsAt.Add(steadyTime)))
 		r.isCrashing = r.isCrashing || isRetry
-		slots[slot] = slots[slot] || t.Running && !isOnLostNode && !isRetry && j.hasStayedUp(serviceID(a.Name), t.ID)
+		// A restored swarm lists the tasks of its backup as running, until their node reports or is given up.
+		isUnconfirmed := debt != nil && hasNode && n.Unheard()
+		isRunning := t.Running && !isOnLostNode && !isUnconfirmed
+		slots[slot] = slots[slot] || isRunning && !isRetry && j.hasStayedUp(serviceID(a.Name), t.ID)
 		if isOnLostNode {
 			t.FormerNodeID = t.NodeID
 		}

@@ -40,6 +40,7 @@ func (c *Cluster) startSwarm(log *raftLog) *swarm {
 		root:        mustGet(ca.NewRootCA(keys.CACert, keys.CACert, keys.CAKey, ca.DefaultNodeCertExpiration, nil)),
 		silentSince: map[string]time.Time{}, load: map[string][]*api.Task{}}
 	must(s.Store.Restore(&log.Store))
+	must(s.Store.Update(markNodesUnknown))
 	s.control = controlapi.NewServer(s.Store, nil, nil, nil, nil)
 	commits, cancel := swarmstate.Watch(s.Store.WatchQueue(), swarmstate.EventCommit{})
 	go func() {
@@ -56,6 +57,17 @@ func (c *Cluster) startSwarm(log *raftLog) *swarm {
 	s.Start()
 	c.swarms = append(c.swarms, s)
 	return s
+}
+
+// markNodesUnknown is what a new leader does with the nodes that are not down, until it hears from them.
+func markNodesUnknown(tx store.Tx) error {
+	for _, n := range mustGet(store.FindNodes(tx, store.All)) {
+		if n.Status.State != api.NodeStatus_DOWN {
+			n.Status.State = api.NodeStatus_UNKNOWN
+			must(store.UpdateNode(tx, n))
+		}
+	}
+	return nil
 }
 
 // createSwarm is docker swarm init.
