@@ -177,8 +177,7 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	if requested != "" || slices.ContainsFunc(r.unfinished, restoresDefinitions) {
 		r.followDefinition(s)
 	}
-	isRestored := slices.ContainsFunc(p.Applications, func(f document.Forecast) bool { return f.Name == s.name })
-	if mayCrashAgain := requested != "" && isRestored && s.isBroken && !s.isRemoved; mayCrashAgain {
+	if mayCrashAgain := requested != "" && affects(p.Plan, s) && s.isBroken && !s.isRemoved; mayCrashAgain {
 		r.harm() // even if it had no replicas before
 	}
 	if p.Recovery != nil && s.kind == kindShare { // the plan says to save what only the containers have, as below a mount
@@ -232,8 +231,15 @@ func (r *Run) followDefinition(s *service) {
 		s.isRemoved = r.backend.Docker(manager.name, "service", "inspect", s.name) != nil
 	}
 	if count := len(r.tasksOf(s)); count > 0 {
-		s.replicas, s.isBroken = count, false
+		mayHaveRestored := func(p *plan.Plan) bool { return p.Recovery != nil || affects(p, s) }
+		// A paused update leaves tasks of the former release running.
+		s.replicas, s.isBroken = count, s.isBroken && !slices.ContainsFunc(r.unfinished, mayHaveRestored)
 	}
+}
+
+// affects reports whether a plan's impact names a service.
+func affects(p *plan.Plan, s *service) bool {
+	return slices.ContainsFunc(p.Applications, func(f document.Forecast) bool { return f.Name == s.name })
 }
 
 // noteBackup runs a command that makes a backup, and records which writes that must hold.
