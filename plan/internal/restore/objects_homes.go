@@ -54,12 +54,24 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 		if h.IsShare() || isGivenUp || !data.Uses(a, cluster.PlaceNamed(h.ID)) {
 			continue
 		}
-		if len(h.Away) > 0 {
+		if len(lastAwayOn(b.Cluster, h)) > 0 {
 			return nil
 		}
 		nodes = lists.AppendNew(nodes, lists.Map(h.Hosts, b.Cluster.NodeAt)...)
 	}
 	return nodes
+}
+
+// lastAwayOn returns the hosts on which a service is in place of its home. If it is on no node, as after a drain or
+// with 0 replicas, that is the host on which it last ran, until a person has chosen a copy.
+func lastAwayOn(c *cluster.Cluster, h cluster.Home) []state.HomeHost {
+	a := c.Application(h.Service)
+	hasNode := func(t state.PlannedTask) bool { return t.NodeID != "" }
+	isOnNoNode := a != nil && !slices.ContainsFunc(a.Tasks, hasNode)
+	if isOnNoNode && h.IsUndecided && !h.HasUnseenWrites && len(h.Others) > 0 {
+		return h.Others[:1]
+	}
+	return h.Away
 }
 
 // isGivenUp reports whether -exclude names a source whose nodes can't start the service.
@@ -181,7 +193,7 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 			if isRemoved := o.now.ID == ""; isRemoved && h.IsUndecided { // it starts at its home
 				b.warnOfOpenChoice(h)
 			}
-			for _, host := range h.Away {
+			for _, host := range lastAwayOn(b.Cluster, h) {
 				if entry := b.Cluster.EntryOf(host.NodeID); entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0 {
 					b.warnOfLeftCopy(h, host,
 						"That copy is not deleted. If the service needs those writes, see the choices first: requeen status")
