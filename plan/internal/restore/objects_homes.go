@@ -74,6 +74,16 @@ func lastAwayOn(c *cluster.Cluster, h cluster.Home) []state.HomeHost {
 	return h.Away
 }
 
+// lastNodesAway returns the nodes on which a service that is on no node has last run in place of its home.
+func (b *objectsBack) lastNodesAway(service string) (nodes []*cluster.Node) {
+	for _, h := range b.Cluster.Homes().OfService(service) {
+		if len(h.Away) == 0 {
+			nodes = lists.AppendNew(nodes, lists.Map(lastAwayOn(b.Cluster, h), b.Cluster.NodeAt)...)
+		}
+	}
+	return nodes
+}
+
 // isGivenUp reports whether -exclude names a source whose nodes can't start the service.
 func (b *objectsBack) isGivenUp(a *state.Application, held state.BackupData) bool {
 	mayStart := func(n *cluster.Node) bool { return b.mayStartOn(a, n) }
@@ -93,6 +103,9 @@ func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 		return ""
 	}
 	homes := b.dataNodes(o, restored)
+	if len(homes) == 0 {
+		homes = b.lastNodesAway(o.Name)
+	}
 	if len(homes) == 0 { // disposable data are worth a tie, but no wait
 		homes = lists.Filter(b.sourceNodes(o, restored, b.Cluster.IsDisposableCopy), func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
 	}
