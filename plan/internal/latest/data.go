@@ -145,10 +145,11 @@ func holdsContainer(b *state.Backup, id string) bool {
 }
 
 // newestBefore returns the newest regular backup that has something, of those before b in its block and on its branch.
+// The backup after a restore counts too, since older ones hold what that restore has undone.
 func (p *Finder) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
 	return p.selector.In(b.Epoch, b.ParentEpoch).WithPartial().Likeliest(func(o *state.Backup) bool {
 		isEarlier := o.Backup == b.Backup && o.TakenAt.Before(b.TakenAt)
-		return isEarlier && o.Kind == state.KindRegular && has(o)
+		return isEarlier && (o.Kind == state.KindRegular || o.AfterRestore != nil) && has(o)
 	})
 }
 
