@@ -124,6 +124,7 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 		r.noteApprovedChanges(p, s, before[s], result)
 		if slices.Contains(approvals, acceptFlag+s.source()) || slices.Contains(approvals, acceptLossFlag+s.source()) {
 			r.acceptCurrentData(s)
+			s.hasNewApproval = true
 			last := lists.Find(tasks, func(t Task) bool { return t.Service == s.name })
 			if hasStopped := last.ID != "" && len(r.tasksOf(s)) == 0; hasStopped {
 				s.acknowledged, s.backedUp, s.diverged = last.writes(), intersection(s.backedUp, last.Files), nil
@@ -252,7 +253,7 @@ func (r *Run) noteBackup(command func() Result) {
 	}
 	if command().Status == 0 {
 		for s, writes := range held {
-			s.backedUp, s.isKnown = writes, true
+			s.backedUp, s.isKnown, s.hasNewApproval = writes, true, false
 		}
 	}
 }

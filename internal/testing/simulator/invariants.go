@@ -165,7 +165,8 @@ func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 		isDownAsAnnounced := len(r.tasksOf(s)) == 0 && slices.ContainsFunc(p.Applications, isInTrouble) // at the backup's scale
 		mayBeFormerService := s.isAfresh && len(s.backedUp) == 0
 		isDown := r.isDown(s) || isDownAsAnnounced || s.isBroken && !s.isRemoved
-		hasOpenChoice := s.wasMovedByHand && strings.Contains(alarm, diag.DataLeftBehind) && mentions(alarm, s.name)
+		mayLackChoice := s.wasMovedByHand || s.hasNewApproval
+		hasOpenChoice := mayLackChoice && strings.Contains(alarm, diag.DataLeftBehind) && mentions(alarm, s.name)
 		return isDown || r.dataProblem(s) != "" || mayBeFormerService || hasOpenChoice || r.hasLeftWrites(s, before)
 	})
 	if p.Recovery != nil && p != r.saved && isComplete && len(without(r.harms, []string{"wipe-managers", "reinstall"})) == 0 {

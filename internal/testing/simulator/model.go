@@ -36,6 +36,8 @@ type service struct {
 	isAfresh bool
 	// wasMovedByHand is set once it has two good copies. A recovery may find the choice between them still open.
 	wasMovedByHand bool
+	// hasNewApproval is set from the choice of a copy until the next backup. The loss of all managers loses that choice.
+	hasNewApproval bool
 
 	// acknowledged are the writes that every task must see.
 	acknowledged []string
