@@ -133,7 +133,8 @@ func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 		r.checkSuccess("apply")
 		for _, s := range r.services {
 			_, wasPlannedFor := p.backedUp[s]
-			s.isKnown = s.isKnown || wasPlannedFor && len(r.tasksOf(s)) > 0 && result.Hit == ""
+			isMet := wasPlannedFor && len(r.tasksOf(s)) > 0 && result.Hit == ""
+			s.isKnown = s.isKnown || isMet && !startsWithoutData(p.Plan, s) // no backup follows an empty start
 		}
 		if r.event == "restore" && p.Recovery != nil && slices.ContainsFunc(r.hosts, func(h *host) bool { return h.isDrained }) {
 			r.harm() // the backup's availability is drift
@@ -146,7 +147,9 @@ func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 		return
 	}
 	isKeptFromData := func(f document.Forecast) bool { // by a drain, or by the constraints of the requested backup
-		getsData := replacesData(p.Plan, r.serviceOf(Task{Service: f.Name}))
+		s := r.serviceOf(Task{Service: f.Name})
+		ranAway := func(h plan.Hazard) bool { return strings.Contains(h.Text, "the service of "+s.source()+" ran on") }
+		getsData := replacesData(p.Plan, s) && !slices.ContainsFunc(p.Hazards, ranAway)
 		isKept := f.Outcome == document.Waits || f.Outcome == document.WithoutData && len(f.After) == 1 && !getsData
 		return isKept && mentions(alarm, f.Name)
 	}
