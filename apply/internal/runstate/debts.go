@@ -189,9 +189,9 @@ func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.
 func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
 	swarm := cmp.Or(r.Seen.Swarm, &state.Swarm{})
 	isSlow := slices.Contains(s.Await.SlowToRestart, debt.Name)
-	// Under the restart condition any, no task finishes its work, even if it exits with 0.
 	a := swarm.Application(debt.Name)
-	debt.MustStay = isSlow || r.Plan.MayForce(debt.Name) && a != nil && a.RestartCondition == ""
+	neverFinishes := a != nil && a.RestartCondition == "" // the condition any restarts a task that exits with 0, too
+	debt.MustStay = isSlow || neverFinishes && r.Plan.MayForce(debt.Name)
 	if isSlow && debt.Since.IsZero() {
 		debt.Since = lineage.BegunAt(cmp.Or(s.Recovery, swarm.Epoch))
 	}

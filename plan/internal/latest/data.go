@@ -149,7 +149,8 @@ func holdsContainer(b *state.Backup, id string) bool {
 func (p *Finder) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
 	return p.selector.In(b.Epoch, b.ParentEpoch).WithPartial().Likeliest(func(o *state.Backup) bool {
 		isEarlier := o.Backup == b.Backup && o.TakenAt.Before(b.TakenAt)
-		return isEarlier && (o.Kind == state.KindRegular || o.AfterRestore != nil) && has(o)
+		isRegularOrAfterRestore := o.Kind == state.KindRegular || o.AfterRestore != nil
+		return isEarlier && isRegularOrAfterRestore && has(o)
 	})
 }
 
