@@ -133,8 +133,7 @@ func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 		r.checkSuccess("apply")
 		for _, s := range r.services {
 			_, wasPlannedFor := p.backedUp[s]
-			isMet := wasPlannedFor && len(r.tasksOf(s)) > 0 && result.Hit == ""
-			s.isKnown = s.isKnown || isMet && !startsWithoutData(p.Plan, s) // no backup follows an empty start
+			s.isKnown = s.isKnown || wasPlannedFor && len(r.tasksOf(s)) > 0 && result.Hit == ""
 		}
 		if r.event == "restore" && p.Recovery != nil && slices.ContainsFunc(r.hosts, func(h *host) bool { return h.isDrained }) {
 			r.harm() // the backup's availability is drift
