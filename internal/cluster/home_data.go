@@ -122,6 +122,15 @@ func (f *homeFinder) isExcluded(d serviceData, host state.HomeHost) bool {
 	return f.LeavesOut(d.service, place, cmp.Or(f.NodeAt(host), &Node{}).Host.Storage)
 }
 
+// backsUpFilesOf reports whether a backup block finds the files of a service, and no block dumps its database instead.
+func (c *Cluster) backsUpFilesOf(a *state.Application) bool {
+	finds := func(b schema.Backup) bool {
+		return b.Applications != nil && state.Includes(b.Included(), cmp.Or(a.Stack, a.Name))
+	}
+	isDump := func(d schema.Data) bool { return d.Dump != nil && d.Dump.Service == a.Name }
+	return slices.ContainsFunc(c.Declared.Backups, finds) && !slices.ContainsFunc(c.declaredData(), isDump)
+}
+
 // IsOnOwnDisk reports whether a place may have files that no other node sees.
 func IsOnOwnDisk(storage *state.Storage, place *Source) bool {
 	path := storage.Path(place.Path)

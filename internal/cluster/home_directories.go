@@ -84,6 +84,10 @@ func (c *directoryCheck) check(n *Node, entry state.HomeDirectory) state.HomeDir
 			entry.Fault = state.DirectoryReplaced
 			return entry
 		}
+		if c.mayHaveLostUnsavedFiles(n, entry, now) && !c.isGivenUp {
+			entry.Fault = state.DirectoryRecreated
+			return entry
+		}
 	}
 	entry.Identity, entry.Fault = now.Identity, c.faultOfMounts(now)
 	return entry
@@ -127,7 +131,7 @@ func (c *directoryCheck) checkUnidentified(n *Node, entry state.HomeDirectory, n
 
 // faultOfUnchecked returns the fault of a directory that may not be the recorded one. Its backup must not count as good.
 func faultOfUnchecked(entry state.HomeDirectory) state.DirectoryFault {
-	if entry.Fault == state.DirectoryReplaced {
+	if entry.Fault == state.DirectoryReplaced || entry.Fault == state.DirectoryRecreated {
 		return entry.Fault
 	}
 	return state.DirectoryUnlisted
@@ -161,6 +165,24 @@ func (c *directoryCheck) compare(n *Node, entry state.HomeDirectory, now *state.
 		c.home.AcceptedAt = c.Observed.ObservedAt.UTC()
 	}
 	return state.Present
+}
+
+// mayHaveLostUnsavedFiles reports whether a volume was created again while no backup had a file of it to compare with.
+// New files show that the service writes there. A later backup has only those files, so it does not end the alarm.
+func (c *directoryCheck) mayHaveLostUnsavedFiles(n *Node, entry state.HomeDirectory, now *state.LocalDirectory) bool {
+	if entry.Fault == state.DirectoryRecreated {
+		return true
+	}
+	hasOnlyNewFiles := now.Files != nil && now.Files.Count > 0 && !now.Files.IsCopied
+	isComparable := !entry.Identity.IsZero() && !now.Identity.BornAt.IsZero()
+	if PlaceNamed(c.data.id).Volume == "" || !isComparable || !hasOnlyNewFiles {
+		return false
+	}
+	baseline := c.Baseline(c.data.id, n)
+	if isOfFormerVolume := baseline != nil && baseline.Held.TakenAt.Before(n.bornAt(c.data.id)); isOfFormerVolume {
+		return baseline.Held.Empty()
+	}
+	return c.backsUpFilesOf(c.data.service)
 }
 
 // isNewerThanBackup reports whether a node's directory was created after the last good backup of it, and not by a restore.
@@ -270,6 +292,8 @@ func FaultText(fault state.DirectoryFault, data, nodes string) string {
 		return "may run without " + data + ": the mounts of its task on " + nodes + " could not be read"
 	case state.DirectoryUnlisted:
 		return "may lack the files of " + data + ": the directory on " + nodes + " could not be checked"
+	case state.DirectoryRecreated:
+		return "may have lost files of " + data + ": the volume on " + nodes + " was created again before a backup had any"
 	case state.DirectoryRemoved:
 		return "would start without its data: " + nodes + " no longer has " + data
 	}

@@ -49,7 +49,8 @@ type DirectoryFiles struct {
 	Sample FileSample `json:"sample,omitempty"`
 	// Instances are the marks of the databases among the files.
 	Instances []string `json:"instances,omitempty"`
-	// IsCopied reports that a sampled file is older than the directory, as after cp -a or rsync -a.
+	// IsCopied reports that a file is older than the directory, as after cp -a or rsync -a. If the backups have a sample,
+	// only its files count.
 	IsCopied bool `json:"is_copied,omitempty"`
 }
 
@@ -67,6 +68,7 @@ type DirectoryFault string
 // The faults of a directory.
 const (
 	DirectoryReplaced      DirectoryFault = "replaced"       // another directory lacks most of the backed-up files
+	DirectoryRecreated     DirectoryFault = "recreated"      // a volume was created again before a backup had its files
 	DirectoryRemoved       DirectoryFault = "removed"        // there is none, and no task is about to create one
 	DirectoryNotMounted    DirectoryFault = "not_mounted"    // the host has a local directory in place of the share
 	DirectoryMountedLate   DirectoryFault = "mounted_late"   // a task has the directory below the host's mount

@@ -14,7 +14,7 @@ import (
 
 // faultOrder has the faults in the order in which to repair them: nothing can be restored to a share that is not mounted.
 var faultOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved,
-	state.DirectoryReplaced, state.DirectoryUnlisted, state.DirectoryMountsUnknown}
+	state.DirectoryReplaced, state.DirectoryRecreated, state.DirectoryUnlisted, state.DirectoryMountsUnknown}
 
 // wrongDirectories describes a service that is on the right nodes, and has other directories there than its data.
 func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
@@ -45,6 +45,8 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 				"The next run checks again: requeen apply", words.Some(nodes))
 		case state.DirectoryUnlisted:
 			stray.Remedy = "Check the host's disk and load, and try again: requeen apply"
+		case state.DirectoryRecreated:
+			stray.Remedy = "No restore can bring them back. If you have a copy of your own, put it into the volume first"
 		default:
 			stray.Remedy = restoreRemedy(baselines)
 		}

@@ -41,7 +41,7 @@ func (l *look) directories(ctx context.Context, m machine, s *state.State, h *st
 				observed.StartedBeforeMount = lists.AppendNew(observed.StartedBeforeMount, task.Service)
 			}
 		}
-		if copies := copiesToCompare(s, h, observed, len(d.Tasks) > 0); len(copies) > 0 {
+		if copies := copiesToCompare(s, h, observed, len(d.Tasks) > 0); len(copies) > 0 || isOtherVolume(s, h, observed) {
 			observed.Files = listDirectory(ctx, m, d.Path.Path, identity.BornAt, copies)
 			observed.IsUnlisted = observed.Files == nil
 		}
@@ -121,6 +121,17 @@ func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isIn
 	return copies
 }
 
+// isOtherVolume reports whether a volume has taken the place of a recorded one. It is judged even if no backup has it.
+func isOtherVolume(s *state.State, h *state.Host, d state.LocalDirectory) bool {
+	differs := func(recorded state.HomeDirectory) bool {
+		return recorded.Node == h.Name && !recorded.Identity.IsZero() && !recorded.Identity.Equal(d.Identity)
+	}
+	hasRecordedOther := func(home state.DataHome) bool {
+		return home.ID == d.ID && slices.ContainsFunc(home.Directories, differs)
+	}
+	return strings.HasPrefix(d.ID, state.DataVolume+".") && slices.ContainsFunc(s.Swarm.Homes, hasRecordedOther)
+}
+
 // backedUpCopies returns the copies that may hold some data. A manifest does not say where a declared source lies.
 func backedUpCopies(s *state.State, id string) (copies []*state.BackupData) {
 	kind, name, _ := strings.Cut(id, ".")
@@ -169,8 +180,11 @@ func listDirectory(ctx context.Context, m machine, dir string, bornAt time.Time,
 	var identifying []string
 	for _, f := range files {
 		summary.Bytes += f.Size
-		if entry := state.SampleFile(f.Path, f.Size); isSampled[entry.NameHash()] {
+		entry := state.SampleFile(f.Path, f.Size)
+		if isSampled[entry.NameHash()] {
 			summary.Sample = summary.Sample.With(entry)
+		}
+		if isSampled[entry.NameHash()] || len(isSampled) == 0 {
 			summary.IsCopied = summary.IsCopied || f.Modified.Before(bornAt.Truncate(time.Second))
 		}
 		if database.MayIdentify(f.Path, f.Size) {

@@ -68,3 +68,36 @@ func TestRedeploymentWithoutBirthTimes(t *testing.T) {
 		})
 	}
 }
+
+func TestRecreatedVolumeWhoseBackupHasNoFiles(t *testing.T) {
+	for name, c := range map[string]struct {
+		backedUpEntries int64
+		files           state.DirectoryFiles
+		recordedFault   state.DirectoryFault
+		fault           state.DirectoryFault
+	}{
+		"the service writes there":      {1, state.DirectoryFiles{Count: 1}, "", state.DirectoryRecreated},
+		"the volume is always empty":    {1, state.DirectoryFiles{}, "", ""},
+		"the files are copied":          {1, state.DirectoryFiles{Count: 1, IsCopied: true}, "", ""},
+		"the backup had only logs":      {3, state.DirectoryFiles{Count: 1}, "", ""},
+		"the new files are deleted now": {1, state.DirectoryFiles{}, state.DirectoryRecreated, state.DirectoryRecreated},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := recordedOnW1(t)
+			for _, b := range w.st.Repositories[0].Backups {
+				if held := b.Source("volume.keys"); held != nil {
+					held.Files, held.Lasting = c.backedUpEntries, &state.Lasting{}
+				}
+			}
+			former := state.DirectoryIdentity{Inode: "1", BornAt: plantest.ObservedAt.Add(-48 * time.Hour)}
+			present := state.DirectoryIdentity{Inode: "2", BornAt: plantest.ObservedAt.Add(-time.Second)}
+			w.st.Swarm.Homes[0].Directories = []state.HomeDirectory{{Node: "w1", Identity: former, Fault: c.recordedFault}}
+			w.st.Host("w1").Storage.Directories = []state.LocalDirectory{{ID: "volume.keys", Identity: present, Files: &c.files}}
+			in := w.input()
+
+			if got := cluster.Join(in.Config, in.State).Homes()[0].Directories[0].Fault; got != c.fault {
+				t.Errorf("the fault is %q, want %q", got, c.fault)
+			}
+		})
+	}
+}
