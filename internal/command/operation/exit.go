@@ -98,12 +98,20 @@ func (s *Session) missingParts() error {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup", Remedy: "see the list at the end of the output"}
 }
 
-// ConcludeUnattended ends a backup run that has done its steps. It fails only for a service that runs without its data,
-// or for a state record that can't be used.
-func (s *Session) ConcludeUnattended(ctx context.Context) error {
+// ConcludeUnattended ends a backup run, given the result of its steps. Apart from those, it fails only for a service that
+// runs without its data, or for a state record that can't be used. A run that has failed records the homes as well.
+func (s *Session) ConcludeUnattended(ctx context.Context, failure error) error {
+	if IsInterruption(failure) || errors.As(failure, new(*WaitError)) {
+		return failure
+	}
 	planned := cmp.Or(s.inventoried, s.seen)
-	findings, err := s.judgeApplications(ctx, judging{ApplyOptions: unattended})
+	findings, err := s.judgeApplications(ctx, judging{ApplyOptions: unattended, hasFailed: failure != nil})
 	switch {
+	case failure != nil:
+		if isRecordError(err) && !isRecordError(failure) {
+			s.warnOfRecord("The state record is not up to date", err)
+		}
+		return failure
 	case err == nil || isRecordError(err):
 	case planned == nil:
 		return err

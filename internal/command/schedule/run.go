@@ -236,18 +236,15 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions) (err erro
 	ctx = operation.WithProbesFor(ctx, p)
 	if len(p.Steps) > 0 {
 		if err := s.RunUnattended(ctx, p); err != nil {
-			return operation.AsWait(err)
+			return s.ConcludeUnattended(ctx, operation.AsWait(err))
 		}
 		for i := range s.Outcome().Made {
 			if err := operation.SuspectError(&s.Outcome().Made[i]); err != nil && s.Outcome().Made[i].Backup == opts.Name {
-				return err
+				return s.ConcludeUnattended(ctx, err)
 			}
 		}
 	}
-	if err := s.othersStart(operation.NotMade(p, opts.Name, w.Backup), upFor()); err != nil {
-		return err
-	}
-	return s.ConcludeUnattended(ctx)
+	return s.ConcludeUnattended(ctx, s.othersStart(operation.NotMade(p, opts.Name, w.Backup), upFor()))
 }
 
 // leftBehind refuses the run of a schedule whose machine is no node of the swarm any more, since another

@@ -46,7 +46,7 @@ type session interface {
 	RunAs(block, node string)
 	RunSchedules(ctx context.Context, p *plan.Plan) error
 	RunUnattended(ctx context.Context, p *plan.Plan) error
-	ConcludeUnattended(ctx context.Context) error
+	ConcludeUnattended(ctx context.Context, failure error) error
 	ScheduleObstacles(p *plan.Plan, due []plan.LaterSchedule) error
 	ScheduledOn() string
 	Seen() *state.State
