@@ -57,6 +57,8 @@ func (c *Cluster) hasBackedUpFiles(id string, files *state.DirectoryFiles, basel
 		return state.Unknown
 	case files.IsPartial: // the next backup notices a loss in a directory of this size
 		return state.Present
+	case files.IsBeforeBackups: // the copy was made of these files
+		return state.Present
 	}
 	isBackedUp := func(i state.Instance) bool { return slices.Contains(files.Instances, i.Mark) }
 	hasOtherDatabase := len(instances) > 0 && len(files.Instances) > 0 && !slices.ContainsFunc(instances, isBackedUp)

@@ -84,8 +84,7 @@ func (c *directoryCheck) check(n *Node, entry state.HomeDirectory) state.HomeDir
 			entry.Fault = state.DirectoryReplaced
 			return entry
 		}
-		if c.mayHaveLostUnsavedFiles(n, entry, now) && !c.isGivenUp {
-			entry.Fault = state.DirectoryRecreated
+		if entry.Fault = c.faultOfUnsaved(n, entry, now); entry.Fault != "" {
 			return entry
 		}
 	}
@@ -167,17 +166,28 @@ func (c *directoryCheck) compare(n *Node, entry state.HomeDirectory, now *state.
 	return state.Present
 }
 
-// mayHaveLostUnsavedFiles reports whether a volume was created again while no backup had a file of it to compare with.
-// New files show that the service writes there. A later backup has only those files, so it does not end the alarm.
-func (c *directoryCheck) mayHaveLostUnsavedFiles(n *Node, entry state.HomeDirectory, now *state.LocalDirectory) bool {
-	if entry.Fault == state.DirectoryRecreated {
-		return true
+// faultOfUnsaved judges a volume that has replaced one of which no backup has a file. New files show that the service
+// writes there. A later backup has only those files, so it does not end the alarm.
+func (c *directoryCheck) faultOfUnsaved(n *Node, entry state.HomeDirectory, now *state.LocalDirectory) state.DirectoryFault {
+	isIdentified := !entry.Identity.IsZero() && !now.Identity.BornAt.IsZero()
+	switch {
+	case c.isGivenUp:
+		return ""
+	case entry.Fault == state.DirectoryRecreated:
+		return entry.Fault
+	case PlaceNamed(c.data.id).Volume == "" || !isIdentified || !c.wasUnsaved(n):
+		return ""
+	case now.IsUnlisted:
+		return state.DirectoryUnlisted
+	case now.Files != nil && now.Files.Count > 0 && !now.Files.IsCopied:
+		return state.DirectoryRecreated
 	}
-	hasOnlyNewFiles := now.Files != nil && now.Files.Count > 0 && !now.Files.IsCopied
-	isComparable := !entry.Identity.IsZero() && !now.Identity.BornAt.IsZero()
-	if PlaceNamed(c.data.id).Volume == "" || !isComparable || !hasOnlyNewFiles {
-		return false
-	}
+	return ""
+}
+
+// wasUnsaved reports whether the data are to be backed up, and no backup had a file of them when a node's directory
+// was created.
+func (c *directoryCheck) wasUnsaved(n *Node) bool {
 	baseline := c.Baseline(c.data.id, n)
 	if isOfFormerVolume := baseline != nil && baseline.Held.TakenAt.Before(n.bornAt(c.data.id)); isOfFormerVolume {
 		return baseline.Held.Empty()

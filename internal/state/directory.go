@@ -45,6 +45,8 @@ type DirectoryFiles struct {
 	Bytes int64 `json:"bytes"` // the sum of their sizes
 	// IsPartial reports that the directory has more files than could be listed.
 	IsPartial bool `json:"is_partial,omitempty"`
+	// IsBeforeBackups reports that no backup had the data when they were listed, so Sample is empty.
+	IsBeforeBackups bool `json:"is_before_backups,omitempty"`
 	// Sample has those of the files that are in the sample of any backup.
 	Sample FileSample `json:"sample,omitempty"`
 	// Instances are the marks of the databases among the files.

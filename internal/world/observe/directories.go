@@ -176,7 +176,8 @@ func listDirectory(ctx context.Context, m machine, dir string, bornAt time.Time,
 	if !isComplete && len(files) < leastPartialListing {
 		return nil
 	}
-	summary, isSampled := &state.DirectoryFiles{Count: int64(len(files)), IsPartial: !isComplete}, sampledNames(copies)
+	summary := &state.DirectoryFiles{Count: int64(len(files)), IsPartial: !isComplete, IsBeforeBackups: len(copies) == 0}
+	isSampled := sampledNames(copies)
 	var identifying []string
 	for _, f := range files {
 		summary.Bytes += f.Size
