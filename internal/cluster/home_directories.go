@@ -153,6 +153,10 @@ func (c *directoryCheck) faultOfMissing(n *Node) state.DirectoryFault {
 func (c *directoryCheck) compare(n *Node, entry state.HomeDirectory, now *state.LocalDirectory) state.Presence {
 	id := c.data.id
 	if isFirstSeen := entry == (state.HomeDirectory{Node: entry.Node}); isFirstSeen && !c.isNewerThanBackup(n) {
+		mayHaveUnseenCopy := c.unlistedRepository() != "" && c.NewestCopy(id, isGoodCopy) == nil
+		if mayHaveUnseenCopy && !c.isGivenUp {
+			return state.Unknown
+		}
 		return state.Present
 	}
 	presence := c.hasBackedUpFiles(id, now.Files, c.Baseline(id, n))
