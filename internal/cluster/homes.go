@@ -158,6 +158,8 @@ func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.Data
 	leavesWrites := len(written) > 0 || hasReturnedByChance || hasMovedOn
 	h.HasUnseenWrites = isOpen && (h.HasUnseenWrites || leavesWrites)
 	h.IsUndecided = h.HasUnseenWrites || isOpen && (h.IsUndecided || len(strays) > 0) && !isSentBack
+	hasCurrentCopy := len(h.Away) == 1 && f.IsCopiedByHand(d.id, f.NodeAt(h.Hosts[0]), f.NodeAt(h.Away[0]))
+	h.IsMovedByHand = h.IsUndecided && (h.IsMovedByHand || hasCurrentCopy)
 	wasAway := before.IsUndecided || len(left) > 0
 	hasChanged := isDecided || wasAway || !slices.Equal(h.Hosts, before.Hosts) || f.Observed.Swarm.Move.IsOpen()
 	if h.ReviewedAt.IsZero() || hasChanged && !h.IsUndecided {

@@ -24,6 +24,8 @@ type DataHome struct {
 	Since string `json:"since,omitempty"`
 	// IsUndecided reports that the service has run away from its home, and that nobody has said since which copy counts.
 	IsUndecided bool `json:"is_undecided,omitempty"`
+	// IsMovedByHand reports that it has run there with a current copy, so its home has older data than that copy.
+	IsMovedByHand bool `json:"is_moved_by_hand,omitempty"`
 	// IsAccepted reports that a person has given up the data of the former home. No backup of those is compared with these.
 	IsAccepted bool `json:"is_accepted,omitempty"`
 	// Directories say which directory holds the data on each of the hosts and spares, or which share.
@@ -41,9 +43,10 @@ type DataHome struct {
 	HasUnseenWrites bool `json:"has_unseen_writes,omitempty"`
 }
 
-// KnownWriters returns the hosts whose writes to the data are expected, or have been reported.
+// KnownWriters returns the hosts whose writes to the data are expected, or have been reported. After a move by hand, a
+// return to the home undoes the application's work, so a report does not make those writes expendable.
 func (h DataHome) KnownWriters() []HomeHost {
-	if h.IsUndecided {
+	if h.IsUndecided && !h.IsMovedByHand {
 		return slices.Concat(h.Hosts, h.Spares, h.Others)
 	}
 	return slices.Concat(h.Hosts, h.Spares)
