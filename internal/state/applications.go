@@ -75,6 +75,8 @@ type Application struct {
 	StartsFirst bool `json:"starts_first,omitempty"`
 	// Update is the state of an update that has not completed: updating, paused, rollback_started or rollback_paused.
 	Update string `json:"update,omitempty"`
+	// RollbackConstraints are the constraints that a rollback of a paused update would bring back.
+	RollbackConstraints []string `json:"rollback_constraints,omitempty"`
 	// RestartCondition is none or on-failure. It is absent for any.
 	RestartCondition string `json:"restart_condition,omitempty"`
 	// MaxAttempts is how often the swarm restarts a replica, 0 for any number.

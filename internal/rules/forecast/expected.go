@@ -31,7 +31,8 @@ func Expected(c *cluster.Cluster) health.Expected {
 	}
 	for _, n := range c.Nodes {
 		if n.Entry != nil {
-			expected.Nodes[n.Entry.ID] = health.Node{Name: n.Declared.Name, Availability: n.Declared.Availability}
+			expected.Nodes[n.Entry.ID] = health.Node{Name: n.Declared.Name, Availability: n.Declared.Availability,
+				Replaces: n.Declared.Replaces}
 		}
 	}
 	for _, h := range c.Homes() {

@@ -79,7 +79,8 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 	} else if a.IsUpdatePaused() && f.State != Waits {
 		f.Cause += ", and the swarm has paused its update"
 	}
-	if a.Update == "paused" && (f.State != Waits && f.Lack != LacksNode || f.State == UpdateStuck) {
+	isDueToUpdate := f.State != Waits && f.Lack != LacksNode || f.State == UpdateStuck
+	if a.Update == "paused" && isDueToUpdate && !j.rollsBackToLostNode(a) {
 		f.Remedy = "To return to the former release, on a manager: docker service rollback " + a.Name
 	}
 }

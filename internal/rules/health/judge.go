@@ -33,6 +33,7 @@ type Expected struct {
 type Node struct {
 	Name         string
 	Availability string // "" where it is not declared
+	Replaces     []string
 }
 
 // Stray is a service that runs without its data.

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -25,13 +26,29 @@ func (j *judge) stalePins(a *state.Application) (pins []string, now *state.Swarm
 		name := placement.Parse(pin).Value
 		mayJoin := slices.ContainsFunc(j.st.Hosts, func(h state.Host) bool { return h.NodeID() == "" && strings.EqualFold(h.Hostname, name) })
 		if !exists && !mayJoin {
-			pins, now = append(pins, pin), rejoined
+			pins, now = append(pins, pin), cmp.Or(rejoined, j.successor(a, name))
 		}
 	}
 	if homes := j.Homes[a.Name]; len(homes) == 1 {
 		now = homes[0]
 	}
 	return pins, now
+}
+
+// successor returns the node that replaces a lost one, or nil. A service with data has to go where those are instead.
+func (j *judge) successor(a *state.Application, lost string) *state.SwarmNode {
+	if len(j.Data[a.Name]) > 0 {
+		return nil
+	}
+	return lists.Pointer(j.swarm.Nodes, func(n *state.SwarmNode) bool { return slices.Contains(j.Nodes[n.ID].Replaces, lost) })
+}
+
+// rollsBackToLostNode reports whether a rollback would tie a service to a node that no longer exists.
+func (j *judge) rollsBackToLostNode(a *state.Application) bool {
+	former := *a
+	former.Constraints = a.RollbackConstraints
+	pins, _ := j.stalePins(&former)
+	return len(pins) > 0
 }
 
 // rejoined returns the entry under which the host of a node that is down works now, nil for none. Hosts behind one gateway

@@ -23,6 +23,9 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 	if u := s.UpdateStatus; u != nil && u.State != swarm.UpdateStateCompleted && u.State != swarm.UpdateStateRollbackCompleted {
 		a.Update = string(u.State)
 	}
+	if former := s.PreviousSpec; a.IsUpdatePaused() && former != nil && former.TaskTemplate.Placement != nil {
+		a.RollbackConstraints = former.TaskTemplate.Placement.Constraints
+	}
 	if p := s.Spec.TaskTemplate.RestartPolicy; p != nil && p.MaxAttempts != nil {
 		a.MaxAttempts = *p.MaxAttempts
 	}
