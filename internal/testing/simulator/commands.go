@@ -56,7 +56,8 @@ type savedPlan struct {
 	// backedUp is each service's field of that name, as of the review.
 	backedUp     map[*service][]string
 	hasSucceeded bool
-	// isFromBeforeRepair is set if a check has ended harmful events since the review, so the plan may be out of date.
+	// isFromBeforeRepair is set if the swarm was restored since the review, or a check has ended harmful events. The plan
+	// may then be out of date.
 	isFromBeforeRepair bool
 }
 
@@ -135,6 +136,9 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 		}
 	}
 	r.checkApply(p, result, tasks)
+	if r.saved != nil && r.saved != p && p.Recovery.MakesCluster() {
+		r.saved.isFromBeforeRepair = true
+	}
 	if result.Status == 0 {
 		isEnded := func(approved *plan.Plan) bool { return continuesOthers || approved == p.Plan }
 		p.hasSucceeded, r.unfinished = true, slices.DeleteFunc(r.unfinished, isEnded)
