@@ -15,7 +15,15 @@ import (
 )
 
 // Ways returns the remedy of a trouble, and how to give it up on purpose.
-func Ways(t document.Trouble) string { return strings.Join(ways(t), ". ") }
+func Ways(t document.Trouble) (text string) {
+	for _, way := range ways(t) {
+		if text != "" {
+			text = strings.TrimSuffix(text, ".") + ". "
+		}
+		text += way
+	}
+	return text
+}
 
 func ways(t document.Trouble) []string {
 	return lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(health.State(t.State), t.GiveUp)}, func(way string) bool { return way != "" })

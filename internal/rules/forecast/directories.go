@@ -46,7 +46,7 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 		case state.DirectoryUnlisted:
 			stray.Remedy = "Check the host's disk and load, and try again: requeen apply"
 		case state.DirectoryRecreated:
-			stray.Remedy = "No restore can bring them back. If you have a copy of your own, put it into the volume first"
+			stray.Remedy = "No restore can bring them back. If you have a copy of your own, put it into the volume first."
 		default:
 			stray.Remedy = restoreRemedy(baselines)
 		}
