@@ -102,3 +102,17 @@ func (c *Cluster) IsCopiedByHand(id string, home, n *Node) bool {
 	}
 	return isCurrent && c.hasBackedUpFiles(id, here.Files, c.NewestCopy(id, isGoodCopy)) == state.Present
 }
+
+// mayBeCopiedByHand is IsCopiedByHand, but also reports true if the backups or the home could not be compared.
+func (c *Cluster) mayBeCopiedByHand(id string, home, n *Node) bool {
+	switch {
+	case n == nil:
+		return false
+	case c.unlistedRepository() != "" && c.NewestCopy(id, isGoodCopy) == nil:
+		return true
+	case home == nil || home.Host.Storage == nil:
+		here := n.Host.Storage.Directory(id)
+		return here != nil && here.Files != nil && here.Files.IsCopied
+	}
+	return c.IsCopiedByHand(id, home, n)
+}

@@ -38,7 +38,8 @@ func (f *homeFinder) sentBackFrom(d serviceData, recorded state.DataHome) (hosts
 	names := d.service.SentBack.Nodes(recorded)
 	for _, n := range f.Nodes {
 		if len(names) > 0 && n.Entry != nil && slices.Contains(names, f.Observed.NodeArgument(n.Entry)) {
-			hosts = append(hosts, f.hostWithID(n.Entry.ID))
+			known := lists.Find(recorded.Others, func(o state.HomeHost) bool { return o.NodeID == n.Entry.ID })
+			hosts = append(hosts, cmp.Or(known, f.hostWithID(n.Entry.ID))) // a host that is off does not tell its machine
 		}
 	}
 	return hosts

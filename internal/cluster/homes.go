@@ -150,7 +150,8 @@ func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.Data
 	isSentBack := len(h.Away) == 0 && (len(h.Hosts) != 1 || !slices.ContainsFunc(h.Others, stillFits))
 	// The constraints with which a removed service comes back, perhaps from a backup, are nobody's choice of a copy.
 	isRecreated := !before.ServiceCreatedAt.IsZero() && d.service.CreatedAt.After(before.ServiceCreatedAt)
-	hasReturnedByChance := isRecreated && before.IsUndecided && len(h.Away) == 0
+	isBackOnOlderData := before.IsMovedByHand && len(d.assigned) > 0 && len(left) == 0
+	hasReturnedByChance := (isRecreated || isBackOnOlderData) && before.IsUndecided && len(h.Away) == 0
 	// The command that sends the service back names only the node on which it is now.
 	lastOn := slices.Concat(h.Away, left)
 	hasMovedOn := before.IsUndecided && len(lastOn) > 0 && len(before.Others) > 0 &&
@@ -158,7 +159,7 @@ func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.Data
 	leavesWrites := len(written) > 0 || hasReturnedByChance || hasMovedOn
 	h.HasUnseenWrites = isOpen && (h.HasUnseenWrites || leavesWrites)
 	h.IsUndecided = h.HasUnseenWrites || isOpen && (h.IsUndecided || len(strays) > 0) && !isSentBack
-	hasCurrentCopy := len(h.Away) == 1 && f.IsCopiedByHand(d.id, f.NodeAt(h.Hosts[0]), f.NodeAt(h.Away[0]))
+	hasCurrentCopy := len(h.Away) == 1 && f.mayBeCopiedByHand(d.id, f.NodeAt(h.Hosts[0]), f.NodeAt(h.Away[0]))
 	h.IsMovedByHand = h.IsUndecided && (h.IsMovedByHand || hasCurrentCopy)
 	wasAway := before.IsUndecided || len(left) > 0
 	hasChanged := isDecided || wasAway || !slices.Equal(h.Hosts, before.Hosts) || f.Observed.Swarm.Move.IsOpen()

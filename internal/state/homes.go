@@ -24,7 +24,7 @@ type DataHome struct {
 	Since string `json:"since,omitempty"`
 	// IsUndecided reports that the service has run away from its home, and that nobody has said since which copy counts.
 	IsUndecided bool `json:"is_undecided,omitempty"`
-	// IsMovedByHand reports that it has run there with a current copy, so its home has older data than that copy.
+	// IsMovedByHand reports that it has run there with what may be a current copy, so its home has older data.
 	IsMovedByHand bool `json:"is_moved_by_hand,omitempty"`
 	// IsAccepted reports that a person has given up the data of the former home. No backup of those is compared with these.
 	IsAccepted bool `json:"is_accepted,omitempty"`
