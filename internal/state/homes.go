@@ -43,10 +43,9 @@ type DataHome struct {
 	HasUnseenWrites bool `json:"has_unseen_writes,omitempty"`
 }
 
-// KnownWriters returns the hosts whose writes to the data are expected, or have been reported. After a move by hand, a
-// return to the home undoes the application's work, so a report does not make those writes expendable.
+// KnownWriters returns the hosts whose writes to the data are expected, or have been reported.
 func (h DataHome) KnownWriters() []HomeHost {
-	if h.IsUndecided && !h.IsMovedByHand {
+	if h.IsUndecided {
 		return slices.Concat(h.Hosts, h.Spares, h.Others)
 	}
 	return slices.Concat(h.Hosts, h.Spares)
