@@ -43,10 +43,11 @@ func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 }
 
 // IsRedundant reports whether a source is the dump of a server whose own files come back too, the host's own
-// directory or an old copy, and is not named.
+// directory, an old copy or one whose place a share has taken, and is not named.
 func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || p.Cluster.IsPending(held.ID()) {
-		return !p.IsSelectable(b, held) || isOnlyTheHosts(b, held) && !slices.Contains(p.In.Only, held.ID())
+		isUnwanted := isOnlyTheHosts(b, held) || p.wouldReplaceShare(b, held)
+		return !p.IsSelectable(b, held) || isUnwanted && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		served := cmp.Or(b.Source(d.ID()+"@"+d.AwayOn), &d) // only the copy on which a server ran lists its database

@@ -205,6 +205,25 @@ func shareOf(held state.BackupData) (share, point string) {
 	return share, cmp.Or(held.Layout.Mount, held.RealPath())
 }
 
+// wouldReplaceShare reports whether a copy from a host's own disk would land on a share that the backup has a copy of, too.
+func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool {
+	if held.Shared || !held.Found || held.RealPath() == "" {
+		return false
+	}
+	return slices.ContainsFunc(b.Data, func(other state.BackupData) bool {
+		if !other.Shared || other.Missing || other.RealPath() != held.RealPath() {
+			return false
+		}
+		place, _ := p.Cluster.PlaceOf(b, held)
+		n := p.Cluster.Node(place.Node)
+		if n == nil || n.Host.Storage == nil {
+			return false
+		}
+		at := n.Host.Storage.Path(held.RealPath())
+		return at != nil && at.Server != "" && (other.Layout == nil || other.Layout.Server == at.Server)
+	})
+}
+
 // lacksShare reports whether a host is seen to have neither a share at a path, nor anything else mounted in its place.
 func lacksShare(n *cluster.Node, dir, point string) bool {
 	if n.Host.Storage == nil || n.Host.Storage.Path(dir) == nil {
