@@ -144,9 +144,11 @@ func (r *Run) addSuccessor(old *host, name string) *host {
 
 // replaceHost loses a host for good, and declares a successor with another name and address.
 func (r *Run) replaceHost(a arguments) {
+	stored := r.storedWrites()
 	r.backend.PowerOff(a.host.name)
 	successor := r.addSuccessor(a.host, a.host.name+"b")
 	r.hosts[slices.Index(r.hosts, a.host)] = successor
+	r.destroyed = slices.Concat(r.destroyed, a.host.deleted, without(stored, r.storedWrites()))
 	r.declareSuccessor(a.host, successor)
 	r.forgetLostCopies()
 }
