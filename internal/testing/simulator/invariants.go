@@ -157,7 +157,13 @@ func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 		hadTask := slices.ContainsFunc(before, func(t Task) bool { return r.serviceOf(t) == s })
 		return s != nil && !hadTask && strings.Contains(h.Text, "will not start") && mentions(alarm, s.name)
 	}
-	isAnnounced := slices.ContainsFunc(p.Applications, isKeptFromData) || slices.ContainsFunc(p.Hazards, staysDown)
+	spreadsReplicas := func(h plan.Hazard) bool { // the backup has more of them than nodes have the data
+		s := r.mentionedIn(h.Text)
+		isWarning := strings.Contains(h.Text, "may start on another node")
+		return s != nil && isWarning && s.replicas > 1 && r.dataProblem(s) != "" && mentions(alarm, s.name)
+	}
+	isAnnounced := slices.ContainsFunc(p.Applications, isKeptFromData) || slices.ContainsFunc(p.Hazards, staysDown) ||
+		slices.ContainsFunc(p.Hazards, spreadsReplicas)
 	if r.event == "restore" && isAnnounced {
 		r.harm()
 	}
