@@ -2,9 +2,12 @@ package simulator
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -24,8 +27,7 @@ const (
 // requeen runs a command, and checks that it has changed only what the approved plans name.
 func (r *Run) requeen(fault Fault, args ...string) Result {
 	tasks, copies := r.backend.Tasks(), r.copies()
-	r.last = r.backend.Requeen(Invocation{Args: args, StateDir: filepath.Join(r.dir, fmt.Sprint("state-", r.clones)),
-		Fault: fault, BeforeStop: r.acknowledge})
+	r.last = r.backend.Requeen(Invocation{Args: args, StateDir: r.stateDir(), Fault: fault, BeforeStop: r.acknowledge})
 	r.log("$ requeen " + strings.Join(args, " "))
 	if !slices.Contains(args, "-json") {
 		r.log(r.last.output())
@@ -37,10 +39,32 @@ func (r *Run) requeen(fault Fault, args ...string) Result {
 	}
 	r.log(fmt.Sprint("exit ", r.last.Status))
 	r.statuses = append(r.statuses, r.last.Status)
+	if r.isPlanningAgain {
+		r.unfinished = append(r.unfinished, r.printedPlans()...)
+	}
 	r.checkExitStatus(args)
 	r.checkNoSurprise(tasks, copies)
 	r.checkDeletionAdvice()
 	return r.last
+}
+
+func (r *Run) stateDir() string { return filepath.Join(r.dir, fmt.Sprint("state-", r.clones)) }
+
+var printedDigest = regexp.MustCompile(`(?m)^Digest: sha256:(\w+)$`)
+
+// printedPlans returns the plans that the last command has both printed and begun.
+func (r *Run) printedPlans() (plans []*plan.Plan) {
+	for _, match := range printedDigest.FindAllStringSubmatch(r.last.Stdout, -1) {
+		text, err := os.ReadFile(filepath.Join(r.stateDir(), "requeen", "sim", match[1], "plan.json"))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		r.must(err)
+		p, _, err := planfile.Decode(text)
+		r.must(err)
+		plans = append(plans, p)
+	}
+	return plans
 }
 
 func (r *Run) takeFault() (fault Fault) {
@@ -56,6 +80,8 @@ type savedPlan struct {
 	// backedUp is each service's field of that name, as of the review.
 	backedUp     map[*service][]string
 	hasSucceeded bool
+	// followsRun is set if the plan has said that apply first finishes an interrupted run, and then plans again.
+	followsRun bool
 	// isFromBeforeRepair is set if the swarm was restored since the review, or a check has ended harmful events. The plan
 	// may then be out of date.
 	isFromBeforeRepair bool
@@ -71,6 +97,7 @@ func (r *Run) plan(flags []string) *savedPlan {
 	}
 	p.Plan, p.digest, err = planfile.Decode(text)
 	r.must(err)
+	p.followsRun = strings.Contains(unwrap(r.last.Stdout), "an interrupted run; see above")
 	for _, s := range r.services {
 		p.backedUp[s] = s.backedUp
 	}
@@ -117,7 +144,9 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 		before[s] = s.acknowledged
 	}
 	tasks := r.backend.Tasks()
+	r.isPlanningAgain = continuesOthers && (p.followsRun || isBlockedByRun(p.Plan))
 	result := r.requeen(r.takeFault(), args...)
+	r.isPlanningAgain = false
 	if r.backsUpData && result.Hit == "" {
 		r.checkStaysWithData(tasks)
 	}

@@ -186,9 +186,7 @@ func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 func (r *Run) checkNoSurprise(tasks []Task, copies map[string][]string) {
 	running := lists.Map(r.backend.Tasks(), func(t Task) string { return t.ID })
 	for _, t := range tasks {
-		announces := func(p *plan.Plan) bool {
-			return announcesStop(p, t) || isBlockedByRun(p) && showsStop(r.last.Stdout, t)
-		}
+		announces := func(p *plan.Plan) bool { return announcesStop(p, t) }
 		stopsManager := !r.backsUpData && r.host(t.Host).isManager // as the configuration asks of each backup
 		if !slices.Contains(running, t.ID) && !slices.ContainsFunc(r.unfinished, announces) && !stopsManager {
 			r.report(Surprise, r.service(t.Service), r.event, fmt.Sprintf("no plan has said that %s stops on %s", t.Service, t.Host))
@@ -230,12 +228,6 @@ func announcesStop(p *plan.Plan, t Task) bool {
 	stops := func(f document.Forecast) bool { return f.Name == t.Service && f.Outcome != document.Starts }
 	names := func(step plan.Step) bool { return step.Kind != plan.ArchiveData && mentions(step.Reason, t.Service) }
 	return p.Recovery != nil || slices.ContainsFunc(p.Applications, stops) || slices.ContainsFunc(p.Steps, names)
-}
-
-// showsStop reports whether a printed plan says that a task stops. apply prints a new plan once it has finished the run
-// that kept the reviewed plan from having steps.
-func showsStop(output string, t Task) bool {
-	return strings.Contains(strings.Join(strings.Fields(output), " "), "~ "+t.Service+" stops on "+t.Host)
 }
 
 func announcesDataChange(p *plan.Plan, s *service, hostName string) bool {

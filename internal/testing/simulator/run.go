@@ -71,6 +71,8 @@ type Run struct {
 	destroyed []string
 	// unfinished are the approved plans of failed runs, which a later command may continue.
 	unfinished []*plan.Plan
+	// isPlanningAgain is set while an apply first finishes an interrupted run. The plan that it then prints is approved, too.
+	isPlanningAgain bool
 
 	// harms are the events since the last green check that may justify an alarm.
 	harms []string
