@@ -45,7 +45,10 @@ func (s *service) homeBeforeRestore() (home *Node) {
 		if len(h.Hosts) != 1 || len(h.Away) > 0 {
 			return nil
 		}
-		n := s.world.byID[h.Hosts[0].NodeID]
+		// The restored swarm does not know the ID of a host that has joined since the backup.
+		declared := s.world.cluster.NodeAt(h.Hosts[0])
+		isHost := func(n *Node) bool { return declared != nil && n.Declared == declared && !n.isLost }
+		n := cmp.Or(s.world.byID[h.Hosts[0].NodeID], lists.Find(s.world.nodes, isHost))
 		if n == nil || n.isLost || home != nil && home != n {
 			return nil
 		}
