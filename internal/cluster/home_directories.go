@@ -59,7 +59,7 @@ func (c *directoryCheck) checkHosts() {
 // check returns the record of a node's directory. An entry stays as it is for as long as nothing else is known.
 func (c *directoryCheck) check(n *Node, entry state.HomeDirectory) state.HomeDirectory {
 	now := n.Host.Storage.Directory(c.data.id)
-	isRestored := slices.Contains(c.restored, n) && c.isRestoredInEpoch(n)
+	isRestored := slices.Contains(c.restored, n) && c.hasRestoredDirectory(n)
 	switch {
 	case isRestored && (now == nil || now.Identity.IsZero()):
 		return state.HomeDirectory{Node: entry.Node}
@@ -207,14 +207,20 @@ func (c *directoryCheck) isNewerThanBackup(n *Node) bool {
 	}
 	takenAt := newest.Held.TakenAt
 	isGivenUp := c.home.IsAccepted || c.home.AcceptedAt.After(takenAt) || c.home.RenewedAt.After(takenAt)
-	isRestored := c.isRestoredSince(c.data, n, takenAt) && c.isRestoredInEpoch(n)
+	isRestored := c.isRestoredSince(c.data, n, takenAt) && c.hasRestoredDirectory(n)
 	return !isGivenUp && !isRestored
 }
 
-// isRestoredInEpoch reports whether a node has got the data from a backup in or after the swarm's last recovery. An
-// earlier restore says nothing about the directory that is there now, since the record of its directory is lost.
-func (c *directoryCheck) isRestoredInEpoch(n *Node) bool {
-	return c.isRestoredSince(c.data, n, lineage.BegunAt(c.Observed.Swarm.Epoch))
+// hasRestoredDirectory reports whether a restore has filled the directory that a node has now. A restore says nothing
+// about a directory that was created after its end. Nor does one from before the swarm's last recovery, since the record
+// of its directory is lost.
+func (c *directoryCheck) hasRestoredDirectory(n *Node) bool {
+	epoch := lineage.BegunAt(c.Observed.Swarm.Epoch)
+	bornAt := cmp.Or(n.Host.Storage.Directory(c.data.id), &state.LocalDirectory{}).Identity.BornAt
+	return slices.ContainsFunc(c.restoresOf(c.data), func(r hostRestore) bool {
+		hasEndedBefore := !r.DoneAt.IsZero() && r.DoneAt.Before(bornAt.Truncate(time.Second))
+		return r.node == n && r.IsDoneSince(epoch) && !hasEndedBefore
+	})
 }
 
 // hasSuspectCopy reports whether the newest copy of some data is suspect.

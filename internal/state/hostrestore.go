@@ -15,6 +15,8 @@ type HostRestore struct {
 	Cluster string       `json:"cluster,omitempty"` // the cluster block's label
 	Place   string       `json:"place"`             // the directory, without links
 	Phase   RestorePhase `json:"phase"`
+	// DoneAt is when the restore finished, by the host's clock.
+	DoneAt time.Time `json:"done_at,omitzero"`
 	// WasEmpty tells that the place held nothing when the restore began.
 	WasEmpty bool `json:"was_empty,omitempty"`
 	// IsPartial reports that it has brought no whole copy: it has put single files back, or only set an old copy aside.

@@ -45,11 +45,12 @@ func (h *Host) ForgetData(ctx context.Context, r DataRestore) (replaced bool, er
 func parseDataRestores(lines []string) []state.HostRestore {
 	var list []state.HostRestore
 	for _, line := range lines {
-		f := strings.SplitN(line, " ", 5)
-		if len(f) != 5 {
+		f := strings.SplitN(line, " ", 6)
+		if len(f) != 6 {
 			continue
 		}
-		r := state.HostRestore{ID: f[0], Phase: state.RestorePhase(f[1]), WasEmpty: f[2] == "empty", Place: f[4]}
+		r := state.HostRestore{ID: f[0], Phase: state.RestorePhase(f[1]), WasEmpty: f[2] == "empty", Place: f[5]}
+		r.DoneAt = unixTime(f[4])
 		r.IsPartial = f[2] == "-" || strings.HasPrefix(f[2], "left-") // the record of single files has no beginning
 		if f[3] != "-" {
 			r.Cluster = f[3]

@@ -131,9 +131,24 @@ func TestADeadShareKeepsNoHostFromBeingLookedAt(t *testing.T) {
 	}
 }
 
+func TestRestoreEndsAfterItsDirectoryWasCreated(t *testing.T) {
+	d := newDataHost(t)
+	if _, err := d.restore(d.whole()); err != nil {
+		t.Fatal(err)
+	}
+	bornAt := d.host.Directories(t.Context(), []string{d.r.Place}, nil).Identities[d.r.Place].BornAt
+	records := d.look(d.path("docker")).Host.DataRestores
+	if len(records) != 1 {
+		t.Fatalf("the host has the records %+v", records)
+	}
+	if doneAt := records[0].DoneAt; doneAt.IsZero() || doneAt.Before(bornAt) || doneAt.After(time.Now()) {
+		t.Errorf("the directory was created at %s, and the restore ended at %s", bornAt, doneAt)
+	}
+}
+
 func TestOnlyAWholeCopyCountsAsRestored(t *testing.T) {
 	for beginning, isPartial := range map[string]bool{"empty": false, "filled": false, "left-filled": true, "-": true} {
-		if list := parseDataRestores([]string{"id restored " + beginning + " prod /srv/data"}); len(list) != 1 || list[0].IsPartial != isPartial {
+		if list := parseDataRestores([]string{"id restored " + beginning + " prod 1767607200 /srv/data"}); len(list) != 1 || list[0].IsPartial != isPartial {
 			t.Errorf("%s: %+v", beginning, list)
 		}
 	}

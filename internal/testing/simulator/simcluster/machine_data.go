@@ -87,7 +87,8 @@ func (m *machine) replace(r host.DataRestore, dir *inode, isLeftBehind bool) {
 		m.records.SetAsides = append(m.records.SetAsides, state.SetAside{Path: aside, DataOf: r.Place, Restore: r.ID, Cluster: r.Cluster,
 			ChangedAt: time.Now(), IsLeftBehind: isLeftBehind})
 	}
-	m.restoreRecord(r.ID).Phase = state.RestoreDone
+	record := m.restoreRecord(r.ID)
+	record.Phase, record.DoneAt = state.RestoreDone, time.Now().UTC()
 }
 
 func (l *login) RestoreData(ctx context.Context, r host.DataRestore, open func(context.Context) (io.ReadCloser, error)) (done host.DataRestored, err error) {

@@ -65,13 +65,13 @@ list_data_asides() {
 			esac
 		done <"$r/meta"
 		[ -n "$place" ] || continue
-		over=0 last=- was=- ended=
-		while IFS=' ' read -r phase _ text; do
+		over=0 last=- was=- ended='' ended_at=''
+		while IFS=' ' read -r phase at text; do
 			last=$phase
-			[ "$phase" = restored ] && over=1 ended=$text
+			[ "$phase" = restored ] && over=1 ended=$text ended_at=${ended_at:-$at}
 			[ "$phase" = begun ] && was=${text:--}
 		done <"$r/status"
-		printf 'data_restore=%s %s %s %s %s\n' "${r##*/}" "$last" "${left:+left-}$was" "${of:--}" "$place"
+		printf 'data_restore=%s %s %s %s %s %s\n' "${r##*/}" "$last" "${left:+left-}$was" "${of:--}" "${ended_at:--}" "$place"
 		[ "$ended" != alone ] || continue # the helper has filled an empty place
 		[ -n "$bare" ] || bare=/$(bare_restores)
 		[ -n "$inside" ] || case $bare in */"${r##*/}"/*) continue ;; esac
