@@ -48,6 +48,9 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 			f.Cause = "its task has ended, and the swarm has used up its " + words.Count(int(a.MaxAttempts), "restart attempt", "restart attempts")
 		}
 		f.Remedy = "To start it again, on a manager: " + RestartCommand(j.swarm, a.Name)
+	case j.isForgotten(a):
+		f.lacks(LacksNode, "", "a node fits, but the swarm has stopped scheduling its task after an update of the service",
+			"To start it, on a manager: "+RestartCommand(j.swarm, a.Name))
 	case len(r.unplaced)+r.missing >= f.Wanted-f.Running && j.judgeNodes(f, a, r.unplaced):
 	case noImage.MatchString(a.Failure):
 		image, _ := state.SplitImage(a.Image)
@@ -83,6 +86,26 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 	if a.Update == "paused" && isDueToUpdate && !j.rollsBackToLostNode(a) {
 		f.Remedy = "To return to the former release, on a manager: docker service rollback " + a.Name
 	}
+}
+
+// isForgotten reports whether a service stays pending although a node fits, because it was updated while none did.
+func (j *judge) isForgotten(a *state.Application) bool {
+	hasHadTime := j.now.Sub(a.UpdatedAt) >= stuckTime
+	return isPending(a) && mayBeForgotten(a) && hasHadTime && j.mayStart(a) && !unsuited.MatchString(a.Failure)
+}
+
+// isPending reports whether a service has tasks, and none of them has a node.
+func isPending(a *state.Application) bool {
+	return len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != "" })
+}
+
+func mayBeForgotten(a *state.Application) bool {
+	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.MayBeForgotten })
+}
+
+// mayStart reports whether a node that takes tasks fulfils a service's constraints.
+func (j *judge) mayStart(a *state.Application) bool {
+	return slices.ContainsFunc(j.fitting(a), func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
 }
 
 // lacks makes a finding that of a service which lacks something. It is blocked only if none of its replicas runs.

@@ -150,10 +150,8 @@ func (h *history) addService(j *judge, a *state.Application, now time.Time) {
 	if a.IsRefused() {
 		h.refused = lists.AppendNew(h.refused, a.FailedTask)
 	}
-	isPending := len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != "" })
-	mayStart := slices.ContainsFunc(j.fitting(a), func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
-	isStillTried := unsuited.MatchString(a.Failure) && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.MayBeForgotten })
-	h.stuck = sinceWhen(h.stuck, mayStart && (isPending && !isStillTried || isDelayedByHost(a)), now)
+	isStillTried := unsuited.MatchString(a.Failure) && !mayBeForgotten(a)
+	h.stuck = sinceWhen(h.stuck, j.mayStart(a) && (isPending(a) && !isStillTried || isDelayedByHost(a)), now)
 }
 
 // isDelayedByHost reports whether a service runs nowhere, and waits out a long restart delay although its program has

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -58,13 +59,21 @@ func restartLimit(s *swarm.Service, t *swarm.Task, earlier []swarm.Task) (l stat
 	return l
 }
 
+// mayPrecedeUpdate reports whether a task without a node may be of an earlier revision of its service. After two updates
+// in quick succession, the swarm can make such a task after the second. The scheduler then gives it no error.
+func mayPrecedeUpdate(s *swarm.Service, t *swarm.Task) bool {
+	isUntried := t.Status.State == swarm.TaskStatePending && t.Status.Err == ""
+	followsAtOnce := t.CreatedAt.Sub(s.UpdatedAt) < time.Second
+	return s.PreviousSpec != nil && (s.UpdatedAt.After(t.CreatedAt) || isUntried && followsAtOnce)
+}
+
 // addRestarts adds the restart limits of a service's tasks, and the tasks for which the swarm has made no next one.
 func addRestarts(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 	for _, history := range slotHistories(tasks) {
 		for i := range history {
 			if planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == history[i].ID }); planned != nil {
 				planned.Restart = restartLimit(s, &history[i], history[i+1:])
-				planned.MayBeForgotten = planned.NodeID == "" && s.PreviousSpec != nil && s.UpdatedAt.After(history[i].CreatedAt)
+				planned.MayBeForgotten = planned.NodeID == "" && mayPrecedeUpdate(s, &history[i])
 			}
 		}
 		last := &history[0]
