@@ -202,6 +202,9 @@ func (c *directoryCheck) wasUnsaved(n *Node) bool {
 // isNewerThanBackup reports whether a node's directory was created after the last good backup of it, and not by a restore.
 func (c *directoryCheck) isNewerThanBackup(n *Node) bool {
 	newest := c.NewestCopy(c.data.id, func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == n.Declared.Name })
+	if newest == nil && slices.Contains(c.restored, n) { // the restore has brought another node's copy
+		newest = c.Baseline(c.data.id, n)
+	}
 	if newest == nil || !newest.Held.TakenAt.Before(n.bornAt(c.data.id)) {
 		return false
 	}
