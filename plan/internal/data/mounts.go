@@ -211,7 +211,7 @@ func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool 
 		return false
 	}
 	return slices.ContainsFunc(b.Data, func(other state.BackupData) bool {
-		if !other.Shared || other.Missing || other.RealPath() != held.RealPath() {
+		if !other.Shared || other.Missing || other.RealPath() != held.RealPath() || !p.IsSelectable(b, other) {
 			return false
 		}
 		place, _ := p.Cluster.PlaceOf(b, held)
