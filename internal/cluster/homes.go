@@ -240,7 +240,7 @@ func (c *Cluster) AwayOn(id string) *Node {
 // awayFrom is AwayOn for the data of which a backup's source is the home's copy.
 func (c *Cluster) awayFrom(held state.BackupData) *Node {
 	id := held.Kind + "." + state.SourceName(state.SourceSubject(held.Name), "")
-	away := c.AwayOn(id)
+	away := cmp.Or(c.AwayOn(id), c.restoringAwayOn(id, held))
 	if away == nil || held.ID() == id {
 		return away
 	}
@@ -248,6 +248,22 @@ func (c *Cluster) awayFrom(held state.BackupData) *Node {
 		return nil
 	}
 	return away
+}
+
+// restoringAwayOn returns the node on which an unfinished restore of a source has begun, if its services ran there in
+// place of their home, or nil. They are on no node now, because the restore has scaled them to 0.
+func (c *Cluster) restoringAwayOn(id string, held state.BackupData) *Node {
+	for _, h := range c.Homes() {
+		if h.ID != id || !h.IsUndecided || len(h.Hosts) != 1 || len(h.Others) == 0 {
+			continue
+		}
+		n := c.NodeAt(h.Others[0])
+		hasBegun := func(r *PendingRestore) bool { return n.Host.Restore(r.ID, held.ID()) != nil }
+		if n != nil && slices.ContainsFunc(c.PendingRestores(), hasBegun) {
+			return n
+		}
+	}
+	return nil
 }
 
 // IsOldCopy reports whether a backup's source is a copy that its services had left behind. Older releases have not marked
