@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/rules/placement"
@@ -239,7 +240,7 @@ func (c *Cluster) AwayOn(id string) *Node {
 
 // awayFrom is AwayOn for the data of which a backup's source is the home's copy.
 func (c *Cluster) awayFrom(held state.BackupData) *Node {
-	id := held.Kind + "." + state.SourceName(state.SourceSubject(held.Name), "")
+	id := homeID(held.ID())
 	away := cmp.Or(c.AwayOn(id), c.restoringAwayOn(id, held))
 	if away == nil || held.ID() == id {
 		return away
@@ -250,15 +251,33 @@ func (c *Cluster) awayFrom(held state.BackupData) *Node {
 	return away
 }
 
-// restoringAwayOn returns the node on which an unfinished restore of a source has begun, if its services ran there in
-// place of their home, or nil. They are on no node now, because the restore has scaled them to 0.
+// homeID returns the ID of the data of which a source is one node's copy.
+func homeID(source string) string {
+	kind, name, _ := strings.Cut(source, ".")
+	return kind + "." + state.SourceName(state.SourceSubject(name), "")
+}
+
+// restoringAwayOn returns the node on which an unfinished restore of a source's service has begun, if the service ran
+// there in place of its home, or nil. The service is on no node now, because the restore has scaled it to 0.
 func (c *Cluster) restoringAwayOn(id string, held state.BackupData) *Node {
-	for _, h := range c.Homes() {
-		if h.ID != id || !h.IsUndecided || len(h.Hosts) != 1 || len(h.Others) == 0 {
+	for _, own := range c.Homes() {
+		if own.ID != id || len(own.Hosts) != 1 || c.Application(own.Service) == nil {
 			continue
 		}
-		n := c.NodeAt(h.Others[0])
-		hasBegun := func(r *PendingRestore) bool { return n.Host.Restore(r.ID, held.ID()) != nil }
+		ofService := lists.Filter(c.Homes(), func(h Home) bool { // the data of one service stay together
+			return h.Service == own.Service && slices.Equal(h.Hosts, own.Hosts)
+		})
+		undecided := slices.IndexFunc(ofService, func(h Home) bool { return h.IsUndecided && len(h.Others) > 0 })
+		if undecided < 0 {
+			continue
+		}
+		n := c.NodeAt(ofService[undecided].Others[0])
+		hasBegun := func(r *PendingRestore) bool {
+			isBegunThere := func(source string) bool {
+				return c.Homes().Of(own.Service, homeID(source)) != nil && n.Host.Restore(r.ID, source) != nil
+			}
+			return slices.Contains(r.Sources, held.ID()) && slices.ContainsFunc(r.Sources, isBegunThere)
+		}
 		if n != nil && slices.ContainsFunc(c.PendingRestores(), hasBegun) {
 			return n
 		}
