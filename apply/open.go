@@ -154,7 +154,7 @@ func (r *runner) begin(context.Context) error {
 
 // observeFirst is the observation that a try begins with. It waits for an election that an earlier try has caused.
 func (r *runner) observeFirst(ctx context.Context) error {
-	return inOrder(ctx, r.Observe, r.outOfSight, r.awaitLeader)
+	return inOrder(ctx, r.Observe, r.outOfSight, r.awaitLeader, r.observeMountPoints)
 }
 
 // awaitLeader waits, where a run is gone on with that changes the cluster's shape or backs

@@ -54,6 +54,9 @@ func (r *runner) compare() error {
 	if err := r.dataGone(); err != nil {
 		return err
 	}
+	if err := r.shareMounted(); err != nil {
+		return err
+	}
 	done, left, node, open := 0, false, "", 0
 	for _, s := range r.Plan.Steps {
 		q := r.Progress.ByStep[s.ID]

@@ -48,6 +48,12 @@ type EngineObserver interface {
 	ObserveEngines(ctx context.Context) (*state.State, error)
 }
 
+// StorageObserver is an Observer that can also read what the hosts keep for applications.
+type StorageObserver interface {
+	// ObserveStorage is Observe, with each host's Storage.
+	ObserveStorage(ctx context.Context) (*state.State, error)
+}
+
 // Clock is time as the run sees it, so that tests need not wait.
 type Clock interface {
 	Now() time.Time

@@ -199,6 +199,9 @@ type DataRestore struct {
 	Tag string `json:"tag,omitempty"`
 	// Gone tells that nothing was in the place when the plan was made.
 	Gone bool `json:"gone,omitempty"`
+	// BareMountPoint is the place's real path if other nodes had a share there, and the step's node had none when the
+	// plan was made. The plan is stale once a share is mounted there.
+	BareMountPoint string `json:"bare_mount_point,omitempty"`
 
 	// InPlaceOf are former restores, by their IDs, that end with this one: it brings what
 	// they were to bring, or that is not wanted any more. Of its quiesce and resume steps.

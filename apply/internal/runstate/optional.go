@@ -6,6 +6,7 @@ import "github.com/requeen/requeen/apply/ports"
 // program that was written before may lack them. Each then has a stand-in, unless its comment says otherwise.
 type Optional struct {
 	ports.EngineObserver
+	ports.StorageObserver
 	ports.Sleeper
 	ports.DiskSyncer
 	ports.SnapshotPruner
@@ -42,6 +43,7 @@ func OptionalOf(p ports.Ports) Optional {
 	none := &standIn{p}
 	return Optional{
 		EngineObserver:   within[ports.EngineObserver](p.Observer, none),
+		StorageObserver:  within[ports.StorageObserver](p.Observer, none),
 		Sleeper:          within[ports.Sleeper](p.Clock, none),
 		DiskSyncer:       within[ports.DiskSyncer](p.Hosts, none),
 		SnapshotPruner:   within[ports.SnapshotPruner](p.Archive, none),

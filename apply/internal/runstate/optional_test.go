@@ -19,7 +19,7 @@ func TestTheWorldHasEveryOptionalPort(t *testing.T) {
 	for name, world := range map[string]ports.Ports{"effects": actual, "applytest": fake} {
 		for _, all := range []reflect.Value{reflect.ValueOf(world), reflect.ValueOf(runstate.OptionalOf(world))} {
 			for field, port := range all.Fields() {
-				isOfCommand := field.Name == "EngineObserver"
+				isOfCommand := field.Name == "EngineObserver" || field.Name == "StorageObserver"
 				if port.IsNil() || port.Elem().Type() == standIn && !isOfCommand {
 					t.Errorf("%s lacks the port %s", name, field.Name)
 				}

@@ -23,6 +23,10 @@ func (s *standIn) ObserveEngines(ctx context.Context) (*state.State, error) {
 	return s.released.Observer.Observe(ctx)
 }
 
+func (s *standIn) ObserveStorage(ctx context.Context) (*state.State, error) {
+	return s.released.Observer.Observe(ctx)
+}
+
 func (s *standIn) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) (results []ports.DataResult) {
 	for i, request := range list {
 		stored, err := s.released.Data.StoreData(ctx, request, func(p ports.StoreProgress) { progress(i, p) })

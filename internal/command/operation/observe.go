@@ -32,6 +32,13 @@ func (s *Session) ObserveEngines(ctx context.Context) (*state.State, error) {
 	return s.Observe(host.WithRecentProbes(ctx))
 }
 
+var _ ports.StorageObserver = (*Session)(nil)
+
+// ObserveStorage is Observe with the hosts' volumes, images and paths.
+func (s *Session) ObserveStorage(ctx context.Context) (*state.State, error) {
+	return s.ObserveWith(ctx, observe.Options{Storage: true})
+}
+
 // ObserveHolders is Observe, and asks the engines for the containers with which
 // recoveries hold volumes.
 func (s *Session) ObserveHolders(ctx context.Context) (*state.State, error) {

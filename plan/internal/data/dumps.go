@@ -46,7 +46,7 @@ func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 // directory, an old copy or one whose place a share has taken, and is not named.
 func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || p.Cluster.IsPending(held.ID()) {
-		isUnwanted := isOnlyTheHosts(b, held) || p.wouldReplaceShare(b, held) && !p.Cluster.IsPending(held.ID())
+		isUnwanted := isOnlyTheHosts(b, held) || p.wouldReplaceShare(b, held)
 		return !p.IsSelectable(b, held) || isUnwanted && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {

@@ -143,7 +143,9 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 			return UnfinishedRollback(goal, former)
 		}
 		left := lists.Filter(former.Sources, func(source string) bool {
-			return isData(source) && !isBrought(source) && !state.NamedBy(p.In.Exclude, source)
+			held := r.From.Backup.Source(source)
+			isUnderShare := held != nil && p.wouldReplaceShare(r.From.Backup, *held)
+			return isData(source) && !isBrought(source) && !state.NamedBy(p.In.Exclude, source) && !isUnderShare
 		})
 		if former.Ending || len(left) == 0 {
 			r.InPlaceOf, r.Withheld = append(r.InPlaceOf, former.ID), append(r.Withheld, former.Waiting...)

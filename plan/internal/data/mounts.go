@@ -205,23 +205,43 @@ func shareOf(held state.BackupData) (share, point string) {
 	return share, cmp.Or(held.Layout.Mount, held.RealPath())
 }
 
+// sharesAt returns the shares that other nodes had mounted at the path of a copy from a host's own disk.
+func sharesAt(b *state.Backup, held state.BackupData) []state.BackupData {
+	if held.Shared || !held.Found || held.RealPath() == "" {
+		return nil
+	}
+	return lists.Filter(b.Data, func(other state.BackupData) bool {
+		return other.Shared && !other.Missing && other.RealPath() == held.RealPath()
+	})
+}
+
+// shareUnder returns the share on which a path of a node lies now, "" if none is known.
+func shareUnder(n *cluster.Node, path string) string {
+	if n == nil || n.Host.Storage == nil {
+		return ""
+	}
+	return cmp.Or(n.Host.Storage.Path(path), &state.LocalPath{}).Server
+}
+
 // wouldReplaceShare reports whether a copy from a host's own disk would land on a share that the backup has a copy of, too.
 func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool {
-	if held.Shared || !held.Found || held.RealPath() == "" {
-		return false
-	}
-	return slices.ContainsFunc(b.Data, func(other state.BackupData) bool {
-		if !other.Shared || other.Missing || other.RealPath() != held.RealPath() || !p.IsSelectable(b, other) {
+	return slices.ContainsFunc(sharesAt(b, held), func(share state.BackupData) bool {
+		wasNamedAlone := p.Cluster.IsPending(held.ID()) && !p.Cluster.IsPending(share.ID())
+		if wasNamedAlone || !p.IsSelectable(b, share) {
 			return false
 		}
 		place, _ := p.Cluster.PlaceOf(b, held)
-		n := p.Cluster.Node(place.Node)
-		if n == nil || n.Host.Storage == nil {
-			return false
-		}
-		at := n.Host.Storage.Path(held.RealPath())
-		return at != nil && at.Server != "" && (other.Layout == nil || other.Layout.Server == at.Server)
+		server := shareUnder(p.Cluster.Node(place.Node), held.RealPath())
+		return server != "" && (share.Layout == nil || share.Layout.Server == server)
 	})
+}
+
+// bareMountPoint returns the path of a copy if that is where other nodes had a share, and its node has none now.
+func bareMountPoint(b *state.Backup, d Restored) string {
+	if len(sharesAt(b, d.Held)) == 0 || shareUnder(d.Node, d.Held.RealPath()) != "" {
+		return ""
+	}
+	return d.Held.RealPath()
 }
 
 // lacksShare reports whether a host is seen to have neither a share at a path, nor anything else mounted in its place.

@@ -1,0 +1,42 @@
+package apply
+
+import (
+	"context"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/plan"
+)
+
+// mountPointSteps returns the remaining steps that restore a copy from a host's own disk where other nodes have a share.
+func (r *runner) mountPointSteps() []plan.Step {
+	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
+		return s.DataRestore != nil && s.DataRestore.BareMountPoint != "" && !r.Journal.Done(s.ID)
+	})
+}
+
+// observeMountPoints reads the hosts' paths if shareMounted needs them.
+func (r *runner) observeMountPoints(ctx context.Context) error {
+	if len(r.mountPointSteps()) == 0 {
+		return nil
+	}
+	return r.ObserveBy(ctx, r.Optional.ObserveStorage)
+}
+
+// shareMounted ends a run that would restore the copy of a bare mount point onto a share that was mounted since.
+func (r *runner) shareMounted() error {
+	for _, s := range r.mountPointSteps() {
+		storage := r.Host(s.Node).Storage
+		if storage == nil {
+			continue
+		}
+		if at := storage.Path(s.DataRestore.BareMountPoint); at != nil && at.Server != "" {
+			r.onFailure.skipsCleanup = true
+			change := runerr.Change(plan.HostChanged, s.Node,
+				"%s has mounted a share at %s, so the copy from its own disk would replace the share's files", s.Node, at.Path)
+			hasBegun := r.Journal.EverActed
+			return &StaleError{Step: s.ID, Node: s.Node, Closed: hasBegun, Begun: hasBegun, Changes: []plan.Change{change}}
+		}
+	}
+	return nil
+}
