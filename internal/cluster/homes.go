@@ -260,27 +260,33 @@ func homeID(source string) string {
 // restoringAwayOn returns the node on which an unfinished restore of a source's service has begun, if the service ran
 // there in place of its home, or nil. The service is on no node now, because the restore has scaled it to 0.
 func (c *Cluster) restoringAwayOn(id string, held state.BackupData) *Node {
-	for _, own := range c.Homes() {
-		if own.ID != id || len(own.Hosts) != 1 || c.Application(own.Service) == nil {
-			continue
-		}
-		ofService := lists.Filter(c.Homes(), func(h Home) bool { // the data of one service stay together
-			return h.Service == own.Service && slices.Equal(h.Hosts, own.Hosts)
-		})
-		undecided := slices.IndexFunc(ofService, func(h Home) bool { return h.IsUndecided && len(h.Others) > 0 })
-		if undecided < 0 {
-			continue
-		}
-		n := c.NodeAt(ofService[undecided].Others[0])
-		hasBegun := func(r *PendingRestore) bool {
-			isBegunThere := func(source string) bool {
-				return c.Homes().Of(own.Service, homeID(source)) != nil && n.Host.Restore(r.ID, source) != nil
+	users := lists.Filter(c.Homes(), func(h Home) bool { return h.ID == id && c.Application(h.Service) != nil })
+	for _, r := range c.PendingRestores() {
+		for _, own := range users {
+			for _, source := range r.Sources {
+				staysWithSource := len(users) == 1 && slices.Contains(r.Sources, held.ID()) // as the data of one service do
+				if source != held.ID() && !staysWithSource {
+					continue
+				}
+				n := c.nodeInPlaceOf(own, c.Homes().Of(own.Service, homeID(source)))
+				if n != nil && n.Host.Restore(r.ID, source) != nil {
+					return n
+				}
 			}
-			return slices.Contains(r.Sources, held.ID()) && slices.ContainsFunc(r.Sources, isBegunThere)
 		}
-		if n != nil && slices.ContainsFunc(c.PendingRestores(), hasBegun) {
-			return n
-		}
+	}
+	return nil
+}
+
+// nodeInPlaceOf returns the node on which a service has used some data in place of the one host of a home, or nil.
+func (c *Cluster) nodeInPlaceOf(home Home, used *Home) *Node {
+	switch {
+	case used == nil || len(home.Hosts) != 1 || len(used.Hosts) != 1 || len(used.Others) == 0:
+		return nil
+	case used.IsUndecided && used.Hosts[0] == home.Hosts[0]:
+		return c.NodeAt(used.Others[0])
+	case slices.Contains(used.Others, home.Hosts[0]): // a finished restore has made that node their home
+		return c.NodeAt(used.Hosts[0])
 	}
 	return nil
 }
