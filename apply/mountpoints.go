@@ -11,7 +11,7 @@ import (
 // mountPointSteps returns the remaining steps that restore a copy from a host's own disk where other nodes have a share.
 func (r *runner) mountPointSteps() []plan.Step {
 	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
-		return s.DataRestore != nil && s.DataRestore.BareMountPoint != "" && !r.Journal.Done(s.ID)
+		return s.DataRestore != nil && s.DataRestore.BareMountPoint != "" && r.Progress.Remains(s)
 	})
 }
 

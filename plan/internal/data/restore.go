@@ -86,7 +86,9 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
 	p.Plan.Steps[id-1].Origin, p.Plan.Steps[id-1].Notice = &origin, notice
-	p.Plan.Steps[id-1].DataRestore.BareMountPoint = bareMountPoint(r.From.Backup, d)
+	if r.Replace && r.Purpose != Recovery { // a recovery has to reach its last steps
+		p.Plan.Steps[id-1].DataRestore.BareMountPoint = bareMountPoint(r.From.Backup, d)
+	}
 	p.gradeHazards(id, r, d.Held)
 	p.lackHazards(r, d.Held)
 	p.readElsewhere(r.From, d.Held)
