@@ -265,6 +265,7 @@ func (t *dataTask) rememberHomes() {
 			continue
 		}
 		t.room.Services.Homes[name] = state.Home(cluster.LoneNode(s))
+		delete(t.room.Services.OnlyDisposable, name)
 	}
 }
 

@@ -239,16 +239,16 @@ func (t *task) restoreStanding() (s restoring.Standing, directories []ports.Data
 
 // sendToData lets the services that start next do so on the nodes with their data.
 func (t *task) sendToData() {
-	t.room.Services.Homes = t.restoredHomes(t.Step.DataRestore.ID)
+	t.room.Services.Homes, t.room.Services.OnlyDisposable = t.restoredHomes(t.Step.DataRestore.ID)
 	t.room.Services.SendSlotsToVolumes()
 }
 
 // restoredHomes are the nodes on which services start once their data are back, by their names, as the
-// swarm was seen last.
-func (t *task) restoredHomes(restore string) map[string]state.Home {
-	homes := map[string]state.Home{}
+// swarm was seen last. onlyDisposable has the services that follow no durable data.
+func (t *task) restoredHomes(restore string) (homes map[string]state.Home, onlyDisposable map[string]bool) {
+	homes, onlyDisposable = map[string]state.Home{}, map[string]bool{}
 	if t.Seen.Swarm == nil {
-		return homes
+		return homes, onlyDisposable
 	}
 	sources := slices.DeleteFunc(t.restoredSources(restore), func(b restoredSource) bool { return b.isDump })
 	// What comes later wins: a volume before a directory, and the copy in use before one that was left behind.
@@ -262,10 +262,10 @@ func (t *task) restoredHomes(restore string) map[string]state.Home {
 			continue
 		}
 		for _, name := range t.room.followers(b, home) {
-			homes[name] = home
+			homes[name], onlyDisposable[name] = home, b.isDisposable
 		}
 	}
-	return homes
+	return homes, onlyDisposable
 }
 
 // followers returns the services that start where a source was restored.

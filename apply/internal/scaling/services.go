@@ -38,6 +38,9 @@ type Services struct {
 	Awaited   bool                    // a step has waited for all services
 	Complain  func(text string) error // of the resume step of a restore into a living swarm, which fails for a service away from its data
 
+	// OnlyDisposable tells, by service, that all of its data at Homes are disposable. It may then start elsewhere.
+	OnlyDisposable map[string]bool
+
 	scaledBack []string // a dead run had left them without tasks
 	recovered  bool     // those of a recovered swarm have their scale back
 	images     heldImages
@@ -314,6 +317,9 @@ func (r *Services) UntieFromNodes(ctx context.Context) error {
 func (t *Task) reportStrays(ctx context.Context, complain func(text string) error) error {
 	var debts []state.Debt
 	for _, name := range slices.Sorted(maps.Keys(t.all.Homes)) {
+		if t.all.OnlyDisposable[name] {
+			continue
+		}
 		s, home := t.Seen.Swarm.Service(name), t.all.HomeNode(t.all.Homes[name])
 		if s == nil || home == nil || t.Listed(cluster.LoneNode(s)) == nil || t.all.Homes[name].Is(t.Listed(cluster.LoneNode(s))) {
 			continue

@@ -137,6 +137,9 @@ func (b objectData) constrainToData(restored []data.Restored) {
 	for _, list := range [][]objectMade{b.made, b.updated} {
 		for i, o := range list {
 			homes := b.dataNodes(o, restored)
+			if len(homes) == 0 {
+				homes = b.tiedCacheNodes(o, restored)
+			}
 			if len(homes) == 0 || lists.Count(homes, isMember) < len(homes) || taskNodeCount(o.Spec) > len(homes) {
 				continue
 			}
@@ -145,6 +148,22 @@ func (b objectData) constrainToData(restored []data.Restored) {
 			}
 		}
 	}
+}
+
+// tiedCacheNodes returns the node that gets the disposable data of a service, if the service is tied to that node now.
+// Such data are worth keeping a constraint for, but no new one.
+func (b objectData) tiedCacheNodes(o objectMade, restored []data.Restored) []*cluster.Node {
+	isRestored := func(held state.BackupData) bool {
+		return slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
+	}
+	if len(o.now.Constraints) == 0 || len(b.Cluster.Homes().OfService(o.Name)) > 0 {
+		return nil
+	}
+	nodes := b.sourceNodes(o, restored, isRestored)
+	if len(nodes) != 1 || !isMember(nodes[0]) || !slices.Equal(b.nodesFulfilling(o.now.Constraints), []string{nodes[0].Entry.ID}) {
+		return nil
+	}
+	return nodes
 }
 
 // constraintsFor returns the constraints that a service needs to stay on some nodes, or nil if the backup's will do.
