@@ -39,6 +39,9 @@ func (r *Run) requeen(fault Fault, args ...string) Result {
 	}
 	r.log(fmt.Sprint("exit ", r.last.Status))
 	r.statuses = append(r.statuses, r.last.Status)
+	if r.firstBackup != "" && strings.Contains(r.last.Stdout, "- backup "+r.firstBackup) {
+		r.isFirstBackupPruned = true
+	}
 	if r.isPlanningAgain {
 		r.unfinished = append(r.unfinished, r.printedPlans()...)
 	}

@@ -59,6 +59,9 @@ var commandEvents = []event{
 
 func canRestore(r *Run, a arguments) bool {
 	s := a.service
+	if a.words[0] == "first" && r.isFirstBackupPruned {
+		return false
+	}
 	switch a.words[1] {
 	case "source", "wildcard":
 		return len(s.inFirstBackup) > 0

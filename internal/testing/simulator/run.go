@@ -64,7 +64,9 @@ type Run struct {
 	isStorageDown  bool
 	backsUpData    bool
 	firstBackup    string
-	saved          *savedPlan
+	// isFirstBackupPruned reports that a plan has shown the deletion of firstBackup.
+	isFirstBackupPruned bool
+	saved               *savedPlan
 	// No backup holds a write with a higher number than numberAtLastCommand, which is as of the previous events.
 	numberAtFirstBackup, numberAtLastCommand int
 	// destroyed are the writes whose only copy was on a disk that is lost.
