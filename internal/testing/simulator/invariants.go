@@ -149,7 +149,10 @@ func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 		s := r.serviceOf(Task{Service: f.Name})
 		ranAway := func(h plan.Hazard) bool { return strings.Contains(h.Text, "the service of "+s.source()+" ran on") }
 		getsData := replacesData(p.Plan, s) && !slices.ContainsFunc(p.Hazards, ranAway)
-		isKept := f.Outcome == document.Waits || f.Outcome == document.WithoutData && len(f.After) == 1 && !getsData
+		// A service whose data no backup block covers does not wait for a home that was drained in the backup.
+		isHomeDrained := !r.backsUpData && len(f.Before) == 1 && !slices.Contains(f.After, f.Before[0])
+		startsElsewhere := len(f.After) == 1 || isHomeDrained
+		isKept := f.Outcome == document.Waits || f.Outcome == document.WithoutData && startsElsewhere && !getsData
 		return isKept && mentions(alarm, f.Name)
 	}
 	staysDown := func(h plan.Hazard) bool { // it had no task before, and no node fulfils the restored constraints
