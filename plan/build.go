@@ -189,7 +189,6 @@ func (p *planner) upkeep() []phase {
 		p.shape.FindRefill,
 		p.recovery.ReportNoLeader,
 		p.backups.FollowRecovery,
-		p.backups.FollowContinuedRestore,
 		p.backups.ReportWaiting,
 		p.backups.PlanDue,
 		p.moves.AnnounceMove,

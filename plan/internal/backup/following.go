@@ -29,20 +29,6 @@ func (p *Planner) FollowRecovery() {
 	}
 }
 
-// FollowContinuedRestore lets a due backup follow the steps if they finish an interrupted restore of its data. Planned
-// now, the backup would leave those data out.
-func (p *Planner) FollowContinuedRestore() {
-	if p.Plan.Recovery != nil || p.In.NoLock || !slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) {
-		return
-	}
-	isPending := func(s *cluster.Source) bool { return p.Cluster.IsPending(s.ID()) }
-	for _, n := range p.Wanted() {
-		if isWaiting := n.Due && !n.Met && !n.Unmet; isWaiting && slices.ContainsFunc(n.Sources, isPending) {
-			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
-		}
-	}
-}
-
 // mayLackData reports whether some data of a block may still have to be restored after the recovery. A backup would
 // make their empty volumes the latest copies.
 func (p *Planner) mayLackData(n *cluster.Need) bool {
