@@ -86,7 +86,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
 	p.Plan.Steps[id-1].Origin, p.Plan.Steps[id-1].Notice = &origin, notice
-	if r.Replace && r.Purpose != Recovery { // a recovery has to reach its last steps
+	if r.Replace { // otherwise the step keeps the share's files
 		p.Plan.Steps[id-1].DataRestore.BareMountPoint = bareMountPoint(r.From.Backup, d)
 	}
 	p.gradeHazards(id, r, d.Held)
