@@ -40,7 +40,8 @@ func (s *Session) acceptReplacedDirectories(st *state.State) {
 }
 
 // markSources gives the sources of a plan's backups the present facts of their homes. The copy of a directory that was
-// replaced after the plan was made would otherwise count as good, and take the place of the real data.
+// replaced after the plan was made would otherwise count as good, and take the place of the real data. That of a
+// service that was deployed again with new data would count as suspect.
 func (s *Session) markSources(ctx context.Context, p *plan.Plan) {
 	reads := lists.Filter(p.Steps, func(step plan.Step) bool { return step.Kind == plan.ArchiveData && step.Data != nil })
 	if len(reads) == 0 || slices.ContainsFunc(p.Steps, plan.Step.RestoresData) {
@@ -53,10 +54,11 @@ func (s *Session) markSources(ctx context.Context, p *plan.Plan) {
 	c := cluster.Join(s.cfg, withAccepted(st, s.givenUp()))
 	for _, step := range reads {
 		for i, d := range step.Data.Sources {
-			source := &cluster.Source{Kind: d.Kind, Node: d.Node, Volume: d.Volume, Path: d.Path}
+			source := &cluster.Source{Block: step.Backup, Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path}
 			if fault := c.DirectoryFault(source); fault.IsOtherDirectory() || fault == state.DirectoryNotMounted {
 				step.Data.Sources[i].IsOtherDirectory = true
 			}
+			step.Data.Sources[i].IsRenewed = d.IsRenewed || c.IsRenewed(source)
 			step.Data.Sources[i].SoleWriterAt = c.SoleWriterAt(source)
 		}
 	}
