@@ -161,6 +161,7 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	}
 	r.Images = append(b.images.ImageLoads(b.from.Backup, b.to, b.WantsPart, true), b.missingImages()...)
 	b.refuseInactiveHomes(r)
+	b.refuseLostHomes(r)
 	b.lacks, u = b.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
 		isMissing := slices.Contains(b.In.Only, selection.PartMissing) && b.Cluster.ContainerPresence(c.Held) == state.Absent
 		return isMissing || b.WantsPart(c.Held.ID())

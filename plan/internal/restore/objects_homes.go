@@ -271,6 +271,32 @@ func (b objectData) refuseInactiveHomes(r data.Restore) {
 	}
 }
 
+// refuseLostHomes refuses to start a service that has no replicas now, if its data were on a lost host and are not restored.
+func (b objectData) refuseLostHomes(r data.Restore) {
+	isLost := func(host state.HomeHost) bool { return b.Cluster.NodeAt(host) == nil && b.Cluster.EntryOf(host.NodeID) == nil }
+	for _, o := range b.updated {
+		live := b.Cluster.Application(o.Name)
+		if o.Kind != "service" || live == nil || live.Mode != state.ModeReplicated || live.Replicas > 0 || tasksOf(o.Spec, 1) == 0 {
+			continue
+		}
+		for _, h := range b.Cluster.Homes().OfService(o.Name) {
+			place := cluster.PlaceNamed(h.ID)
+			isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool {
+				return place.Volume != "" && d.Place.Volume == place.Volume ||
+					place.Path != "" && d.Place.Path != "" && state.Within(place.Path, d.Place.Path) || d.IsDump()
+			})
+			isNeeded := data.Uses(applicationOf(o.Spec), place) && !h.IsShare() && !state.NamedBy(b.In.Exclude, h.ID)
+			hasOnlyLostHosts := len(h.Hosts) > 0 && lists.Count(h.Hosts, isLost) == len(h.Hosts) && len(h.Others) == 0
+			if isNeeded && hasOnlyLostHosts && !isRestored && !b.refused {
+				b.refuse(o.Spec, "Restore those data from another backup first. To give them up, and start it empty: "+
+					"requeen apply -approve="+words.Argument(diag.DataLeftBehind+":"+h.ID),
+					"Service %s would start without %s, which was on the lost node %s and is not in this backup",
+					o.Name, h.ID, h.Hosts[0].Name)
+			}
+		}
+	}
+}
+
 // keepsTasks reports whether a service runs, and its update leaves its tasks alone.
 func (b objectData) keepsTasks(o objectMade) bool {
 	affectsTasks := func(f specdiff.Field) bool {
