@@ -150,7 +150,8 @@ func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 		ranAway := func(h plan.Hazard) bool { return strings.Contains(h.Text, "the service of "+s.source()+" ran on") }
 		getsData := replacesData(p.Plan, s) && !slices.ContainsFunc(p.Hazards, ranAway)
 		// A service whose data no backup block covers does not wait for a home that was drained in the backup.
-		isHomeDrained := !r.backsUpData && len(f.Before) == 1 && !slices.Contains(f.After, f.Before[0])
+		mayNotStay := func(t Task) bool { return t.Service == f.Name && !slices.Contains(f.After, t.Host) }
+		isHomeDrained := !r.backsUpData && slices.ContainsFunc(before, mayNotStay)
 		startsElsewhere := len(f.After) == 1 || isHomeDrained
 		isKept := f.Outcome == document.Waits || f.Outcome == document.WithoutData && startsElsewhere && !getsData
 		return isKept && mentions(alarm, f.Name)
