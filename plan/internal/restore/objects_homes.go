@@ -273,7 +273,9 @@ func (b objectData) refuseInactiveHomes(r data.Restore) {
 
 // refuseLostHomes refuses to start a service that has no replicas now, if its data were on a lost host and are not restored.
 func (b objectData) refuseLostHomes(r data.Restore) {
-	isLost := func(host state.HomeHost) bool { return b.Cluster.NodeAt(host) == nil && b.Cluster.EntryOf(host.NodeID) == nil }
+	isLost := func(host state.HomeHost) bool {
+		return b.Cluster.NodeAt(host) == nil && b.Cluster.EntryOf(host.NodeID) == nil
+	}
 	for _, o := range b.updated {
 		live := b.Cluster.Application(o.Name)
 		if o.Kind != "service" || live == nil || live.Mode != state.ModeReplicated || live.Replicas > 0 || tasksOf(o.Spec, 1) == 0 {
