@@ -41,7 +41,13 @@ func newSession(out, errOut io.Writer) *Session {
 func openSession(t *testing.T, out io.Writer, cfg *schema.Config) *Session {
 	t.Helper()
 	s := newSession(out, io.Discard)
-	s.cfg, s.journal = cfg, t.TempDir()
+	// A cancelled call of a repository is not waited for, and may write here while t.TempDir would be removed.
+	journal, err := os.MkdirTemp("", "journal")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(journal) })
+	s.cfg, s.journal = cfg, journal
 	if err := s.Open(); err != nil {
 		t.Fatal(err)
 	}
