@@ -25,8 +25,16 @@ func (c *directoryCheck) isRedeployed() bool {
 	}
 	hasLoss := slices.ContainsFunc(c.home.Faults(), func(d state.HomeDirectory) bool { return d.Fault.IsCertain() })
 	isNewService := !since.IsZero() && c.data.service.CreatedAt.After(since)
-	hasOpenAlarm := hasLoss || c.home.IsUndecided
+	hasOpenAlarm := hasLoss || c.home.IsUndecided || c.awaitsUncheckedData()
 	return isNewService && !hasOpenAlarm && !c.hasSuspectCopy(c.data.id)
+}
+
+// awaitsUncheckedData reports whether a restore has created the service while its data could not be checked, and the
+// service has not run as planned since. It is then expected to find those data.
+func (c *directoryCheck) awaitsUncheckedData() bool {
+	return slices.ContainsFunc(cmp.Or(c.Observed.Swarm.Owed, &state.Owed{}).Debts, func(d state.Debt) bool {
+		return d.Name == c.data.service.Name && d.HasUncheckedData
+	})
 }
 
 // isRenewed reports whether the service was deployed again with new data in a node's directory.

@@ -45,6 +45,8 @@ type Debt struct {
 	Since time.Time `json:"since,omitzero"`
 	// MustStay reports that the run may end a task that ran before. So a task that completes has not finished its work.
 	MustStay bool `json:"must_stay,omitempty"`
+	// HasUncheckedData reports that its restore could not check whether some data of the backup are missing.
+	HasUncheckedData bool `json:"has_unchecked_data,omitempty"`
 	// Volumes are those that its tasks have to find, with their nodes.
 	Volumes []NodeVolume `json:"volumes,omitempty"`
 	// Faults are the ways in which it differs from its backup. Earlier releases have stored only their text.

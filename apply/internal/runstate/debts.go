@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/rules/health"
@@ -166,6 +167,8 @@ func (r *Run) forecastDebts(f plan.Forecast, before []health.Finding) []state.De
 // plan's changes, or nil.
 func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.Debt) {
 	debt := state.Debt{Action: r.action(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
+	leavesDataUnchecked := func(h plan.Hazard) bool { return h.Code == diag.NodeNotChecked }
+	debt.HasUncheckedData = slices.Contains(r.Plan.Asked, "-only=missing") && slices.ContainsFunc(r.Plan.Hazards, leavesDataUnchecked)
 	names := s.Await.Services
 	if s.Await.All {
 		isToRun := func(a state.Application) bool {

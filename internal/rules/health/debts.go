@@ -45,6 +45,7 @@ func joined(old, next state.Debt) state.Debt {
 	next.Run, next.Since = cmp.Or(next.Run, old.Run), cmp.Or(next.Since, old.Since)
 	next.Replicas, next.AllPlaced, next.MayWait = max(next.Replicas, old.Replicas), next.AllPlaced || old.AllPlaced, next.MayWait || old.MayWait
 	next.MustStay = next.MustStay || old.MustStay
+	next.HasUncheckedData = next.HasUncheckedData || old.HasUncheckedData
 	if len(next.Volumes) == 0 {
 		next.Volumes = old.Volumes
 	}
