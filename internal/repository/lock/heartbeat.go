@@ -320,6 +320,7 @@ func (h *Held) beatInRow(ctx context.Context, isDeclined bool) error {
 	h.mu.Lock()
 	young := h.row && elapsed(h.lastGood, begun) < rowEvery*h.opts.HeartbeatEvery-h.opts.HeartbeatEvery/2
 	record, next := h.record, h.top+1
+	h.row = h.row || isDeclined // before the request, so that release looks for its object even if the reply is lost
 	h.mu.Unlock()
 	if young {
 		return nil
@@ -342,7 +343,7 @@ func (h *Held) beatInRow(ctx context.Context, isDeclined bool) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.row, h.top, h.data, h.beats, h.lastGood = h.row || isDeclined, next, data, 0, begun
+	h.top, h.data, h.beats, h.lastGood = next, data, 0, begun
 	return nil
 }
 

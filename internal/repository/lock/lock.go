@@ -29,6 +29,9 @@ import (
 // (store.CreateOnce); everything else only looks. A number is never used twice:
 // its release leaves a marker, so that hosts can order runs by it (safety rule
 // 20).
+//
+// Any request may reach the storage twice, or late. So an object is removed only
+// once a marker has released its number, and then nobody can hold that number.
 type Locker struct {
 	store   store.Store
 	url     string // for messages
@@ -221,8 +224,11 @@ func (w *watch) still(number uint64, content string, asked, answered time.Time) 
 
 // claim creates the next number. Before trusts what it created it sees that the
 // store refuses a second creation, and that no other run came in between.
+//
+// It skips no number. So no other run can hold a lower one, and releasing a failed
+// claim ends nobody's lock. Only the holder moves on to MinNumber.
 func (l *Locker) claim(ctx context.Context, o Options, before lockView) (*Held, error) {
-	n := max(before.highest, o.MinNumber) + 1
+	n := before.highest + 1
 	h := &Held{locker: l, opts: o, lost: make(chan struct{}), record: lockRecord{
 		Lock:    state.Lock{Number: n, Owner: o.Owner, Run: o.Run, CreatedAt: l.clock.Now().UTC().Round(0), Cluster: !o.Alone},
 		Nonce:   nonce(),
@@ -238,19 +244,22 @@ func (l *Locker) claim(ctx context.Context, o Options, before lockView) (*Held, 
 	if errors.Is(err, fs.ErrExist) {
 		return nil, ErrBeaten
 	}
-	if err != nil {
-		// It may have been created all the same: an answer can be lost.
-		h.withdraw(ctx)
-		return nil, err
+	if err == nil {
+		err = h.selfTest(ctx)
 	}
-	if err = h.selfTest(ctx); err == nil {
-		err = h.alone(ctx, before)
+	if err == nil {
+		err = h.alone(ctx)
+	}
+	if err == nil && n <= o.MinNumber {
+		if err = l.markReleased(ctx, o.MinNumber); err == nil {
+			return l.claim(ctx, o, lockView{highest: o.MinNumber})
+		}
 	}
 	if err == nil {
 		err = h.writeHeartbeat(ctx)
 	}
 	if err != nil {
-		h.withdraw(ctx)
+		h.withdraw(ctx, err) // also after a failed creation, whose reply may have been lost
 		return nil, err
 	}
 	h.start()
@@ -264,6 +273,10 @@ func (h *Held) selfTest(ctx context.Context) error {
 	err := l.store.CreateOnce(ctx, l.lockKey(h.Number(), lockSuffix), other)
 	if err == nil {
 		h.data = other // what is there now, to be withdrawn
+		// A later number's release may have removed the first object.
+		if err := h.alone(ctx); err != nil {
+			return err
+		}
 		return l.refuse(repoerr.ErrNoConditionalWrites, "it let the same lock object be created twice",
 			"Two runs would both believe that they hold the lock", store.LockRemedy, nil)
 	}
@@ -277,9 +290,8 @@ func (h *Held) selfTest(ctx context.Context) error {
 	return err
 }
 
-// alone looks again. Of two runs that created different numbers at once, each
-// listing after its creation, at least one sees the other and withdraws.
-func (h *Held) alone(ctx context.Context, before lockView) error {
+// alone lists the locks again, and returns ErrBeaten if another run has passed this number.
+func (h *Held) alone(ctx context.Context) error {
 	now, err := h.locker.lookLocks(ctx)
 	if err != nil {
 		return err
@@ -287,30 +299,22 @@ func (h *Held) alone(ctx context.Context, before lockView) error {
 	if now.highest > h.Number() || now.released >= h.Number() {
 		return ErrBeaten
 	}
-	known := map[uint64]bool{h.Number(): true}
-	for _, n := range before.locks { // found dead, or superseded by one found dead
-		known[n] = true
-	}
-	for _, n := range now.locks {
-		if !known[n] {
-			return ErrBeaten
-		}
-	}
 	return nil
 }
 
-// withdraw takes back a lock object that is not to hold. No marker is left: the
-// number was never used.
-func (h *Held) withdraw(ctx context.Context) {
+// withdraw releases a claim that has failed for a cause. A store that can hold no lock gets no
+// marker, since NoConditionalWrites would take that for proof of the opposite.
+func (h *Held) withdraw(ctx context.Context, cause error) {
 	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
+	l := h.locker
 	if own, err := h.own(ctx); err != nil || !own {
 		return
 	}
-	_ = h.locker.store.Remove(ctx, h.locker.lockKey(h.Number(), heartbeatSuffix))
-	if err := h.locker.store.Remove(ctx, h.locker.lockKey(h.Number(), lockSuffix)); errors.Is(err, store.ErrDeclined) {
-		_ = h.locker.store.CreateOnce(ctx, h.locker.lockKey(h.Number(), releasedSuffix), []byte("released\n")) // nobody need wait for it
+	if errors.Is(cause, repoerr.ErrNoConditionalWrites) && l.store.Remove(ctx, l.lockKey(h.Number(), lockSuffix)) == nil {
+		return
 	}
+	_ = l.endLock(ctx, h.Number()) // otherwise the claim becomes stale
 }
 
 // ReadLock tells which lock is held, nil when none is. It does not tell whether
@@ -362,8 +366,7 @@ func (l *Locker) ForceUnlock(ctx context.Context, number uint64) error {
 // older: those are superseded and hold nothing. What the storage keeps stays, and goes
 // with a later lock.
 func (l *Locker) endLock(ctx context.Context, number uint64) error {
-	err := l.store.CreateOnce(ctx, l.lockKey(number, releasedSuffix), []byte("released\n"))
-	if err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := l.markReleased(ctx, number); err != nil {
 		return err
 	}
 	for _, suffix := range []string{heartbeatSuffix, lockSuffix} {
@@ -386,6 +389,19 @@ func (l *Locker) endLock(ctx context.Context, number uint64) error {
 		}
 	}
 	return nil
+}
+
+// markReleased ends a number and all lower ones for good. Only the marker's name counts.
+func (l *Locker) markReleased(ctx context.Context, number uint64) error {
+	key := l.lockKey(number, releasedSuffix)
+	err := l.store.CreateOnce(ctx, key, []byte("released\n"))
+	if repoerr.IsFull(err) { // an empty file needs no block
+		err = l.store.CreateOnce(ctx, key, nil)
+	}
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return err
 }
 
 func nonce() string {

@@ -16,6 +16,9 @@ import (
 
 // Store is what a repository needs of a URL's scheme. Keys have
 // slashes and no leading one. The contract is storetest.Run.
+//
+// Any change may reach the storage twice, or late: client libraries, net/http and proxies all repeat
+// requests. So a caller must not remove or replace a key that another run may come to rely on.
 type Store interface {
 	// Create starts an object that nobody sees before Commit.
 	Create(ctx context.Context, key string) (Writer, error)
@@ -39,7 +42,7 @@ type Store interface {
 	Tidy(ctx context.Context, prefix string) error
 	// CreateOnce makes a small object in one effect, durable, or gives
 	// fs.ErrExist when there is one: also between processes and machines. One
-	// that holds the very same bytes may count as made by this call, whose
+	// that holds the very same bytes counts as made by this call, whose
 	// answer was lost: bytes that tell who wins are nobody else's.
 	CreateOnce(ctx context.Context, key string, data []byte) error
 	Close() error

@@ -2,6 +2,7 @@
 package file
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -310,15 +311,10 @@ func (s *fileStore) CreateOnce(ctx context.Context, key string, data []byte) err
 	defer os.Remove(temp)
 
 	err = os.Link(temp, path)
-	switch {
-	case err == nil:
-	case linked(temp, path):
-		// The server made the link, and the answer was lost (NFS).
-	case errors.Is(err, syscall.EPERM), errors.Is(err, syscall.ENOTSUP), errors.Is(err, syscall.ENOSYS):
-		if err := writeExclusive(path, data); err != nil {
-			return err
-		}
-	default:
+	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.ENOTSUP) || errors.Is(err, syscall.ENOSYS) {
+		err = writeExclusive(path, data)
+	}
+	if err != nil && !hasContent(path, data) { // a share's server may have made it, and lost the reply
 		return err
 	}
 	return s.Settle(ctx, filepath.ToSlash(filepath.Dir(key)))
@@ -336,8 +332,7 @@ func writeExclusive(path string, data []byte) error {
 	return err
 }
 
-func linked(temp, path string) bool {
-	a, errA := os.Lstat(temp)
-	b, errB := os.Lstat(path)
-	return errA == nil && errB == nil && os.SameFile(a, b)
+func hasContent(path string, data []byte) bool {
+	content, err := os.ReadFile(path)
+	return err == nil && bytes.Equal(content, data)
 }

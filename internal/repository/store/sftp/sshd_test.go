@@ -29,6 +29,7 @@ type sshd struct {
 	logins atomic.Int32
 	isDown atomic.Bool // connections are closed at once
 	sent   atomic.Int64
+	loss   storetest.ReplyLoss
 
 	mu    sync.Mutex
 	links []*link
@@ -48,6 +49,14 @@ func (l *link) Read(p []byte) (int, error) {
 			return n, err
 		}
 	}
+}
+
+// Write breaks the connection in place of a reply that is to be lost.
+func (l *link) Write(p []byte) (int, error) {
+	if l.server.loss.Hits() {
+		_ = l.Close()
+	}
+	return l.Conn.Write(p)
 }
 
 // startSSHD starts a server that offers nothing but an SFTP subsystem. In it PROGRAM is OpenSSH's
@@ -110,7 +119,7 @@ func (s *sshd) serve(listener net.Listener) {
 		go func() {
 			defer conn.Close()
 			cmd := exec.Command(s.command[0], s.command[1:]...)
-			cmd.Env, cmd.Stdout, cmd.Stderr = s.env, conn, s.log
+			cmd.Env, cmd.Stdout, cmd.Stderr = s.env, l, s.log
 			in, _ := cmd.StdinPipe()
 			go func() {
 				_, _ = io.Copy(in, l)
