@@ -101,12 +101,16 @@ func Reserved(o Options, number uint64) string { return o.record(number).String(
 // ForceUnlock ends the lock of that number, whoever holds it, and tells whose it was; nil
 // where no run holds the lock under it.
 func ForceUnlock(ctx context.Context, at Place, number uint64) (ended *state.Lock, err error) {
+	var nonce string // of the holder that an earlier attempt has met, whose reply may have been lost
 	err = at.Change(ctx, func(value string) (string, bool) {
 		old := parse(value)
-		if ended = nil; !old.held() || old.Number != number {
+		if old.Nonce == nonce {
+			ended = nil
+		}
+		if !old.held() || old.Number != number {
 			return "", false
 		}
-		ended = &old.Lock
+		ended, nonce = &old.Lock, old.Nonce
 		return free(number), true
 	})
 	return ended, err
