@@ -86,6 +86,23 @@ func (r *Set) ClaimCluster(ctx context.Context) error {
 	return r.lockCluster(ctx)
 }
 
+// claimReserved takes the lock of a new swarm whose creation has failed, so that it can be released. That swarm is
+// locked for this run from its first moment, and perhaps only the reply was lost.
+func (r *Set) claimReserved(ctx context.Context) {
+	for _, s := range r.Plan.Steps {
+		isUnconfirmed := s.Kind == plan.Init && r.Journal.Intended(s.ID) && !r.Journal.Done(s.ID)
+		if !r.clusterPending || !isUnconfirmed {
+			continue
+		}
+		lock, err := r.Locker.LockCluster(ctx, ports.LockRequest{Cluster: r.Plan.Cluster, SwarmID: r.Plan.SwarmID,
+			Run: r.Request.Digest, Owner: r.Request.Owner, Through: []ports.Manager{{Name: s.Node}}})
+		if err == nil { // otherwise there is no swarm, or its lock becomes stale
+			r.held = append(r.held, heldLock{"", lock})
+			r.clusterPending = false
+		}
+	}
+}
+
 // OwnsCluster reports whether no other run acts on the swarm: this one has its lock, or was told so.
 func (r *Set) OwnsCluster() bool { return r.cluster != nil || r.Request.NoLock }
 

@@ -193,6 +193,7 @@ const releaseTime = 15 * time.Second
 func (r *Set) ReleaseAll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTime)
 	defer cancel()
+	r.claimReserved(ctx)
 	if err := r.ClaimCluster(ctx); err != nil { // of a swarm that was made locked
 		r.Emit(ports.Event{Type: ports.Note, Text: runerr.LockName("") + " could not be looked at; it becomes stale by itself in a minute", Error: err.Error()})
 	}

@@ -1,4 +1,4 @@
-// Package simulator runs scripts of events against whole requeen commands, and checks five invariants against its own
+// Package simulator runs scripts of events against whole requeen commands, and checks invariants against its own
 // model of the applications' writes. README.md lists the events and the invariants.
 //
 // A script runs on a Backend: in memory (package simcluster), or on the lab's real engines.
@@ -78,6 +78,8 @@ type Fault struct {
 	Kills bool
 	// Lasts makes all later calls with the pattern fail, too.
 	Lasts bool
+	// LosesReply lets the call take effect before it fails.
+	LosesReply bool
 }
 
 // Result is how a command has ended.
@@ -86,6 +88,8 @@ type Result struct {
 	Stdout, Stderr string
 	// Hit is the name of the call that the fault has hit, or "".
 	Hit string
+	// LeftLocks are the locks that the command has taken and not released. A backend may leave it empty.
+	LeftLocks []string
 }
 
 // StatusKilled is the exit status of a killed command.

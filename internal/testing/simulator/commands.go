@@ -46,6 +46,7 @@ func (r *Run) requeen(fault Fault, args ...string) Result {
 		r.unfinished = append(r.unfinished, r.printedPlans()...)
 	}
 	r.checkExitStatus(args)
+	r.checkLocksAreReleased(fault)
 	r.checkNoSurprise(tasks, copies)
 	r.checkDeletionAdvice()
 	return r.last

@@ -52,6 +52,9 @@ var commandEvents = []event{
 	{usage: "fail-from NUMBER TEXT", isInstant: true, run: func(r *Run, a arguments) {
 		r.fault = Fault{Nth: a.number, Pattern: strings.Join(a.words, " "), Lasts: true}
 	}},
+	{usage: "lose-reply NUMBER TEXT", weight: 3, isInstant: true, run: func(r *Run, a arguments) {
+		r.fault = Fault{Nth: a.number, Pattern: strings.Join(a.words, " "), LosesReply: true}
+	}},
 	{usage: "kill NUMBER TEXT", weight: 3, isInstant: true, run: func(r *Run, a arguments) {
 		r.fault = Fault{Nth: a.number, Pattern: strings.Join(a.words, " "), Kills: true}
 	}},

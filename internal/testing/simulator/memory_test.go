@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -75,6 +76,7 @@ func (b inMemory) Requeen(call simulator.Invocation) simulator.Result {
 		Environ: func() []string { return []string{"XDG_STATE_HOME=" + call.StateDir} }}
 	var stdout, stderr lockedBuffer
 	b.BeforeStop = call.BeforeStop
+	earlierLocks := b.HeldLocks()
 	status := cli.Run(ctx, dependencies, call.Args, strings.NewReader(""), &stdout, &stderr)
 	synctest.Wait()
 	b.BeforeStop = nil
@@ -83,7 +85,9 @@ func (b inMemory) Requeen(call simulator.Invocation) simulator.Result {
 		must(b.t, os.Rename(stateAtKill, call.StateDir))
 		return simulator.Result{Status: simulator.StatusKilled, Hit: process.Hit()}
 	}
-	return simulator.Result{Status: status, Stdout: stdout.text.String(), Stderr: stderr.text.String(), Hit: process.Hit()}
+	leftLocks := slices.DeleteFunc(b.HeldLocks(), func(lock string) bool { return slices.Contains(earlierLocks, lock) })
+	return simulator.Result{Status: status, Stdout: stdout.text.String(), Stderr: stderr.text.String(), Hit: process.Hit(),
+		LeftLocks: leftLocks}
 }
 
 type lockedBuffer struct {

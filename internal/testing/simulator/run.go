@@ -20,6 +20,7 @@ const (
 	Surprise       Invariant = "surprise"
 	UnsafeAdvice   Invariant = "unsafe-advice"
 	ClearedProblem Invariant = "cleared-problem"
+	LeftLock       Invariant = "left-lock"
 	Unexpected     Invariant = "unexpected"
 )
 

@@ -54,7 +54,9 @@ func (r *Run) Explore(seed uint64, length int, injectsFaults bool) error {
 	return r.Do("check")
 }
 
-func (e event) isFault() bool { return e.verb() == "fail" || e.verb() == "kill" }
+func (e event) isFault() bool {
+	return slices.Contains([]string{"fail", "lose-reply", "kill"}, e.verb())
+}
 
 func weighted(isWanted func(event) bool) (pool []event) {
 	for _, e := range lists.Filter(events, isWanted) {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
 const apiVersion = "1.51"
@@ -130,7 +132,7 @@ func (l *login) serve(conn net.Conn) {
 			return err
 		})
 		switch {
-		case errors.Is(err, errEngineDown):
+		case errors.Is(err, errEngineDown), errors.Is(err, ssh.ErrUnreachable) && l.process.fault.LosesReply:
 			return
 		case err == nil && r.Header.Get("Upgrade") != "":
 			_, _ = io.WriteString(conn, "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n")

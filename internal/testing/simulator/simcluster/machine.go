@@ -111,17 +111,17 @@ func (l *login) do(ctx context.Context, call string, f func(*machine) error) err
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := l.process.call(l.target.Name + " " + call); err != nil {
+	err := l.process.call(l.target.Name+" "+call, func() error {
+		m := l.process.cluster.host(l.target.Host)
+		if m == nil || !m.isUp {
+			return l.refusal(ssh.ErrUnreachable, diag.HostUnreachable, "no route to host")
+		}
+		return f(m)
+	})
+	if errors.Is(err, errInjected) {
 		return l.refusal(ssh.ErrUnreachable, diag.HostUnreachable, err.Error())
 	}
-	c := l.process.cluster
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	m := c.host(l.target.Host)
-	if m == nil || !m.isUp {
-		return l.refusal(ssh.ErrUnreachable, diag.HostUnreachable, "no route to host")
-	}
-	return f(m)
+	return err
 }
 
 // ask is do for a call with a result.

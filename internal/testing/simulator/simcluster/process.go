@@ -38,23 +38,37 @@ func (p *Process) Hit() string {
 
 var errInjected = errors.New("connection reset by peer")
 
-// call counts an outside call, and returns an error if the call is to fail.
-func (p *Process) call(name string) error {
+// call makes an outside call by running f with the cluster's lock. It returns errInjected if the fault hits the call.
+func (p *Process) call(name string, f func() error) error {
+	isHit := p.countCall(name)
+	if isHit && !p.fault.LosesReply {
+		return errInjected
+	}
+	p.cluster.mu.Lock()
+	defer p.cluster.mu.Unlock()
+	if err := f(); !isHit {
+		return err
+	}
+	return errInjected
+}
+
+// countCall reports whether the fault hits a call.
+func (p *Process) countCall(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.hit != "" && p.fault.Kills {
-		return errInjected
+		return true
 	}
 	if !strings.Contains(name, p.fault.Pattern) {
-		return nil
+		return false
 	}
 	if p.matches++; p.matches < p.fault.Nth || p.matches > p.fault.Nth && !p.fault.Lasts {
-		return nil
+		return false
 	}
 	if p.hit = name; p.fault.Kills {
 		p.onKill()
 	}
-	return errInjected
+	return true
 }
 
 // Connect implements operation.Dependencies.Connect.

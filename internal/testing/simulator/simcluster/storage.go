@@ -37,16 +37,16 @@ type bucket struct {
 }
 
 func (b *bucket) do(ctx context.Context, call, key string, f func(objects map[string]object) error) error {
-	if err := errors.Join(ctx.Err(), b.process.call("storage "+call+" "+key)); err != nil {
+	if err := ctx.Err(); err != nil {
 		return err
 	}
-	c := b.process.cluster
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.storage.isDown {
-		return errors.New("the storage does not answer")
-	}
-	return f(c.storage.objects)
+	return b.process.call("storage "+call+" "+key, func() error {
+		s := b.process.cluster.storage
+		if s.isDown {
+			return errors.New("the storage does not answer")
+		}
+		return f(s.objects)
+	})
 }
 
 type upload struct {
@@ -68,7 +68,7 @@ func (b *bucket) Create(ctx context.Context, key string) (store.Writer, error) {
 
 func (b *bucket) CreateOnce(ctx context.Context, key string, content []byte) error {
 	return b.do(ctx, "write", key, func(objects map[string]object) error {
-		if _, exists := objects[b.root+key]; exists {
+		if old, exists := objects[b.root+key]; exists && !bytes.Equal(old.content, content) {
 			return fs.ErrExist
 		}
 		objects[b.root+key] = object{bytes.Clone(content), time.Now()}
