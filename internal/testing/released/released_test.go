@@ -18,7 +18,8 @@ import (
 var update = flag.Bool("update", false, "list the API of the releases again, from git's history")
 
 // releases are commits. Their listings are stored, so the test needs no history.
-var releases = []string{"2ae795b", "f0ff000", "17434889", "82d61ce8", "0d3a156c", "dc4cdcec", "67d48fe8", "c39f36ac"}
+var releases = []string{"2ae795b", "f0ff000", "17434889", "82d61ce8", "0d3a156c", "dc4cdcec", "67d48fe8", "c39f36ac",
+	"682e5215"}
 
 // TestReleasedAPIStays requires every fact of a release's API to hold today, but for those in
 // testdata/broken.txt. Additions need no entry anywhere.
