@@ -57,6 +57,8 @@ type StoreRequest struct {
 	Nodes         []state.BackupNode // the declared ones that are in the swarm
 	// Services are those of the swarm.
 	Services []state.Application
+	// Managers can be asked how the services' tasks are doing, the likeliest to answer first.
+	Managers []Manager
 	// Containers are those outside the swarm whose definitions are stored.
 	Containers []state.BackupContainer
 	// Excluded are the bind mounts that are left out on purpose.

@@ -49,9 +49,8 @@ func serverNames(backups []Backup) (names []string) {
 func StoppedServers(services []Application, copies []BackupData, earlier []Backup) (names []string) {
 	known, running := serverNames(earlier), (&Backup{Data: copies}).ServerNames()
 	for _, d := range copies {
-		writers := lists.Filter(services, func(a Application) bool { return a.writesTo(d) })
-		if len(d.Instances) > 0 && len(d.Servers())+len(d.Containers) == 0 && len(writers) == 1 {
-			known = append(known, writers[0].Name)
+		if name := d.PresumedServer(services); name != "" && len(d.Containers) == 0 {
+			known = append(known, name)
 		}
 	}
 	for _, a := range services {
@@ -60,6 +59,30 @@ func StoppedServers(services []Application, copies []BackupData, earlier []Backu
 		}
 	}
 	return names
+}
+
+// PresumedServer returns the only service or container that writes to a source with a database's files, if no server
+// was found running on them. Otherwise it returns "".
+func (d BackupData) PresumedServer(services []Application) string {
+	writers := lists.Filter(services, func(a Application) bool { return a.writesTo(d) })
+	names := append(lists.Map(writers, func(a Application) string { return a.Name }), d.Containers...)
+	if len(d.Instances) == 0 || len(d.Servers()) > 0 || len(names) != 1 {
+		return ""
+	}
+	return names[0]
+}
+
+// IsUsedBy reports whether a service or container mounts a new copy's source, or a directory inside or around it.
+// The containers of a declared source are not recorded, so each of them counts.
+func (d BackupData) IsUsedBy(name string, services []Application) bool {
+	a := FindApplication(services, name)
+	if a == nil {
+		return !d.Found || slices.Contains(d.Containers, name)
+	}
+	return a.writesTo(d) || slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
+		dir := m.Directory()
+		return dir != "" && d.Path != "" && (Within(dir, d.Path) || Within(d.Path, dir))
+	})
 }
 
 // writesTo reports whether the service mounts a source itself, and may write to it.

@@ -149,7 +149,7 @@ func (t *task) storeRequest(st state.HostRun) ports.StoreRequest {
 		DataRoots: dataRoots(t.Seen), Data: t.Progress.DataOf(t.Sequence), Emptied: slices.Contains(t.Request.Approval.Codes, diag.SuspectBackup), Drill: t.Step.Drill,
 		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.Seen), Omitted: omissions(t.Plan), Containers: t.Step.StoredContainers, Excluded: t.Step.Excluded,
 		Homeless: t.Step.Homeless, TaskImages: t.Step.TaskImages, Only: t.Step.Only, Quick: t.Step.Quick,
-		AfterRestore: t.Step.AfterRestore}
+		AfterRestore: t.Step.AfterRestore, Managers: t.Through()}
 	if t.Seen.Swarm != nil {
 		req.Services = t.Seen.Swarm.Applications
 	}

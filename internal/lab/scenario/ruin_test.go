@@ -108,12 +108,12 @@ func (s watchedServer) losesRows() {
 	s.night(0, 1, "data is protected again")
 }
 
-// crashesAtEveryStart removes the log with the last checkpoint, as two servers on one directory may.
+// crashesAtEveryStart removes the log with the last checkpoint, as two servers on one directory may. The backup
+// begins at once, so its plan meets a task that is starting and has not failed yet.
 func (s watchedServer) crashesAtEveryStart() {
 	s.on("m1", "docker service scale -d data_postgres=0")
 	s.succeeds("m1", `[ -z "$(docker ps -q --filter name=data_postgres)" ]`)
 	s.on("m1", "rm /var/lib/docker/volumes/data_postgres/_data/15/docker/pg_wal/0* && docker service scale -d data_postgres=1")
-	s.succeeds("m1", "docker service ps data_postgres | grep -q Failed")
 	s.night(0, 0, "data is at risk: volume.data_postgres holds PostgreSQL of data_postgres, which can't start")
 	s.night(0, 0)
 	s.applies(0, "-restore=latest", "-only=volume.data_postgres")

@@ -34,7 +34,7 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 			d.Owned[i].Shrunk = false
 		}
 		last := h.last(d.ID(), func(*state.BackupData) bool { return true })
-		crashing := h.crashingDatabase(d, cmp.Or(last, &state.BackupData{}))
+		crashing := h.crashingDatabase(d, last)
 		if d.Missing || d.Kind == state.DataImage || d.IsLeftBehind || d.Durability.IsDisposable() {
 			continue
 		}
@@ -58,6 +58,7 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 			continue
 		}
 		if last == nil {
+			markCrashing(d, crashing)
 			continue
 		}
 		if gone := h.goneDatabase(last, d, copies); gone != nil {
@@ -68,12 +69,10 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 			d.Suspect = "has a new folder rabbit@HOSTNAME, so RabbitMQ has started empty under another hostname"
 			continue
 		}
-		if d.MayShrink {
-			continue
+		if !d.MayShrink {
+			h.markLoss(d)
 		}
-		if h.markLoss(d); crashing != nil && !d.HasLostRows() {
-			d.Suspect = "holds " + crashing.Words() + ", which can't start"
-		}
+		markCrashing(d, crashing)
 	}
 	for i := range marked {
 		h.markOtherDirectory(&marked[i])

@@ -245,32 +245,3 @@ func goneTables(was, now state.Contents) []state.Table {
 		return isGone && t.Rows > 0
 	})
 }
-
-// crashingDatabase returns a server that ran on a source and can't start, unless that was accepted. It reduces
-// d.Crashing to such servers, and keeps each there until it runs again: stopping its service fixes nothing.
-func (h history) crashingDatabase(d, last *state.BackupData) (found *state.Database) {
-	observed := d.Crashing
-	d.Crashing = nil
-	for _, name := range lists.Set(slices.Concat(observed, cmp.Or(h.unaccepted[d.ID()], last).Crashing)) {
-		isServer := func(db state.Database) bool {
-			return db.Name == name && db.Kind != state.SQLite && db.Method != state.ByNothing
-		}
-		ran := h.last(d.ID(), func(o *state.BackupData) bool { return slices.ContainsFunc(o.Databases, isServer) })
-		if ran == nil {
-			continue
-		}
-		server := lists.Find(ran.Databases, isServer)
-		runs := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
-			hasAnswered := db.IsByTool() || db.Method == state.BySnapshot || d.ContentsLike(state.Contents{Kind: db.Kind, Name: db.Name}) != nil
-			isSame := db.Name == name || db.Directory == server.Directory
-			return isSame && (hasAnswered || !slices.Contains(observed, name))
-		})
-		if runs {
-			continue
-		}
-		if d.Crashing = append(d.Crashing, name); !slices.Contains(last.Crashing, name) {
-			found = &server
-		}
-	}
-	return found
-}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	swarmtypes "github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/system"
@@ -50,7 +51,7 @@ func engineInfo(r request) (system.Info, error) {
 	m := r.host
 	info := system.Info{Name: m.hostname, ServerVersion: engineVersion, DockerRootDir: dataRoot, OSType: "linux", Architecture: "x86_64",
 		NCPU: 4, MemTotal: 8 << 30, ContainersRunning: lists.Count(m.containers, func(o *container) bool { return o.isRunning }),
-		Swarm: swarmtypes.Info{LocalNodeState: swarmtypes.LocalNodeStateInactive}}
+		SystemTime: time.Now().Format(time.RFC3339Nano), Swarm: swarmtypes.Info{LocalNodeState: swarmtypes.LocalNodeStateInactive}}
 	if !m.node.isActive {
 		return info, nil
 	}

@@ -100,6 +100,7 @@ func (room *Room) Store(ctx context.Context, req ports.StoreRequest, progress fu
 	if req.Quick {
 		manifest.Kind = state.KindQuick
 	}
+	req.Data = room.markCrashing(ctx, req, earlier, progress)
 	req.Data = markSuspect(req, earlier)
 	copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
 	manifest.StoppedServers = state.StoppedServers(req.Services, copies, earlier)

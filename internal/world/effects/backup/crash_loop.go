@@ -1,0 +1,114 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+)
+
+const (
+	crashWatchInterval = time.Second
+	// mostFailedQueries is how often an engine may fail to answer before a watch ends without a verdict.
+	mostFailedQueries = 3
+)
+
+// markCrashing returns a request's data, with Crashing set to the database servers that are in a crash loop. It watches
+// each server that did not answer while its source was read. Where that decides nothing, as for a service that was
+// scaled to 0 meanwhile, the plan's observation stands.
+func (room *Room) markCrashing(ctx context.Context, req ports.StoreRequest, earlier []state.Backup,
+	progress func(ports.StoreProgress),
+) []ports.StoredData {
+	reportWait := func() { progress(ports.StoreProgress{Stage: "wait for a database to start"}) }
+	return parallel.Map(req.Data, reach.NodesAtOnce, func(stored ports.StoredData) ports.StoredData {
+		var crashing []string
+		for _, name := range verdict.SilentServers(stored.Data, req.Services, earlier) {
+			query := func() (map[int]state.Starts, error) { return room.starts(ctx, req, stored.Data, name) }
+			result := watchStarts(ctx, query, reportWait)
+			wasCrashing := slices.Contains(stored.Data.Crashing, name)
+			if result == health.CrashLoop || result == health.CrashUndecided && wasCrashing {
+				crashing = append(crashing, name)
+			}
+		}
+		stored.Data.Crashing = crashing
+		return stored
+	})
+}
+
+// starts returns the starts of a service or container on the node of a source.
+func (room *Room) starts(ctx context.Context, req ports.StoreRequest, d state.BackupData, name string) (
+	starts map[int]state.Starts, err error,
+) {
+	if state.FindApplication(req.Services, name) == nil {
+		err = room.Reach.OnEngine(ctx, d.Node, func(ctx context.Context, c *engine.Client) (err error) {
+			starts, err = c.ContainerStarts(ctx, name)
+			return err
+		})
+		return starts, err
+	}
+	nodeID := d.NodeID
+	if d.Shared { // the server may run on any node
+		nodeID = ""
+	}
+	swarm := ports.Shape{SwarmID: req.Run.SwarmID, Through: req.Managers}
+	err = room.Reach.Ask(ctx, swarm, func(ctx context.Context, c *engine.Client) (err error) {
+		starts, err = c.ServiceStarts(ctx, name, nodeID)
+		return err
+	})
+	return starts, err
+}
+
+// watchStarts repeats a query until one replica is in a crash loop, all stay up, or the time is over.
+func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error), reportWait func()) health.CrashVerdict {
+	watches := map[int]*health.CrashWatch{}
+	deadline := time.Now().Add(health.CrashWatchLimit)
+	for failedQueries := 0; failedQueries < mostFailedQueries; {
+		starts, err := query()
+		isLast := !time.Now().Before(deadline)
+		switch {
+		case err != nil:
+			failedQueries++
+		case len(starts) == 0:
+			return health.CrashUndecided
+		default:
+			if result := judgeStarts(watches, starts, isLast); result != health.CrashUndecided || isLast {
+				return result
+			}
+		}
+		reportWait()
+		select {
+		case <-ctx.Done():
+			return health.CrashUndecided
+		case <-time.After(crashWatchInterval):
+		}
+	}
+	return health.CrashUndecided
+}
+
+// judgeStarts adds an observation to the watch of each replica, and returns the worst verdict.
+func judgeStarts(watches map[int]*health.CrashWatch, starts map[int]state.Starts, isLast bool) health.CrashVerdict {
+	worst := health.StaysUp
+	for slot, s := range starts {
+		if watches[slot] == nil {
+			watches[slot] = &health.CrashWatch{}
+		}
+		result := watches[slot].Add(s)
+		if result == health.CrashUndecided && isLast {
+			result = watches[slot].AtLimit()
+		}
+		if result == health.CrashLoop {
+			return result
+		}
+		if result == health.CrashUndecided {
+			worst = result
+		}
+	}
+	return worst
+}
