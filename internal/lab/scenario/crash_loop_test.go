@@ -31,7 +31,7 @@ func TestCrashLoop(t *testing.T) {
 
 	// The plan is saved before the first start, so it can not have seen a failure.
 	s.on("m1", "docker service scale -d data_postgres=0")
-	s.succeeds("m1", `[ -z "$(docker ps -aq --filter name=data_postgres)" ]`)
+	s.succeeds("m1", `[ -z "$(docker ps -q --filter name=data_postgres)" ]`)
 	s.on("m1", "rm "+directory+"/pg_wal/0*")
 	s.does("plan", "-backup", "-out", "backup.plan")
 	s.on("m1", "docker service scale -d data_postgres=1")

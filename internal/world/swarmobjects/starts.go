@@ -6,8 +6,13 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
+
+// replacementTime is how soon Swarm creates the successor of a failed task. A longer gap in a slot's history is left
+// by a task that was scaled away, which Swarm forgets.
+const replacementTime = 30 * time.Second
 
 // StartsOn returns the starts of a service's replicas on a node, by slot. An empty nodeID selects all nodes. The
 // result leaves out the replicas that are not meant to run, and those that their node refuses to start. now is the
@@ -21,16 +26,15 @@ func StartsOn(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time
 		if isElsewhere || isUnplaced || isRefused(history) {
 			continue
 		}
-		failures := failuresInARow(s, history[1:], newest)
 		switch {
-		case newest.DesiredState == swarm.TaskStateRunning, newest.DesiredState == swarm.TaskStateReady:
-			current := state.Starts{Attempt: newest.ID, IsRunning: isUp(newest), Failures: failures}
+		case isMeantToRun(newest):
+			current := state.Starts{Attempt: newest.ID, IsRunning: isUp(newest), Failures: failuresBefore(s, history)}
 			if current.IsRunning {
 				current.Uptime = now.Sub(newest.UpdatedAt)
 			}
 			starts[replica.slot] = current
-		case newest.Status.State == swarm.TaskStateFailed: // the restart policy has given up
-			starts[replica.slot] = state.Starts{Failures: failuresInARow(s, history, newest)}
+		case newest.Status.State == swarm.TaskStateFailed && mayHaveGivenUp(s, tasks):
+			starts[replica.slot] = state.Starts{}
 		}
 	}
 	return starts
@@ -46,13 +50,32 @@ func isRefused(history []swarm.Task) bool {
 	return isRejected(history[0]) || len(history) > 1 && isRejected(history[1])
 }
 
-// failuresInARow returns the lifetimes of the leading tasks that ran the current task's container and ended by
-// themselves. Status 0 is a failure too, unless the service is meant to finish or to run periodically.
-func failuresInARow(s *swarm.Service, tasks []swarm.Task, current swarm.Task) (lifetimes []time.Duration) {
-	for _, t := range tasks {
+func isMeantToRun(t swarm.Task) bool {
+	return t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady
+}
+
+// mayHaveGivenUp reports whether a service may lack a replica because of its restart policy. Otherwise a slot without
+// a task was scaled away: Swarm keeps the failed tasks of such a slot.
+func mayHaveGivenUp(s *swarm.Service, tasks []swarm.Task) bool {
+	if mode := s.Spec.Mode.Replicated; mode != nil && mode.Replicas != nil {
+		return uint64(lists.Count(tasks, isMeantToRun)) < *mode.Replicas
+	}
+	policy := s.Spec.TaskTemplate.RestartPolicy
+	if policy == nil {
+		return false
+	}
+	return policy.Condition == swarm.RestartPolicyConditionNone || policy.MaxAttempts != nil && *policy.MaxAttempts > 0
+}
+
+// failuresBefore returns the lifetimes of the tasks that ended by themselves right before the newest of a history, and
+// ran the same container. Status 0 is a failure too, unless the service is meant to finish or to run periodically.
+func failuresBefore(s *swarm.Service, history []swarm.Task) (lifetimes []time.Duration) {
+	for i, t := range history[1:] {
+		successor := history[i]
 		mustKeepRunning := !mayFinish(s) && restartDelay(s, &t) < minTimerDelay
 		hasFailed := t.Status.State == swarm.TaskStateFailed || t.Status.State == swarm.TaskStateComplete && mustKeepRunning
-		if !hasFailed || !reflect.DeepEqual(t.Spec.ContainerSpec, current.Spec.ContainerSpec) {
+		isReplacement := successor.CreatedAt.Sub(t.UpdatedAt) < replacementTime
+		if !hasFailed || !isReplacement || !reflect.DeepEqual(t.Spec.ContainerSpec, successor.Spec.ContainerSpec) {
 			break
 		}
 		lifetimes = append(lifetimes, t.Status.Timestamp.Sub(t.CreatedAt))
