@@ -112,7 +112,7 @@ func (r *Run) plan(flags []string) *savedPlan {
 func (r *Run) apply(flags ...string) Result {
 	approvals := lists.Filter(flags, func(flag string) bool { return strings.HasPrefix(flag, "-approve=") })
 	p := r.plan(without(flags, approvals))
-	if p != nil && len(flags) > 0 && isBlockedByRun(p.Plan) { // apply would close that run, and show the real plan
+	if p != nil && len(flags) > 0 && p.hidesRequest() { // apply would close that run, and show the real plan
 		r.requeen(Fault{}, "abandon", "-auto-approve")
 		p = r.plan(without(flags, approvals))
 	}
@@ -126,6 +126,11 @@ func (r *Run) apply(flags ...string) Result {
 		r.report(FalseAlarm, r.mentionedIn(r.last.output()), codes[0], "the plan asks for an approval after harmless events")
 	}
 	return r.applyPlan(p, approvals)
+}
+
+// hidesRequest reports whether a plan has no steps until an earlier run is closed.
+func (p *savedPlan) hidesRequest() bool {
+	return isBlockedByRun(p.Plan) || len(p.Steps) == 0 && p.followsRun
 }
 
 // isBlockedByRun reports whether a plan has no steps because an earlier run still seems to be at work.
