@@ -53,6 +53,7 @@ func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []st
 		return nil, nil, ctx.Err()
 	}
 	sortNewestFirst(list)
+	state.ClearUnusedObjectDoubts(list)
 	return list, r.absencesIn(objects), nil
 }
 
@@ -160,6 +161,15 @@ func (r *Repository) get(ctx context.Context, id string) (state.Backup, error) {
 	if err != nil {
 		return state.Backup{}, r.refuse(repoerr.ErrManifest, "the manifest of backup "+id+" can't be read",
 			"It tells what the backup holds, and without it nothing is verified", "use another backup; the objects may still open by hand", err)
+	}
+	if b.MayBeSuspectForUnusedObjects() { // that depends on the earlier backups
+		list, err := r.List(ctx)
+		if err != nil {
+			return state.Backup{}, err
+		}
+		if listed := lists.Pointer(list, func(o *state.Backup) bool { return o.ID == id && o.Problem == nil }); listed != nil {
+			return *listed, nil
+		}
 	}
 	one := []state.Backup{b}
 	r.noteLost(ctx, one)

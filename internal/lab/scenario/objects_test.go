@@ -242,7 +242,7 @@ func (s *swarm) networksInTheOldField() {
 	s.on("m1", fmt.Sprintf(`docker network create -d overlay old_net >/dev/null
 		{ printf 'POST /v1.41/services/create HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s'
 			timeout 60 sh -c 'until docker service inspect old >/dev/null 2>&1; do sleep 0.2; done'; } | docker system dial-stdio`, len(spec), spec))
-	s.does("apply", "-backup", "-auto-approve", "-approve=RQ106") // the 500 secrets are gone on purpose
+	s.does("apply", "-backup", "-auto-approve")
 	for _, change := range []string{"docker service scale -d old=2", "docker service rm old"} {
 		s.on("m1", change)
 		s.does("apply", "-restore=latest", "-only=service.old", "-auto-approve", "-approve=RQ138")

@@ -10,12 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// The thresholds of a collapse, see Suspect.
-const (
-	collapseFloor  = 5 // an earlier count below it is too small for a share to mean anything
-	collapseFactor = 5 // new < earlier/collapseFactor is a collapse
-)
-
 // Suspect gives the reasons why a new backup is suspect beside earlier ones
 // (safety rule 16): an empty swarm made on old certificates has the same
 // cluster ID, and must never pass as a fresh backup that prunes the good ones.
@@ -33,10 +27,8 @@ const (
 //   - within the same epoch (term, index) of the last entry is before that of one
 //     of them, or its index before what that one knew to be committed; equal is no
 //     regress, for an idle swarm writes nothing;
-//   - against the newest of them by TakenAt: services, secrets and configs
-//     together were 5 or more and are now less than a fifth; or they were there
-//     and are now all gone; or node entries were 5 or more and are now less
-//     than a fifth. Tasks and networks count for nothing: they come and go.
+//   - against the newest of them by TakenAt: the swarm looks emptied (state.Objects.LooksEmptied),
+//     or node entries were 5 or more and are now less than a fifth.
 //
 // emptied tells that somebody has said that the swarm was emptied on purpose: then its
 // counts are no reason, and later backups are measured by this one.
@@ -150,17 +142,17 @@ func before(a, b state.RaftReport) bool {
 
 func fewerObjects(r state.RaftReport, base []state.Backup) string {
 	b := newest(base)
-	was, is := declared(b.Raft.Objects), declared(r.Objects)
-	if (was > 0 && is == 0) || collapsed(was, is) {
-		return fmt.Sprintf("it holds %d services, secrets and configs, backup %s held %d", is, b.ID, was)
+	if !r.Objects.LooksEmptied(b.Raft.Objects) {
+		return ""
 	}
-	return ""
+	services := words.Count(r.Objects.Services, "service", "services")
+	return fmt.Sprintf(state.CountDoubt+"%s, backup %s held %d", services, b.ID, b.Raft.Objects.Services)
 }
 
 func fewerNodes(r state.RaftReport, base []state.Backup) string {
 	b := newest(base)
-	if was, is := b.Raft.Objects.Nodes, r.Objects.Nodes; collapsed(was, is) {
-		return fmt.Sprintf("it holds %s, backup %s held %d", words.Count(is, "node", "nodes"), b.ID, was)
+	if was, is := b.Raft.Objects.Nodes, r.Objects.Nodes; state.HasCollapsed(was, is) {
+		return fmt.Sprintf(state.CountDoubt+"%s, backup %s held %d", words.Count(is, "node", "nodes"), b.ID, was)
 	}
 	return ""
 }
@@ -168,11 +160,6 @@ func fewerNodes(r state.RaftReport, base []state.Backup) string {
 func newest(base []state.Backup) state.Backup {
 	return slices.MaxFunc(base, func(a, b state.Backup) int { return a.TakenAt.Compare(b.TakenAt) })
 }
-
-// declared counts what people put into a swarm, as opposed to what it makes.
-func declared(o state.Objects) int { return o.Services + o.Secrets + o.Configs }
-
-func collapsed(was, is int) bool { return was >= collapseFloor && is*collapseFactor < was }
 
 func clock(t time.Time) string {
 	if t.IsZero() {

@@ -126,16 +126,18 @@ var suspects = map[string]struct {
 		},
 	},
 
-	"a fifth is left":        {report: objects(state.Objects{Nodes: 6, Services: 2, Secrets: 1, Configs: 1}), earlier: []state.Backup{at("b1", 1, nil)}},
-	"less than a fifth":      {report: objects(state.Objects{Nodes: 6, Services: 2, Secrets: 1}), earlier: []state.Backup{at("b1", 1, nil)}, reasons: []string{"holds 3 services"}},
-	"four of four, one left": {report: objects(state.Objects{Nodes: 6, Services: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 4})}},
-	"five of five, one left": {report: objects(state.Objects{Nodes: 6, Services: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 5})}},
-	"six, one left":          {report: objects(state.Objects{Nodes: 6, Services: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 6})}, reasons: []string{"holds 1"}},
-	"one secret, none left":  {report: objects(state.Objects{Nodes: 6}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Secrets: 1})}, reasons: []string{"holds 0"}},
-	"nothing before either":  {report: objects(state.Objects{Nodes: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 1})}},
-	"tasks came and went":    {report: func(r *state.RaftReport) { r.Objects.Tasks, r.Objects.Networks = 0, 0 }, earlier: []state.Backup{at("b1", 1, nil)}},
-	"one node of six":        {report: func(r *state.RaftReport) { r.Objects.Nodes = 1 }, earlier: []state.Backup{at("b1", 1, nil)}, reasons: []string{"1 node,"}},
-	"two nodes of six":       {report: func(r *state.RaftReport) { r.Objects.Nodes = 2 }, earlier: []state.Backup{at("b1", 1, nil)}},
+	"a fifth is left":          {report: objects(state.Objects{Nodes: 6, Services: 2, Secrets: 1, Configs: 1}), earlier: []state.Backup{at("b1", 1, nil)}},
+	"less than a fifth":        {report: objects(state.Objects{Nodes: 6, Services: 1, Secrets: 2}), earlier: []state.Backup{at("b1", 1, nil)}, reasons: []string{"holds 1 service,"}},
+	"unused secrets are gone":  {report: objects(state.Objects{Nodes: 6, Services: 3, Secrets: 2}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 4, Secrets: 302})}},
+	"the only service is gone": {report: objects(state.Objects{Nodes: 6}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 1})}, reasons: []string{"holds 0"}},
+	"four of four, one left":   {report: objects(state.Objects{Nodes: 6, Services: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 4})}},
+	"five of five, one left":   {report: objects(state.Objects{Nodes: 6, Services: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 5})}},
+	"six, one left":            {report: objects(state.Objects{Nodes: 6, Services: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 6})}, reasons: []string{"holds 1"}},
+	"one secret, none left":    {report: objects(state.Objects{Nodes: 6}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Secrets: 1})}},
+	"nothing before either":    {report: objects(state.Objects{Nodes: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 1})}},
+	"tasks came and went":      {report: func(r *state.RaftReport) { r.Objects.Tasks, r.Objects.Networks = 0, 0 }, earlier: []state.Backup{at("b1", 1, nil)}},
+	"one node of six":          {report: func(r *state.RaftReport) { r.Objects.Nodes = 1 }, earlier: []state.Backup{at("b1", 1, nil)}, reasons: []string{"1 node,"}},
+	"two nodes of six":         {report: func(r *state.RaftReport) { r.Objects.Nodes = 2 }, earlier: []state.Backup{at("b1", 1, nil)}},
 	"measured by the newest": {
 		report: objects(state.Objects{Nodes: 6, Services: 2}),
 		earlier: []state.Backup{
@@ -151,7 +153,7 @@ var suspects = map[string]struct {
 		earlier: []state.Backup{
 			at("b1", 1, nil), at("b2", 2, func(b *state.Backup) { b.Raft.Objects = state.Objects{Nodes: 6}; b.Suspect = []string{"x"} }),
 		},
-		reasons: []string{"b1 held 20"},
+		reasons: []string{"b1 held 10"},
 	},
 	"an empty swarm on old certificates": {
 		report: func(r *state.RaftReport) {

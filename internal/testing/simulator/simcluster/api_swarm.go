@@ -32,7 +32,7 @@ var managerRoutes = map[string]handler{
 	"POST /services/create":   replies(createService),
 	"POST /services/*/update": acts(updateService),
 	"GET /tasks":              replies(listTasks),
-	"GET /secrets":            replies(func(request) ([]swarmtypes.Secret, error) { return nil, nil }),
+	"GET /secrets":            replies(func(r request) ([]swarmtypes.Secret, error) { return r.swarm.listSecrets(), nil }),
 	"GET /configs":            replies(func(request) ([]swarmtypes.Config, error) { return nil, nil }),
 }
 

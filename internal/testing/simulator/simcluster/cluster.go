@@ -7,7 +7,7 @@
 //   - process.go counts a command's outside calls, and injects failures.
 //
 // The hosts have no helper binary, so incremental backups take their documented fallback to full archives. Drills,
-// dumps, auto-lock, networks, secrets and missing images are not simulated.
+// dumps, auto-lock, networks, secrets in use and missing images are not simulated.
 package simcluster
 
 import (

@@ -63,6 +63,9 @@ func (c *Cluster) Docker(hostName string, args ...string) error {
 		if err != nil {
 			return err
 		}
+		if command == "secret create" { // its second operand is a file
+			return s.createSecret(operands[0])
+		}
 		for _, operand := range operands {
 			err = errors.Join(err, s.runCommand(command, operand, options))
 		}
@@ -95,6 +98,8 @@ func (s *swarm) runCommand(command, operand string, options []option) error {
 			_, err = s.control.RemoveService(context.Background(), &api.RemoveServiceRequest{ServiceID: service.ID})
 		}
 		return err
+	case "secret rm":
+		return s.removeSecret(operand)
 	case "node update":
 		return s.editNode(operand, func(n *swarmtypes.Node) { setNodeOptions(&n.Spec, options) })
 	case "node demote":
