@@ -62,6 +62,7 @@ func build(in Input, restraints shape.Restraints) (*planner, error) {
 	if err := p.addSteps(p.phasesOf(kind)); err != nil {
 		return nil, err
 	}
+	p.finder.ReportChosenCopies()
 	p.shape.Forecast()
 	p.restores.Data.PlanMembers()
 	p.describe()

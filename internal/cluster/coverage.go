@@ -48,7 +48,7 @@ func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
 	if len(n.Sources) == 0 {
 		return list
 	}
-	selector := c.Selector(n.Places, now).WithPartial()
+	selector := c.Selector(n.Places, now).ForSources()
 	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
 		best := selector.Likeliest(func(b *state.Backup) bool { return holds(b, id) && m.Sound(b) })
 		if best == nil {

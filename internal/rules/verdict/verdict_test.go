@@ -198,7 +198,7 @@ func TestTheFlawOfADatabaseTaintsNoOther(t *testing.T) {
 	}
 	for part, usesOlder := range map[string]bool{"database.shop_main": false, shop.source(): true} {
 		p := s.plan(plan.Input{Restore: "latest", Only: []string{part}})
-		if slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, "Uses backup "+s.backups[1].ID) }) != usesOlder {
+		if slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, "the older backup "+s.backups[1].ID) }) != usesOlder {
 			t.Errorf("%s: %+v", part, p.Hazards)
 		}
 	}

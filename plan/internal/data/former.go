@@ -26,12 +26,17 @@ func (p *Places) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
 	if id == "" {
 		return c
 	}
+	var suspect *lineage.Candidate
 	for _, r := range append([]*state.Repository{p.Cluster.Observed.Repository(c.Repository)}, p.Cluster.PlacesFirst()...) {
-		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && lineage.Fault(b, p.In.Now) == "" }); b != nil {
+		switch b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && b.Problem == nil }); {
+		case b == nil:
+		case lineage.Fault(b, p.In.Now) == "":
 			return &lineage.Candidate{Backup: b, Repository: r.Name}
+		case suspect == nil || suspect.Backup.StoredDamaged():
+			suspect = &lineage.Candidate{Backup: b, Repository: r.Name}
 		}
 	}
-	return c
+	return cmp.Or(suspect, c)
 }
 
 // IsOlder reports whether a source comes from an older backup than the restore's own.

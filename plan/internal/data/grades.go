@@ -116,10 +116,9 @@ func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name stri
 	}
 }
 
-// gradeHazards reports the faults of a restored copy, and a newer copy that was passed over.
+// gradeHazards reports the faults of a restored copy.
 func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 	holder := p.Places.Holder(r.From, held.Earlier)
-	p.olderCopyHazard(step, r, holder.Backup, held)
 	p.otherVersionHazard(r, holder.Backup, held)
 	id := storedID(held)
 	grade, isDamaged := held.Grade(), holder.Backup.IsDamaged(id)
@@ -189,34 +188,4 @@ func (p *Planner) lostTablesWords(c *lineage.Candidate, source string) string {
 		return ""
 	}
 	return " The loss is in " + words.Some(names) + "."
-}
-
-// olderCopyHazard asks for an approval if requeen has chosen a copy although there is a newer one.
-func (p *Planner) olderCopyHazard(step int, r Restore, holder *state.Backup, held state.BackupData) {
-	id := storedID(held)
-	newer := p.finder.NewerChoice(holder, func(b *state.Backup) bool {
-		d := b.Source(id)
-		hasFailedInUse := d != nil && d.Missing && !d.Skipped && r.Purpose == Recovery
-		return hasFailedInUse || b.HoldsAny(id) && !b.Grade(id).IsTrusted() || b.ID == r.From.Backup.ID && held.PassedOver != ""
-	})
-	if newer == nil || r.Purpose == Continuation {
-		return
-	}
-	h := document.Hazard{Code: diag.OlderCopyUsed, Remedy: "Approve this, or leave it out with -exclude.",
-		Text: fmt.Sprintf("%s comes from the older backup %s, and lacks %s of later work. In backup %s %s.",
-			id, holder.ID, words.Span(newer.TakenAt.Sub(holder.TakenAt)), newer.ID, newer.Doubt(id))}
-	if isApprovedAsReplacement := r.Purpose != Recovery && p.Plan.Steps[step-1].Risk == document.Destructive; isApprovedAsReplacement {
-		h.Code, h.Step = diag.DataReplaced, step
-	}
-	if newer.Holds(id) {
-		h.Remedy = "To use the newer copy anyway: -restore=" + newer.ID
-	}
-	if newer.Holds(id) && h.Code == diag.OlderCopyUsed {
-		h.Remedy = "To try the newer copy afterwards"
-		if newer.IsDamaged(id) {
-			h.Remedy = "If another repository has the newer backup, add it to the configuration. Then"
-		}
-		h = h.AsTask(document.TaskOptional, restoreCommand(newer, held.ID()))
-	}
-	p.Plan.Hazards = append(p.Plan.Hazards, h)
 }

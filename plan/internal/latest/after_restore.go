@@ -46,14 +46,3 @@ func withoutRestored(b *state.Backup) *state.Backup {
 	rest.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool { return !followsRollbackOf(b, c.Application) })
 	return &rest
 }
-
-// withoutDoubtful returns a backup that has followed a restore without the data that may still have been damaged then.
-// It returns any other backup as it is.
-func withoutDoubtful(b *state.Backup) *state.Backup {
-	if b.AfterRestore == nil {
-		return b
-	}
-	sound, doubtful := *b, withoutRestored(b)
-	sound.Data = lists.Filter(b.Data, func(d state.BackupData) bool { return doubtful.Source(d.ID()) == nil })
-	return &sound
-}

@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
@@ -43,19 +42,13 @@ func (p *Finder) Serves(b *state.Backup, d state.BackupData) bool {
 	return grade.IsTrusted() || p.holdsGood(b, d.ID())
 }
 
-// NewerChoice returns the newest later backup that has something and that latest could have meant, or nil.
-func (p *Finder) NewerChoice(than *state.Backup, has lineage.Want) *state.Backup {
-	c := p.NewestUsable(func(b *state.Backup) bool { return b.TakenAt.After(than.TakenAt) && p.Admits(b) && has(b) })
-	if c == nil || !p.MeansLatest() || p.Plan.Move != nil {
-		return nil
-	}
-	return c.Backup
-}
-
 // Completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
 // down, comes from the newest earlier backup of its branch in the same repository that holds it. If requeen has chosen
-// the backup, so does a source whose copy does not serve.
+// the backup, so does a source whose copy does not serve, unless a later backup with a suspect swarm state has a good one.
 func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candidate {
+	if isChosen {
+		c = p.withLaterCopies(c)
+	}
 	repository := p.Cluster.Observed.Repository(c.Repository)
 	isLacking := func(d state.BackupData) bool {
 		isPassedOver := isChosen && !d.Missing && d.Image == nil && !p.Serves(c.Backup, d)
@@ -100,8 +93,13 @@ func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candida
 func replaceCopy(b *state.Backup, d *state.BackupData, other *state.Backup) {
 	listed := *d
 	*d = Borrow(b, other, *other.Source(d.ID()))
-	if !listed.Missing { // the data go where the service is
-		d.TakePlaceOf(listed)
+	if listed.Missing {
+		return
+	}
+	d.TakePlaceOf(listed) // the data go where the service is
+	if other.TakenAt.After(b.TakenAt) {
+		d.PassedOver = ""
+		inheritUsers(d, listed)
 	}
 }
 
@@ -189,7 +187,10 @@ func (p *Finder) latestHolding(sources []string) (*lineage.Candidate, string) {
 			return (!isHeldTogether || p.hasNamedData(b)) && !slices.ContainsFunc(sources, func(id string) bool { return !bars[max(bar[id], lowest)](b, id) })
 		}
 	}
-	best, why := p.latest(p.selector, all(whole), all(some)) // the second with one that was disturbed
+	best, why := p.latest(p.selector, all(whole), all(some))        // the second with one that was disturbed
+	if best == nil && why == "" && len(sources) == len(p.In.Only) { // they may be newer than the last sound swarm state
+		best, why = p.latest(p.sources, func(b *state.Backup) bool { return p.Admits(b) && p.isSuspect(b.ID) && all(whole)(b) })
+	}
 	if best == nil {
 		return nil, cmp.Or(why, p.heldApart(sources))
 	}
@@ -200,11 +201,7 @@ func (p *Finder) latestHolding(sources []string) (*lineage.Candidate, string) {
 	case !newest.Backup.TakenAt.After(best.Backup.TakenAt):
 	case len(lacks) == 0 && !p.hasNamedData(newest.Backup):
 		p.noteLastHolder(best.Backup)
-	case len(lacks) == 0:
-		disturbed := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bar[id] != whole || p.holdsGood(newest.Backup, id) })
-		p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old). In the newest one, %s, %s may be damaged: %s. To use that all the same: -restore=%[3]s",
-			best.Backup.ID, words.Span(p.In.Now.Sub(best.Backup.TakenAt)), newest.Backup.ID, words.List(disturbed), doubtOf(newest.Backup, disturbed))
-	default:
+	case len(lacks) > 0:
 		p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s. The newest of all, %s, holds nothing of %s",
 			best.Backup.ID, words.Span(p.In.Now.Sub(best.Backup.TakenAt)), words.List(sources), newest.Backup.ID, words.List(lacks))
 	}
@@ -217,14 +214,6 @@ func (p *Finder) holdsGood(b *state.Backup, id string) bool {
 		return b.HoldsWhole(id) || p.sparesNamedPaths(b, id)
 	}
 	return !slices.ContainsFunc(p.askedDatabases[id], func(service string) bool { return !b.HoldsGoodDatabase(id, service) })
-}
-
-// doubtOf says why the first of a backup's sources is doubtful.
-func doubtOf(b *state.Backup, sources []string) string {
-	if len(sources) == 0 {
-		return (&state.BackupData{}).Doubt()
-	}
-	return b.Doubt(sources[0])
 }
 
 // heldApart says where sources are that no backup holds together.
@@ -256,41 +245,13 @@ func (p *Finder) RefusesPartial(goal cluster.Goal, b *state.Backup, asked []stat
 	return true
 }
 
-// PartsIn returns what to name in -only to take from a backup what a plan takes from an older one.
-type PartsIn func(*state.Backup) []string
-
-// NewerPartialHazards names the backups of some applications that latest, or a time, has passed over although their
-// data are newer. They are not mixed in: those data may belong to a later release than the restored services.
-func (p *Finder) NewerPartialHazards(restored *state.Backup, partsIn PartsIn) {
-	parts := func(b *state.Backup) []string { return partsIn(withoutDoubtful(b)) }
-	var named []string
-	isUnnamed := func(part string) bool { return !slices.Contains(named, part) }
-	all := p.selector.WithPartial()
-	all.AfterRestore = nil
-	for p.MeansLatest() {
-		c := all.Likeliest(func(b *state.Backup) bool {
-			isNewer := b.Epoch == restored.Epoch && b.TakenAt.After(restored.TakenAt)
-			mayBePassedOver := b.IsPartial() || b.AfterRestore != nil
-			return mayBePassedOver && isNewer && p.Admits(b) && slices.ContainsFunc(parts(b), isUnnamed)
-		})
-		if c == nil {
-			return
-		}
-		id, only := c.Backup.ID, lists.Filter(parts(c.Backup), isUnnamed)
-		named = append(named, only...)
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-			Text:   fmt.Sprintf("Backup %s (%s old) holds newer data of %s. This plan does not restore them.", id, words.Span(p.In.Now.Sub(c.Backup.TakenAt)), words.List(only)),
-			Remedy: fmt.Sprintf("Keep it from being pruned: requeen backup pin %s. After this plan: requeen apply -restore=%[1]s%s", id, selection.Flags("only", only))})
-	}
-}
-
-// WithNewerSources returns a backup that also lists the sources which only newer partial backups have.
+// WithNewerSources returns a backup that also lists the sources which only newer partial or suspect backups have.
 func (p *Finder) WithNewerSources(whole *state.Backup) *state.Backup {
 	all := *whole
 	isNew := func(d state.BackupData) bool { return all.Source(d.ID()) == nil && all.CopyOf(d) == nil }
 	for {
-		c := p.NewestUsable(func(b *state.Backup) bool {
-			return b.IsPartial() && b.TakenAt.After(whole.TakenAt) && slices.ContainsFunc(b.Data, isNew)
+		c := p.NewestWithSources(func(b *state.Backup) bool {
+			return b.TakenAt.After(whole.TakenAt) && (b.IsPartial() || p.isSuspect(b.ID)) && slices.ContainsFunc(b.Data, isNew)
 		})
 		if c == nil {
 			return &all

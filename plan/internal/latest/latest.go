@@ -25,7 +25,8 @@ import (
 type Finder struct {
 	*draft.Draft
 	selector lineage.Selector
-	choice   lineage.Choice // the last answer to "latest"
+	sources  lineage.Selector // for single sources, whatever -only asks for
+	choice   lineage.Choice   // the last answer to "latest"
 	timed    timed
 	// askedDatabases are the services whose databases -only names, by the sources that hold them.
 	askedDatabases map[string][]string
@@ -37,6 +38,7 @@ type Finder struct {
 // in place of databases.
 func NewFinder(d *draft.Draft) *Finder {
 	p := &Finder{Draft: d, selector: d.Cluster.Selector(d.Cluster.PlacesFirst(), d.In.Now)}
+	p.sources = p.selector.ForSources()
 	p.limitToTime()
 	p.resolveHomeNames()
 	only, exclude := p.In.Only, p.In.Exclude
@@ -100,9 +102,7 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 
 // NewestUsable returns the newest backup of a block on the swarm's branch that has something, or nil. It may be partial.
 func (p *Finder) NewestUsable(has lineage.Want) *lineage.Candidate {
-	return p.selector.WithPartial().Likeliest(func(b *state.Backup) bool {
-		return (b.Kind == state.KindRegular || b.Kind == state.KindQuick) && has(b)
-	})
+	return p.selector.WithPartial().Likeliest(func(b *state.Backup) bool { return isOfBlock(b) && has(b) })
 }
 
 // NoBackup is the refusal where the backup that is asked for was not found, or latest is ambiguous.

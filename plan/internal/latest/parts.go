@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
@@ -200,9 +199,6 @@ func (p *Finder) latestOfApplications() (*lineage.Candidate, string) {
 	if c == nil && why == "" {
 		return p.NewestBackup(false)
 	}
-	if c != nil {
-		p.warnOfPassedOver(c.Backup)
-	}
 	return p.FirstCopy(c), why
 }
 
@@ -219,16 +215,4 @@ func (p *Finder) flawedCopies(b *state.Backup) (ids []string) {
 		}
 	}
 	return ids
-}
-
-// warnOfPassedOver names the newest backup that latest has passed over for its data.
-func (p *Finder) warnOfPassedOver(used *state.Backup) {
-	newer := lists.Pointer(p.choice.Newer, func(c *lineage.Candidate) bool { return len(p.flawedCopies(c.Backup)) > 0 })
-	if newer == nil {
-		return
-	}
-	p.Plan.Hazards = lists.AppendNew(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-		Text: fmt.Sprintf("Uses backup %s (%s old). The newer %s has no good copy of %s.",
-			used.ID, words.Span(p.In.Now.Sub(used.TakenAt)), newer.Backup.ID, words.Some(p.flawedCopies(newer.Backup))),
-		Remedy: "To use that one anyway: -restore=" + newer.Backup.ID})
 }

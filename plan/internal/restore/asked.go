@@ -7,13 +7,11 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
-	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
@@ -88,7 +86,6 @@ func (p *Planner) restoreDataAsked() {
 		p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(state.FaultTexts(lacks), " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
 	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
 		p.Data.RestoreSteps(r)
-		p.finder.NewerPartialHazards(c.Backup, goodCopies(r.List, false))
 	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.NamesPart(c.ID()) }):
 		p.AllThere = "the containers are as in backup " + c.Backup.ID
 	default:
@@ -145,23 +142,6 @@ func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
 	}
 	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.Cluster.ByHand()})
 	return true
-}
-
-// goodCopies finds the restored sources in a backup. asApplications names their applications instead, for a plan that
-// also restores services: newer data may need a newer release.
-func goodCopies(list []data.Restored, asApplications bool) latest.PartsIn {
-	return func(b *state.Backup) (parts []string) {
-		for _, d := range list {
-			switch held := b.CopyOf(d.Held); {
-			case held == nil || !b.HoldsWhole(held.ID()):
-			case asApplications && held.Application != "":
-				parts = lists.AppendNew(parts, selection.ApplicationPrefix+held.Application)
-			default:
-				parts = lists.AppendNew(parts, held.ID())
-			}
-		}
-		return parts
-	}
 }
 
 // restorePartsAsked plans the restore of parts into a swarm that lives: of the applications'
@@ -244,7 +224,6 @@ func (p *Planner) restorePartsAsked() {
 		p.Plan.Hazards = append(p.Plan.Hazards, p.search.EarlierLosses...)
 		b.writer().warnOfDependencies(r)
 		b.writer().warnOfPanels(r)
-		p.finder.NewerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
 	}
 }
 

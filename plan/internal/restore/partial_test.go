@@ -127,8 +127,8 @@ func TestAPartialBackupRestoresNoOtherApplication(t *testing.T) {
 }
 
 func TestARestoreNamesTheNewerDataThatItPassesOver(t *testing.T) {
-	for _, only := range []string{"service.shop", "missing"} {
-		if p, quick := planLostService(t, "shop", "latest", only); !plantest.Warns(p, diag.OlderHoldsData, "-restore="+quick.ID+" -only=application.shop") {
+	for only, code := range map[string]string{"service.shop": diag.OlderHoldsData, "missing": diag.OlderCopyUsed} {
+		if p, quick := planLostService(t, "shop", "latest", only); !plantest.Warns(p, code, "-restore="+quick.ID+" -only=application.shop") {
 			t.Errorf("-only=%s: %s; %+v", only, p.Summary, p.Hazards)
 		}
 	}

@@ -124,15 +124,15 @@ func (p *Refill) RefillRefusal(n *cluster.Node) *cluster.Unmet {
 // bestCopy returns the newest backup with a copy of a source that can start, else the newest with any, else nil. An
 // empty or suspect copy from another machine does not count: the service has run there without its data.
 func (p *Refill) bestCopy(listed state.BackupData) *lineage.Candidate {
-	trusted := p.finder.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) })
+	trusted := p.finder.NewestWithSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) })
 	canStart := func(b *state.Backup) bool {
 		d := b.CopyOf(listed)
 		return d != nil && p.finder.Serves(b, *d) && (trusted == nil || d.SamePlace(trusted.Backup.CopyOf(listed)))
 	}
-	if c := p.finder.NewestUsable(canStart); c != nil {
+	if c := p.finder.NewestWithSources(canStart); c != nil {
 		return c
 	}
-	return p.finder.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
+	return p.finder.NewestWithSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
 }
 
 // targetWith returns the swarm that answers, once the hosts have joined it.

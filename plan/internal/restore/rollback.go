@@ -77,18 +77,6 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	b.writer().warnOfPanels(r)
 	b.describe(r)
 	b.planSteps(r)
-	b.warnOfUndoneRestore(r)
-}
-
-// warnOfUndoneRestore names the data that were restored after the rollback's backup was made. That backup may have them
-// as they were when they were damaged.
-func (b *rollback) warnOfUndoneRestore(r data.Restore) {
-	b.finder.NewerPartialHazards(b.from.Backup, func(newer *state.Backup) []string {
-		if newer.AfterRestore == nil {
-			return nil
-		}
-		return goodCopies(r.List, false)(newer)
-	})
 }
 
 // reloadImages adds the images whose tags are right already, while tasks still run others.

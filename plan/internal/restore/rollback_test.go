@@ -113,7 +113,7 @@ func TestRollback(t *testing.T) {
 		"latest names no application": {steps: whole, says: "back to backup newer", edit: withNewer(func(b *state.Backup) {
 			b.Data[0].Application, b.Data[0].OtherApplications, b.Data[2].Application = "a", []string{"shop"}, "a"
 		})},
-		"latest is disturbed":                  {edit: withNewer(func(b *state.Backup) { b.Data[0].Disturbed = true }), steps: whole, says: "The newer newer has no good copy of volume.shop_files"},
+		"latest is disturbed":                  {edit: withNewer(func(b *state.Backup) { b.Data[0].Disturbed = true }), steps: whole, says: "requeen apply -restore=newer -only=volume.shop_files"},
 		"latest is no undo":                    {edit: undo, steps: whole, says: "back to backup 2"},
 		"nor for one volume":                   {only: "volume.shop_files", edit: undo, steps: "quiesce, " + volume + "resume, await-services", says: "from backup 2"},
 		"one of specs is taken over":           {exclude: "image.* volume.*", edit: specsInterrupted, steps: "quiesce, " + specs + end},

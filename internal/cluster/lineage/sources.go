@@ -1,0 +1,55 @@
+package lineage
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// ForSources returns the selector for single sources. They may come from a backup of some applications, or from one whose
+// swarm state is suspect. It presents the latter as a sound backup that has nothing but its good copies.
+func (s Selector) ForSources() Selector {
+	all := s.WithPartial()
+	s = all
+	s.backups = slices.Clone(all.backups)
+	for i, c := range all.backups {
+		if len(c.Backup.Suspect) == 0 || all.isUsable(c.Backup) {
+			continue
+		}
+		reduced := *c.Backup
+		reduced.Suspect, reduced.Containers = nil, nil
+		reduced.Data = lists.Filter(c.Backup.Data, func(d state.BackupData) bool { return all.isGoodDespiteDoubt(c.Backup, d) })
+		if len(reduced.Data) > 0 {
+			s.backups[i].Backup = &reduced
+		}
+	}
+	return s
+}
+
+// isGoodDespiteDoubt reports whether a copy in a suspect backup continues the last copy in a sound one. An emptied swarm
+// may have started its services again from nothing, so the copy must have files, no flaw, and be from the same machine.
+func (s Selector) isGoodDespiteDoubt(b *state.Backup, d state.BackupData) bool {
+	if d.Kind == state.DataImage || d.IsLeftBehind || !b.DoubtSpares(d.ID()) || !b.HoldsWhole(d.ID()) {
+		return false
+	}
+	last := s.In(b.Epoch, b.ParentEpoch).Likeliest(func(o *state.Backup) bool {
+		return o.TakenAt.Before(b.TakenAt) && o.Holds(d.ID())
+	})
+	return last == nil || d.Shared || d.SamePlace(last.Backup.Source(d.ID()))
+}
+
+// Later returns the backups that follow one on the swarm's branch, the newest first. They may be partial or unusable.
+func (s Selector) Later(than *state.Backup) []Candidate {
+	branch := s.live
+	if branch == nil {
+		branch = s.branches[0]
+	}
+	s = s.WithPartial()
+	s.AfterRestore = nil
+	later := lists.Filter(s.backups, func(c Candidate) bool {
+		return s.admits(c.Backup) && s.on(branch)(c.Backup) && c.Backup.TakenAt.After(than.TakenAt) && s.compare(c.Backup, than) > 0
+	})
+	slices.SortStableFunc(later, func(a, b Candidate) int { return s.compare(b.Backup, a.Backup) })
+	return later
+}

@@ -1,0 +1,230 @@
+package latest
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
+)
+
+// This file checks the steps of a finished plan, so that no way of choosing a backup passes over a newer copy in silence.
+
+// restoredCopy is the copy of a source that a step restores.
+type restoredCopy struct {
+	step   document.Step
+	part   string // its name in -only
+	held   state.BackupData
+	holder *state.Backup
+}
+
+// passedOver is a restored copy, and the backup with a newer one.
+type passedOver struct {
+	restoredCopy
+	newer *state.Backup
+	code  string
+	cause string // a clause on why the newer copy is not used; empty if nothing is wrong with it
+}
+
+// ReportChosenCopies names each newer copy that the plan's steps pass over, and each suspect backup that requeen has
+// chosen a copy from. If nobody has asked for the older copy, the plan needs an approval.
+func (p *Finder) ReportChosenCopies() {
+	if p.Plan.Move != nil { // a move restores the backups that it makes
+		return
+	}
+	copies := p.restoredCopies()
+	if len(copies) == 0 {
+		return
+	}
+	misdated := state.Misdated(p.Cluster.Manifests(), p.In.Now)
+	var passed []passedOver
+	for _, c := range copies {
+		if newer := p.newerBackup(c, misdated); newer != nil {
+			passed = append(passed, passedOver{c, newer, p.codeFor(c, newer), p.causeFor(c, newer)})
+		}
+	}
+	for _, group := range words.Alike(passed, passedOver.key) {
+		p.Plan.Hazards = append(p.Plan.Hazards, p.passedOverHazard(group))
+	}
+	fromSuspect := lists.Filter(copies, func(c restoredCopy) bool { return p.MeansLatest() && p.isSuspect(c.holder.ID) })
+	for _, group := range words.Alike(fromSuspect, func(c restoredCopy) string { return c.holder.ID }) {
+		parts := lists.Set(lists.Map(group, func(c restoredCopy) string { return c.part }))
+		p.Hazard(diag.NewerBackupUsed, 0, "", "%s %s from backup %s (%s), whose swarm state is suspect. Its %s good",
+			words.Few(parts, selection.MostNamed), words.Plural(len(parts), "comes", "come"), group[0].holder.ID,
+			words.Time(group[0].holder.TakenAt), words.Plural(len(parts), "copy is", "copies are"))
+	}
+}
+
+// restoredCopies returns the copies that this plan chooses. An interrupted restore keeps the choice that was approved.
+func (p *Finder) restoredCopies() (copies []restoredCopy) {
+	for _, s := range p.Plan.Steps {
+		if isAskedFiles := s.Kind == document.RestoreFiles && len(p.In.Files) > 0; s.Kind != document.RestoreVolume && !isAskedFiles {
+			continue
+		}
+		work := s.DataRestore
+		part := work.Kind + "." + work.Name
+		isContinued := slices.ContainsFunc(p.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
+			return r.ID == work.ID && slices.Contains(r.Sources, part)
+		})
+		id, _ := state.SplitRenamed(part)
+		if work.Inside != nil {
+			id = work.Inside.OuterID()
+		}
+		if holder := p.holderOf(work.Backup, id); holder != nil && !isContinued {
+			copies = append(copies, restoredCopy{s, part, *holder.Source(id), holder})
+		}
+	}
+	return copies
+}
+
+// holderOf returns the manifest of a backup that holds a source, or nil.
+func (p *Finder) holderOf(backup, source string) *state.Backup {
+	for _, r := range p.Cluster.Observed.Repositories {
+		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == backup && b.Holds(source) }); b != nil {
+			return b
+		}
+	}
+	return nil
+}
+
+// newerBackup returns the newest backup with later work than a restored copy has, or nil. Without one it returns the
+// newest that has the source empty, or that failed to read it before the swarm was lost.
+func (p *Finder) newerBackup(c restoredCopy, misdated []string) *state.Backup {
+	var later []*state.Backup
+	for _, o := range p.selector.Later(c.holder) {
+		b := p.UsableCopy(&o).Backup
+		wasMadeEarlier := slices.Contains(misdated, b.ID) && !b.TakenAt.After(p.In.Now)
+		isAfterNamedTime := p.timed.typed != "" && !p.Admits(b)
+		if !cluster.Unsigned(b) && !wasMadeEarlier && !isAfterNamedTime && !p.wasUndone(c, b) {
+			later = append(later, b)
+		}
+	}
+	return cmp.Or(
+		lists.Find(later, c.hasFilesIn),
+		lists.Find(later, func(b *state.Backup) bool { return p.Plan.Recovery != nil && c.hasFailedIn(b) }),
+		lists.Find(later, func(b *state.Backup) bool { return b.CopyOf(c.held) != nil && !c.held.Empty() }))
+}
+
+func (c restoredCopy) hasFilesIn(b *state.Backup) bool {
+	other := b.CopyOf(c.held)
+	return other != nil && !other.Empty()
+}
+
+func (c restoredCopy) hasFailedIn(b *state.Backup) bool {
+	other := b.Source(c.held.ID())
+	return other != nil && other.Missing && !other.Skipped
+}
+
+// wasUndone reports whether an earlier restore has given up a backup's copy, and the step only repeats that restore.
+func (p *Finder) wasUndone(c restoredCopy, b *state.Backup) bool {
+	swarm := p.Cluster.Observed.Swarm
+	if swarm == nil || p.In.Restore != "" {
+		return false
+	}
+	isRecovering := slices.ContainsFunc(p.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool { return r.ID == swarm.Epoch })
+	if isRecovering {
+		return b.Epoch != swarm.Epoch
+	}
+	return slices.ContainsFunc(cmp.Or(swarm.Owed, &state.Owed{}).Reverted, func(part state.RevertedPart) bool {
+		return part.ID == c.held.ID() && part.From == c.holder.ID && !b.TakenAt.After(part.OutdatedAt)
+	})
+}
+
+// codeFor returns the code under which a newer copy is reported. Only OlderCopyUsed adds an approval.
+func (p *Finder) codeFor(c restoredCopy, newer *state.Backup) string {
+	hasLaterWork := (c.hasFilesIn(newer) || c.hasFailedIn(newer)) && !p.Cluster.IsDisposableCopy(c.held)
+	restoresWhatIsLost := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing)
+	switch {
+	case !p.MeansLatest() || !hasLaterWork:
+		return diag.OlderHoldsData
+	case restoresWhatIsLost:
+		return diag.OlderCopyUsed
+	case newer.Grade(c.idIn(newer)).IsTrusted() || lineage.Fault(newer, p.In.Now) != "" || !p.Admits(newer):
+		return diag.OlderHoldsData
+	case c.step.Risk == document.Destructive:
+		return diag.DataReplaced
+	}
+	return diag.OlderCopyUsed
+}
+
+// idIn returns the ID that a backup has for the source.
+func (c restoredCopy) idIn(b *state.Backup) string { return cmp.Or(b.CopyOf(c.held), &c.held).ID() }
+
+func (p *Finder) causeFor(c restoredCopy, newer *state.Backup) string {
+	switch id, fault := c.idIn(newer), lineage.Fault(newer, p.In.Now); {
+	case !newer.Grade(id).IsTrusted():
+		return "In that backup " + newer.Doubt(id)
+	case !c.hasFilesIn(newer):
+		return "In that backup it is empty"
+	case fault != "":
+		return "That backup is passed over: " + fault
+	}
+	return ""
+}
+
+// key is the same for the copies that one hazard can name.
+func (o passedOver) key() string {
+	step := 0
+	if o.code == diag.DataReplaced {
+		step = o.step.ID
+	}
+	return fmt.Sprintln(o.code, step, o.holder.ID, o.newer.ID, o.cause)
+}
+
+func (p *Finder) passedOverHazard(group []passedOver) document.Hazard {
+	o := group[0]
+	parts := lists.Set(lists.Map(group, func(o passedOver) string { return o.part }))
+	h := document.Hazard{Code: o.code, Text: fmt.Sprintf("%s %s from the older backup %s (%s), and %s %s of later work up to backup %s (%s).",
+		words.Few(parts, selection.MostNamed), words.Plural(len(parts), "comes", "come"), o.holder.ID, words.Time(o.holder.TakenAt),
+		words.Plural(len(parts), "lacks", "lack"), words.Span(o.newer.TakenAt.Sub(o.holder.TakenAt)), o.newer.ID, words.Time(o.newer.TakenAt))}
+	if o.cause != "" {
+		h.Text += " " + words.Sentence(o.cause)
+	}
+	if o.code == diag.DataReplaced {
+		h.Step = o.step.ID
+	}
+	if o.newer.CopyOf(o.held) == nil || o.newer.Problem != nil { // the planner would refuse that backup
+		h.Remedy = "To go on without these data, leave them out with -exclude."
+		return h
+	}
+	if o.code != diag.OlderCopyUsed {
+		h.Remedy = "To restore the newer copy: " + p.newerCommand(group)
+		return h
+	}
+	h.Remedy = "To try the newer copy, pin its backup now (requeen backup pin " + o.newer.ID + "), and run after this plan"
+	if o.newer.IsDamaged(o.idIn(o.newer)) {
+		h.Remedy = "If another repository has the newer backup, add it to the configuration. Then"
+	}
+	return h.AsTask(document.TaskOptional, p.newerCommand(group))
+}
+
+// newerCommand returns the command that restores the newer copies. If the plan also restores services, it names whole
+// applications of a partial backup: their data may need a newer release.
+func (p *Finder) newerCommand(group []passedOver) string {
+	newer := group[0].newer
+	restoresServices := slices.ContainsFunc(p.Plan.Steps, document.Step.BringsObjects)
+	var parts []string
+	for _, o := range group {
+		switch other := newer.CopyOf(o.held); {
+		case restoresServices && newer.IsPartial() && other.Application != "" && state.Includes(newer.Only, other.Application):
+			parts = lists.AppendNew(parts, selection.ApplicationPrefix+other.Application)
+		case o.part == o.held.ID():
+			parts = lists.AppendNew(parts, other.ID())
+		default: // a folder in the source, or a new name for it
+			parts = lists.AppendNew(parts, o.part)
+		}
+	}
+	arguments := newer.RestoreArguments(strings.Join(parts, ","))
+	for _, path := range p.In.Files {
+		arguments = append(arguments, "-files="+path)
+	}
+	return "requeen " + strings.Join(lists.Map(arguments, words.Argument), " ")
+}
