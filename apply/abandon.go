@@ -71,6 +71,7 @@ func (r *runner) abandon(ctx context.Context) error {
 	if err := r.secretsAnew(ctx); err != nil {
 		return err
 	}
+	defer r.services.ReleaseHolders(ctx, true)
 	return r.abandoned()
 }
 
@@ -267,6 +268,9 @@ func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
 // forgetFetched removes the data that the recovery has fetched ahead onto a host, with the volumes that it has made for
 // them. Data that stay are in nobody's way.
 func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Host) {
+	if len(h.DataRestores) > 0 { // a holder that stays makes ForgetData fail, which is reported
+		_ = runstate.OptionalOf(ports).ReleaseHolders(ctx, h.Name, []state.Holder{{Restore: l.Recovery}})
+	}
 	for _, left := range h.DataRestores {
 		source, isOwn := strings.CutPrefix(left.ID, l.Recovery+".")
 		hasMovedNothing := left.Phase == state.RestoreBegun || left.Phase == state.RestoreUnpacked

@@ -20,7 +20,7 @@ import (
 // report ends a run that went well, and returns the result of any run.
 func (r *runner) report(ctx context.Context, err error) Result {
 	if err == nil {
-		r.services.ReleaseImages(ctx, true)
+		r.services.ReleaseHolders(ctx, true)
 		r.Emit(Event{Type: RunDone, Digest: r.Request.Digest, Text: r.doneText(), LeftOut: r.Result.LeftOut})
 	}
 	r.Result.LacksData = r.restores.FoundDataLacking() || len(r.restores.Failures()) > 0

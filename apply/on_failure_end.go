@@ -25,8 +25,8 @@ func (f *failurePolicy) afterRun(ctx context.Context, err error) error {
 		return err
 	}
 	backs := f.restartStopped(ctx, err)
-	f.services.ReleaseImages(ctx, false)
 	stale := f.closeIfOver(ctx, err)
+	f.services.ReleaseHolders(ctx, false)
 	f.Locks.ReleaseAll(ctx)
 	if errors.Is(err, ErrInterrupted) {
 		return f.endInterrupted(backs)

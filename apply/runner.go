@@ -96,7 +96,8 @@ func (r *runner) lock(ctx context.Context) error {
 func (r *runner) ready(ctx context.Context) error {
 	readyBackups := func(ctx context.Context) error { return r.backups.Ready(ctx, r.onFailure.continueWithOthers) }
 	return inOrder(ctx, r.backups.SettleInterrupted, r.restores.LeaveOut, r.readyRestic, r.recoveries.Ready, r.shapes.ReadyKeyDelivery,
-		r.restores.StageImages, r.restores.ReadyContainers, r.restores.StageData, r.shapes.ReadyUnlocks, r.schedules.Ready, readyBackups)
+		r.restores.StageImages, r.restores.ReadyContainers, r.services.HoldRestoredVolumes, r.restores.StageData,
+		r.shapes.ReadyUnlocks, r.schedules.Ready, readyBackups)
 }
 
 // runSteps runs the plan's steps in their order. One that fails ends the run, unless onFailure finds that others do
@@ -145,6 +146,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if err := r.OweAhead(ctx, t.Step); err != nil {
 		return err
 	}
+	r.services.HoldForRecovery(ctx, s)
 	r.recordRestored(ctx, s)
 	return k.Run(ctx, t) // probe, guard, journalled intent, effect, wait, journalled outcome
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -108,29 +107,6 @@ func (p *Process) PutRehearsed(ctx context.Context, s ports.ScheduleAt) ([]strin
 // KeepVolumes finds no anonymous volume.
 func (p *Process) KeepVolumes(context.Context, string, []string) ([]ports.AnonymousVolume, error) {
 	return nil, nil
-}
-
-// HoldImages is ports.ImageHolders'.
-func (p *Process) HoldImages(_ context.Context, node string, services []string) error {
-	p.w.mu.Lock()
-	defer p.w.mu.Unlock()
-	p.w.holders[node] = lists.AppendNew(p.w.holders[node], services...)
-	return nil
-}
-
-// HeldImages is ports.ImageHolders'.
-func (p *Process) HeldImages(_ context.Context, node string) ([]string, error) {
-	p.w.mu.Lock()
-	defer p.w.mu.Unlock()
-	return slices.Clone(p.w.holders[node]), nil
-}
-
-// ReleaseImages is ports.ImageHolders'.
-func (p *Process) ReleaseImages(_ context.Context, node string, services []string) error {
-	p.w.mu.Lock()
-	defer p.w.mu.Unlock()
-	p.w.holders[node] = slices.DeleteFunc(p.w.holders[node], func(name string) bool { return slices.Contains(services, name) })
-	return nil
 }
 
 // LiveMounts is ports.MountInspector's. The world's tasks have no processes, and so no mount to examine.

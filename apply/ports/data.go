@@ -155,12 +155,12 @@ type Stop struct {
 	Unsaved func(name string, cause error) error
 }
 
-// ImageHolders keeps the images of services in use while those have no task, so that docker image prune -a
-// does not take them. A holder is a container that does nothing, and ends by itself after some days. Every
+// ImageHolders keeps the images and volumes of services in use while those have no task, so that no prune
+// takes them. A holder is a container that does nothing, and runs until it is released. Every
 // method may be called again, and for several nodes at once.
 type ImageHolders interface {
 	// HoldImages starts a holder for each of the services that has a container on the node, from that
-	// container's image.
+	// container's image and with the volumes of the service's containers.
 	HoldImages(ctx context.Context, node string, services []string) error
 	// HeldImages returns the services that have a holder on the node.
 	HeldImages(ctx context.Context, node string) ([]string, error)

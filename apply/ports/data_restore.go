@@ -44,9 +44,13 @@ type DataRestore struct {
 	// Replace sets aside what is in the place. Otherwise data are put only where
 	// nothing is.
 	Replace bool
+	// MovedLinks are the links that lead elsewhere than in the backup, and that the restore may write through.
+	MovedLinks []state.Link
 	// Replacing is called once all is unpacked and the place is seen to be unused, right before
 	// anything in it is moved. Its error ends the restore with nothing moved.
 	Replacing func() error
+	// Unheld, which may be nil, is called if no holder protects a restored volume from a prune.
+	Unheld func(error)
 	// LatestToken, which may be nil, returns the run's token for a transfer that outlasts its step. The token rises when
 	// a recovery gets the lock of its new swarm.
 	LatestToken func() uint64

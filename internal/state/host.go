@@ -64,6 +64,8 @@ type Host struct {
 
 	// Storage is what the host keeps for applications; nil where it was not checked.
 	Storage *Storage `json:"storage,omitempty"`
+	// LinkedPaths are the places of data that lie behind symbolic links. Only a plan that may replace data asks for them.
+	LinkedPaths []LinkedPath `json:"linked_paths,omitempty"`
 	// RunToken is the highest run token that this host has seen for the
 	// cluster (safety rule 20), 0 when none.
 	RunToken uint64 `json:"run_token,omitempty"`

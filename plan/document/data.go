@@ -199,6 +199,8 @@ type DataRestore struct {
 	Tag string `json:"tag,omitempty"`
 	// Gone tells that nothing was in the place when the plan was made.
 	Gone bool `json:"gone,omitempty"`
+	// MovedLinks are the symbolic links that lead elsewhere than in the backup, and that the step may write through.
+	MovedLinks []state.Link `json:"moved_links,omitempty"`
 	// BareMountPoint is the place's real path if other nodes had a share there, and the step's node had none when the
 	// plan was made. The plan is stale once a share is mounted there.
 	BareMountPoint string `json:"bare_mount_point,omitempty"`

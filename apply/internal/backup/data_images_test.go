@@ -48,8 +48,8 @@ func (h *holdersOnM2) ReleaseImages(_ context.Context, _ string, services []stri
 	return nil
 }
 
-// TestImagesAreHeldWhileQuiesced: from before the tasks go until they are back. Another run's holder stays, and one
-// that can't start costs no backup.
+// TestImagesAreHeldWhileQuiesced: from before the tasks go until they are back. A holder that was left for a removed
+// service goes too, and one that can't start costs no backup.
 func TestImagesAreHeldWhileQuiesced(t *testing.T) {
 	for _, refusal := range []error{nil, errors.New("no such runtime")} {
 		w, p := runtest.WithData(nil)
@@ -68,7 +68,7 @@ func TestImagesAreHeldWhileQuiesced(t *testing.T) {
 			t.Fatal(err)
 		}
 		runtest.TheBackup(t, w, "at the end")
-		if !slices.Equal(holders.held, []string{"other"}) {
+		if len(holders.held) > 0 {
 			t.Errorf("left are %q", holders.held)
 		}
 		if notes := runtest.Texts(process, apply.Note); strings.Contains(notes, "prune") != (refusal != nil) {

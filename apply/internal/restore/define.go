@@ -25,10 +25,13 @@ func (t *task) containerRestore(list []plan.ContainerWork) ports.ContainerRestor
 // restoreContainers makes the step's containers and starts those that ran. One that fails holds up no other.
 func restoreContainers(ctx context.Context, t *task) error {
 	list := lists.Filter(t.Step.Containers, func(c plan.ContainerWork) bool { return !state.NamedBy(t.Request.LeaveOut, c.Source) })
+	hold := ports.Hold{Restore: t.Step.DataRestore.ID, Containers: ContainerNames(list)}
+	t.services.Hold(ctx, hold, t.Step.Node) // containers that have these names are stopped
 	made, err := t.room.Containers.MakeContainers(ctx, t.containerRestore(list))
 	if err != nil {
 		return t.Acted(ctx, "Making containers on "+t.Step.Node, err)
 	}
+	t.services.Hold(ctx, hold, t.Step.Node) // the new ones may wait for others to start
 	starting := slices.DeleteFunc(StartedAlong(t.Plan, t.Step), func(name string) bool { return t.room.Failures().Has(state.ContainerID(name, t.Step.Node)) })
 	for i, c := range list {
 		if made[i].Aside != "" {

@@ -145,7 +145,7 @@ func (r *Room) staysStopped(name, node string) bool {
 
 // waitReleased waits until the services have their scale back. It also waits for those that no later step waits for.
 func waitReleased(ctx context.Context, t *task) (seen string, err error) {
-	t.room.Services.ReleaseImagesLater(t.Step.DataRestore.Services...)
+	t.room.Services.ReleaseHoldersLater(t.Step.DataRestore.Services...)
 	if len(t.stayStopped()) == 0 {
 		seen, err = t.dataPoll(ctx, "the services have their scale back", t.room.Recoverer.Released)
 	}

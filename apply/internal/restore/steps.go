@@ -108,7 +108,7 @@ func (t *task) dataRestore() ports.DataRestore {
 	record := t.room.Failures().Record(t.Plan, r.ID)
 	return ports.DataRestore{Shape: t.Shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Services: r.Services, Homes: t.room.Services.Homes, SlotHomes: t.room.Services.SlotHomes, Repository: t.Step.Repository, Backup: r.Backup,
 		Kind: r.Kind, Name: r.Name, Volume: r.Volume, Path: r.Path, Inside: r.Inside, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace,
-		IsNested: r.Outer != "", Replacing: t.replaces, Incomplete: t.allowIncomplete, Dump: r.Dump, Gone: r.Gone, Routes: r.Routes, Stopping: t.containersToStop()}
+		IsNested: r.Outer != "", Replacing: t.replaces, Unheld: t.services.NoteUnheld, Incomplete: t.allowIncomplete, Dump: r.Dump, Gone: r.Gone, MovedLinks: r.MovedLinks, Routes: r.Routes, Stopping: t.containersToStop()}
 }
 
 // replaces journals that the step begins to replace what is there: until then its run can be given up.

@@ -16,6 +16,7 @@ type Optional struct {
 	ports.Stopper
 	ports.DataTogether
 	ports.VolumeKeepers
+	ports.Holders
 	ports.TogetherRestorer
 	ports.FilesRestorer
 	ports.MountMaker
@@ -53,6 +54,7 @@ func OptionalOf(p ports.Ports) Optional {
 		Stopper:          within[ports.Stopper](p.Data, none),
 		DataTogether:     within[ports.DataTogether](p.Data, none),
 		VolumeKeepers:    within[ports.VolumeKeepers](p.ImageHolders, none),
+		Holders:          within[ports.Holders](p.ImageHolders, none),
 		Stager:           within[ports.Stager](p.Recoverer, nil),
 		TogetherRestorer: within[ports.TogetherRestorer](p.Recoverer, none),
 		FilesRestorer:    within[ports.FilesRestorer](p.Recoverer, none),

@@ -3,10 +3,12 @@ package runstate
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -61,6 +63,21 @@ func (*standIn) PruneSnapshots(context.Context, string, bool, report) ([]string,
 
 func (*standIn) KeepVolumes(context.Context, string, []string) ([]ports.AnonymousVolume, error) {
 	return nil, nil
+}
+
+func (*standIn) StartHolders(context.Context, string, ports.Hold) error { return nil }
+
+func (s *standIn) ListHolders(ctx context.Context, node string) ([]state.Holder, error) {
+	services, err := s.released.ImageHolders.HeldImages(ctx, node)
+	return lists.Map(services, func(name string) state.Holder { return state.Holder{Service: name} }), err
+}
+
+func (s *standIn) ReleaseHolders(ctx context.Context, node string, owners []state.Holder) error {
+	services := slices.DeleteFunc(lists.Map(owners, func(h state.Holder) string { return h.Service }), func(name string) bool { return name == "" })
+	if len(services) == 0 {
+		return nil
+	}
+	return s.released.ImageHolders.ReleaseImages(ctx, node, services)
 }
 
 func (*standIn) LiveMounts(context.Context, string, string, func(state.LiveMount) bool) ([]state.LiveMount, error) {

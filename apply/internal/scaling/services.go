@@ -43,7 +43,7 @@ type Services struct {
 
 	scaledBack []string // a dead run had left them without tasks
 	recovered  bool     // those of a recovered swarm have their scale back
-	images     heldImages
+	holders    holders
 }
 
 // Task acts on services for a step.
@@ -104,7 +104,7 @@ func (t *Task) ResumedNow(ctx context.Context, name string) (bool, string, error
 
 // Resume gives a service its scale back, and forgets it: its owner may scale it to 0 afterwards.
 func (t *Task) Resume(ctx context.Context, s ports.Shape) error {
-	t.all.ReleaseImagesLater(s.Service)
+	t.all.ReleaseHoldersLater(s.Service)
 	if err := t.all.Data.ResumeService(ctx, s); err != nil || s.Scale == "" {
 		return err
 	}

@@ -133,6 +133,7 @@ const (
 	OldMemberReturns      = "RQ155"
 	OldCopySetAside       = "RQ156"
 	FilesReplaced         = "RQ181"
+	LinkMoved             = "RQ483"
 	FileMountedAlone      = "RQ182"
 	OlderHoldsData        = "RQ186"
 	NewerBackupUsed       = "RQ153"
@@ -418,6 +419,7 @@ var codes = []Code{
 	{BackupPartial, Refusal, "A backup of some applications does not serve", "Such a backup can't restore a whole swarm, all that is missing, or another application. It can only be made of applications that its block takes.", "Name the applications: -only=application.NAME. To see them: requeen status"},
 	{DataNotFresh, Refusal, "The newest copy of some data is too old", "The data could not be read lately, so backups are made without it (on_error = \"continue\"). Or its service now runs on another node, with another volume there. The newest backup with this data stays, whatever the keep rules say.", "Fix what the message names, and the next plan reads the data. If its node is gone for good, configure the data on another node and restore it there: requeen plan -restore=latest -only=volume.NAME"},
 	{FilesReplaced, Destructive, "Older files replace current ones", "Files go back to what they were in the backup while their application runs. Those that differ are moved to a directory that only root can enter, and that no backup holds. The run says where.", "Approve it. To look at the files first, get them onto this machine: requeen backup files"},
+	{LinkMoved, Destructive, "A restore writes through a link that has moved", "A symbolic link on the way to the data leads elsewhere than when the backup was made, or is new. The restore replaces what lies there now, which may be other data, such as a renewed certificate. A run refuses a link that has moved since its plan.", "Leave the data out with -exclude, or point the link back. If the data have only moved to the new place, approve it."},
 	{FileMountedAlone, Hazard, "A container keeps the current file", "A file that is mounted alone stays the same for a running container, whatever takes its name on the host.", "Start the container again after the restore."},
 	{FilesUnfit, Refusal, "The files can't be put back", "The backup lacks a path that -files names, or the volume or directory can't take single files now. Nothing was changed.", "To see which backups hold a file, and under which path: requeen backup find NAME"},
 	{DatabaseFiles, Refusal, "Single files of a database are not put back", "A database's files fit only with each other, and it must not run while they are replaced.", "Restore the whole volume or directory: leave out -files. To get a file onto this machine: requeen backup files"},

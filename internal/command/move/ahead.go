@@ -56,7 +56,7 @@ func (g *stages) copyAndCheck(ctx context.Context, m *state.Move) (*plan.Plan, e
 		return nil, err
 	}
 	for _, h := range trial.Hazards {
-		if slices.Contains([]string{diag.ConstraintDropped, diag.ServiceWontRun, diag.OtherArchitecture}, h.Code) {
+		if slices.Contains([]string{diag.ConstraintDropped, diag.LinkMoved, diag.ServiceWontRun, diag.OtherArchitecture}, h.Code) {
 			row, _ := diag.Lookup(h.Code)
 			g.before.Screen(g.before.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: h.Code, Summary: row.Title, Detail: h.Text, Remedy: h.Remedy}})
 		}

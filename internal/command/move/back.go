@@ -37,13 +37,14 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 		}
 	}
 	if !m.Whole {
-		err = errors.Join(c.old.Stop(ctx, m, reached, c.noteUnsaved), c.drainTargets(ctx, m))
+		err = errors.Join(c.old.Stop(ctx, m, reached, c.noteUnsaved, c.noteError), c.drainTargets(ctx, m))
 	}
 	for _, name := range reached {
 		at := ports.Shape{Cluster: side.Config().Cluster.Name, Node: name, Token: max(operation.HighestToken(st), 1), Host: *st.Host(name)}
 		err = errors.Join(err, effects.New(side.Effects()).Shapes.Side(c.swarmID).Vacate(ctx, m, at))
 	}
 	if m.Whole && err == nil {
+		c.releaseHolders(ctx, side, reached)
 		err = c.unschedule(ctx, side, reached)
 	}
 	return err
@@ -106,6 +107,11 @@ func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
 		return err
 	}
 	c.trouble = errors.Join(c.run(ctx, document.StageReturn, m), c.old.StartServices(ctx, m, homes))
+	if m.Whole {
+		c.releaseHolders(ctx, c.record, m.Origins())
+	} else {
+		c.releaseHolders(ctx, c.during, slices.Concat(m.Origins(), m.Targets()))
+	}
 	if m.ReplacesNodes() {
 		c.trouble = errors.Join(c.trouble, c.run(ctx, document.StageExpel, m))
 	}

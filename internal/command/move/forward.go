@@ -59,6 +59,10 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved, Summary: "Services would lose placement constraints", Detail: "The warnings above name them. Nothing was stopped.",
 			Remedy: "To move all the same, add: -approve=" + diag.ConstraintDropped}
 	}
+	if slices.Contains(apply.NeedsApproval(trial), diag.LinkMoved) && !slices.Contains(c.approved, diag.LinkMoved) {
+		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved, Summary: "The move would replace data behind other links than the old hosts have",
+			Detail: "The warnings above name them. Nothing was stopped.", Remedy: "To move all the same, add: -approve=" + diag.LinkMoved}
+	}
 	if m, err = c.approvedMove(ctx); err != nil { // the copy may have taken hours
 		return nil, err
 	}
@@ -121,7 +125,7 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 	b, err := c.backUp(ctx, document.StageLast, m, func(ctx context.Context) error {
 		c.note("stops the applications on " + words.Some(m.Origins()))
 		c.stoppedAt = c.before.Now()
-		return c.old.Stop(ctx, m, m.Origins(), func(name string, cause error) error { return c.refuseUnsaved(m, name, cause) })
+		return c.old.Stop(ctx, m, m.Origins(), func(name string, cause error) error { return c.refuseUnsaved(m, name, cause) }, c.noteError)
 	})
 	if err != nil {
 		return "", err
@@ -162,6 +166,8 @@ func (c *cutOver) noteUnsaved(_ string, cause error) error {
 	c.note(cause.Error())
 	return nil
 }
+
+func (c *cutOver) noteError(err error) { c.note(err.Error()) }
 
 // checkSilent returns an error if anything of the old side runs, as after a deployment or a restart of its host.
 func (c *cutOver) checkSilent(ctx context.Context, m *state.Move) error {
@@ -296,7 +302,10 @@ func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 	if err := c.closeInterrupted(ctx, m.Whole); err != nil {
 		return err
 	}
-	if !m.Whole { // the old swarm of a whole move keeps its data, for a return
+	if m.Whole { // its old swarm keeps its data and their holders, for a return
+		c.releaseHolders(ctx, c.after, m.Targets())
+	} else {
+		c.releaseHolders(ctx, c.during, slices.Concat(m.Origins(), m.Targets()))
 		moved, err := c.during.RecordHomes(ctx)
 		if err != nil {
 			return err

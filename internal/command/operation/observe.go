@@ -111,7 +111,7 @@ func (s *Session) SaveObservation(ctx context.Context, out string) error {
 	}
 	// The containers are looked at in any case: a plan of the file may be asked
 	// for a restore.
-	_, st, planErr := s.settled(ctx, Request{}, observe.Options{Containers: true, Storage: true, SizeTime: planSizeTime}, false)
+	_, st, planErr := s.settled(ctx, Request{}, observe.Options{Containers: true, Links: true, Storage: true, SizeTime: planSizeTime}, false)
 	if st == nil {
 		return planErr
 	}

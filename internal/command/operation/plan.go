@@ -255,7 +255,7 @@ func (s *Session) Decide(ctx context.Context, w Request, quiet bool) (*plan.Plan
 	if w.CutOver {
 		w.Move.Arriving = s.ObserveArriving(ctx).Hosts
 	}
-	p, _, err := s.settled(ctx, w, observe.Options{Containers: w.Restore != "", Storage: len(s.cfg.Backups) > 0 || w.Restore != "", SizeTime: planSizeTime, Paths: w.newPaths()}, quiet)
+	p, _, err := s.settled(ctx, w, observe.Options{Containers: w.Restore != "", Links: w.Restore != "" || w.Move.Stage != "", Storage: len(s.cfg.Backups) > 0 || w.Restore != "", SizeTime: planSizeTime, Paths: w.newPaths()}, quiet)
 	if err == nil && s.AsOf != "" && s.restoresNothing(w, p) {
 		if !s.hasContinued {
 			return nil, asOfError("The swarm runs, and nothing is to be restored", "to restore all the same, add -restore=latest. For new backups and the schedule, leave out -as-of")

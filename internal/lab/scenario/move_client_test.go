@@ -87,7 +87,7 @@ func (c *moveClient) servedBy(node string) {
 		}
 	}
 	for _, other := range c.nodes {
-		if running := c.s.on(other, "docker ps --format '{{.Names}}' --filter name=data_ --filter name=notes"); other != node && running != "" {
+		if running := c.s.on(other, "docker ps --format '{{.Names}}' --filter name=data_ --filter name=notes | sed /^requeen-holder/d"); other != node && running != "" {
 			c.s.t.Fatalf("%s serves, and %s runs %s", node, other, running)
 		}
 	}

@@ -88,14 +88,17 @@ func TestMoveWithinASwarm(t *testing.T) {
 
 	s.killedAt("await-services", cutOver...)
 	client.servedBy(next)
+	s.on("m1", pruneAll) // the return needs these volumes
 	s.prints(s.does("abandon", "-auto-approve"), "run on m1 again")
 	client.forgets(next)
 	client.servedBy("m1")
 	s.hasNodes("m1", "m1 w1")
+	s.hasNoHolders("m1", "w1", next)
 
 	s.prints(s.does(cutOver...), "The applications run on "+next, "node.hostname=="+next)
 	client.servedBy(next)
 	s.hasNodes(next, next+" w1")
+	s.hasNoHolders("m1", "w1", next)
 	s.showsProtected()
 }
 

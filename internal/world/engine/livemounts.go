@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ func (c *Client) LiveMounts(ctx context.Context, isWanted func(state.LiveMount) 
 	if err != nil {
 		return nil, err
 	}
-	for _, o := range containers {
+	for _, o := range slices.DeleteFunc(containers, isHolder) {
 		wanted := lists.Filter(liveMountsOf(o, volumes.Volumes), isWanted)
 		if len(wanted) == 0 {
 			continue

@@ -23,6 +23,8 @@ type PathReport struct {
 	// Links lead to the paths, by path. Where one belongs to another user than root, the path has none: a restore
 	// follows no such link.
 	Links map[string][]state.Link
+	// Linked are the paths that have Links, with the times of those.
+	Linked []state.LinkedPath
 	// Parents are the directories above the paths that are not root's.
 	Parents []state.Parent
 	// Nested are the other file systems below the paths that can hold data, each named by way of its path.
@@ -51,6 +53,7 @@ func parsePaths(paths, lines []string) PathReport {
 	r := PathReport{Paths: lists.Map(paths, func(p string) state.LocalPath { return state.LocalPath{Path: p} }), Links: map[string][]state.Link{}}
 	var mounts []mountEntry
 	var hasOthersLink []string
+	modified := map[string]time.Time{} // by the path of a link
 	for _, line := range lines {
 		word, rest, _ := strings.Cut(line, " ")
 		if word == "mount" {
@@ -58,7 +61,7 @@ func parsePaths(paths, lines []string) PathReport {
 			continue
 		}
 		index := word
-		if word == "owner" || word == "link" || word == "target" {
+		if word == "owner" || word == "link" || word == "target" || word == "modified" {
 			index, rest, _ = strings.Cut(rest, " ")
 		}
 		number, err := strconv.Atoi(index)
@@ -81,6 +84,10 @@ func parsePaths(paths, lines []string) PathReport {
 			if len(links) > 0 {
 				links[len(links)-1].Target = rest
 			}
+		case "modified":
+			if seconds, err := strconv.ParseInt(rest, 10, 64); err == nil && len(links) > 0 {
+				modified[links[len(links)-1].Path] = time.Unix(seconds, 0).UTC()
+			}
 		default:
 			p.Kind, p.Real = first, second
 		}
@@ -92,6 +99,10 @@ func parsePaths(paths, lines []string) PathReport {
 		if p := &r.Paths[i]; p.Kind != "" {
 			locate(p, mounts)
 			r.Nested = lists.AppendNew(r.Nested, nestedIn(*p, mounts)...)
+			if links := r.Links[p.Path]; len(links) > 0 {
+				seen := lists.Map(links, func(l state.Link) state.SeenLink { return state.SeenLink{Link: l, ModifiedAt: modified[l.Path]} })
+				r.Linked = append(r.Linked, state.LinkedPath{Path: p.Path, Real: p.Real, Kind: p.Kind, Links: seen})
+			}
 		}
 	}
 	return r

@@ -45,6 +45,8 @@ type Options struct {
 	Storage  bool
 	SizeTime time.Duration
 	Paths    []string // that Storage also asks for
+	// Links asks every host which symbolic links lead to the places of data.
+	Links bool
 	// Usage measures what each repository holds. That lists all its objects, which no plan or scheduled run should do.
 	Usage bool
 	// OpenStore is repository.Options.OpenStore.

@@ -61,6 +61,7 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	l.containers(ctx, rows, s.Swarm, s.Swarm == nil || o.Containers)
 	l.volumes(ctx, rows)
 	l.storage(ctx, rows, s)
+	l.links(ctx, rows, s)
 	s.Hosts = hostsOf(rows)
 	l.survey(ctx, s)
 	elsewhere(s)

@@ -72,6 +72,7 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	p.Plan.Steps[id-1].Repository = c.Repository
 	p.Hazard(diag.FilesReplaced, id, place.Node, "These files of %s go back to what they were %s ago (%s). Current ones that differ are moved aside, not deleted",
 		f.held.ID(), age, words.Time(f.backup.TakenAt))
+	p.allowLinks(id, f.held, MovedLinksOf(c.Backup, f.held, place, n), "To get the files onto this machine instead: "+f.exportCommand())
 	f.mountHazards(n, place)
 	return nil
 }
@@ -90,6 +91,10 @@ func (f filesBack) findCommand(name string) string {
 
 func (f filesBack) wholeCommand() string {
 	return "requeen apply -restore=" + f.backup.ID + " -only=" + f.held.ID()
+}
+
+func (f filesBack) exportCommand() string {
+	return "requeen backup files -out found -- " + f.backup.ID + " " + f.held.ID() + " " + strings.Join(lists.Map(f.paths, words.Argument), " ")
 }
 
 func (f filesBack) sourceRefusal() *cluster.Unmet {
@@ -128,7 +133,7 @@ func DatabaseAt(held state.BackupData, name string) string {
 
 func (f filesBack) placeRefusal(place *cluster.Source, placed bool) *cluster.Unmet {
 	id, n := f.held.ID(), f.Cluster.Node(place.Node)
-	export := "requeen backup files -out found -- " + f.backup.ID + " " + id + " " + strings.Join(lists.Map(f.paths, words.Argument), " ")
+	export := f.exportCommand()
 	isPending := func(r *cluster.PendingRestore) bool { return slices.Contains(r.Sources, id) }
 	switch {
 	case !placed:

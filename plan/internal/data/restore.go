@@ -68,9 +68,8 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	if finished := p.finishedWords(d); finished != "" && r.Purpose != Recovery {
 		what, notice = what+". "+finished, words.Sentence(finished)
 	}
-	if links := d.Held.Links(); len(links) > 0 && d.Place.Path != "" {
-		where += " (by a link to " + d.linkTarget() + ")"
-	}
+	links := MovedLinksOf(r.From.Backup, d.Held, &d.Place, d.Node)
+	where += d.linkWords(links)
 	moved, origin := "", document.Origin{Application: d.Held.Application, TakenAt: b.FirstRead()}
 	if d.Held.Node != d.Place.Node {
 		moved, origin.Node = fmt.Sprintf(", from %s", d.Held.Node), d.Held.Node
@@ -88,6 +87,12 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	p.Plan.Steps[id-1].Origin, p.Plan.Steps[id-1].Notice = &origin, notice
 	if r.Replace { // otherwise the step keeps the share's files
 		p.Plan.Steps[id-1].DataRestore.BareMountPoint = bareMountPoint(r.From.Backup, d)
+	}
+	if back {
+		links.Target = nil // nothing is replaced again
+	}
+	if r.Replace {
+		p.allowLinks(id, d.Held, links, "To leave that as it is, add: "+words.Argument("-exclude="+d.Held.ID()))
 	}
 	p.gradeHazards(id, r, d.Held)
 	p.lackHazards(r, d.Held)
@@ -151,17 +156,6 @@ func Who(r *cluster.PendingRestore) string {
 	names := slices.Concat(r.Waiting, r.Again)
 	slices.Sort(names)
 	return words.List(names)
-}
-
-// linkTarget names the directory that a path behind links stands for. A restore leaves a link that is there as it is.
-func (d Restored) linkTarget() string {
-	if d.Node != nil && d.Node.Host.Storage != nil {
-		now := d.Node.Host.Storage.Path(d.Place.Path)
-		if isRepointed := now != nil && !slices.Contains([]string{"", d.Place.Path, d.Held.RealPath()}, now.Real); isRepointed {
-			return now.Real + "; at the backup it led to " + d.Held.RealPath()
-		}
-	}
-	return d.Held.RealPath()
 }
 
 const inStackToo = "If a stack deploys it, write the constraint into the stack's file too (deploy.placement.constraints), or the next deployment removes it."

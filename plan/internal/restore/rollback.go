@@ -27,6 +27,7 @@ type rollback struct {
 	names         []string // of the applications
 	added         []string // the services that they have got since
 	divided       []string // the IDs of the directories of which only their own paths go back
+	renewed       []string // the IDs of the files that stay, because their links have moved
 	// continued is the interrupted rollback whose place this one takes, nil for none.
 	continued *state.RollbackRecord
 }
@@ -51,6 +52,7 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 		p.Unmet(*u)
 		return
 	}
+	b.keepRenewedFiles()
 	b.expandApplications()
 	b.choice().choose()
 	r, u := b.dataChoice().chooseData()

@@ -127,7 +127,7 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 
 // warnOfKept names the data and images that do not go back with the applications.
 func (b *rollback) warnOfKept(r data.Restore) {
-	kept := b.keptData(r, b.WantsApplication)
+	kept := slices.DeleteFunc(b.keptData(r, b.WantsApplication), func(id string) bool { return slices.Contains(b.renewed, id) })
 	excluded, unknown := b.keptImages()
 	for _, image := range excluded {
 		kept = append(kept, "the image "+image)

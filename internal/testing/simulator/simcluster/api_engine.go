@@ -52,6 +52,7 @@ var engineRoutes = map[string]handler{
 	"POST /images/*/tag":  acts(tagImage),
 	"GET /images/*/json":  replies(inspectImage),
 	"POST /images/create": acts(pullImage),
+	"DELETE /images/*":    replies(removeImage),
 	"GET /distribution/*/json": func(r request) ([]byte, error) {
 		return fmt.Appendf(nil, `{"Descriptor": {"digest": %q}}`, imageID(r.id)), nil
 	},

@@ -66,12 +66,22 @@ func inspectImage(r request) (image.InspectResponse, error) {
 }
 
 func pullImage(r request) error {
+	if isImport := r.URL.Query().Has("fromSrc"); isImport {
+		r.host.pull(r.URL.Query().Get("repo"))
+		return nil
+	}
 	separator, tag := ":", r.URL.Query().Get("tag")
 	if strings.HasPrefix(tag, "sha256:") {
 		separator = "@"
 	}
 	r.host.pull(r.URL.Query().Get("fromImage") + separator + tag)
 	return nil
+}
+
+func removeImage(r request) ([]image.DeleteResponse, error) {
+	_, err := inspectImage(r)
+	delete(r.host.images, imageKey(r.id))
+	return nil, err
 }
 
 func tagImage(r request) error {

@@ -56,6 +56,11 @@ func (c *Cluster) Docker(hostName string, args ...string) error {
 		return m.removeVolume(operands[0])
 	case "container prune":
 		m.containers = slices.DeleteFunc(m.containers, func(o *container) bool { return !o.isRunning })
+	case "system prune": // followed by docker volume prune -a
+		m.containers = slices.DeleteFunc(m.containers, func(o *container) bool { return !o.isRunning })
+		for name := range m.volumes {
+			_ = m.removeVolume(name) // one that is in use stays
+		}
 	case "swarm leave":
 		m.leave()
 	default:

@@ -97,6 +97,9 @@ func (room *Room) RestoreData(ctx context.Context, d ports.DataRestore, progress
 		return out, err
 	}
 	err = room.inPlace(ctx, d, held, func(place reach.DataPlace) error {
+		if err := room.checkLinks(ctx, h, d, held, place); err != nil {
+			return err
+		}
 		if err := room.unusedPlace(ctx, d, place); err != nil && (!d.OnlyStage || noStranger(err) != nil) {
 			return err
 		}
@@ -111,6 +114,9 @@ func (room *Room) RestoreData(ctx context.Context, d ports.DataRestore, progress
 		}
 		r.Unused = func(ctx context.Context) error {
 			if err := room.unusedPlace(ctx, d, place); err != nil {
+				return err
+			}
+			if err := room.checkLinks(ctx, h, d, held, place); err != nil {
 				return err
 			}
 			return d.Replacing()
@@ -142,7 +148,18 @@ func (room *Room) inPlace(ctx context.Context, d ports.DataRestore, held state.B
 	if err != nil {
 		return err
 	}
+	room.holdVolumes(ctx, d, []string{v.Name})
 	return room.Reach.InVolume(ctx, d.Node, v, use)
+}
+
+// holdVolumes protects volumes of a restore from a prune until their applications have started.
+func (room *Room) holdVolumes(ctx context.Context, d ports.DataRestore, volumes []string) {
+	if len(volumes) == 0 {
+		return
+	}
+	if err := room.Scaling.StartHolders(ctx, d.Node, ports.Hold{Restore: d.RestoreID, Volumes: volumes}); err != nil && d.Unheld != nil {
+		d.Unheld(err)
+	}
 }
 
 func volumeOf(ctx context.Context, c *engine.Client, d ports.DataRestore, held state.BackupData) (state.Volume, error) {

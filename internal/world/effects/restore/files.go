@@ -48,7 +48,11 @@ func (room *Room) RestoreFiles(ctx context.Context, d ports.DataRestore, paths [
 		write = func(to io.Writer) error { _, err := to.Write(merged); return err }
 	}
 	whole := "Restore all of it: requeen apply -restore=" + d.Backup + " -only=" + held.ID()
+	d.Replace = len(d.Routes) == 0 // entries are only added to the file of the middlewares
 	restore := func(place reach.DataPlace) error {
+		if err := room.checkLinks(ctx, h, d, held, place); err != nil {
+			return err
+		}
 		done, err := h.RestoreFiles(ctx, host.FilesRestore{Guard: guardOf(d), ID: dataRestoreID(d) + filesSuffix, Place: place.Path, Mounted: place.Mounted,
 			Paths: paths, Bytes: bytes, Replacing: d.Replacing,
 			Write: write})

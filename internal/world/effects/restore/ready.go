@@ -27,6 +27,9 @@ func (room *Room) readyPlace(ctx context.Context, d ports.DataRestore, held stat
 		return err
 	}
 	ready := func(place reach.DataPlace) error {
+		if err := room.checkLinks(ctx, h, d, held, place); err != nil {
+			return err
+		}
 		if err := noStranger(room.unusedPlace(ctx, d, place)); err != nil {
 			return err
 		}

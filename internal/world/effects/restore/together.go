@@ -61,6 +61,8 @@ func (room *Room) UnpackTogether(ctx context.Context, list []ports.DataRestore, 
 	if err != nil {
 		return nil, err
 	}
+	volumes := lists.Filter(list, func(d ports.DataRestore) bool { return d.Kind == state.DataVolume })
+	room.holdVolumes(ctx, list[0], lists.Map(volumes, func(d ports.DataRestore) string { return d.Volume }))
 	laid, err := h.UnpackTogether(ctx, begun)
 	out := make([]ports.Unpacked, len(list))
 	for i, u := range all {

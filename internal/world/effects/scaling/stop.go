@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -271,35 +270,9 @@ func WithholdAll(ctx context.Context, c *engine.Client, services []string, label
 	return EachService(services, func(name string) error { return c.WithholdService(ctx, name, label, scales[name]) })
 }
 
-// holdersTimeout is how long an engine may take to start or remove the holders of some services.
-func holdersTimeout(services []string) time.Duration {
-	return time.Duration(1+len(services)) * reach.CallTimeout
-}
-
-// HoldImages keeps the images of services in use on a node.
-func (scaler *Scaler) HoldImages(ctx context.Context, node string, services []string) error {
-	h, err := scaler.Reach.Host(node)
-	if err != nil {
-		return err
-	}
-	return scaler.Reach.OnEngineFor(ctx, node, holdersTimeout(services), func(ctx context.Context, c *engine.Client) error {
-		return c.HoldImages(ctx, services, sync.OnceValues(func() (state.Program, error) { return h.Program(ctx, "sleep") }))
-	})
-}
-
-// HeldImages returns the services whose images are held on a node.
-func (scaler *Scaler) HeldImages(ctx context.Context, node string) (services []string, err error) {
-	return reach.FromEngine(ctx, scaler.Reach, node, reach.CallTimeout, (*engine.Client).HeldImages)
-}
-
-// ReleaseImages removes the holders of services from a node.
-func (scaler *Scaler) ReleaseImages(ctx context.Context, node string, services []string) error {
-	return scaler.Reach.OnEngineFor(ctx, node, holdersTimeout(services), func(ctx context.Context, c *engine.Client) error { return c.ReleaseImages(ctx, services) })
-}
-
 // KeepVolumes keeps the anonymous volumes of services on a node.
 func (scaler *Scaler) KeepVolumes(ctx context.Context, node string, services []string) (volumes []ports.AnonymousVolume, err error) {
-	err = scaler.Reach.OnEngineFor(ctx, node, holdersTimeout(services), func(ctx context.Context, c *engine.Client) error {
+	err = scaler.Reach.OnEngineFor(ctx, node, holdersTimeout(len(services)), func(ctx context.Context, c *engine.Client) error {
 		found, err := c.KeepVolumes(ctx, services, time.Now())
 		volumes = lists.Map(found, func(v engine.AnonymousVolume) ports.AnonymousVolume { return ports.AnonymousVolume(v) })
 		return err

@@ -95,8 +95,9 @@ func (s Side) eachService(ctx context.Context, list []state.MovedService, f func
 const stopPatience = 15 * time.Minute
 
 // Stop stops the move's services, and its containers on those of the nodes that are old ones. It waits until the tasks
-// have ended, and keeps their anonymous volumes. No other run gives the tasks back. unsaved is as in ports.Stop.
-func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved func(string, error) error) error {
+// have ended, and holds their volumes. No other run gives the tasks back. unsaved is as in ports.Stop, and unheld is
+// called if a holder can't start.
+func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved func(string, error) error, unheld func(error)) error {
 	all, scales := ports.Workloads{Containers: map[string][]string{}}, map[string]string{}
 	for _, o := range m.Stopped() {
 		all.Services, scales[o.Name] = append(all.Services, o.Name), o.Scale
@@ -105,6 +106,10 @@ func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved f
 		all.Containers[node] = containerNames(lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.Node == node }))
 		if _, err := s.room.Scaling.KeepVolumes(ctx, node, all.Services); err != nil {
 			return err
+		}
+		containers := ports.Hold{Restore: m.ID, Containers: all.Containers[node], Images: true}
+		if err := errors.Join(s.room.Scaling.HoldImages(ctx, node, all.Services), s.room.Scaling.StartHolders(ctx, node, containers)); err != nil {
+			unheld(fmt.Errorf("a prune could delete the volumes of what is stopped, so run none until the end: %w", err))
 		}
 	}
 	err := s.room.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, Unsaved: unsaved, Halt: func(ctx context.Context, some ports.Workloads) error {

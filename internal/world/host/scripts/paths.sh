@@ -1,7 +1,8 @@
 # Prints the mount table, then for each path what lies there, as root. Standard input: absolute
 # paths, one a line. Each answer is one line: NUMBER KIND PATH-WITHOUT-LINKS. Paths are checked
 # side by side, because a share whose server is gone never answers. Before an answer come
-# "owner NUMBER UID:GID MODE PATH" for it and each directory above, and for each link on the way "link NUMBER UID PATH" and "target NUMBER TARGET".
+# "owner NUMBER UID:GID MODE PATH" for it and each directory above, and for each link on the way "link NUMBER UID PATH", "target NUMBER TARGET"
+# and "modified NUMBER SECONDS".
 mounts() { sed 's/^/mount /' "${mount_table:-/proc/self/mountinfo}"; }
 mounts
 
@@ -17,6 +18,7 @@ links() { # PATH
 		[ -L "$at/$name" ] || { at=$at/$name && continue; }
 		to=$(readlink -- "$at/$name") count=$((count + 1))
 		printf 'link %s %s %s\ntarget %s %s\n' "$number" "$(stat -c %u -- "$at/$name")" "$at/$name" "$number" "$to"
+		stat -c "modified $number %Y" -- "$at/$name"
 		case $to in /*) at='' ;; esac
 		left=$to/$left
 	done

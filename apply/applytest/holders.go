@@ -1,0 +1,60 @@
+package applytest
+
+import (
+	"context"
+	"slices"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// These calls go to all nodes at once, so they are no points of the hook.
+
+func serviceHolders(services []string) []state.Holder {
+	return lists.Map(services, func(name string) state.Holder { return state.Holder{Service: name} })
+}
+
+func (p *Process) addHolders(node string, owners ...state.Holder) error {
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	p.w.holders[node] = lists.AppendNew(p.w.holders[node], owners...)
+	return nil
+}
+
+// HoldImages is ports.ImageHolders'.
+func (p *Process) HoldImages(_ context.Context, node string, services []string) error {
+	return p.addHolders(node, serviceHolders(services)...)
+}
+
+// HeldImages is ports.ImageHolders'.
+func (p *Process) HeldImages(ctx context.Context, node string) ([]string, error) {
+	owners, err := p.ListHolders(ctx, node)
+	owners = lists.Filter(owners, func(h state.Holder) bool { return h.Service != "" })
+	return lists.Map(owners, func(h state.Holder) string { return h.Service }), err
+}
+
+// ReleaseImages is ports.ImageHolders'.
+func (p *Process) ReleaseImages(ctx context.Context, node string, services []string) error {
+	return p.ReleaseHolders(ctx, node, serviceHolders(services))
+}
+
+// StartHolders is ports.Holders'.
+func (p *Process) StartHolders(_ context.Context, node string, h ports.Hold) error {
+	return p.addHolders(node, state.Holder{Restore: h.Restore})
+}
+
+// ListHolders is ports.Holders'.
+func (p *Process) ListHolders(_ context.Context, node string) ([]state.Holder, error) {
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	return slices.Clone(p.w.holders[node]), nil
+}
+
+// ReleaseHolders is ports.Holders'.
+func (p *Process) ReleaseHolders(_ context.Context, node string, owners []state.Holder) error {
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	p.w.holders[node] = slices.DeleteFunc(p.w.holders[node], func(h state.Holder) bool { return slices.Contains(owners, h) })
+	return nil
+}

@@ -1,0 +1,181 @@
+package scaling
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// A stopped workload has no running container, so a prune would delete its volumes and its image. Holders use them
+// instead, from before the stop until the end of a run that finds the workload no longer stopped.
+
+// holders is what a run knows of holders.
+type holders struct {
+	started []string // the services whose holders this run has started
+	scaled  []string // the services that this run has scaled, whose holders may be those of an earlier run
+	nodes   []string // on which this run holds the volumes of all tasks
+}
+
+// NoteUnheld reports that a holder could not start. The run continues: to refuse would leave a host without backups
+// and restores.
+func (t *Task) NoteUnheld(err error) {
+	t.Note(t.Step, "a prune could delete the volumes and images of what is stopped, so run none until the end: %s", runerr.OneText(err))
+}
+
+// holdServices starts the holders of services whose tasks are about to be taken away.
+func (t *Task) holdServices(ctx context.Context, services []string) {
+	services = lists.Filter(services, func(name string) bool { return !slices.Contains(t.all.holders.started, name) })
+	if t.all.ImageHolders == nil || len(services) == 0 {
+		return
+	}
+	t.all.holders.started = append(t.all.holders.started, services...)
+	t.all.ReleaseHoldersLater(services...)
+	for _, err := range EachNode(t.EngineNodes(), func(_ int, node string) error { return t.all.ImageHolders.HoldImages(ctx, node, services) }) {
+		t.NoteUnheld(err)
+	}
+}
+
+// Hold starts the holders of a restore on some nodes.
+func (t *Task) Hold(ctx context.Context, h ports.Hold, nodes ...string) {
+	for _, err := range EachNode(nodes, func(_ int, node string) error { return t.Optional.StartHolders(ctx, node, h) }) {
+		t.NoteUnheld(err)
+	}
+}
+
+// HoldRestoredVolumes holds the existing volumes that the plan restores, with one holder for each node and restore.
+// A volume that a step creates gets its holder from that step.
+func (r *Services) HoldRestoredVolumes(ctx context.Context) error {
+	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.RestoreVolume && s.DataRestore.Volume != "" && slices.Contains(r.EngineNodes(), s.Node)
+	})
+	groups := words.Alike(steps, func(s plan.Step) string { return s.Node + " " + s.DataRestore.ID })
+	parallel.Each(groups, parallel.All, func(group []plan.Step) {
+		volumes := lists.Map(group, func(s plan.Step) string { return s.DataRestore.Volume })
+		// The step of each volume tries again, and reports a failure.
+		_ = r.Optional.StartHolders(ctx, group[0].Node, ports.Hold{Restore: group[0].DataRestore.ID, Volumes: volumes})
+	})
+	return ctx.Err()
+}
+
+// HoldForRecovery holds the volumes of all tasks before a step of a recovery. An engine removes the containers of
+// tasks when it leaves its swarm, or finds itself in a new one.
+func (r *Services) HoldForRecovery(ctx context.Context, next plan.Step) {
+	if !next.OfRecovery() || next.Kind == plan.AwaitServices || r.Plan.Recovery == nil || r.Plan.Recovery.Rung == plan.RungStart {
+		return
+	}
+	nodes := lists.Filter(r.EngineNodes(), func(node string) bool { return !slices.Contains(r.holders.nodes, node) })
+	r.holders.nodes = append(r.holders.nodes, nodes...)
+	r.task(next).Hold(ctx, ports.Hold{Restore: next.Recovery, AllTasks: true}, nodes...)
+}
+
+// ReleaseHoldersLater has the holders of services removed at the run's end.
+func (r *Services) ReleaseHoldersLater(services ...string) {
+	r.holders.scaled = append(r.holders.scaled, services...)
+}
+
+// releasePatience is how long a run that went well waits for tasks, only to remove their holders.
+const releasePatience = 30 * time.Second
+
+// ReleaseHolders removes the holders that are no longer needed, also those that earlier runs have left.
+func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
+	if r.ImageHolders == nil || r.Data == nil || r.Seen == nil || ctx.Err() != nil {
+		return
+	}
+	nodes := r.EngineNodes()
+	held := make([][]state.Holder, len(nodes))
+	failed := EachNode(nodes, func(i int, node string) (err error) {
+		held[i], err = r.Optional.ListHolders(ctx, node)
+		return err
+	})
+	if len(r.holders.scaled) == 0 { // a node that has failed meanwhile is no concern of a run that has stopped nothing
+		failed = nil
+	}
+	owners := lists.AppendNew(nil, slices.Concat(held...)...)
+	unneeded, lacking := r.withTasks(ctx, r.releasable(ctx, owners), wait)
+	failed = append(failed, EachNode(nodes, func(i int, node string) error {
+		released := lists.Filter(held[i], func(h state.Holder) bool { return slices.Contains(unneeded, h) })
+		if len(released) == 0 {
+			return nil
+		}
+		return r.Optional.ReleaseHolders(ctx, node, released)
+	})...)
+	for _, err := range failed {
+		r.Emit(ports.Event{Type: ports.Note, Text: "a container requeen-holder-* may be left until the next run: " + runerr.OneText(err)})
+	}
+	if len(lacking) > 0 {
+		r.Emit(ports.Event{Type: ports.Note, Text: fmt.Sprintf("tasks of %s are missing, so containers requeen-holder-* keep the volumes and images from a prune; "+
+			"a later run removes them once the tasks are back", words.List(lacking))})
+	}
+}
+
+func (r *Services) hasScaled(h state.Holder) bool {
+	return slices.Contains(r.holders.scaled, h.Service)
+}
+
+// isOwnRestore reports whether a holder belongs to a restore or recovery of this run.
+func (r *Services) isOwnRestore(h state.Holder) bool {
+	return h.Restore != "" && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Recovery == h.Restore || s.RestoresData() && s.DataRestore.ID == h.Restore
+	})
+}
+
+// releasable returns the owners that neither this run nor another one keeps stopped. The holders were listed before
+// the swarm is observed here, so a run that has started one is either over by now, or has the cluster's lock.
+func (r *Services) releasable(ctx context.Context, owners []state.Holder) []state.Holder {
+	scaled := lists.Filter(owners, r.hasScaled)
+	if len(scaled) == len(owners) || r.Plan.Move != nil { // a cut-over releases its holders when it ends
+		return scaled
+	}
+	seen, err := r.Observer.Observe(ctx)
+	if err != nil {
+		return scaled
+	}
+	return lists.Filter(owners, func(h state.Holder) bool {
+		swarm := seen.Swarm
+		switch {
+		case r.hasScaled(h):
+			return true
+		case r.isOwnRestore(h) && r.Journal.Unfinished:
+			return false
+		case swarm == nil:
+			return r.isOwnRestore(h) && (r.GivesUp || !r.Journal.EverActed)
+		case swarm.KeepsStopped(h):
+			return false
+		case r.isOwnRestore(h):
+			return true
+		}
+		isOtherRunActive := swarm.Lock != nil && !r.Locks.HoldsCluster() || swarm.Move.IsOpen()
+		return !isOtherRunActive
+	})
+}
+
+// withTasks returns the owners without the services that lack tasks, and those of the latter that this run has scaled.
+func (r *Services) withTasks(ctx context.Context, owners []state.Holder, wait bool) (rest []state.Holder, lacking []string) {
+	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{}})
+	late := r.Clock.Now()
+	if wait {
+		late = late.Add(releasePatience)
+	}
+	for _, h := range owners {
+		switch {
+		case h.Service == "", !r.hasScaled(h) && t.isUp(ctx, h.Service):
+			rest = append(rest, h)
+		case !r.hasScaled(h):
+		case t.ComesUp(ctx, h.Service, "a container keeps its volumes from a prune", late):
+			rest = append(rest, h)
+		default:
+			lacking = append(lacking, h.Service)
+		}
+	}
+	slices.Sort(lacking)
+	return rest, lacking
+}

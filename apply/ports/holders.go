@@ -1,0 +1,29 @@
+package ports
+
+import (
+	"context"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Holders protects the volumes of a restore from a prune, as ImageHolders does for those of a stopped service. An
+// ImageHolders may implement it. Every method may be called again, and for several nodes at once.
+type Holders interface {
+	// StartHolders starts holders on a node. They run until they are released, also after a restart of the engine.
+	StartHolders(ctx context.Context, node string, h Hold) error
+	// ListHolders returns the services and restores that have a holder on a node.
+	ListHolders(ctx context.Context, node string) ([]state.Holder, error)
+	// ReleaseHolders removes the holders of services and restores from a node.
+	ReleaseHolders(ctx context.Context, node string, owners []state.Holder) error
+}
+
+// Hold says what a restore protects from a prune. No volume is created or changed for it.
+type Hold struct {
+	Restore string // the ID of the restore, recovery or move
+	// Containers are outside the swarm. Their volumes are held, and with Images their images too.
+	Containers []string
+	Images     bool
+	// AllTasks holds the volumes of the containers of all services.
+	AllTasks bool
+	Volumes  []string
+}

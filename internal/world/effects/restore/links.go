@@ -1,0 +1,43 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/host"
+)
+
+// checkLinks refuses to replace data behind a link that leads elsewhere than in the backup, unless the plan names that link.
+func (room *Room) checkLinks(ctx context.Context, h host.Machine, d ports.DataRestore, held state.BackupData, place reach.DataPlace) error {
+	isEnginesOwn := d.Kind == state.DataVolume && !place.Bound
+	if !d.Replace || isEnginesOwn || room.Reach.Isolated {
+		return nil
+	}
+	call, cancel := context.WithTimeout(ctx, reach.ForceTimeout)
+	defer cancel()
+	report := h.Paths(call, []string{place.Path})
+	if report.Paths[0].Kind == "" {
+		return fmt.Errorf("%s does not say where the path %s leads", d.Node, place.Path)
+	}
+	if len(report.Linked) == 0 {
+		return nil
+	}
+	now := report.Linked[0]
+	unplanned := lists.Filter(held.MovedLinks(now, d.Backup), func(l state.Link) bool { return !slices.Contains(d.MovedLinks, l) })
+	fillsNewHost := now.IsVacant() && held.Machine != state.MachineMark(d.Host.MachineID)
+	if len(unplanned) == 0 || fillsNewHost {
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.LinkMoved, Node: d.Node,
+		Summary: fmt.Sprintf("%s now leads to %s, which the plan does not show", place.Path, now.Real),
+		Detail:  words.Sentence(words.Capital(strings.Join(lists.Map(unplanned, held.LinkChange), "; "))) + " Nothing was replaced there.",
+		Remedy:  "Point the link back, and continue with requeen apply. Or give this run up, and plan the restore again: requeen abandon"}
+}

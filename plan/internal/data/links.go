@@ -1,0 +1,83 @@
+package data
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// MovedLinks are the links on the way to a source's place that lead elsewhere than in its backup.
+type MovedLinks struct {
+	Links []state.Link
+	// Target is a path that they lead to and that is not vacant, nil if a restore replaces nothing there.
+	Target *state.LinkedPath
+}
+
+// MovedLinksOf compares the links of a node with those of a backup's source.
+func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source, n *cluster.Node) (m MovedLinks) {
+	for _, path := range writtenPaths(held, place, n) {
+		now := n.Host.LinkedPath(path)
+		if now == nil {
+			continue
+		}
+		moved := held.MovedLinks(*now, holderOf(b, held).ID)
+		m.Links = lists.AppendNew(m.Links, moved...)
+		if len(moved) > 0 && !now.IsVacant() {
+			m.Target = cmp.Or(m.Target, now)
+		}
+	}
+	return m
+}
+
+// writtenPaths returns the paths whose links a restore follows. Where the place is missing, the restore makes the
+// backup's links and volume again, and these lead through the links that the host has.
+func writtenPaths(held state.BackupData, place *cluster.Source, n *cluster.Node) []string {
+	path := place.Path
+	if storage := n.Host.Storage; storage != nil && storage.Volume(place.Volume) != nil {
+		path = storage.Volume(place.Volume).Device
+	}
+	now := n.Host.LinkedPath(path)
+	if now != nil && !now.IsVacant() || now == nil && n.Content(place) == cluster.ContentData {
+		return []string{path}
+	}
+	paths := []string{path, held.RealPath()}
+	if path == "" { // only the volume's options name its device
+		paths = append(paths, lists.Map(held.Links(), func(l state.Link) string { return l.Path })...)
+	}
+	return paths
+}
+
+// Changes says how the links differ from the backup's, in a sentence.
+func (m MovedLinks) Changes(held state.BackupData) string {
+	return words.Sentence(words.Capital(strings.Join(lists.Map(m.Links, held.LinkChange), "; ")))
+}
+
+// allowLinks lets a step write through moved links. If they lead to data, that needs an approval of its own.
+func (p *Planner) allowLinks(step int, held state.BackupData, m MovedLinks, without string) {
+	s := &p.Plan.Steps[step-1]
+	s.DataRestore.MovedLinks = m.Links
+	if m.Target == nil {
+		return
+	}
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LinkMoved, Step: step, Node: s.Node, Remedy: without,
+		Text: fmt.Sprintf("%s So the restore of %s overwrites %s on %s, which may be other data.", m.Changes(held), held.ID(), m.Target.Real, s.Node)})
+}
+
+// linkWords says where the links on the way to a place lead, "" if there are none. A restore changes no link that exists.
+func (d Restored) linkWords(m MovedLinks) string {
+	now := d.Node.Host.LinkedPath(d.Place.Path)
+	switch {
+	case now != nil && len(m.Links) > 0:
+		return " (by a link to " + now.Real + ")"
+	case len(d.Held.Links()) > 0 && d.Place.Path != "":
+		return " (by a link to " + d.Held.RealPath() + ")"
+	}
+	return ""
+}

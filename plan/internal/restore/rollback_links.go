@@ -1,0 +1,55 @@
+package restore
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+)
+
+// keepRenewedFiles leaves those files out of a rollback that the applications only read, and whose links now lead to
+// other files. Something else maintains them, as certbot does its certificates. A file that -only names is restored.
+func (b *rollback) keepRenewedFiles() {
+	backup, users := b.from.Backup, b.heldUsers()
+	for _, held := range backup.Data {
+		isUnnamed := !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
+		if !held.File || !isUnnamed || !b.isOfApplications(held, users) {
+			continue
+		}
+		place, isPlaced := b.Cluster.PlaceOf(backup, held)
+		n := b.Cluster.Node(place.Node)
+		if !isPlaced || n == nil || !onlyRead(users, place.Path) {
+			continue
+		}
+		moved := data.MovedLinksOf(backup, held, place, n)
+		if moved.Target == nil || moved.Target.Kind != state.PathFile {
+			continue
+		}
+		b.In.Exclude = append(slices.Clone(b.In.Exclude), held.ID())
+		b.renewed = append(b.renewed, held.ID())
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: place.Node,
+			Text:   fmt.Sprintf("%s is not rolled back. %s", place.Path, moved.Changes(held)),
+			Remedy: "To overwrite the current file too, add: " + words.Argument("-only="+held.ID())})
+	}
+}
+
+// onlyRead reports whether the applications mount a path, and none of them can write to it.
+func onlyRead(users []*state.Application, path string) bool {
+	isMounted := false
+	for _, a := range users {
+		for _, m := range a.Mounts {
+			if dir := m.Directory(); dir == "" || !state.Within(path, dir) {
+				continue
+			}
+			if !m.ReadOnly {
+				return false
+			}
+			isMounted = true
+		}
+	}
+	return isMounted
+}
