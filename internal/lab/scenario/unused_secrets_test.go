@@ -35,14 +35,15 @@ func TestRecoveryAfterCleanUp(t *testing.T) {
 		psql := `docker exec $(docker ps -q --filter name=data_postgres.) /sql `
 		return s.on("m1", "timeout 120 sh -c "+singleQuoted("until "+psql+"'select 1' >/dev/null 2>&1; do sleep 0.5; done")+"; "+psql+singleQuoted(statement))
 	}
-	recoversWith := func(rows string) result {
+	recoversWith := func(rows string) (planned result) {
 		t.Helper()
 		s.replaceManager()
-		r := s.applies(0)
-		if have := query("select count(*) from orders"); have != rows || strings.Contains(r.both(), diag.OlderCopyUsed) {
-			t.Fatalf("the recovery has %s of %s rows:\n%s", have, rows, r.both())
+		planned = s.does("plan")
+		s.applies(0)
+		if have := query("select count(*) from orders"); have != rows || strings.Contains(planned.both(), diag.OlderCopyUsed) {
+			t.Fatalf("the recovery has %s of %s rows:\n%s", have, rows, planned.both())
 		}
-		return r
+		return planned
 	}
 	current, release := program, os.Getenv("RQ_LAB_RELEASE")
 	if release != "" {
