@@ -29,6 +29,8 @@ type DataChange struct {
 	Had         int64     `json:"had,omitempty"`         // the rows or bytes before a drop
 	Left        int64     `json:"left,omitempty"`        // the rows or bytes after a drop
 	SeenAt      time.Time `json:"seen_at,omitzero"`      // when a drop last occurred
+	// RepairedAt is the time of a backup that had the lost data again. The change is not reported from then on.
+	RepairedAt time.Time `json:"repaired_at,omitzero"`
 	// Twin is the nearly empty volume of the same name in another stack that has appeared in place of an abandoned one.
 	Twin string `json:"twin,omitempty"`
 }

@@ -84,7 +84,9 @@ func (s watchedServer) purgesAndTruncates() {
 	}
 	s.applies(0, strings.Fields(regexp.MustCompile(`-restore=\S+ -only=volume.data_postgres`).FindString(r.stdout))...)
 	s.answers("postgres", "/sql 'select count(*) from invoices'", "3500")
-	s.prints(s.run("status"), "It has been restored since")
+	if r := s.run("status", "-all"); strings.Contains(r.both(), "0 of 3500 rows") {
+		s.t.Errorf("status reports the repaired loss:\n%s", r.both())
+	}
 	s.night(0, 1, "data is protected again")
 }
 

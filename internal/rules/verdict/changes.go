@@ -42,7 +42,7 @@ func (r Report) NewChanges() (list []Flaw) {
 
 func (r Report) warnings(changes []state.DataChange) (list []Change) {
 	changes = lists.Filter(changes, func(c state.DataChange) bool {
-		return c.Before != "" && !slices.ContainsFunc(r.Applications, func(a Application) bool {
+		return !slices.ContainsFunc(r.Applications, func(a Application) bool {
 			return slices.Contains(a.LeftOut, c.Source) || a.isDeployed && c.Source == "application."+a.Name
 		})
 	})
@@ -91,7 +91,7 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 		case len(names) > 0:
 			remedy = "The loss is in " + words.Few(names, mostNamed) + ". " + remedy
 		}
-		change.Problem = state.Problem{Code: diag.DataChanged, Remedy: remedy + r.restoreCommand(c.Before, part),
+		change.Problem = state.Problem{Code: diag.DataChanged, Remedy: r.edited(remedy + r.restoreCommand(c.Before, part)),
 			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.", text, c.Before, c.RetainedUntil().Format(time.DateOnly))}
 		list = append(list, change)
 	}

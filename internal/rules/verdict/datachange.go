@@ -37,6 +37,7 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 			l.list = append(l.list, c)
 		}
 	}
+	markRepairs(l.list, earlier, earlier, l.newest)
 	for _, d := range copies { // the newest backup may be from while the service was removed
 		if good := l.copies[d.ID()]; d.IsRenewed && d.IsAccepted && len(good) > 0 && hasLastingData(good[0].BackupData) {
 			l.add(good[0], state.DataChange{Kind: state.SourceRenewed})
@@ -80,7 +81,8 @@ func (l *changeLog) add(before pastCopy, c state.DataChange) {
 		isOngoing := o.Kind == c.Kind && (c.Kind == state.RowsUncounted || c.Kind == state.FilesRewritten && l.now.Sub(o.At) < comparedSpan)
 		isCovered := (o.Part == c.Part || c.Part == "") && (o.At.After(before.backup.TakenAt) || o.SeenAt.After(before.backup.TakenAt))
 		hasReturned := o.Kind == state.SourceAbandoned && c.Kind == state.SourceRenewed
-		return o.Source == c.Source && !hasReturned && (isOngoing || isCovered)
+		isEarlierLoss := !o.RepairedAt.IsZero() && !o.RepairedAt.After(before.backup.TakenAt)
+		return o.Source == c.Source && !hasReturned && !isEarlierLoss && (isOngoing || isCovered)
 	})
 	if c.Kind != "" && !isKnown {
 		l.list = append(l.list, c)
@@ -90,8 +92,9 @@ func (l *changeLog) add(before pastCopy, c state.DataChange) {
 // recurs reports whether an earlier drop of the same part was about as large and has left about as much, and notes the time in that drop.
 func (l *changeLog) recurs(source, part string, had, left, margin int64) bool {
 	earlier := lists.Pointer(l.list, func(o *state.DataChange) bool {
+		wasRestored := !o.RepairedAt.IsZero() && o.RepairedAt.Equal(l.acceptedAt[source]) // so it was an accident
 		isAlike := had <= o.Had*10 && left*2 >= o.Left && left <= o.Left*4+margin
-		return o.Source == source && o.Part == part && isAlike
+		return o.Source == source && o.Part == part && isAlike && !wasRestored
 	})
 	if earlier != nil {
 		earlier.SeenAt = l.now

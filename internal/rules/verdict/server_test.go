@@ -256,6 +256,7 @@ func (s *server) backUpIn(block string, quick ...string) bool {
 	b.Data = verdict.MarkSuspect(b.Data, block, earlier, func(id string) bool { return slices.Contains(s.accepted, id) })
 	b.Changes = verdict.DataChanges(b.Data, block, earlier, s.now)
 	verdict.NoteApplications(&b, s.observe().Swarm.Applications, true, earlier)
+	verdict.MarkRepairs(&b, b.Data, earlier)
 	b.Omitted = &state.BackupOmissions{NotChecked: p.NotChecked}
 	s.homes, s.givenUp = cluster.Join(s.cfg, s.observe()).Homes().Record(), nil
 	s.backups, s.accepted = append([]state.Backup{b}, s.backups...), nil

@@ -200,7 +200,8 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	hasDirectoryAgain := d.IsOtherDirectory && s.live != nil && j.Cluster.Usable() && j.Cluster.DirectoryFault(s.live) == ""
 	isAccepted := hasDirectoryAgain && j.Cluster.IsNewlyAccepted(s.live)
 	isRestored := len(j.Cluster.Node(d.Node).RestoresSince(d.ID(), d.TakenAt)) > 0
-	for loss := d; loss.IsSuspect() && !isAccepted; {
+	isRepaired := d.IsSuspect() && j.hasGoodCopySince(s.newest, s.id)
+	for loss := d; loss.IsSuspect() && !isAccepted && !isRepaired; {
 		before := j.copyIn(cmp.Or(loss.LostSince, cmp.Or(s.good, &state.Backup{ID: "latest"}).ID), s.id)
 		f := Flaw{Kind: Suspect, Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(loss, name).IsSuspect() }),
 			Code: diag.DataShrunk, Sources: []string{s.id}, cause: s.id + " " + loss.SuspectWords(), remedy: j.suspectRemedy(n, loss, before.backup.ID)}

@@ -34,7 +34,6 @@ func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 // restoredCopies returns the backups outside a block's own history, reduced to their first copies after a restore.
 // The block's next backup is compared with these copies.
 func restoredCopies(block string, earlier []state.Backup) (list []state.Backup) {
-	isFirstAfterRestore := func(d state.BackupData) bool { return !d.TakenAt.IsZero() && d.AcceptedAt.Equal(d.TakenAt) }
 	for _, b := range earlier {
 		if isOutside := b.Kind == state.KindQuick || b.Backup != block; !isOutside || b.Problem != nil {
 			continue
@@ -44,4 +43,8 @@ func restoredCopies(block string, earlier []state.Backup) (list []state.Backup) 
 		}
 	}
 	return list
+}
+
+func isFirstAfterRestore(d state.BackupData) bool {
+	return !d.TakenAt.IsZero() && d.AcceptedAt.Equal(d.TakenAt)
 }

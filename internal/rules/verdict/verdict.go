@@ -83,6 +83,7 @@ type Report struct {
 	newest  map[string]time.Time          // of each block's newest good backup
 	changes map[string][]state.DataChange // in that backup
 	backupsByID
+	editRemedy func(string) string // see WithRemedies; may be nil
 }
 
 // Judge returns the verdict.
@@ -196,7 +197,7 @@ func (j *judge) report() (r Report) {
 	r.unread, r.newest = map[string]bool{}, map[string]time.Time{}
 	for _, n := range j.Needs {
 		if r.unread[n.Block.Name] = n.Repo == nil; n.Newest != nil {
-			r.newest[n.Block.Name], r.changes[n.Block.Name] = n.Newest.TakenAt, j.currentChanges(n)
+			r.newest[n.Block.Name], r.changes[n.Block.Name] = n.Newest.TakenAt, j.openChanges(n)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {

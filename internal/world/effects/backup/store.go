@@ -108,6 +108,7 @@ func (room *Room) Store(ctx context.Context, req ports.StoreRequest, progress fu
 		earlier = lists.Filter(earlier, func(b state.Backup) bool { return !slices.Contains(manifest.Misdated, b.ID) })
 		manifest.Changes = verdict.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
 		verdict.NoteApplications(&manifest, req.Services, slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Found }), earlier)
+		verdict.MarkRepairs(&manifest, copies, earlier)
 	}
 	if err := room.Drills.Drilled(ctx, drill.DrillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err

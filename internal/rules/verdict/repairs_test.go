@@ -33,13 +33,13 @@ func TestWhenACopyHasItsLostDataAgain(t *testing.T) {
 		{shrinking, "MIB=95", true},
 		{shrinking, "MIB=55", false},
 	} {
-		if got := hasDataAgain(c.change, &before, new(describedCopy(c.copy))); got != c.want {
+		if got := (dataLoss{c.change, pastCopy{BackupData: &before}}).isBackIn(new(describedCopy(c.copy))); got != c.want {
 			t.Errorf("%s, and then %s: the data are back is %t, want %t", c.change.Kind, c.copy, got, c.want)
 		}
 	}
 	fewFiles := describedCopy("MIB=95")
 	fewFiles.Lasting.Files = 9
-	if hasDataAgain(shrinking, &before, &fewFiles) {
+	if (dataLoss{shrinking, pastCopy{BackupData: &before}}).isBackIn(&fewFiles) {
 		t.Error("a copy with most bytes but few files counts as whole")
 	}
 }

@@ -1,0 +1,22 @@
+package verdict
+
+import "slices"
+
+// WithRemedies returns the report with every remedy passed through edit, also those of its changes.
+func (r Report) WithRemedies(edit func(string) string) Report {
+	r.Applications, r.Flaws, r.editRemedy = slices.Clone(r.Applications), slices.Clone(r.Flaws), edit
+	for i, a := range r.Applications {
+		r.Applications[i].Remedy = edit(a.Remedy)
+	}
+	for i, f := range r.Flaws {
+		r.Flaws[i].remedy = edit(f.remedy)
+	}
+	return r
+}
+
+func (r Report) edited(remedy string) string {
+	if r.editRemedy == nil {
+		return remedy
+	}
+	return r.editRemedy(remedy)
+}
