@@ -64,7 +64,9 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 	if ids[1] == live && slices.ContainsFunc(list, func(o specdiff.Object) bool {
 		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(operation.DataKinds, o.Kind))
 	}) {
-		fmt.Fprintf(s.Out, "To restore what is missing: requeen plan -restore=%s -only=missing%s\n", ids[0], operation.AsOfFlag(s.AsOf))
+		screen := terminal.ScreenOf(s.Out)
+		screen.CheckAdvice = s.RestoreChecker(ctx)
+		screen.Offer("To restore what is missing: requeen plan -restore=" + ids[0] + " -only=missing" + operation.AsOfFlag(s.AsOf))
 	}
 	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return d.Kind == state.DataVolume || d.Kind == state.DataDirectory }) {
 		_, _ = fmt.Fprintln(s.Err, "Files are not compared. To compare them between two backups, add: -in VOLUME")

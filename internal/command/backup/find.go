@@ -68,7 +68,9 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	if len(f.skipped) > 0 {
 		_, _ = fmt.Fprintf(s.Err, "Not searched, since they are stored as streams: %s. To search one, add: -in %s\n", words.Few(f.skipped, 5), words.Argument(f.skipped[0]))
 	}
-	s.Screen(s.Out).FoundFiles(f.sorted(), opts.All, view.Typed(s.Chdir, "apply"+operation.AsOfFlag(s.AsOf)))
+	screen := s.Screen(s.Out)
+	screen.CheckAdvice = s.RestoreChecker(ctx)
+	screen.FoundFiles(f.sorted(), opts.All, view.Typed(s.Chdir, "apply"+operation.AsOfFlag(s.AsOf)))
 	return f.result(len(backups))
 }
 

@@ -58,7 +58,7 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 			Remedy: words.DidYouMean(opts.Text, lists.Set(search.others), "to see the tables: requeen backup show latest -all")})
 	}
 	screen, shown := s.Screen(s.Out), search.sorted()
-	screen.All = opts.All
+	screen.All, screen.CheckAdvice = opts.All, s.RestoreChecker(ctx)
 	if len(shown) == 0 {
 		_, _ = fmt.Fprintln(s.Out, "No count shows that a table lacks most of its rows. To see the counts of one: requeen backup rows TABLE")
 	}
@@ -66,12 +66,12 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 		screen.TableHistory(h)
 	}
 	for i, h := range shown {
-		before, _, _ := h.Loss()
+		before, _, isBack := h.Loss()
 		hasSameCommand := func(o *view.TableHistory) bool {
-			other, _, _ := o.Loss()
-			return o.Source == h.Source && other != nil && other.Last == before.Last
+			other, _, isOtherBack := o.Loss()
+			return o.Source == h.Source && other != nil && !isOtherBack && other.Last == before.Last
 		}
-		if before != nil && !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
+		if before != nil && !isBack && !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
 			screen.RestoreBeforeLoss(h, lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last }).Backup, s.Chdir, operation.AsOfFlag(s.AsOf))
 		}
 	}

@@ -40,6 +40,7 @@ type session interface {
 	OpenToRead(ctx context.Context, only string) (catalog.Catalog, error)
 	PlanRestoreOf(ctx context.Context, repository, id string) (onto, why string, err error)
 	ResolveAsOf(repositories []schema.Repository) error
+	RestoreChecker(ctx context.Context) func(message string) string
 	Restores(now time.Time) (ids []string)
 	Side(cfg *schema.Config) *operation.Session
 	SuggestAsOf(name, at string)

@@ -39,7 +39,7 @@ func (s *Session) compare(ctx context.Context, world *effects.World, list []docu
 		}
 		tasks, faults = append(tasks, c.tasks...), append(faults, c.faults...)
 	}
-	return tasks, faults
+	return s.checkedTasks(tasks), faults
 }
 
 func (c *comparison) report(cause, instruction string, commands ...string) {

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/report/advice"
 	"github.com/requeen/requeen/internal/report/loss"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
@@ -351,6 +352,9 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 	}
 	if err == nil {
 		s.addRequest(p, w, st)
+	}
+	if err == nil && p.Opens == nil { // else it is planned again
+		advice.CheckPlan(in, p)
 	}
 	if isReviewed := !w.holdsLock && s.only == "" && !w.first && !s.isSide; err == nil && isReviewed {
 		p.IfLost = loss.Changes(in, nodeHere(s.cfg, st), p)

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/report/advice"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/rules/verdict"
@@ -71,7 +72,12 @@ func (o Outcome) Verdict() Judgement {
 	}
 	o.addMarks(&st)
 	c, now := cluster.Join(o.Config, &st), o.At.UTC()
-	return Judgement{verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(now, nil), Now: now, Unread: unread}), c}
+	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(now, nil), Now: now, Unread: unread})
+	newChecker := advice.ForNow
+	if o.Inventoried == nil {
+		newChecker = advice.ForLater
+	}
+	return Judgement{report.WithRemedies(newChecker(plan.Input{Config: o.Config, State: &st, Now: now}).Text), c}
 }
 
 // addBackup lists a backup in the first of its block's repositories that could be read.

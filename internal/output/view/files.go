@@ -51,7 +51,8 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 		}
 		s.table("  ", nil, rows)
 	}
-	s.printf("\n%s\n", putBack(shown[len(shown)-1], apply))
+	s.printf("\n")
+	s.Offer(putBack(shown[len(shown)-1], apply))
 }
 
 // putBack returns what to type to put a version back. The command has the last line to itself.

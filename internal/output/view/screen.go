@@ -33,6 +33,8 @@ type Screen struct {
 	Next string
 	// Interrupted are the runs that come before the plan that is shown.
 	Interrupted []InterruptedRun
+	// CheckAdvice returns a message without the restores that the planner refuses. It may be nil.
+	CheckAdvice func(message string) string
 
 	isUnwrapped bool
 }
@@ -74,6 +76,17 @@ func (s Screen) printf(format string, args ...any) {
 
 // painted is what paint writes around a text.
 var painted = regexp.MustCompile(`\x1b\[(0|1|2|31|32|33|36)m`)
+
+// Offer writes a message with a restore command, which is never wrapped. If the planner refuses that, it writes why.
+func (s Screen) Offer(message string) {
+	if s.CheckAdvice != nil {
+		if checked := s.CheckAdvice(message); checked != message {
+			s.Prose(checked)
+			return
+		}
+	}
+	s.printf("%s\n", message)
+}
 
 // columns is the width at which text wraps.
 func (s Screen) columns() int { return min(cmp.Or(s.Width, layout.MaxWidth), layout.MaxWidth) }

@@ -37,7 +37,11 @@ func drilledServer(t *testing.T, change func(*state.State)) *status.Report {
 // badDay has two emptied volumes, three finished restores and a run at work.
 func badDay(st *state.State) {
 	repository := &st.Repositories[0]
-	emptied := repository.Backups[0]
+	good := &repository.Backups[0]
+	for i, d := range good.Data[:2] {
+		good.Data[i].Object, good.Stored = d.Name, append(good.Stored, state.StoredObject{Name: d.Name})
+	}
+	emptied := *good
 	emptied.ID, emptied.TakenAt, emptied.Data = "20250310T020000Z-0a1b2c", st.ObservedAt.Add(-time.Hour), slices.Clone(emptied.Data)
 	for i := range emptied.Data[:2] {
 		d := &emptied.Data[i]

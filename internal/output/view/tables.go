@@ -109,5 +109,5 @@ func (s Screen) TableHistory(h *TableHistory) {
 // RestoreBeforeLoss writes the command that restores a table's source from a backup. dir is that of -chdir.
 func (s Screen) RestoreBeforeLoss(h *TableHistory, b state.Backup, dir, asOfFlag string) {
 	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+" lost its rows, without the writes since:"))
-	s.printf("%s\n", plain(Typed(dir, strings.Join(lists.Map(b.RestoreArguments(h.Source), words.Argument), " ")+asOfFlag)))
+	s.Offer(plain(Typed(dir, strings.Join(lists.Map(b.RestoreArguments(h.Source), words.Argument), " ")+asOfFlag)))
 }

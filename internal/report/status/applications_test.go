@@ -34,6 +34,7 @@ func newest(in *status.Input) *state.Backup { return &in.State.Repositories[0].B
 func backUp(in *status.Input) {
 	newest(in).Data = []state.BackupData{{Kind: state.DataVolume, Name: "db", Node: "w1", Found: true, Files: 9, Bytes: 700 << 20},
 		{Kind: state.DataImage, Name: "db:1", Node: "w1", Found: true, Files: 9, Image: &state.BackupImage{Reference: "db:1", ID: "sha256:aa"}}}
+	newest(in).Data[0].Object, newest(in).Stored = "db.tar", []state.StoredObject{{Name: "db.tar"}}
 }
 
 func unchecked(node string) func(*status.Input) {

@@ -48,6 +48,9 @@ func TestSourcesThatShrinkTogetherGoBackTogether(t *testing.T) {
 	r := judged(t, "fresh", func(in *status.Input) {
 		b := &in.State.Repositories[0].Backups[0]
 		for _, source := range []string{"volume.etcd-1", "volume.etcd-2", "volume.etcd-3"} {
+			name := strings.TrimPrefix(source, "volume.")
+			b.Data = append(b.Data, state.BackupData{Kind: state.DataVolume, Name: name, Node: "w1", Found: true, Object: name})
+			b.Stored = append(b.Stored, state.StoredObject{Name: name})
 			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceShrunk, Source: source, Application: "etcd", Text: state.ShrunkWords(16<<20, 32<<10), Before: b.ID, At: in.Now})
 		}
 	})

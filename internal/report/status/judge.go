@@ -61,6 +61,7 @@ func Judge(in Input) (*Report, error) {
 	j.restores()
 	j.runs()
 	j.settle()
+	j.checkAdvice()
 	return j.r, nil
 }
 

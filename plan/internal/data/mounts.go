@@ -161,7 +161,7 @@ func (p *Places) UnmountedShares(b *state.Backup, wanted func(id string) bool, h
 	if len(refusals) == 0 {
 		return nil
 	}
-	return refusedData(b, refusals)
+	return p.refusedData(b, refusals)
 }
 
 func (p *Places) sharersAmong(held state.BackupData, hosts []*cluster.Node) []*cluster.Node {

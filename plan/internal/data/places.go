@@ -101,7 +101,7 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 	slices.SortStableFunc(list, func(a, b Restored) int { return a.depthIn(all) - b.depthIn(all) })
 	refusals = append(refusals, p.walRefusals(c.Backup, list, wanted)...)
 	if refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list)); len(refusals) > 0 {
-		return nil, refusedData(c.Backup, refusals)
+		return nil, p.refusedData(c.Backup, refusals)
 	}
 	selectable := p.Selectable(c.Backup)
 	absent := slices.DeleteFunc(slices.Clone(p.In.Only), func(part string) bool {
@@ -183,7 +183,7 @@ func (p *Places) exclusionRefusals(b *state.Backup, list []Restored) (refusals [
 }
 
 // refusedData returns one refusal with all its causes, and one flag that leaves all of them out.
-func refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
+func (p *Places) refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 	var ids, reasons, remedies []string
 	node := list[0].node
 	for _, r := range list {
@@ -195,9 +195,13 @@ func refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 			node = ""
 		}
 	}
-	without := words.Plural(len(list), "it (its", "them (their")
+	isOther := func(part string) bool { return !slices.Contains(ids, part) }
+	if leavesSomething := len(p.In.Only) == 0 || slices.ContainsFunc(p.In.Only, isOther); leavesSomething {
+		without := words.Plural(len(list), "it (its", "them (their")
+		remedies = append(remedies, "To go on without "+without+" services then keep the current data, or start with none):"+selection.Flags("exclude", ids))
+	}
 	return &cluster.Unmet{Code: list[0].code, About: cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID}, Node: node, Reason: strings.Join(reasons, " "),
-		Remedy: strings.Join(remedies, " ") + " To go on without " + without + " services then keep the current data, or start with none):" + selection.Flags("exclude", ids)}
+		Remedy: strings.Join(remedies, " ")}
 }
 
 // restorableData is where one volume or directory goes beside the others, or why it can't.

@@ -46,6 +46,9 @@ func (p *Planner) restoreDataAsked() {
 	}
 	through := p.Cluster.Through()
 	if !p.Cluster.Usable() || through == nil {
+		if u := p.places.Undeclared(c.Backup); u != nil {
+			p.Unmet(*u)
+		}
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so the services that use the data can't be stopped.",
 			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: requeen plan -restore=" + c.Backup.ID})
 		return

@@ -1,0 +1,107 @@
+package advice
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// request is what a restore command asks the planner for.
+type request struct {
+	backup, onto         string
+	only, exclude, files []string
+}
+
+// command is a restore command within a message.
+type command struct {
+	request
+	start, end int
+	// isConditional reports that its sentence asks for something else first, so the planner can't judge it yet.
+	isConditional bool
+}
+
+const flagPattern = `(?:-|'-[^']*')(?:'[^']*'|\\'|[^\s'])*`
+
+var (
+	flags        = regexp.MustCompile(flagPattern)
+	commands     = regexp.MustCompile(`(?:\$ )?requeen(?: ` + flagPattern + `)? (?:plan|apply)(?: ` + flagPattern + `)+`)
+	sentenceEnd  = regexp.MustCompile(`[.?] |[^:]\n`)
+	precondition = regexp.MustCompile(`(?i)\b(?:then|once|afterwards)\b|&& $`)
+	unquoted     = strings.NewReplacer(`'\''`, "'", "'", "")
+)
+
+// findCommands returns the restore commands of a message that can be typed as they are.
+func findCommands(text string) (list []command) {
+	if !strings.Contains(text, "-restore=") {
+		return nil
+	}
+	for _, at := range commands.FindAllStringIndex(text, -1) {
+		typed := strings.TrimRight(text[at[0]:at[1]], ".,;:)")
+		r, isComplete := parseRequest(typed)
+		if isComplete {
+			sentence := text[sentenceStart(text, at[0]):at[0]]
+			list = append(list, command{r, at[0], at[0] + len(typed), precondition.MatchString(sentence)})
+		}
+	}
+	return list
+}
+
+// sentenceStart returns the offset of the sentence that contains an offset.
+func sentenceStart(text string, offset int) int {
+	ends := sentenceEnd.FindAllStringIndex(text[:offset], -1)
+	if len(ends) == 0 {
+		return 0
+	}
+	return ends[len(ends)-1][1]
+}
+
+// parseRequest reads a command's flags. isComplete is false without -restore, with a placeholder, and with -as-of,
+// which reads other repositories than the observed ones.
+func parseRequest(typed string) (r request, isComplete bool) {
+	for _, flag := range flags.FindAllString(typed, -1) {
+		switch name, value, _ := strings.Cut(unquoted.Replace(flag), "="); name {
+		case "-restore":
+			r.backup = value
+		case "-onto":
+			r.onto = value
+		case "-only":
+			r.only = append(r.only, strings.Split(value, ",")...)
+		case "-exclude":
+			r.exclude = append(r.exclude, strings.Split(value, ",")...)
+		case "-files":
+			r.files = append(r.files, value)
+		case "-as-of":
+			return r, false
+		}
+	}
+	return r, r.backup != "" && r.backup != "ID" && r.onto != "NODE"
+}
+
+func (r request) restoresSwarm() bool {
+	return (len(r.only) == 0 || slices.Contains(r.only, plan.PartSwarm)) && !slices.Contains(r.exclude, plan.PartSwarm)
+}
+
+// impossible returns the sentence that takes the place of a refused command.
+func (r request) impossible() string {
+	subject, backup := words.Some(r.only), "backup "+r.backup
+	switch {
+	case r.restoresSwarm():
+		subject = "the swarm"
+	case len(r.only) == 0 || slices.Contains(r.only, plan.PartMissing):
+		subject = "the missing parts"
+	}
+	if r.backup == "latest" {
+		backup = "the latest backup"
+	}
+	return subject + " can't be restored from " + backup + " now."
+}
+
+// withoutRestores removes the sentences that have a restore command.
+func withoutRestores(text string) string {
+	sentences := lists.Filter(strings.SplitAfter(text, ". "), func(s string) bool { return !strings.Contains(s, "-restore=") })
+	return strings.TrimSpace(strings.Join(sentences, ""))
+}

@@ -1,0 +1,46 @@
+package advice
+
+import (
+	"reflect"
+	"testing"
+)
+
+func TestFindCommands(t *testing.T) {
+	type found struct {
+		typed string
+		request
+		isConditional bool
+	}
+	volume := request{backup: "B", only: []string{"volume.a"}}
+	for text, want := range map[string][]found{
+		"If data are lost: requeen apply -restore=B -only=volume.a. If not: requeen apply -backup": {
+			{"requeen apply -restore=B -only=volume.a", volume, false}},
+		"Mount it, then: requeen plan -restore=B -only=volume.a": {{"requeen plan -restore=B -only=volume.a", volume, true}},
+		"Then wait. To restore it:\n$ requeen -chdir='my dir' apply -restore=B -only=volume.a\n": {
+			{"$ requeen -chdir='my dir' apply -restore=B -only=volume.a", volume, false}},
+		`(requeen apply -restore=B '-only=volume.a,directory./x y' -files='it'\''s')`: {
+			{`requeen apply -restore=B '-only=volume.a,directory./x y' -files='it'\''s'`,
+				request{backup: "B", only: []string{"volume.a", "directory./x y"}, files: []string{"it's"}}, false}},
+		"Name one: requeen plan -restore=ID -only=volume.a":       nil,
+		"Go back: requeen apply -as-of=yesterday -restore=latest": nil,
+	} {
+		var got []found
+		for _, c := range findCommands(text) {
+			got = append(got, found{text[c.start:c.end], c.request, c.isConditional})
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%q:\n got %+v\nwant %+v", text, got, want)
+		}
+	}
+}
+
+func TestWithoutRestores(t *testing.T) {
+	for text, want := range map[string]string{
+		"Bring it back: requeen plan. Or restore it: requeen plan -restore=B":           "Bring it back: requeen plan.",
+		"Name one: requeen plan -restore=A, or requeen plan -restore=B. Or declare it.": "Or declare it.",
+	} {
+		if got := withoutRestores(text); got != want {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+	}
+}

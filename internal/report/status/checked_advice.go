@@ -1,0 +1,20 @@
+package status
+
+import (
+	"github.com/requeen/requeen/internal/report/advice"
+	"github.com/requeen/requeen/plan"
+)
+
+// checkAdvice replaces the restores that the planner would refuse, in all messages of the report.
+func (j *judge) checkAdvice() {
+	c, r := advice.ForNow(plan.Input{Config: j.in.Config, State: j.in.State, Now: j.in.Now}), j.r
+	for i, f := range r.Findings {
+		r.Findings[i].Text, r.Findings[i].Remedy = c.Text(f.Text), c.Text(f.Remedy)
+	}
+	for i, t := range r.Troubles {
+		r.Troubles[i].Text, r.Troubles[i].Remedy = c.Text(t.Text), c.Text(t.Remedy)
+	}
+	for i, a := range r.Protection {
+		r.Protection[i].Remedy = c.Text(a.Remedy)
+	}
+}
