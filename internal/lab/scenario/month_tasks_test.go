@@ -96,6 +96,14 @@ func (b *labBackend) Write(task simulator.Task, files ...string) {
 	}
 }
 
+func (b *labBackend) Remove(task simulator.Task, files ...string) {
+	c, err := b.engineOf(task.Host).ContainerInspect(b.ctx, task.ID)
+	must(b.t, err)
+	for _, name := range files {
+		must(b.t, os.Remove(filepath.Join(b.mountOf(task.Host, c), name)))
+	}
+}
+
 func (b *labBackend) Files(host string) (files []string) {
 	for _, dir := range []string{"/var/lib/docker/volumes", "/srv"} {
 		for _, name := range b.filesBelow(b.rootOf(host) + dir) {

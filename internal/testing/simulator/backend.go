@@ -41,6 +41,7 @@ type Backend interface {
 
 	Tasks() []Task
 	Write(t Task, files ...string)
+	Remove(t Task, files ...string)
 	// Files lists the absolute paths of the applications' files on a host, including those that are set aside.
 	Files(host string) []string
 }

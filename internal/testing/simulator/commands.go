@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
@@ -26,7 +27,7 @@ const (
 
 // requeen runs a command, and checks that it has changed only what the approved plans name.
 func (r *Run) requeen(fault Fault, args ...string) Result {
-	tasks, copies := r.backend.Tasks(), r.copies()
+	tasks, copies, began := r.backend.Tasks(), r.copies(), time.Now()
 	r.last = r.backend.Requeen(Invocation{Args: args, StateDir: r.stateDir(), Fault: fault, BeforeStop: r.acknowledge})
 	r.log("$ requeen " + strings.Join(args, " "))
 	if !slices.Contains(args, "-json") {
@@ -49,6 +50,7 @@ func (r *Run) requeen(fault Fault, args ...string) Result {
 	r.checkLocksAreReleased(fault)
 	r.checkNoSurprise(tasks, copies)
 	r.checkDeletionAdvice()
+	r.checkPrintedRestores(args, began)
 	return r.last
 }
 
@@ -302,7 +304,7 @@ func (r *Run) noteBackup(command func() Result) {
 
 // backUp is what a schedule runs.
 func (r *Run) backUp() {
-	r.noteBackup(func() Result { return r.requeen(r.takeFault(), "backup", "run", backupName) })
+	r.noteBackup(func() Result { return r.requeen(r.takeFault(), "backup", "run", r.backupBlock()) })
 	r.expectNoAlarm(r.last, r.last.Stderr)
 	if _, verdict, _ := strings.Cut(r.last.Stdout, "\nApplications: "); r.last.Status != 0 {
 		r.noteReported(verdict)

@@ -51,6 +51,8 @@ type service struct {
 	discarded []string
 	// lastSeen are the writes that its last task had when it wrote.
 	lastSeen []string
+	// records is how many files were imported in bulk.
+	records int
 	// cause is the event after which a task first lacked writes.
 	cause string
 }

@@ -21,6 +21,7 @@ const (
 	UnsafeAdvice   Invariant = "unsafe-advice"
 	ClearedProblem Invariant = "cleared-problem"
 	LeftLock       Invariant = "left-lock"
+	StaleAdvice    Invariant = "stale-advice"
 	Unexpected     Invariant = "unexpected"
 )
 
@@ -76,6 +77,11 @@ type Run struct {
 	unfinished []*plan.Plan
 	// isPlanningAgain is set while an apply first finishes an interrupted run. The plan that it then prints is approved, too.
 	isPlanningAgain bool
+
+	// backupContents are the files of the services that a backup was to take, by its ID. Not all backups are known.
+	backupContents map[string]map[*service][]string
+	// plannedRestores identify the printed restores that the planner was asked about.
+	plannedRestores []string
 
 	// harms are the events since the last green check that may justify an alarm.
 	harms []string

@@ -74,6 +74,10 @@ func (d drawer) followUps() []string {
 		return []string{"deploy", "remove", "redeploy", "scale"}
 	case r.saved != nil && !slices.Contains(r.Script, "apply-saved"):
 		return []string{"apply-saved"}
+	case r.event == "lose-records":
+		return []string{"repair-by-hand", "restore-as-advised", "undeclare-volume", "rename"}
+	case r.event == "repair-by-hand" || r.event == "restore-as-advised":
+		return []string{"backup", "power-off", "reinstall", "wipe-managers", "status"}
 	case r.event == "declare":
 		return []string{"apply"}
 	case r.event == "restore":

@@ -7,13 +7,27 @@ import (
 
 	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/simulator"
 )
 
-// databaseFiles are the files of an empty database. Every other file is a row.
+// databaseFiles are the files of an empty database. Every other file is a row, or a table of its own.
 var databaseFiles = []string{"PG_VERSION", "global/pg_control", "pg_wal/000000010000000000000001"}
 
 func rowsIn(dir *inode) []string {
-	return slices.DeleteFunc(dir.fileNames(), func(name string) bool { return slices.Contains(databaseFiles, name) })
+	return slices.DeleteFunc(dir.fileNames(), func(name string) bool {
+		return slices.Contains(databaseFiles, name) || strings.HasPrefix(name, simulator.TablePrefix)
+	})
+}
+
+// countRows returns the output of the function count.
+func countRows(dir *inode) string {
+	text := fmt.Sprintf("rows %d 0 app.public.orders\n", len(rowsIn(dir)))
+	for _, name := range dir.fileNames() {
+		if rows, isTable := strings.CutPrefix(name, simulator.TablePrefix); isTable {
+			text += "rows " + rows + " 0 app.public.records\n"
+		}
+	}
+	return text + "end\n"
 }
 
 // startDatabase prepares the data directory of a server that starts. If another server runs on the same directory,
@@ -58,7 +72,7 @@ func (o *container) execute(args []string) (stdout, stderr string, status int) {
 	case calls("member"):
 		return "alone\n", "", 0
 	case calls("count"):
-		return fmt.Sprintf("rows %d 0 app.public.orders\nend\n", len(rowsIn(o.data()))), "", 0
+		return countRows(o.data()), "", 0
 	case calls("copy"):
 		copied := mustGet(unpack(o.data().pack("", nil)))
 		copied.write("backup_label", "START WAL LOCATION")

@@ -1,0 +1,70 @@
+package simulator
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+// editEvents change the configuration, so that it no longer describes the earlier backups.
+var editEvents = []event{
+	{usage: "rename backup|repository", weight: 1, isHarmful: true, isInstant: true, run: (*Run).renameBlock,
+		requires: func(r *Run, _ arguments) bool { return !strings.Contains(r.configuration(), "\n  schedule {") }},
+	{usage: "declare-volume SERVICE", weight: 1, isHarmful: true, isInstant: true, requires: canDeclareVolume, run: (*Run).declareVolume},
+	{usage: "undeclare-volume SERVICE", weight: 2, isHarmful: true, isInstant: true,
+		requires: func(r *Run, a arguments) bool { return volumeBlock(a.service).MatchString(r.configuration()) },
+		run: func(r *Run, a arguments) {
+			r.writeConfiguration(volumeBlock(a.service).ReplaceAllString(r.configuration(), ""))
+		}},
+	{usage: "exclude SERVICE", isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
+		block := fmt.Sprintf("  applications {\n    exclude = [%q]\n  }", a.service.source())
+		r.writeConfiguration(applicationsBlock.ReplaceAllString(r.configuration(), block))
+	}},
+	{usage: "remove-advised-backup", isHarmful: true, isInstant: true, run: (*Run).removeAdvisedBackup},
+}
+
+var (
+	applicationsBlock = regexp.MustCompile(`(?ms)^  applications \{(\}|.*?^  \})`)
+	backupHeader      = regexp.MustCompile(`(?m)^backup "(\w+)" .*\n`)
+	repositoryHeader  = regexp.MustCompile(`(?m)^repository "(\w+)"`)
+)
+
+// backupBlock returns the label that the backup block has now.
+func (r *Run) backupBlock() string { return backupHeader.FindStringSubmatch(r.configuration())[1] }
+
+// renameBlock gives a block another label, also where other blocks refer to it.
+func (r *Run) renameBlock(a arguments) {
+	label := r.backupBlock()
+	if a.words[0] == "repository" {
+		label = repositoryHeader.FindStringSubmatch(r.configuration())[1]
+	}
+	r.writeConfiguration(strings.ReplaceAll(r.configuration(), `"`+label+`"`, `"`+label+`2"`))
+}
+
+func volumeBlock(s *service) *regexp.Regexp {
+	return regexp.MustCompile(`(?ms)^  volume "` + s.volume() + `" \{.*?^  \}\n`)
+}
+
+// canDeclareVolume requires a service that is tied to its host, since the block names that host.
+func canDeclareVolume(r *Run, a arguments) bool {
+	isDeclared := volumeBlock(a.service).MatchString(r.configuration())
+	return hasVolume(r, a) && hasOwnData(r, a) && a.service.constraint != "" && r.backsUpData && !isDeclared
+}
+
+func (r *Run) declareVolume(a arguments) {
+	block := fmt.Sprintf("  volume %[1]q {\n    node   = %[2]q\n    volume = %[1]q\n  }\n", a.service.volume(), r.tasksOf(a.service)[0].Host)
+	r.writeConfiguration(backupHeader.ReplaceAllString(r.configuration(), "$0"+block))
+}
+
+// removeAdvisedBackup deletes the backups that status recommends restoring.
+func (r *Run) removeAdvisedBackup(arguments) {
+	r.status()
+	for _, f := range slices.Clone(r.notes) {
+		for _, id := range lists.Set(backupID.FindAllString(f.Remedy, -1)) {
+			r.requeen(Fault{}, "backup", "remove", "-auto-approve", "-force", id)
+		}
+	}
+}
