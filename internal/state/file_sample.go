@@ -94,3 +94,16 @@ func (s FileSample) Lacking(earlier FileSample) (count int) {
 	}
 	return count
 }
+
+// WithinRangeOf returns the entries that the sample of a later backup would have, if their files were still there.
+// New files push the last entries out of a full sample.
+func (s FileSample) WithinRangeOf(later FileSample) FileSample {
+	if later.Len() < sampleLength {
+		return s
+	}
+	end, found := s.search(later.at(later.Len() - 1))
+	if found {
+		end++
+	}
+	return s[:end*sampleEntryDigits]
+}

@@ -92,7 +92,10 @@ func (j *judge) unused(list []UnusedSource) {
 		return
 	}
 	names := lists.Map(list, func(s UnusedSource) string { return fmt.Sprintf("%s (%s)", s.Source, words.Size(s.Bytes)) })
-	id := list[0].BackupID
+	id, condition := list[0].BackupID, "If a stack or a volume was removed by mistake"
+	if len(j.cluster.PendingRestores()) > 0 {
+		condition += ", finish the interrupted restore with requeen apply, and then"
+	}
 	j.find(Note, "", "", fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, mostNamed)),
-		fmt.Sprintf("If a stack or a volume was removed by mistake: requeen plan -restore=%s -only=missing", id))
+		fmt.Sprintf("%s: requeen plan -restore=%s -only=missing", condition, id))
 }

@@ -91,11 +91,29 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 		case len(names) > 0:
 			remedy = "The loss is in " + words.Few(names, mostNamed) + ". " + remedy
 		}
-		change.Problem = state.Problem{Code: diag.DataChanged, Remedy: r.edited(remedy + r.restoreCommand(c.Before, part)),
+		change.Problem = state.Problem{Code: diag.DataChanged, Remedy: r.edited(remedy + r.restoreCommand(c.Before, part) + r.keepSharedFlags(c)),
 			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.", text, c.Before, c.RetainedUntil().Format(time.DateOnly))}
 		list = append(list, change)
 	}
 	return list
+}
+
+// keepSharedFlags returns the flags that keep the return of an application away from the volumes that others still use.
+func (r Report) keepSharedFlags(c state.DataChange) (flags string) {
+	if c.Kind != state.SourceAbandoned {
+		return ""
+	}
+	for _, d := range r.copyIn(c.Before, c.Source).backup.Data {
+		users := applicationsOf(&d)
+		isOtherUser := func(a Application) bool {
+			return a.isDeployed && a.Name != c.Application && slices.Contains(users, a.Name)
+		}
+		isWholeVolume := d.Kind == state.DataVolume && len(d.Owned) == 0
+		if isWholeVolume && slices.Contains(users, c.Application) && slices.ContainsFunc(r.Applications, isOtherUser) {
+			flags += " " + words.Argument("-exclude="+d.ID())
+		}
+	}
+	return flags
 }
 
 func isWholeShrunk(c state.DataChange) bool { return c.Kind == state.SourceShrunk && c.Part == "" }

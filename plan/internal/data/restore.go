@@ -168,7 +168,7 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 		isBeforeRecovery := !mayBeOfTrial && b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
 		wasRecovered := isBeforeRecovery && !held.IsSuspect() // a volume that the recovery left out has shrunk
 		hasGoodCopy := b.HoldsAny(id) && !b.Source(id).IsSuspect()
-		return hasGoodCopy && !wasRecovered && !b.Source(id).SamePlace(&held) && !p.continuesRestore(held, b)
+		return hasGoodCopy && !wasRecovered && !b.Source(id).SamePlace(&held) && !p.continuesRestore(from.Backup, held, b)
 	})
 	if held.Kind != schema.DataVolume || other == nil {
 		return
@@ -192,14 +192,17 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 }
 
 // continuesRestore reports whether a good copy was read on the successor of an earlier backup's host, after that
-// successor had got the data by a restore.
-func (p *Planner) continuesRestore(held state.BackupData, earlier *state.Backup) bool {
-	n := p.Cluster.Node(held.Node)
-	if n == nil || held.IsSuspect() || held.Machine != state.MachineMark(n.Host.MachineID) {
+// successor had got the data by a restore. If the successor is lost with its record of that restore, the manifests decide.
+func (p *Planner) continuesRestore(from *state.Backup, held state.BackupData, earlier *state.Backup) bool {
+	n := p.Cluster.Successor(held.Node, held.NodeID)
+	if n == nil || held.IsSuspect() {
 		return false
 	}
 	former := earlier.Source(held.ID())
 	isSuccessor := p.Cluster.Successor(former.Node, former.NodeID) == n
+	if held.Machine != state.MachineMark(n.Host.MachineID) {
+		return isSuccessor && earlier.Epoch == from.Epoch && earlier.TakenAt.Before(from.TakenAt) && hasDataOf(&held, former)
+	}
 	return isSuccessor && slices.ContainsFunc(n.RestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
 		return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
 	})

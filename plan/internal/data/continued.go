@@ -1,0 +1,21 @@
+package data
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// hasDataOf reports whether the manifests show that a copy continues an earlier one: it has the same databases, or
+// else four fifths of the sampled files.
+func hasDataOf(later, earlier *state.BackupData) bool {
+	if len(earlier.Instances) > 0 {
+		isGone := func(i state.Instance) bool { return !slices.Contains(later.Instances, i) }
+		return !slices.ContainsFunc(earlier.Instances, isGone)
+	}
+	if later.Lasting == nil || earlier.Lasting == nil {
+		return false
+	}
+	compared := earlier.Lasting.Sample.WithinRangeOf(later.Lasting.Sample)
+	return compared.Len() > 0 && later.Lasting.Sample.Lacking(compared)*5 <= compared.Len()
+}
