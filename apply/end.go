@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/outcome"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -48,7 +49,8 @@ func (r *runner) failedSources() error {
 	for _, b := range r.Result.Backups {
 		mayBeMissing := func(l LeftOut) bool {
 			d := b.Source(l.Source)
-			return d == nil || !d.Found || d.Durability.IsDisposable() && d.NoRoomIn == ""
+			return d == nil ||
+				!outcome.Source{IsFound: d.Found, IsDisposable: d.Durability.IsDisposable(), LacksSpace: d.NoRoomIn != ""}.FailsRun()
 		}
 		for _, text := range sayLeftOut(b.ID, slices.DeleteFunc(slices.Clone(r.Result.LeftOut[b.ID]), mayBeMissing)) {
 			texts = append(texts, text+".")

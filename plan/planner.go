@@ -109,6 +109,7 @@ func (p *planner) describe() {
 	p.hazards()
 	p.recovery.OtherSwarmHazard()
 	p.findAway()
+	p.findBackupGaps()
 	p.findTroubles()
 	p.backups.Protection.ProtectionChanges()
 	p.Plan.Summary = p.partly(p.summary(p.Wanted())) + p.finder.TimeMeaning() + p.backups.Protection.ProtectionSummary()

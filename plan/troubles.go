@@ -19,16 +19,37 @@ func (p *planner) findTroubles() {
 	}
 	for _, f := range health.Worst(lists.Filter(p.Findings(), document.IsTrouble)) {
 		t := document.TroubleOf(f)
+		t.HasCrashed = f.Node == "" && p.hasBrokenRelease(f)
 		if t.Fails && p.mayEnd(f) {
 			t.Fails, t.Remedy, t.GiveUp, t.IfDisposable = false, "", "", ""
 		}
 		p.Plan.Troubles = append(p.Plan.Troubles, t)
 	}
+	if p.World != nil && (p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, Step.BringsObjects)) {
+		p.Plan.Applications = p.World.Ending(p.Plan, p.restores.DefinitionIn)
+	}
+}
+
+func (p *planner) hasBrokenRelease(f health.Finding) bool {
+	a := p.Cluster.Application(f.Name)
+	followsCrash := func(t state.PlannedTask) bool { return t.Crashes > 0 }
+	return a != nil && (f.HasCrashed || a.Update != "" || slices.ContainsFunc(a.Tasks, followsCrash))
 }
 
 // mayEnd reports whether the plan is to end a trouble: it starts the service or container anew, or gives its data up.
 func (p *planner) mayEnd(f health.Finding) bool {
+	if f.State == health.Differs && f.Debt != nil && p.restoresAllOf(f.Debt.AllFaults()) {
+		return true
+	}
 	if f.State == health.WithoutData {
+		isStopped := func(o Forecast) bool { return o.Name == f.Name && o.Outcome == document.Waits && len(o.After) == 0 }
+		if f.DirectoryFault == "" && slices.ContainsFunc(p.Plan.Applications, isStopped) {
+			return true
+		}
+		isRestarted := func(o Forecast) bool { return o.Name == f.Name && o.Outcome == document.Restarts }
+		if f.DirectoryFault == state.DirectoryMountedLate && slices.ContainsFunc(p.Plan.Applications, isRestarted) {
+			return true
+		}
 		restoresDirectory := func(s Step) bool {
 			return s.RestoresData() && slices.Contains(f.Data, s.DataRestore.Kind+"."+s.DataRestore.Name)
 		}
@@ -45,6 +66,17 @@ func (p *planner) mayEnd(f health.Finding) bool {
 	}
 	isChanged := func(o Forecast) bool { return o.Name == f.Name && !o.Outcome.IsTrouble() }
 	return p.Plan.Move.IsCutOver() && f.State == health.Stopped || slices.ContainsFunc(p.Plan.Steps, isStarted) || slices.ContainsFunc(p.Plan.Applications, isChanged)
+}
+
+// restoresAllOf reports whether the plan restores a source of each fault, which ends that fault.
+func (p *planner) restoresAllOf(faults []state.Fault) bool {
+	restoresSource := func(fault state.Fault) bool {
+		return slices.ContainsFunc(p.Plan.Steps, func(s Step) bool {
+			isRestore := s.Kind.Effect() == document.DataArrive && s.Kind != document.RestoreFiles
+			return isRestore && slices.Contains(fault.Sources, s.DataRestore.Kind+"."+s.DataRestore.Name)
+		})
+	}
+	return lists.Count(faults, restoresSource) == len(faults)
 }
 
 // findGivenUp adds the data that the flags leave out of a recovery to those without which services

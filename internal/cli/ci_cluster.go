@@ -112,8 +112,9 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 		for _, accepted := range a.Acceptances() { // so a further loss during the review is not approved
 			effects.Losses = append(effects.Losses, "accepts that "+accepted.Clause)
 		}
-		page.IsApprovedByReview, page.HowToApply = true, ci.HowToApply(request, effects, c.mergeApproves)
-		planned = &ci.Plan{Effects: effects, Markdown: page.Markdown(), HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt}
+		expected := p.ExpectedResult()
+		page.IsApprovedByReview, page.HowToApply = true, ci.HowToApply(request, effects, expected, c.mergeApproves)
+		planned = &ci.Plan{Effects: effects, Outcome: expected, Markdown: page.Markdown(), HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt}
 		planned.Inputs = inputFiles(a.Config())
 		if until := p.BegunUntil(); !until.IsZero() {
 			planned.Lifetime = until.Sub(p.PlannedAt)

@@ -24,7 +24,7 @@ var walls = map[string]string{
 	"rules":       "state /schema application cluster /plan/document /plan/keeping repository/recipients",
 	"/plan":       "state /schema application cluster rules repository/recipients",
 	"report":      "state /schema application cluster rules /plan",
-	"/apply":      "state application/database cluster rules/health rules/placement /plan",
+	"/apply":      "state application/database cluster rules/health rules/outcome rules/placement /plan",
 	"repository":  "state world/helper world/host/ssh",
 	"world":       "state /schema application cluster rules repository /apply/ports",
 	"output":      "state /schema rules report /plan /apply/ports",

@@ -14,15 +14,13 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// notJoined names a declared node that was looked at and has no entry in the
-// swarm's list: it never joined, it left, or its entry was removed. So is one that can't
-// be looked at, where none of the list's entries can be its own. A node that may be in the
-// list under an ID that could not be read is not named.
+// notJoined names a declared node that has no entry in the swarm's list: it never joined, it left, or its entry was
+// removed. A node that may be in the list under an ID that could not be read is not named.
 func (c *Cluster) notJoined(n *Node) []Unmet {
 	h := n.Host
 	switch {
 	case h.Looked != state.Present:
-		return c.outOfReach(n)
+		return c.uncheckedNode(n)
 	case n.NodeID() != "" && n.ClusterID() == c.Identity.ID:
 		return []Unmet{c.joinAnew(n, fmt.Sprintf("%s has the state of node %s, which the swarm no longer lists.", n.Declared.Name, n.NodeID()))}
 	case n.NodeID() != "":
@@ -33,20 +31,11 @@ func (c *Cluster) notJoined(n *Node) []Unmet {
 		return nil
 	case h.SwarmDir.Presence == state.Absent || h.SwarmDir.Bare():
 		return []Unmet{c.joinFirst(n)}
+	case h.SwarmDir.Problem != nil && len(c.unclaimed()) == 0, h.SwarmDir.Problem != nil && h.Engine.Swarmless():
+		reason := n.Declared.Name + " is not in the swarm, and its swarm directory can't be read: " + words.Sentence(h.SwarmDir.Problem.Text)
+		return []Unmet{c.notIn(n, reason, cmp.Or(h.SwarmDir.Problem.Remedy, diag.Remedy(diag.DiskUnread)))}
 	}
 	return nil
-}
-
-// outOfReach is a worker that can't be looked at and that the swarm does not list. Of a
-// manager the hazards tell. With remove_down_after a dead worker is to be out of the list.
-func (c *Cluster) outOfReach(n *Node) []Unmet {
-	if n.IsManager() || c.Declared.Cluster.RemoveDownAfter > 0 || !c.Usable() || n.Host.Problem == nil || len(c.unclaimed()) > 0 {
-		return nil
-	}
-	u := c.notIn(n, fmt.Sprintf("%s is not in the swarm, and its host can't be reached: %s", n.Declared.Name, words.Sentence(n.Host.Problem.Text)),
-		fmt.Sprintf("Make the host of %s reachable. The next plan then joins it. If it is gone for good, remove its node block.", n.Declared.Name))
-	u.Because = n.Cause(HostProblem)
-	return []Unmet{u}
 }
 
 // Fresh tells whether a host can join as it is. Over state nobody joins (safety rule 2).

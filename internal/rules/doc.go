@@ -1,6 +1,7 @@
 // Package rules has the pure decisions that the planner and the applier share.
 //
 //   - health is the one judge of services and containers, and knows what a run owes them.
+//   - outcome decides whether an apply succeeds, from a forecast or from an observation.
 //   - forecast says where each service and container runs after some steps, and with which data.
 //   - placement asks swarmkit whether a node can take a task.
 //   - verdict says whether an application is protected: lost rows and files, when a message is due, whose drill is next.

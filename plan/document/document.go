@@ -59,6 +59,8 @@ type Plan struct {
 	Unprotected []UnprotectedSource `json:"unprotected,omitempty"`
 	// NotChecked are the nodes of which it is not known what applications keep there.
 	NotChecked []string `json:"not_checked,omitempty"`
+	// BackupGaps are the data that the plan's backups should hold, and that no step can read. The apply fails for them.
+	BackupGaps []string `json:"backup_gaps,omitempty"`
 	// Services say of each service of a restored swarm whether it will be able to run, sorted by name.
 	Services []ServiceForecast `json:"services,omitempty"`
 	// Images say how restored services get the images that they ran.

@@ -57,6 +57,8 @@ type Forecast struct {
 	IsForced bool `json:"is_forced,omitempty"`
 	// OldCopies are, of a loss, the nodes of After that have an old copy of its data.
 	OldCopies []string `json:"old_copies,omitempty"`
+	// MayKeepData reports, of without_data, that the swarm may also choose nodes that have the data.
+	MayKeepData bool `json:"may_keep_data,omitempty"`
 	// Refused reports that the configuration would lead to this outcome, and that the plan has no step for it.
 	Refused bool `json:"refused,omitempty"`
 }

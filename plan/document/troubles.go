@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/rules/outcome"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -24,6 +25,8 @@ type Trouble struct {
 	IfDisposable string `json:"if_disposable,omitempty"`
 	// GiveUp is the command that gives it up on purpose, where it fails an apply.
 	GiveUp string `json:"give_up,omitempty"`
+	// HasCrashed reports that recent tasks have failed, or that an update has not completed.
+	HasCrashed bool `json:"has_crashed,omitempty"`
 	// Fails reports that an apply ends with status 1 for it. In a plan, it is absent if a step is to end the trouble.
 	Fails bool `json:"fails,omitempty"`
 }
@@ -53,23 +56,10 @@ func TroubleOf(f health.Finding) Trouble {
 
 // OpenGoals returns the unmet goals for which an apply fails whatever the applications do. Whether a service has its
 // data, and whether the state record is usable, is judged after the steps.
-func (p *Plan) OpenGoals() []cluster.Unmet {
-	return lists.Filter(p.Unmet, func(u cluster.Unmet) bool {
-		return u.Code != diag.DataLeftBehind && u.Code != diag.RecordUnusable && !u.IsFollowUp
-	})
-}
+func (p *Plan) OpenGoals() []cluster.Unmet { return outcome.OpenGoals(p.Unmet) }
 
 // WillFail reports whether an apply of the plan ends with status 1, even if all its steps succeed.
-func (p *Plan) WillFail() bool {
-	waitsInVain := slices.ContainsFunc(p.Steps, func(s Step) bool {
-		isAwaitedDown := func(f Forecast) bool {
-			return (f.Outcome == Waits || f.Outcome == NoNode) && len(f.After) == 0 && slices.Contains(s.Await.Services, f.Name)
-		}
-		return s.Await != nil && (len(s.Await.Lacks) > 0 || slices.ContainsFunc(p.Applications, isAwaitedDown))
-	})
-	lacksRecord := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.RecordUnusable && !u.IsFollowUp })
-	return waitsInVain || lacksRecord || len(p.OpenGoals())+len(Tasks(p.Hazards, TaskMissing)) > 0 || AnyFails(p.Troubles)
-}
+func (p *Plan) WillFail() bool { return p.ExpectedResult().Fails() }
 
 // AnyFails reports whether an apply fails for one of some troubles.
 func AnyFails(list []Trouble) bool {

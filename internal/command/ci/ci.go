@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/rules/outcome"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/world/forge"
 )
@@ -43,6 +44,7 @@ type Result struct {
 // Plan is what a job needs to know of a plan.
 type Plan struct {
 	Effects   review.Effects
+	Outcome   outcome.Result // of its apply, if all steps succeed
 	Markdown  string
 	Inputs    []string // the files that the configuration reads, relative to its directory
 	HasSteps  bool

@@ -49,7 +49,7 @@ func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error
 	if isDrift { // without effects in the record, an approval covers none
 		r.logf("\n%s", driftMessage)
 		c.record, c.plan = record{Commit: r.Job.Commit}, ""
-		return cmp.Or(r.write(ctx, c, planned, driftMessage+codeBlock(result.Output)), result.Err())
+		return cmp.Or(r.write(ctx, c, planned, driftMessage+p.warning()+codeBlock(result.Output)), p.check())
 	}
 	renamed, err := r.changedRequests(ctx, pull.Number, isOnlyRenamed)
 	if err != nil {
@@ -58,7 +58,7 @@ func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error
 	if len(renamed) > 0 {
 		p.Markdown = renamedMessage + codeBlock(words.List(renamed)) + p.Markdown
 	}
-	return cmp.Or(r.showPlan(ctx, c, request, p, result), result.Err())
+	return cmp.Or(r.showPlan(ctx, c, request, p), p.check())
 }
 
 // currentPullRequest reports whether the job may still write the comment.
@@ -87,7 +87,7 @@ func (r *Runner) planFiles(ctx context.Context, files []string, reviewed review.
 	return request, p, result
 }
 
-func (r *Runner) showPlan(ctx context.Context, c *comment, request Request, p *Plan, result Result) error {
+func (r *Runner) showPlan(ctx context.Context, c *comment, request Request, p *Plan) error {
 	previous := c.record
 	c.record, c.plan = record{Commit: r.Job.Commit, Request: request, Effects: p.Effects}, p.Markdown
 	if p.Lifetime > 0 {
@@ -103,9 +103,7 @@ func (r *Runner) showPlan(ctx context.Context, c *comment, request Request, p *P
 	case isSameCommit:
 		message += " Its effects have changed since the last plan, so earlier approvals do not count."
 	}
-	if result.Failed {
-		message += "\n\n> [!CAUTION]\n> The plan reports a problem that it does not solve, so this job has failed."
-	}
+	message += p.warning()
 	if c.ShownAt.IsZero() { // only the forge's response tells since when the effects can be read
 		if err := r.write(ctx, c, planned, message); err != nil {
 			return err
@@ -118,16 +116,4 @@ func (r *Runner) showPlan(ctx context.Context, c *comment, request Request, p *P
 // needsApproval reports whether a plan does more than a scheduled backup does.
 func needsApproval(request Request, effects review.Effects) bool {
 	return len(request) > 0 || !effects.IsEmpty()
-}
-
-// HowToApply returns the instructions at the end of a plan's comment.
-func HowToApply(request Request, effects review.Effects, mergeApproves bool) string {
-	const then = " requeen then plans again, and applies these effects or nothing."
-	switch {
-	case !needsApproval(request, effects):
-		return "Merge it. This plan needs no approval."
-	case mergeApproves:
-		return "Merge it." + then
-	}
-	return "Approve this commit now that the plan is shown, and merge it." + then
 }

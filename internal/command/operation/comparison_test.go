@@ -81,11 +81,11 @@ func TestLastLines(t *testing.T) {
 	s.Out = &out
 	restart := plan.Hazard{Text: "Old file.", Remedy: "Restart"}.AsTask(document.TaskRequired, "docker restart a", "docker restart b")
 	s.AddTasks(restart, restart, plan.Hazard{Text: "No task."}, plan.Hazard{Text: "Set aside.", Remedy: "Remove it"}.AsTask(document.TaskOptional, "docker rm c"))
-	if err := s.missingParts(); err != nil {
-		t.Errorf("nothing is missing, but: %v", err)
+	if parts := s.missingParts(); len(parts) > 0 {
+		t.Errorf("nothing is missing, but: %v", parts)
 	}
 	s.AddTasks(plan.Hazard{Text: "Empty.", Remedy: "Restore it"}.AsTask(document.TaskMissing, "requeen apply -restore=B -only=volume.v"))
-	if s.missingParts() == nil {
+	if len(s.missingParts()) == 0 {
 		t.Error("a missing part does not fail the command")
 	}
 	s.ShowEnding()

@@ -17,13 +17,12 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/rules/outcome"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
-// conclude decides the exit status of an apply, given the result of its steps. It fails if a step has failed, if a goal
-// of the plan is neither reached nor follow-up work, if an application is not as a run has said, or if
-// a service runs without its data.
+// conclude observes the end of an apply, given the result of its steps, and returns the error for its outcome.
 func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) error {
 	if s.JSON { // the line of an error stays the last one
 		defer s.ShowEnding()
@@ -63,17 +62,32 @@ func (s *Session) conclude(ctx context.Context, opts ApplyOptions, err error) er
 	failing := health.Failing(j)
 	s.ownTroubles = lists.Filter(j, func(f health.Finding) bool { return f.Blame() == health.Itself && document.IsTrouble(f) })
 	s.showTroubles(failing)
-	switch {
-	case err != nil:
-		return err
-	case len(goals) > 0 && len(p.Steps) == 0: // the plan has just named them
-		return terminal.ExitStatus(diag.ExitError)
-	case len(goals) > 0:
+	switch outcome.Decide(s.observedFacts(err, unjudged, j)).Main() {
+	case outcome.None:
+		return nil
+	case outcome.OpenGoal:
 		return notReached(p)
-	case unjudged != nil:
+	case outcome.Unverified:
 		return unjudged
+	case outcome.UnrestoredPart:
+		return errMissingParts
+	case outcome.FailingWorkload:
+		return notAsPlanned(failing)
 	}
-	return cmp.Or(s.missingParts(), notAsPlanned(failing))
+	return err
+}
+
+// observedFacts returns the facts of an apply that has ended. runErr includes the sources that its backups lack.
+func (s *Session) observedFacts(runErr, unjudged error, findings []health.Finding) outcome.Facts {
+	return outcome.Facts{
+		HasFailedRun: runErr != nil,
+		Unmet:        s.applying.Unmet,
+		IsUnverified: unjudged != nil,
+		Unrestored:   s.missingParts(),
+		Workloads: lists.Map(findings, func(f health.Finding) outcome.Workload {
+			return outcome.Workload{Name: f.Subject(), Blame: f.Blame()}
+		}),
+	}
 }
 
 // followUps returns a task for each goal that a recovery or a restore leaves to the next apply.
@@ -90,13 +104,13 @@ func followUps(p *plan.Plan) (tasks []plan.Hazard) {
 	return tasks
 }
 
-// missingParts returns the error for the parts that differ from their backup, nil for none.
-func (s *Session) missingParts() error {
-	if len(document.Tasks(s.tasks, document.TaskMissing)) == 0 {
-		return nil
-	}
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup", Remedy: "see the list at the end of the output"}
+// missingParts returns a sentence for each part that differs from its backup.
+func (s *Session) missingParts() []string {
+	return lists.Map(document.Tasks(s.tasks, document.TaskMissing), func(h plan.Hazard) string { return h.Text })
 }
+
+var errMissingParts = diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup",
+	Remedy: "see the list at the end of the output"}
 
 // ConcludeUnattended ends a backup run, given the result of its steps. Apart from those, it fails only for a service that
 // runs without its data, or for a state record that can't be used. A run that has failed records the homes as well.
@@ -134,6 +148,9 @@ func (s *Session) ConcludeUnattended(ctx context.Context, failure error) error {
 }
 
 func notReached(p *plan.Plan) error {
+	if len(p.Steps) == 0 { // the plan has just named the goals
+		return terminal.ExitStatus(diag.ExitError)
+	}
 	var all diag.Diagnostics
 	for _, u := range p.OpenGoals() {
 		if u.HCL != "" {
@@ -150,11 +167,8 @@ func notReached(p *plan.Plan) error {
 // StepsDoneBut begins the error for a goal that a plan with steps does not reach.
 const StepsDoneBut = "The steps are done, but this goal is not reached: "
 
-// notAsPlanned returns the error for the findings that fail an apply, nil for none.
+// notAsPlanned returns the error for the findings that fail an apply.
 func notAsPlanned(failing []health.Finding) error {
-	if len(failing) == 0 {
-		return nil
-	}
 	d := diag.Diagnostic{Severity: diag.Error, Code: document.TroubleOf(health.Worst(failing)[0]).Code, Remedy: "follow the lines above, and then: requeen apply",
 		Summary: fmt.Sprintf("%s %s not as planned", subjects(failing), words.Plural(len(failing), "is", "are"))}
 	if !slices.ContainsFunc(failing, func(f health.Finding) bool { return f.Blame() != health.Data }) {

@@ -165,7 +165,7 @@ func planStatus(p *plan.Plan, detailed bool) error {
 		return terminal.ExitStatus(diag.ExitError)
 	case len(p.Steps) > 0 && detailed:
 		return terminal.ExitStatus(diag.ExitChanges)
-	case len(p.Steps) == 0 && (len(p.Unmet) > 0 || document.AnyFails(p.Troubles)):
+	case len(p.Steps) == 0 && (len(p.Unmet) > 0 || p.WillFail()):
 		return terminal.ExitStatus(diag.ExitError)
 	}
 	return nil

@@ -117,20 +117,11 @@ func (s *Session) unplanned(ctx context.Context, p *plan.Plan, result apply.Resu
 		return nil
 	}
 	for _, f := range s.verdictAfter(ctx, result).Flaws {
-		hadNoStep := f.Kind == verdict.Undeclared || f.Kind == verdict.Homeless
-		if hadNoStep && f.State == verdict.NotProtected && slices.ContainsFunc(made, func(b state.Backup) bool { return concerns(f, &b) }) {
+		if f.IsBackupGap() && slices.ContainsFunc(made, func(b state.Backup) bool { return f.Concerns(b.Backup, b.Only) }) {
 			texts = lists.AppendNew(texts, f.Text()+". "+words.Sentence(f.Remedy()))
 		}
 	}
 	return texts
-}
-
-// concerns reports whether a flaw is of a backup's block or, for a quick one, of its applications.
-func concerns(f verdict.Flaw, b *state.Backup) bool {
-	if b.Kind == state.KindQuick {
-		return state.Includes(b.Only, f.Applications...)
-	}
-	return f.Block == b.Backup
 }
 
 // showVerdict ends the output of a run that has made a backup.

@@ -116,6 +116,8 @@ type PlanSummaryLine struct {
 	Troubles []document.Trouble `json:"troubles,omitempty"`
 	// WillFail reports that an apply of the plan ends with status 1, even if all its steps succeed.
 	WillFail bool `json:"will_fail,omitempty"`
+	// ResultDependsOn names the services and containers that can still reverse that prediction. It is absent if none can.
+	ResultDependsOn []string `json:"result_depends_on,omitempty"`
 	// Untouched counts the other services, in a plan that changes nodes.
 	Untouched int `json:"untouched,omitempty"`
 	// Unprotected is what applications use and no backup block takes.
@@ -178,8 +180,9 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 	for _, u := range p.Unmet {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
+	result := p.ExpectedResult()
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Applications, p.Troubles, p.WillFail(), p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.RestoreBackups, p.BackupStops, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
+		p.Applications, p.Troubles, result.Fails(), result.DependsOn(), p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.RestoreBackups, p.BackupStops, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
 }
 
 // DiagnosticLines are what ended a command as lines.

@@ -107,10 +107,7 @@ func (v planView) fingerprint() (t layout.Table) {
 func (v planView) conditions() layout.Block {
 	var result, approval, expiry layout.Paragraph
 	if len(v.Steps)+len(v.Troubles) > 0 || v.isReview {
-		result = layout.Paragraph{Label: "Result", Text: applyEnd(v.Plan)}
-	}
-	if v.WillFail() {
-		result.Tone = layout.Critical
+		result = v.expectedResult()
 	}
 	if len(v.approvals) > 0 {
 		how := "Confirm it at the prompt of apply, or pass its digest or -approve=" + strings.Join(v.approvals, ",")

@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/rules/health"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -49,35 +48,6 @@ func troubleDiff(troubles []document.Trouble, dir string, isShort bool) (diff la
 		diff = append(diff, changeOf(action, words.Few(subjects, mostRows), text+"\n"+remedy))
 	}
 	return diff
-}
-
-// applyEnd says how an apply of the plan ends if its steps succeed, "" where nothing gives rise to a doubt.
-func applyEnd(p *plan.Plan) string {
-	var reasons []string
-	if n := len(p.OpenGoals()); n > 0 {
-		reasons = append(reasons, words.Count(n, "goal is", "goals are")+" not reached")
-	}
-	if failing := lists.Filter(p.Troubles, func(t document.Trouble) bool { return t.Fails }); len(failing) > 0 {
-		names := lists.Map(failing, func(t document.Trouble) string { return health.MidSentence(t.Name) })
-		mayComeUp := func(t document.Trouble) bool {
-			return t.State == string(health.Starting) || t.State == string(health.Crashes)
-		}
-		if len(reasons) == 0 && lists.Count(failing, mayComeUp) == len(failing) {
-			return "apply will fail, unless " + words.Few(names, mostRows) + words.Plural(len(names), " comes up by itself.", " come up by themselves.")
-		}
-		reasons = append(reasons, "no step fixes "+words.Few(names, mostRows))
-	}
-	switch {
-	case len(reasons) > 0:
-		return "apply will fail, because " + strings.Join(reasons, ", and ") + "."
-	case p.WillFail():
-		return "apply will fail, because not everything can come back."
-	case lists.Count(p.Unmet, func(u plan.Unmet) bool { return u.IsFollowUp }) > 0:
-		return "apply will succeed if all goes as planned, and leaves the goals that are not reached for later."
-	case len(p.Troubles) > 0 || hasTrouble(p) && p.Recovery == nil:
-		return "apply will succeed if all goes as planned."
-	}
-	return ""
 }
 
 // FailingTroubles writes the troubles for which an apply fails. dir is the value of -chdir.

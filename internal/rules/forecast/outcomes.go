@@ -238,7 +238,15 @@ func (r *Result) parted(tasks []*task) {
 		}
 	}
 	r.Outcome, r.IsChanged, r.Strays = document.WithoutData, true, sorted(strays)
+	// A recovered swarm replaces the tasks of its backup that no longer run.
+	mayReturn := r.service.world.isSpared != nil && r.Keeper != nil && r.service.isWantedOn(r.Keeper)
+	r.MayKeepData = mayReturn || !slices.ContainsFunc(tasks, (*task).hasOnlyStrays)
 	r.Text = fmt.Sprintf("may start on %s without %s.", oneOf(names(r.Strays)), r.whereData())
+}
+
+// hasOnlyStrays reports whether every node that may run the task in the end lacks its data.
+func (t *task) hasOnlyStrays() bool {
+	return len(t.on) > 0 && !slices.ContainsFunc(sorted(t.on), func(n *Node) bool { return !slices.Contains(t.strays, n) })
 }
 
 // down is the result for a service that no node can run.

@@ -177,15 +177,19 @@ func (w *World) followServices(step document.Step) {
 	}
 }
 
-// adapt points the constraints that name lost nodes to their successors.
-func (w *World) adapt(a *document.Adaptation) {
-	var successions []state.Succession
+func (w *World) successions(a *document.Adaptation) (successions []state.Succession) {
 	for _, s := range a.Successors {
 		if n := w.named(s.Node); n != nil {
 			successions = append(successions, state.Succession{FormerID: s.FormerID, ID: n.ID, FormerHostname: s.FormerHostname, Hostname: n.Hostname,
 				IsHostnameShared: w.cluster.Observed.IsHostnameShared(n.Hostname)})
 		}
 	}
+	return successions
+}
+
+// adapt points the constraints that name lost nodes to their successors.
+func (w *World) adapt(a *document.Adaptation) {
+	successions := w.successions(a)
 	for _, s := range w.services {
 		constraints := placement.WithSuccessors(state.WithHome(s.own, s.tie), successions)
 		if slices.Equal(constraints, state.WithHome(s.own, s.tie)) {

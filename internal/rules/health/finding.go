@@ -109,7 +109,10 @@ func (f Finding) Blame() Blame {
 }
 
 // Fails reports whether an apply fails for the finding.
-func (f Finding) Fails() bool { return f.Blame() >= Requeen }
+func (f Finding) Fails() bool { return f.Blame().Fails() }
+
+// Fails reports whether an apply fails for a workload with this blame.
+func (b Blame) Fails() bool { return b >= Requeen }
 
 // IsProblem reports whether the finding changes the exit status of status. isStrict is the setting strict_status.
 func (f Finding) IsProblem(isStrict bool) bool {

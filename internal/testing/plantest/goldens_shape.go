@@ -110,7 +110,10 @@ func shapeCases() []Golden {
 				}
 				gone(st)
 			}).want("", "RQ218"),
-		fresh("dead-removed", "w1 is dead, and was removed from the swarm's list, as remove_down_after has it: nothing is left to do.", "  remove_down_after = \"1m\"\n", nil, gone).want(""),
+		fresh("dead-removed", "w1 is dead, and was removed from the swarm's list, as remove_down_after has it: nothing is left to do.", "  remove_down_after = \"1m\"\n", nil, func(st *state.State) {
+			st.Repositories[0].Backups[0].Nodes = []state.BackupNode{{Name: "w1", NodeID: Member(st, "w1").ID}}
+			gone(st)
+		}).want(""),
 		fresh("and-due", "A label differs, and a backup is due: the backup comes first.", "", labelled,
 			func(st *state.State) { Keep(st) }).want(BackupM2+", update-node w1", "RQ103"),
 	}, pruneCases(fresh)...)
@@ -130,6 +133,6 @@ func pruneCases(fresh func(name, about, cluster string, nodes map[string]string,
 			*h = state.Host{Name: "w1", Address: h.Address, Target: h.Target, Looked: state.Absent, Problem: &state.Problem{Code: "RQ301", Text: "no route to host"}}
 			Unlisted(st, "w1")
 			Extra(st, "w9", "worker", "ready")
-		}).want("", "RQ220"),
+		}).want("", "RQ218", "RQ220"),
 	}
 }

@@ -30,6 +30,7 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 	if len(p.Plan.Recovery.Ties) > 0 {
 		world = p.recovered(r)
 	}
+	p.World = world
 	results, list := world.Results(), world.Containers()
 	problems := map[string][]string{}
 	for i := range r.To.Services {

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -30,6 +31,8 @@ type Draft struct {
 	Needs   []*cluster.Need        // how each backup block stands; nil in a plan that is about no backup
 	Busy    []string               // the nodes on which another run is at work
 	Err     error                  // the first invariant that a step breaks
+	// World is the swarm after the steps. It is nil unless the plan has a forecast.
+	World *forecast.World
 
 	findings  []health.Finding // see Findings
 	typedOnly []string         // In.Only before databases and applications are expanded to their sources

@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -87,8 +88,9 @@ func (p *Planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) 
 			fmt.Sprintf("Write on = %q in the schedule. Or give %s a connection with ssh.", name, name))
 		return
 	case !isObserved(n):
-		if route == nil {
-			unmet(fmt.Sprintf("%s can't be checked, and scheduled runs have no login there yet.", name), "Bring the host back, then: requeen apply")
+		isReported := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.About == cluster.GoalJoined(name) })
+		if route == nil && !isReported {
+			unmet(fmt.Sprintf("%s can't be checked, and scheduled runs have no login there yet.", name), n.ReachRemedy())
 		}
 		return
 	case len(n.Host.HostKeys) == 0:

@@ -27,10 +27,10 @@ func (p *Planner) Forecast() {
 	if isStage || p.Plan.Recovery.MakesCluster() || len(p.Plan.Steps) == 0 && !p.isShaped {
 		return
 	}
-	p.world = forecast.Observed(p.Cluster).Follow(p.Plan.Steps)
-	p.results = p.world.Results()
+	p.World = forecast.Observed(p.Cluster).Follow(p.Plan.Steps)
+	p.results = p.World.Results()
 	changesNodes := p.Shapes() || p.Plan.Recovery != nil || p.IsRefused()
-	list := slices.Concat(p.restraints.refused, p.world.Containers())
+	list := slices.Concat(p.restraints.refused, p.World.Containers())
 	for _, r := range p.results {
 		isRefused := slices.ContainsFunc(p.restraints.refused, func(f document.Forecast) bool { return f.Name == r.Name })
 		// A global service may be meant for nodes that the swarm does not have.
@@ -95,7 +95,7 @@ func (p *Planner) otherWay(r forecast.Result) string {
 // lostDataRemedy says how a service gets the data back that were on a lost node.
 func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	home := r.Homes[0]
-	heir := p.world.Successor(home)
+	heir := p.World.Successor(home)
 	startsElsewhere := len(r.Strays) > 0 &&
 		!slices.ContainsFunc(r.Strays, func(n *forecast.Node) bool { return n.Declared == heir })
 	switch pins := placement.Pins(r.Service.Constraints); {
@@ -133,7 +133,7 @@ func (p *Planner) staysDown(r forecast.Result) {
 	}
 	isAsDeclared := r.Keeper != nil && !r.Keeper.Down() && r.Keeper.Declared != nil && r.Keeper.Declared.Declared.Availability != ""
 	isAsDeclared = isAsDeclared || r.Keeper != nil && slices.Contains(p.restraints.postponed, r.Keeper.Name)
-	hasHeir := len(r.Homes) > 0 && r.Homes[0].IsLost() && p.world.Successor(r.Homes[0]) != nil
+	hasHeir := len(r.Homes) > 0 && r.Homes[0].IsLost() && p.World.Successor(r.Homes[0]) != nil
 	isExplained := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.Fails && u.About.Aspect == cluster.InSwarm })
 	fails := hasHeir || r.IsOrphaned() && p.Shapes()
 	if isAsDeclared || r.Tie == "" && !fails || isExplained {
@@ -179,7 +179,7 @@ type tie struct {
 // Restrain returns the restraints that the plan still needs, with those that it has. isNew reports whether there are more now.
 func (p *Planner) Restrain() (next Restraints, isNew bool) {
 	next = Restraints{ties: maps.Clone(p.restraints.ties), postponed: slices.Clone(p.restraints.postponed)}
-	if !p.judgesPlacement() || p.world == nil || p.shapeWaits().Reason != "" {
+	if !p.judgesPlacement() || p.World == nil || p.shapeWaits().Reason != "" {
 		return next, false
 	}
 	if next.ties == nil {
@@ -207,7 +207,7 @@ func (p *Planner) Restrain() (next Restraints, isNew bool) {
 			refused = append(refused, r)
 		}
 	}
-	refused = append(refused, lists.Filter(p.world.LostContainers(), awaitsReplaces)...)
+	refused = append(refused, lists.Filter(p.World.LostContainers(), awaitsReplaces)...)
 	if len(next.postponed) > len(p.restraints.postponed) { // the other restraints may be for the postponed changes
 		return Restraints{postponed: next.postponed}, true
 	}

@@ -3,6 +3,7 @@ package shape
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,8 +27,7 @@ type Planner struct {
 	restores   *restore.Planner
 	restraints Restraints
 	isShaped   bool // the plan compares the swarm's shape with the configuration
-	// world is the swarm after the steps, and results are its services.
-	world   *forecast.World
+	// results are the services of World.
 	results []forecast.Result
 }
 
@@ -99,7 +99,7 @@ func (p *Planner) PlanShape() {
 			continue
 		}
 		switch r, refused := s.refused[u.About]; {
-		case s.reached[u.About] || p.byRecovery(u):
+		case s.reached[u.About] || p.byRecovery(u) || p.isReportedAsGone(u):
 			continue
 		case refused:
 			u = r
@@ -147,6 +147,12 @@ func (p *Planner) shapeWaits() cluster.Unmet {
 		return cluster.Unmet{Reason: "This change needs a lock, which -lock=false does not take: without it, two runs could demote two managers.", Remedy: diag.Remedy(diag.LockNeeded)}
 	}
 	return cluster.Unmet{}
+}
+
+// isReportedAsGone reports whether the recovery has already said why a manager does not join.
+func (p *Planner) isReportedAsGone(u cluster.Unmet) bool {
+	isGone := func(o cluster.Unmet) bool { return o.About == cluster.GoalManager(u.Node) }
+	return u.About == cluster.GoalJoined(u.Node) && slices.ContainsFunc(p.Plan.Unmet, isGone)
 }
 
 // byRecovery tells whether steps of the recovery reach a difference.

@@ -38,11 +38,11 @@ func (p *Planner) refusals(parted []forecast.Result) (list []cluster.Unmet) {
 	joining := p.joining()
 	var predecessors map[*cluster.Node][]*forecast.Node
 	if len(joining) > 0 {
-		predecessors = p.world.Predecessors()
+		predecessors = p.World.Predecessors()
 	}
 	for _, n := range joining {
 		for _, old := range predecessors[n] {
-			if data := p.world.Holdings(old); !p.excludesAll(data, old.Name) {
+			if data := p.World.Holdings(old); !p.excludesAll(data, old.Name) {
 				living.replace(old, n)
 				living.reasons = append(living.reasons, fmt.Sprintf("%s is a new host, but the node whose place it takes is still running at %s, with %s.",
 					n.Declared.Name, addressOf(old), words.Some(data)))
@@ -158,7 +158,7 @@ func (e *blockEdits) succeed(r forecast.Result, home *forecast.Node) bool {
 	if stray := lists.Find(r.Strays, func(n *forecast.Node) bool { return n.Declared != nil }); heir == nil && stray != nil {
 		heir = stray.Declared
 	}
-	if heir == nil || e.world.Successor(home) != nil {
+	if heir == nil || e.World.Successor(home) != nil {
 		return false
 	}
 	if !slices.ContainsFunc(e.blocks, func(b *schema.Node) bool { return slices.Contains(b.Replaces, home.Name) }) {
@@ -249,7 +249,7 @@ func addressOf(n *forecast.Node) string { return state.HostOf(cmp.Or(n.ManagerAd
 // takerOf returns the declared node that is best for a service: one that needs no further label, and has got others of its node.
 func (e *blockEdits) takerOf(r forecast.Result, home *forecast.Node) (best *cluster.Node) {
 	least := 0
-	for _, n := range e.world.Nodes() {
+	for _, n := range e.World.Nodes() {
 		if n == home || n.Declared == nil || n.Declared == home.Declared || n.Declared.Declared.Connection.None {
 			continue
 		}

@@ -1,0 +1,22 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// WithExpectedSwarm returns the cluster with a swarm that is forecast and not observed. That swarm counts as healthy.
+// newIDs has the node IDs of the hosts that join it, by their names.
+func (c *Cluster) WithExpectedSwarm(swarm *state.Swarm, newIDs map[string]string) *Cluster {
+	st := *c.Observed
+	st.Swarm, st.Hosts = swarm, slices.Clone(st.Hosts)
+	for i, h := range st.Hosts {
+		if id := newIDs[h.Name]; id != "" {
+			st.Hosts[i].Engine.NodeID, st.Hosts[i].SwarmDir.NodeID = id, id
+		}
+	}
+	expected := JoinAs(c.Declared, &st, Identity{ID: swarm.ID})
+	expected.Condition, expected.homes, expected.inventory = Condition{Name: Healthy}, nil, nil
+	return expected
+}

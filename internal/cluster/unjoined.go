@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// uncheckedNode returns the goal of a declared node that matches no entry of the swarm, and whose host was not observed.
+func (c *Cluster) uncheckedNode(n *Node) []Unmet {
+	name := n.Declared.Name
+	candidates := lists.Filter(c.unclaimed(), func(m *state.SwarmNode) bool { return !m.Down() })
+	switch {
+	case c.wasRemovedAsDead(n):
+		return nil
+	case n.Declared.Connection.None && len(candidates) == 0:
+		return []Unmet{c.notIn(n, name+" is not in the swarm, and has no connection through which requeen could join it.",
+			"Give it a connection, or remove its node block. To join it yourself, see on a manager: docker swarm join-token "+n.Declared.Role)}
+	case n.Host.Problem == nil: // nobody has tried to reach it
+		return nil
+	}
+	reason := name + " is not in the swarm, and its host can't be checked: "
+	if len(candidates) > 0 { // one of them may be this node, under another address and hostname
+		reason = "The swarm has no node with the address or the name of " + name + ", and its host can't be checked: "
+	}
+	remedy := fmt.Sprintf("If %s is gone for good, remove its node block. Otherwise it joins once SSH works. %s", name, n.ReachRemedy())
+	u := c.notIn(n, reason+words.Sentence(n.Host.Problem.Text), remedy)
+	u.Because = n.Cause(HostProblem)
+	return []Unmet{u}
+}
+
+// wasRemovedAsDead reports whether a node is out of the swarm as remove_down_after demands: a backup shows that it had
+// joined, and its host still does not answer.
+func (c *Cluster) wasRemovedAsDead(n *Node) bool {
+	if c.Declared.Cluster.RemoveDownAfter == 0 || !outOfReach(n) {
+		return false
+	}
+	listsNode := func(b state.Backup) bool {
+		return slices.ContainsFunc(b.Nodes, func(o state.BackupNode) bool { return o.Name == n.Declared.Name })
+	}
+	return slices.ContainsFunc(c.Observed.Repositories, func(r state.Repository) bool { return slices.ContainsFunc(r.Backups, listsNode) })
+}
+
+// ReachRemedy returns what to do about a host that can't be checked.
+func (n *Node) ReachRemedy() string {
+	problem := cmp.Or(n.Host.Problem, &state.Problem{})
+	remedy := cmp.Or(problem.Remedy, diag.Remedy(cmp.Or(problem.Code, diag.HostUnreachable)))
+	if problem.Code != diag.HostKeyUnknown {
+		return remedy
+	}
+	return "Its host key is not in known_hosts. " + strings.TrimSpace(remedy) + "\nCI trusts only the known_hosts beside the " +
+		"configuration. Accept the key on your own machine, and commit what this writes: requeen init -ci=FORGE"
+}

@@ -1,0 +1,50 @@
+package ci
+
+import (
+	"github.com/requeen/requeen/internal/rules/outcome"
+	"github.com/requeen/requeen/internal/rules/review"
+)
+
+const failingPlanWarning = "\n\n> [!CAUTION]\n> An apply of this plan would fail, so this job has failed."
+
+// warning returns what the first lines of a comment say about the plan's outcome, "" for a success.
+func (p *Plan) warning() string {
+	if p.Outcome.Fails() {
+		return failingPlanWarning
+	}
+	return ""
+}
+
+// check returns the result of a pull request's job.
+func (p *Plan) check() error { return Result{Failed: p.Outcome.Fails()}.Err() }
+
+// HowToApply returns the instructions at the end of a plan's comment.
+func HowToApply(request Request, effects review.Effects, expected outcome.Result, mergeApproves bool) string {
+	needsApproval := needsApproval(request, effects)
+	if expected.Fails() {
+		return despiteFailure(needsApproval, mergeApproves)
+	}
+	const then = " requeen then plans again, and applies these effects or nothing."
+	switch {
+	case !needsApproval:
+		return "Merge it. This plan needs no approval."
+	case mergeApproves:
+		return "Merge it." + then
+	}
+	return "Approve this commit now that the plan is shown, and merge it." + then
+}
+
+// despiteFailure returns the instructions for a plan whose apply will fail. A pull request may still have to be merged,
+// since it can repair one of several failures, or have nothing to do with them.
+func despiteFailure(needsApproval, mergeApproves bool) string {
+	const fixFirst = "**Fix the failure first.** Follow the remedies above, then push the fix or rerun this job.\n\n" +
+		"If this pull request has not caused the failure and can't wait, for example because it repairs another one, "
+	const stillFails = " Later jobs fail until the rest is fixed. If your branch rules require this check, an administrator has to override it."
+	switch {
+	case !needsApproval:
+		return fixFirst + "you can merge despite the failed check. That changes nothing in the swarm." + stillFails
+	case mergeApproves:
+		return fixFirst + "you can merge despite the failed check. requeen still applies these effects." + stillFails
+	}
+	return fixFirst + "you can approve this commit and merge despite the failed check. requeen still applies these effects." + stillFails
+}

@@ -1,0 +1,67 @@
+package view
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/rules/outcome"
+)
+
+// expectedResult returns the line Result. It is empty for a success that nothing in the plan casts doubt on.
+func (v planView) expectedResult() layout.Paragraph {
+	result := v.ExpectedResult()
+	line := layout.Paragraph{Label: "Result", Text: resultSentence(result)}
+	showsProblem := len(v.Troubles) > 0 || hasTrouble(v.Plan) && v.Recovery == nil
+	switch {
+	case result.Fails():
+		line.Tone = layout.Critical
+	case len(result.Causes) == 0 && !result.HasFollowUps && !showsProblem:
+		line.Text = ""
+	}
+	return line
+}
+
+func resultSentence(result outcome.Result) string {
+	open := result.DependsOn()
+	switch {
+	case result.Fails() && len(open) > 0:
+		return "apply will fail, unless " + workloadNames(open) + words.Plural(len(open), " comes up by itself.", " come up by themselves.")
+	case result.Fails():
+		return "apply will fail, because " + strings.Join(failureClauses(result), ", and ") + "."
+	case len(open) > 0:
+		return "apply will succeed only if " + workloadNames(open) + words.Plural(len(open), " starts with its data.", " start with their data.")
+	case result.HasFollowUps:
+		return "apply will succeed if all goes as planned, and leaves the goals that are not reached for later."
+	}
+	return "apply will succeed if all goes as planned."
+}
+
+func failureClauses(result outcome.Result) (clauses []string) {
+	has := func(kind outcome.Kind) bool {
+		return slices.ContainsFunc(result.Causes, func(c outcome.Cause) bool { return c.Kind == kind })
+	}
+	if n := lists.Count(result.Causes, func(c outcome.Cause) bool { return c.Kind == outcome.OpenGoal }); n > 0 {
+		clauses = append(clauses, words.Count(n, "goal is", "goals are")+" not reached")
+	}
+	if has(outcome.Unverified) {
+		clauses = append(clauses, "the state record can't be used")
+	}
+	if sources := result.Subjects(outcome.OmittedSource); len(sources) > 0 {
+		clauses = append(clauses, "the backup will lack "+words.Few(sources, mostRows))
+	}
+	if has(outcome.UnrestoredPart) {
+		clauses = append(clauses, "not everything can come back")
+	}
+	if names := result.Subjects(outcome.FailingWorkload); len(names) > 0 {
+		clauses = append(clauses, "no step fixes "+workloadNames(names))
+	}
+	return clauses
+}
+
+func workloadNames(names []string) string {
+	return words.Few(lists.Map(names, health.MidSentence), mostRows)
+}

@@ -1,0 +1,25 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/verdict"
+)
+
+// findBackupGaps lists the data that the plan's backups should hold, and that no step can read.
+func (p *planner) findBackupGaps() {
+	stores := lists.Filter(p.Plan.Steps, func(s Step) bool { return s.Kind == Verify })
+	if len(stores) == 0 || p.Plan.Recovery != nil || !p.Cluster.Usable() {
+		return
+	}
+	if len(p.Cluster.Homeless())+len(p.Cluster.Inventory().Unchecked) == 0 { // spares most plans the verdict
+		return
+	}
+	report := verdict.Judge(verdict.Input{Cluster: p.Cluster, Needs: p.Needs, Now: p.In.Now})
+	for _, flaw := range lists.Filter(report.Flaws, verdict.Flaw.IsBackupGap) {
+		if slices.ContainsFunc(stores, func(s Step) bool { return flaw.Concerns(s.Backup, p.In.Quick) }) {
+			p.Plan.BackupGaps = lists.AppendNew(p.Plan.BackupGaps, flaw.Sources...)
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package document
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/rules/outcome"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// ExpectedResult returns how an apply of the plan ends if all its steps succeed.
+func (p *Plan) ExpectedResult() outcome.Result {
+	lacksRecord := func(u cluster.Unmet) bool { return u.Code == diag.RecordUnusable && !u.IsFollowUp }
+	return outcome.Decide(outcome.Facts{
+		Unmet:        p.Unmet,
+		IsUnverified: slices.ContainsFunc(p.Unmet, lacksRecord),
+		Omitted:      p.omittedSources(),
+		Unrestored:   p.unrestoredParts(),
+		Workloads:    p.expectedWorkloads(),
+	})
+}
+
+// omittedSources returns the sources that the plan's backups will lack.
+func (p *Plan) omittedSources() (omitted []outcome.Source) {
+	for _, step := range p.Steps {
+		if step.Kind != ArchiveData || step.Data == nil {
+			continue
+		}
+		for _, s := range lists.Filter(step.Data.Sources, func(s DataSource) bool { return s.LeftOut != "" }) {
+			omitted = append(omitted, outcome.Source{ID: s.ID(), IsFound: s.Found, IsDisposable: s.Durability.IsDisposable()})
+		}
+	}
+	for _, id := range p.BackupGaps {
+		omitted = append(omitted, outcome.Source{ID: id, IsFound: true})
+	}
+	return omitted
+}
+
+func (p *Plan) unrestoredParts() []string {
+	parts := lists.Map(Tasks(p.Hazards, TaskMissing), func(h Hazard) string { return h.Text })
+	for _, step := range p.Steps {
+		if step.Await != nil {
+			parts = append(parts, step.Await.Lacks...)
+		}
+	}
+	return parts
+}
+
+// expectedWorkloads returns the current problems that no step ends, and those that the steps lead to.
+func (p *Plan) expectedWorkloads() (workloads []outcome.Workload) {
+	for _, t := range p.Troubles {
+		workloads = append(workloads, p.afterTrouble(t))
+	}
+	for _, f := range lists.Filter(p.Applications, func(f Forecast) bool { return !f.Refused }) {
+		workloads = append(workloads, p.afterForecast(f))
+	}
+	for _, step := range lists.Filter(p.Steps, func(s Step) bool { return s.Await != nil }) {
+		likelihood := outcome.Possible
+		if step.Await.All { // the delay has begun
+			likelihood = outcome.Likely
+		}
+		for _, name := range lists.Filter(step.Await.SlowToRestart, func(name string) bool { return !p.MayForce(name) }) {
+			workloads = append(workloads, outcome.Workload{Name: name, Blame: health.Requeen, Likelihood: likelihood})
+		}
+	}
+	return workloads
+}
+
+func (p *Plan) afterTrouble(t Trouble) outcome.Workload {
+	w := outcome.Workload{Name: t.Name, Blame: health.Itself}
+	mayComeUp := t.State == string(health.Starting) || t.State == string(health.Crashes)
+	switch {
+	case t.Fails && mayComeUp:
+		w.Blame, w.Likelihood = health.Requeen, outcome.Likely
+	case t.Fails:
+		w.Blame = health.Requeen
+	case (mayComeUp || t.HasCrashed) && (t.Code == diag.ServicesDown || p.waitFor(t.Name) != nil): // nobody knows whether the steps end the cause
+		w.Blame, w.Likelihood = health.Requeen, outcome.Possible
+	}
+	return w
+}
+
+func (p *Plan) afterForecast(f Forecast) outcome.Workload {
+	w, wait := outcome.Workload{Name: f.Name, Blame: health.Itself}, p.waitFor(f.Name)
+	isDown := (f.Outcome == Waits || f.Outcome == NoNode) && len(f.After) == 0
+	switch {
+	case f.Outcome == WithoutData && !p.givesUp(f.Data):
+		if w.Blame = health.Data; f.MayKeepData {
+			w.Likelihood = outcome.Possible
+		}
+	case isDown && f.Outcome == NoNode && !p.givesUp(f.Data) && p.recovers(f.Name):
+		w.Blame = health.Requeen
+	case wait == nil, wait.All && f.Outcome == Waits:
+	case isDown && !wait.All: // that wait accepts a service whose node is declared as drained
+		w.Blame = health.Requeen
+	case isDown, f.Outcome == MayNotRun:
+		w.Blame, w.Likelihood = health.Requeen, outcome.Possible
+	}
+	return w
+}
+
+// waitFor returns the wait of a step for a service or container, or nil.
+func (p *Plan) waitFor(name string) *ServiceWait {
+	isContainer := func(c ContainerAt) bool { return c.Name == name }
+	return lists.Find(p.Steps, func(s Step) bool {
+		return s.Await != nil &&
+			(s.Await.All || slices.Contains(s.Await.Services, name) || slices.ContainsFunc(s.Await.Containers, isContainer))
+	}).Await
+}
+
+// recovers reports whether the plan's recovery is to start a service again.
+func (p *Plan) recovers(service string) bool {
+	return slices.ContainsFunc(p.Services, func(s ServiceForecast) bool { return s.Name == service && s.Ran })
+}
+
+func (p *Plan) givesUp(data []string) bool {
+	return !slices.ContainsFunc(data, func(id string) bool { return !state.NamedBy(p.GivenUp, id) })
+}

@@ -1,0 +1,23 @@
+package restore
+
+import (
+	"strconv"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// DefinitionIn returns a service as a backup defines it, or nil if that was not read.
+func (p *Planner) DefinitionIn(backup, name string) *state.Application {
+	parts := lists.Find(p.Cluster.Observed.Parts, func(p state.Parts) bool { return p.Backup == backup })
+	spec := lists.Pointer(parts.Held, func(s *state.Spec) bool { return s.Kind == "service" && s.Name == name })
+	if spec == nil {
+		return nil
+	}
+	a := applicationOf(*spec)
+	a.Replicas = uint64(len(a.Tasks))
+	if replicas, err := strconv.ParseUint(spec.Fields["replicas"].Value, 10, 64); err == nil {
+		a.Replicas = replicas
+	}
+	return a
+}
