@@ -91,11 +91,13 @@ type savedPlan struct {
 	// isFromBeforeRepair is set if the swarm was restored since the review, or a check has ended harmful events. The plan
 	// may then be out of date.
 	isFromBeforeRepair bool
+	changesBefore      int // Run.changes, as of the review
 }
 
 // plan saves a plan. It returns nil if requeen has refused to make one.
 func (r *Run) plan(flags []string) *savedPlan {
 	p := &savedPlan{file: fmt.Sprint("plan-", r.nextNumber()), configuration: r.configuration(), flags: flags, backedUp: map[*service][]string{}}
+	p.changesBefore = r.changes
 	r.requeen(Fault{}, append([]string{"plan", "-out", p.file}, flags...)...)
 	text, err := os.ReadFile(filepath.Join(r.dir, p.file))
 	if err != nil {
@@ -157,7 +159,8 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	tasks := r.backend.Tasks()
 	r.isPlanningAgain = continuesOthers && (p.followsRun || isBlockedByRun(p.Plan))
 	result := r.requeen(r.takeFault(), args...)
-	r.isPlanningAgain = false
+	r.checkPrediction(p, r.isPlanningAgain || len(approvals) > 0, result)
+	r.isPlanningAgain, r.changes = false, r.changes+1
 	if r.backsUpData && result.Hit == "" {
 		r.checkStaysWithData(tasks)
 	}

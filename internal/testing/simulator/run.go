@@ -23,6 +23,8 @@ const (
 	LeftLock       Invariant = "left-lock"
 	StaleAdvice    Invariant = "stale-advice"
 	Unexpected     Invariant = "unexpected"
+
+	WrongPrediction Invariant = "wrong-prediction"
 )
 
 // Violation is a broken invariant.
@@ -87,6 +89,9 @@ type Run struct {
 	harms []string
 	// isRepeating is set while commands that have failed are typed again.
 	isRepeating bool
+	// changes counts the events and the applies that may have made an earlier plan out of date.
+	changes         int
+	wrongPrediction *Violation
 }
 
 type host struct {
@@ -115,7 +120,10 @@ func (r *Run) Play(script string) error {
 			return fmt.Errorf("line %d (%s): %w", i+1, line, err)
 		}
 	}
-	return nil
+	if strings.Contains("\n"+script, knownWrongPrediction) {
+		return nil
+	}
+	return r.predictionError()
 }
 
 // Do runs one event, after which every task writes. It returns a *Violation if an invariant is broken.
@@ -137,6 +145,9 @@ func (r *Run) Do(line string) error {
 	r.log("\n=== " + line)
 	if e.isHarmful {
 		r.harm()
+	}
+	if r.event != "expect" && r.event != "apply-saved" {
+		r.changes++
 	}
 	e.run(r, args)
 	if len(r.statuses) > 0 {

@@ -51,7 +51,7 @@ func (r *Run) Explore(seed uint64, length int, injectsFaults bool) error {
 			return err
 		}
 	}
-	return r.Do("check")
+	return r.Replay([]string{"check"})
 }
 
 func (e event) isFault() bool {
@@ -151,7 +151,7 @@ func (r *Run) Replay(lines []string) error {
 			return err
 		}
 	}
-	return nil
+	return r.predictionError()
 }
 
 // Shrink removes lines from a script until no single one can go. fails reports whether a script still shows the failure.
