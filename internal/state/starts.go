@@ -11,6 +11,8 @@ type Starts struct {
 	IsRunning bool
 	Uptime    time.Duration
 	// Failures are the lifetimes of the attempts that failed in a row before the current one, the newest first.
-	// Swarm remembers only a few, and Docker none of a running container.
+	// Swarm remembers only a few.
 	Failures []time.Duration
+	// HasFailedBefore reports a failure whose lifetime is unknown, as for a container that Docker has restarted.
+	HasFailedBefore bool
 }

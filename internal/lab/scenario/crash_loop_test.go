@@ -41,4 +41,14 @@ func TestCrashLoop(t *testing.T) {
 	}
 	s.applies(0, "-restore=latest", "-only=volume.data_postgres")
 	s.answers("postgres", "/check", "100000 0")
+
+	s.loopsSlowlyOutsideTheSwarm()
+}
+
+// loopsSlowlyOutsideTheSwarm has a container whose starts outlast the time in which a first start proves itself.
+func (s watchedServer) loopsSlowlyOutsideTheSwarm() {
+	s.on("m1", `mkdir -p /srv/old/global && echo 12345678 >/srv/old/global/pg_control && echo 15 >/srv/old/PG_VERSION
+		docker run -d --name slow --network none --restart always -v /srv/old:/data localhost/postgres:1 sh -c 'sleep 25; exit 1'`)
+	s.succeeds("m1", `[ "$(docker inspect -f '{{.RestartCount}}' slow)" -gt 0 ]`)
+	s.prints(s.run("apply", "-backup", "-auto-approve"), "PostgreSQL of slow", "No backup has a good copy")
 }

@@ -26,6 +26,7 @@ type CrashVerdict int
 const (
 	CrashUndecided CrashVerdict = iota // the starts so far prove nothing
 	StaysUp
+	StaysDown // it has failed once, and is not started again in time
 	CrashLoop
 )
 
@@ -33,36 +34,42 @@ const (
 // the program between its start and its next crash. The zero value is ready for use.
 type CrashWatch struct {
 	latest state.Starts
-	// replaced are the last known uptimes of the attempts that have ended during the watch.
-	replaced []time.Duration
+	// ended are the last known uptimes of the attempts that have ended during the watch. A failure before the watch
+	// whose lifetime is unknown counts as CrashWatchLimit.
+	ended    []time.Duration
+	hasBegun bool
 }
 
 // Add records an observation, and returns the verdict so far.
 func (w *CrashWatch) Add(s state.Starts) CrashVerdict {
-	if w.latest.Attempt != "" && w.latest.Attempt != s.Attempt {
-		w.replaced = append(w.replaced, w.latest.Uptime)
+	switch {
+	case !w.hasBegun && s.HasFailedBefore && len(s.Failures) == 0:
+		w.ended = append(w.ended, CrashWatchLimit)
+	case w.hasBegun && w.latest.Attempt != s.Attempt:
+		w.ended = append(w.ended, w.latest.Uptime)
 	}
-	w.latest = s
+	w.latest, w.hasBegun = s, true
 	failed := w.failedStarts()
 	switch {
-	case s.Attempt == "":
-		return CrashLoop
 	case s.IsRunning && s.Uptime >= provingTime+slices.Max(append(failed, 0)):
 		return StaysUp
 	case !s.IsRunning && len(failed) >= loopLength:
 		return CrashLoop
+	case s.Attempt == "":
+		return StaysDown
 	}
 	return CrashUndecided
 }
 
 // AtLimit returns the verdict of a watch that is still undecided after CrashWatchLimit.
 func (w *CrashWatch) AtLimit() CrashVerdict {
-	isDownAfterFailure := !w.latest.IsRunning && len(w.latest.Failures) > 0
 	switch {
-	case isDownAfterFailure, len(w.failedStarts()) >= loopLength:
+	case len(w.failedStarts()) >= loopLength:
 		return CrashLoop
 	case w.latest.IsRunning:
 		return StaysUp
+	case len(w.latest.Failures) > 0, w.latest.HasFailedBefore:
+		return StaysDown
 	}
 	return CrashUndecided
 }
@@ -72,8 +79,8 @@ func (w *CrashWatch) AtLimit() CrashVerdict {
 func (w *CrashWatch) failedStarts() []time.Duration {
 	isShort := func(lifetime time.Duration) bool { return lifetime < longestFailedStart }
 	remembered := lists.Filter(w.latest.Failures, isShort)
-	if len(w.replaced) > len(remembered) {
-		return slices.Clone(w.replaced)
+	if len(w.ended) > len(remembered) {
+		return slices.Clone(w.ended)
 	}
 	return remembered
 }

@@ -42,7 +42,16 @@ func TestCrashWatch(t *testing.T) {
 			observed: []state.Starts{running("a", second), waiting("b"), running("b", second), waiting("c")},
 			want:     health.CrashLoop,
 		},
-		"is not restarted": {observed: []state.Starts{waiting("", day)}, want: health.CrashLoop},
+		"is not restarted": {observed: []state.Starts{waiting("", day)}, want: health.StaysDown},
+		"has failed before, and lives for a minute": {
+			observed: []state.Starts{
+				{Attempt: "a", IsRunning: true, Uptime: 15 * second, HasFailedBefore: true}, running("a", 60*second), waiting("b"),
+			},
+			want: health.CrashLoop,
+		},
+		"has failed before, long ago": {
+			observed: []state.Starts{{Attempt: "a", IsRunning: true, Uptime: day, HasFailedBefore: true}}, want: health.StaysUp,
+		},
 		"fails after minutes, again and again": {
 			observed:     []state.Starts{running("a", 100*second, 300*second, 300*second)},
 			reachesLimit: true, want: health.CrashLoop,
@@ -51,7 +60,7 @@ func TestCrashWatch(t *testing.T) {
 			observed:     []state.Starts{running("a", 100*second, 300*second)},
 			reachesLimit: true, want: health.StaysUp,
 		},
-		"waits out a long restart delay": {observed: []state.Starts{waiting("a", day)}, reachesLimit: true, want: health.CrashLoop},
+		"waits out a long restart delay": {observed: []state.Starts{waiting("a", day)}, reachesLimit: true, want: health.StaysDown},
 		"pulls its image":                {observed: []state.Starts{waiting("a")}, reachesLimit: true, want: health.CrashUndecided},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -8,25 +8,42 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// SilentServers returns the services and containers that are database servers of a new copy's source, and did not
-// answer while it was read. Each is stopped, starting, refusing requeen's login, or in a crash loop.
-func SilentServers(d state.BackupData, services []state.Application, earlier []state.Backup) []string {
+// SilentServer is a service or container that serves a database from a source, and did not answer while the source was
+// read. It is stopped, starting, refusing requeen's login, or in a crash loop.
+type SilentServer struct {
+	Name string
+	// IsPresumed reports that no backup has met it as a server. It is only the sole writer of a database's files, and
+	// may be a tool or a leftover container.
+	IsPresumed bool
+}
+
+// SilentServers returns the silent servers of a new copy.
+func SilentServers(d state.BackupData, services []state.Application, earlier []state.Backup) (silent []SilentServer) {
 	if d.Missing || d.IsLeftBehind || d.Durability.IsDisposable() {
 		return nil
 	}
-	names := serverNames(&d)
+	known := serverNames(&d)
+	stillUses := func(name string) bool { return slices.Contains(d.Crashing, name) || d.IsUsedBy(name, services) }
 	for i := range earlier {
 		if was := earlier[i].Source(d.ID()); was != nil {
-			stillUses := func(name string) bool { return slices.Contains(d.Crashing, name) || d.IsUsedBy(name, services) }
-			names = append(names, lists.Filter(slices.Concat(serverNames(was), was.Crashing), stillUses)...)
+			known = lists.AppendNew(known, lists.Filter(serverNames(was), stillUses)...)
 		}
 	}
-	if writer := d.PresumedServer(services); writer != "" {
-		names = append(names, writer)
+	for _, name := range lists.Set(known) {
+		if !slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Name == name && hasAnswered(&d, db) }) {
+			silent = append(silent, SilentServer{Name: name})
+		}
 	}
-	return lists.Filter(lists.Set(names), func(name string) bool {
-		return !slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Name == name && hasAnswered(&d, db) })
-	})
+	writer := d.PresumedServer(services)
+	if writer != "" && !slices.Contains(known, writer) && !runsPeriodically(state.FindApplication(services, writer)) {
+		silent = append(silent, SilentServer{Name: writer, IsPresumed: true})
+	}
+	return silent
+}
+
+// runsPeriodically reports whether a service is a job, or waits out a long restart delay. a is nil for a container.
+func runsPeriodically(a *state.Application) bool {
+	return a != nil && (a.IsJob() || slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.IsDelayed }))
 }
 
 // isServer reports whether a database is a process that keeps data in its source.
@@ -56,12 +73,8 @@ func (h history) crashingDatabase(d, last *state.BackupData) (found *state.Datab
 	}
 	d.Crashing = nil
 	for _, name := range lists.Set(slices.Concat(observed, reported)) {
-		server, isKnown := h.serverNamed(d, name)
-		runs := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
-			isSame := db.Name == name || db.Directory == server.Directory
-			return isSame && (hasAnswered(d, db) || !slices.Contains(observed, name))
-		})
-		if !isKnown || runs {
+		server, canStart := h.judgeServer(d, name, slices.Contains(observed, name))
+		if canStart {
 			continue
 		}
 		if d.Crashing = append(d.Crashing, name); !slices.Contains(accepted, name) {
@@ -71,18 +84,25 @@ func (h history) crashingDatabase(d, last *state.BackupData) (found *state.Datab
 	return found
 }
 
-// serverNamed returns the database that a service or container serves from a source. Where no copy has met that server
-// running, the source's files show its kind.
-func (h history) serverNamed(d *state.BackupData, name string) (_ state.Database, isKnown bool) {
+// judgeServer returns the database of a server that is crashing now or was earlier, and whether it can start.
+func (h history) judgeServer(d *state.BackupData, name string, isCrashingNow bool) (_ state.Database, canStart bool) {
 	isMeant := func(db state.Database) bool { return db.Name == name && isServer(db) }
 	hasServer := func(o *state.BackupData) bool { return slices.ContainsFunc(o.Databases, isMeant) }
-	if ran := cmp.Or(h.last(d.ID(), hasServer), d); hasServer(ran) {
-		return lists.Find(ran.Databases, isMeant), true
+	server := lists.Find(cmp.Or(h.last(d.ID(), hasServer), d).Databases, isMeant)
+	isPresumed, isQuiesced := server.Name == "", slices.Contains(d.Quiesced, name)
+	if isPresumed {
+		if len(d.Instances) == 0 || !isCrashingNow && !isQuiesced {
+			return server, true
+		}
+		server = state.Database{Kind: d.Instances[0].Kind, Name: name, Directory: d.Instances[0].Directory}
 	}
-	if len(d.Instances) == 0 {
-		return state.Database{}, false
+	if isQuiesced && slices.Contains(d.Steady, name) { // it never runs while its source is read
+		return server, true
 	}
-	return state.Database{Kind: d.Instances[0].Kind, Name: name, Directory: d.Instances[0].Directory}, true
+	return server, slices.ContainsFunc(d.Databases, func(db state.Database) bool {
+		isSame := db.Name == name || db.Directory == server.Directory
+		return isSame && (hasAnswered(d, db) || !isCrashingNow)
+	})
 }
 
 // markCrashing makes a copy suspect for a server that can't start. server may be nil. A loss of rows keeps its own text.

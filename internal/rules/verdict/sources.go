@@ -269,7 +269,9 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 		}
 	}
 	restore := "If data are lost: " + j.restoreCommand(from, part) + keepNestedFlag(j.copyIn(from, d.ID()))
-	if len(d.Crashing) > 0 {
+	if len(d.Crashing) > 0 && from == "latest" {
+		restore = "The log of " + d.Crashing[0] + " says why. No backup has a good copy"
+	} else if len(d.Crashing) > 0 {
 		restore = "The log of " + d.Crashing[0] + " says why. " + restore
 	}
 	if d.Replaces != "" && d.Replaces != d.ID() {

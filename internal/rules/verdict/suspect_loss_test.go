@@ -31,6 +31,10 @@ func describedCopy(text string) state.BackupData {
 			d.Instances = []state.Instance{{Kind: state.PostgreSQL, Directory: ".", Mark: "one"}}
 		case "MAYSHRINK":
 			d.MayShrink = true
+		case "QUIESCED":
+			d.Quiesced, d.Databases = []string{"db"}, nil
+		case "STEADY":
+			d.Steady = []string{"db"}
 		case "PAUSED":
 			d.Databases[0].Method = state.ByPause
 		case "REDIS":
@@ -95,7 +99,9 @@ func TestLossesOverSeveralBackups(t *testing.T) {
 		"a released alarm lasts":       {day, "a=9000 b=2000, !RELEASED a=9000, !a=9000, a=9000 b=2000"},
 		"has crashed once":             {day, "a=1, CRASHED a=1"},
 		"never ran":                    {day, "CRASHED DOWN, CRASHED DOWN"},
-		"crashes in its first backup":  {day, "!CRASHED DOWN FILES, !DOWN FILES, FILES a=1"},
+		"crashes in its first backup":  {day, "!CRASHED DOWN FILES, FILES a=1"},
+		"a tool that failed earlier":   {day, "DOWN FILES, !CRASHED DOWN FILES, DOWN FILES"},
+		"crashes under quiesce":        {day, "QUIESCED FILES, !QUIESCED FILES CRASHED, !QUIESCED FILES, QUIESCED FILES STEADY"},
 		"crashes, and may shrink":      {day, "MAYSHRINK a=1, !MAYSHRINK CRASHED DOWN"},
 		"an accepted crash, and more":  {day, "a=1, !CRASHED DOWN, ACCEPT CRASHED DOWN, CRASHED DOWN, a=1, !CRASHED DOWN"},
 	} {

@@ -54,16 +54,14 @@ func (c *Client) ContainerStarts(ctx context.Context, name string) (map[int]stat
 
 func containerStarts(one container.InspectResponse, now time.Time) (_ state.Starts, isMeantToRun bool) {
 	s := one.State
-	startedAt, _ := time.Parse(time.RFC3339Nano, s.StartedAt)
-	finishedAt, _ := time.Parse(time.RFC3339Nano, s.FinishedAt)
-	attempt, lastFailure := fmt.Sprint(one.ID, "/", one.RestartCount), []time.Duration{finishedAt.Sub(startedAt)}
-	switch {
-	case s.Restarting:
-		return state.Starts{Attempt: attempt, Failures: lastFailure}, true
-	case s.Running:
-		return state.Starts{Attempt: attempt, IsRunning: true, Uptime: now.Sub(startedAt)}, true
+	if !s.Running && !s.Restarting {
+		return state.Starts{}, s.Status == container.StateExited && !slices.Contains(stopStatuses, s.ExitCode)
 	}
-	return state.Starts{Failures: lastFailure}, s.Status == container.StateExited && !slices.Contains(stopStatuses, s.ExitCode)
+	starts := state.Starts{Attempt: fmt.Sprint(one.ID, "/", one.RestartCount), HasFailedBefore: one.RestartCount > 0}
+	if startedAt, err := time.Parse(time.RFC3339Nano, s.StartedAt); err == nil && !s.Restarting {
+		starts.IsRunning, starts.Uptime = true, now.Sub(startedAt)
+	}
+	return starts, true
 }
 
 // hostTime returns the time of the engine's host, by which it dates tasks and containers.

@@ -34,7 +34,8 @@ func StartsOn(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time
 			}
 			starts[replica.slot] = current
 		case newest.Status.State == swarm.TaskStateFailed && mayHaveGivenUp(s, tasks):
-			starts[replica.slot] = state.Starts{}
+			failures := append([]time.Duration{lifetime(newest)}, failuresBefore(s, history)...)
+			starts[replica.slot] = state.Starts{Failures: failures}
 		}
 	}
 	return starts
@@ -49,6 +50,8 @@ func isRefused(history []swarm.Task) bool {
 	}
 	return isRejected(history[0]) || len(history) > 1 && isRejected(history[1])
 }
+
+func lifetime(ended swarm.Task) time.Duration { return ended.Status.Timestamp.Sub(ended.CreatedAt) }
 
 func isMeantToRun(t swarm.Task) bool {
 	return t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady
@@ -78,7 +81,7 @@ func failuresBefore(s *swarm.Service, history []swarm.Task) (lifetimes []time.Du
 		if !hasFailed || !isReplacement || !reflect.DeepEqual(t.Spec.ContainerSpec, successor.Spec.ContainerSpec) {
 			break
 		}
-		lifetimes = append(lifetimes, t.Status.Timestamp.Sub(t.CreatedAt))
+		lifetimes = append(lifetimes, lifetime(t))
 	}
 	return lifetimes
 }

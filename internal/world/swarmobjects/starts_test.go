@@ -42,7 +42,7 @@ func TestStartsOn(t *testing.T) {
 		},
 		"old failures of a service at 0": {tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.Starts{}},
 		"the restart policy has given up": {
-			replicas: 1, tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.Starts{1: {}},
+			replicas: 1, tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.Starts{1: {Failures: []time.Duration{6 * time.Second}}},
 		},
 		"the image is missing": {
 			replicas: 1, tasks: []swarm.Task{task(ready, 1, 0), task(swarm.TaskStateRejected, 6, 5)}, want: map[int]state.Starts{},

@@ -28,18 +28,30 @@ func (room *Room) markCrashing(ctx context.Context, req ports.StoreRequest, earl
 ) []ports.StoredData {
 	reportWait := func() { progress(ports.StoreProgress{Stage: "wait for a database to start"}) }
 	return parallel.Map(req.Data, reach.NodesAtOnce, func(stored ports.StoredData) ports.StoredData {
-		var crashing []string
-		for _, name := range verdict.SilentServers(stored.Data, req.Services, earlier) {
-			query := func() (map[int]state.Starts, error) { return room.starts(ctx, req, stored.Data, name) }
-			result := watchStarts(ctx, query, reportWait)
-			wasCrashing := slices.Contains(stored.Data.Crashing, name)
-			if result == health.CrashLoop || result == health.CrashUndecided && wasCrashing {
-				crashing = append(crashing, name)
+		d := &stored.Data
+		planned, silent := d.Crashing, verdict.SilentServers(*d, req.Services, earlier)
+		d.Crashing = nil
+		for _, server := range silent {
+			wasCrashing := slices.Contains(planned, server.Name)
+			query := func() (map[int]state.Starts, error) { return room.starts(ctx, req, *d, server.Name) }
+			switch result := watchStarts(ctx, query, wasCrashing, reportWait); {
+			case result == health.StaysUp:
+				d.Steady = append(d.Steady, server.Name)
+			case isCrashing(server, result, wasCrashing):
+				d.Crashing = append(d.Crashing, server.Name)
 			}
 		}
-		stored.Data.Crashing = crashing
 		return stored
 	})
+}
+
+// isCrashing reports whether a server that was not seen to stay up counts as crashing. One failure proves too little
+// against a program that may be no server.
+func isCrashing(server verdict.SilentServer, result health.CrashVerdict, wasCrashing bool) bool {
+	if server.IsPresumed {
+		return result == health.CrashLoop
+	}
+	return result != health.CrashUndecided || wasCrashing
 }
 
 // starts returns the starts of a service or container on the node of a source.
@@ -65,8 +77,11 @@ func (room *Room) starts(ctx context.Context, req ports.StoreRequest, d state.Ba
 	return starts, err
 }
 
-// watchStarts repeats a query until one replica is in a crash loop, all stay up, or the time is over.
-func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error), reportWait func()) health.CrashVerdict {
+// watchStarts repeats a query until one replica is in a crash loop, all stay up, or the time is over. hasFailed
+// reports a failure that the plan has seen. Swarm may have forgotten that one, as after a quiesce.
+func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error), hasFailed bool,
+	reportWait func(),
+) health.CrashVerdict {
 	watches := map[int]*health.CrashWatch{}
 	deadline := time.Now().Add(health.CrashWatchLimit)
 	for failedQueries := 0; failedQueries < mostFailedQueries; {
@@ -78,7 +93,7 @@ func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error)
 		case len(starts) == 0:
 			return health.CrashUndecided
 		default:
-			if result := judgeStarts(watches, starts, isLast); result != health.CrashUndecided || isLast {
+			if result := judgeStarts(watches, starts, hasFailed, isLast); result != health.CrashUndecided || isLast {
 				return result
 			}
 		}
@@ -93,17 +108,18 @@ func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error)
 }
 
 // judgeStarts adds an observation to the watch of each replica, and returns the worst verdict.
-func judgeStarts(watches map[int]*health.CrashWatch, starts map[int]state.Starts, isLast bool) health.CrashVerdict {
+func judgeStarts(watches map[int]*health.CrashWatch, starts map[int]state.Starts, hasFailed, isLast bool) health.CrashVerdict {
 	worst := health.StaysUp
 	for slot, s := range starts {
 		if watches[slot] == nil {
 			watches[slot] = &health.CrashWatch{}
 		}
+		s.HasFailedBefore = s.HasFailedBefore || hasFailed
 		result := watches[slot].Add(s)
 		if result == health.CrashUndecided && isLast {
 			result = watches[slot].AtLimit()
 		}
-		if result == health.CrashLoop {
+		if result == health.CrashLoop || result == health.StaysDown {
 			return result
 		}
 		if result == health.CrashUndecided {
