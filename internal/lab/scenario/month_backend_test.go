@@ -176,6 +176,11 @@ func (b *labBackend) RemoveRecordCopy(string) { b.unsupported("removing a copy o
 
 func (b *labBackend) RemoveHolds(string) { b.unsupported("removing the holds of a recovery") }
 
+func (b *labBackend) RemoveHolders(host string) {
+	_, err := b.lab.Run(b.ctx, host, "docker ps -aq --filter label=io.requeen.holder --filter name=requeen-holder- | xargs -r docker rm -f")
+	must(b.t, err)
+}
+
 func (b *labBackend) unsupported(what string) {
 	b.t.Helper()
 	b.t.Fatalf("the lab's backend does not support %s: add that to labBackend, or run the script only in memory", what)

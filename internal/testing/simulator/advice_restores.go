@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -91,6 +93,9 @@ func restoresFrom(p *plan.Plan, backup string) bool {
 func (r *Run) checkIsAccepted(printed printedRestore) {
 	key := fmt.Sprint(len(r.Script), printed.flags, r.configuration())
 	if r.violation != nil || slices.Contains(r.plannedRestores, key) {
+		return
+	}
+	if _, err := os.Stat(filepath.Join(r.dir, "identity.txt")); err != nil { // the advice is for a machine that has the key
 		return
 	}
 	r.plannedRestores = append(r.plannedRestores, key)

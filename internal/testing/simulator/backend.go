@@ -32,6 +32,8 @@ type Backend interface {
 	SetSwarmLabel(manager, name, value string) error
 	RemoveRecordCopy(host string)
 	RemoveHolds(host string)
+	// RemoveHolders removes the containers with which requeen protects volumes from a prune.
+	RemoveHolders(host string)
 	// Prefer makes the scheduler choose a host among otherwise equal ones.
 	Prefer(host string)
 

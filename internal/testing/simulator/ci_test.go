@@ -211,7 +211,7 @@ func TestCIAcceptsOnlyTheReviewedLoss(t *testing.T) {
 	inPipeline(t, forge.Gitea, func(p *pipeline) {
 		var uploads []string
 		for i := range 200 {
-			uploads = append(uploads, fmt.Sprint("upload-", i))
+			uploads = append(uploads, fmt.Sprint("record-", i))
 		}
 		p.cluster.Write(p.shop(), uploads...)
 		p.play("backup")

@@ -171,6 +171,7 @@ func (r *Run) removeVolume(s *service, stop string) {
 	r.backend.Settle()
 	r.must(r.backend.Docker(on, "container", "prune", "--force"))
 	stored, h := r.storedWrites(), r.host(on)
+	r.backend.RemoveHolders(on) // an interrupted run leaves them, and Docker refuses to remove a volume that is in use
 	r.must(r.backend.Docker(on, "volume", "rm", s.volume()))
 	h.deleted = append(h.deleted, without(stored, r.storedWrites())...)
 	r.forgetLostCopies()

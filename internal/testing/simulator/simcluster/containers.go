@@ -129,6 +129,13 @@ func (m *machine) removeContainer(o *container) {
 	}
 }
 
+// RemoveHolders removes the containers with which requeen protects volumes from a prune.
+func (c *Cluster) RemoveHolders(host string) {
+	defer c.lock()()
+	m := c.host(host)
+	m.containers = slices.DeleteFunc(m.containers, func(o *container) bool { return strings.HasPrefix(o.name, "requeen-holder-") })
+}
+
 // createVolume returns a volume, and creates it if needed. An empty name creates an anonymous one.
 func (m *machine) createVolume(name string, labels map[string]string) volume.Volume {
 	if name == "" {
