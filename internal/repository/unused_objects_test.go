@@ -34,6 +34,7 @@ func TestBackupsMarkedForUnusedObjectsCountAgain(t *testing.T) {
 	}{
 		"all services remain":       {services: 10},
 		"one service is gone":       {services: 9},
+		"six of ten are gone":       {services: 4, staysSuspect: true},
 		"most services are gone":    {services: 1, staysSuspect: true},
 		"it has also gone back":     {services: 10, other: []string{"its log ends at term 1, index 2"}, staysSuspect: true},
 		"the baseline was pruned":   {services: 10, isBaselineGone: true},

@@ -25,12 +25,11 @@ var releasedCountDoubt = regexp.MustCompile(`^it holds \d+ services, secrets and
 // HasCollapsed reports whether a count has fallen to less than a fifth.
 func HasCollapsed(was, is int) bool { return was >= collapseFloor && is*collapseFactor < was }
 
-// LooksEmptied reports whether a swarm has lost most of its services since an earlier count, and kept few other objects.
-// Secrets and configs never count by themselves: Docker removes only those that no service uses.
+// LooksEmptied reports whether a swarm has lost more than half of its services since an earlier count, and nearly all
+// of its objects. Secrets and configs never count by themselves: Docker removes only those that no service uses.
 func (o Objects) LooksEmptied(earlier Objects) bool {
-	isMostlyGone := func(was, is int) bool { return was > 0 && is == 0 || HasCollapsed(was, is) }
-	return isMostlyGone(earlier.Services, o.Services) &&
-		isMostlyGone(earlier.Services+earlier.Secrets+earlier.Configs, o.Services+o.Secrets+o.Configs)
+	was, is := earlier.Services+earlier.Secrets+earlier.Configs, o.Services+o.Secrets+o.Configs
+	return o.Services*2 < earlier.Services && (is == 0 || HasCollapsed(was, is))
 }
 
 // MayBeSuspectForUnusedObjects reports whether ClearUnusedObjectDoubts could change the backup.

@@ -129,6 +129,8 @@ var suspects = map[string]struct {
 	"a fifth is left":          {report: objects(state.Objects{Nodes: 6, Services: 2, Secrets: 1, Configs: 1}), earlier: []state.Backup{at("b1", 1, nil)}},
 	"less than a fifth":        {report: objects(state.Objects{Nodes: 6, Services: 1, Secrets: 2}), earlier: []state.Backup{at("b1", 1, nil)}, reasons: []string{"holds 1 service,"}},
 	"unused secrets are gone":  {report: objects(state.Objects{Nodes: 6, Services: 3, Secrets: 2}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 4, Secrets: 302})}},
+	"only the proxy is left":   {report: objects(state.Objects{Nodes: 6, Services: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 5, Secrets: 15})}, reasons: []string{"holds 1 service,"}},
+	"half the services left":   {report: objects(state.Objects{Nodes: 6, Services: 2}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 4, Secrets: 300})}},
 	"the only service is gone": {report: objects(state.Objects{Nodes: 6}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 1})}, reasons: []string{"holds 0"}},
 	"four of four, one left":   {report: objects(state.Objects{Nodes: 6, Services: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 4})}},
 	"five of five, one left":   {report: objects(state.Objects{Nodes: 6, Services: 1}), earlier: []state.Backup{held(state.Objects{Nodes: 6, Services: 5})}},
