@@ -106,9 +106,12 @@ type history struct {
 }
 
 func historyOf(block string, earlier []state.Backup, accepted func(source string) bool) (h history) {
-	list := lists.Filter(earlier, func(b state.Backup) bool {
-		return b.Backup == block && b.Kind != state.KindQuick && b.Problem == nil && len(b.Suspect) == 0
-	})
+	var list []state.Backup
+	for _, b := range earlier {
+		if b, isBaseline := withSparedCopies(b); isBaseline && b.Backup == block && b.Kind != state.KindQuick && b.Problem == nil {
+			list = append(list, b)
+		}
+	}
 	newestFirst := func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }
 	if len(list) > 0 {
 		newest := slices.MinFunc(list, newestFirst)
