@@ -10,7 +10,7 @@ type Grade int
 const (
 	GradeAbsent     Grade = iota // the backup has no copy
 	GradeDamaged                 // a stored database or archive is damaged, so its restore fails
-	GradeRuined                  // its database can't start, or its service has started again from nothing
+	GradeRuined                  // its database can't start, it failed a drill, or its service has started again from nothing
 	GradeTorn                    // it had to be of one moment, and is not
 	GradeSuspect                 // it has lost rows, bytes or files, perhaps on purpose
 	GradeStale                   // it has an earlier state of a database, without what that keeps outside its mounts
@@ -52,12 +52,16 @@ func (d *BackupData) Grade() Grade {
 // Grade returns the grade of a source's copy, with the damage that was found in this repository.
 func (b *Backup) Grade(source string) Grade {
 	d := b.Source(source)
+	grade := d.Grade()
+	if b.HasFailedDrill(source) {
+		grade = min(grade, GradeRuined)
+	}
 	if d == nil || d.Missing || !b.IsDamaged(source) {
-		return d.Grade()
+		return grade
 	}
 	snapshot := b.SnapshotOf(*d)
 	if isPlainTree := snapshot.Repository != "" && !snapshot.Stream && !d.File && len(d.Databases)+len(d.Instances) == 0; isPlainTree {
-		return min(d.Grade(), GradeIncomplete)
+		return min(grade, GradeIncomplete)
 	}
 	return GradeDamaged
 }
@@ -69,6 +73,9 @@ func (b *Backup) Doubt(source string) string {
 		return "it could not be read"
 	case GradeDamaged, GradeIncomplete:
 		return "its stored copy is damaged"
+	}
+	if b.HasFailedDrill(source) {
+		return "it failed a drill"
 	}
 	return b.Source(source).Doubt()
 }

@@ -47,7 +47,7 @@ func (d *BackupData) TakePlaceOf(suspect BackupData) {
 // HoldsGoodDatabase reports whether a backup has a good copy of a service's databases in a source. The flaw of
 // another database in that source does not count.
 func (b *Backup) HoldsGoodDatabase(id, service string) bool {
-	if !b.HoldsAny(id) || b.Source(id).IsSuspect() || b.Grade(id) == GradeDamaged {
+	if !b.HoldsAny(id) || b.Source(id).IsSuspect() || b.Grade(id) == GradeDamaged || b.HasFailedDrill(id) {
 		return false
 	}
 	own := lists.Filter(b.Source(id).Databases, func(db Database) bool { return db.Name == service })

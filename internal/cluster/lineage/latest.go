@@ -32,7 +32,7 @@ func Fault(b *state.Backup, now time.Time) string {
 		return b.Problem.Text
 	case b.Verified == "":
 		return "it was never verified"
-	case len(b.Suspect) > 0 && !isSalvageable(b):
+	case len(b.Suspect) > 0 && !isSalvageable(b) && !b.IsSuspectOnlyForSources():
 		return "it is suspect: " + strings.TrimSuffix(strings.ReplaceAll(strings.Join(b.Suspect, "; "), ".; ", "; "), ".")
 	case b.TakenAt.After(now.Add(MaxSkew)):
 		return "it is dated " + words.Time(b.TakenAt) + ", which is in the future"

@@ -162,6 +162,9 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 		}
 		fmt.Fprintf(o.Notes, "%s Using the older %s.\n", unusable, latest.ID)
 	}
+	if latest.IsSuspectOnlyForSources() {
+		fmt.Fprintf(o.Notes, "Backup %s has data that failed a drill: %s\n", latest.ID, words.Sentence(latest.Checked.Drill.Problem))
+	}
 	for _, other := range c.Others {
 		fmt.Fprintf(o.Notes, "Backup %s is from another branch of the swarm. Using %s.\n", other.Backup.ID, latest.ID)
 	}

@@ -41,19 +41,25 @@ func (p *Finder) ReportChosenCopies() {
 		return
 	}
 	copies := p.restoredCopies()
-	if len(copies) == 0 {
-		return
-	}
-	misdated := state.Misdated(p.Cluster.Manifests(), p.In.Now)
 	var passed []passedOver
+	later := map[*state.Backup][]*state.Backup{} // by holder
 	for _, c := range copies {
-		if newer := p.newerBackup(c, misdated); newer != nil {
-			passed = append(passed, passedOver{c, newer, p.codeFor(c, newer), p.causeFor(c, newer)})
+		if _, isKnown := later[c.holder]; !isKnown {
+			later[c.holder] = p.laterBackups(c.holder)
+		}
+		for _, isAfterTime := range []bool{false, true} { // a copy from after a named time must not hide one from before it
+			among := lists.Filter(later[c.holder], func(b *state.Backup) bool {
+				return p.isAfterNamedTime(b) == isAfterTime && !p.wasUndone(c, b)
+			})
+			if newer := p.newerBackup(c, among); newer != nil {
+				passed = append(passed, passedOver{c, newer, p.codeFor(c, newer), p.causeFor(c, newer)})
+			}
 		}
 	}
 	for _, group := range words.Alike(passed, passedOver.key) {
 		p.Plan.Hazards = append(p.Plan.Hazards, p.passedOverHazard(group))
 	}
+	p.reportLaterBackups()
 	fromSuspect := lists.Filter(copies, func(c restoredCopy) bool { return p.MeansLatest() && p.isSuspect(c.holder.ID) })
 	for _, group := range words.Alike(fromSuspect, func(c restoredCopy) string { return c.holder.ID }) {
 		parts := lists.Set(lists.Map(group, func(c restoredCopy) string { return c.part }))
@@ -95,18 +101,24 @@ func (p *Finder) holderOf(backup, source string) *state.Backup {
 	return nil
 }
 
-// newerBackup returns the newest backup with later work than a restored copy has, or nil. Without one it returns the
-// newest that has the source empty, or that failed to read it before the swarm was lost.
-func (p *Finder) newerBackup(c restoredCopy, misdated []string) *state.Backup {
-	var later []*state.Backup
-	for _, o := range p.selector.Later(c.holder) {
+// laterBackups returns the backups that were made after one, the newest first.
+func (p *Finder) laterBackups(than *state.Backup) (later []*state.Backup) {
+	misdated := state.Misdated(p.Cluster.Manifests(), p.In.Now)
+	for _, o := range p.selector.Later(than) {
 		b := p.UsableCopy(&o).Backup
 		wasMadeEarlier := slices.Contains(misdated, b.ID) && !b.TakenAt.After(p.In.Now)
-		isAfterNamedTime := p.timed.typed != "" && !p.Admits(b)
-		if !cluster.Unsigned(b) && !wasMadeEarlier && !isAfterNamedTime && !p.wasUndone(c, b) {
+		if !cluster.Unsigned(b) && !wasMadeEarlier {
 			later = append(later, b)
 		}
 	}
+	return later
+}
+
+func (p *Finder) isAfterNamedTime(b *state.Backup) bool { return p.timed.typed != "" && !p.Admits(b) }
+
+// newerBackup returns the newest backup with later work than a restored copy has, or nil. Without one it returns the
+// newest that has the source empty, or that failed to read it before the swarm was lost.
+func (p *Finder) newerBackup(c restoredCopy, later []*state.Backup) *state.Backup {
 	return cmp.Or(
 		lists.Find(later, c.hasFilesIn),
 		lists.Find(later, func(b *state.Backup) bool { return p.Plan.Recovery != nil && c.hasFailedIn(b) }),
@@ -142,12 +154,13 @@ func (p *Finder) wasUndone(c restoredCopy, b *state.Backup) bool {
 func (p *Finder) codeFor(c restoredCopy, newer *state.Backup) string {
 	hasLaterWork := (c.hasFilesIn(newer) || c.hasFailedIn(newer)) && !p.Cluster.IsDisposableCopy(c.held)
 	restoresWhatIsLost := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing)
+	isDoubtedAsBackup := lineage.Fault(newer, p.In.Now) != "" || newer.IsSuspectOnlyForSources()
 	switch {
-	case !p.MeansLatest() || !hasLaterWork:
+	case !p.MeansLatest() || p.isAfterNamedTime(newer) || !hasLaterWork:
 		return diag.OlderHoldsData
 	case restoresWhatIsLost:
 		return diag.OlderCopyUsed
-	case newer.Grade(c.idIn(newer)).IsTrusted() || lineage.Fault(newer, p.In.Now) != "" || !p.Admits(newer):
+	case newer.Grade(c.idIn(newer)).IsTrusted() || isDoubtedAsBackup || !p.Admits(newer):
 		return diag.OlderHoldsData
 	case c.step.Risk == document.Destructive:
 		return diag.DataReplaced

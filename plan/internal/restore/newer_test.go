@@ -60,7 +60,7 @@ func TestARecoveryTakesEachApplicationFromItsNewestGoodBackup(t *testing.T) {
 		"quick":          {want: mixed, edit: func(b *twoBackups) { b.hourly.Kind = state.KindQuick }},
 		"latest":         {restore: "latest", want: mixed},
 		"a later time":   {restore: "30m", want: mixed},
-		"a time between": {restore: "2h", want: nightly},
+		"a time between": {restore: "2h", want: nightly, passedOver: "volume.shop comes from the older backup"},
 		"by its ID":      {restore: plantest.HeldData(5 * time.Hour).ID, want: nightly, passedOver: "volume.shop comes from the older backup"},
 		"no room":        {want: mixed, edit: func(b *twoBackups) { b.hourly.Data[0].Bytes = 1 << 50 }},
 		"undo":           {want: nightly, edit: func(b *twoBackups) { b.hourly.Pinned = &state.Pin{Undoes: "x"} }},

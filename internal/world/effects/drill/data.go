@@ -86,13 +86,10 @@ func (room *Room) drillData(ctx context.Context, d *state.Drill, q dataDrill, pr
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if one.Problem != "" {
-			problems = append(problems, one.Source+": "+one.Problem)
-		}
 		d.Damaged = d.Damaged || damaged
 		d.Data = append(d.Data, one)
 	}
-	d.Problem = strings.Join(problems, "; ")
+	d.Problem = strings.Join(append(problems, d.Failures()...), "; ")
 	return nil
 }
 

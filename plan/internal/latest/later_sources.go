@@ -1,0 +1,93 @@
+package latest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
+)
+
+// This file reports what no step of a plan shows: the swarm states and sources of the backups that it passes over.
+
+// chosenBase returns the backup that requeen has chosen for a recovery or for -only=missing, or nil.
+func (p *Finder) chosenBase() *state.Backup {
+	switch r := p.Plan.Recovery; {
+	case !p.MeansLatest():
+		return nil
+	case r != nil && r.Backup != "":
+		if c, _ := p.BackupNamed(r.Backup); c != nil {
+			return c.Backup
+		}
+	case slices.Contains(p.In.Only, selection.PartMissing) && p.choice.Latest != nil:
+		return p.choice.Latest.Backup
+	}
+	return nil
+}
+
+// reportLaterBackups names the swarm state and the sources that a plan leaves in later backups, which it can't trust.
+func (p *Finder) reportLaterBackups() {
+	base := p.chosenBase()
+	if base == nil {
+		return
+	}
+	later := lists.Filter(p.laterBackups(base), func(b *state.Backup) bool {
+		return b.Problem == nil && lineage.Fault(b, p.In.Now) != "" && !p.isAfterNamedTime(b)
+	})
+	if whole := lists.Find(later, func(b *state.Backup) bool { return !b.IsPartial() }); whole != nil && p.Plan.Recovery != nil {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
+			Text: fmt.Sprintf("The swarm state comes from backup %s (%s). The newer backup %s (%s) is passed over: %s", base.ID,
+				words.Time(base.TakenAt), whole.ID, words.Time(whole.TakenAt), words.Sentence(lineage.Fault(whole, p.In.Now))),
+			Remedy: "To restore the newer swarm state instead: " + p.Command(whole.ID, p.In.Onto)})
+	}
+	named := &state.Backup{}
+	for _, b := range later {
+		lost := lists.Filter(b.Data, func(d state.BackupData) bool {
+			return base.CopyOf(d) == nil && named.CopyOf(d) == nil && p.staysLost(b, d)
+		})
+		if len(lost) > 0 {
+			named.Data = append(named.Data, lost...)
+			p.Plan.Hazards = append(p.Plan.Hazards, p.laterSourcesHazard(base, b, lost))
+		}
+	}
+}
+
+// staysLost reports whether a source has durable data that are asked for, and that neither a host nor a step provides.
+func (p *Finder) staysLost(b *state.Backup, d state.BackupData) bool {
+	if d.Kind == state.DataImage || d.IsLeftBehind || !b.HoldsAny(d.ID()) || p.Cluster.IsDisposableCopy(d) {
+		return false
+	}
+	if state.NamedBy(p.In.Exclude, d.ID()) || state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+d.Application) {
+		return false
+	}
+	if slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
+		return s.RestoresSource() && s.DataRestore.Kind == d.Kind && s.DataRestore.Name == d.Name
+	}) {
+		return false
+	}
+	if p.Plan.Recovery == nil {
+		return p.Cluster.Presence(b, d) == state.Absent
+	}
+	return p.WantsPart(d.ID()) && p.Cluster.Presence(b, d) != state.Present
+}
+
+func (p *Finder) laterSourcesHazard(base, later *state.Backup, lost []state.BackupData) document.Hazard {
+	ids := lists.Set(lists.Map(lost, func(d state.BackupData) string { return d.ID() }))
+	them := words.Plural(len(ids), "it", "them")
+	h := document.Hazard{Code: diag.OlderCopyUsed,
+		Text: fmt.Sprintf("%s %s not restored, because backup %s (%s) does not hold %s. The newer backup %s (%s) does, and is passed over: %s",
+			words.Few(ids, selection.MostNamed), words.Plural(len(ids), "is", "are"), base.ID, words.Time(base.TakenAt), them,
+			later.ID, words.Time(later.TakenAt), words.Sentence(lineage.Fault(later, p.In.Now))),
+		Remedy: "To keep " + them + ", pin that backup now (requeen backup pin " + later.ID + "), and run after this plan"}
+	if len(p.Plan.Steps) == 0 { // there is nothing to approve
+		h.Code = diag.OlderHoldsData
+	}
+	arguments := lists.Map(later.RestoreArguments(strings.Join(ids, ",")), words.Argument)
+	return h.AsTask(document.TaskOptional, "requeen "+strings.Join(arguments, " "))
+}
