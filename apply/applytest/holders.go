@@ -41,7 +41,7 @@ func (p *Process) ReleaseImages(ctx context.Context, node string, services []str
 
 // StartHolders is ports.Holders'.
 func (p *Process) StartHolders(_ context.Context, node string, h ports.Hold) error {
-	return p.addHolders(node, state.Holder{Restore: h.Restore})
+	return p.addHolders(node, h.Owner())
 }
 
 // ListHolders is ports.Holders'.

@@ -63,6 +63,7 @@ func adaptServices(ctx context.Context, t *task) error {
 	if len(t.Step.Adapt.Connections) > 0 {
 		return t.connectNeighbours(ctx)
 	}
+	t.services.HoldLeftStopped(ctx)
 	successions := t.successions()
 	for _, a := range t.Seen.Swarm.Applications {
 		if only := t.Step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {

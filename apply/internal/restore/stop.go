@@ -81,6 +81,7 @@ func waitWithheld(ctx context.Context, t *task) (string, error) {
 }
 
 func stopContainers(ctx context.Context, t *task) error {
+	t.services.HoldLeftStopped(ctx)
 	node := t.Step.Node
 	all := ports.Workloads{Containers: map[string][]string{node: ContainerNames(t.Step.Containers)}}
 	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {

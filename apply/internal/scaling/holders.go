@@ -17,6 +17,7 @@ import (
 
 // A stopped workload has no running container, so a prune would delete its volumes and its image. Holders use them
 // instead, from before the stop until the end of a run that finds the workload no longer stopped.
+// A workload that a step stops for good gets a holder of its own, which stays until it runs again or is removed.
 
 // holders is what a run knows of holders.
 type holders struct {
@@ -48,6 +49,25 @@ func (t *Task) holdServices(ctx context.Context, services []string) {
 func (t *Task) Hold(ctx context.Context, h ports.Hold, nodes ...string) {
 	for _, err := range EachNode(nodes, func(_ int, node string) error { return t.Optional.StartHolders(ctx, node, h) }) {
 		t.NoteUnheld(err)
+	}
+}
+
+// HoldLeftStopped holds the volumes of the services and containers that the step stops for good.
+func (t *Task) HoldLeftStopped(ctx context.Context) {
+	for _, c := range t.Step.Containers {
+		if t.Step.Kind == plan.StopContainers && !c.Start {
+			t.Hold(ctx, ports.Hold{StoppedContainer: c.Name, Containers: []string{c.Name}}, t.Step.Node)
+		}
+	}
+	if t.Step.Adapt == nil || t.Seen.Swarm == nil {
+		return
+	}
+	for _, name := range t.Step.Adapt.Stopped {
+		if a := t.Seen.Swarm.Application(name); a != nil {
+			mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool { return m.Type == state.MountVolume })
+			volumes := lists.Map(mounts, func(m state.DataMount) string { return m.Source })
+			t.Hold(ctx, ports.Hold{StoppedService: name, Volumes: volumes}, t.EngineNodes()...)
+		}
 	}
 }
 
@@ -89,6 +109,11 @@ const releasePatience = 30 * time.Second
 func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 	if r.ImageHolders == nil || r.Data == nil || r.Seen == nil || ctx.Err() != nil {
 		return
+	}
+	for _, s := range r.Plan.Steps {
+		if s.Adapt != nil && r.Journal.Done(s.ID) { // a recovery restores a service's volumes after it has stopped the service
+			r.task(s).HoldLeftStopped(ctx)
+		}
 	}
 	nodes := r.EngineNodes()
 	held := make([][]state.Holder, len(nodes))
@@ -167,6 +192,7 @@ func (r *Services) withTasks(ctx context.Context, owners []state.Holder, wait bo
 	}
 	for _, h := range owners {
 		switch {
+		case h.StoppedService != "" && !t.isUp(ctx, h.StoppedService):
 		case h.Service == "", !r.hasScaled(h) && t.isUp(ctx, h.Service):
 			rest = append(rest, h)
 		case !r.hasScaled(h):

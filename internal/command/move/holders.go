@@ -19,7 +19,7 @@ func (c *cutOver) releaseHolders(ctx context.Context, side *Mover, nodes []strin
 	}
 	var swarm state.Swarm
 	if st.Swarm != nil {
-		swarm.Services, swarm.Restores = st.Swarm.Services, st.Swarm.Restores
+		swarm.Services, swarm.Applications, swarm.Restores = st.Swarm.Services, st.Swarm.Applications, st.Swarm.Restores
 	}
 	scaler := effects.New(side.Effects()).Scaling
 	for _, h := range operation.HostsNamed(st, nodes) {

@@ -28,9 +28,11 @@ import (
 // because docker system prune first removes all stopped containers. It restarts with the engine until it is released.
 
 const (
-	// The value of state.HolderLabel is one of these prefixes, followed by the service's name or the restore's ID.
-	holdsForService = "image of "
-	holdsForRestore = "restore "
+	// The value of state.HolderLabel is one of these prefixes, followed by the owner's name or ID.
+	holdsForService          = "image of "
+	holdsForRestore          = "restore "
+	holdsForStoppedService   = "stopped service "
+	holdsForStoppedContainer = "stopped container "
 
 	heldVolumes      = "/.requeen-volumes" // the directory of a holder in which its volumes are mounted
 	emptyImagePrefix = "requeen-holder:"
@@ -58,10 +60,28 @@ type holderContent struct {
 }
 
 func holderLabel(owner state.Holder) string {
-	if owner.Service != "" {
+	switch {
+	case owner.Service != "":
 		return holdsForService + owner.Service
+	case owner.StoppedService != "":
+		return holdsForStoppedService + owner.StoppedService
+	case owner.StoppedContainer != "":
+		return holdsForStoppedContainer + owner.StoppedContainer
 	}
 	return holdsForRestore + owner.Restore
+}
+
+// ownerOf returns the owner of a container, and whether Hold has started that container.
+func ownerOf(s container.Summary) (state.Holder, bool) {
+	label := s.Labels[state.HolderLabel]
+	name := label[strings.LastIndexByte(label, ' ')+1:]
+	owners := []state.Holder{{Service: name}, {Restore: name}, {StoppedService: name}, {StoppedContainer: name}}
+	owner := lists.Find(owners, func(o state.Holder) bool { return holderLabel(o) == label })
+	return owner, owner != state.Holder{}
+}
+
+func ownerName(owner state.Holder) string {
+	return cmp.Or(owner.Service, owner.StoppedService, owner.StoppedContainer, owner.Restore)
 }
 
 // Hold starts the holders that are missing, and keeps those that run already. A hold for a service covers all its
@@ -77,7 +97,7 @@ func (c *Client) Hold(ctx context.Context, sleep SleepProgram, holds ...Hold) er
 			return s.State == container.StateRunning
 		})
 		return errors.Join(parallel.Map(h.contents(all), holdersAtOnce, func(content holderContent) error {
-			return c.do(ctx, "start a holder for "+cmp.Or(h.For.Service, h.For.Restore), func(ctx context.Context) error {
+			return c.do(ctx, "start a holder for "+ownerName(h.For), func(ctx context.Context) error {
 				return c.holdMissing(ctx, h.For, content, running, sleep)
 			})
 		})...)
@@ -94,6 +114,9 @@ func (h Hold) contents(all []container.Summary) []holderContent {
 		content := contentOf(append(tasks, withLabel(all, state.HolderLabel, keepsVolumesOf+service)...))
 		return []holderContent{content}
 	}
+	if service := h.For.StoppedService; service != "" {
+		return []holderContent{{volumes: volumesOfService(all, service, h.Volumes)}}
+	}
 	users := lists.Filter(all, func(s container.Summary) bool {
 		return slices.Contains(h.Containers, nameOf(s)) || h.AllTasks && s.Labels[labelServiceName] != ""
 	})
@@ -101,6 +124,17 @@ func (h Hold) contents(all []container.Summary) []holderContent {
 		return lists.Map(words.Alike(users, func(s container.Summary) string { return s.ImageID }), contentOf)
 	}
 	return []holderContent{{volumes: lists.AppendNew(volumesOfAll(users), h.Volumes...)}}
+}
+
+// volumesOfService returns the volumes that a service's containers and holders use, and those of any container that
+// match the sources of the service's mounts.
+func volumesOfService(all []container.Summary, service string, sources []string) []string {
+	own := slices.Concat(withLabel(all, labelServiceName, service), withLabel(all, state.HolderLabel, keepsVolumesOf+service),
+		withLabel(all, state.HolderLabel, holdsForService+service))
+	named := lists.Filter(volumesOfAll(all), func(volume string) bool {
+		return slices.ContainsFunc(sources, func(source string) bool { return state.SourceMatches(source, volume) })
+	})
+	return lists.AppendNew(volumesOfAll(own), named...)
 }
 
 // contentOf returns the image of the first container, and the volumes of all.
@@ -154,7 +188,7 @@ func (c *Client) prunableVolumes(ctx context.Context, names []string) (prunable 
 
 func (c *Client) startHolder(ctx context.Context, owner state.Holder, content holderContent, sleep state.Program) error {
 	suffix := strings.ToLower(rand.Text()[:8])
-	name := "requeen-holder-" + cmp.Or(owner.Service, owner.Restore) + "-" + suffix
+	name := "requeen-holder-" + ownerName(owner) + "-" + suffix
 	reference, imageVolumes, err := c.holderImage(ctx, content, emptyImagePrefix+suffix)
 	if err != nil {
 		return err
@@ -167,10 +201,27 @@ func (c *Client) startHolder(ctx context.Context, owner state.Holder, content ho
 	for _, volume := range content.volumes {
 		host.Mounts = append(host.Mounts, existingVolumeMount(volume))
 	}
-	if err := c.runHolder(ctx, name, config, host); err != nil {
-		return errors.Join(err, c.removeHolderAndImage(context.WithoutCancel(ctx), name, reference))
+	made, err := c.createHolder(ctx, owner, name, config, host)
+	if err == nil {
+		err = c.runHolder(ctx, made.ID)
+	}
+	if err != nil {
+		return errors.Join(err, c.removeHolderAndImage(context.WithoutCancel(ctx), cmp.Or(made.ID, name), reference))
 	}
 	return nil
+}
+
+// createHolder creates a holder with a name. A service's first holder gets another name instead: the only one by which
+// a schedule that runs 682e5215 removes it.
+func (c *Client) createHolder(ctx context.Context, owner state.Holder, name string, config *container.Config,
+	host *container.HostConfig) (container.CreateResponse, error) {
+	if owner.Service != "" {
+		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, "requeen-holder-image-"+owner.Service)
+		if !errdefs.IsConflict(err) {
+			return made, err
+		}
+	}
+	return c.api.ContainerCreate(ctx, config, host, nil, nil, name)
 }
 
 // existingVolumeMount returns a mount that neither creates nor fills its volume. The engine ignores the options of a
@@ -202,17 +253,13 @@ func (c *Client) holderImage(ctx context.Context, content holderContent, emptyTa
 	return emptyTag, nil, c.importEmptyImage(ctx, emptyTag)
 }
 
-func (c *Client) runHolder(ctx context.Context, name string, config *container.Config, host *container.HostConfig) error {
-	made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, name)
-	if err != nil {
+func (c *Client) runHolder(ctx context.Context, id string) error {
+	if err := c.api.ContainerStart(ctx, id, container.StartOptions{}); err != nil {
 		return err
 	}
-	if err := c.api.ContainerStart(ctx, made.ID, container.StartOptions{}); err != nil {
-		return err
-	}
-	found, err := c.api.ContainerInspect(ctx, made.ID)
+	found, err := c.api.ContainerInspect(ctx, id)
 	if err == nil && (!found.State.Running || found.State.Restarting) {
-		return fmt.Errorf("the container %s has ended at once", name)
+		return fmt.Errorf("the container %s has ended at once", strings.TrimPrefix(found.Name, "/"))
 	}
 	return err
 }
@@ -232,11 +279,8 @@ func (c *Client) removeHolderAndImage(ctx context.Context, holder, reference str
 func (c *Client) Holders(ctx context.Context) (owners []state.Holder, _ error) {
 	list, err := c.listHolders(ctx)
 	for _, s := range list {
-		label := s.Labels[state.HolderLabel]
-		if service, is := strings.CutPrefix(label, holdsForService); is {
-			owners = lists.AppendNew(owners, state.Holder{Service: service})
-		} else if restore, is := strings.CutPrefix(label, holdsForRestore); is {
-			owners = lists.AppendNew(owners, state.Holder{Restore: restore})
+		if owner, is := ownerOf(s); is {
+			owners = lists.AppendNew(owners, owner)
 		}
 	}
 	return owners, err
@@ -247,13 +291,17 @@ func (c *Client) listHolders(ctx context.Context) ([]container.Summary, error) {
 	return callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true, Filters: labelled})
 }
 
-// ReleaseHolders removes the holders of some services and restores. Their volumes stay.
+// ReleaseHolders removes the holders of some services and restores. Their volumes stay. So does the holder of a
+// container that a run has left stopped, while that container exists and is stopped.
 func (c *Client) ReleaseHolders(ctx context.Context, owners []state.Holder) error {
-	list, err := c.listHolders(ctx)
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return err
 	}
-	labels := lists.Map(owners, holderLabel)
+	stopped := lists.Map(lists.Filter(list, func(s container.Summary) bool {
+		return s.State == container.StateExited || s.State == container.StateCreated
+	}), nameOf)
+	labels := lists.Map(lists.Filter(owners, func(o state.Holder) bool { return !slices.Contains(stopped, o.StoppedContainer) }), holderLabel)
 	list = lists.Filter(list, func(s container.Summary) bool { return slices.Contains(labels, s.Labels[state.HolderLabel]) })
 	return errors.Join(parallel.Map(list, holdersAtOnce, func(s container.Summary) error {
 		return c.do(ctx, "remove "+nameOf(s), func(ctx context.Context) error { return c.removeHolderAndImage(ctx, s.ID, s.Image) })

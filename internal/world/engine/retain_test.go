@@ -88,6 +88,7 @@ func TestReleaseVolumes(t *testing.T) {
 	}{
 		"alone":               {inspect: made, list: answer{status: http.StatusOK, body: "[" + alone + "]"}, remove: answer{status: http.StatusNoContent}, removed: true},
 		"with another holder": {inspect: made, list: answer{status: http.StatusOK, body: "[" + alone + `,{"Id":"h2","Labels":{"io.requeen.recovery":"r0"}}]`}, remove: answer{status: http.StatusNoContent}, removed: true},
+		"held from a prune":   {inspect: made, list: answer{status: http.StatusOK, body: `[{"Id":"h2","Labels":{"io.requeen.holder":"restore r1"}}]`}, remove: answer{status: http.StatusNoContent}, removed: true},
 		"mounted by a task":   {inspect: made, list: answer{status: http.StatusOK, body: "[" + alone + `,{"Id":"c1","Names":["/late.1"]}]`}, kept: "late.1 mounts a volume of it too"},
 		"started":             {inspect: holder("exited", "io.requeen.recovery"), kept: "somebody started it"},
 		"another's":           {inspect: holder("created", "com.example"), kept: "not a container of a recovery"},

@@ -32,7 +32,7 @@ func (scaler *Scaler) hold(ctx context.Context, node string, workloads int, hold
 
 // StartHolders implements ports.Holders.
 func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.Hold) error {
-	return scaler.hold(ctx, node, len(h.Containers), engine.Hold{For: state.Holder{Restore: h.Restore},
+	return scaler.hold(ctx, node, len(h.Containers), engine.Hold{For: h.Owner(),
 		Containers: h.Containers, Images: h.Images, AllTasks: h.AllTasks, Volumes: h.Volumes})
 }
 
