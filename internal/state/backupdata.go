@@ -144,6 +144,9 @@ type BackupData struct {
 	Anonymous string `json:"anonymous,omitempty"`
 	// Layout is set where a found source lay behind links, on a share, or on a file system of its own.
 	Layout *Layout `json:"layout,omitempty"`
+	// Resolved says where the path of a declared directory, or the device of a declared volume, led. No restore makes
+	// its links again.
+	Resolved *ResolvedPath `json:"resolved,omitempty"`
 	// Owned are the paths of applications inside a found directory that several use.
 	Owned []OwnedPath `json:"owned,omitempty"`
 	// Places are those of its paths that running containers mounted.
@@ -283,7 +286,7 @@ func MachineMark(machineID string) string {
 func (d BackupData) Public() BackupData {
 	d.Mounted = d.Mounted || len(d.Options) > 0 || d.Driver != "" && d.Driver != "local"
 	d.Volume, d.Path, d.Driver, d.Labels, d.Options, d.Quiesced, d.Failure = "", "", "", nil, nil, nil, ""
-	d.Exclude, d.Apart = nil, nil
+	d.Exclude, d.Apart, d.Resolved = nil, nil, d.Resolved.public()
 	if d.Contents != nil {
 		d.Contents = lists.Map(d.Contents, Contents.Public)
 	}

@@ -34,9 +34,12 @@ func (h *Host) LinkedPath(path string) *LinkedPath {
 // MovedLinks returns the links on the way to a path that lead elsewhere than when the source was read, or are new.
 // backup is the ID of the backup that holds the source.
 //
-// A backup records no links of a declared source, of the inner part of a directory, or if an early release made it.
-// A link that it can't have recorded counts as unchanged if it is older than the backup.
+// A backup has no links of the inner part of a directory, or of a path that was declared later. Older releases recorded
+// none of a declared source. A link that it can't have recorded counts as unchanged if it is older than the backup.
 func (d BackupData) MovedLinks(now LinkedPath, backup string) (moved []Link) {
+	if d.Resolved.describes(now.Path) {
+		return d.Resolved.movedLinks(now)
+	}
 	if now.Real == d.RealPath() {
 		return nil
 	}
@@ -49,6 +52,16 @@ func (d BackupData) MovedLinks(now LinkedPath, backup string) (moved []Link) {
 		}
 	}
 	return moved
+}
+
+// NeedsLinkApproval reports whether a restore needs an approval to write through moved links to a path. On a new host, a
+// vacant place needs none. On the machine that was backed up, it may be the mount point of a disk that is not mounted.
+// A restore that replaces nothing writes only to a vacant place.
+func (d BackupData) NeedsLinkApproval(now LinkedPath, machineID string, replaces bool) bool {
+	if now.IsVacant() {
+		return d.Machine != "" && d.Machine == MachineMark(machineID)
+	}
+	return replaces
 }
 
 // readAt returns when the source was read. A backup's ID begins with its time.

@@ -51,7 +51,7 @@ func SplitRenamed(source string) (old, into string) {
 // WithoutPlace returns the copy without all that ties it to the storage and the users that it had.
 func (d BackupData) WithoutPlace() BackupData {
 	d.Driver, d.Labels, d.Options, d.Layout, d.Mounted, d.Shared = "", nil, nil, nil, false, false
-	d.Application, d.OtherApplications, d.Containers, d.Anonymous = "", nil, nil, ""
+	d.Application, d.OtherApplications, d.Containers, d.Anonymous, d.Resolved = "", nil, nil, "", nil
 	return d
 }
 

@@ -42,6 +42,7 @@ func (d *BackupData) Doubt() string {
 func (d *BackupData) TakePlaceOf(suspect BackupData) {
 	d.Node, d.NodeID, d.Machine, d.Anonymous = suspect.Node, suspect.NodeID, suspect.Machine, suspect.Anonymous
 	d.Layout, d.Shared, d.Containers, d.PassedOver = suspect.Layout, suspect.Shared, suspect.Containers, suspect.Doubt()
+	d.Resolved = suspect.Resolved
 }
 
 // HoldsGoodDatabase reports whether a backup has a good copy of a service's databases in a source. The flaw of

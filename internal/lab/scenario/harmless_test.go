@@ -21,6 +21,7 @@ import (
 const harmlessSetup = `set -e
 	mkdir -p /etc/letsencrypt/live /etc/letsencrypt/archive /srv/disk1/uploads /srv/disk1/media
 	echo key1 >/etc/letsencrypt/archive/privkey1.pem; ln -s ../archive/privkey1.pem /etc/letsencrypt/live/privkey.pem
+	mkdir /srv/conf1 /srv/conf2; echo 1 >/srv/conf1/value; ln -s conf1 /srv/conf; ln -s conf2 /srv/conf.old
 	ln -s disk1 /srv/current; ln -s disk1/media /srv/media
 	docker volume create -o type=none -o o=bind -o device=/srv/media media
 	docker create --name template localhost/box:1 sh; docker commit -c 'VOLUME /scratch' template localhost/site:1; docker rm template
@@ -48,10 +49,13 @@ func TestRunsDoNoHarm(t *testing.T) {
 	s.does("init", "-name", s.lab.Name(), "-out", "written", "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
 	s.edit("  applications {", "  volume \"rows\" {\n    node    = \"m1\"\n    quiesce = [\"site\"]\n  }\n  applications {")
+	s.edit("  applications {", "  directory \"conf\" {\n    node = \"m1\"\n    path = \"/srv/conf\"\n  }\n  applications {")
 	s.applies(0)
 
 	s.backupsSurvivePrunes()
 	s.rollbackKeepsRenewedKey()
+	s.addedWorkloadsSurvivePrunes()
+	s.declaredLinksAreRecorded()
 	s.movedLinksNeedApproval()
 	s.recoveriesSurvivePrunes()
 }
@@ -160,6 +164,42 @@ func (s harmless) rollbackKeepsRenewedKey() {
 	}
 	must(s.t, s.pausesAt(plan.Resume, s.prunes, flags...))
 	s.has("1 1 1 1 key2", "1 1")
+}
+
+// addedWorkloadsSurvivePrunes rolls back past a service and a container, which stay stopped with their volumes.
+func (s harmless) addedWorkloadsSurvivePrunes() {
+	s.on("m1", `set -e
+		docker service create -q --no-resolve-image --stop-signal KILL --dns 127.0.0.1 --name site_queue \
+			--label com.docker.stack.namespace=site --mount src=jobs,dst=/data localhost/site:1 sleep 86400
+		docker run -d --name cache --stop-signal KILL -l com.docker.compose.project=notes -v cached:/data localhost/site:1 sleep 86400
+		echo 1 | tee /var/lib/docker/volumes/jobs/_data/value /var/lib/docker/volumes/cached/_data/value`)
+	s.prints(s.applies(0, "-restore=latest", "-only=application.site,application.notes", "-skip-backup"), "site_queue has no tasks now")
+	s.does("backup", "run", "state")
+	if running := s.on("m1", "docker ps -q --filter name=^site_queue --filter name=^cache"); running != "" {
+		s.t.Errorf("the added workloads still run: %s", running)
+	}
+	s.on("m1", pruneAll) // removes the container cache
+	if got := oneLine(s.on("m1", "cat /var/lib/docker/volumes/jobs/_data/value /var/lib/docker/volumes/cached/_data/value")); got != "1 1" {
+		s.t.Errorf("the stopped workloads have %q", got)
+	}
+	s.on("m1", "docker service rm site_queue")
+	s.applies(0, "-backup")
+	s.has("1 1 1 1 key2", "1 1")
+	s.on("m1", "docker volume rm jobs cached")
+	s.applies(0, "-backup")
+}
+
+// declaredLinksAreRecorded restores a directory block. The age of its link does not count.
+func (s harmless) declaredLinksAreRecorded() {
+	restore := []string{"apply", "-auto-approve", "-approve=RQ135", "-restore=latest", "-only=directory.conf"}
+	s.on("m1", "mv -T /srv/conf.old /srv/conf")
+	s.refuses([]string{"RQ483", "/srv/conf2", "empty or missing"}, restore...)
+	s.refuses([]string{"RQ483", "/srv/conf2"}, "apply", "-auto-approve", "-restore=latest", "-only=missing")
+	s.on("m1", "ln -sfn conf1 /srv/conf; echo 2 >/srv/conf/value")
+	s.does(restore...)
+	if got := oneLine(s.on("m1", "cat /srv/conf1/value; ls /srv/conf2")); got != "1" {
+		s.t.Errorf("behind the links there is %q", got)
+	}
 }
 
 func (s harmless) movedLinksNeedApproval() {

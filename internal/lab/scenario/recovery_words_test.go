@@ -257,10 +257,10 @@ func (s *swarm) asideOf(p recoveryPlan, node string) {
 	}
 }
 
-// containers are those that run on a node.
+// containers are those that run on a node, without requeen's holders.
 func (s *swarm) containers(node string) []string {
 	s.t.Helper()
-	return strings.Fields(s.on(node, "docker ps -q --no-trunc"))
+	return strings.Fields(s.on(node, `docker ps --no-trunc --format '{{if not (.Label "io.requeen.holder")}}{{.ID}}{{end}}'`))
 }
 
 // backsUpContainersOf makes a backup, and gives the containers that ran on a node before it and still do. A

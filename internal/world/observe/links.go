@@ -2,16 +2,17 @@ package observe
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// links asks the hosts through which symbolic links a restore would write, if a plan may replace data. It needs no engine.
+// links asks the hosts through which symbolic links a restore would write, if a plan may restore data. It needs no engine.
 func (l *look) links(ctx context.Context, rows []row, s *state.State) {
-	mayContinueRestore := l.o.Storage && s.Swarm != nil && len(s.Swarm.Restores) > 0
-	if !l.o.Links && !mayContinueRestore {
+	mayRestoreUnasked := l.o.Storage && (s.Swarm == nil || len(s.Swarm.Restores) > 0 || slices.ContainsFunc(rows, mayLackData))
+	if !l.o.Links && !mayRestoreUnasked {
 		return
 	}
 	common := l.restoredPaths(s.Repositories)
@@ -24,6 +25,17 @@ func (l *look) links(ctx context.Context, rows []row, s *state.State) {
 			wg.Go(func() { h.LinkedPaths = l.probePaths(ctx, m, paths).Linked })
 		}
 	}
+}
+
+// mayLackData reports whether a plan without -restore may fill a host: it is outside the swarm, or a link leads to nothing.
+func mayLackData(r row) bool {
+	h := r.host
+	if h.Looked != state.Present {
+		return false
+	}
+	return h.NodeID() == "" || h.Storage != nil && slices.ContainsFunc(h.Storage.Paths, func(p state.LocalPath) bool {
+		return len(h.Storage.Links[p.Path]) > 0 && (p.Kind == state.PathMissing || p.Kind == state.PathEmpty)
+	})
 }
 
 // restoredPaths returns the paths that the configuration or a backup names for data, with the links that led to them.

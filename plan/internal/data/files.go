@@ -72,7 +72,7 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	p.Plan.Steps[id-1].Repository = c.Repository
 	p.Hazard(diag.FilesReplaced, id, place.Node, "These files of %s go back to what they were %s ago (%s). Current ones that differ are moved aside, not deleted",
 		f.held.ID(), age, words.Time(f.backup.TakenAt))
-	p.allowLinks(id, f.held, MovedLinksOf(c.Backup, f.held, place, n), "To get the files onto this machine instead: "+f.exportCommand())
+	p.allowLinks(id, f.held, MovedLinksOf(c.Backup, f.held, place, n, true), "To get the files onto this machine instead: "+f.exportCommand())
 	f.mountHazards(n, place)
 	return nil
 }

@@ -1,7 +1,6 @@
 package data
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -16,12 +15,13 @@ import (
 // MovedLinks are the links on the way to a source's place that lead elsewhere than in its backup.
 type MovedLinks struct {
 	Links []state.Link
-	// Target is a path that they lead to and that is not vacant, nil if a restore replaces nothing there.
+	// Target is a path that they lead to and that the restore may write to only with an approval, or nil.
 	Target *state.LinkedPath
 }
 
-// MovedLinksOf compares the links of a node with those of a backup's source.
-func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source, n *cluster.Node) (m MovedLinks) {
+// MovedLinksOf compares the links of a node with those of a backup's source. replaces is false for a restore that keeps
+// the data which it finds.
+func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source, n *cluster.Node, replaces bool) (m MovedLinks) {
 	for _, path := range writtenPaths(held, place, n) {
 		now := n.Host.LinkedPath(path)
 		if now == nil {
@@ -29,8 +29,11 @@ func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source,
 		}
 		moved := held.MovedLinks(*now, holderOf(b, held).ID)
 		m.Links = lists.AppendNew(m.Links, moved...)
-		if len(moved) > 0 && !now.IsVacant() {
-			m.Target = cmp.Or(m.Target, now)
+		if len(moved) == 0 || !held.NeedsLinkApproval(*now, n.Host.MachineID, replaces) {
+			continue
+		}
+		if m.Target == nil || m.Target.IsVacant() {
+			m.Target = now
 		}
 	}
 	return m
@@ -59,15 +62,19 @@ func (m MovedLinks) Changes(held state.BackupData) string {
 	return words.Sentence(words.Capital(strings.Join(lists.Map(m.Links, held.LinkChange), "; ")))
 }
 
-// allowLinks lets a step write through moved links. If they lead to data, that needs an approval of its own.
+// allowLinks lets a step write through moved links. If they have a Target, that needs an approval of its own.
 func (p *Planner) allowLinks(step int, held state.BackupData, m MovedLinks, without string) {
 	s := &p.Plan.Steps[step-1]
 	s.DataRestore.MovedLinks = m.Links
 	if m.Target == nil {
 		return
 	}
+	effect := fmt.Sprintf("overwrites %s on %s, which may be other data", m.Target.Real, s.Node)
+	if m.Target.IsVacant() {
+		effect = fmt.Sprintf("writes to %s on %s, which is empty or missing. Its disk may not be mounted", m.Target.Real, s.Node)
+	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LinkMoved, Step: step, Node: s.Node, Remedy: without,
-		Text: fmt.Sprintf("%s So the restore of %s overwrites %s on %s, which may be other data.", m.Changes(held), held.ID(), m.Target.Real, s.Node)})
+		Text: fmt.Sprintf("%s So the restore of %s %s.", m.Changes(held), held.ID(), effect)})
 }
 
 // linkWords says where the links on the way to a place lead, "" if there are none. A restore changes no link that exists.

@@ -68,7 +68,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	if finished := p.finishedWords(d); finished != "" && r.Purpose != Recovery {
 		what, notice = what+". "+finished, words.Sentence(finished)
 	}
-	links := MovedLinksOf(r.From.Backup, d.Held, &d.Place, d.Node)
+	links := MovedLinksOf(r.From.Backup, d.Held, &d.Place, d.Node, r.Replace)
 	where += d.linkWords(links)
 	moved, origin := "", document.Origin{Application: d.Held.Application, TakenAt: b.FirstRead()}
 	if d.Held.Node != d.Place.Node {
@@ -91,9 +91,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	if back {
 		links.Target = nil // nothing is replaced again
 	}
-	if r.Replace {
-		p.allowLinks(id, d.Held, links, "To leave that as it is, add: "+words.Argument("-exclude="+d.Held.ID()))
-	}
+	p.allowLinks(id, d.Held, links, "To leave that as it is, add: "+words.Argument("-exclude="+d.Held.ID()))
 	p.gradeHazards(id, r, d.Held)
 	p.lackHazards(r, d.Held)
 	p.readElsewhere(r.From, d.Held)

@@ -25,7 +25,7 @@ func (b *rollback) keepRenewedFiles() {
 		if !isPlaced || n == nil || !onlyRead(users, place.Path) {
 			continue
 		}
-		moved := data.MovedLinksOf(backup, held, place, n)
+		moved := data.MovedLinksOf(backup, held, place, n, true)
 		if moved.Target == nil || moved.Target.Kind != state.PathFile {
 			continue
 		}

@@ -15,10 +15,11 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// checkLinks refuses to replace data behind a link that leads elsewhere than in the backup, unless the plan names that link.
+// checkLinks refuses to write through a link that leads elsewhere than in the backup, unless the plan names that link.
 func (room *Room) checkLinks(ctx context.Context, h host.Machine, d ports.DataRestore, held state.BackupData, place reach.DataPlace) error {
 	isEnginesOwn := d.Kind == state.DataVolume && !place.Bound
-	if !d.Replace || isEnginesOwn || room.Reach.Isolated {
+	fillsNewHost := !d.Replace && held.Machine != state.MachineMark(d.Host.MachineID)
+	if isEnginesOwn || fillsNewHost || room.Reach.Isolated {
 		return nil
 	}
 	call, cancel := context.WithTimeout(ctx, reach.ForceTimeout)
@@ -32,12 +33,11 @@ func (room *Room) checkLinks(ctx context.Context, h host.Machine, d ports.DataRe
 	}
 	now := report.Linked[0]
 	unplanned := lists.Filter(held.MovedLinks(now, d.Backup), func(l state.Link) bool { return !slices.Contains(d.MovedLinks, l) })
-	fillsNewHost := now.IsVacant() && held.Machine != state.MachineMark(d.Host.MachineID)
-	if len(unplanned) == 0 || fillsNewHost {
+	if len(unplanned) == 0 || !held.NeedsLinkApproval(now, d.Host.MachineID, d.Replace) {
 		return nil
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.LinkMoved, Node: d.Node,
 		Summary: fmt.Sprintf("%s now leads to %s, which the plan does not show", place.Path, now.Real),
-		Detail:  words.Sentence(words.Capital(strings.Join(lists.Map(unplanned, held.LinkChange), "; "))) + " Nothing was replaced there.",
+		Detail:  words.Sentence(words.Capital(strings.Join(lists.Map(unplanned, held.LinkChange), "; "))) + " Nothing was written there.",
 		Remedy:  "Point the link back, and continue with requeen apply. Or give this run up, and plan the restore again: requeen abandon"}
 }

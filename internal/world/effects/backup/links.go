@@ -1,0 +1,56 @@
+package backup
+
+import (
+	"context"
+	"slices"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+)
+
+// withResolvedPaths adds to the declared sources of one node where their paths lead. A source gets no record if its
+// host does not answer. Reading it reports that failure.
+func (room *Room) withResolvedPaths(ctx context.Context, list []ports.DataRequest) []ports.DataRequest {
+	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+	defer cancel()
+	list = slices.Clone(list)
+	var sources []*state.BackupData
+	var paths []string
+	for i := range list {
+		if path := room.declaredPath(ctx, list[i].Source); path != "" {
+			sources, paths = append(sources, &list[i].Source), append(paths, path)
+		}
+	}
+	if len(paths) == 0 {
+		return list
+	}
+	h, err := room.Reach.Host(sources[0].Node)
+	if err != nil {
+		return list
+	}
+	report := h.Paths(ctx, paths)
+	for i, p := range report.Paths {
+		if p.Kind != "" {
+			sources[i].Resolved = state.NewResolvedPath(p.Path, p.Real, report.Links[p.Path])
+		}
+	}
+	return list
+}
+
+// declaredPath returns the path of a directory block or the device of a volume block, and "" for any other source.
+func (room *Room) declaredPath(ctx context.Context, d state.BackupData) string {
+	switch {
+	case d.Found:
+		return ""
+	case d.Kind == state.DataDirectory:
+		return d.Path
+	case d.Kind != state.DataVolume:
+		return ""
+	}
+	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	if err != nil {
+		return ""
+	}
+	return v.BindDevice()
+}
