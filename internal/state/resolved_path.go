@@ -15,9 +15,9 @@ type ResolvedPath struct {
 	Real  string `json:"real,omitempty"`  // the path without links
 	Links []Link `json:"links,omitempty"` // in the order in which they are followed
 
-	PathDigest  string   `json:"path_digest"`
-	RealDigest  string   `json:"real_digest"`
-	LinkDigests []string `json:"link_digests,omitempty"`
+	PathDigest  string   `json:"path_digest"`            // identifies the declared path
+	RealDigest  string   `json:"real_digest"`            // identifies Real
+	LinkDigests []string `json:"link_digests,omitempty"` // identify the Links
 }
 
 // NewResolvedPath returns the record of a path that leads to target, through links or without any.
