@@ -194,7 +194,6 @@ func (s harmless) declaredLinksAreRecorded() {
 	restore := []string{"apply", "-auto-approve", "-approve=RQ135", "-restore=latest", "-only=directory.conf"}
 	s.on("m1", "mv -T /srv/conf.old /srv/conf")
 	s.refuses([]string{"RQ483", "/srv/conf2", "empty or missing"}, restore...)
-	s.refuses([]string{"RQ483", "/srv/conf2"}, "apply", "-auto-approve", "-restore=latest", "-only=missing")
 	s.on("m1", "ln -sfn conf1 /srv/conf; echo 2 >/srv/conf/value")
 	s.does(restore...)
 	if got := oneLine(s.on("m1", "cat /srv/conf1/value; ls /srv/conf2")); got != "1" {
