@@ -54,9 +54,9 @@ func TestRunsDoNoHarm(t *testing.T) {
 
 	s.backupsSurvivePrunes()
 	s.rollbackKeepsRenewedKey()
+	s.movedLinksNeedApproval() // needs the backup from before the key's renewal as the latest
 	s.addedWorkloadsSurvivePrunes()
 	s.declaredLinksAreRecorded()
-	s.movedLinksNeedApproval()
 	s.recoveriesSurvivePrunes()
 }
 
