@@ -25,8 +25,19 @@ func (p *planner) findTroubles() {
 		}
 		p.Plan.Troubles = append(p.Plan.Troubles, t)
 	}
-	if p.World != nil && (p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, Step.BringsObjects)) {
+	if p.World != nil {
+		p.forecastFinalCheck()
+	}
+}
+
+// forecastFinalCheck adds the problems that the check after the steps will find.
+func (p *planner) forecastFinalCheck() {
+	p.Plan.Applications = p.World.WithMissingShares(p.Plan.Applications)
+	if p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, Step.BringsObjects) {
 		p.Plan.Applications = p.World.Ending(p.Plan, p.restores.DefinitionIn)
+	}
+	if problem := p.World.RecordProblem(p.Plan); problem != nil && !slices.ContainsFunc(p.Plan.Unmet, Unmet.IsUnusableRecord) {
+		p.Unmet(*problem)
 	}
 }
 

@@ -71,6 +71,11 @@ func (c *Cluster) UnconfirmedHomes() *Unmet {
 		Remedy: "Make the repository available, and then: requeen apply"}
 }
 
+const goalReadRecord = "read the state record"
+
+// IsUnusableRecord reports whether the goal is unmet because the state record is unreadable or newer.
+func (u Unmet) IsUnusableRecord() bool { return u.About == Goal{Value: goalReadRecord} }
+
 // UnusableRecord returns the problem of a record that is unreadable or newer.
 func UnusableRecord(info state.RecordInfo) *Unmet {
 	remedy := "To keep what can be read, and rebuild the rest from the backups and the running services"
@@ -80,7 +85,7 @@ func UnusableRecord(info state.RecordInfo) *Unmet {
 	if info.Status == state.RecordNewer {
 		remedy = "Upgrade requeen. To stay on this release, and discard what only the newer one can read"
 	}
-	return &Unmet{Code: diag.RecordUnusable, About: Goal{Value: "read the state record"},
+	return &Unmet{Code: diag.RecordUnusable, About: Goal{Value: goalReadRecord},
 		Reason: info.Reason + " Until that is resolved, only backups and recoveries may change applications.",
 		Remedy: remedy + ": requeen apply -approve=" + diag.RecordUnusable}
 }

@@ -11,6 +11,8 @@ type Store struct {
 	Applications []Application `json:"applications,omitempty"`
 	// NodeLabels are the labels of the nodes that have any, by node ID.
 	NodeLabels map[string]map[string]string `json:"node_labels,omitempty"`
+	// RecordLabels are the swarm's labels that hold the state record.
+	RecordLabels map[string]string `json:"-"`
 }
 
 // StoreNode is how a raft log knows a node.

@@ -347,8 +347,8 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 		AfterRestore: w.afterRestore,
 	}
 	p, err := plan.Build(in)
-	if err == nil && s.promised().mayReplaceRecord && st.Swarm != nil && st.Swarm.Record.IsUnusable() {
-		p.Unmet = slices.DeleteFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RecordUnusable })
+	if err == nil && s.promised().mayReplaceRecord {
+		p.Unmet = slices.DeleteFunc(p.Unmet, plan.Unmet.IsUnusableRecord)
 	}
 	if err == nil {
 		s.addRequest(p, w, st)

@@ -9,7 +9,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
@@ -161,19 +160,6 @@ func (e *ending) withoutNode() string {
 	return "no node that takes tasks has its data and fulfils " + words.List(e.service.Constraints)
 }
 
-// recordedHomes returns the homes with which the swarm starts. After a recovery, nobody has chosen the copy to which
-// older constraints send a service.
-func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
-	homes := w.cluster.Homes().Record()
-	if !w.cluster.Usable() {
-		homes = statemgr.HomesInCopies(w.cluster.Observed.Hosts, cmp.Or(p.SwarmID, w.cluster.Identity.ID))
-	}
-	for i, h := range homes {
-		homes[i].HasUnseenWrites = h.HasUnseenWrites || h.IsUndecided && p.Recovery.MakesCluster()
-	}
-	return homes
-}
-
 // stray is a service that lacks some of its data, or of its writes to them.
 type stray struct {
 	text string // without its subject
@@ -181,7 +167,7 @@ type stray struct {
 }
 
 // straysAfter returns the services that lack their data afterwards, by name. isLucky places each task at a home where
-// the swarm may choose one, and ignores stopped containers, whose age is not known. Otherwise it assumes the worst.
+// the swarm may choose one, and ignores the copies that were not measured. Otherwise it assumes the worst.
 func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []state.DataHome, isLucky bool) map[string]stray {
 	swarm := *cmp.Or(w.cluster.Observed.Swarm, &state.Swarm{ID: cmp.Or(p.SwarmID, w.cluster.Identity.ID, "expected")})
 	swarm.Homes, swarm.Nodes, swarm.Owed = homes, nil, &state.Owed{GivenUp: p.GivenUp}
@@ -200,17 +186,17 @@ func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []s
 	found, strays := Expected(after).Strays, map[string]stray{}
 	for name, e := range ends {
 		// The observation does not show the data that the steps bring.
-		getsData := len((&service{Application: &e.service, world: w}).restores()) > 0
-		if f, isStray := found[name]; isStray && f.Fault == "" && !getsData {
+		s := &service{Application: &e.service, world: w}
+		if f, isStray := found[name]; isStray && f.Fault == "" && len(s.restores()) == 0 {
 			strays[name] = stray{f.Text, f.Data}
 			continue
 		}
-		if getsData && isLucky {
+		if isLucky {
 			continue
 		}
 		for _, h := range after.Homes().OfService(name) {
-			if hosts := w.unrecordedWriters(h.DataHome, isLucky); len(hosts) > 0 {
-				text := fmt.Sprintf("lacks what it has written to %s on %s.", h.ID, words.Some(hosts))
+			if hosts := w.unmeasuredCopies(s, h.ID, homes); len(hosts) > 0 && !h.IsShare() {
+				text := fmt.Sprintf("lacks some of %s, since the copy on %s may differ from the backup.", h.ID, words.Some(hosts))
 				strays[name] = stray{text, append(strays[name].data, h.ID)}
 			}
 		}
@@ -236,23 +222,4 @@ func (w *World) placed(e *ending, homes []state.DataHome, prefersHome bool) stat
 		a.Tasks = append(a.Tasks, state.PlannedTask{Slot: i + 1, NodeID: nodes[i%len(nodes)].ID, Running: true})
 	}
 	return a
-}
-
-// unrecordedWriters returns the hosts on which a container shows that the service has run away from its home. Without a
-// swarm that answers, their copies are not measured.
-func (w *World) unrecordedWriters(h state.DataHome, onlyRunning bool) (hosts []string) {
-	if w.cluster.Usable() || h.IsShare() || len(h.Hosts) == 0 {
-		return nil
-	}
-	for _, n := range w.cluster.Nodes {
-		isNode := func(o state.HomeHost) bool { return o.Name == n.Declared.Name }
-		isKnown := slices.ContainsFunc(slices.Concat(h.Hosts, h.Spares), isNode)
-		hasRun := slices.ContainsFunc(n.Host.Containers, func(c state.Container) bool {
-			return c.ServiceName == h.Service && (c.State == "running" || !onlyRunning && !slices.ContainsFunc(h.Others, isNode))
-		})
-		if hasRun && !isKnown {
-			hosts = append(hosts, n.Declared.Name)
-		}
-	}
-	return hosts
 }

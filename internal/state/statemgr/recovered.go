@@ -6,17 +6,28 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// HomesInCopies returns the homes in the newest copy of a swarm's record on the hosts. It serves while the swarm does
-// not answer.
-func HomesInCopies(hosts []state.Host, swarmID string) []state.DataHome {
-	var newest snapshot
+// AfterRecovery returns the homes and the condition of the record with which a recovered swarm will start. labels are
+// those of the state that is brought back, or nil if they are not known. A host's copy wins if it is newer.
+func AfterRecovery(hosts []state.Host, swarmID string, labels map[string]string) ([]state.DataHome, state.RecordInfo) {
+	label := decode(labels[state.RecordLabel])
+	var r reading
+	if label.status == state.RecordPresent {
+		r.snapshot = label
+	}
 	for _, h := range hosts {
 		s := decode(h.RecordCopy)
+		s.node = h.Name
 		isOfSwarm := s.status == state.RecordPresent && strings.HasPrefix(s.Lineage, swarmID+"/")
-		isNewer := s.Epoch > newest.Epoch || s.Epoch == newest.Epoch && s.Serial > newest.Serial
+		isNewer := s.Epoch > r.Epoch || s.Epoch == r.Epoch && s.Serial > r.Serial
 		if isOfSwarm && isNewer {
-			newest = s
+			r.snapshot = s
 		}
 	}
-	return newest.Homes
+	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.node}
+	r.readLegacy(labels, true)
+	if r.node != "" {
+		r.keepChoicesOpen()
+	}
+	r.check(label)
+	return r.Homes, r.info
 }

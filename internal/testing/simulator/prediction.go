@@ -70,6 +70,3 @@ func (r *Run) predictionError() error {
 	}
 	return r.wrongPrediction
 }
-
-// knownWrongPrediction begins a line that says why a plan of the script does not foresee its result.
-const knownWrongPrediction = "\n# wrong-prediction: "

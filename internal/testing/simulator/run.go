@@ -120,9 +120,6 @@ func (r *Run) Play(script string) error {
 			return fmt.Errorf("line %d (%s): %w", i+1, line, err)
 		}
 	}
-	if strings.Contains("\n"+script, knownWrongPrediction) {
-		return nil
-	}
 	return r.predictionError()
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statemgr"
 )
 
 // Content tells what the swarm in dir, a private copy, says is to run, as a
@@ -65,6 +66,9 @@ func savedBy(ctx context.Context, read func(context.Context, string) (*survivor,
 
 func content(all *api.StoreSnapshot) state.Store {
 	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}, Applications: applications(all, nil)}
+	for _, cluster := range all.Clusters {
+		c.RecordLabels = statemgr.Labels(cluster.Spec.Annotations.Labels)
+	}
 	for _, n := range all.Nodes {
 		node := state.StoreNode{Addr: n.Status.Addr, IsInactive: n.Spec.Availability != api.NodeAvailabilityActive}
 		if n.Description != nil {

@@ -1,0 +1,22 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// WouldLackShare reports whether a task on the node would get a local directory in place of the share of a home.
+// restored are the nodes that get the data from a backup first.
+func (c *Cluster) WouldLackShare(h Home, n *Node, restored []*Node) bool {
+	if n == nil || !h.IsShare() || c.Application(h.Service) == nil {
+		return false
+	}
+	hasShare := func(other *Node) bool { return other.shareOf(h.ID) != "" }
+	if isChosenByRestore := slices.Contains(restored, n) && !slices.ContainsFunc(restored, hasShare); isChosenByRestore {
+		return false
+	}
+	data := serviceData{service: c.Application(h.Service), id: h.ID, assigned: []state.HomeHost{hostOf(n)}}
+	check := directoryCheck{homeFinder: &homeFinder{Cluster: c, recorded: c.Homes()}, data: data, home: &h}
+	return check.checkShareOn(n).Fault == state.DirectoryNotMounted
+}

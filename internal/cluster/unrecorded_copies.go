@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// UnrecordedCopies returns the nodes with a copy of some data that their recorded home does not account for. Copies are
+// measured only while a swarm answers, so until then nobody knows whether the service has written to them.
+func (c *Cluster) UnrecordedCopies(h state.DataHome) []*Node {
+	return lists.Filter(c.Nodes, func(n *Node) bool {
+		if slices.ContainsFunc(slices.Concat(h.Hosts, h.Spares), n.isRecordedAs) {
+			return false
+		}
+		containers := lists.Filter(n.Host.Containers, func(o state.Container) bool { return o.ServiceName == h.Service })
+		if slices.ContainsFunc(containers, func(o state.Container) bool { return o.State == "running" }) {
+			return true
+		}
+		if slices.ContainsFunc(h.Others, n.isRecordedAs) {
+			return false
+		}
+		if len(containers) > 0 {
+			return !n.HasNoCopy(h.ID)
+		}
+		return n.hasOwnFiles(h.ID) && !c.hasBackedUpOldCopy(h.ID, n)
+	})
+}
+
+// HomeInBackup returns the home of some data as a backup has it. Without an ID, that is the newest backup with them.
+func (c *Cluster) HomeInBackup(service, id, backup string) state.DataHome {
+	home := state.DataHome{Service: service, ID: id}
+	isInUse := func(d state.BackupData) bool { return !d.IsLeftBehind && !d.Shared && homeID(d.ID()) == id }
+	b := c.NewestBackup(func(b *state.Backup) bool {
+		return (backup == "" || b.ID == backup) && slices.ContainsFunc(b.Data, isInUse)
+	})
+	if b == nil {
+		return home
+	}
+	for _, d := range lists.Filter(b.Data, isInUse) {
+		home.Hosts = append(home.Hosts, state.HomeHost{Name: d.Node, NodeID: d.NodeID, Machine: d.Machine})
+	}
+	return home
+}
+
+// isRecordedAs reports whether the node is a recorded host, and has not been reinstalled since.
+func (n *Node) isRecordedAs(host state.HomeHost) bool {
+	isSameMachine := host.Machine == "" || host.Machine == state.MachineMark(n.Host.MachineID)
+	return n.Host.IsNode(host.NodeID) || isSameMachine && (host.Name == n.Declared.Name || host.Address == n.Declared.Address)
+}
+
+// hasBackedUpOldCopy reports whether a backup has found the node's copy of some data unused.
+func (c *Cluster) hasBackedUpOldCopy(id string, n *Node) bool {
+	isOldCopy := func(d state.BackupData) bool {
+		return d.IsLeftBehind && d.Node == n.Declared.Name && homeID(d.ID()) == id
+	}
+	return c.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isOldCopy) }) != nil
+}

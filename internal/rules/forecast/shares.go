@@ -1,0 +1,48 @@
+package forecast
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// WithMissingShares returns the forecasts, with a problem for each service that starts on a node without its share.
+func (w *World) WithMissingShares(forecasts []document.Forecast) []document.Forecast {
+	return Sorted(lists.Map(forecasts, w.withMissingShare))
+}
+
+func (w *World) withMissingShare(f document.Forecast) document.Forecast {
+	s := w.service(f.Name)
+	if s == nil || f.Container || f.Refused || f.Outcome.IsTrouble() || s.definedBy != "" {
+		return f
+	}
+	var data []string
+	var lacking []*Node
+	takers := lists.Filter(s.nodes(), func(n *Node) bool { return s.lack(n) == "" || s.mayPull(n) })
+	isRestored := f.Outcome == document.Restored
+	for _, h := range s.homes() {
+		filled := lists.Map(s.restoresOf(h.ID), func(r restored) *cluster.Node { return w.cluster.Node(r.node) })
+		for _, n := range takers {
+			startsThere := isRestored || !slices.Contains(f.Before, n.Name)
+			if startsThere && w.cluster.WouldLackShare(h, n.Declared, filled) {
+				data, lacking = lists.AppendNew(data, h.ID), lists.AppendNew(lacking, n)
+			}
+		}
+	}
+	if len(lacking) == 0 {
+		return f
+	}
+	nodes := words.Some(names(lacking))
+	f.Outcome, f.Data = document.WithoutData, data
+	f.MayKeepData = s.Mode != state.ModeGlobal && len(lacking) < len(takers)
+	if !isRestored {
+		f.Text = "starts on " + s.onNodes(f.After) + "."
+	}
+	f.Text += " It " + cluster.FaultText(state.DirectoryNotMounted, words.Some(data), nodes) + "."
+	f.Remedy = "Mount the share on " + nodes + ", and plan again."
+	return f
+}
