@@ -109,6 +109,8 @@ type BackupData struct {
 	IsRenewed bool `json:"-"`
 	// RestoredFrom is set in the first copy after a restore: see RevertedPart.From. No file has it.
 	RestoredFrom string `json:"-"`
+	// RestoredAsOf is the time of the backup that was restored. Only the first copy after a restore has it.
+	RestoredAsOf time.Time `json:"restored_as_of,omitzero"`
 	// Unused reports that the containers which mounted it no longer exist.
 	Unused bool `json:"unused,omitempty"`
 	// Lasting measures its files without logs and caches. It is absent where they were not measured.

@@ -31,6 +31,8 @@ type DataChange struct {
 	SeenAt      time.Time `json:"seen_at,omitzero"`      // when a drop last occurred
 	// RepairedAt is the time of a backup that had the lost data again. The change is not reported from then on.
 	RepairedAt time.Time `json:"repaired_at,omitzero"`
+	// WasRestored reports that a restore has repaired the loss. So it was an accident, and the next one is reported too.
+	WasRestored bool `json:"was_restored,omitempty"`
 	// Twin is the nearly empty volume of the same name in another stack that has appeared in place of an abandoned one.
 	Twin string `json:"twin,omitempty"`
 }

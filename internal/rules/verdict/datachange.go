@@ -37,7 +37,7 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 			l.list = append(l.list, c)
 		}
 	}
-	markRepairs(l.list, earlier, earlier, l.newest)
+	markRepairs(l.list, earlier, earlier, l.history)
 	for _, d := range copies { // the newest backup may be from while the service was removed
 		if good := l.copies[d.ID()]; d.IsRenewed && d.IsAccepted && len(good) > 0 && hasLastingData(good[0].BackupData) {
 			l.add(good[0], state.DataChange{Kind: state.SourceRenewed})
@@ -70,6 +70,7 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 			l.addRowDrops(good[0], d)
 		}
 	}
+	l.addAbandonedAgain(earlier)
 	return l.list
 }
 
@@ -92,9 +93,8 @@ func (l *changeLog) add(before pastCopy, c state.DataChange) {
 // recurs reports whether an earlier drop of the same part was about as large and has left about as much, and notes the time in that drop.
 func (l *changeLog) recurs(source, part string, had, left, margin int64) bool {
 	earlier := lists.Pointer(l.list, func(o *state.DataChange) bool {
-		wasRestored := !o.RepairedAt.IsZero() && o.RepairedAt.Equal(l.acceptedAt[source]) // so it was an accident
 		isAlike := had <= o.Had*10 && left*2 >= o.Left && left <= o.Left*4+margin
-		return o.Source == source && o.Part == part && isAlike && !wasRestored
+		return o.Source == source && o.Part == part && isAlike && !o.WasRestored
 	})
 	if earlier != nil {
 		earlier.SeenAt = l.now
@@ -163,6 +163,7 @@ func NoteApplications(b *state.Backup, services []state.Application, hasFoundDat
 			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceAbandoned, Source: "application." + name, Application: name, Before: last.ID, At: b.TakenAt})
 		}
 	}
+	noteRemovedAgain(b, services, last, earlier)
 	if !hasFoundData || len(b.Applications) == 0 {
 		b.Applications = nil
 	}

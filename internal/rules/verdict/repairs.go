@@ -17,19 +17,34 @@ const oldFileAge = 7 * 24 * time.Hour
 // openChanges returns the changes in a block's newest backup whose losses are still open. The manifest keeps the
 // others, so their earlier backups stay for as long as the notes have promised.
 func (j *judge) openChanges(n *cluster.Need) []state.DataChange {
+	if len(n.Newest.Changes) == 0 {
+		return nil
+	}
+	h := j.historyUntil(n.Newest)
 	return lists.Filter(n.Newest.Changes, func(c state.DataChange) bool {
 		isRepeated := c.Kind == state.SourceAbandoned && slices.ContainsFunc(n.Newest.Changes, func(o state.DataChange) bool {
 			return o.Kind == c.Kind && o.Source == c.Source && o.At.After(c.At)
 		})
-		return c.Before != "" && !isRepeated && !j.Cluster.IsDisposable(c.Source) && !j.isRepaired(n, c)
+		return c.Before != "" && !isRepeated && !j.Cluster.IsDisposable(c.Source) && !j.isRepaired(n, c, h)
 	})
+}
+
+// historyUntil returns the history of a block, in which a backup is the newest regular one.
+func (j *judge) historyUntil(newest *state.Backup) history {
+	var earlier []state.Backup
+	for _, b := range j.backupsByID {
+		if b.Kind == state.KindQuick || !b.TakenAt.After(newest.TakenAt) {
+			earlier = append(earlier, *b)
+		}
+	}
+	return historyOf(newest.Backup, earlier, func(string) bool { return false })
 }
 
 // isRepaired reports whether a backup shows the repair of a loss, or the swarm does until the next backup.
 // No host is asked, so the answer outlasts the host that had the data.
-func (j *judge) isRepaired(n *cluster.Need, c state.DataChange) bool {
+func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h history) bool {
 	l := dataLoss{c, j.copyIn(c.Before, c.Source)}
-	showsRepair := func(b *state.Backup) bool { return l.isRepairedIn(b, n.Newest) }
+	showsRepair := func(b *state.Backup) bool { return l.isRepairedIn(b, h) }
 	if !c.RepairedAt.IsZero() || j.Cluster.BackupSince(c.At, j.Now, showsRepair) != nil {
 		return true
 	}
@@ -63,21 +78,26 @@ func (j *judge) hasGoodCopySince(suspect *state.Backup, source string) bool {
 func MarkRepairs(b *state.Backup, copies []state.BackupData, earlier []state.Backup) {
 	complete := *b
 	complete.Data = copies
-	last := historyOf(b.Backup, earlier, func(string) bool { return false }).newest
-	markRepairs(b.Changes, earlier, []state.Backup{complete}, last)
+	markRepairs(b.Changes, earlier, []state.Backup{complete}, historyOf(b.Backup, earlier, func(string) bool { return false }))
 }
 
-// markRepairs sets RepairedAt in the changes whose repair one of the candidates shows. last is the block's newest backup.
-func markRepairs(changes []state.DataChange, earlier, candidates []state.Backup, last *state.Backup) {
+// markRepairs sets RepairedAt and WasRestored in the changes whose repair one of the candidates shows.
+func markRepairs(changes []state.DataChange, earlier, candidates []state.Backup, h history) {
 	for i, c := range changes {
 		if !c.RepairedAt.IsZero() || c.Before == "" {
 			continue
 		}
 		before := lists.Find(earlier, func(b state.Backup) bool { return b.ID == c.Before })
 		l := dataLoss{c, pastCopy{before.Source(c.Source), &before}}
-		changes[i].RepairedAt = lists.Find(candidates, func(b state.Backup) bool {
-			return b.Problem == nil && b.TakenAt.After(c.At) && l.isRepairedIn(&b, last)
-		}).TakenAt
+		repaired := lists.Filter(candidates, func(b state.Backup) bool {
+			return b.Problem == nil && b.TakenAt.After(c.At) && l.isRepairedIn(&b, h)
+		})
+		if len(repaired) == 0 {
+			continue
+		}
+		first := slices.MinFunc(repaired, func(a, b state.Backup) int { return a.TakenAt.Compare(b.TakenAt) })
+		changes[i].RepairedAt = first.TakenAt
+		changes[i].WasRestored = slices.ContainsFunc(repaired, func(b state.Backup) bool { return slices.ContainsFunc(b.Data, l.isRestoredIn) })
 	}
 }
 
@@ -88,8 +108,8 @@ type dataLoss struct {
 }
 
 // isRepairedIn reports whether a later backup has what was lost. New rows and files alone repair nothing, so the data
-// must have come with a restore, or all at once since the block's last backup.
-func (l dataLoss) isRepairedIn(b, last *state.Backup) bool {
+// must have come with the restore of a backup from before the loss, or all at once since the block's last backup.
+func (l dataLoss) isRepairedIn(b *state.Backup, h history) bool {
 	switch l.Kind {
 	case state.SourceAbandoned:
 		return l.isInUseIn(b)
@@ -97,16 +117,26 @@ func (l dataLoss) isRepairedIn(b, last *state.Backup) bool {
 		return isCountedAgain(l.before.BackupData, b.Source(l.Source))
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+		if !d.RestoredAsOf.IsZero() {
+			return l.isRestoredIn(d)
+		}
 		if !l.mayContinue(&d) || !l.isBackIn(&d) {
 			return false
 		}
-		if isFirstAfterRestore(d) || b.AfterRestore != nil && slices.Contains(b.AfterRestore.Parts, d.ID()) {
-			return true
-		}
 		haveFilesAged := l.Kind == state.FilesRewritten && b.TakenAt.Sub(l.before.backup.TakenAt) >= oldFileAge
-		isNext := last != nil && b.TakenAt.After(last.TakenAt) && last.Holds(d.ID())
-		return isNext && !haveFilesAged && l.hasJumped(last.Source(d.ID()), &d)
+		if isNext := h.newest != nil && b.TakenAt.After(h.newest.TakenAt); !isNext || haveFilesAged {
+			return false
+		}
+		sinceLoss := lists.Filter(h.all[d.ID()], func(c pastCopy) bool {
+			return !c.backup.TakenAt.Before(l.At) && c.backup.TakenAt.Before(b.TakenAt)
+		})
+		return l.hasJumped(sinceLoss, &d)
 	})
+}
+
+// isRestoredIn reports whether a copy has what was lost, and has followed the restore of a backup from before the loss.
+func (l dataLoss) isRestoredIn(d state.BackupData) bool {
+	return !d.RestoredAsOf.IsZero() && d.RestoredAsOf.Before(l.At) && l.mayContinue(&d) && l.isBackIn(&d)
 }
 
 // isInUseIn reports whether a backup has an abandoned source in use by its application, or has the removed application.
@@ -115,10 +145,13 @@ func (l dataLoss) isInUseIn(b *state.Backup) bool {
 		_, isListed := applicationImages(b, false)[l.Application]
 		return isListed || b.AfterRestore != nil && slices.Contains(b.AfterRestore.Parts, l.Source)
 	}
-	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-		isSame := state.SourceSubject(d.ID()) == state.SourceSubject(l.Source)
-		return isSame && !d.Unused && !d.Missing && slices.Contains(applicationsOf(&d), l.Application)
-	})
+	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return isInUseBy(&d, l.DataChange) })
+}
+
+// isInUseBy reports whether a copy is of a change's source, and the change's application uses it.
+func isInUseBy(d *state.BackupData, c state.DataChange) bool {
+	isSame := state.SourceSubject(d.ID()) == state.SourceSubject(c.Source)
+	return isSame && !d.Unused && !d.Missing && slices.Contains(applicationsOf(d), c.Application)
 }
 
 // mayContinue reports whether a copy is of the source that has lost data, or of one that has taken its place.
@@ -133,7 +166,10 @@ func (l dataLoss) mayContinue(d *state.BackupData) bool {
 // amount is a number of rows, files or bytes before a loss, and in a later copy.
 type amount struct{ before, now int64 }
 
-// amounts returns the measures of what was lost. It is empty if a copy can't be compared with the one from before.
+// notCounted is the later amount where a copy has no row count.
+const notCounted = -1
+
+// amounts returns the measures of what was lost, in the same order for every copy. It is empty without the copy from before.
 func (l dataLoss) amounts(d *state.BackupData) []amount {
 	if l.before.BackupData == nil {
 		return nil
@@ -145,7 +181,11 @@ func (l dataLoss) amounts(d *state.BackupData) []amount {
 	case l.Kind == state.FilesRewritten:
 		return []amount{{had.Old, size.Old}}
 	case l.Kind == state.SourceRenewed:
-		return []amount{{had.Bytes, size.Bytes}, {had.Files, size.Files}, {rows(l.before.BackupData), rows(d)}}
+		allRows := amount{rows(l.before.BackupData), rows(d)}
+		if len(d.Contents) == 0 {
+			allRows.now = notCounted
+		}
+		return []amount{{had.Bytes, size.Bytes}, {had.Files, size.Files}, allRows}
 	case l.Part != "":
 		return l.ownedSizes(d)
 	}
@@ -155,10 +195,13 @@ func (l dataLoss) amounts(d *state.BackupData) []amount {
 func (l dataLoss) tableRows(d *state.BackupData) (list []amount) {
 	for _, was := range l.before.Contents {
 		old, _ := was.Index()(l.Part)
-		if now := d.ContentsLike(was); now != nil && old.Rows > 0 {
-			table, _ := now.Index()(l.Part)
-			list = append(list, amount{old.Rows, table.Rows})
+		a := amount{old.Rows, notCounted}
+		if now := d.ContentsLike(was); now != nil {
+			if table, _ := now.Index()(l.Part); !table.Unknown {
+				a.now = table.Rows
+			}
 		}
+		list = append(list, a)
 	}
 	return list
 }
@@ -178,17 +221,18 @@ func (l dataLoss) ownedSizes(d *state.BackupData) (list []amount) {
 // isBackIn reports whether a copy has four fifths of what the source had, by every measure.
 func (l dataLoss) isBackIn(d *state.BackupData) bool {
 	measured := lists.Filter(l.amounts(d), func(a amount) bool { return a.before > 0 })
-	return len(measured) > 0 && !slices.ContainsFunc(measured, func(a amount) bool { return hasLost(a.before, a.now, 0, true) })
+	return len(measured) > 0 && !slices.ContainsFunc(measured, func(a amount) bool {
+		return a.now == notCounted || hasLost(a.before, a.now, 0, true)
+	})
 }
 
-// hasJumped reports whether a third of what the source had has come between two copies.
-func (l dataLoss) hasJumped(previous, d *state.BackupData) bool {
-	earlier, later := l.amounts(previous), l.amounts(d)
-	if len(earlier) != len(later) { // the previous copy was not counted, so nothing shows a slow growth
-		return true
-	}
-	for i, a := range later {
-		if a.before > 0 && (a.now-earlier[i].now)*3 >= a.before {
+// hasJumped reports whether a third of what the source had has come since the newest earlier copy that was measured.
+// Without such a copy nothing shows a repair.
+func (l dataLoss) hasJumped(newestFirst []pastCopy, d *state.BackupData) bool {
+	earlier := lists.Map(newestFirst, func(c pastCopy) []amount { return l.amounts(c.BackupData) })
+	for i, a := range l.amounts(d) {
+		previous := lists.Find(earlier, func(o []amount) bool { return o[i].before > 0 && o[i].now != notCounted })
+		if a.before > 0 && previous != nil && (a.now-previous[i].now)*3 >= a.before {
 			return true
 		}
 	}

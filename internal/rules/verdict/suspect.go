@@ -38,6 +38,7 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		if d.Missing || d.Kind == state.DataImage || d.IsLeftBehind || d.Durability.IsDisposable() {
 			continue
 		}
+		d.RestoredAsOf = restoredBackup(*d, earlier).TakenAt
 		if d.Dump != nil && d.AwayOn != "" { // it has the name of the home's dumps, but not their database
 			d.Suspect, d.Replaces = "was dumped on "+d.AwayOn+", away from the home of its data", d.ID()
 			continue

@@ -13,8 +13,8 @@ func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 	if d.RestoredFrom == "" {
 		return false
 	}
-	id, node, isOtherCopy := strings.Cut(d.RestoredFrom, "@")
-	restored := lists.Find(earlier, func(b state.Backup) bool { return b.ID == id })
+	_, node, isOtherCopy := strings.Cut(d.RestoredFrom, "@")
+	restored := restoredBackup(d, earlier)
 	if held := restored.Source(d.ID() + "@" + node); isOtherCopy && held != nil {
 		asHome := *held
 		asHome.Name, asHome.IsLeftBehind = d.Name, false
@@ -29,6 +29,15 @@ func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 	restored.Kind, restored.Suspect, d.RestoredFrom = state.KindRegular, nil, ""
 	acceptAll := func(string) bool { return true }
 	return !MarkSuspect([]state.BackupData{d}, restored.Backup, []state.Backup{restored}, acceptAll)[0].IsSuspect()
+}
+
+// restoredBackup returns the backup that was restored just before a new copy, or an empty one.
+func restoredBackup(d state.BackupData, earlier []state.Backup) state.Backup {
+	id, _, _ := strings.Cut(d.RestoredFrom, "@")
+	if id == "" {
+		return state.Backup{}
+	}
+	return lists.Find(earlier, func(b state.Backup) bool { return b.ID == id })
 }
 
 // restoredCopies returns the backups outside a block's own history, reduced to their first copies after a restore.

@@ -1,0 +1,61 @@
+package verdict
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// addAbandonedAgain enters the abandoned sources that were back in use since the last regular backup, and are out of use
+// again. Only a quick backup has their newest data.
+func (l *changeLog) addAbandonedAgain(earlier []state.Backup) {
+	for _, c := range l.list {
+		quick := lastQuickUse(c, l.newest, earlier)
+		if quick == nil {
+			continue
+		}
+		for i := range quick.Data {
+			was := pastCopy{&quick.Data[i], quick}
+			isContinued := slices.ContainsFunc(l.current, func(d state.BackupData) bool { return isContinuedBy(was.BackupData, d) })
+			if isInUseBy(was.BackupData, c) && !isContinued {
+				l.add(was, state.DataChange{Kind: l.departure(was, l.current)})
+			}
+		}
+	}
+}
+
+// noteRemovedAgain is addAbandonedAgain for applications without data. last is the block's newest regular backup.
+func noteRemovedAgain(b *state.Backup, services []state.Application, last *state.Backup, earlier []state.Backup) {
+	for _, c := range b.Changes {
+		quick := lastQuickUse(c, last, earlier)
+		if quick == nil || c.Source != "application."+c.Application {
+			continue
+		}
+		_, isListed := applicationImages(b, true)[c.Application]
+		isDeployed := slices.ContainsFunc(services, func(a state.Application) bool { return cmp.Or(a.Stack, a.Name) == c.Application })
+		isReported := slices.ContainsFunc(b.Changes, func(o state.DataChange) bool {
+			return o.Kind == c.Kind && o.Application == c.Application && o.At.Equal(b.TakenAt)
+		})
+		if !isListed && !isDeployed && !isReported {
+			again := state.DataChange{Kind: c.Kind, Source: c.Source, Application: c.Application, Before: quick.ID, At: b.TakenAt}
+			b.Changes = append(b.Changes, again)
+		}
+	}
+}
+
+// lastQuickUse returns the newest quick backup since a block's last regular one in which an abandoned source or a removed
+// application is back. It returns nil if there is none, and for any other change.
+func lastQuickUse(c state.DataChange, last *state.Backup, earlier []state.Backup) (found *state.Backup) {
+	if c.Kind != state.SourceAbandoned {
+		return nil
+	}
+	for i := range earlier {
+		b := &earlier[i]
+		isQuick := b.Kind == state.KindQuick && b.Backup == last.Backup && b.Problem == nil
+		if isQuick && b.TakenAt.After(cmp.Or(found, last).TakenAt) && (dataLoss{DataChange: c}).isInUseIn(b) {
+			found = b
+		}
+	}
+	return found
+}
