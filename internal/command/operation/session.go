@@ -98,6 +98,7 @@ type Session struct {
 
 	manifests repository.Manifests
 	censuses  censuses
+	checkers  checkerCache
 	storages  storageTrouble
 
 	triedLogins bool // see tryNewHosts

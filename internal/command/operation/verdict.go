@@ -36,19 +36,24 @@ type Outcome struct {
 	Made        []state.Backup
 	LeftOut     map[string][]apply.LeftOut // by the IDs of Made
 	Damage      []repository.Finding
+
+	checkers   *checkerCache
+	checkerKey checkerKey
 }
 
 // Outcome contacts nothing.
-func (s *Session) Outcome() Outcome {
+func (s *Session) Outcome() Outcome { return s.outcomeWith(s.made, s.leftOut) }
+
+func (s *Session) outcomeWith(made []state.Backup, leftOut map[string][]apply.LeftOut) Outcome {
 	s.storages.mu.Lock()
 	defer s.storages.mu.Unlock()
-	return Outcome{s.cfg, s.Now(), s.seen, withAccepted(s.inventoried, s.givenUp()), s.made, s.leftOut, slices.Clone(s.storages.findings)}
+	return Outcome{Config: s.cfg, At: s.Now(), Seen: s.seen, Inventoried: withAccepted(s.inventoried, s.givenUp()),
+		Made: made, LeftOut: leftOut, Damage: slices.Clone(s.storages.findings),
+		checkers: &s.checkers, checkerKey: s.checkerKey(made)}
 }
 
 func (s *Session) verdictWith(made []state.Backup, leftOut map[string][]apply.LeftOut) Judgement {
-	o := s.Outcome()
-	o.Made, o.LeftOut = made, leftOut
-	return o.Verdict()
+	return s.outcomeWith(made, leftOut).Verdict()
 }
 
 // Verdict judges the last observation, with the backups that were made since.
@@ -77,7 +82,8 @@ func (o Outcome) Verdict() Judgement {
 	if o.Inventoried == nil {
 		newChecker = advice.ForLater
 	}
-	return Judgement{report.WithRemedies(newChecker(plan.Input{Config: o.Config, State: &st, Now: now}).Text), c}
+	checker := o.checkers.shared(o.checkerKey, newChecker(plan.Input{Config: o.Config, State: &st, Now: now}))
+	return Judgement{report.WithRemedies(checker.Text), c}
 }
 
 // addBackup lists a backup in the first of its block's repositories that could be read.

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -26,13 +26,21 @@ type Checker struct {
 	in plan.Input
 	// ignoresOutages is set if the swarm may change before a command is typed.
 	ignoresOutages bool
-	refusals       map[string]*plan.Unmet // by request; nil for an accepted one
+	// deployed returns the names of the swarm's applications.
+	deployed func() []string
+
+	mu       sync.Mutex
+	refusals map[string]*plan.Unmet // by request; nil for an accepted one
 }
 
 // ForNow returns a Checker for commands that are to be typed at once. The observation must include the hosts' storage.
 // Only Config, State and Now of the input are used.
 func ForNow(in plan.Input) *Checker {
-	return &Checker{in: plan.Input{Config: in.Config, State: in.State, Now: in.Now}, refusals: map[string]*plan.Unmet{}}
+	return &Checker{
+		in:       plan.Input{Config: in.Config, State: in.State, Now: in.Now},
+		deployed: sync.OnceValue(func() []string { return cluster.Join(in.Config, in.State).ApplicationNames() }),
+		refusals: map[string]*plan.Unmet{},
+	}
 }
 
 // ForLater returns a Checker for commands that follow a run. It replaces only those that the backups or the
@@ -50,8 +58,7 @@ func (c *Checker) Text(text string) string {
 			continue
 		}
 		if u := c.refusal(command.request); u != nil {
-			// The planner's alternative may be an older backup, for which no loss is open.
-			cause := strings.TrimSpace(command.impossible() + " " + words.Sentence(u.Reason) + " " + withoutRestores(u.Remedy))
+			cause := c.replacement(command.request, text[command.start:command.end], u)
 			rest := text[command.end:]
 			if strings.HasPrefix(rest, ".") {
 				cause = strings.TrimSuffix(cause, ".")
@@ -91,6 +98,8 @@ func CheckPlan(in plan.Input, p *plan.Plan) {
 }
 
 func (c *Checker) refusal(r request) *plan.Unmet {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	key := fmt.Sprintf("%q", r)
 	u, isKnown := c.refusals[key]
 	if !isKnown && len(c.refusals) < mostChecked {
@@ -158,8 +167,7 @@ func (c *Checker) manifest(id string) state.Backup {
 
 // isDeployed is false only if the swarm answers and lacks an application.
 func (c *Checker) isDeployed(application string) bool {
-	st := c.in.State
-	return st.Swarm == nil || slices.Contains(cluster.Join(c.in.Config, st).ApplicationNames(), application)
+	return c.in.State.Swarm == nil || slices.Contains(c.deployed(), application)
 }
 
 // refusalsOf plans a request, and returns the goals of the restore that the plan does not reach.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -85,8 +84,8 @@ func (r request) restoresSwarm() bool {
 	return (len(r.only) == 0 || slices.Contains(r.only, plan.PartSwarm)) && !slices.Contains(r.exclude, plan.PartSwarm)
 }
 
-// impossible returns the sentence that takes the place of a refused command.
-func (r request) impossible() string {
+// impossible returns the sentence that takes the place of a refused command. isPartly is set if the rest can be restored.
+func (r request) impossible(isPartly bool) string {
 	subject, backup := words.Some(r.only), "backup "+r.backup
 	switch {
 	case r.restoresSwarm():
@@ -97,11 +96,8 @@ func (r request) impossible() string {
 	if r.backup == "latest" {
 		backup = "the latest backup"
 	}
+	if isPartly {
+		return subject + " can be restored from " + backup + " only in part."
+	}
 	return subject + " can't be restored from " + backup + " now."
-}
-
-// withoutRestores removes the sentences that have a restore command.
-func withoutRestores(text string) string {
-	sentences := lists.Filter(strings.SplitAfter(text, ". "), func(s string) bool { return !strings.Contains(s, "-restore=") })
-	return strings.TrimSpace(strings.Join(sentences, ""))
 }

@@ -33,14 +33,3 @@ func TestFindCommands(t *testing.T) {
 		}
 	}
 }
-
-func TestWithoutRestores(t *testing.T) {
-	for text, want := range map[string]string{
-		"Bring it back: requeen plan. Or restore it: requeen plan -restore=B":           "Bring it back: requeen plan.",
-		"Name one: requeen plan -restore=A, or requeen plan -restore=B. Or declare it.": "Or declare it.",
-	} {
-		if got := withoutRestores(text); got != want {
-			t.Errorf("%q becomes %q, want %q", text, got, want)
-		}
-	}
-}

@@ -1,0 +1,66 @@
+package advice
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
+)
+
+func caseInput(t *testing.T, name string) plan.Input {
+	t.Helper()
+	return plantest.Given(t, lists.Find(plantest.DataRestoreCases(), func(g plantest.Golden) bool { return g.Name == name }))
+}
+
+func TestARefusedRecoveryIsPrintedWithItsExclusion(t *testing.T) {
+	in := caseInput(t, "data-restore-lost")
+	in.Config.Backups[0].Data = in.Config.Backups[0].Data[1:]
+	c := ForNow(in)
+	got := c.Text("If all its managers are lost for good: requeen plan -restore=latest")
+	if !strings.HasSuffix(got, ": requeen plan -restore=latest -exclude=volume.pgdata") {
+		t.Errorf("the command that works is missing: %s", got)
+	}
+	if again := c.Text(got); again != got {
+		t.Errorf("the printed command is refused: %s", again)
+	}
+}
+
+func TestOnlyANewerBackupIsOfferedInPlaceOfARefusedOne(t *testing.T) {
+	for age, isOffered := range map[time.Duration]bool{time.Hour: true, 100 * time.Hour: false} {
+		in := caseInput(t, "data-restore-missing")
+		lacking, other := in.State.Repositories[0].Backups[0], plantest.HeldData(age)
+		in.State.Repositories[0].Backups = append(in.State.Repositories[0].Backups, other)
+		if isOffered {
+			slices.Reverse(in.State.Repositories[0].Backups)
+		}
+		got := ForNow(in).Text("To restore it: requeen apply -restore=" + lacking.ID + " -only=volume.pgdata")
+		if strings.Contains(got, "-restore="+other.ID) != isOffered || !strings.Contains(got, ": requeen ") {
+			t.Errorf("with a backup that is %s old: %s", age, got)
+		}
+	}
+}
+
+func TestTheRestoreOfAVolumeIsNotWidenedToTheSwarm(t *testing.T) {
+	in := caseInput(t, "data-restore-no-swarm")
+	got := ForNow(in).Text("To restore it: requeen apply -restore=" + in.State.Repositories[0].Backups[0].ID + " -only=volume.pgdata")
+	if strings.Contains(got, "-restore=") {
+		t.Error(got)
+	}
+}
+
+func TestAnotherRestoreFromTheSameBackupIsOffered(t *testing.T) {
+	in := caseInput(t, "data-restore")
+	id := in.State.Repositories[0].Backups[0].ID
+	refused := request{backup: id, only: []string{"database.shop"}}
+	for only, isOffered := range map[string]bool{"service.db_postgres": true, "volume.unknown": false} {
+		remedy := "Deploy it, or restore it too: requeen plan -restore=" + id + " -only=" + only + "."
+		got := ForNow(in).replacement(refused, "", &plan.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
+		if strings.HasSuffix(got, remedy) != isOffered {
+			t.Errorf("%s: %s", only, got)
+		}
+	}
+}
