@@ -30,6 +30,8 @@ type Hold struct {
 	// AllTasks holds the volumes of the containers of all services.
 	AllTasks bool
 	Volumes  []string
+	// LoadedImages are the tags or IDs of images that the restore has loaded. Each gets a holder of its own.
+	LoadedImages []string
 }
 
 // Owner returns the owner of the hold's holders.

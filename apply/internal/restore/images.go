@@ -49,9 +49,9 @@ func loadImage(ctx context.Context, t *task) error {
 		t.unpackAhead(ctx)
 		t.prefetchImages(ctx)
 	}
-	err := t.loadOnNodes(ctx, t.room.Applications.LoadImage)
+	err := t.loadOnNodes(ctx, t.room.Applications.LoadImage, finalTag)
 	if err != nil && t.Plan.Recovery != nil && t.hasLostNode(ctx) {
-		err = t.loadOnNodes(ctx, t.room.Applications.LoadImage)
+		err = t.loadOnNodes(ctx, t.room.Applications.LoadImage, finalTag)
 	}
 	err = t.Acted(ctx, "Loading "+Source(t.Step), err)
 	if run, is := errors.AsType[*runerr.RunError](err); is {
@@ -76,7 +76,7 @@ func (t *task) imageLoad(node string) ports.ImageLoad {
 	return l
 }
 
-func (t *task) loadOnNodes(ctx context.Context, loader imageLoader) error {
+func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference imageReference) error {
 	var loads []ports.ImageLoad
 	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
 		if t.Unreached(name) {
@@ -85,10 +85,17 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader) error {
 		}
 		loads = append(loads, t.imageLoad(name))
 	}
+	var mu sync.Mutex
+	hold := func(l ports.ImageLoad, loaded ports.ImageLoaded) {
+		if err := t.holdImages(ctx, l, reference(l, loaded)); err != nil {
+			mu.Lock()
+			defer mu.Unlock()
+			t.services.NoteUnheld(err)
+		}
+	}
 	loaded, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
-		var mu sync.Mutex
 		report := t.RestoreProgress(Source(t.Step), t.room.restoringMeter())
-		return t.loadAll(call, loader, loads, func(p ports.StoreProgress) {
+		return t.loadAll(call, loader, loads, hold, func(p ports.StoreProgress) {
 			mu.Lock()
 			defer mu.Unlock()
 			moved()
@@ -107,9 +114,11 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader) error {
 	return err
 }
 
-func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.ImageLoad, progress func(ports.StoreProgress)) ([]ports.ImageLoaded, error) {
+// loadAll calls hold for each node as soon as that node has the image.
+func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.ImageLoad,
+	hold func(ports.ImageLoad, ports.ImageLoaded), progress func(ports.StoreProgress)) ([]ports.ImageLoaded, error) {
 	m := t.room.restoringMeter()
-	load := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
+	transferImage := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
 		image := restoredPart(t.Step, l.Node)
 		transfer := m.Transfer(image.Source, image)
 		defer transfer.End()
@@ -117,6 +126,13 @@ func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.Im
 			return loaded, nil
 		}
 		return loader(ctx, l, transfer.Counting(progress))
+	}
+	load := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
+		loaded, err := transferImage(l)
+		if err == nil {
+			hold(l, loaded)
+		}
+		return loaded, err
 	}
 	if len(loads) == 1 {
 		loaded, err := load(loads[0])
@@ -214,6 +230,7 @@ func (t *task) prefetchImages(ctx context.Context) {
 				}
 			})
 		})
+		t.holdPrefetched(ctx, loads[node], loaded)
 		mu.Lock()
 		defer mu.Unlock()
 		transfer.End()

@@ -173,7 +173,7 @@ func (t *task) stage(ctx context.Context) error {
 	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.room.isGivenUp(s):
 	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, Source(s)):
 		t.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("loads " + Source(s) + " before anything is stopped"), Routine: t.Routine})
-		if err := t.loadOnNodes(ctx, t.Optional.ImageStager.StageImage); err != nil {
+		if err := t.loadOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedID); err != nil {
 			return notStaged(Source(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+Source(s), err)
 		}
 	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":

@@ -48,6 +48,8 @@ type Hold struct {
 	// AllTasks holds the volumes of the containers of all services.
 	AllTasks bool
 	Volumes  []string
+	// LoadedImages are the tags or IDs of images that no container uses yet.
+	LoadedImages []string
 }
 
 // SleepProgram returns the host's sleep. It is called only if a holder has to start.
@@ -96,11 +98,12 @@ func (c *Client) Hold(ctx context.Context, sleep SleepProgram, holds ...Hold) er
 		running := lists.Filter(withLabel(all, state.HolderLabel, holderLabel(h.For)), func(s container.Summary) bool {
 			return s.State == container.StateRunning
 		})
-		return errors.Join(parallel.Map(h.contents(all), holdersAtOnce, func(content holderContent) error {
+		imagesErr := c.holdLoadedImages(ctx, h, running, sleep)
+		return errors.Join(imagesErr, errors.Join(parallel.Map(h.contents(all), holdersAtOnce, func(content holderContent) error {
 			return c.do(ctx, "start a holder for "+ownerName(h.For), func(ctx context.Context) error {
 				return c.holdMissing(ctx, h.For, content, running, sleep)
 			})
-		})...)
+		})...))
 	})...)
 }
 

@@ -32,8 +32,8 @@ func (scaler *Scaler) hold(ctx context.Context, node string, workloads int, hold
 
 // StartHolders implements ports.Holders.
 func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.Hold) error {
-	return scaler.hold(ctx, node, len(h.Containers), engine.Hold{For: h.Owner(),
-		Containers: h.Containers, Images: h.Images, AllTasks: h.AllTasks, Volumes: h.Volumes})
+	return scaler.hold(ctx, node, len(h.Containers)+len(h.LoadedImages), engine.Hold{For: h.Owner(),
+		Containers: h.Containers, Images: h.Images, AllTasks: h.AllTasks, Volumes: h.Volumes, LoadedImages: h.LoadedImages})
 }
 
 // ListHolders implements ports.Holders.

@@ -1,0 +1,53 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/container"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/base/words"
+)
+
+// hostMemoryPerImageHolder limits a restore's image holders to one for this many bytes of the host's memory. Each has a
+// shim process of several megabytes, and they still run while the applications start.
+const hostMemoryPerImageHolder = 40 << 20
+
+// holdLoadedImages starts a holder for each reference that has none. Two tags of one image get one each, because the
+// containerd store keeps only the tags that containers were created with. running are the owner's holders.
+func (c *Client) holdLoadedImages(ctx context.Context, h Hold, running []container.Summary, sleep SleepProgram) error {
+	missing := lists.Filter(lists.AppendNew(nil, h.LoadedImages...), func(reference string) bool {
+		// The engine lists a container with its image's ID once the tag has moved to another image.
+		return !slices.ContainsFunc(running, func(s container.Summary) bool { return s.Image == reference })
+	})
+	if len(missing) == 0 {
+		return nil
+	}
+	info, err := call(ctx, c, "info", c.api.Info)
+	if err != nil {
+		return err
+	}
+	started := lists.Count(running, func(s container.Summary) bool { return !strings.HasPrefix(s.Image, emptyImagePrefix) })
+	allowed := min(len(missing), max(0, int(info.MemTotal/hostMemoryPerImageHolder)-started))
+	errs := parallel.Map(missing[:allowed], holdersAtOnce, func(reference string) error {
+		found, err := c.Image(ctx, reference)
+		if err != nil {
+			return err
+		}
+		if found.ID == "" {
+			return fmt.Errorf("the image %s has been removed since its load", reference)
+		}
+		return c.do(ctx, "start a holder for "+reference, func(ctx context.Context) error {
+			return c.holdMissing(ctx, h.For, holderContent{image: reference, imageID: found.ID}, nil, sleep)
+		})
+	})
+	if unheld := missing[allowed:]; len(unheld) > 0 {
+		errs = append(errs, fmt.Errorf("the host has too little memory for a holder of %s", words.List(unheld)))
+	}
+	return errors.Join(errs...)
+}
