@@ -3,8 +3,8 @@ package cluster
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -36,15 +36,22 @@ func (c *Cluster) uncheckedNode(n *Node) []Unmet {
 }
 
 // wasRemovedAsDead reports whether a node is out of the swarm as remove_down_after demands: a backup shows that it had
-// joined, and its host still does not answer.
+// joined, and its host still does not answer. With another address, its block declares a new host that has to join.
 func (c *Cluster) wasRemovedAsDead(n *Node) bool {
 	if c.Declared.Cluster.RemoveDownAfter == 0 || !outOfReach(n) {
 		return false
 	}
-	listsNode := func(b state.Backup) bool {
-		return slices.ContainsFunc(b.Nodes, func(o state.BackupNode) bool { return o.Name == n.Declared.Name })
+	var newest *state.BackupNode
+	var takenAt time.Time
+	for _, r := range c.Observed.Repositories {
+		for _, b := range r.Backups {
+			listed := lists.Pointer(b.Nodes, func(o *state.BackupNode) bool { return o.Name == n.Declared.Name })
+			if listed != nil && !b.TakenAt.Before(takenAt) {
+				newest, takenAt = listed, b.TakenAt
+			}
+		}
 	}
-	return slices.ContainsFunc(c.Observed.Repositories, func(r state.Repository) bool { return slices.ContainsFunc(r.Backups, listsNode) })
+	return newest != nil && (newest.Address == "" || newest.Address == n.Declared.Address)
 }
 
 // ReachRemedy returns what to do about a host that can't be checked.

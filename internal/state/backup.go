@@ -224,7 +224,8 @@ type BackupNode struct {
 	Name     string `json:"name"` // in the configuration
 	NodeID   string `json:"node_id"`
 	Hostname string `json:"hostname,omitempty"`
-	Setup    Setup  `json:"setup,omitzero"` // absent where its engine did not answer
+	Address  string `json:"address,omitempty"` // in the configuration; absent in older backups
+	Setup    Setup  `json:"setup,omitzero"`    // absent where its engine did not answer
 }
 
 // Levels of a check of a backup at rest, each on top of the one before.

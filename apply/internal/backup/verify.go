@@ -190,7 +190,8 @@ func backupNodes(seen *state.State) (list []state.BackupNode) {
 			return !h.IsNode(n.ID) && !isAtAddress
 		})
 		if len(entries) == 1 {
-			list = append(list, state.BackupNode{Name: h.Name, NodeID: entries[0].ID, Hostname: entries[0].Hostname, Setup: h.Setup()})
+			list = append(list, state.BackupNode{Name: h.Name, NodeID: entries[0].ID, Hostname: entries[0].Hostname,
+				Address: h.Address, Setup: h.Setup()})
 		}
 	}
 	return list
