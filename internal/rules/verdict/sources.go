@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -202,7 +203,7 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	isRestored := len(j.Cluster.Node(d.Node).RestoresSince(d.ID(), d.TakenAt)) > 0
 	isRepaired := d.IsSuspect() && j.hasGoodCopySince(s.newest, s.id)
 	for loss := d; loss.IsSuspect() && !isAccepted && !isRepaired; {
-		before := j.copyIn(cmp.Or(loss.LostSince, cmp.Or(s.good, &state.Backup{ID: "latest"}).ID), s.id)
+		before := j.copyIn(cmp.Or(loss.LostSince, j.lastGoodBackup(s)), s.id)
 		f := Flaw{Kind: Suspect, Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(loss, name).IsSuspect() }),
 			Code: diag.DataShrunk, Sources: []string{s.id}, cause: s.id + " " + loss.SuspectWords(), remedy: j.suspectRemedy(n, loss, before.backup.ID)}
 		if loss == d && isRestored { // a second restore would replace the newer writes
@@ -250,6 +251,18 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		add(Flaw{Kind: Torn, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id}, cause: sourcesMark + " may have been written to while it was read, so its copy may not start",
 			remedy: "The output of that run says why. If it happens again, give the source a block with quiesce. Then: requeen apply -backup"})
 	}
+}
+
+// lastGoodBackup returns the ID of the newest backup with a good copy from before a source's suspect one, or "latest"
+// for none. It may be a quick backup. Another block may never have seen lost data, so its copy counts only for a
+// database that can't start.
+func (j *judge) lastGoodBackup(s source) string {
+	cannotStart := len(s.newest.Source(s.id).Crashing) > 0
+	found := j.Cluster.BackupSince(time.Time{}, j.Now, func(b *state.Backup) bool {
+		isComparable := b.Backup == s.newest.Backup || cannotStart
+		return isComparable && b.TakenAt.Before(s.newest.TakenAt) && b.Grade(s.id).IsGood()
+	})
+	return cmp.Or(found, s.good, &state.Backup{ID: "latest"}).ID
 }
 
 // shrunkParts returns the owned paths that have lost their files, as -only takes them.

@@ -45,10 +45,12 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		}
 		if !d.IsOtherDirectory && continuesRestoredCopy(*d, earlier) {
 			d.IsAccepted, d.AcceptedAt = true, d.TakenAt
+			markCrashing(d, crashing)
 			continue
 		}
 		if d.IsAccepted && h.newest != nil {
 			d.AcceptedAt = h.newest.TakenAt.Add(time.Second)
+			markCrashing(d, crashing)
 			continue
 		}
 		if was := h.unaccepted[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {

@@ -160,3 +160,18 @@ func TestAnUpgradedDatabaseCanStart(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoredCrashLoopStaysSuspect(t *testing.T) {
+	var earlier []state.Backup
+	for i, text := range []string{"a=1", "CRASHED DOWN", "CRASHED DOWN", "CRASHED DOWN"} {
+		d := describedCopy(text)
+		if d.TakenAt = time.Unix(int64(i)*3600, 0); i == 2 {
+			d.RestoredFrom = "1"
+		}
+		d = MarkSuspect([]state.BackupData{d}, "state", earlier, func(string) bool { return false })[0]
+		if d.Grade().IsGood() != (i == 0) {
+			t.Errorf("copy %d has the grade %d", i, d.Grade())
+		}
+		earlier = append(earlier, state.Backup{ID: fmt.Sprint(i), Backup: "state", TakenAt: d.TakenAt, Data: []state.BackupData{d.Public()}})
+	}
+}

@@ -51,7 +51,7 @@ func (p *Finder) ReportChosenCopies() {
 			among := lists.Filter(later[c.holder], func(b *state.Backup) bool {
 				return p.isAfterNamedTime(b) == isAfterTime && !p.wasUndone(c, b)
 			})
-			if newer := p.newerBackup(c, among); newer != nil {
+			for _, newer := range p.newerBackups(c, among) {
 				passed = append(passed, passedOver{c, newer, p.codeFor(c, newer), p.causeFor(c, newer)})
 			}
 		}
@@ -115,6 +115,13 @@ func (p *Finder) laterBackups(than *state.Backup) (later []*state.Backup) {
 }
 
 func (p *Finder) isAfterNamedTime(b *state.Backup) bool { return p.timed.typed != "" && !p.Admits(b) }
+
+// newerBackups returns newerBackup, and the newest backup with a trusted copy if a flawed one would hide it.
+func (p *Finder) newerBackups(c restoredCopy, later []*state.Backup) []*state.Backup {
+	isTrusted := func(b *state.Backup) bool { return c.hasFilesIn(b) && b.Grade(c.idIn(b)).IsTrusted() }
+	found := lists.AppendNew(nil, p.newerBackup(c, later), lists.Find(later, isTrusted))
+	return lists.Filter(found, func(b *state.Backup) bool { return b != nil })
+}
 
 // newerBackup returns the newest backup with later work than a restored copy has, or nil. Without one it returns the
 // newest that has the source empty, or that failed to read it before the swarm was lost.
