@@ -92,8 +92,9 @@ type BackupData struct {
 	AcceptedAt time.Time `json:"accepted_at,omitzero"`
 	// Crashing are the services and containers whose database ran on it and can't start.
 	Crashing []string `json:"crashing,omitempty"`
-	// Steady are the servers of a new copy that did not answer, but were seen to stay up. No file has it.
-	Steady []string `json:"-"`
+	// Silent are the servers of a new copy that did not answer, and Steady those of them that were seen to stay up.
+	// No file has them.
+	Silent, Steady []string `json:"-"`
 	// IsLeftBehind reports that it is a copy of a service's data on a node that is not their home. Only its own name restores it.
 	IsLeftBehind bool `json:"is_left_behind,omitempty"`
 	// AwayOn is the node on which its service ran at that time, without these data.

@@ -41,9 +41,9 @@ func SilentServers(d state.BackupData, services []state.Application, earlier []s
 	return silent
 }
 
-// runsPeriodically reports whether a service is a job, or waits out a long restart delay. a is nil for a container.
+// runsPeriodically reports whether a service is a job, or waits for its next run. a is nil for a container.
 func runsPeriodically(a *state.Application) bool {
-	return a != nil && (a.IsJob() || slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.IsDelayed }))
+	return a != nil && (a.IsJob() || slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.IsBetweenRuns }))
 }
 
 // isServer reports whether a database is a process that keeps data in its source.
@@ -91,7 +91,9 @@ func (h history) judgeServer(d *state.BackupData, name string, isCrashingNow boo
 	server := lists.Find(cmp.Or(h.last(d.ID(), hasServer), d).Databases, isMeant)
 	isPresumed, isQuiesced := server.Name == "", slices.Contains(d.Quiesced, name)
 	if isPresumed {
-		if len(d.Instances) == 0 || !isCrashingNow && !isQuiesced {
+		isStillDown := slices.Contains(d.Silent, name) && !slices.Contains(d.Steady, name)
+		mayCrash := isCrashingNow || isQuiesced || isStillDown
+		if len(d.Instances) == 0 || !mayCrash {
 			return server, true
 		}
 		server = state.Database{Kind: d.Instances[0].Kind, Name: name, Directory: d.Instances[0].Directory}

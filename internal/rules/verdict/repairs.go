@@ -117,7 +117,7 @@ func (l dataLoss) isRepairedIn(b *state.Backup, h history) bool {
 		return isCountedAgain(l.before.BackupData, b.Source(l.Source))
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-		if !d.RestoredAsOf.IsZero() {
+		if followsRestore(d) {
 			return l.isRestoredIn(d)
 		}
 		if !l.mayContinue(&d) || !l.isBackIn(&d) {
@@ -136,7 +136,13 @@ func (l dataLoss) isRepairedIn(b *state.Backup, h history) bool {
 
 // isRestoredIn reports whether a copy has what was lost, and has followed the restore of a backup from before the loss.
 func (l dataLoss) isRestoredIn(d state.BackupData) bool {
-	return !d.RestoredAsOf.IsZero() && d.RestoredAsOf.Before(l.At) && l.mayContinue(&d) && l.isBackIn(&d)
+	return followsRestore(d) && d.RestoredAsOf.Before(l.At) && l.mayContinue(&d) && l.isBackIn(&d)
+}
+
+// followsRestore reports whether a copy is the first after a restore. Releases up to 682e5215 did not record the time
+// of the restored backup, so their restores count as from before any loss.
+func followsRestore(d state.BackupData) bool {
+	return !d.RestoredAsOf.IsZero() || isFirstAfterRestore(d)
 }
 
 // isInUseIn reports whether a backup has an abandoned source in use by its application, or has the removed application.

@@ -26,6 +26,9 @@ func backUpInTurn(copies string, keepsLast bool) (newest state.Backup) {
 			b.Kind, d.RestoredFrom = state.KindQuick, fmt.Sprint(i-2)
 		}
 		b.Data = MarkSuspect([]state.BackupData{d}, "state", earlier, func(string) bool { return false })
+		if strings.Contains(text, "RELEASED") { // 682e5215 recorded no time
+			b.Data[0].RestoredAsOf = time.Time{}
+		}
 		if b.Kind == state.KindRegular {
 			b.Changes = DataChanges(b.Data, "state", earlier, b.TakenAt)
 			MarkRepairs(&b, b.Data, earlier)
@@ -46,6 +49,7 @@ func TestTheNewestManifestKnowsWhichLossesAreOpen(t *testing.T) {
 		"partly loaded":              {"a=9000 b=900, a=9000, a=9000 b=500", "0"},
 		"only new rows":              {"a=9000 b=900, a=9000 b=200, a=9000 b=400, a=9000 b=600, a=9000 b=800, a=9000 b=1000", "0"},
 		"restored after new rows":    {"a=9000 b=900, a=9000 b=300, a=9000 b=500, a=9000 b=700, restored a=9000 b=900, a=9000 b=900", ""},
+		"restored by a release":      {"b=900, b=300, b=500, b=700, restored RELEASED b=900, b=900", ""},
 		"restored, and lost again":   {"a=9000 b=900, a=9000 b=200, restored a=9000 b=900, a=9000 b=200", "2"},
 		"one of two tables":          {"a=9000 b=900 c=800, a=9000, a=9000 b=900", "0"},
 		"bytes copied back":          {"MIB=100, MIB=40, MIB=100, MIB=101", ""},

@@ -32,6 +32,7 @@ func (room *Room) markCrashing(ctx context.Context, req ports.StoreRequest, earl
 		planned, silent := d.Crashing, verdict.SilentServers(*d, req.Services, earlier)
 		d.Crashing = nil
 		for _, server := range silent {
+			d.Silent = append(d.Silent, server.Name)
 			wasCrashing := slices.Contains(planned, server.Name)
 			query := func() (map[int]state.Starts, error) { return room.starts(ctx, req, *d, server.Name) }
 			switch result := watchStarts(ctx, query, wasCrashing, reportWait); {
