@@ -9,10 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/testing/pages"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -182,10 +184,15 @@ func (s harmless) addedWorkloadsSurvivePrunes() {
 	if got := oneLine(s.on("m1", "cat /var/lib/docker/volumes/jobs/_data/value /var/lib/docker/volumes/cached/_data/value")); got != "1 1" {
 		s.t.Errorf("the stopped workloads have %q", got)
 	}
+	page, err := pages.Read("../../../docs/how-to/roll-back.md")
+	must(s.t, err)
+	removal, err := page.Marked("held volume: run by " + s.t.Name())
+	must(s.t, err)
+	s.on("m1", strings.ReplaceAll(removal.Text, "VOLUME", "cached"))
 	s.on("m1", "docker service rm site_queue")
 	s.applies(0, "-backup")
 	s.has("1 1 1 1 key2", "1 1")
-	s.on("m1", "docker volume rm jobs cached")
+	s.on("m1", "docker volume rm jobs")
 	s.applies(0, "-backup")
 }
 
