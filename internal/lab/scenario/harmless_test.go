@@ -189,6 +189,7 @@ func (s harmless) addedWorkloadsSurvivePrunes() {
 	removal, err := page.Marked("held volume: run by " + s.t.Name())
 	must(s.t, err)
 	s.on("m1", strings.ReplaceAll(removal.Text, "VOLUME", "cached"))
+	s.on("m1", "docker image prune -af") // a holder that is removed by hand leaves its empty image
 	s.on("m1", "docker service rm site_queue")
 	s.applies(0, "-backup")
 	s.has("1 1 1 1 key2", "1 1")
