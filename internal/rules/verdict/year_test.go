@@ -335,7 +335,7 @@ func (y *year) checkCopies(r verdict.Report) {
 // checkLatest checks that the copy from before a loss stays, and that latest means it.
 func (y *year) checkLatest(a *application, h *harm, good *state.Backup) {
 	p := y.plan(plan.Input{Restore: "latest", Only: []string{a.source()}})
-	choice := "Uses backup "
+	choice := "comes from the older backup "
 	if h.isAway && y.stored[good.ID+a.source()] == *h.intact { // each night backs up the home's copy again
 		h.lastGood = good.ID
 		if good.ID == y.backups[0].ID {
