@@ -50,7 +50,9 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		}
 		if d.IsAccepted && h.newest != nil {
 			d.AcceptedAt = h.newest.TakenAt.Add(time.Second)
-			markCrashing(d, crashing)
+			if crashing != nil { // a new home needs a first copy that counts, so the next backup reports the crash
+				d.Crashing = nil
+			}
 			continue
 		}
 		if was := h.unaccepted[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {

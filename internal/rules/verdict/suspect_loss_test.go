@@ -33,6 +33,8 @@ func describedCopy(text string) state.BackupData {
 			d.MayShrink = true
 		case "QUIESCED":
 			d.Quiesced, d.Databases = []string{"db"}, nil
+		case "NEWHOME":
+			d.IsAccepted = true
 		case "SILENT":
 			d.Silent = []string{"db"}
 		case "STEADY":
@@ -103,6 +105,7 @@ func TestLossesOverSeveralBackups(t *testing.T) {
 		"never ran":                    {day, "CRASHED DOWN, CRASHED DOWN"},
 		"crashes in its first backup":  {day, "!CRASHED DOWN FILES, FILES a=1"},
 		"never met, and then stopped":  {day, "!CRASHED DOWN FILES, !DOWN FILES SILENT, DOWN FILES SILENT STEADY"},
+		"crashes in a new home":        {day, "a=1, NEWHOME CRASHED DOWN, !CRASHED DOWN"},
 		"a tool that failed earlier":   {day, "DOWN FILES, !CRASHED DOWN FILES, DOWN FILES"},
 		"crashes under quiesce":        {day, "QUIESCED FILES, !QUIESCED FILES CRASHED, !QUIESCED FILES, QUIESCED FILES STEADY"},
 		"crashes, and may shrink":      {day, "MAYSHRINK a=1, !MAYSHRINK CRASHED DOWN"},
