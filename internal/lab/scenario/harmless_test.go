@@ -186,7 +186,7 @@ func (s harmless) addedWorkloadsSurvivePrunes() {
 	}
 	page, err := pages.Read("../../../docs/how-to/roll-back.md")
 	must(s.t, err)
-	removal, err := page.Marked("held volume: run by " + s.t.Name())
+	removal, err := page.Marked("held-volume: run by " + s.t.Name())
 	must(s.t, err)
 	s.on("m1", strings.ReplaceAll(removal.Text, "VOLUME", "cached"))
 	s.on("m1", "docker image prune -af") // a holder that is removed by hand leaves its empty image
