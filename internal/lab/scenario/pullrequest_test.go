@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 )
 
 // These stories run the commands of a hand-written pipeline. TestGitea runs requeen ci.
@@ -18,6 +19,19 @@ func (s *swarm) savesPlan() (recoveryPlan, []string) {
 		s.t.Error("the comment lacks the plan's digest")
 	}
 	return p, []string{"apply", "-input=false", "-lock-timeout=30m", "-digest", p.Digest, "reviewed.plan"}
+}
+
+// savesPlanThatStopsFollower returns the follower that a new plan stops, and the command that applies the plan.
+// While a service lacks a task, the planner copies a running manager, and such a plan does not depend on the leader.
+func (s *swarm) savesPlanThatStopsFollower() (follower string, apply []string) {
+	s.t.Helper()
+	s.eventually(2*time.Minute, "a plan that stops a follower", func() (bool, error) {
+		var p recoveryPlan
+		p, apply = s.savesPlan()
+		follower = p.Steps[0].Node
+		return p.Steps[0].Kind == "stop", nil
+	})
+	return follower, apply
 }
 
 // reviewedPlan goes from an edited configuration to an empty plan; then what was
@@ -37,8 +51,7 @@ func (s *swarm) reviewedPlan() {
 
 	must(s.t, os.RemoveAll(s.backupFile(b.ID))) // another is due
 	s.append("\n# touched\n")
-	p, apply := s.savesPlan()
-	node := p.Steps[0].Node
+	node, apply := s.savesPlanThatStopsFollower()
 	s.append("\n# and again\n")
 	s.refuses([]string{"RQ409"}, apply...)
 	s.edit("\n# and again\n", "")
