@@ -32,6 +32,8 @@ var clusterSpec = &blockSpec{
 			misuse: []string{"anything but an unlock key (`SWMKEY-1-…`)", "a key written into the files, or with autolock = false: a warning"}},
 		{name: "prune_nodes", typ: "bool", def: "false", doc: "Removes nodes that are not in the configuration.", effect: "A manager is demoted first. The tasks end, and start on other nodes that may run them. Then the node is removed by force. If requeen can't tell which entry in the swarm belongs to a declared node, it removes none."},
 		{name: "strict_status", typ: "bool", def: "false", doc: "Makes it a problem for `status` if a service has been down or has lacked replicas for five minutes, also for a reason of its own, or if it can leave its data. Without it those are notes.", effect: "`status` exits 2 then. `apply` and scheduled runs don't fail for it."},
+		{name: "quiet_lock", typ: "bool", def: "false", doc: "Writes the heartbeat of the cluster's lock every five minutes, or when another run asks for it, instead of every 15 seconds.",
+			effect: "With many volumes, that keeps the raft log small. Set it only once nobody runs a release without this attribute, which would [take the lock from a live run](state-record.md#size-and-the-raft-log)."},
 		{name: "remove_down_after", typ: "duration", def: "never", doc: "How long a node may be down before it counts as dead: " + durationForm + ".", effect: "A declared node that is down for longer, and that ssh can't reach either, is removed by force. A manager is demoted first. Nodes in `recovery { assume_dead }` stay listed.",
 			misuse: []string{"less than a minute: a machine that restarts is down for longer"}},
 		{name: "disposable", typ: "list of patterns", def: "logs and caches", doc: "Further volumes and directories whose loss does no harm, such as `volume.shop_thumbnails`. `*` stands for anything. [Disposable data](sources.md#disposable-data) are backed up, but raise no alarm and block no drain.",
@@ -94,6 +96,7 @@ func (l *loader) readClusterBlock(c *content) {
 	out.UnlockKey = l.readUnlockKey(c)
 	l.readAutolock(c, &out)
 	out.StrictStatus = l.bool(c, "strict_status", scope{}).val
+	out.QuietLock = l.bool(c, "quiet_lock", scope{}).val
 	out.PruneNodes = l.bool(c, "prune_nodes", scope{}).val
 	out.RemoveDownAfter = l.atLeast(c, "remove_down_after", time.Minute, "a machine that restarts is down for longer")
 	out.Rebalance = l.readRebalance(c)

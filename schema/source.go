@@ -90,6 +90,9 @@ func (w *sourceWriter) cluster(c *Cluster, keyVariable string) {
 	if c.StrictStatus {
 		w.line("strict_status", "true")
 	}
+	if c.QuietLock {
+		w.line("quiet_lock", "true")
+	}
 	if c.PruneNodes {
 		w.line("prune_nodes", "true")
 	}

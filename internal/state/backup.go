@@ -76,6 +76,8 @@ type Lock struct {
 	// as it changes more than repositories. Runs of earlier releases know no other lock, and
 	// one that began while no manager answered has no other.
 	Cluster bool `json:"cluster,omitempty"`
+	// IsQuiet reports that the holder of the cluster's lock writes a heartbeat only every five minutes, or on request.
+	IsQuiet bool `json:"is_quiet,omitempty"`
 }
 
 // IDTime is the form of the time with which IDs of backups, recoveries and restores of data begin.

@@ -23,7 +23,8 @@ func (r *Set) lockCluster(ctx context.Context) error {
 		through := r.lockThrough()
 		lock, err := r.lockOnce(ctx, "", func(ctx context.Context) (ports.Lock, error) {
 			return r.Locker.LockCluster(ctx, ports.LockRequest{Cluster: r.Plan.Cluster, SwarmID: r.lockedSwarm(), Run: r.Request.Digest, Owner: r.Request.Owner,
-				Above: max(r.HighestLock(), r.highestToken()), Through: through, Locked: r.heldByOthers()})
+				Above: max(r.HighestLock(), r.highestToken()), Through: through, Locked: r.heldByOthers(),
+				AreSchedulesCurrent: r.Seen.SchedulesRunOnly(r.Request.ToolVersion)})
 		})
 		if err == nil {
 			r.cluster, r.clusterPending = lock.(ports.ClusterLock), false

@@ -20,7 +20,19 @@ func (s *Session) lockCluster(ctx context.Context, world apply.Locker, st *state
 		return nil, nil
 	}
 	return world.LockCluster(ctx, apply.LockRequest{Cluster: s.cfg.Cluster.Name, SwarmID: st.Swarm.ID, Run: run, Owner: Owner(),
-		Above: HighestToken(st), Through: apply.Through(st)})
+		Above: HighestToken(st), Through: apply.Through(st), AreSchedulesCurrent: st.SchedulesRunOnly(s.Version)})
+}
+
+// requestHeartbeat lets a later plan tell whether the holder of a quiet lock is alive. A recent heartbeat is enough, so
+// that a waiting command does not cause two writes with each of its plans.
+func (s *Session) requestHeartbeat(ctx context.Context, st *state.State) {
+	if st == nil || st.Swarm == nil || st.Swarm.Lock == nil {
+		return
+	}
+	if lock := st.Swarm.Lock; lock.IsQuiet && st.ObservedAt.Sub(lock.AliveAt) >= state.LockStale/2 {
+		// If this fails, a dead holder is only noticed later.
+		_ = effects.New(s.Effects()).Locks.RequestHeartbeat(ctx, st.Swarm.ID, apply.Through(st))
+	}
 }
 
 // HighestToken is the highest run token that any host has seen.

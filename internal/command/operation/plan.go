@@ -282,6 +282,9 @@ func (s *Session) PlanToRun(ctx context.Context, w Request, quiet bool) (*plan.P
 	if err != nil {
 		return nil, err
 	}
+	if atWork(p) != "" {
+		s.requestHeartbeat(ctx, s.seen)
+	}
 	return p, nil
 }
 

@@ -285,7 +285,7 @@ func (s *Session) Effects() reach.Options {
 			o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, Service: n.Engine.Service, DownMax: n.Engine.DownMax, Replaces: n.Replaces}
 		}
 	}
-	o.OnHostname = s.noteHostname
+	o.OnHostname, o.QuietLock = s.noteHostname, s.cfg.Cluster.QuietLock
 	o.Escrow, o.Schedule, o.ScheduledOn = escrow(s.cfg), s.extensions().Schedules.Content, s.scheduledOn
 	for _, r := range s.cfg.Repositories {
 		options := s.RepositoryOptions(s.cfg, r, s.journal)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/requeen/requeen/internal/state"
 )
 
 // Held is the lock in this run's hands.
@@ -51,6 +53,7 @@ func (h *Held) Raise(ctx context.Context, number uint64) error {
 
 func (h *Held) beat(ctx context.Context) {
 	defer close(h.done)
+	writtenAt := time.Now().Round(0) // by the wall clock, which also runs while the machine sleeps
 	for pause := beatEvery; ; {
 		select {
 		case <-ctx.Done():
@@ -61,7 +64,13 @@ func (h *Held) beat(ctx context.Context) {
 		}
 		call, end := context.WithTimeout(ctx, callTime)
 		pause = beatEvery
-		if h.change(call, func(r *record) { r.Beat++ }) != nil {
+		var err error
+		if h.own().IsQuiet && time.Since(writtenAt).Abs() < state.QuietLockInterval {
+			err = h.Check(call)
+		} else if err = h.change(call, func(r *record) { r.Beat++ }); err == nil {
+			writtenAt = time.Now().Round(0)
+		}
+		if err != nil {
 			pause = beatAgain
 		}
 		end()
@@ -80,6 +89,9 @@ func (h *Held) change(ctx context.Context, change func(*record)) error {
 	err := h.at.Change(ctx, func(value string) (string, bool) {
 		taken = ""
 		switch old := parse(value); {
+		case old.Nonce == own.Nonce && own.IsQuiet && !old.IsQuiet: // another run has requested a heartbeat
+			next.Beat = old.Beat + 1
+			return next.String(), true
 		case old.Nonce == own.Nonce, old.Number < own.Number:
 			return next.String(), next.String() != value
 		case old.held():

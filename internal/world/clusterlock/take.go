@@ -23,6 +23,8 @@ type Options struct {
 	Run   string // the plan's digest
 	Nonce string // of this process: NewNonce. A record that has it is taken for its own
 	Above uint64 // the lock's number will exceed it
+	// IsQuiet selects a quiet lock, which a release that does not request heartbeats would take from its holder.
+	IsQuiet bool
 }
 
 const (
@@ -75,12 +77,17 @@ func Take(ctx context.Context, at Place, o Options) (*Held, error) {
 func claim(ctx context.Context, at Place, o Options, seen *watch) (mine record, other *record, err error) {
 	err = at.Change(ctx, func(value string) (string, bool) {
 		old := parse(value)
+		if old.IsQuiet { // neither the request nor the silence before it says anything about the holder
+			value = old.withRequest()
+			seen.restart(time.Now())
+		}
 		still := seen.look(value, time.Now())
 		if other = nil; old.held() && old.Nonce != o.Nonce && still < state.LockStale && !old.Process.Gone() {
 			other = &old
-			return "", false
+			return value, old.IsQuiet && !seen.alive
 		}
 		mine = o.record(max(old.Number, o.Above) + 1)
+		mine.IsQuiet = o.IsQuiet
 		if old.Nonce == o.Nonce && old.Number > o.Above {
 			mine.Number = old.Number
 		}
@@ -123,6 +130,13 @@ type watch struct {
 	at    time.Time // of the last look
 	still time.Duration
 	alive bool // it was seen to change
+}
+
+// restart discards the time for which the value has not changed.
+func (w *watch) restart(now time.Time) {
+	if !w.at.IsZero() {
+		w.at, w.still = now, 0
+	}
 }
 
 // look counts no more than the usual time between two looks: in a longer one the place

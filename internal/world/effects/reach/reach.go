@@ -230,6 +230,8 @@ type Options struct {
 	// Schedule is what is put on a host for the schedule of a backup block, by the
 	// block's label: files, values and keys, and which values stay as they are there.
 	Schedule func(backup string) (Schedule, error)
+	// QuietLock is the cluster's setting quiet_lock.
+	QuietLock bool
 	// ScheduledOn is the node whose schedule this run is, by its name in the
 	// configuration; "" where it is none.
 	ScheduledOn string
