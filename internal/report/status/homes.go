@@ -40,7 +40,7 @@ func (j *judge) untiedServices() {
 		if j.in.Config.Cluster.StrictStatus {
 			severity = NeedsHand
 		}
-		j.add(Finding{Severity: severity, Code: diag.DataLeftBehind, Text: text, topic: untiedServices.of(names...),
+		j.add(Finding{Severity: severity, Code: diag.DataLeftBehind, Text: text, IsUntied: true, topic: untiedServices.of(names...),
 			Remedy: j.tyingRemedy(names, &u.Homes[0].SwarmNode) + "\n" + state.DisposableAdvice(u.Data...)})
 	}
 }

@@ -198,6 +198,8 @@ type Finding struct {
 	Node     string   `json:"node,omitempty"`
 	Text     string   `json:"text"`
 	Remedy   string   `json:"remedy,omitempty"`
+	// IsUntied reports that the finding is about services that could leave their data, and have not.
+	IsUntied bool `json:"is_untied,omitempty"`
 	// IsRedundant reports that other findings say all of this. Only JSON has it.
 	IsRedundant bool `json:"-"`
 	// because is what of the observation the text repeats, and alone tells that it says no more;

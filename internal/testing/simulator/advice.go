@@ -22,7 +22,7 @@ const (
 	lockExpiry = 6 * time.Minute
 )
 
-// check does what a team does until apply and status succeed, and checks invariants 4 and 5 on the way.
+// check does what a team does until apply and status succeed, and checks the printed commands on the way.
 func (r *Run) check() {
 	r.repairEnvironment()
 	problems := r.applyAndAsk()
@@ -157,7 +157,7 @@ func (r *Run) follow(command string) {
 		if s := r.mentionedIn(words[len(words)-1]); s != nil && slices.Contains(words, "--constraint-add") {
 			r.giveUpDeletedWrites(s) // by choosing a copy
 		} else if s != nil && s.kind == kindShare && slices.Contains(words, "--force") && r.dataProblem(s) == "" {
-			s.acknowledged = intersection(s.acknowledged, s.inFirstBackup) // the advice is to save the local writes by hand
+			s.acknowledged = intersection(s.acknowledged, r.inFirstBackup(s)) // the advice is to save the local writes by hand
 		}
 		if err := r.typeDocker(words[1:]); err != nil {
 			r.report(UnsafeAdvice, r.mentionedIn(command), "typed", fmt.Sprintf("%q fails: %v", command, err))

@@ -99,7 +99,7 @@ func (r *Run) checkIsAccepted(printed printedRestore) {
 		return
 	}
 	r.plannedRestores = append(r.plannedRestores, key)
-	result := r.backend.Requeen(Invocation{Args: append([]string{"plan"}, printed.flags...), StateDir: r.stateDir()})
+	result := r.query(append([]string{"plan"}, printed.flags...)...)
 	if isRefused := result.Status != 0 && refusalPattern.MatchString(result.output()); isRefused {
 		r.log(result.output())
 		r.report(StaleAdvice, nil, "refused", fmt.Sprintf("the planner refuses %s %v", printed.sentence, printed.flags))
@@ -115,7 +115,7 @@ func (r *Run) checkLossIsOpen(printed printedRestore) {
 	isClosed := func(s *service) bool {
 		wanted := r.backupContents[printed.backup][s]
 		isLacking := func(t Task) bool { return len(without(wanted, t.Files)) > 0 }
-		mayLackData := s.isRemoved || s.wasMovedByHand || r.dataProblem(s) != "" // requeen can't verify a copy made by hand
+		mayLackData := s.isRemoved || r.dataProblem(s) != ""
 		if len(wanted) == 0 || mayLackData || slices.ContainsFunc(r.tasksOf(s), isLacking) {
 			return false
 		}
@@ -124,7 +124,8 @@ func (r *Run) checkLossIsOpen(printed printedRestore) {
 			return holds
 		})
 		newest := holders[len(holders)-1]
-		return newest > printed.backup && len(without(wanted, r.backupContents[newest][s])) == 0
+		isSuperseded := newest > printed.backup && len(without(wanted, r.backupContents[newest][s])) == 0
+		return isSuperseded && !r.isPermitted(StaleAdvice, breach{service: s})
 	}
 	if len(services) > 0 && lists.Count(services, isClosed) == len(services) {
 		r.report(StaleAdvice, services[0], "closed", fmt.Sprintf("no loss is open, but: %s %v", printed.sentence, printed.flags))
@@ -156,7 +157,7 @@ func (r *Run) noteNewBackup(args []string, began time.Time) {
 	}
 	contents := map[*service][]string{}
 	for _, s := range r.services {
-		isTaken := len(following) == 0 || state.Includes(following[0].Only, s.name)
+		isTaken := r.isCovered(s) && (len(following) == 0 || state.Includes(following[0].Only, s.name))
 		if tasks := r.tasksOf(s); isTaken && len(tasks) == 1 && r.dataProblem(s) == "" {
 			contents[s] = slices.Concat(tasks[0].writes(), tasks[0].records())
 		} else if isTaken {

@@ -28,6 +28,9 @@ const (
 // requeen runs a command, and checks that it has changed only what the approved plans name.
 func (r *Run) requeen(fault Fault, args ...string) Result {
 	tasks, copies, began := r.backend.Tasks(), r.copies(), time.Now()
+	if args[0] == "apply" || args[0] == "backup" && slices.Contains(args, "run") {
+		r.noteFirstSight()
+	}
 	r.last = r.backend.Requeen(Invocation{Args: args, StateDir: r.stateDir(), Fault: fault, BeforeStop: r.acknowledge})
 	r.log("$ requeen " + strings.Join(args, " "))
 	if !slices.Contains(args, "-json") {
@@ -40,9 +43,6 @@ func (r *Run) requeen(fault Fault, args ...string) Result {
 	}
 	r.log(fmt.Sprint("exit ", r.last.Status))
 	r.statuses = append(r.statuses, r.last.Status)
-	if r.firstBackup != "" && strings.Contains(r.last.Stdout, "- backup "+r.firstBackup) {
-		r.isFirstBackupPruned = true
-	}
 	if r.isPlanningAgain {
 		r.unfinished = append(r.unfinished, r.printedPlans()...)
 	}
@@ -122,12 +122,13 @@ func (r *Run) apply(flags ...string) Result {
 	}
 	if p == nil {
 		if len(flags) == 0 {
-			r.expectNoAlarm(r.last, r.last.output())
+			r.expectNoAlarm(r.last, r.last.output(), nil)
 		}
 		return r.last
 	}
-	if codes := apply.NeedsApproval(p.Plan); len(codes) > 0 && len(flags)+len(r.harms) == 0 {
-		r.report(FalseAlarm, r.mentionedIn(r.last.output()), codes[0], "the plan asks for an approval after harmless events")
+	if len(flags) == 0 {
+		r.checkNeedsNoApproval(p)
+		r.checkRecoveryKeepsData(p)
 	}
 	return r.applyPlan(p, approvals)
 }
@@ -161,24 +162,19 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	result := r.requeen(r.takeFault(), args...)
 	r.checkPrediction(p, r.isPlanningAgain || len(approvals) > 0, result)
 	r.isPlanningAgain, r.changes = false, r.changes+1
-	if r.backsUpData && result.Hit == "" {
+	if result.Hit == "" {
 		r.checkStaysWithData(tasks)
 	}
 	for _, s := range r.services {
 		r.noteApprovedChanges(p, s, before[s], result)
 		if slices.Contains(approvals, acceptFlag+s.source()) || slices.Contains(approvals, acceptLossFlag+s.source()) {
-			r.acceptCurrentData(s)
-			s.hasNewApproval = true
-			last := lists.Find(tasks, func(t Task) bool { return t.Service == s.name })
-			if hasStopped := last.ID != "" && len(r.tasksOf(s)) == 0; hasStopped {
-				s.acknowledged, s.backedUp, s.diverged = last.writes(), intersection(s.backedUp, last.Files), nil
-			} else if isCrashing := s.isBroken && len(r.tasksOf(s)) == 0; isCrashing {
-				s.acknowledged, s.backedUp = intersection(s.acknowledged, s.lastSeen), intersection(s.backedUp, s.lastSeen)
-				s.diverged = nil
-			}
+			r.noteAcceptedCopy(s, tasks, result)
 		}
 	}
 	r.checkApply(p, result, tasks)
+	if result.Status == 0 {
+		r.noteSuccess(p, result)
+	}
 	if r.saved != nil && r.saved != p && p.Recovery.MakesCluster() {
 		r.saved.isFromBeforeRepair = true
 	}
@@ -189,6 +185,43 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 		r.harm()
 	}
 	return result
+}
+
+// noteSuccess updates the model after an apply has exited 0.
+func (r *Run) noteSuccess(p *savedPlan, result Result) {
+	for _, s := range r.services {
+		_, wasPlannedFor := p.backedUp[s]
+		s.isKnown = s.isKnown || wasPlannedFor && len(r.tasksOf(s)) > 0 && result.Hit == ""
+	}
+	if r.event == "restore" && p.Recovery != nil && slices.ContainsFunc(r.hosts, func(h *host) bool { return h.isDrained }) {
+		r.harm() // the backup's availability is drift
+	}
+}
+
+// noteAcceptedCopy updates the model after an approval of the data that a service has, given the tasks from before it.
+func (r *Run) noteAcceptedCopy(s *service, before []Task, result Result) {
+	r.acceptCurrentData(s)
+	s.hasNewApproval = true
+	if s.mirror == mirrorReported && result.Status == 0 {
+		s.mirror = mirrorKnown
+	}
+	last := lists.Find(before, func(t Task) bool { return t.Service == s.name })
+	if hasStopped := last.ID != "" && len(r.tasksOf(s)) == 0; hasStopped {
+		s.acknowledged, s.backedUp, s.diverged = last.writes(), intersection(s.backedUp, last.Files), nil
+	} else if isCrashing := s.isBroken && len(r.tasksOf(s)) == 0; isCrashing {
+		s.acknowledged, s.backedUp = intersection(s.acknowledged, s.lastSeen), intersection(s.backedUp, s.lastSeen)
+		s.diverged = nil
+	}
+}
+
+// forecastOf returns what a plan does to a service. Its outcome is empty if the plan does not affect the service.
+func forecastOf(p *plan.Plan, s *service) document.Forecast {
+	return lists.Find(p.Applications, func(f document.Forecast) bool { return f.Name == s.name })
+}
+
+// hasHazard reports whether a plan has a hazard with a code that names a service or its data.
+func hasHazard(p *plan.Plan, code string, s *service) bool {
+	return slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == code && mentions(h.Text, s.name) })
 }
 
 // replacesData reports whether a plan has a step that restores all of a service's data from a backup.
@@ -204,20 +237,21 @@ func replacesData(p *plan.Plan, s *service) bool {
 
 // startsWithoutData reports whether a plan needs an approval because it starts a service without its data.
 func startsWithoutData(p *plan.Plan, s *service) bool {
-	isAnnounced := slices.ContainsFunc(p.Applications, func(f document.Forecast) bool {
-		return f.Name == s.name && f.Outcome == document.WithoutData && !f.Refused && len(f.Before) == 0
-	})
+	f := forecastOf(p, s)
+	isAnnounced := f.Outcome == document.WithoutData && !f.Refused && len(f.Before) == 0
 	return isAnnounced && slices.Contains(apply.NeedsApproval(p), diag.DataLeftBehind)
 }
 
 // noteApprovedChanges updates the model after a plan has run. To approve a restore gives up the writes since its
 // backup, and no others.
 func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, result Result) {
-	requested := lists.Find(p.flags, func(flag string) bool { return strings.HasPrefix(flag, "-restore=") })
+	requested := flagValue(p.flags, "-restore=")
 	if requested != "" && s.isRemoved {
 		r.giveUpDeletedWrites(s)
 	}
-	leavesWrites := func(h plan.Hazard) bool { return strings.HasPrefix(h.Text, s.name+" leaves its newer writes") }
+	leavesWrites := func(h plan.Hazard) bool {
+		return h.Code == diag.LeftAsItIs && h.Node != "" && r.mentionedIn(h.Text) == s
+	}
 	if left := lists.Find(p.Hazards, leavesWrites).Node; left != "" && result.Status == 0 {
 		r.giveUpWritesOn(s, left)
 	}
@@ -232,8 +266,8 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 		isOwn := func(e document.Ending) bool { return e.Service == s.name && e.Running }
 		s.wasReported = s.wasReported || slices.ContainsFunc(p.Recovery.Containers, isOwn)
 	}
-	dropsWrites := func(h plan.Hazard) bool { return mentions(h.Text, s.name) && strings.Contains(h.Remedy, "docker cp") }
-	s.wasReported = s.wasReported || s.kind == kindShare && slices.ContainsFunc(p.Hazards, dropsWrites)
+	dropsWrites := hasHazard(p.Plan, diag.DataLeftBehind, s) && forecastOf(p.Plan, s).Outcome != document.WithoutData
+	s.wasReported = s.wasReported || s.kind == kindShare && dropsWrites
 	// Writes that died with their host, and that no backup has, are given up by a recovery or an approved empty start.
 	if p.Recovery != nil && r.backsUpData || startsWithoutData(p.Plan, s) {
 		s.acknowledged = without(s.acknowledged, without(r.destroyed, s.backedUp))
@@ -242,8 +276,8 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 		return
 	}
 	restored := p.backedUp[s]
-	if requested != "" && requested != "-restore=latest" { // any backup has these, unless they were given up
-		restored = s.inFirstBackup
+	if requested != "" && requested != "latest" {
+		restored = r.backupNamed(requested).holds[s]
 	}
 	s.acknowledged, s.diverged, s.cause = intersection(s.acknowledged, restored), nil, r.event
 	s.backedUp = intersection(s.backedUp, s.acknowledged)
@@ -266,10 +300,7 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 
 // writesAfterBackup returns writes that a requested backup can't hold, so that its restore must remove them.
 func (r *Run) writesAfterBackup(requested string, writes []string) []string {
-	last := r.numberAtLastCommand
-	if requested == "-restore="+r.firstBackup {
-		last = r.numberAtFirstBackup
-	}
+	last := r.backupNamed(requested).lastWrite
 	return lists.Filter(writes, func(name string) bool { return name > writeName(last) })
 }
 
@@ -286,39 +317,19 @@ func (r *Run) followDefinition(s *service) {
 }
 
 // affects reports whether a plan's impact names a service.
-func affects(p *plan.Plan, s *service) bool {
-	return slices.ContainsFunc(p.Applications, func(f document.Forecast) bool { return f.Name == s.name })
-}
-
-// noteBackup runs a command that makes a backup, and records which writes that must hold.
-func (r *Run) noteBackup(command func() Result) {
-	held := map[*service][]string{}
-	for _, s := range r.services {
-		if r.backsUpData && len(r.tasksOf(s)) > 0 && r.dataProblem(s) == "" {
-			held[s] = slices.Clone(s.acknowledged)
-		}
-	}
-	if command().Status == 0 {
-		for s, writes := range held {
-			s.backedUp, s.isKnown, s.hasNewApproval = writes, true, false
-		}
-	}
-}
-
-// backUp is what a schedule runs.
-func (r *Run) backUp() {
-	r.noteBackup(func() Result { return r.requeen(r.takeFault(), "backup", "run", r.backupBlock()) })
-	r.expectNoAlarm(r.last, r.last.Stderr)
-	if _, verdict, _ := strings.Cut(r.last.Stdout, "\nApplications: "); r.last.Status != 0 {
-		r.noteReported(verdict)
-	}
-}
+func affects(p *plan.Plan, s *service) bool { return forecastOf(p, s).Outcome != "" }
 
 // finding is a problem or a note of status -json.
-type finding struct{ Severity, Code, Text, Remedy string }
+type finding struct {
+	Severity, Code, Text, Remedy string
+	IsUntied                     bool `json:"is_untied"`
+}
 
-// status runs status, and returns the problems. A service that could leave its data is a true problem, but is left
-// out: to follow its remedy would prevent most of the accidents that scripts are about.
+// isPrecaution reports whether a finding warns of a service's definition, and not of an accident.
+func (f finding) isPrecaution() bool { return f.IsUntied || f.Code == diag.DatabaseStartsFirst }
+
+// status runs status, and returns the problems. A precaution is a true problem, but is left out: to follow its
+// remedy would prevent most of the accidents that scripts are about.
 func (r *Run) status() (problems []finding) {
 	result := r.requeen(Fault{}, "status", "-json")
 	var report struct{ Findings []finding }
@@ -327,12 +338,12 @@ func (r *Run) status() (problems []finding) {
 	var text string
 	for _, f := range report.Findings {
 		r.log(fmt.Sprintf("  %s %s: %s -> %s", f.Severity, f.Code, f.Text, f.Remedy))
-		if result.Status != 0 && f.Severity != "note" && !r.isPrecaution(f) {
+		if result.Status != 0 && f.Severity != "note" && !f.isPrecaution() {
 			problems, text = append(problems, f), text+f.Code+" "+f.Text+"\n"
 		}
 	}
 	if len(problems) > 0 {
-		r.expectNoAlarm(result, text)
+		r.expectNoAlarm(result, text, nil)
 	} else {
 		r.checkSuccess("status")
 	}

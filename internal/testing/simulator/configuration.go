@@ -47,14 +47,8 @@ func (r *Run) configure(a arguments) {
 	}
 	r.noteBackup(func() Result { return r.apply() })
 	r.expectSuccess(r.last)
-	r.firstBackup = backupID.FindString(r.requeen(Fault{}, "backup", "list").Stdout)
-	r.numberAtFirstBackup = r.lastNumber
-	for _, s := range r.services {
-		s.inFirstBackup = s.backedUp
-	}
+	r.rememberBackup(backupID.FindString(r.requeen(Fault{}, "backup", "list").Stdout))
 }
-
-var backupID = regexp.MustCompile(`\d{8}T\d{6}Z-[0-9a-f]{6}`)
 
 // blockPattern matches a top-level block, as init and this package write it.
 func blockPattern(header string) *regexp.Regexp {

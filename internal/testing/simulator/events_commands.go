@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -16,10 +17,9 @@ var commandEvents = []event{
 	{usage: "status", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.status() }},
 	{usage: "check", weight: 1, run: func(r *Run, _ arguments) { r.check() }},
 	{usage: "requeen TEXT", isInstant: true, run: func(r *Run, a arguments) { r.requeen(r.takeFault(), a.words...) }},
-	{usage: "restore latest|first source|database|application|service|wildcard|files|missing|swarm SERVICE", weight: 8,
-		requires: canRestore, run: (*Run).restore},
-	{usage: "accept SERVICE", weight: 2, run: func(r *Run, a arguments) { r.apply(acceptFlag + a.service.source()) },
-		requires: func(r *Run, a arguments) bool { return hasOneTask(r, a) && r.dataProblem(a.service) != "" }},
+	{usage: "restore latest|first|middle source|database|application|service|wildcard|files|missing|swarm|only-swarm SERVICE",
+		weight: 10, requires: canRestore, run: (*Run).restore},
+	{usage: "accept SERVICE", weight: 2, requires: canAccept, run: func(r *Run, a arguments) { r.apply(acceptFlag + a.service.source()) }},
 	{usage: "declare HOST drain|active", weight: 3, isHarmful: true, isInstant: true,
 		requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && a.host.isDrained != (a.words[0] == "drain") },
 		run:      func(r *Run, a arguments) { r.declareAvailability(a.host, a.words[0]) }},
@@ -60,45 +60,47 @@ var commandEvents = []event{
 	}},
 }
 
-func canRestore(r *Run, a arguments) bool {
+// canAccept requires a second copy about which requeen may ask.
+func canAccept(r *Run, a arguments) bool {
 	s := a.service
-	if a.words[0] == "first" && r.isFirstBackupPruned {
-		return false
-	}
-	switch a.words[1] {
+	isJustMoved := s.wasMovedByHand && slices.Contains(r.harms, "move-by-hand")
+	return hasOneTask(r, a) && (r.dataProblem(s) != "" || isJustMoved || s.mirror == mirrorReported)
+}
+
+func canRestore(r *Run, a arguments) bool {
+	s, fits := a.service, true
+	switch isHeld := len(r.inFirstBackup(s)) > 0; a.words[1] {
 	case "source", "wildcard":
-		return len(s.inFirstBackup) > 0
+		fits = isHeld
 	case "database":
-		return len(s.inFirstBackup) > 0 && s.kind == kindDatabase
+		fits = isHeld && s.kind == kindDatabase
 	case "files":
-		return len(s.inFirstBackup) > 0 && s.kind != kindDatabase
+		fits = isHeld && s.kind != kindDatabase
 	case "application":
-		return r.backsUpData
+		fits = r.backsUpData
 	}
-	return true
+	return fits && r.chooseBackup(a.words[0]) != ""
 }
 
 func (r *Run) restore(a arguments) {
-	s, flags := a.service, []string{"-restore=latest"}
-	if a.words[0] == "first" {
-		flags[0] = "-restore=" + r.firstBackup
-	}
+	s, id := a.service, r.chooseBackup(a.words[0])
+	flags := []string{"-restore=" + id}
 	switch selector := a.words[1]; selector {
 	case "source":
 		flags = append(flags, "-only="+s.source())
 	case "wildcard":
 		flags = append(flags, "-only="+s.source()+"*")
 	case "files":
-		flags = append(flags, "-only="+s.source(), "-files="+s.inFirstBackup[0])
+		flags = append(flags, "-only="+s.source(), "-files="+r.inFirstBackup(s)[0])
+	case "only-swarm":
+		flags = append(flags, "-only=swarm")
 	case "missing":
 		flags = append(flags, "-only=missing")
 	case "database", "application", "service":
 		flags = append(flags, "-only="+selector+"."+s.name)
 	}
-	if s.isAfresh && a.words[1] == "service" { // the former definition meets other data
-		r.harm()
-	}
-	mustSucceed := a.words[1] == "source" && hasOneTask(r, a) && len(r.harms) == 0 && r.fault == Fault{}
+	isHeld := r.isCovered(s) && len(r.backupNamed(id).holds[s]) > 0
+	mustSucceed := a.words[1] == "source" && isHeld && hasOneTask(r, a) && len(r.harms) == 0 && r.fault == Fault{}
 	if result := r.apply(flags...); mustSucceed {
 		r.expectSuccess(result)
 	}

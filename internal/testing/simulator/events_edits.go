@@ -19,9 +19,19 @@ var editEvents = []event{
 		run: func(r *Run, a arguments) {
 			r.writeConfiguration(volumeBlock(a.service).ReplaceAllString(r.configuration(), ""))
 		}},
-	{usage: "exclude SERVICE", isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
-		block := fmt.Sprintf("  applications {\n    exclude = [%q]\n  }", a.service.source())
-		r.writeConfiguration(applicationsBlock.ReplaceAllString(r.configuration(), block))
+	{usage: "exclude SERVICE", weight: 1, isHarmful: true, isInstant: true, requires: canExclude, run: func(r *Run, a arguments) {
+		a.service.isExcluded, a.service.backedUp = true, nil
+		r.setApplications(fmt.Sprintf("{\n    exclude = [%q]\n  }", a.service.source()))
+	}},
+	{usage: "include SERVICE", weight: 1, isHarmful: true, isInstant: true,
+		requires: func(r *Run, a arguments) bool { return a.service.isExcluded && hasOwnData(r, a) },
+		run: func(r *Run, a arguments) {
+			a.service.isExcluded, a.service.isKnown = false, false
+			r.setApplications("{}")
+		}},
+	{usage: "change-max-age 30h|72h", weight: 1, run: func(r *Run, a arguments) {
+		r.setAttribute(fmt.Sprintf("backup %q", r.backupBlock()), "max_age", fmt.Sprintf("%q", a.words[0]))
+		r.apply()
 	}},
 	{usage: "remove-advised-backup", isHarmful: true, isInstant: true, run: (*Run).removeAdvisedBackup},
 }
@@ -31,6 +41,16 @@ var (
 	backupHeader      = regexp.MustCompile(`(?m)^backup "(\w+)" .*\n`)
 	repositoryHeader  = regexp.MustCompile(`(?m)^repository "(\w+)"`)
 )
+
+// canExclude allows one exclusion at a time, of data that have no block of their own.
+func canExclude(r *Run, a arguments) bool {
+	hasExclusion := slices.ContainsFunc(r.services, func(s *service) bool { return s.isExcluded })
+	return r.backsUpData && a.service.isDurable() && !hasExclusion && !volumeBlock(a.service).MatchString(r.configuration())
+}
+
+func (r *Run) setApplications(body string) {
+	r.writeConfiguration(applicationsBlock.ReplaceAllString(r.configuration(), "  applications "+body))
+}
 
 // backupBlock returns the label that the backup block has now.
 func (r *Run) backupBlock() string { return backupHeader.FindStringSubmatch(r.configuration())[1] }
@@ -51,7 +71,7 @@ func volumeBlock(s *service) *regexp.Regexp {
 // canDeclareVolume requires a service that is tied to its host, since the block names that host.
 func canDeclareVolume(r *Run, a arguments) bool {
 	isDeclared := volumeBlock(a.service).MatchString(r.configuration())
-	return hasVolume(r, a) && hasOwnData(r, a) && a.service.constraint != "" && r.backsUpData && !isDeclared
+	return hasVolume(r, a) && hasOwnData(r, a) && a.service.constraint != "" && r.isCovered(a.service) && !isDeclared
 }
 
 func (r *Run) declareVolume(a arguments) {

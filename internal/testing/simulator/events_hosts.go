@@ -52,6 +52,12 @@ var hostEvents = []event{
 			r.backend.WipeSwarmDirectory(h.name)
 		}
 	}},
+	{usage: "lose-quorum HOST", weight: 1, isHarmful: true, requires: canLoseQuorum, run: func(r *Run, a arguments) {
+		for _, h := range lists.Filter(r.hosts, func(h *host) bool { return h.isManager && h != a.host }) {
+			h.isEmpty = true
+			r.backend.WipeSwarmDirectory(h.name)
+		}
+	}},
 	{usage: "rejoin HOST", weight: 1, isHarmful: true, needsManager: true, run: func(r *Run, a arguments) {
 		r.must(r.backend.Docker(a.host.name, "swarm", "leave"))
 		r.backend.Settle()
@@ -90,6 +96,10 @@ var hostEvents = []event{
 
 func isInSwarm(_ *Run, a arguments) bool  { return !a.host.isOff && !a.host.isEmpty }
 func takesTasks(r *Run, a arguments) bool { return isInSwarm(r, a) && !a.host.isDrained }
+
+func canLoseQuorum(r *Run, a arguments) bool {
+	return a.host.isManager && lists.Count(r.hosts, func(h *host) bool { return h.isManager && !h.isOff && !h.isEmpty }) == 3
+}
 
 // createHosts makes a swarm of the managers m1, m2, … and the workers w1, w2, …
 func (r *Run) createHosts(a arguments) {

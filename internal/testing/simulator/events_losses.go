@@ -45,8 +45,10 @@ func lacksRecords(r *Run, a arguments) bool {
 	return hasOwnData(r, a) && a.service.records > 0 && !hasRecords(r, a)
 }
 
+func (r *Run) hasLostRecords(s *service) bool { return lacksRecords(r, arguments{service: s}) }
+
 func canLoseRecords(r *Run, a arguments) bool {
-	return hasOwnData(r, a) && r.backsUpData && len(r.harms) == 0 && r.fault == Fault{}
+	return hasOwnData(r, a) && r.isCovered(a.service) && len(r.harms) == 0 && r.fault == Fault{}
 }
 
 func (r *Run) fill(s *service, count int) {
@@ -70,8 +72,11 @@ func (r *Run) loseRecords(a arguments) {
 	r.fill(a.service, fewestReported)
 	r.backUp()
 	if r.settle(); hasRecords(r, a) {
+		records := r.tasksOf(a.service)[0].records()
 		r.purge(a.service)
-		r.backUp()
+		if r.backUp(); a.service.kind != kindDatabase { // whose rows are no files
+			r.checkLatestHas(a.service, records)
+		}
 	}
 }
 

@@ -3,11 +3,8 @@ package simulator
 import (
 	"encoding/json"
 	"fmt"
-	"path"
 	"slices"
 	"strconv"
-
-	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // serviceEvents are what people do with the docker command.
@@ -40,9 +37,7 @@ var serviceEvents = []event{
 		r.settle()
 		r.constrain(a.service, "node.hostname=="+home)
 	}},
-	{usage: "mirror SERVICE HOST", requires: canMisplace, run: func(r *Run, a arguments) {
-		r.backend.CopyDirectory(r.tasksOf(a.service)[0].Host, a.host.name, a.service.directory())
-	}},
+	{usage: "mirror SERVICE HOST", weight: 3, requires: canMirror, run: (*Run).mirror},
 	{usage: "move-by-hand SERVICE HOST", weight: 1, needsManager: true, isHarmful: true, run: (*Run).moveByHand,
 		requires: func(r *Run, a arguments) bool { return canMisplace(r, a) && hasVolume(r, a) }},
 	{usage: "recreate-volume SERVICE", weight: 1, needsManager: true, requires: hasVolume, run: func(r *Run, a arguments) {
@@ -103,7 +98,8 @@ const firstWrites = 5
 
 // deploy starts a service on a host. A free one then loses its constraint, which restarts no task.
 func (r *Run) deploy(a arguments) {
-	s := &service{name: a.words[0], kind: a.words[1], replicas: 1, constraint: "node.hostname==" + a.host.name}
+	s := &service{name: a.words[0], kind: a.words[1], replicas: 1, constraint: "node.hostname==" + a.host.name,
+		writers: map[string]Task{}}
 	r.services = append(r.services, s)
 	for _, h := range r.hosts {
 		r.provision(h)
@@ -179,13 +175,7 @@ func (r *Run) removeVolume(s *service, stop string) {
 
 // canDeployAfresh requires that the service's volume is the only one of its name, so that it starts with a new one.
 func canDeployAfresh(r *Run, a arguments) bool {
-	holders := 0
-	for _, h := range lists.Filter(r.hosts, func(h *host) bool { return !h.isOff }) {
-		if slices.ContainsFunc(r.backend.Files(h.name), func(file string) bool { return path.Dir(file) == a.service.directory() }) {
-			holders++
-		}
-	}
-	if !hasVolume(r, a) || !takesTasks(r, a) || len(r.harms) > 0 || holders != 1 {
+	if !hasVolume(r, a) || a.service.isExcluded || !takesTasks(r, a) || len(r.harms) > 0 || r.countCopies(a.service) != 1 {
 		return false
 	}
 	isElsewhere := r.tasksOf(a.service)[0].Host != a.host.name
@@ -195,7 +185,7 @@ func canDeployAfresh(r *Run, a arguments) bool {
 // migrateDisk gives a service a new volume on the same host, with the same files.
 func (r *Run) migrateDisk(a arguments) {
 	s, on := a.service, r.tasksOf(a.service)[0].Host
-	if s.isAfresh && len(s.backedUp) == 0 { // only the former data may be there to compare with
+	if r.isPermitted(FalseAlarm, breach{service: s}) {
 		r.harm()
 	}
 	r.update(s, "--replicas 0")

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/plan"
@@ -41,32 +42,22 @@ func (r *Run) checkExitStatus(args []string) {
 	}
 }
 
-// checkSuccess checks invariants 1 and 5 for a command that has exited 0. A configuration that backs up no data
-// promises nothing about data.
+// checkSuccess checks that each task sees all acknowledged writes, after a command has exited 0.
 func (r *Run) checkSuccess(command string) {
 	invariant := FalseSuccess
 	if r.isRepeating {
 		invariant = ClearedProblem
 	}
 	for _, s := range r.services {
-		if r.isSecondCopyOff(s) {
-			continue
-		}
-		if problem := r.dataProblem(s); problem != "" && r.backsUpData && s.isKnown {
+		problem := r.dataProblem(s)
+		if problem != "" && !r.isPermitted(FalseSuccess, breach{service: s}) {
 			r.report(invariant, s, r.causeOfProblem(s), command+" exits 0, but "+problem)
-		} else if len(r.tasksOf(s)) > 0 && s.isDurable() && !r.awaitsRestore(s) {
+		}
+		isDueLater := r.awaitsRestore(s) || len(s.diverged) > 0 && isSecondCopyOff(r, breach{service: s})
+		if s.isDurable() && len(r.tasksOf(s)) > 0 && !isDueLater {
 			r.acceptCurrentData(s)
 		}
 	}
-}
-
-// isSecondCopyOff reports whether a service's only problem is a copy on a host that is switched off. No command can
-// report that copy until the host is back.
-func (r *Run) isSecondCopyOff(s *service) bool {
-	if len(s.diverged) == 0 || !slices.ContainsFunc(r.hosts, func(h *host) bool { return h.isOff }) {
-		return false
-	}
-	return r.causeOfProblem(s) == unreportedCopy && len(intersection(s.diverged, r.storedWrites())) == 0
 }
 
 const unreportedCopy = "unreported-copy"
@@ -86,36 +77,40 @@ func (r *Run) causeOfProblem(s *service) string {
 var codePattern = regexp.MustCompile(`RQ\d+`)
 
 func (r *Run) expectSuccess(result Result) {
-	if result.Status != 0 {
+	if result.Status != 0 && !r.isAlarmPermitted(result.Stderr, nil) {
 		r.report(FalseAlarm, r.mentionedIn(result.Stderr), codePattern.FindString(result.Stderr), "the command fails: "+result.Stderr)
 	}
 }
 
-// expectNoAlarm checks invariant 2, and notes which services a justified alarm has named.
-func (r *Run) expectNoAlarm(result Result, alarm string) {
+// expectNoAlarm checks that a command fails only after a harmful event. The plan that it has applied may be nil.
+func (r *Run) expectNoAlarm(result Result, alarm string, p *savedPlan) {
 	if result.Status == 0 {
 		return
 	}
 	if len(r.harms) == 0 {
-		r.report(FalseAlarm, r.mentionedIn(alarm), codePattern.FindString(alarm), "an alarm follows harmless events: "+alarm)
+		if !r.isAlarmPermitted(alarm, p) {
+			r.report(FalseAlarm, r.mentionedIn(alarm), codePattern.FindString(alarm), "an alarm follows harmless events: "+alarm)
+		}
+		r.harm() // it lasts until the next check
 	}
 	r.noteReported(alarm)
 }
 
-// noteReported notes the services of whose second copies an alarm has told.
-func (r *Run) noteReported(alarm string) {
-	for _, s := range r.services {
-		s.wasReported = s.wasReported || len(s.diverged) > 0 && mentions(alarm, s.name)
+// checkNeedsNoApproval checks that a plan without a request needs an approval only after a harmful event.
+func (r *Run) checkNeedsNoApproval(p *savedPlan) {
+	if codes := apply.NeedsApproval(p.Plan); len(codes) > 0 && len(r.harms) == 0 {
+		r.report(FalseAlarm, r.mentionedIn(r.last.output()), codes[0], "the plan asks for an approval after harmless events")
 	}
 }
 
-// isPrecaution reports whether a finding truthfully warns of a service's definition, and not of an accident.
-func (r *Run) isPrecaution(f finding) bool {
-	s := r.mentionedIn(f.Text)
-	if s == nil || s.directory() == "" {
-		return false
+// noteReported notes the services whose second copies an alarm has named.
+func (r *Run) noteReported(alarm string) {
+	for _, s := range lists.Filter(r.services, func(s *service) bool { return mentions(alarm, s.name) }) {
+		s.wasReported = s.wasReported || len(s.diverged) > 0
+		if s.mirror == mirrorAppeared && strings.Contains(alarm, diag.DataLeftBehind) {
+			s.mirror = mirrorReported
+		}
 	}
-	return strings.Contains(f.Text, "can leave its data") || strings.Contains(f.Text, "start-first")
 }
 
 // hasLeftWrites reports whether a service runs on another host than before, without the writes that it had there.
@@ -129,70 +124,52 @@ func (r *Run) hasLeftWrites(s *service, before []Task) bool {
 // checkApply checks the result of a plan, given the tasks from before it.
 func (r *Run) checkApply(p *savedPlan, result Result, before []Task) {
 	alarm := cmp.Or(result.Stderr, result.Stdout)
-	if result.Status == 0 {
+	switch isRefusal := len(p.flags) > 0 && len(p.Steps) == 0; {
+	case result.Status == 0:
 		r.checkSuccess("apply")
-		for _, s := range r.services {
-			_, wasPlannedFor := p.backedUp[s]
-			s.isKnown = s.isKnown || wasPlannedFor && len(r.tasksOf(s)) > 0 && result.Hit == ""
+	case isRefusal:
+		for _, t := range p.Troubles {
+			r.noteReported(t.Code + " " + t.Name)
 		}
-		if r.event == "restore" && p.Recovery != nil && slices.ContainsFunc(r.hosts, func(h *host) bool { return h.isDrained }) {
-			r.harm() // the backup's availability is drift
+	default:
+		if p.Recovery != nil && p != r.saved && r.hasOnlyLostState() && r.isRecovered(before) && !r.isAlarmPermitted(alarm, p) {
+			r.report(FalseAlarm, r.mentionedIn(alarm), "recovery", "a complete recovery fails: "+alarm)
 		}
-		return
-	}
-	if isRefusal := len(p.flags) > 0 && len(p.Steps) == 0; isRefusal {
-		_, problems, _ := strings.Cut(result.Stdout, "Not as planned:")
-		r.noteReported(problems)
-		return
-	}
-	isKeptFromData := func(f document.Forecast) bool { // by a drain, or by the constraints of the requested backup
-		s := r.serviceOf(Task{Service: f.Name})
-		ranAway := func(h plan.Hazard) bool { return strings.Contains(h.Text, "the service of "+s.source()+" ran on") }
-		getsData := replacesData(p.Plan, s) && !slices.ContainsFunc(p.Hazards, ranAway)
-		// A service whose data no backup block covers does not wait for a home that was drained in the backup.
-		mayNotStay := func(t Task) bool { return t.Service == f.Name && !slices.Contains(f.After, t.Host) }
-		isHomeDrained := !r.backsUpData && slices.ContainsFunc(before, mayNotStay)
-		startsElsewhere := len(f.After) == 1 || isHomeDrained
-		isKept := f.Outcome == document.Waits || f.Outcome == document.WithoutData && startsElsewhere && !getsData
-		return isKept && mentions(alarm, f.Name)
-	}
-	staysDown := func(h plan.Hazard) bool { // it had no task before, and no node fulfils the restored constraints
-		s := r.mentionedIn(h.Text)
-		hadTask := slices.ContainsFunc(before, func(t Task) bool { return r.serviceOf(t) == s })
-		return s != nil && !hadTask && strings.Contains(h.Text, "will not start") && mentions(alarm, s.name)
-	}
-	spreadsReplicas := func(h plan.Hazard) bool { // the backup has more of them than nodes have the data
-		s := r.mentionedIn(h.Text)
-		isWarning := strings.Contains(h.Text, "may start on another node")
-		return s != nil && isWarning && s.replicas > 1 && r.dataProblem(s) != "" && mentions(alarm, s.name)
-	}
-	isAnnounced := slices.ContainsFunc(p.Applications, isKeptFromData) || slices.ContainsFunc(p.Hazards, staysDown) ||
-		slices.ContainsFunc(p.Hazards, spreadsReplicas)
-	if r.event == "restore" && isAnnounced {
-		r.harm()
-	}
-	r.expectNoAlarm(result, alarm)
-	isComplete := r.manager() != nil && !slices.ContainsFunc(r.services, func(s *service) bool {
-		isInTrouble := func(f document.Forecast) bool { return f.Name == s.name && f.Outcome.IsTrouble() }
-		isDownAsAnnounced := len(r.tasksOf(s)) == 0 && slices.ContainsFunc(p.Applications, isInTrouble) // at the backup's scale
-		mayBeFormerService := s.isAfresh && len(s.backedUp) == 0
-		isDown := r.isDown(s) || isDownAsAnnounced || s.isBroken && !s.isRemoved
-		mayLackChoice := s.wasMovedByHand || s.hasNewApproval
-		hasOpenChoice := mayLackChoice && strings.Contains(alarm, diag.DataLeftBehind) && mentions(alarm, s.name)
-		return isDown || r.dataProblem(s) != "" || mayBeFormerService || hasOpenChoice || r.hasLeftWrites(s, before)
-	})
-	if p.Recovery != nil && p != r.saved && isComplete && len(without(r.harms, []string{"wipe-managers", "reinstall"})) == 0 {
-		r.report(FalseAlarm, r.mentionedIn(alarm), "recovery", "a complete recovery fails: "+alarm)
+		r.expectNoAlarm(result, alarm, p)
 	}
 }
 
-// checkNoSurprise checks invariant 3, given the tasks and the files from before a command.
+// hasOnlyLostState reports whether all harmful events since the last check are of the kinds that a recovery repairs.
+func (r *Run) hasOnlyLostState() bool {
+	return len(without(r.harms, []string{"wipe-managers", "lose-quorum", "reinstall"})) == 0
+}
+
+// isRecovered reports whether a manager answers, and all services run with the data that they had before a recovery.
+func (r *Run) isRecovered(before []Task) bool {
+	return r.manager() != nil && !slices.ContainsFunc(r.services, func(s *service) bool {
+		return r.isDown(s) || s.isBroken && !s.isRemoved || r.dataProblem(s) != "" || r.hasLeftWrites(s, before)
+	})
+}
+
+// checkRecoveryKeepsData checks that the plan for a lost quorum takes no service from its data, if no disk was lost.
+func (r *Run) checkRecoveryKeepsData(p *savedPlan) {
+	if !slices.Equal(r.harms, []string{"lose-quorum"}) {
+		return
+	}
+	for _, s := range r.services {
+		if s.isDurable() && s.replicas == 1 && r.isCovered(s) && forecastOf(p.Plan, s).Outcome == document.WithoutData {
+			r.report(FalseAlarm, s, "recovery-plan", "the recovery may start "+s.name+" without its data, although they are intact")
+		}
+	}
+}
+
+// checkNoSurprise checks that a command has stopped only the tasks and removed only the files that a plan names.
 func (r *Run) checkNoSurprise(tasks []Task, copies map[string][]string) {
 	running := lists.Map(r.backend.Tasks(), func(t Task) string { return t.ID })
 	for _, t := range tasks {
 		announces := func(p *plan.Plan) bool { return announcesStop(p, t) }
-		stopsManager := !r.backsUpData && r.host(t.Host).isManager // as the configuration asks of each backup
-		if !slices.Contains(running, t.ID) && !slices.ContainsFunc(r.unfinished, announces) && !stopsManager {
+		isUnannounced := !slices.Contains(running, t.ID) && !slices.ContainsFunc(r.unfinished, announces)
+		if isUnannounced && !r.isPermitted(Surprise, breach{service: r.serviceOf(t), stopped: t}) {
 			r.report(Surprise, r.service(t.Service), r.event, fmt.Sprintf("no plan has said that %s stops on %s", t.Service, t.Host))
 		}
 	}
@@ -221,7 +198,7 @@ func (r *Run) checkStaysWithData(before []Task) {
 		}
 		announces := func(p *plan.Plan) bool { return slices.ContainsFunc(p.Applications, isWarning) }
 		taskCount := lists.Count(before, func(o Task) bool { return o.Service == s.name })
-		isOnlyTask := s.replicas == 1 && s.kind != kindShare && taskCount == 1
+		isOnlyTask := r.isCovered(s) && s.replicas == 1 && s.kind != kindShare && taskCount == 1
 		if hadData && isOnlyTask && slices.ContainsFunc(r.tasksOf(s), isAway) && !slices.ContainsFunc(r.unfinished, announces) {
 			r.report(Surprise, s, "left-data", fmt.Sprintf("no plan has said that %s may leave its data on %s", s.name, t.Host))
 		}
@@ -244,7 +221,7 @@ func announcesDataChange(p *plan.Plan, s *service, hostName string) bool {
 
 var deletionAdvice = regexp.MustCompile(`(?:docker volume rm|rm -rf?|, empty) ([\w/]+)`)
 
-// checkDeletionAdvice checks the part of invariant 4 that needs no command to be typed.
+// checkDeletionAdvice checks that no output recommends deleting a service's data.
 func (r *Run) checkDeletionAdvice() {
 	for _, match := range deletionAdvice.FindAllStringSubmatch(unwrap(r.last.output()), -1) {
 		for _, s := range r.services {

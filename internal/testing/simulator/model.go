@@ -30,6 +30,11 @@ type service struct {
 	replicas   int
 	isBroken   bool // by a bad release
 	isRemoved  bool
+	// isExcluded is set while the backup block leaves its data out.
+	isExcluded bool
+	mirror     mirrorState
+	// wasSeen is set once any apply or backup has run beside the service.
+	wasSeen bool
 	// isKnown is set once a successful apply or backup has met the service. requeen can't know what happened before.
 	isKnown bool
 	// isAfresh is set if it has replaced a service of its name and that one's data. A recovery may bring that one back.
@@ -45,8 +50,10 @@ type service struct {
 	// told the user of the second copy.
 	diverged    []string
 	wasReported bool
-	// backedUp are the acknowledged writes as of the newest good backup, and inFirstBackup as of the first one.
-	backedUp, inFirstBackup []string
+	// writers are the tasks that have made the diverged writes.
+	writers map[string]Task
+	// backedUp are the acknowledged writes as of the newest good backup.
+	backedUp []string
 	// discarded are the writes that a requested restore has undone. No recovery may bring them back.
 	discarded []string
 	// lastSeen are the writes that its last task had when it wrote.
@@ -133,6 +140,7 @@ func (r *Run) acknowledge(t Task) string {
 		s.acknowledged = append(s.acknowledged, name)
 	default:
 		s.diverged, s.cause = append(s.diverged, name), cmp.Or(s.cause, r.event)
+		s.writers[name] = t
 	}
 	return name
 }
@@ -160,6 +168,9 @@ func (r *Run) settle() {
 	}
 	r.log("tasks: " + r.describeTasks())
 }
+
+// isCovered reports whether the configuration backs up a service's data.
+func (r *Run) isCovered(s *service) bool { return r.backsUpData && !s.isExcluded }
 
 func (r *Run) isDown(s *service) bool { return s.shouldRun() && len(r.tasksOf(s)) == 0 }
 

@@ -50,6 +50,8 @@ type Run struct {
 	Log    strings.Builder
 	// Outcomes has a line for each event, with what must be the same on every backend.
 	Outcomes []string
+	// Permitted has the names of the exceptions that the run has needed.
+	Permitted []string
 
 	backend   Backend
 	dir       string
@@ -67,12 +69,10 @@ type Run struct {
 	notes          []finding // all findings of the last status
 	isStorageDown  bool
 	backsUpData    bool
-	firstBackup    string
-	// isFirstBackupPruned reports that a plan has shown the deletion of firstBackup.
-	isFirstBackupPruned bool
-	saved               *savedPlan
+	backups        []knownBackup
+	saved          *savedPlan
 	// No backup holds a write with a higher number than numberAtLastCommand, which is as of the previous events.
-	numberAtFirstBackup, numberAtLastCommand int
+	numberAtLastCommand int
 	// destroyed are the writes whose only copy was on a disk that is lost.
 	destroyed []string
 	// unfinished are the approved plans of failed runs, which a later command may continue.

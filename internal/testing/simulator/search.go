@@ -40,8 +40,8 @@ func (r *Run) Explore(seed uint64, length int, injectsFaults bool) error {
 	}
 	for end := len(r.Script) + length; len(r.Script) < end; {
 		choices := pool
-		if verbs := d.followUps(); verbs != nil && d.IntN(3) > 0 {
-			choices = weighted(func(e event) bool { return slices.Contains(verbs, e.verb()) })
+		if usages := d.followUps(); usages != nil && d.IntN(3) > 0 {
+			choices = narrowed(usages)
 		}
 		e := pick(d, choices...)
 		if isRepeated := e.verb() == r.event; isRepeated && d.IntN(4) > 0 {
@@ -65,8 +65,26 @@ func weighted(isWanted func(event) bool) (pool []event) {
 	return pool
 }
 
+// narrowed returns a pool of some events. Each is given by its verb, or by a usage with fewer choices than its own.
+func narrowed(usages []string) (pool []event) {
+	for _, usage := range usages {
+		verb, parameters, _ := strings.Cut(usage, " ")
+		for _, e := range weighted(func(e event) bool { return e.verb() == verb }) {
+			if parameters != "" {
+				e.usage = usage
+			}
+			pool = append(pool, e)
+		}
+	}
+	return pool
+}
+
+// restoreOfOlderDefinitions brings back constraints from before a move, with or without the data of that time.
+const restoreOfOlderDefinitions = "restore first|middle only-swarm|only-swarm|swarm|service SERVICE"
+
 // followUps returns the events that put the last ones to a test, or nil if all are equally good.
 func (d drawer) followUps() []string {
+	favourite := d.run.service(d.favourite)
 	switch r := d.run; {
 	case r.fault != Fault{}:
 		return []string{"apply", "backup", "restore", "move"}
@@ -82,10 +100,24 @@ func (d drawer) followUps() []string {
 		return []string{"apply"}
 	case r.event == "restore":
 		return []string{"reinstall", "wipe-managers", "status"}
-	case r.event == "reinstall" || r.event == "wipe-managers" || r.event == "replace":
+	case slices.Contains([]string{"reinstall", "wipe-managers", "lose-quorum", "replace"}, r.event):
 		return []string{"check"}
-	case r.event == "redeploy" || r.dataProblem(r.service(d.favourite)) != "":
+	case r.event == "configure" && favourite.constraint == "" && len(r.hosts) > 3:
+		return []string{"lose-quorum"}
+	case r.event == "move-by-hand":
+		return []string{"accept"}
+	case r.event == "accept" || r.event == "move":
+		return []string{restoreOfOlderDefinitions, "backup"}
+	case r.event == "recreate-volume" || r.event == "unused-secrets" || r.event == "exclude":
+		return []string{"backup"}
+	case r.event == "mirror":
+		return []string{"check", "backup", "redeploy", "reboot", "misplace-briefly"}
+	case r.event == "check" && favourite.mirror == mirrorKnown:
+		return []string{"mirror"}
+	case r.event == "redeploy" || r.dataProblem(favourite) != "":
 		return []string{"backup", "restore", "accept"}
+	case r.event == "backup" && len(r.backups) > 2:
+		return []string{"restore middle source|application|service|swarm|only-swarm SERVICE", "reinstall", "wipe-managers"}
 	}
 	return nil
 }
@@ -110,6 +142,12 @@ func (d drawer) setUp() error {
 	}
 	if d.IntN(4) == 0 {
 		lines = append(lines, "start-first "+d.favourite)
+	}
+	if d.IntN(3) == 0 { // which applies only to a bind mount
+		lines = append(lines, "mirror "+d.favourite+" "+d.argument("HOST"))
+	}
+	if d.IntN(10) == 0 {
+		lines = append(lines, "unused-secrets create")
 	}
 	configurations := []string{"init", "scheduled", "minimal"}
 	if shape == "3 1" { // it needs a follower

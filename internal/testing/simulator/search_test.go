@@ -31,10 +31,16 @@ func signatureOf(err error) string {
 }
 
 func TestRandomSequences(t *testing.T) {
-	began, known := time.Now(), map[string]int{}
+	began, known, permitted := time.Now(), map[string]int{}, map[string]int{}
 	for seed := *firstSeed; seed < *firstSeed+*sequences; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			run, err := simulate(t, func(r *simulator.Run) error { return r.Explore(seed, eventsPerSequence, *faults) })
+			if *printsLog {
+				t.Log(run.Log.String())
+			}
+			for _, name := range run.Permitted {
+				permitted[name]++
+			}
 			// A failure that is known only by its events is shrunk first, so that unrelated events do not excuse it.
 			if err != nil && *shrinks && knownFailure(t, nil, err) == "" {
 				run, err = shrink(t, run, err)
@@ -47,7 +53,8 @@ func TestRandomSequences(t *testing.T) {
 			}
 		})
 	}
-	t.Logf("%d sequences in %s; known failures: %v", *sequences, time.Since(began).Round(time.Second), known)
+	t.Logf("%d sequences in %s; known failures: %v; exceptions: %v",
+		*sequences, time.Since(began).Round(time.Second), known, permitted)
 }
 
 // shrink returns the shortest run that breaks the same invariant in the same way.

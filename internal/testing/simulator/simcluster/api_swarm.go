@@ -33,6 +33,7 @@ var managerRoutes = map[string]handler{
 	"POST /services/*/update": acts(updateService),
 	"GET /tasks":              replies(listTasks),
 	"GET /secrets":            replies(func(r request) ([]swarmtypes.Secret, error) { return r.swarm.listSecrets(), nil }),
+	"POST /secrets/create":    replies(createSecret),
 	"GET /configs":            replies(func(request) ([]swarmtypes.Config, error) { return nil, nil }),
 }
 

@@ -54,6 +54,10 @@ func (c *Cluster) Docker(hostName string, args ...string) error {
 		}
 	case "volume rm":
 		return m.removeVolume(operands[0])
+	case "container inspect":
+		if !slices.ContainsFunc(m.containers, func(o *container) bool { return o.id == operands[0] }) {
+			return errors.New("no such container")
+		}
 	case "container prune":
 		m.containers = slices.DeleteFunc(m.containers, func(o *container) bool { return !o.isRunning })
 	case "system prune": // followed by docker volume prune -a
@@ -102,6 +106,9 @@ func (s *swarm) runCommand(command, operand string, options []option) error {
 		if err == nil {
 			_, err = s.control.RemoveService(context.Background(), &api.RemoveServiceRequest{ServiceID: service.ID})
 		}
+		return err
+	case "secret inspect":
+		_, err := s.secretID(operand)
 		return err
 	case "secret rm":
 		return s.removeSecret(operand)

@@ -11,6 +11,14 @@ import (
 
 // This file simulates secrets that no service uses.
 
+func createSecret(r request) (created swarmtypes.SecretCreateResponse, err error) {
+	name := decode[swarmtypes.SecretSpec](r).Name
+	if err = r.swarm.createSecret(name); err == nil {
+		created.ID, err = r.swarm.secretID(name)
+	}
+	return created, err
+}
+
 func (s *swarm) createSecret(name string) error {
 	spec := &api.SecretSpec{Annotations: api.Annotations{Name: name}, Data: []byte(name)}
 	_, err := s.control.CreateSecret(context.Background(), &api.CreateSecretRequest{Spec: spec})
@@ -26,12 +34,19 @@ func (s *swarm) listSecrets() (secrets []swarmtypes.Secret) {
 	return secrets
 }
 
-func (s *swarm) removeSecret(name string) error {
+func (s *swarm) secretID(name string) (string, error) {
 	secrets := s.listSecrets()
 	at := slices.IndexFunc(secrets, func(secret swarmtypes.Secret) bool { return secret.Spec.Name == name })
 	if at < 0 {
-		return fmt.Errorf("no such secret: %s", name)
+		return "", fmt.Errorf("no such secret: %s", name)
 	}
-	_, err := s.control.RemoveSecret(context.Background(), &api.RemoveSecretRequest{SecretID: secrets[at].ID})
+	return secrets[at].ID, nil
+}
+
+func (s *swarm) removeSecret(name string) error {
+	id, err := s.secretID(name)
+	if err == nil {
+		_, err = s.control.RemoveSecret(context.Background(), &api.RemoveSecretRequest{SecretID: id})
+	}
 	return err
 }
