@@ -33,7 +33,7 @@ var commandEvents = []event{
 		r.writeConfiguration(blockPattern(nodeHeader(a.host.name)).ReplaceAllString(r.configuration(), ""))
 		r.setAttribute("cluster", "prune_nodes", "true")
 	}},
-	{usage: "move SERVICE HOST", weight: 2, requires: canMove, run: (*Run).move},
+	{usage: "move SERVICE HOST", weight: 3, requires: canMove, run: (*Run).move},
 	{usage: "save-plan TEXT", weight: 2, isInstant: true, run: func(r *Run, a arguments) { r.saved = r.plan(a.words) }},
 	{usage: "plan-drain HOST", weight: 2, isHarmful: true, isInstant: true, requires: takesTasks, run: func(r *Run, a arguments) {
 		r.declareAvailability(a.host, "drain")
@@ -63,7 +63,7 @@ var commandEvents = []event{
 // canAccept requires a second copy about which requeen may ask.
 func canAccept(r *Run, a arguments) bool {
 	s := a.service
-	isJustMoved := s.wasMovedByHand && slices.Contains(r.harms, "move-by-hand")
+	isJustMoved := s.isDurable() && s.wasMovedByHand && slices.Contains(r.harms, "move-by-hand")
 	return hasOneTask(r, a) && (r.dataProblem(s) != "" || isJustMoved || s.mirror == mirrorReported)
 }
 

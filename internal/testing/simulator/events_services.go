@@ -27,20 +27,20 @@ var serviceEvents = []event{
 		a.service.isBroken = true
 		r.update(a.service, "--update-order stop-first --env-add EXIT=1")
 	}},
-	{usage: "misplace SERVICE HOST", weight: 3, needsManager: true, requires: canMisplace, run: func(r *Run, a arguments) {
+	{usage: "misplace SERVICE HOST", weight: 5, needsManager: true, requires: canMisplace, run: func(r *Run, a arguments) {
 		r.constrain(a.service, "node.hostname=="+a.host.name)
 	}},
 	{usage: "tie-by-id SERVICE", needsManager: true, requires: hasOneTask, run: (*Run).tieByNodeID},
-	{usage: "misplace-briefly SERVICE HOST", weight: 1, needsManager: true, requires: canMisplace, run: func(r *Run, a arguments) {
+	{usage: "misplace-briefly SERVICE HOST", weight: 4, needsManager: true, requires: canMisplace, run: func(r *Run, a arguments) {
 		home := r.tasksOf(a.service)[0].Host
 		r.constrain(a.service, "node.hostname=="+a.host.name)
 		r.settle()
 		r.constrain(a.service, "node.hostname=="+home)
 	}},
-	{usage: "mirror SERVICE HOST", weight: 3, requires: canMirror, run: (*Run).mirror},
-	{usage: "move-by-hand SERVICE HOST", weight: 1, needsManager: true, isHarmful: true, run: (*Run).moveByHand,
+	{usage: "mirror SERVICE HOST", weight: 8, requires: canMirror, run: (*Run).mirror},
+	{usage: "move-by-hand SERVICE HOST", weight: 4, needsManager: true, isHarmful: true, run: (*Run).moveByHand,
 		requires: func(r *Run, a arguments) bool { return canMisplace(r, a) && hasVolume(r, a) }},
-	{usage: "recreate-volume SERVICE", weight: 1, needsManager: true, requires: hasVolume, run: func(r *Run, a arguments) {
+	{usage: "recreate-volume SERVICE", weight: 2, needsManager: true, requires: hasVolume, run: func(r *Run, a arguments) {
 		r.removeVolume(a.service, "service scale --detach "+a.service.name+"=0")
 		r.update(a.service, "--replicas 1")
 	}},

@@ -104,6 +104,8 @@ func (d drawer) followUps() []string {
 		return []string{"check"}
 	case r.event == "configure" && favourite.constraint == "" && len(r.hosts) > 3:
 		return []string{"lose-quorum"}
+	case r.event == "configure" && favourite.kind == kindBind:
+		return []string{"mirror", "misplace-briefly"}
 	case r.event == "move-by-hand":
 		return []string{"accept"}
 	case r.event == "accept" || r.event == "move":
@@ -112,8 +114,10 @@ func (d drawer) followUps() []string {
 		return []string{"backup"}
 	case r.event == "mirror":
 		return []string{"check", "backup", "redeploy", "reboot", "misplace-briefly"}
-	case r.event == "check" && favourite.mirror == mirrorKnown:
-		return []string{"mirror"}
+	case r.event == "check" && favourite.mirror != notMirrored:
+		return []string{"mirror", "misplace-briefly"}
+	case r.event == "misplace-briefly" && favourite.kind == kindBind: // which may remove the container
+		return []string{"scale SERVICE 0", "status"}
 	case r.event == "redeploy" || r.dataProblem(favourite) != "":
 		return []string{"backup", "restore", "accept"}
 	case r.event == "backup" && len(r.backups) > 2:
