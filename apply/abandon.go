@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
 )
 
 // Abandon closes the journal of a run that is not to be finished. A manager
@@ -63,8 +64,12 @@ func (r *runner) abandon(ctx context.Context) error {
 			return err
 		}
 	}
+	isLocked := unlocked == nil || r.Locks.HoldsCluster() // otherwise another run may have stopped the services
+	if text := r.backups.RestartStoppedServices(ctx, isLocked); text != "" {
+		r.Emit(Event{Type: Note, Text: text})
+	}
 	if r.GivesUp {
-		if err := r.undo(ctx, unlocked == nil || r.Locks.HoldsCluster()); err != nil {
+		if err := r.undo(ctx); err != nil {
 			return err
 		}
 	}
@@ -88,8 +93,6 @@ func (r *runner) secretsAnew(ctx context.Context) error {
 		}
 		if err := r.runStep(ctx, s); ctx.Err() != nil || errors.Is(err, ErrInterrupted) {
 			return err
-		} else if err != nil {
-			r.Note(s, "%s", k.Owed)
 		}
 	}
 	return nil
@@ -99,6 +102,13 @@ func (r *runner) secretsAnew(ctx context.Context) error {
 func (r *runner) abandoned() error {
 	for _, text := range r.Progress.CommandsLeft() {
 		r.Emit(Event{Type: Note, Text: text})
+	}
+	hasCluster := false
+	for _, s := range r.Plan.Steps {
+		hasCluster = hasCluster || s.Kind == plan.Init && r.Journal.Intended(s.ID)
+		if owed := r.kinds.Find(s).Owed; hasCluster && owed != "" && !r.Journal.Done(s.ID) {
+			r.Note(s, "%s", owed)
+		}
 	}
 	return r.Record(journal.Record{Type: journal.Closed, Text: "abandoned"})
 }
@@ -145,17 +155,12 @@ func abandonOpen(ctx context.Context, ports Ports, req Request, givesUp bool) er
 	if s, begun := r.Progress.Replacing(); begun && givesUp {
 		return &NotGivenUpError{Reason: fmt.Sprintf("Step %d, %s %s, was begun, and it replaces what was there", s.ID, s.Kind, s.Where())}
 	}
-	r.GivesUp = givesUp
+	r.GivesUp, r.isClosing = givesUp, true
 	return r.abandon(ctx)
 }
 
-// undo undoes what the steps of a run have done that replaced nothing; locked tells
-// whether the run has the cluster's lock, or all others where there is none: without it
-// services may be at rest for another.
-func (r *runner) undo(ctx context.Context, locked bool) error {
-	if text := r.backups.RestartStoppedServices(ctx, locked); text != "" {
-		r.Emit(Event{Type: Note, Text: text})
-	}
+// undo undoes what the steps of a run have done that replaced nothing.
+func (r *runner) undo(ctx context.Context) error {
 	if err := r.restores.UndoStops(ctx); err != nil || r.Plan.Recovery == nil {
 		return err
 	}

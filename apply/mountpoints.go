@@ -15,7 +15,7 @@ func (r *runner) mountPointSteps() []plan.Step {
 	})
 }
 
-// observeMountPoints reads the hosts' paths if shareMounted needs them.
+// observeMountPoints reads the hosts' paths if mountedShares needs them.
 func (r *runner) observeMountPoints(ctx context.Context) error {
 	if len(r.mountPointSteps()) == 0 {
 		return nil
@@ -23,20 +23,17 @@ func (r *runner) observeMountPoints(ctx context.Context) error {
 	return r.ObserveBy(ctx, r.Optional.ObserveStorage)
 }
 
-// shareMounted ends a run that would restore the copy of a bare mount point onto a share that was mounted since.
-func (r *runner) shareMounted() error {
+// mountedShares reports the shares that were mounted where a step restores the copy of a bare mount point.
+func (r *runner) mountedShares() (changes []plan.Change) {
 	for _, s := range r.mountPointSteps() {
 		storage := r.Host(s.Node).Storage
 		if storage == nil {
 			continue
 		}
 		if at := storage.Path(s.DataRestore.BareMountPoint); at != nil && at.Server != "" {
-			r.onFailure.skipsCleanup = true
-			change := runerr.Change(plan.HostChanged, s.Node,
-				"%s has mounted a share at %s, so the copy from its own disk would replace the share's files", s.Node, at.Path)
-			hasBegun := r.Journal.EverActed
-			return &StaleError{Step: s.ID, Node: s.Node, Closed: hasBegun, Begun: hasBegun, Changes: []plan.Change{change}}
+			changes = append(changes, runerr.Change(plan.HostChanged, s.Node,
+				"%s has mounted a share at %s, so the copy from its own disk would replace the share's files", s.Node, at.Path))
 		}
 	}
-	return nil
+	return changes
 }

@@ -134,7 +134,7 @@ func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
 	switch {
 	case !f.Journal.EverActed, isFailure && runerr.TraitsOf(run).Untouched:
 		return overNothingBegun
-	case errors.As(err, &stale) && (stale.Closed || !f.Progress.AnyOpen()):
+	case errors.As(err, &stale) && (stale.Closed || !f.Progress.AnyOpen() && !f.Progress.MayBeDown()):
 		return overStale
 	case !isFailure:
 		return resumable

@@ -142,11 +142,14 @@ func (r *runner) begin(context.Context) error {
 	}
 	event := Event{Type: RunStarted, Digest: r.Request.Digest, Text: r.Plan.Summary}
 	if r.Result.Resumed {
-		event.Type = RunResumed
-		event.Text = fmt.Sprintf("goes on after %d of %d steps", len(r.Journal.Outcomes), len(r.Plan.Steps))
+		verb := "goes on"
 		if r.GivesUp {
-			event.Text = fmt.Sprintf("is given up after %d of %d steps", len(r.Journal.Outcomes), len(r.Plan.Steps))
+			verb = "is given up"
+		} else if r.isClosing {
+			verb = "is closed"
 		}
+		event.Type = RunResumed
+		event.Text = fmt.Sprintf("%s after %d of %d steps", verb, len(r.Journal.Outcomes), len(r.Plan.Steps))
 	}
 	r.Emit(event)
 	return nil
@@ -226,9 +229,6 @@ func (e *LockNeededError) Unwrap() error { return e.Diag }
 // can't know that: it may be applied on another machine, and a copied program may lack its libraries. Any other
 // trouble with a host is left to the step that meets it.
 func (r *runner) readyRestic(ctx context.Context) error {
-	if len(r.Changes) > 0 {
-		return nil
-	}
 	for _, s := range r.Plan.Steps {
 		if r.Journal.Done(s.ID) {
 			continue

@@ -76,8 +76,8 @@ func TestWhoIsToldOfACommandThatDidNotRun(t *testing.T) {
 		}
 		_, err, _ := runtest.Start(process, q)
 		var stale *apply.StaleError
-		if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(strings.ToLower(err.Error()), told) {
-			t.Errorf("%v", err)
+		if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(runtest.Texts(process, apply.Note), told) {
+			t.Errorf("%v; told is\n%s", err, runtest.Texts(process, apply.Note))
 		}
 	}
 }

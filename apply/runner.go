@@ -23,6 +23,7 @@ type runner struct {
 	*rooms
 	kinds     step.Table // for each kind its payload check, probe, guard, effect and wait
 	onFailure *failurePolicy
+	isClosing bool // it runs none of the remaining steps
 }
 
 // rooms run the steps. Each keeps its own state, and gets only the ports that it needs.
@@ -39,17 +40,33 @@ type rooms struct {
 }
 
 // Start runs a plan, or continues it where its journal shows that an earlier try was interrupted. The error of a run
-// that was asked to stop is ErrInterrupted.
+// that was asked to stop is ErrInterrupted. It is a *StaleError if something has changed that the plan rests on. Unless
+// that says that the journal is closed, the caller ends the run with GiveUp or Abandon.
 func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
 	r, err := openApproved(ports, req)
 	if err != nil {
 		return Result{}, err
 	}
+	result, err := r.try(ctx)
+	if stale, is := errors.AsType[*StaleError](err); is && !stale.Closed && result.Resumed && !r.canBeGivenUp() {
+		stale.Closed = Abandon(ctx, ports, req) == nil // the caller's own attempt reports a failure
+	}
+	return result, err
+}
+
+// try runs the remaining steps, and closes the journal's file.
+func (r *runner) try(ctx context.Context) (Result, error) {
 	defer r.Journal.Close()
-	if err = r.run(ctx); err != nil {
+	err := r.run(ctx)
+	if err != nil {
 		err = r.onFailure.afterRun(ctx, err) // starts again what the run has stopped, where that is safe
 	}
 	return r.report(ctx, err), err
+}
+
+func (r *runner) canBeGivenUp() bool {
+	_, hasReplaced := r.Progress.Replacing()
+	return !hasReplaced && !r.SwarmLost()
 }
 
 // run is the course of a run. The first phase that fails ends it.
@@ -74,13 +91,10 @@ func (r *runner) check(ctx context.Context) error {
 	if err := inOrder(ctx, r.begin, r.recordOmissions, r.observeFirst); err != nil {
 		return err
 	}
-	if r.SwarmLost() {
-		return r.leftToRecovery()
-	}
 	if err := r.compare(); err != nil && !r.awaitsOtherRun(err) {
 		return err
 	}
-	return cmp.Or(r.copyCut(), r.lockless())
+	return r.lockless()
 }
 
 // lock takes the locks of the cluster and of the repositories.
@@ -89,7 +103,7 @@ func (r *runner) lock(ctx context.Context) error {
 		return r.onFailure.afterLocking(ctx, repository, err)
 	}
 	r.services.RestartLeftByDeadRun(ctx)
-	return r.awayMeanwhile()
+	return nil
 }
 
 // ready lets the rooms do what can fail before anything is stopped: find keys, stage images and data.
@@ -221,7 +235,7 @@ func (r *runner) beforeStep(ctx context.Context, next plan.Step) error {
 }
 
 // mayBegin returns why a step may not begin, or nil. What a backup has stopped is brought back also after an
-// interrupt, and also when the plan has gone stale.
+// interrupt.
 func (r *runner) mayBegin(ctx context.Context, t *step.Task, k step.Row) error {
 	if err := r.Locks.Awake(ctx); err != nil {
 		return err
@@ -229,11 +243,7 @@ func (r *runner) mayBegin(ctx context.Context, t *step.Task, k step.Row) error {
 	if err := cmp.Or(r.Locks.MayAct(), r.backups.MissedLock(t.Step)); err != nil {
 		return err
 	}
-	begun := r.Progress.Begun(t.Sequence) && (!t.Sequence.OnData || k.Finishes)
-	if len(r.Changes) > 0 && !begun {
-		return &StaleError{Step: t.Step.ID, Changes: r.Changes, Begun: true}
-	}
-	if bringsBack := begun && k.Finishes; r.StopAsked() && !bringsBack {
+	if bringsBack := r.Progress.Begun(t.Sequence) && k.Finishes; r.StopAsked() && !bringsBack {
 		return ErrInterrupted
 	}
 	return r.Locks.ClaimCluster(ctx)

@@ -1,13 +1,10 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
-	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/journal"
@@ -39,24 +36,59 @@ func (r *runner) skipMet() {
 	}
 }
 
-// compare refuses a plan that the world no longer fits. What is begun is
-// finished all the same: a manager must not stay stopped because the leader
-// changed meanwhile.
+// compare refuses a plan if anything that it rests on has changed, however far its run has come. The end of the run
+// then starts what it has stopped, and a new plan continues from what the hosts and the swarm show.
 func (r *runner) compare() error {
 	r.skipMet()
-	if changes := slices.Concat(r.recoveries.OtherCommands(), r.shapes.OtherShape(), r.backups.OtherData(), r.recoveries.GoneRecovery()); len(changes) > 0 {
-		return &StaleError{Changes: changes, Begun: true}
+	changes := r.changes()
+	if len(changes) == 0 {
+		return nil
 	}
-	if changes := slices.Concat(r.recoveries.RecoveredSince(), r.recoveries.LetGoElsewhere()); len(changes) > 0 {
-		_, replaces := r.Progress.Replacing() // else it can be given up
-		return &StaleError{Changes: changes, Begun: true, Closed: replaces}
+	r.onFailure.skipsCleanup = r.SwarmLost() // nothing can be started before the recovery
+	return &StaleError{Changes: changes, Begun: r.Journal.EverActed}
+}
+
+// changes returns the changes that matter to the remaining steps, and that the run has not made itself.
+func (r *runner) changes() []plan.Change {
+	if r.SwarmLost() {
+		return []plan.Change{runerr.Change(plan.SwarmGone, "", "No manager answers for the swarm any more")}
 	}
-	if err := r.dataGone(); err != nil {
-		return err
+	return slices.Concat(r.configurationChanges(), r.recoveries.GoneRecovery(), r.recoveries.RecoveredSince(),
+		r.recoveries.LetGoElsewhere(), r.restores.MissingBackup(), r.mountedShares(), r.outdatedUpkeep(),
+		r.clusterChanges())
+}
+
+// configurationChanges reports an edit of the configuration, unless the run is in the middle of a restore. Those steps
+// follow from the backup.
+func (r *runner) configurationChanges() []plan.Change {
+	next, isLeft := r.Progress.Next()
+	isEdited := r.Request.ConfigSHA256 != "" && r.Request.ConfigSHA256 != r.Plan.ConfigSHA256
+	isRestoring := next.OfRecovery() && next.Kind != plan.Check || next.RestoresData() || next.BringsObjects()
+	if !isEdited || !isLeft || isRestoring && !r.Progress.Shapes() {
+		return nil
 	}
-	if err := r.shareMounted(); err != nil {
-		return err
+	return []plan.Change{runerr.Change(plan.ConfigurationChanged, "", "The configuration was changed since the plan was made")}
+}
+
+// outdatedUpkeep reports why an interrupted run should not continue with only copies and deletions. They would delay
+// the backups that are due by now, and a copy that always exceeds a schedule's time would prevent them.
+func (r *runner) outdatedUpkeep() (changes []plan.Change) {
+	if !r.Result.Resumed || !r.Progress.OnlyOnRepositories() {
+		return nil
 	}
+	if !r.BegunNow() {
+		return []plan.Change{runerr.Change(plan.Expired, "", "The run is over an hour old, so the backups that are due come first")}
+	}
+	for _, s := range lists.Filter(r.Plan.Steps, r.Progress.Remains) {
+		if repository := r.Seen.Repository(s.Repository); repository == nil || repository.Looked != state.Present {
+			changes = append(changes, runerr.Change(plan.RepositoryGone, "", "Repository %q can't be read any more", s.Repository))
+		}
+	}
+	return changes
+}
+
+// clusterChanges compares the cluster with what the plan expects after the steps in the journal.
+func (r *runner) clusterChanges() []plan.Change {
 	done, left, node, open := 0, false, "", 0
 	for _, s := range r.Plan.Steps {
 		q := r.Progress.ByStep[s.ID]
@@ -82,19 +114,7 @@ func (r *runner) compare() error {
 			changes = after
 		}
 	}
-	if len(changes) == 0 {
-		return nil
-	}
-	if open > 0 && r.foundAnew(open, changes) {
-		return &StaleError{Changes: changes, Begun: true, Closed: true}
-	}
-	undone := open > 0 && !replaces && (r.Progress.ByStep[open].Purpose == plan.ForRecovery || r.Progress.ByStep[open].Purpose == plan.ForData) // by giving it up
-	undone = undone || open > 0 && r.Plan.LetsBack(r.Progress.ByStep[open].First()) || r.recoveries.LostIsBack(changes)
-	if open > 0 && !undone && (r.Progress.ByStep[open].Purpose != plan.ForShape || r.Seen.Swarm != nil) { // which nobody could finish
-		r.Changes = changes
-		return nil
-	}
-	return &StaleError{Changes: changes, Begun: r.Journal.EverActed}
+	return changes
 }
 
 func (r *runner) needsConfirmation() bool {
@@ -155,11 +175,8 @@ func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, err
 	if err := r.observeFirst(ctx); err != nil {
 		return nil, err
 	}
-	err = r.compare()
-	if stale, is := errors.AsType[*StaleError](err); is {
-		return stale.Changes, nil
-	}
-	return r.Changes, err
+	r.skipMet()
+	return r.changes(), nil
 }
 
 // changed is what makes the plan stale. One that came to its end is not carried out
@@ -181,47 +198,6 @@ func (r *runner) changed(done plan.Done) []plan.Change {
 	return []plan.Change{r.CarriedOut()}
 }
 
-// foundAnew tells whether a step that was begun is about nothing but what a plan finds by
-// itself: a schedule, what an earlier run left on a host that can't be looked at any more, or a recovery that has lost
-// the state of a host.
-func (r *runner) foundAnew(step int, changes []plan.Change) bool {
-	q := r.Progress.ByStep[step]
-	gone := slices.ContainsFunc(changes, func(c plan.Change) bool { return c.Kind == plan.HostGone && c.Node == q.First().Node })
-	hasLostState := slices.ContainsFunc(changes, func(c plan.Change) bool { return c.Kind == plan.SwarmGone && c.Node != "" })
-	return q.First().Schedules() || hasLostState || gone && !q.Own && slices.Contains(r.Progress.Backups, q)
-}
-
-// leftToRecovery ends such a run: a new plan brings the swarm back, and a later one finds what
-// is left on hosts and in the swarm.
-func (r *runner) leftToRecovery() error {
-	r.onFailure.skipsCleanup = true
-	texts := append([]string{"No manager answers for the swarm any more, and to bring it back comes first"}, r.Progress.CommandsLeft()...)
-	changes := lists.Map(texts, func(text string) plan.Change { return runerr.Change(plan.SwarmGone, "", "%s", text) })
-	return &StaleError{Closed: true, Begun: true, Changes: changes}
-}
-
-// copyCut ends a run that was begun more than an hour ago, and was cut while it copied a backup. A
-// copy that takes longer than the run may, as that of a schedule, would begin anew with each try and
-// be cut again there, and no other backup ever be made. A new plan makes what is due, and copies
-// what is missing.
-func (r *runner) copyCut() error {
-	if !r.Result.Resumed || !r.Progress.OnlyOnRepositories() || r.BegunNow() {
-		return nil
-	}
-	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.CopyBackup || r.Journal.Done(s.ID) {
-			continue
-		}
-		id, to := cmp.Or(s.Copy.ID, r.Progress.MadeFor(s)), r.Seen.Repository(s.Repository)
-		if to != nil && slices.ContainsFunc(to.Backups, func(b state.Backup) bool { return b.ID == id && b.Problem == nil }) {
-			continue // which is seen at once
-		}
-		return &StaleError{Step: s.ID, Closed: true, Begun: true, Changes: []plan.Change{
-			runerr.Change(plan.RunGone, "", "The run was cut while it copied a backup into repository %s. A new plan makes what is due first, and then copies what is missing", s.Repository)}}
-	}
-	return nil
-}
-
 // outOfSight ends the try of a run that was cut where no host at all can be reached from here.
 // That is this machine's network, most likely: nothing could be finished, and no plan could be
 // made, so that the journal stays as it is.
@@ -239,39 +215,4 @@ func (r *runner) outOfSight(context.Context) error {
 		Summary: "No host can be reached from here",
 		Detail:  "An interrupted run has to be finished first." + why + " Nothing was changed.",
 		Remedy:  "Check the network and the ssh keys of this machine, then continue: requeen apply. If all hosts are gone for good: requeen abandon"}}
-}
-
-// dataGone ends a run that was cut once it had replaced something, where the next data can't be put
-// back: their host can't be looked at, or their backup is not in its repository any more. The swarm
-// keeps what is still to come, and a new plan says how the services run without it, and goes on
-// with everything else.
-func (r *runner) dataGone() error {
-	s, left := r.Progress.Next()
-	if !left || !r.Result.Resumed || !r.restores.RestoresHalf() || s.Kind != plan.RestoreVolume {
-		return nil
-	}
-	var gone plan.Change
-	switch {
-	case r.Unreached(s.Node):
-		gone = runerr.Change(plan.HostGone, s.Node, "%s is to be restored on %s, which can't be reached", restore.Source(s), s.Node)
-	case r.restores.BackupGone(s):
-		gone = runerr.Change(plan.RepositoryGone, s.Node, "%s is to be restored out of backup %s, which is not in repository %s any more", restore.Source(s), s.DataRestore.Backup, s.Repository)
-	default:
-		return nil
-	}
-	r.onFailure.skipsCleanup = true
-	return &StaleError{Step: s.ID, Node: s.Node, Closed: true, Begun: true, Changes: []plan.Change{gone}}
-}
-
-// awayMeanwhile ends a run that was cut before its last steps, on a repository that is
-// away now.
-func (r *runner) awayMeanwhile() error {
-	if !r.Result.Resumed || len(r.Locks.Missed) == 0 || !r.Progress.OnlyOnRepositories() {
-		return nil
-	}
-	e := &StaleError{Begun: true}
-	for _, name := range slices.Sorted(maps.Keys(r.Locks.Missed)) {
-		e.Changes = append(e.Changes, runerr.Change(plan.RepositoryGone, "", "What is left to do is in repository %s, which can't be used now: %s", name, runerr.OneText(r.Locks.Missed[name])))
-	}
-	return e
 }

@@ -157,21 +157,39 @@ func TestRunVanished(t *testing.T) {
 	runtest.MustEnd(t, w, 0)
 }
 
-// TestStaleInTheMiddle moves the leader while a run is cut: what was begun is
-// finished all the same.
+// TestStaleInTheMiddle loses a manager while a backup is interrupted. The run does not continue, but its own manager
+// comes back, and a new plan stores the copy without another stop.
 func TestStaleInTheMiddle(t *testing.T) {
-	w := applytest.New(3)
+	w := applytest.New(5)
 	runtest.KillAfter(w, "BeginBackup")
 	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
 	_, _, _ = runtest.Start(w.Process(), q)
-	w.SetEngine("m1", false)
-	w.SetEngine("m1", true)
-	w.MakeLeader("m3")
-	if _, _, err := runtest.Resume(t, w, q); err != nil {
+	w.SetEngine("m3", false)
+	_, _, err := runtest.Resume(t, w, q)
+	if stale, is := errors.AsType[*apply.StaleError](err); !is || !strings.Contains(stale.Back, "m2 is back") {
 		t.Fatal(err)
 	}
-	if len(w.State().Repositories[0].Backups) != 1 || !runtest.AllUp(w) {
-		t.Error("the backup was not finished")
+	if err := apply.GiveUp(t.Context(), w.Process().Ports(), q); err != nil {
+		t.Fatal(err)
+	}
+	planAndApply(t, w, "after the run was given up")
+	if len(w.Backups("offsite")) != 1 || w.Stops() != 1 || !runtest.AllUp(w) {
+		t.Errorf("backups %v, %d stops, all up: %t", w.Backups("offsite"), w.Stops(), runtest.AllUp(w))
+	}
+}
+
+// TestAfterCommandRunsWhenStale loses a manager while the data of a backup are read.
+func TestAfterCommandRunsWhenStale(t *testing.T) {
+	w, p := runtest.WithData(nil)
+	q := runtest.Request(p, t.TempDir())
+	runtest.KillAfter(w, "StoreData")
+	_, _, _ = runtest.Start(w.Process(), q)
+	w.Crash("m3")
+	if _, _, err := runtest.Resume(t, w, q); !errors.As(err, new(*apply.StaleError)) {
+		t.Fatal(err)
+	}
+	if have := strings.Join(w.Commands(), " "); !strings.HasSuffix(have, "tell") || len(w.AtScale()) > 0 {
+		t.Errorf("commands that ran: %s; services: %v", have, w.AtScale())
 	}
 }
 

@@ -30,6 +30,7 @@ type Journal struct {
 	Running   bool      // a process on this machine is at work on it
 	Intended  []int     // the steps whose effect was begun, sorted; one that only unpacked is none
 	Tried     []int     // those, and the ones that were begun and begin again, sorted
+	Done      []int     // the steps that have ended, sorted
 }
 
 // Unfinished lists the runs of a cluster that have a journal here and are not
@@ -95,7 +96,7 @@ func readJournal(dir string) (j Journal, open bool, err error) {
 	}
 	effective := slices.DeleteFunc(slices.Sorted(maps.Keys(e.Intents)), func(step int) bool { return !e.Effective(step) })
 	return Journal{Dir: dir, BeganAt: e.BeganAt, LastAt: e.LastAt, PlanBytes: e.PlanBytes, Running: e.Running,
-		Intended: effective, Tried: slices.Sorted(maps.Keys(e.Tried))}, true, nil
+		Intended: effective, Tried: slices.Sorted(maps.Keys(e.Tried)), Done: slices.Sorted(maps.Keys(e.Outcomes))}, true, nil
 }
 
 // closeSuperseded closes the other journals of which this run has finished all

@@ -13,9 +13,9 @@ import (
 // applyMore is for the man page.
 const applyMore = `Interrupted runs: run apply again to finish them. If the run has not replaced or
 destroyed anything yet, destructive steps need your approval again. If its plan has
-expired or no longer fits, requeen gives it up and makes a new plan. requeen abandon
-gives a run up at once. If the run was changing the nodes of the swarm and the
-configuration has changed since, requeen also makes a new plan. With -restore, requeen
+expired or something that it relies on has changed, requeen closes the run and plans
+again. The approval still holds if the run has begun to replace something and the new
+plan has no new effects. requeen abandon gives a run up at once. With -restore, requeen
 gives an interrupted backup up: it would hold what you want to replace.
 
 Stopped managers: a manager that was stopped for a backup is started again by its own

@@ -37,6 +37,8 @@ type StoreService struct {
 	// and that other nodes may see too, sorted by Target: bind mounts, volumes of
 	// a driver other than local or with options of their own, cluster volumes.
 	Writable []Mount `json:"writable,omitempty"`
+	// AwaitsRestore reports that it is stopped until a restore has brought its data.
+	AwaitsRestore bool `json:"awaits_restore,omitempty"`
 }
 
 // Opening is what came of opening a backup while a restore was planned.

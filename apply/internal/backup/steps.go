@@ -99,9 +99,6 @@ func (r *Room) Ready(ctx context.Context, continueWithOthers func(context.Contex
 		if q.Met || q.OnHost || q.Gone || r.Journal.Done(q.Steps[len(q.Steps)-1].ID) || q.First().Kind == plan.CleanUp {
 			continue
 		}
-		if len(r.Changes) > 0 && !r.Progress.Begun(q) {
-			continue // it is not begun either
-		}
 		if q.ID == "" {
 			q.ID = r.Request.NewID(r.Clock.Now().UTC())
 		}
@@ -169,7 +166,7 @@ const sweepTime = 2 * time.Minute
 // stored nothing else does, and a repository that it fills up takes no backup any more. Where this run
 // still counts on what it has read before a cut, all stays.
 func (r *Room) sweepUnmade(ctx context.Context) {
-	if r.Plan.Recovery != nil || len(r.Changes) > 0 || len(r.Journal.Data) > 0 {
+	if r.Plan.Recovery != nil || len(r.Journal.Data) > 0 {
 		return
 	}
 	swept := map[string]bool{}
@@ -209,25 +206,4 @@ func (r *Room) Strangers() []plan.Change {
 		}
 	}
 	return list
-}
-
-// OtherData tells of a run that would go on reading the data of a backup, under a
-// configuration that was changed since: where it was changed so that what can't be read
-// is no longer needed, the plan's would fail for ever. Nothing of the swarm is half done
-// before the backup's manager is stopped, and the services come back with the run's end.
-func (r *Room) OtherData() []plan.Change {
-	if !r.Journal.EverActed || r.Request.ConfigSHA256 == "" || r.Request.ConfigSHA256 == r.Plan.ConfigSHA256 {
-		return nil
-	}
-	for _, s := range r.Plan.Steps {
-		q := r.Progress.ByStep[s.ID]
-		switch {
-		case r.Journal.Done(s.ID) || q == nil || q.Met:
-		case s.OfRecovery():
-			return nil // which is finished as it was approved
-		case q.OnData && q.Of != nil && !q.Of.Met && !r.Progress.Begun(q.Of):
-			return []plan.Change{runerr.Change(plan.ConfigurationChanged, "", "The configuration was changed since the run was cut, which had not read all the data of backup %s yet", s.Backup)}
-		}
-	}
-	return nil
 }

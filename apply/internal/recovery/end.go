@@ -77,25 +77,6 @@ func runCheck(ctx context.Context, t *task) error {
 	return runerr.OfStep(t.Step, diag.CheckFailed, row.Title, fmt.Sprintf("%q: %s. %s", t.Step.Command, strings.TrimSuffix(err.Error(), "."), row.Meaning), row.Remedy, err)
 }
 
-// OtherCommands tells of a run that would go on with a check that has failed, under
-// a configuration that was changed since: where the command itself was mended, the
-// plan's would fail for ever.
-func (r *Room) OtherCommands() []plan.Change {
-	if r.Request.ConfigSHA256 == "" || r.Request.ConfigSHA256 == r.Plan.ConfigSHA256 {
-		return nil
-	}
-	for _, s := range r.Plan.Steps {
-		if r.Journal.Done(s.ID) {
-			continue
-		}
-		if s.Kind == plan.Check && r.Journal.Intended(s.ID) {
-			return []plan.Change{runerr.Change(plan.ConfigurationChanged, "", "The configuration was changed since the command %q was begun", s.Command)}
-		}
-		break
-	}
-	return nil
-}
-
 // waitWorkers waits until every worker of the step is ready in the new cluster, and
 // names those that are not when the step's time is over. That is no failure: a
 // worker that is down does not keep a swarm from being recovered.

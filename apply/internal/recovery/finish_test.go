@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/testing/runtest"
+	"github.com/requeen/requeen/plan"
 )
 
 // locked is the loss of an auto-locked swarm.
@@ -92,7 +93,7 @@ func TestAMendedCommandClosesTheRun(t *testing.T) {
 	q.ConfigSHA256 = "another"
 	_, _, err := runtest.Resume(t, w, q)
 	var stale *apply.StaleError
-	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "second") {
+	if !errors.As(err, &stale) || stale.Changes[0].Kind != plan.ConfigurationChanged {
 		t.Fatal(err)
 	}
 	proc := w.Process()

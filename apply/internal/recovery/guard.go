@@ -241,12 +241,3 @@ func (r *Room) RecoveredSince() []plan.Change {
 	}
 	return []plan.Change{runerr.Change(plan.SwarmChanged, "", "The swarm is in epoch %q: it was recovered again since this recovery, %s, was begun", sw.Epoch, rec.ID)}
 }
-
-// LostIsBack tells whether a recovery took a manager for lost that can be reached again, or has
-// begun to replace a swarm that stands. With that manager the quorum may be back, or its log may
-// be the furthest; and to finish the step in hand could cost the swarm its quorum. A new plan
-// judges that.
-func (r *Room) LostIsBack(changes []plan.Change) bool {
-	_, replaces := r.Progress.Replacing()
-	return replaces && r.Plan.Stands(r.Seen) || r.Plan.Recovery != nil && slices.ContainsFunc(changes, func(c plan.Change) bool { return c.Kind == plan.HostBack })
-}

@@ -19,7 +19,7 @@ import (
 
 // SendHelpers sends the helper to the nodes whose data a recovery restores, while the swarm comes up.
 func (r *Room) SendHelpers(ctx context.Context) {
-	if r.Plan.Recovery == nil || len(r.Changes) > 0 {
+	if r.Plan.Recovery == nil {
 		return
 	}
 	waves := restoring.Waves(lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
@@ -52,7 +52,7 @@ func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
 	if !bringsSwarm || r.Journal.Done(next.ID) {
 		return
 	}
-	if isAboutToEnd := len(r.Changes) > 0 || r.StopAsked() || r.Locks.MayAct() != nil; isAboutToEnd {
+	if isAboutToEnd := r.StopAsked() || r.Locks.MayAct() != nil; isAboutToEnd {
 		return
 	}
 	steps := r.Plan.Steps[next.ID-1:]

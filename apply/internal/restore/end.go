@@ -345,15 +345,24 @@ func (r *Room) RestoresHalf() bool {
 	return replaces && left && s.RestoresData() && r.Seen.Swarm != nil
 }
 
-// BackupGone tells whether a repository that can be looked at lacks the backup of data that are
-// not unpacked on their host yet.
-func (r *Room) BackupGone(s plan.Step) bool {
-	repo := r.Seen.Repository(s.Repository)
-	if repo == nil || repo.Looked != state.Present || slices.ContainsFunc(repo.Backups, func(b state.Backup) bool { return b.ID == s.DataRestore.Backup }) {
-		return false
+// MissingBackup reports that an interrupted run can't restore its next source: the repository no longer has the backup,
+// and the host has not unpacked it yet.
+func (r *Room) MissingBackup() []plan.Change {
+	s, isLeft := r.Progress.Next()
+	if !isLeft || !r.Result.Resumed || s.Kind != plan.RestoreVolume {
+		return nil
 	}
-	was := r.Seen.Host(s.Node).Restore(s.DataRestore.ID, Source(s))
-	return was == nil || was.Phase == state.RestoreBegun
+	isNeeded := func(b state.Backup) bool { return b.ID == s.DataRestore.Backup }
+	repo := r.Seen.Repository(s.Repository)
+	if repo == nil || repo.Looked != state.Present || slices.ContainsFunc(repo.Backups, isNeeded) {
+		return nil
+	}
+	h := r.Host(s.Node)
+	if was := h.Restore(s.DataRestore.ID, Source(s)); was != nil && was.Phase != state.RestoreBegun {
+		return nil
+	}
+	return []plan.Change{runerr.Change(plan.RepositoryGone, s.Node,
+		"Backup %s, which has %s, is not in repository %s any more", s.DataRestore.Backup, Source(s), s.Repository)}
 }
 
 // DamagedData tells that the archive of data which were to be put back is damaged. No other try

@@ -30,10 +30,9 @@ type Run struct {
 	Progress *progress.Tracker
 	Result   Result
 
-	Seen     *state.State  // the newest observation
-	Answered *state.Swarm  // as a manager reported it last
-	Owed     *state.Owed   // what it has promised of applications, nil for nothing
-	Changes  []plan.Change // the plan is stale; only what is begun is finished
+	Seen     *state.State // the newest observation
+	Answered *state.Swarm // as a manager reported it last
+	Owed     *state.Owed  // what it has promised of applications, nil for nothing
 
 	GivesUp           bool // what the run has done is undone
 	Interrupted       bool // the operator has asked to stop
@@ -243,23 +242,31 @@ const (
 	DeadAfter = 5 * time.Second
 )
 
-// SwarmLost tells whether no manager answers for the swarm of a run that was cut, which neither
-// caused that nor mends it: one that stops no manager, or one of several at a time. It can't be
-// finished before the swarm is back. Nor can one that has started the managers already, or a recovery
-// whose swarm state is lost again.
+// SwarmLost reports whether no manager answers for the swarm of an interrupted run, and no remaining step changes that.
 func (r *Run) SwarmLost() bool {
-	if r.Result.Resumed && r.Seen.Swarm == nil && (r.hasLostRecoveredState() || r.hasLostAllManagers()) {
-		return true
-	}
-	if recovery := r.Plan.Recovery; recovery != nil && recovery.Rung == plan.RungStart {
-		isToStart := func(s plan.Step) bool { return s.OfRecovery() && s.Kind.StartsEngine() && !r.Journal.Done(s.ID) }
-		return r.Result.Resumed && r.Seen.Swarm == nil && !slices.ContainsFunc(r.Plan.Steps, isToStart)
-	}
-	managers := len(r.Plan.Fingerprint.Managers)
-	if !r.Result.Resumed || r.Seen.Swarm != nil || managers == 0 || managers == 1 && len(r.Progress.Backups) > 0 {
+	if !r.Result.Resumed || r.Seen.Swarm != nil {
 		return false
 	}
-	return !slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.OfRecovery() || s.Shapes() })
+	if r.hasLostRecoveredState() || r.hasLostAllManagers() {
+		return true
+	}
+	needsSwarm := r.Plan.Recovery != nil || len(r.Plan.Fingerprint.Managers) > 0
+	return needsSwarm && !slices.ContainsFunc(r.Plan.Steps, r.bringsSwarmUp)
+}
+
+// bringsSwarmUp reports whether a step is still to be done, and may be why no manager answers yet.
+func (r *Run) bringsSwarmUp(s plan.Step) bool {
+	recovery, q := r.Plan.Recovery, r.Progress.ByStep[s.ID]
+	switch {
+	case r.Journal.Done(s.ID):
+		return false
+	case s.OfRecovery():
+		return s.Kind == plan.Init || s.Kind.StartsEngine() && (recovery.Rung == plan.RungStart || s.Node == recovery.Node)
+	case s.Shapes():
+		return recovery == nil
+	}
+	isOnOnlyManager := slices.Contains(r.Progress.Backups, q) && s.Margin.Managers <= 1
+	return isOnOnlyManager && r.Progress.Open(q)
 }
 
 // StaleOnly leaves out what somebody else has done already.

@@ -56,7 +56,7 @@ func schedulePayload(s plan.Step) error {
 // Ready lets the port find what schedules need before the first effect.
 func (r *Room) Ready(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.PutSchedule || r.Journal.Done(s.ID) || len(r.Changes) > 0 {
+		if s.Kind != plan.PutSchedule || r.Journal.Done(s.ID) {
 			continue
 		}
 		if err := r.Scheduler.ReadySchedule(ctx, r.task(s).scheduleAt()); err != nil {

@@ -230,12 +230,3 @@ func (needs payload) check(s plan.Step) error {
 func shapeNotReady(s plan.Step, err error) error {
 	return runerr.Unready(s, err, fmt.Sprintf("Step %d, %s, can't be made ready", s.ID, s.Kind), runerr.FixAndApply, "Nothing was changed by this try.")
 }
-
-// OtherShape tells of a run that would go on towards a shape that is not the declared
-// one any more: nothing of it is half done that a new plan does not see.
-func (r *Room) OtherShape() []plan.Change {
-	if r.Request.ConfigSHA256 == "" || r.Request.ConfigSHA256 == r.Plan.ConfigSHA256 || !r.Progress.Shapes() {
-		return nil
-	}
-	return []plan.Change{runerr.Change(plan.ConfigurationChanged, "", "The configuration was changed since the plan was made, which brings the cluster into the shape that it declares")}
-}

@@ -99,7 +99,8 @@ func (t *Task) otherPlacement() []plan.Change {
 	for _, placed := range slices.Concat(was, now) {
 		name, _, _ := strings.Cut(placed, "@")
 		isTied := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Tie != nil && s.Tie.Service == name })
-		if !slices.Contains(was, placed) || isTied && !slices.Contains(now, placed) {
+		isNew := !slices.Contains(was, placed) && !t.hasStarted(name)
+		if isNew || isTied && !slices.Contains(now, placed) {
 			moved = lists.AppendNew(moved, name)
 		}
 	}
@@ -107,6 +108,14 @@ func (t *Task) otherPlacement() []plan.Change {
 		return nil
 	}
 	return t.Mine(plan.ServicesMoved, "The tasks of %s have changed their nodes since the plan was made, so its steps could part them from their data", words.Some(moved))
+}
+
+// hasStarted reports whether this run has restored the data of a service, and has started it.
+func (t *Task) hasStarted(service string) bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+		endsRestore := s.Kind == plan.Resume && s.RestoresData()
+		return endsRestore && t.Journal.Done(s.ID) && slices.Contains(s.DataRestore.Services, service)
+	})
 }
 
 // Reached looks again; its error may pass while the host can't be reached.

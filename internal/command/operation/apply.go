@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/plan"
@@ -84,7 +85,16 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 		s.takeWithoutSteps(ctx, p)
 		return nil
 	}
-	return s.InTurn(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, false) })
+	runs, err := s.InterruptedRuns()
+	if err != nil {
+		return err
+	}
+	err = s.InTurn(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, false) })
+	run := lists.Find(runs, func(run InterruptedRun) bool { return run.Digest == digest })
+	if refusal, isStale := errors.AsType[*apply.StaleError](err); isStale && run.Plan != nil {
+		return s.replaceSaved(ctx, opts, run, refusal)
+	}
+	return err
 }
 
 // JudgeFile runs none of the steps of a plan file, and judges the applications as the end of its apply would.
@@ -177,6 +187,9 @@ func (s *Session) Apply(ctx context.Context, opts ApplyOptions) (err error) {
 		if s.restored { // what is asked for is done, and would be done once more
 			opts.Restore, opts.Onto, opts.Only, opts.Files = "", "", nil, nil
 		}
+		if err := s.repeatClosedRequest(ctx, opts, t); err != nil {
+			return err
+		}
 		opts.made = s.finished
 		if err := s.planAndRun(ctx, opts, t); !t.outdated(err) {
 			return err
@@ -213,9 +226,11 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 		return nil
 	}
 	s.showAccepted(opts)
-	typed, err := s.ask(opts, p)
-	if err != nil {
-		return err
+	typed := s.takeApproval(&opts, p)
+	if !typed {
+		if typed, err = s.ask(opts, p); err != nil {
+			return err
+		}
 	}
 	return t.wait(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, typed) })
 }

@@ -75,13 +75,23 @@ func showRemovedServices(p *plan.Plan) {
 	hazard.Text += label + words.List(p.RemovedServices) + "."
 }
 
+// requestOf returns the request that a plan was made for. The plans of earlier releases only have their targets.
+func requestOf(p *plan.Plan) Request {
+	r := p.Request
+	if r == nil {
+		return Request{Targets: p.Targets}
+	}
+	return Request{Backup: r.Backup, Create: r.Create, CutOver: r.CutOver, SkipBackup: r.SkipBackup, Restore: r.Restore,
+		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: p.Targets}
+}
+
 // replan plans with the flags and the approvals that the saved plan was made with.
 func (s *Session) replan(ctx context.Context, saved *plan.Plan, reviewed review.Effects) (*plan.Plan, error) {
 	r, ownNoLock, ownPromises := saved.Request, s.NoLock, *s.promised()
 	defer func() { s.NoLock, *s.promised(), s.inventoried = ownNoLock, ownPromises, nil }()
 	s.NoLock, *s.promised() = r.NoLock, promises{accepted: r.Accepted, mayReplaceRecord: ownPromises.mayReplaceRecord}
-	w := Request{Backup: r.Backup, Create: r.Create, CutOver: r.CutOver, SkipBackup: r.SkipBackup, Restore: r.Restore,
-		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: saved.Targets, holdsLock: !ownNoLock}
+	w := requestOf(saved)
+	w.holdsLock = !ownNoLock
 	if w = w.WithBackupOf(reviewed); !r.IsBackupUnopened {
 		return s.PlanToRun(ctx, w, true)
 	}

@@ -145,18 +145,15 @@ func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c InterruptedRun)
 		return s.CloseRun(ctx, opts, c)
 	case !errors.As(err, &stale):
 		return err
-	case !stale.Closed:
-		if err := s.GiveUpOrClose(ctx, opts, c); err != nil {
-			return err
-		}
 	}
-	s.applying = nil // a later failure must not record the closed plan as applied
-	s.Sayf("  does not continue: %s\n", why(stale.Changes))
+	if err := s.closeOutdated(ctx, opts, c, stale); err != nil {
+		return err
+	}
 	if meant.Restore == "" {
 		return nil
 	}
 	if st, err := s.Observe(ctx); err == nil && meant.FinishedElsewhere(c.cut(), st, since) {
-		s.Sayf("  Someone else has finished this restore.\n")
+		s.Sayf("  This restore is already finished.\n")
 		s.restored = true
 	}
 	return nil

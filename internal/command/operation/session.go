@@ -93,6 +93,8 @@ type Session struct {
 	// savedDigest is that of the plan file which the command applies, or "".
 	savedDigest   string
 	resumedDigest string // of the interrupted run that the command continues
+	// closed is an interrupted run that no longer fitted the cluster. Its approval may cover the command's next plan.
+	closed *InterruptedRun
 	// isUnconfirmed reports that the run of that plan has ended before its first step.
 	isUnconfirmed bool
 

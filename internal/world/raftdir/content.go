@@ -95,6 +95,7 @@ func content(all *api.StoreSnapshot) state.Store {
 
 func serviceOf(s *api.Service) state.StoreService {
 	service := state.StoreService{ID: s.ID, Name: s.Spec.Annotations.Name}
+	service.AwaitsRestore = s.Spec.Annotations.Labels[state.ScaleWaitsLabel] != ""
 	switch s.Spec.Mode.(type) {
 	case *api.ServiceSpec_ReplicatedJob:
 		service.Job, service.Moves = true, true

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/hosts"
@@ -59,6 +60,22 @@ func (p *forcing) rungForce(list []*cluster.Node) {
 		run(p.phases())
 	}
 	p.containers.running(p.takeover.content, nil)
+	p.reportWaitingServices()
+}
+
+// reportWaitingServices names the services that an interrupted restore keeps stopped. Only a plan that sees the swarm
+// can continue that restore.
+func (p *forcing) reportWaitingServices() {
+	if p.takeover.content == nil {
+		return
+	}
+	for _, s := range p.takeover.content.Services {
+		if s.AwaitsRestore {
+			p.Plan.Troubles = append(p.Plan.Troubles, document.Trouble{Name: s.Name, State: string(health.Stopped),
+				Code: diag.ServicesDown, Fails: true, Text: "is down: it waits for a restore that is not finished.",
+				Remedy: "After this plan, to continue the restore: requeen apply"})
+		}
+	}
 }
 
 func (p *forcing) holdSurvivor() {
