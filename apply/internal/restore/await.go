@@ -109,7 +109,21 @@ func (t *awaitTask) owe(ctx context.Context) {
 		}
 	}
 	t.Owe(ctx, debts...)
+	debts = slices.DeleteFunc(slices.Clone(debts), t.isAwaitedAfterJoin)
 	t.debts = health.Merge(&state.Owed{Debts: t.debts}, state.Owed{Debts: debts}).Debts
+}
+
+// isAwaitedAfterJoin reports whether the plan waits for a service again once a node has joined the running swarm.
+// The service may need that node, so the later wait decides.
+func (t *awaitTask) isAwaitedAfterJoin(d state.Debt) bool {
+	later := t.Plan.Steps[t.Step.ID:]
+	join := slices.IndexFunc(later, func(s plan.Step) bool { return s.Kind == plan.Join })
+	if join < 0 || t.Plan.Recovery != nil || d.Node != "" {
+		return false
+	}
+	return slices.ContainsFunc(later[join:], func(s plan.Step) bool {
+		return s.Await != nil && slices.Contains(s.Await.Services, d.Name)
+	})
 }
 
 // oweFault records how a service, or a node's container, differs from its backup.
