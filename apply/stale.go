@@ -61,10 +61,14 @@ func (r *runner) changes() []plan.Change {
 // configurationChanges reports an edit of the configuration, unless the run is in the middle of a restore. Those steps
 // follow from the backup.
 func (r *runner) configurationChanges() []plan.Change {
+	if r.Request.ConfigSHA256 == "" || r.Request.ConfigSHA256 == r.Plan.ConfigSHA256 {
+		return nil
+	}
 	next, isLeft := r.Progress.Next()
-	isEdited := r.Request.ConfigSHA256 != "" && r.Request.ConfigSHA256 != r.Plan.ConfigSHA256
-	isRestoring := next.OfRecovery() && next.Kind != plan.Check || next.RestoresData() || next.BringsObjects()
-	if !isEdited || !isLeft || isRestoring && !r.Progress.Shapes() {
+	isRestoring := next.OfRecovery() || next.RestoresData() || next.BringsObjects()
+	repeatsCommand := next.Kind == plan.Check && r.Journal.Intended(next.ID) // the edit may have fixed it
+	isAffected := isLeft && r.Journal.EverActed && !isRestoring
+	if !isAffected && !repeatsCommand && !r.Progress.Shapes() {
 		return nil
 	}
 	return []plan.Change{runerr.Change(plan.ConfigurationChanged, "", "The configuration was changed since the plan was made")}

@@ -251,7 +251,7 @@ func (r *Run) SwarmLost() bool {
 		return true
 	}
 	needsSwarm := r.Plan.Recovery != nil || len(r.Plan.Fingerprint.Managers) > 0
-	return needsSwarm && !slices.ContainsFunc(r.Plan.Steps, r.bringsSwarmUp)
+	return needsSwarm && !r.Progress.AllDone() && !slices.ContainsFunc(r.Plan.Steps, r.bringsSwarmUp)
 }
 
 // bringsSwarmUp reports whether a step is still to be done, and may be why no manager answers yet.
@@ -261,7 +261,8 @@ func (r *Run) bringsSwarmUp(s plan.Step) bool {
 	case r.Journal.Done(s.ID):
 		return false
 	case s.OfRecovery():
-		return s.Kind == plan.Init || s.Kind.StartsEngine() && (recovery.Rung == plan.RungStart || s.Node == recovery.Node)
+		startsQuorum := s.Kind.StartsEngine() && (recovery.Rung == plan.RungStart || s.Node == recovery.Node)
+		return startsQuorum || s.Kind == plan.Restore || s.Kind == plan.Init
 	case s.Shapes():
 		return recovery == nil
 	}

@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -20,9 +21,9 @@ func (s *Session) closeOutdated(ctx context.Context, opts ApplyOptions, run Inte
 		}
 	}
 	s.applying = nil // a later failure must not record the closed plan as applied
-	s.Sayf("  does not continue: %s\n", why(stale.Changes))
+	s.Sayf("  does not continue: %s\n", strings.TrimSpace(why(stale.Changes)+" "+stale.Back))
 	isApproved := run.replaced() || len(apply.NeedsApproval(run.Plan)) == 0
-	isSuperseded := s.seen != nil && checkNotSuperseded(run.Plan, s.seen, true) != nil
+	isSuperseded := s.seen == nil || checkNotSuperseded(run.Plan, s.seen, true) != nil || s.mayBeSuperseded(run.Plan, s.seen)
 	if isApproved && !isSuperseded && run.Plan.Move == nil {
 		s.closed = &run
 	}
@@ -71,7 +72,7 @@ func (s *Session) takeApproval(opts *ApplyOptions, p *plan.Plan) bool {
 	if run == nil || opts.Digest != "" && opts.Digest != run.Digest {
 		return false
 	}
-	if len(review.CompareRemainder(run.Plan, review.Progress{Tried: run.Tried, Done: run.Done}, p)) > 0 {
+	if len(review.CompareRemainder(run.Plan, run.Done, p)) > 0 {
 		return false
 	}
 	opts.Digest = ""

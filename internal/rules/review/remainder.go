@@ -7,19 +7,15 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Progress lists the IDs of the steps that a run has begun, and of those that have ended.
-type Progress struct{ Tried, Done []int }
-
 // CompareRemainder returns a sentence for each effect of a new plan that the approval of an interrupted one does not
-// cover. The new plan may lack the steps that were begun. It may not replace anything a second time, or on another
-// machine.
-func CompareRemainder(interrupted *document.Plan, progress Progress, current *document.Plan) []string {
+// cover. done lists the IDs of the steps that have ended. The new plan may lack or repeat those, but it may not replace
+// anything a second time, or on another machine.
+func CompareRemainder(interrupted *document.Plan, done []int, current *document.Plan) []string {
 	reviewed, now := Of(interrupted), Of(current)
 	for _, s := range interrupted.Steps {
-		change, isDone := changeOf(s), slices.Contains(progress.Done, s.ID)
-		isUsedUp := isDone && s.Replaces()
-		isMade := (isDone || slices.Contains(progress.Tried, s.ID)) && !slices.Contains(now.Changes, change)
-		if isUsedUp || isMade {
+		change := changeOf(s)
+		isRepeated := !s.Replaces() && slices.Contains(now.Changes, change)
+		if slices.Contains(done, s.ID) && !isRepeated {
 			reviewed.Changes = without(reviewed.Changes, []Change{change})
 		}
 	}
