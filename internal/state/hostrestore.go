@@ -17,6 +17,8 @@ type HostRestore struct {
 	Phase   RestorePhase `json:"phase"`
 	// DoneAt is when the restore finished, by the host's clock.
 	DoneAt time.Time `json:"done_at,omitzero"`
+	// Directory is the one that the restore has filled. It is absent for a dump, and in the records of older releases.
+	Directory DirectoryIdentity `json:"directory,omitzero"`
 	// WasEmpty tells that the place held nothing when the restore began.
 	WasEmpty bool `json:"was_empty,omitempty"`
 	// IsPartial reports that it has brought no whole copy: it has put single files back, or only set an old copy aside.

@@ -205,7 +205,7 @@ func containersOf(p *plan.Plan, st *state.State) (list []workload) {
 // Record is what is still to be done of a restore, of which a plan may go on with
 // more than one.
 func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
-	backups := map[string]string{}
+	backups, targets := map[string]string{}, map[string]string{}
 	for _, s := range p.Steps {
 		d := s.DataRestore
 		if d == nil || d.ID != id {
@@ -230,6 +230,7 @@ func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
 		source := d.Kind + "." + d.Name
 		r.ID, r.Backup, r.Repository, r.Replace = d.ID, d.Backup, s.Repository, d.Replace
 		r.Sources, backups[source] = append(r.Sources, source), d.Backup
+		r.Targets, targets[source] = targets, s.Node
 		if d.Gone {
 			r.Gone = append(r.Gone, source)
 		}

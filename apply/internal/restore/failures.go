@@ -84,6 +84,7 @@ func (f Failures) Record(p *plan.Plan, id string) state.RestoreRecord {
 		r.Repository, r.Sources = updatedServices(p)
 	}
 	r.Sources, r.Gone, r.Stopped = without(r.Sources, isUntouched), without(r.Gone, isUntouched), without(r.Stopped, isUntouched)
+	maps.DeleteFunc(r.Targets, func(source, _ string) bool { return isUntouched(source) })
 	return r
 }
 

@@ -45,12 +45,13 @@ func (h *Host) ForgetData(ctx context.Context, r DataRestore) (replaced bool, er
 func parseDataRestores(lines []string) []state.HostRestore {
 	var list []state.HostRestore
 	for _, line := range lines {
-		f := strings.SplitN(line, " ", 6)
-		if len(f) != 6 {
+		f := strings.SplitN(line, " ", 7)
+		if len(f) != 7 {
 			continue
 		}
-		r := state.HostRestore{ID: f[0], Phase: state.RestorePhase(f[1]), WasEmpty: f[2] == "empty", Place: f[5]}
-		r.DoneAt = unixTime(f[4])
+		r := state.HostRestore{ID: f[0], Phase: state.RestorePhase(f[1]), WasEmpty: f[2] == "empty", Place: f[6]}
+		inode, born, _ := strings.Cut(f[5], ":")
+		r.DoneAt, r.Directory = unixTime(f[4]), state.DirectoryIdentity{Inode: inode, BornAt: birthTime(born)}
 		r.IsPartial = f[2] == "-" || strings.HasPrefix(f[2], "left-") // the record of single files has no beginning
 		if f[3] != "-" {
 			r.Cluster = f[3]

@@ -131,24 +131,24 @@ func TestADeadShareKeepsNoHostFromBeingLookedAt(t *testing.T) {
 	}
 }
 
-func TestRestoreEndsAfterItsDirectoryWasCreated(t *testing.T) {
+func TestRestoreRecordsTheDirectoryThatItHasFilled(t *testing.T) {
 	d := newDataHost(t)
 	if _, err := d.restore(d.whole()); err != nil {
 		t.Fatal(err)
 	}
-	bornAt := d.host.Directories(t.Context(), []string{d.r.Place}, nil).Identities[d.r.Place].BornAt
-	records := d.look(d.path("docker")).Host.DataRestores
-	if len(records) != 1 {
-		t.Fatalf("the host has the records %+v", records)
+	filled := d.host.Directories(t.Context(), []string{d.r.Place}, nil).Identities[d.r.Place]
+	if err := errors.Join(os.Rename(d.r.Place, d.r.Place+".old"), os.Mkdir(d.r.Place, 0o755)); err != nil {
+		t.Fatal(err)
 	}
-	if doneAt := records[0].DoneAt; doneAt.IsZero() || doneAt.Before(bornAt) || doneAt.After(time.Now()) {
-		t.Errorf("the directory was created at %s, and the restore ended at %s", bornAt, doneAt)
+	records := d.look(d.path("docker")).Host.DataRestores
+	if len(records) != 1 || filled.IsZero() || !records[0].Directory.Equal(filled) {
+		t.Errorf("the restore has filled %+v, and the host has the records %+v", filled, records)
 	}
 }
 
 func TestOnlyAWholeCopyCountsAsRestored(t *testing.T) {
 	for beginning, isPartial := range map[string]bool{"empty": false, "filled": false, "left-filled": true, "-": true} {
-		if list := parseDataRestores([]string{"id restored " + beginning + " prod 1767607200 /srv/data"}); len(list) != 1 || list[0].IsPartial != isPartial {
+		if list := parseDataRestores([]string{"id restored " + beginning + " prod 1767607200 : /srv/data"}); len(list) != 1 || list[0].IsPartial != isPartial {
 			t.Errorf("%s: %+v", beginning, list)
 		}
 	}

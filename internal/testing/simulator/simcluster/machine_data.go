@@ -89,6 +89,7 @@ func (m *machine) replace(r host.DataRestore, dir *inode, isLeftBehind bool) {
 	}
 	record := m.restoreRecord(r.ID)
 	record.Phase, record.DoneAt = state.RestoreDone, time.Now().UTC()
+	record.Directory = m.find(r.Place).identity()
 }
 
 func (l *login) RestoreData(ctx context.Context, r host.DataRestore, open func(context.Context) (io.ReadCloser, error)) (done host.DataRestored, err error) {

@@ -100,12 +100,16 @@ func (l *login) MeasureCopies(ctx context.Context, dirs []string, _ time.Duratio
 	return copies
 }
 
+func (dir *inode) identity() state.DirectoryIdentity {
+	return state.DirectoryIdentity{Inode: fmt.Sprint(dir.number), BornAt: dir.born.UTC()}
+}
+
 func (l *login) Directories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport {
 	report := host.DirectoryReport{Identities: map[string]state.DirectoryIdentity{}}
 	_ = l.do(ctx, "Directories", func(m *machine) error { // without an answer the directories are not identified
 		for _, name := range paths {
 			if dir := m.find(name); dir != nil {
-				report.Identities[name] = state.DirectoryIdentity{Inode: fmt.Sprint(dir.number), BornAt: dir.born.UTC()}
+				report.Identities[name] = dir.identity()
 			}
 		}
 		report.HasMounts = len(mounts) > 0

@@ -176,5 +176,8 @@ func (h Host) Fill(places []Place) (filled []Place, err error) {
 	if len(paths) > 0 {
 		_ = exec.Command("restorecon", append([]string{"-R"}, paths...)...).Run() // only hosts with SELinux have it
 	}
+	if err := h.noteDirectories(filled); err != nil {
+		return nil, err
+	}
 	return slices.Concat(before, filled), h.mark(filled, phaseRestored, nothingAside)
 }

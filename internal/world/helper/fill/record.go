@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
 )
 
 // The phases of a restore, in their order.
@@ -97,6 +101,26 @@ func (h Host) mark(places []Place, phase, text string) error {
 			return err
 		}
 		files = append(files, h.record(p).status())
+	}
+	return syncAll(files)
+}
+
+// noteDirectories records the identities of filled places. They come from the stat that observations use, too. Without
+// an answer for each place the records have none, which means unknown.
+func (h Host) noteDirectories(places []Place) error {
+	stat := exec.Command("stat", append([]string{"-L", "-c", "%i %.9W", "--"}, lists.Map(places, func(p Place) string { return p.Path })...)...)
+	stat.Env = append(os.Environ(), "LC_ALL=C")
+	output, _ := stat.Output()
+	identities := slices.Collect(strings.Lines(string(output)))
+	if len(identities) != len(places) {
+		return nil
+	}
+	var files []string
+	for i, p := range places {
+		files = append(files, filepath.Join(string(h.record(p)), "directory"))
+		if err := os.WriteFile(files[i], []byte(identities[i]), 0o600); err != nil {
+			return err
+		}
 	}
 	return syncAll(files)
 }

@@ -71,7 +71,10 @@ list_data_asides() {
 			[ "$phase" = restored ] && over=1 ended=$text ended_at=${ended_at:-$at}
 			[ "$phase" = begun ] && was=${text:--}
 		done <"$r/status"
-		printf 'data_restore=%s %s %s %s %s %s\n' "${r##*/}" "$last" "${left:+left-}$was" "${of:--}" "${ended_at:--}" "$place"
+		inode='' born=''
+		! [ -f "$r/directory" ] || read -r inode born <"$r/directory" || :
+		printf 'data_restore=%s %s %s %s %s %s %s\n' "${r##*/}" "$last" "${left:+left-}$was" "${of:--}" "${ended_at:--}" \
+			"$inode:$born" "$place"
 		[ "$ended" != alone ] || continue # the helper has filled an empty place
 		[ -n "$bare" ] || bare=/$(bare_restores)
 		[ -n "$inside" ] || case $bare in */"${r##*/}"/*) continue ;; esac

@@ -70,6 +70,11 @@ mark() { # PHASE: durably, once
 	{ note "$rec" "$1" '' && sync "$rec/status"; } || refuse 104 "$rec/status can't be written"
 }
 
+mark_filled() { # PLACE: ends a restore, and records the identity of the directory that has its data
+	reached "$rec" restored || { LC_ALL=C stat -L -c '%i %.9W' -- "$1" >"$rec/directory" && sync "$rec/directory"; } 2>/dev/null || :
+	mark restored
+}
+
 guard_mounted() {
 	if [ -n "$witness" ]; then
 		guard_witness "$place" "$witness"
@@ -138,7 +143,7 @@ exchange() { # RECORD PLACE BASE
 	command -v restorecon >/dev/null 2>&1 && restorecon -R "$2" 2>/dev/null
 	keep_excluded
 	unshare_aside "$3"
-	mark restored
+	mark_filled "$2"
 }
 
 # An earlier restore of the same place that was cut: between its renames it is brought

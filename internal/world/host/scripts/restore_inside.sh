@@ -149,7 +149,7 @@ exchange_inside() { # RECORD BASE
 	[ -f "$rec/cleared" ] || refuse 101 "nothing is unpacked at $2.new"
 	keep_excluded
 	unshare_aside "$2"
-	mark restored
+	mark_filled "$place"
 }
 
 # Ends a restore that was interrupted: after the point of no return it is finished, before it the
