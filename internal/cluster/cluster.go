@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"time"
 
 	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -28,10 +29,12 @@ type Cluster struct {
 	Index     index
 
 	inventory *applications.Inventory // see Inventory
-	homes     *Homes                  // see Homes
-	backups   func() lineage.Selector // see NewestBackup
-	stores    func() *storeIndex      // see DurabilityOf
-	redirect  map[string]string       // see Redirect
+	// expectedRecoveryAt is the time of the recovery that will lead to an expected swarm.
+	expectedRecoveryAt time.Time
+	homes              *Homes                  // see Homes
+	backups            func() lineage.Selector // see NewestBackup
+	stores             func() *storeIndex      // see DurabilityOf
+	redirect           map[string]string       // see Redirect
 }
 
 // Node is a declared node with what was found of it.

@@ -2,13 +2,14 @@ package cluster
 
 import (
 	"slices"
+	"time"
 
 	"github.com/requeen/requeen/internal/state"
 )
 
 // WithExpectedSwarm returns the cluster with a swarm that is forecast and not observed. That swarm counts as healthy.
-// newIDs has the node IDs of the hosts that join it, by their names.
-func (c *Cluster) WithExpectedSwarm(swarm *state.Swarm, newIDs map[string]string) *Cluster {
+// newIDs has the node IDs of the hosts that join it, by their names. recoveredAt is zero unless a recovery makes it.
+func (c *Cluster) WithExpectedSwarm(swarm *state.Swarm, newIDs map[string]string, recoveredAt time.Time) *Cluster {
 	st := *c.Observed
 	st.Swarm, st.Hosts = swarm, slices.Clone(st.Hosts)
 	for i, h := range st.Hosts {
@@ -18,5 +19,6 @@ func (c *Cluster) WithExpectedSwarm(swarm *state.Swarm, newIDs map[string]string
 	}
 	expected := JoinAs(c.Declared, &st, Identity{ID: swarm.ID})
 	expected.Condition, expected.homes, expected.inventory = Condition{Name: Healthy}, nil, nil
+	expected.expectedRecoveryAt = recoveredAt
 	return expected
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -16,7 +17,8 @@ func (c *Cluster) WouldLackShare(h Home, n *Node, restored []*Node) bool {
 	if isChosenByRestore := slices.Contains(restored, n) && !slices.ContainsFunc(restored, hasShare); isChosenByRestore {
 		return false
 	}
-	data := serviceData{service: c.Application(h.Service), id: h.ID, assigned: []state.HomeHost{hostOf(n)}}
-	check := directoryCheck{homeFinder: &homeFinder{Cluster: c, recorded: c.Homes()}, data: data, home: &h}
-	return check.checkShareOn(n).Fault == state.DirectoryNotMounted
+	f := &homeFinder{Cluster: c, recorded: Homes{h}}
+	expected, _ := f.home(serviceData{service: c.Application(h.Service), id: h.ID, assigned: []state.HomeHost{hostOf(n)}})
+	isOnNode := func(d state.HomeDirectory) bool { return d.Node == n.Declared.Name }
+	return lists.Find(expected.Faulty, isOnNode).Fault == state.DirectoryNotMounted
 }

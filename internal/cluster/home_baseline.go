@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/binding"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -115,4 +117,43 @@ func (c *Cluster) mayBeCopiedByHand(id string, home, n *Node) bool {
 		return here != nil && here.Files != nil && here.Files.IsCopied
 	}
 	return c.IsCopiedByHand(id, home, n)
+}
+
+// compare relates the directory of a node to the backups. A restore may have brought it another node's copy.
+func (f *homeFinder) compare(d serviceData, n *Node, isRestored bool) binding.Comparison {
+	files, baseline := &state.DirectoryFiles{}, f.Baseline(d.id, n)
+	if directory := n.Host.Storage.Directory(d.id); directory != nil {
+		files = directory.Files
+	} else if n.Content(PlaceNamed(d.id)) != ContentMissing {
+		return binding.Comparison{}
+	}
+	c := binding.Comparison{HasFiles: f.hasBackedUpFiles(d.id, files, baseline), WasUnsaved: f.backsUpFilesOf(d.service),
+		AreBackupsUnlisted: f.unlistedRepository() != "" && f.NewestCopy(d.id, isGoodCopy) == nil}
+	if isOfFormerDirectory := baseline != nil && baseline.Held.TakenAt.Before(n.bornAt(d.id)); isOfFormerDirectory {
+		c.WasUnsaved = baseline.Held.Empty()
+	}
+	isLocal := func(held *state.BackupData) bool { return isGoodCopy(held) && !held.Shared }
+	c.HasFilesOfHome = n.shareOf(d.id) != "" && f.hasBackedUpFiles(d.id, files, f.NewestCopy(d.id, isLocal)) == state.Present
+	isOfNode := func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == n.Declared.Name }
+	if newest := f.NewestCopy(d.id, isOfNode); newest != nil {
+		c.BackedUpAt, c.IsBackedUp = newest.Held.TakenAt, f.hasBackedUpFiles(d.id, files, newest) == state.Present
+	} else if isRestored && baseline != nil {
+		c.BackedUpAt = baseline.Held.TakenAt
+	}
+	return c
+}
+
+// haveNeverHeld reports whether the copies of some hosts are empty, and no backup shows that they had files. That has to
+// hold for all data of the same tasks, since they stay together.
+func (f *homeFinder) haveNeverHeld(d serviceData, hosts []state.HomeHost) bool {
+	hasFiles := func(held *state.BackupData) bool { return !held.Empty() && !held.IsLeftBehind }
+	all := f.dataOf(d.service)
+	own := lists.Find(all, func(o serviceData) bool { return o.id == d.id })
+	return !slices.ContainsFunc(all, func(o serviceData) bool {
+		mayHaveFiles := func(host state.HomeHost) bool {
+			n := f.NodeAt(host)
+			return n == nil || !cmp.Or(n.Host.Storage.Copy(o.id), &state.LocalCopy{}).IsEmpty
+		}
+		return slices.Equal(o.assigned, own.assigned) && (slices.ContainsFunc(hosts, mayHaveFiles) || f.NewestCopy(o.id, hasFiles) != nil)
+	})
 }

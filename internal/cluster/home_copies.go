@@ -21,7 +21,7 @@ type OldCopy struct {
 func (c *Cluster) OldCopies() (list []OldCopy) {
 	for _, h := range c.Homes() {
 		homes, away := c.hostsOf(h.ID)
-		if len(homes) == 0 || len(away) > 0 || h.IsUndecided {
+		if len(homes) == 0 || len(away)+len(h.Left) > 0 {
 			continue
 		}
 		place := PlaceNamed(h.ID)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/binding"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -61,42 +62,57 @@ func (c *Cluster) declaredData() (list []schema.Data) {
 	return list
 }
 
-// firstRecord returns the home of data that have no record. A service that has taken the place of a removed one has that
-// one's home. Otherwise the backups count before the tasks: if the two disagree, the service is away, and a person decides.
-func (f *homeFinder) firstRecord(d serviceData) state.DataHome {
-	h := state.DataHome{Service: d.service.Name, ID: d.id}
-	if former := lists.Find(f.recorded, func(o Home) bool { return o.ID == d.id && f.Application(o.Service) == nil }); former.ID != "" {
-		former.Service = h.Service
-		return former.DataHome
+// recordOf returns the record of some data, or nil. A service that has taken the place of a removed one has that one's.
+func (f *homeFinder) recordOf(d serviceData) *Home {
+	isOfRemoved := func(o *Home) bool { return o.ID == d.id && f.Application(o.Service) == nil }
+	if own := f.recorded.Of(d.service.Name, d.id); own != nil {
+		return own
 	}
+	return lists.Pointer(f.recorded, isOfRemoved)
+}
+
+// origin returns where some data without a record are. The backups count before a pending check, and that before the tasks.
+func (f *homeFinder) origin(d serviceData, restores []binding.Restore) *binding.Origin {
+	origin, hosts := &binding.Origin{}, f.awaitedHosts(d.service.Name, d.id)
+	for _, r := range restores {
+		origin.Since = r.ID
+	}
+	if held := f.backedUpHome(d); held != nil {
+		node := lists.Find(held.Backup.Nodes, func(n state.BackupNode) bool { return n.NodeID == held.Held.NodeID })
+		hosts = []state.HomeHost{{Name: held.Held.Node, NodeID: held.Held.NodeID, Machine: held.Held.Machine,
+			Hostname: node.Hostname, Address: node.Setup.Address}}
+		origin.Since, origin.RecoveredAsOf = held.Backup.TakenAt.UTC().Format(state.IDTime), f.recoveredAsOf(d)
+	} else if len(hosts) == 0 {
+		hosts = f.holders(d)
+	}
+	for _, host := range hosts {
+		origin.Copies = append(origin.Copies, binding.Copy{Host: host})
+	}
+	if newest := f.NewestCopy(d.id, isGoodCopy); newest != nil && newest.Held.Layout != nil && newest.Held.Layout.Server != "" {
+		share := state.DirectoryIdentity{Share: newest.Held.Layout.Server}
+		for _, name := range newest.Held.Layout.Nodes {
+			origin.Copies = append(origin.Copies, binding.Copy{Host: state.HomeHost{Name: name}, Directory: share})
+		}
+	}
+	return origin
+}
+
+// holders returns the hosts of a service's tasks, once those that run are seen to have the data.
+func (f *homeFinder) holders(d serviceData) []state.HomeHost {
 	isUnconfirmed := func(host state.HomeHost) bool {
 		n := f.NodeAt(host)
 		return n == nil || n.Host.Storage == nil || n.Content(PlaceNamed(d.id)) == ContentMissing
 	}
-	if len(d.running) > 0 && !slices.ContainsFunc(d.running, isUnconfirmed) {
-		h.Hosts = lists.AppendNew(slices.Clone(d.assigned), lists.Map(d.lastNodeIDs, f.hostWithID)...)
-	}
-	switch held := f.backedUpHome(d); {
-	case held != nil:
-		h.Since = held.Backup.TakenAt.UTC().Format(state.IDTime)
-		h.ReviewedAt = f.recoveredAsOf(d)
-		h.Hosts = []state.HomeHost{{Name: held.Held.Node, NodeID: held.Held.NodeID, Machine: held.Held.Machine}}
-		if node := lists.Find(held.Backup.Nodes, func(n state.BackupNode) bool { return n.NodeID == held.Held.NodeID }); node.NodeID != "" {
-			h.Hosts[0].Hostname, h.Hosts[0].Address = node.Hostname, node.Setup.Address
-		}
-	case len(f.awaitedHosts(h.Service, h.ID)) > 0:
-		h.Hosts, h.Since = f.awaitedHosts(h.Service, h.ID), f.newestRestore(d)
+	switch {
 	case len(d.assigned) == 0:
-		h.Hosts = f.idleHolders(d)
-		fallthrough
-	default:
-		h.Since = f.newestRestore(d)
+		return f.idleHolders(d)
+	case len(d.running) == 0, slices.ContainsFunc(d.running, isUnconfirmed):
+		return nil
 	}
-	return h
+	return slices.Concat(d.assigned, lists.Map(d.lastNodeIDs, f.hostWithID))
 }
 
-// recoveredAsOf returns the time of the last backup of some data before a recovery that is still to check their
-// service, or the zero time. The service may have written to another copy between that backup and the loss of the swarm.
+// recoveredAsOf returns the value of binding.Origin.RecoveredAsOf.
 func (f *homeFinder) recoveredAsOf(d serviceData) time.Time {
 	swarm := f.Observed.Swarm
 	isOfService := func(check state.Debt) bool { return check.Name == d.service.Name }
@@ -152,93 +168,4 @@ func (f *homeFinder) idleHolders(d serviceData) []state.HomeHost {
 		return nil
 	}
 	return lists.Map(holders, hostOf)
-}
-
-// hostRestore is a finished restore on a node.
-type hostRestore struct {
-	state.HostRestore
-	node *Node
-	id   string // without its source
-	key  string // of its source
-}
-
-// restoresOf returns the finished restores that have filled the place of some data, the oldest first.
-func (f *homeFinder) restoresOf(d serviceData) (list []hostRestore) {
-	place := PlaceNamed(d.id)
-	for _, n := range f.Nodes {
-		for _, r := range n.Host.DataRestores {
-			id, key, _ := strings.Cut(r.ID, ".")
-			isOfFiles := key == state.SourceKey(d.id) || strings.HasPrefix(key, place.Kind) && fills(n, r, place)
-			if r.Phase == state.RestoreDone && !r.IsPartial && (isOfFiles || f.isDumpOf(d, n, key)) {
-				list = append(list, hostRestore{r, n, id, key})
-			}
-		}
-	}
-	slices.SortStableFunc(list, func(a, b hostRestore) int { return cmp.Compare(a.id, b.id) })
-	return list
-}
-
-// isDumpOf reports whether a source that a node has restored is the dump of the database in some data. They are
-// the service's only data, or its server is seen to run on them.
-func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
-	isDump := func(o schema.Data) bool {
-		return o.Dump != nil && o.Dump.Service == d.service.Name && state.SourceKey(o.ID()) == key
-	}
-	if !strings.HasPrefix(key, state.DataDatabase) || !slices.ContainsFunc(f.declaredData(), isDump) {
-		return false
-	}
-	place, storage := PlaceNamed(d.id), cmp.Or(n.Host.Storage, &state.Storage{})
-	v := cmp.Or(storage.Volume(place.Volume), &state.LocalVolume{})
-	directory := cmp.Or(v.Device, v.Mountpoint, cmp.Or(storage.Path(place.Path), &state.LocalPath{}).Real, place.Path)
-	servers := lists.Filter(storage.Databases, func(db state.LocalDatabase) bool {
-		return slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool { return c.ID == db.Container && c.Service == d.service.Name })
-	})
-	return len(servers) == 0 && len(f.dataOf(d.service)) == 1 || directory != "" && slices.ContainsFunc(servers, func(db state.LocalDatabase) bool { return db.In(directory) != "" })
-}
-
-// fills reports whether the directory of a restore is a place, or lies around it.
-func fills(n *Node, r state.HostRestore, place *Source) bool {
-	storage := cmp.Or(n.Host.Storage, &state.Storage{})
-	if place.Volume != "" {
-		v := cmp.Or(storage.Volume(place.Volume), &state.LocalVolume{})
-		return strings.HasSuffix(r.Place, "/"+place.Volume+"/_data") || v.Device != "" && v.Device == r.Place
-	}
-	return state.Within(place.Path, r.Place) || state.Within(cmp.Or(storage.Path(place.Path), &state.LocalPath{}).Real, r.Place)
-}
-
-func (f *homeFinder) newestRestore(d serviceData) (id string) {
-	for _, r := range f.restoresOf(d) {
-		id = r.id
-	}
-	return id
-}
-
-// followRestores moves a home to the hosts that have got its data from a backup. Those of a move that returns don't count.
-// It returns the nodes of the restores that the record did not know.
-func (f *homeFinder) followRestores(h *Home, d serviceData) (restored []*Node) {
-	since, move := h.Since, f.Observed.Swarm.Move
-	isReturning := move != nil && move.Phase == state.MoveReturning
-	for _, r := range f.restoresOf(d) {
-		if r.id <= since {
-			continue
-		}
-		restored = append(restored, r.node)
-		if !slices.ContainsFunc(f.Observed.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID <= r.id }) { // else it may still reach other hosts
-			h.Since = r.id
-		}
-		host := cmp.Or(lists.Find(h.Hosts, func(o state.HomeHost) bool { return f.NodeAt(o) == r.node }), hostOf(r.node))
-		losers := lists.Filter(h.Hosts, func(o state.HomeHost) bool {
-			isSuccessor := o.Name == host.Name || slices.Contains(r.node.Declared.Replaces, o.Name)
-			isItsCopy := r.key == state.SourceKey(d.id+"@"+o.Name)
-			return isSuccessor || isItsCopy || len(h.Hosts) == 1 && (r.key == state.SourceKey(d.id) || slices.Contains(d.assigned, host))
-		})
-		if !isReturning && !slices.Contains(h.Hosts, host) && (len(losers) > 0 || len(h.Hosts) == 0) {
-			h.replace(losers, host)
-			h.IsAccepted, h.IsUndecided = false, false
-		}
-	}
-	if isReturning { // a new node that is switched off has records, too
-		h.Since = max(h.Since, f.Observed.ObservedAt.UTC().Format(state.IDTime))
-	}
-	return restored
 }

@@ -35,26 +35,53 @@ func (f *homeFinder) hostWithID(id string) state.HomeHost {
 	return host
 }
 
-// current returns recorded hosts as they are now. One that is not found stays as it was.
-func (f *homeFinder) current(id string, hosts []state.HomeHost) (list []state.HomeHost) {
-	for _, host := range hosts {
-		entry := f.EntryOf(host.NodeID)
-		n := lists.Find(f.Nodes, func(n *Node) bool { return n.Host.IsNode(host.NodeID) })
-		switch {
-		case n != nil:
-			host = hostOf(n)
-		case entry != nil && !entry.Down():
-			host = f.hostWithID(entry.ID)
-		default:
-			if n = f.sameMachine(host); n != nil && !n.Content(PlaceNamed(id)).IsVacant() {
-				formerID := host.NodeID
-				host = hostOf(n)
-				host.NodeID = cmp.Or(host.NodeID, formerID)
-			}
-		}
-		list = lists.AppendNew(list, host)
+// current returns a recorded host of some data as it is now. One that is not found stays as it was.
+func (f *homeFinder) current(id string, host state.HomeHost) state.HomeHost {
+	if n := lists.Find(f.Nodes, func(n *Node) bool { return n.Host.IsNode(host.NodeID) }); n != nil {
+		return hostOf(n)
 	}
-	return list
+	if entry := f.EntryOf(host.NodeID); entry != nil && !entry.Down() {
+		return f.hostWithID(entry.ID)
+	}
+	if n := f.sameMachine(host); n != nil && !n.Content(PlaceNamed(id)).IsVacant() {
+		now := hostOf(n)
+		now.NodeID = cmp.Or(now.NodeID, host.NodeID)
+		return now
+	}
+	return host
+}
+
+// hostList has the hosts that matter to some data, each only once.
+type hostList struct {
+	*homeFinder
+	id   string
+	list []listedHost
+}
+
+type listedHost struct {
+	state.HomeHost
+	node *Node // nil if the host is not declared
+}
+
+// add lists a recorded host, and returns it as the list has it. The host of a share is known only by its name.
+func (l *hostList) add(host state.HomeHost) state.HomeHost {
+	if n := l.Node(host.Name); n != nil && host == (state.HomeHost{Name: host.Name}) {
+		return l.addNode(n)
+	}
+	host = l.current(l.id, host)
+	return l.addListed(listedHost{host, l.NodeAt(host)})
+}
+
+func (l *hostList) addNode(n *Node) state.HomeHost { return l.addListed(listedHost{hostOf(n), n}) }
+
+func (l *hostList) addListed(h listedHost) state.HomeHost {
+	for _, o := range l.list {
+		if o.HomeHost == h.HomeHost || h.node != nil && o.node == h.node {
+			return o.HomeHost
+		}
+	}
+	l.list = append(l.list, h)
+	return h.HomeHost
 }
 
 // sameMachine returns the declared node that is a host under another node ID, or under none. Hosts from one template share
@@ -95,4 +122,12 @@ func (c *Cluster) isGone(host state.HomeHost) bool {
 // HasNoCopy reports whether the node is seen to have no files in a volume or directory.
 func (n *Node) HasNoCopy(id string) bool {
 	return n.Content(PlaceNamed(id)).IsVacant() || cmp.Or(n.Host.Storage.Copy(id), &state.LocalCopy{}).IsEmpty
+}
+
+// shareOf returns the share on which the node has some data, or "". n may be nil.
+func (n *Node) shareOf(id string) string {
+	if n == nil {
+		return ""
+	}
+	return cmp.Or(n.Host.Storage.Directory(id), &state.LocalDirectory{}).Identity.Share
 }

@@ -6,15 +6,14 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/cluster/binding"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Home is the home of a service's volume or directory, as it stands in an observation.
+// Home is the binding of a service's volume or directory in an observation: its stored form, and its verdict.
 type Home struct {
 	state.DataHome
-	// Away are the hosts that have a task of the service, and are no home.
-	Away []state.HomeHost
+	binding.Verdict
 }
 
 // Homes are sorted by service and ID.
@@ -72,7 +71,10 @@ func (c *Cluster) findHomes() (all Homes) {
 		}
 	}
 	for _, h := range recorded { // a stack that is removed and deployed again finds its home
-		if h.Hosts = f.current(h.ID, h.Hosts); c.Application(h.Service) == nil && !c.IsDisposable(h.ID) && f.awaitsService(h, all) {
+		if c.Application(h.Service) != nil || c.IsDisposable(h.ID) {
+			continue
+		}
+		if h = f.homeOfRemoved(h.DataHome); f.awaitsService(h, all) {
 			all = append(all, h)
 		}
 	}
@@ -94,122 +96,38 @@ func (f *homeFinder) awaitsService(h Home, others Homes) bool {
 	return slices.ContainsFunc(h.Hosts, isKept) && !slices.ContainsFunc(others, func(o Home) bool { return o.ID == h.ID })
 }
 
+// homeOfRemoved returns the home of a removed service's data. Nothing happens to them while no service uses them.
+func (f *homeFinder) homeOfRemoved(record state.DataHome) Home {
+	hosts := &hostList{homeFinder: f, id: record.ID}
+	b, o := binding.FromRecord(record).WithHosts(hosts.add), binding.Observation{Service: binding.Service{IsRemoved: true}}
+	for _, h := range hosts.list {
+		o.Nodes = append(o.Nodes, binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil})
+	}
+	verdict := b.Verdict(o)
+	return Home{b.Record(verdict), verdict}
+}
+
 // home returns the home of some data, and reports whether they have one.
 func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
-	recorded := f.recorded.Of(d.service.Name, d.id)
-	if recorded != nil {
-		h.DataHome = recorded.DataHome
-	} else if h.DataHome = f.firstRecord(d); len(h.Directories) == 0 {
-		h.Directories = f.backedUpShares(d.id)
+	b, o := f.observe(d)
+	for _, event := range binding.Events(b, o) {
+		b = b.Apply(event)
 	}
-	h.Hosts, h.Spares, h.Others = f.current(d.id, h.Hosts), f.current(d.id, h.Spares), f.current(d.id, h.Others)
-	before := h.DataHome
-	check := directoryCheck{homeFinder: f, data: d, home: &h, restored: f.followRestores(&h, d),
-		isGivenUp: state.NamedBy(cmp.Or(f.Observed.Swarm.Owed, &state.Owed{}).GivenUp, d.id)}
-	if check.checkShare() {
-		// The record may still be that of a local directory, if a share without its files was mounted over it.
-		return h, len(h.Directories) > 0 && !f.areExcluded(d, d.assigned)
+	verdict := b.Verdict(o)
+	h = Home{b.Record(verdict), verdict}
+	if b.IsShare() {
+		return h, !f.areExcluded(d, d.assigned)
 	}
-	isShared := func(host state.HomeHost) bool { return f.isShared(d, f.NodeAt(host)) }
-	isUnplaced := recorded == nil && len(before.Hosts) == 0
-	isOnSharedStorage := slices.ContainsFunc(slices.Concat(before.Hosts, d.assigned), isShared) && !check.isOnOtherShare()
-	if isUnplaced || d.isPerNode || isOnSharedStorage || f.areExcluded(d, before.Hosts) {
-		return h, false
-	}
-	check.followRedeployment()
-	f.followTasks(&h, d, check.isGivenUp)
-	check.checkHosts()
-	isHomeRestored := slices.ContainsFunc(check.restored, func(n *Node) bool { return f.isAmong(n, h.Hosts) })
-	runsAtHome := len(without(d.running, h.Hosts)) == 0
-	f.followOtherCopies(&h, d, before, check.isGivenUp || isHomeRestored && runsAtHome)
-	return h, true
+	isOnUnidentifiedStorage := slices.ContainsFunc(slices.Concat(h.Hosts, d.assigned), func(host state.HomeHost) bool {
+		return f.isShared(d, f.NodeAt(host)) && f.NodeAt(host).shareOf(d.id) == ""
+	})
+	isUnplaced := o.Origin != nil && len(b.Copies) == 0
+	return h, !isUnplaced && !d.isPerNode && !isOnUnidentifiedStorage && !f.areExcluded(d, h.Hosts)
 }
 
 // areExcluded reports whether there are hosts, and all their copies of some data are left out of the backups on purpose.
 func (f *homeFinder) areExcluded(d serviceData, hosts []state.HomeHost) bool {
 	return len(hosts) > 0 && !slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return !f.isExcluded(d, host) })
-}
-
-// followOtherCopies records where else the service runs or has written. isDecided reports that a person has chosen a
-// copy since the record before, by an approval or by a restore.
-func (f *homeFinder) followOtherCopies(h *Home, d serviceData, before state.DataHome, isDecided bool) {
-	if len(h.Hosts) > 0 {
-		h.Away = without(d.assigned, h.Hosts)
-	}
-	strays, written := without(d.running, h.Hosts), without(f.writtenElsewhere(d, before), h.Hosts)
-	left := f.sentBackFrom(d, before)
-	latestFirst := lists.AppendNew(slices.Concat(strays, written), slices.Concat(left, h.Others)...)
-	h.Others = lists.Filter(without(latestFirst, h.Hosts), func(host state.HomeHost) bool {
-		return slices.Contains(h.Away, host) || f.NodeAt(host) != nil && !f.NodeAt(host).HasNoCopy(d.id)
-	})
-	h.Spares = lists.Filter(without(h.Spares, slices.Concat(h.Hosts, h.Others)), func(host state.HomeHost) bool { return f.NodeAt(host) != nil })
-	stillFits := func(host state.HomeHost) bool {
-		entry := f.EntryOf(host.NodeID)
-		return entry != nil && len(placement.Unfulfilled(entry, state.OwnConstraints(d.service.Constraints))) == 0
-	}
-	isOpen := len(h.Others) > 0 && !isDecided
-	isSentBack := len(h.Away) == 0 && (len(h.Hosts) != 1 || !slices.ContainsFunc(h.Others, stillFits))
-	// The constraints with which a removed service comes back, perhaps from a backup, are nobody's choice of a copy.
-	isRecreated := !before.ServiceCreatedAt.IsZero() && d.service.CreatedAt.After(before.ServiceCreatedAt)
-	isBackOnOlderData := before.IsMovedByHand && len(d.assigned) > 0 && len(left) == 0
-	hasReturnedByChance := (isRecreated || isBackOnOlderData) && before.IsUndecided && len(h.Away) == 0
-	// The command that sends the service back names only the node on which it is now.
-	lastOn := slices.Concat(h.Away, left)
-	hasMovedOn := before.IsUndecided && len(lastOn) > 0 && len(before.Others) > 0 &&
-		slices.Contains(without(h.Others, lastOn), before.Others[0])
-	leavesWrites := len(written) > 0 || hasReturnedByChance || hasMovedOn
-	h.HasUnseenWrites = isOpen && (h.HasUnseenWrites || leavesWrites)
-	h.IsUndecided = h.HasUnseenWrites || isOpen && (h.IsUndecided || len(strays) > 0) && !isSentBack
-	hasCurrentCopy := len(h.Away) == 1 && f.mayBeCopiedByHand(d.id, f.NodeAt(h.Hosts[0]), f.NodeAt(h.Away[0]))
-	h.IsMovedByHand = h.IsUndecided && (h.IsMovedByHand || hasCurrentCopy)
-	wasAway := before.IsUndecided || len(left) > 0
-	hasChanged := isDecided || wasAway || !slices.Equal(h.Hosts, before.Hosts) || f.Observed.Swarm.Move.IsOpen()
-	if h.ReviewedAt.IsZero() || hasChanged && !h.IsUndecided {
-		h.ReviewedAt = f.reviewTime(d, h.Hosts)
-	}
-}
-
-// followTasks makes the hosts of running tasks the home where that loses nothing, or where a person has given the data up.
-func (f *homeFinder) followTasks(h *Home, d serviceData, isGivenUp bool) {
-	away, unused := without(d.running, h.Hosts), without(h.Hosts, d.assigned)
-	hasCopyEach := len(h.Hosts) > 1 || d.service.Mode == state.ModeGlobal
-	allRun := len(d.running) > 0 && !slices.ContainsFunc(d.service.Tasks, func(t state.PlannedTask) bool { return !t.Running })
-	isScaledDown := len(away) == 0 && allRun && d.service.Replicas == uint64(len(d.service.Tasks)) && len(d.service.Tasks) < len(h.Hosts)
-	hasHeld := func(host state.HomeHost) bool { // the data of one service stay together
-		return slices.ContainsFunc(f.dataOf(d.service), func(o serviceData) bool { return slices.Equal(o.assigned, d.assigned) && !f.hasNeverHeld(o, host) })
-	}
-	switch {
-	case len(h.Hosts) == 0, len(unused) == 0 && (hasCopyEach || len(away) > 0 && len(without(away, h.Spares)) == 0):
-		h.Hosts = append(h.Hosts, away...)
-	case isScaledDown:
-		h.Hosts, h.Spares = without(h.Hosts, unused), lists.AppendNew(h.Spares, unused...)
-	case isGivenUp:
-		if len(d.running) == 0 { // a task that keeps crashing has a copy, too
-			hasCopy := func(host state.HomeHost) bool { return f.NodeAt(host) != nil && f.NodeAt(host).hasOwnFiles(d.id) }
-			away = lists.Filter(without(d.assigned, h.Hosts), hasCopy)
-		}
-		losers := lists.Filter(unused, func(host state.HomeHost) bool { return f.isGone(host) || len(away) > 0 && (allRun || !hasCopyEach) })
-		h.IsAccepted = h.IsAccepted || len(away)+len(losers) > 0
-		h.replace(losers, away...)
-	case len(away) > 0 && len(unused) == len(h.Hosts) && !slices.ContainsFunc(h.Hosts, hasHeld):
-		h.Hosts = away
-	}
-}
-
-// hasNeverHeld reports whether a host's copy is empty, and no backup shows that it had files.
-func (f *homeFinder) hasNeverHeld(d serviceData, host state.HomeHost) bool {
-	n := f.NodeAt(host)
-	isEmpty := n != nil && cmp.Or(n.Host.Storage.Copy(d.id), &state.LocalCopy{}).IsEmpty
-	return isEmpty && f.NewestCopy(d.id, func(held *state.BackupData) bool { return !held.Empty() && !held.IsLeftBehind }) == nil
-}
-
-// replace makes some hosts a home in place of others.
-func (h *Home) replace(losers []state.HomeHost, winners ...state.HomeHost) {
-	h.Hosts, h.Others = lists.AppendNew(without(h.Hosts, losers), winners...), lists.AppendNew(h.Others, losers...)
-}
-
-func without(hosts, others []state.HomeHost) []state.HomeHost {
-	return lists.Filter(hosts, func(h state.HomeHost) bool { return !slices.Contains(others, h) })
 }
 
 // hostsOf returns the homes and the other hosts of all services that use some data. Removed services don't count.
@@ -241,7 +159,7 @@ func (c *Cluster) AwayOn(id string) *Node {
 // awayFrom is AwayOn for the data of which a backup's source is the home's copy.
 func (c *Cluster) awayFrom(held state.BackupData) *Node {
 	id := homeID(held.ID())
-	away := cmp.Or(c.AwayOn(id), c.restoringAwayOn(id, held))
+	away := cmp.Or(c.AwayOn(id), c.restoreTarget(held))
 	if away == nil || held.ID() == id {
 		return away
 	}
@@ -251,44 +169,27 @@ func (c *Cluster) awayFrom(held state.BackupData) *Node {
 	return away
 }
 
-// homeID returns the ID of the data of which a source is one node's copy.
-func homeID(source string) string {
-	kind, name, _ := strings.Cut(source, ".")
-	return kind + "." + state.SourceName(state.SourceSubject(name), "")
-}
-
-// restoringAwayOn returns the node on which an unfinished restore of a source's service has begun, if the service ran
-// there in place of its home, or nil. The service is on no node now, because the restore has scaled it to 0.
-func (c *Cluster) restoringAwayOn(id string, held state.BackupData) *Node {
-	users := lists.Filter(c.Homes(), func(h Home) bool { return h.ID == id && c.Application(h.Service) != nil })
+// restoreTarget returns the node to which an unfinished restore brings data with one home, or nil. Their service is on
+// no node now, because the restore has scaled it to 0.
+func (c *Cluster) restoreTarget(held state.BackupData) *Node {
+	if homes, _ := c.hostsOf(homeID(held.ID())); len(homes) != 1 {
+		return nil
+	}
 	for _, r := range c.PendingRestores() {
-		for _, own := range users {
-			for _, source := range r.Sources {
-				staysWithSource := len(users) == 1 && slices.Contains(r.Sources, held.ID()) // as the data of one service do
-				if source != held.ID() && !staysWithSource {
-					continue
-				}
-				n := c.nodeInPlaceOf(own, c.Homes().Of(own.Service, homeID(source)))
-				if n != nil && n.Host.Restore(r.ID, source) != nil {
-					return n
-				}
+		for _, n := range c.Nodes {
+			isTarget := r.Targets[held.ID()] == n.Declared.Name || n.Host.Restore(r.ID, held.ID()) != nil // by an older release
+			if isTarget && n.Host.Looked == state.Present {
+				return n
 			}
 		}
 	}
 	return nil
 }
 
-// nodeInPlaceOf returns the node on which a service has used some data in place of the one host of a home, or nil.
-func (c *Cluster) nodeInPlaceOf(home Home, used *Home) *Node {
-	switch {
-	case used == nil || len(home.Hosts) != 1 || len(used.Hosts) != 1 || len(used.Others) == 0:
-		return nil
-	case used.IsUndecided && used.Hosts[0] == home.Hosts[0]:
-		return c.NodeAt(used.Others[0])
-	case slices.Contains(used.Others, home.Hosts[0]): // a finished restore has made that node their home
-		return c.NodeAt(used.Hosts[0])
-	}
-	return nil
+// homeID returns the ID of the data of which a source is one node's copy.
+func homeID(source string) string {
+	kind, name, _ := strings.Cut(source, ".")
+	return kind + "." + state.SourceName(state.SourceSubject(name), "")
 }
 
 // IsOldCopy reports whether a backup's source is a copy that its services had left behind. Older releases have not marked

@@ -103,8 +103,7 @@ type BackupData struct {
 	IsAccepted bool `json:"-"`
 	// IsOtherDirectory reports that it was read from a directory which has replaced its service's, and lacks its files.
 	IsOtherDirectory bool `json:"is_other_directory,omitempty"`
-	// SoleWriterAt is when only its services were last seen to have put files into its directory on other hosts.
-	// It is absent if something else has, and for a volume.
+	// SoleWriterAt is only in the backups of older releases, and has no effect.
 	SoleWriterAt time.Time `json:"sole_writer_at,omitzero"`
 	// IsRenewed reports of a new copy that its service was deployed again with new data. No file has it.
 	IsRenewed bool `json:"-"`

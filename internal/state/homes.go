@@ -10,6 +10,7 @@ import (
 )
 
 // DataHome records on which hosts a volume or a directory of a service is live. Any other copy of that name is not.
+// It is the stored form of a binding; see package binding.
 type DataHome struct {
 	Service string `json:"service"` // its name
 	ID      string `json:"id"`      // of the data, such as volume.pgdata
@@ -41,7 +42,28 @@ type DataHome struct {
 	// HasUnseenWrites reports that the service has written on one of the Others, and that nobody has knowingly sent
 	// the service home from there. No constraint ends that alarm.
 	HasUnseenWrites bool `json:"has_unseen_writes,omitempty"`
+	// Roles are those of the Others that may have writes which the home lacks. They hold while the flags agree with them.
+	Roles []HomeRole `json:"roles,omitempty"`
+	// DefinedAt is when the service was created, or the swarm recovered, before the service was last seen away.
+	DefinedAt time.Time `json:"defined_at,omitzero"`
+	// Writers says what writes to a directory. It is absent for a volume, and until the hosts were searched for copies.
+	Writers DirectoryWriters `json:"writers,omitempty"`
 }
+
+// HomeRole is the role of the copy on a node.
+type HomeRole struct {
+	Node string `json:"node"` // the name of the node block
+	Role string `json:"role"` // visited, moved, diverged or unexplained
+}
+
+// DirectoryWriters says whether a change of a service's directory on another host may be the service's.
+type DirectoryWriters string
+
+// The writers of a directory.
+const (
+	WrittenByService DirectoryWriters = "service" // no other program is known to keep copies
+	WrittenBySeveral DirectoryWriters = "several" // another program does, such as rsync
+)
 
 // KnownWriters returns the hosts whose writes to the data are expected, or have been reported.
 func (h DataHome) KnownWriters() []HomeHost {

@@ -101,7 +101,7 @@ type DataSource struct {
 	IsAccepted bool `json:"is_accepted,omitempty"`
 	// IsOtherDirectory reports that its directory has replaced the recorded one, and lacks most of the backed-up files.
 	IsOtherDirectory bool `json:"is_other_directory,omitempty"`
-	// SoleWriterAt is for the backup's manifest. The run of a saved plan finds it again.
+	// SoleWriterAt is no longer set or read.
 	SoleWriterAt time.Time `json:"-"`
 	// IsRenewed reports that its service was removed and deployed again with new data since the newest backup.
 	IsRenewed bool `json:"is_renewed,omitempty"`

@@ -352,6 +352,6 @@ func (t *task) markAccepted(list []ports.StoredData) {
 		startsNewHistory := source.IsAccepted || source.IsRenewed
 		staysAccepted := startsNewHistory && !source.IsOtherDirectory // else it was replaced again since
 		d.IsAccepted = isApproved || staysAccepted
-		d.RestoredFrom, d.SoleWriterAt = source.RestoredFrom, source.SoleWriterAt
+		d.RestoredFrom = source.RestoredFrom
 	}
 }

@@ -77,10 +77,12 @@ func homeProblems(h cluster.Home) (clauses []string) {
 	}
 	if len(h.Away) > 0 {
 		clauses = append(clauses, fmt.Sprintf("%s runs on %s without its %s from %s", h.Service, names(h.Away), h.ID, names(h.Hosts)))
-	} else if h.IsUndecided || h.HasUnseenWrites {
-		clauses = append(clauses, fmt.Sprintf("%s loses what it wrote to %s on %s", h.Service, h.ID, names(h.Others)))
+	} else if h.MayBeMirrored() {
+		clauses = append(clauses, h.Service+" "+cluster.MirrorText(h.ID, names(h.LeftHosts())))
+	} else if len(h.Left) > 0 {
+		clauses = append(clauses, fmt.Sprintf("%s loses what it wrote to %s on %s", h.Service, h.ID, names(h.LeftHosts())))
 	}
-	for _, d := range h.Faults() {
+	for _, d := range h.Faulty {
 		clauses = append(clauses, h.Service+" "+cluster.FaultText(d.Fault, h.ID, d.Node))
 	}
 	return clauses

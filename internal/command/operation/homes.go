@@ -59,7 +59,6 @@ func (s *Session) markSources(ctx context.Context, p *plan.Plan) {
 				step.Data.Sources[i].IsOtherDirectory = true
 			}
 			step.Data.Sources[i].IsRenewed = d.IsRenewed || c.IsRenewed(source)
-			step.Data.Sources[i].SoleWriterAt = c.SoleWriterAt(source)
 		}
 	}
 }

@@ -223,7 +223,7 @@ func (s *Session) adjusted(q judging, record state.Owed) state.Owed {
 func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged health.Expected, findings []health.Finding) error {
 	c := s.judged(q, st)
 	s.promised().accepted = lists.Filter(s.promised().accepted, func(id string) bool { // a task that does not run has no copy to accept
-		return !slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return h.ID == id && len(h.Away)+len(h.Faults()) > 0 })
+		return !slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return h.ID == id && len(h.Away)+len(h.Faulty) > 0 })
 	})
 	err := s.persistRecord(ctx, st, func(record *statemgr.Record) {
 		judged := judged

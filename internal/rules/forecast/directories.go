@@ -23,7 +23,7 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 		var nodes []string
 		var baselines []baseline
 		for _, h := range s.homes() {
-			for _, d := range lists.Filter(h.Directories, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
+			for _, d := range lists.Filter(h.Faulty, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
 				stray.Data, nodes = lists.AppendNew(stray.Data, h.ID), lists.AppendNew(nodes, d.Node)
 				baselines = append(baselines, baseline{h.ID, c.Baseline(h.ID, c.Node(d.Node))})
 			}
@@ -61,7 +61,7 @@ func (s *service) mountedLateOn(nodes []string) (ids []string) {
 		return d.Fault == state.DirectoryMountedLate && slices.Contains(nodes, d.Node)
 	}
 	for _, h := range s.homes() {
-		if slices.ContainsFunc(h.Directories, isLate) {
+		if slices.ContainsFunc(h.Faulty, isLate) {
 			ids = append(ids, h.ID)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -182,7 +183,11 @@ func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []s
 		swarm.Applications = append(swarm.Applications, w.placed(e, homes, isLucky))
 	}
 	slices.SortFunc(swarm.Applications, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })
-	after := w.cluster.WithExpectedSwarm(&swarm, newIDs)
+	var recoveredAt time.Time
+	if p.Recovery.MakesCluster() {
+		recoveredAt = p.PlannedAt
+	}
+	after := w.cluster.WithExpectedSwarm(&swarm, newIDs, recoveredAt)
 	found, strays := Expected(after).Strays, map[string]stray{}
 	for name, e := range ends {
 		// The observation does not show the data that the steps bring.

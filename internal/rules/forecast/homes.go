@@ -125,11 +125,9 @@ func (r *Result) isAway() bool {
 
 // leftWritesOn returns the names of further hosts with writes of a service that is away from its home.
 func (s *service) leftWritesOn() (hosts []string) {
-	for _, h := range lists.Filter(s.homes(), func(h cluster.Home) bool { return h.HasUnseenWrites }) {
-		for _, host := range h.Others {
-			if !slices.Contains(h.Away, host) {
-				hosts = lists.AppendNew(hosts, host.Name)
-			}
+	for _, h := range s.homes() {
+		for _, c := range h.Left {
+			hosts = lists.AppendNew(hosts, c.Host.Name)
 		}
 	}
 	return hosts
@@ -147,9 +145,12 @@ func (r *Result) offer(ways ...string) {
 // the result. Its writes on the other nodes may be the ones that count.
 func (r *Result) hasReturned() bool {
 	s, w := r.service, r.service.world
-	for _, h := range lists.Filter(s.homes(), func(h cluster.Home) bool { return h.IsUndecided && len(h.Away) == 0 }) {
-		if here := lists.Filter(w.nodesAt(h.Hosts), func(n *Node) bool { return slices.Contains(s.nodesBefore(), n) }); len(here) > 0 {
-			r.Data, r.Strays, r.Homes = append(r.Data, h.ID), lists.AppendNew(r.Strays, here...), lists.AppendNew(r.Homes, w.nodesAt(h.Others)...)
+	homes := lists.Filter(s.homes(), func(h cluster.Home) bool { return len(h.Left) > 0 && len(h.Away) == 0 })
+	for _, h := range homes {
+		isHome := func(n *Node) bool { return h.IsShare() || slices.Contains(w.nodesAt(h.Hosts), n) }
+		if here := lists.Filter(s.nodesBefore(), isHome); len(here) > 0 {
+			r.Data, r.Strays = append(r.Data, h.ID), lists.AppendNew(r.Strays, here...)
+			r.Homes = lists.AppendNew(r.Homes, w.nodesAt(h.LeftHosts())...)
 		}
 	}
 	if len(r.Homes) == 0 {
@@ -159,7 +160,13 @@ func (r *Result) hasReturned() bool {
 	st, others := w.cluster.Observed, words.Some(names(r.Homes))
 	r.Outcome, r.IsChanged, r.HasData = document.WithoutData, false, true
 	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.", r.Strays[0].Name, words.Some(r.Data), others)
-	if slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return h.HasUnseenWrites }) {
+	if lists.Count(homes, cluster.Home.MayBeMirrored) == len(homes) {
+		r.Text = cluster.MirrorText(words.Some(r.Data), others) + "."
+		r.offer("If another program, such as rsync, keeps that copy, approve it once: only a container of " + s.Name +
+			" then counts as proof. Otherwise take what you need from the copy on " + others + " first.")
+		return true
+	}
+	if slices.ContainsFunc(homes, cluster.Home.NeedsApproval) {
 		r.offer("requeen deletes neither copy. Take what you need from the copy on " + others + ".")
 		return true
 	}
@@ -285,7 +292,7 @@ func (w *World) UntiedServices() (list []Untied) {
 		for _, h := range lists.Filter(s.homes(), func(h cluster.Home) bool { return !h.IsShare() }) {
 			u.Data, u.Homes = append(u.Data, h.ID), lists.AppendNew(u.Homes, w.nodesAt(h.Hosts)...)
 		}
-		isAway := slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 || h.IsUndecided })
+		isAway := slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away)+len(h.Left) > 0 })
 		isOtherTaker := func(n *Node) bool {
 			if slices.Contains(u.Homes, n) || n.isLost || len(s.unfulfilled(n)) > 0 || slices.ContainsFunc(s.own, n.isUnjudged) {
 				return false

@@ -19,18 +19,41 @@ func (w *World) RecordProblem(p *document.Plan) *cluster.Unmet {
 	return nil
 }
 
-// recordedHomes returns the homes with which the swarm starts. After a recovery, nobody has chosen the copy to which
-// older constraints send a service.
+// recordedHomes returns the homes with which the swarm starts.
 func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
 	if !w.cluster.Usable() {
 		homes, _ := w.recoveredRecord(p)
 		return homes
 	}
-	homes := w.cluster.Homes().Record()
-	for i, h := range homes {
-		homes[i].HasUnseenWrites = h.HasUnseenWrites || h.IsUndecided && p.Recovery.MakesCluster()
+	return w.cluster.Homes().Record()
+}
+
+// DataAtHome returns the IDs of the data that a home is seen to have when a recovery begins. w may be nil.
+func (w *World) DataAtHome(p *document.Plan) (ids []string) {
+	if w == nil {
+		return nil
 	}
-	return homes
+	add := func(id string, home *cluster.Node) {
+		if home != nil && home.Content(cluster.PlaceNamed(id)) == cluster.ContentData && !home.HasNoCopy(id) {
+			ids = append(ids, id)
+		}
+	}
+	recorded := w.recordedHomes(p)
+	for _, h := range recorded {
+		for _, host := range h.Hosts {
+			add(h.ID, w.cluster.NodeAt(host))
+		}
+	}
+	for _, s := range w.services {
+		for _, d := range lists.Map(s.tasks, s.dataOf) {
+			for _, id := range lists.Map(d.places, place.id) {
+				if !d.home.isLost && !slices.ContainsFunc(recorded, func(h state.DataHome) bool { return h.ID == id }) {
+					add(id, d.home.Declared)
+				}
+			}
+		}
+	}
+	return ids
 }
 
 func (w *World) recoveredRecord(p *document.Plan) ([]state.DataHome, state.RecordInfo) {

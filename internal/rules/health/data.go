@@ -106,7 +106,7 @@ func WayBack(st *state.State, a *state.Application, home *state.SwarmNode, where
 }
 
 // sentBackFlag returns the flag that sets state.SentBackLabel, or "" if the record has every node that the service leaves,
-// and none of them has a copy that was moved there by hand.
+// and a constraint is enough to end its conflict.
 func sentBackFlag(st *state.State, a *state.Application) string {
 	var nodes []string
 	var reviewedAt time.Time
@@ -120,8 +120,8 @@ func sentBackFlag(st *state.State, a *state.Application) string {
 		for _, n := range st.Swarm.Nodes {
 			hasTask := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == n.ID })
 			isNode := func(o state.HomeHost) bool { return o.NodeID == n.ID }
-			hasNewerData := h.IsMovedByHand && slices.ContainsFunc(h.Others, isNode)
-			if hasTask && (hasNewerData || !slices.ContainsFunc(h.KnownWriters(), isNode)) {
+			needsLabel := (h.IsMovedByHand || h.HasUnseenWrites) && slices.ContainsFunc(h.Others, isNode)
+			if hasTask && (needsLabel || !slices.ContainsFunc(h.KnownWriters(), isNode)) {
 				nodes = lists.AppendNew(nodes, st.NodeArgument(&n))
 			}
 		}

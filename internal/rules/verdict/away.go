@@ -24,7 +24,7 @@ func (j *judge) away() {
 			keySuffix = " directory"
 			j.addAway(a, Flaw{Sources: []string{h.ID}, cause: cause, remedy: "To see both copies, and how to choose: requeen status"})
 		}
-		for _, d := range h.Faults() {
+		for _, d := range h.Faulty {
 			if isReported := d.Fault == state.DirectoryReplaced && AreSuspect(j.flaws, []string{h.ID}); !isReported {
 				j.addAway(a, Flaw{Sources: []string{h.ID}, cause: a.Name + " " + cluster.FaultText(d.Fault, sourcesMark, d.Node),
 					remedy: "To see how it gets its data back: requeen status", keySuffix: keySuffix})
@@ -45,9 +45,11 @@ func (j *judge) otherCopyCause(a *state.Application, h cluster.Home) string {
 		return fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
 	case len(h.Away) > 0:
 		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
-	case h.IsUndecided:
+	case h.MayBeMirrored():
+		return a.Name + " " + cluster.MirrorText(sourcesMark, names(h.LeftHosts()))
+	case len(h.Left) > 0:
 		return fmt.Sprintf("%s is back on %s, without the writes to %s that it has made on %s",
-			a.Name, names(h.Hosts), sourcesMark, names(h.Others))
+			a.Name, cmp.Or(names(h.Hosts), "its share"), sourcesMark, names(h.LeftHosts()))
 	}
 	return ""
 }

@@ -64,9 +64,6 @@ func read(st *state.State, labels map[string]string) (r reading) {
 	r.snapshot = lists.Find(versions, func(s snapshot) bool { return s.status == state.RecordPresent })
 	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.node, Applied: r.Applied}
 	r.readLegacy(labels, isEpochKnown)
-	if isNewerThanRestored := r.node != "" && r.Epoch != epoch; isNewerThanRestored {
-		r.keepChoicesOpen()
-	}
 
 	r.Epoch, r.ParentEpoch = epoch, labels[state.ParentEpochLabel]
 	if len(versions) > 0 {
@@ -80,14 +77,6 @@ func read(st *state.State, labels map[string]string) (r reading) {
 	}
 	r.check(label)
 	return r
-}
-
-// keepChoicesOpen is for a record that is newer than the restored swarm. Older constraints may have sent a service
-// back, which is nobody's choice of a copy.
-func (r *reading) keepChoicesOpen() {
-	for i, h := range r.Homes {
-		r.Homes[i].HasUnseenWrites = h.HasUnseenWrites || h.IsUndecided
-	}
 }
 
 // copies returns the hosts' copies, except those of other swarms. If the epoch has to come from a copy, only the

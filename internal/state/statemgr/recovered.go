@@ -25,9 +25,6 @@ func AfterRecovery(hosts []state.Host, swarmID string, labels map[string]string)
 	}
 	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.node}
 	r.readLegacy(labels, true)
-	if r.node != "" {
-		r.keepChoicesOpen()
-	}
 	r.check(label)
 	return r.Homes, r.info
 }

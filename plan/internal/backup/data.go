@@ -97,7 +97,6 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: draft.Seconds(d.Timeout), Continue: d.IsOptional}
 	s.IsLeftBehind, s.IsAccepted = d.IsLeftBehind(), p.Cluster.IsNewlyAccepted(d)
 	s.IsOtherDirectory, s.IsRenewed = p.Cluster.DirectoryFault(d).IsOtherDirectory(), p.Cluster.IsRenewed(d)
-	s.SoleWriterAt = p.Cluster.SoleWriterAt(d)
 	s.RestoredFrom = p.Cluster.RestoredFrom(d, p.In.Now)
 	s.Durability = d.Durability
 	if away := p.Cluster.AwayOn(d.ID()); away != nil {

@@ -54,31 +54,19 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 		if h.IsShare() || isGivenUp || !data.Uses(a, cluster.PlaceNamed(h.ID)) {
 			continue
 		}
-		if len(lastAwayOn(b.Cluster, h)) > 0 {
+		if h.StartsAway {
 			return nil
 		}
-		nodes = lists.AppendNew(nodes, lists.Map(h.Hosts, b.Cluster.NodeAt)...)
+		nodes = lists.AppendNew(nodes, lists.Map(h.StartOn, b.Cluster.NodeAt)...)
 	}
 	return nodes
-}
-
-// lastAwayOn returns the hosts on which a service is in place of its home. If it is on no node, as after a drain or
-// with 0 replicas, that is the host on which it last ran, until a person has chosen a copy.
-func lastAwayOn(c *cluster.Cluster, h cluster.Home) []state.HomeHost {
-	a := c.Application(h.Service)
-	hasNode := func(t state.PlannedTask) bool { return t.NodeID != "" }
-	isOnNoNode := a != nil && !slices.ContainsFunc(a.Tasks, hasNode)
-	if isOnNoNode && h.IsUndecided && !h.HasUnseenWrites && len(h.Others) > 0 {
-		return h.Others[:1]
-	}
-	return h.Away
 }
 
 // lastNodesAway returns the nodes on which a service that is on no node has last run in place of its home.
 func (b *objectsBack) lastNodesAway(service string) (nodes []*cluster.Node) {
 	for _, h := range b.Cluster.Homes().OfService(service) {
-		if len(h.Away) == 0 {
-			nodes = lists.AppendNew(nodes, lists.Map(lastAwayOn(b.Cluster, h), b.Cluster.NodeAt)...)
+		if h.StartsAway && len(h.Away) == 0 {
+			nodes = lists.AppendNew(nodes, lists.Map(h.StartOn, b.Cluster.NodeAt)...)
 		}
 	}
 	return nodes
@@ -222,11 +210,12 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 			if slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == h.ID }) {
 				continue
 			}
-			if isRemoved := o.now.ID == ""; isRemoved && h.IsUndecided { // it starts at its home
+			if isRemoved := o.now.ID == ""; isRemoved { // it starts at its home
 				b.warnOfOpenChoice(h)
 			}
-			for _, host := range lastAwayOn(b.Cluster, h) {
-				if entry := b.Cluster.EntryOf(host.NodeID); entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0 {
+			for _, host := range h.StartOn {
+				entry := b.Cluster.EntryOf(host.NodeID)
+				if h.StartsAway && entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0 {
 					b.warnOfLeftCopy(h, host,
 						"That copy is not deleted. If the service needs those writes, see the choices first: requeen status")
 				}
@@ -237,7 +226,7 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 
 // warnOfOpenChoice says where the newer writes of a removed service are, for which nobody has chosen a copy.
 func (b objectData) warnOfOpenChoice(h cluster.Home) {
-	for _, host := range h.Others {
+	for _, host := range h.LeftHosts() {
 		n, id := b.Cluster.NodeAt(host), h.ID+"@"+host.Name
 		holder := b.Cluster.NewestBackup(func(backup *state.Backup) bool { return backup.Holds(id) })
 		if n != nil && !n.HasNoCopy(h.ID) {

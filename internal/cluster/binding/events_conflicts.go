@@ -1,0 +1,99 @@
+package binding
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// findWrites finds the copies that have changed since the last review, with no task on them now.
+//
+// Only Docker writes to a volume. Anything may write to a directory, and the swarm removes old containers, so an rsync
+// and a short failover can look the same. The first such change is a conflict, and its approval marks the directory as
+// mirrored. From then on only a container of the service counts as proof.
+func (d *deriver) findWrites() {
+	isFirstLook := !d.IsVolume && d.b.Writers == "" && slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.Directory != nil })
+	if isFirstLook {
+		d.emit(Event{Kind: Surveyed})
+	}
+	// After a recovery without a record, a change since the last backup may be the service's.
+	isRecovered := d.Origin != nil && !d.Origin.RecoveredAsOf.IsZero()
+	for _, n := range d.away(d.isUnattended) {
+		role := d.b.CopyOn(n.Host).Role
+		isChanged := !d.b.ReviewedAt.IsZero() && n.ChangedAt.After(d.b.ReviewedAt)
+		isOlderThanRecord := isChanged && !isRecovered || !isChanged && role == None
+		switch {
+		case role == Spare, role.wasLastUsed(), role == Diverged:
+		case isFirstLook && n.HasOwnFiles && !n.HasRun && isOlderThanRecord:
+			d.emit(Event{Kind: Mirrored})
+		case !isChanged:
+		case n.HasRun, n.IsSentBackFrom, d.IsVolume && !n.MayBeUsedByOthers:
+			d.emit(Event{Kind: Written, Host: n.Host})
+		case !n.MayBeUsedByOthers && d.b.Writers != state.WrittenBySeveral:
+			d.emit(Event{Kind: Changed, Host: n.Host})
+		}
+	}
+}
+
+// isUnattended reports whether no task, restore, move or other service accounts for writes to a host's copy.
+func (d *deriver) isUnattended(n Node) bool {
+	isRestored := slices.ContainsFunc(d.Restores, func(r Restore) bool { return r.Host == n.Host && d.isNew(r) })
+	return !n.IsAssigned && !n.IsUsedByOthers && !isRestored && !d.IsMoving && !d.b.IsShare()
+}
+
+// findVisits finds the tasks that run on a copy that is no home, and the copies that the service has left by chance.
+func (d *deriver) findVisits() {
+	away := d.away(isAssigned)
+	hasGoneOn := len(away) > 0 || slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.IsSentBackFrom })
+	// The constraints with which a service or a swarm comes back, perhaps from a backup, are nobody's choice of a copy.
+	isRedefined := d.Service.DefinedAt.After(d.b.DefinedAt)
+	for _, c := range d.b.copiesThat(Role.wasLastUsed) {
+		n := d.node(c.Host)
+		isBackOnOlderData := c.Role == Moved && slices.ContainsFunc(d.Nodes, isAssigned)
+		if !n.IsAssigned && !n.IsSentBackFrom && (hasGoneOn || isRedefined || isBackOnOlderData) {
+			d.emit(Event{Kind: Abandoned, Host: c.Host})
+		}
+	}
+	for _, n := range away {
+		e := Event{Kind: Used, Host: n.Host, At: d.Service.DefinedAt}
+		if len(away) == 1 && n.MayBeCurrent {
+			e.Kind = UsedCopy
+		}
+		if n.IsRunning {
+			d.emit(e)
+		}
+	}
+}
+
+// forgetGoneCopies drops the copies that nobody can choose any more. A spare may be empty.
+func (d *deriver) forgetGoneCopies() {
+	d.emitFor(Gone, lists.Filter(d.b.Copies, func(c Copy) bool {
+		n := d.node(c.Host)
+		isGone := !n.IsDeclared || n.HasNoCopy && c.Role != Spare
+		return isGone && !n.IsAssigned && !c.Role.IsHome()
+	}))
+}
+
+// followSendingBack ends the conflicts, if a person has sent the service home from each of their hosts.
+func (d *deriver) followSendingBack() {
+	isOpen := func(c Copy) bool {
+		n := d.node(c.Host)
+		isExcluded := !n.IsAllowed || len(d.b.homes()) != 1 // no constraint ties each replica to its own home
+		return c.Role == Unexplained || !n.IsSentBackFrom && (c.Role != Visited || !isExcluded)
+	}
+	if len(d.away(isAssigned)) > 0 || slices.ContainsFunc(d.b.conflicts(), isOpen) {
+		return
+	}
+	d.emitFor(SentBack, d.b.conflicts())
+	for _, n := range d.away(func(n Node) bool { return n.IsSentBackFrom }) { // the label counts only once
+		d.emit(Event{Kind: SentBack, Host: n.Host})
+	}
+}
+
+func (d *deriver) dismissConflicts() {
+	if d.b.has(Unexplained) {
+		d.emit(Event{Kind: Mirrored})
+	}
+	d.emitFor(Dismissed, d.b.conflicts())
+}

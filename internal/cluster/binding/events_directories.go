@@ -1,0 +1,154 @@
+package binding
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// A deployment's script may fill a directory just before it creates the service, or the first task creates the directory.
+const (
+	preparationTime = 30 * time.Second
+	firstStartTime  = 30 * time.Minute // includes pulling the image
+)
+
+// checkDirectories compares the directory that each home has now with the recorded one.
+func (d *deriver) checkDirectories() {
+	areConfirmed := true
+	for _, c := range d.b.homes() {
+		n := d.node(c.Host)
+		e := d.checkDirectory(c, n)
+		if d.isRedeployed && d.hasNewData(c, n) {
+			e = Event{Kind: Redeployed, Directory: n.identity(), At: d.Service.CreatedAt}
+		}
+		if e.Host = c.Host; e.Kind != "" {
+			d.emit(e)
+		}
+		isRecorded := !n.identity().IsZero() && n.identity().Equal(d.b.CopyOn(c.Host).Directory)
+		areConfirmed = areConfirmed && (isRecorded || !n.IsDeclared || d.isBesideTasks(n))
+	}
+	if areConfirmed && !d.Service.CreatedAt.Equal(d.b.ServiceCreatedAt) {
+		d.emit(Event{Kind: Confirmed, At: d.Service.CreatedAt})
+	}
+}
+
+// isBesideTasks reports whether a host only needs the data once it gets a task, since they are on a share.
+func (d *deriver) isBesideTasks(n Node) bool { return d.b.IsShare() && !n.IsAssigned }
+
+// checkDirectory returns the event of a home's directory, which has no kind if nothing is known to have happened.
+func (d *deriver) checkDirectory(c Copy, n Node) Event {
+	now, wasShare := n.identity(), c.Directory.Share != ""
+	switch {
+	case d.isBesideTasks(n):
+		return lostIf(c, wasShare && n.HasOwnFiles && n.HasRun, state.DirectoryNotMounted)
+	case n.IsAbsent && d.b.IsShare(): // a task creates its volume, and a directory below a mounted share is no fault
+		return lostIf(c, wasShare && !d.IsVolume && n.IsOnOwnDisk, state.DirectoryNotMounted)
+	case n.IsAbsent: // otherwise a task is about to create the directory, or to fail
+		return lostIf(c, d.Service.IsResting && n.HasFiles == state.Absent, state.DirectoryRemoved)
+	case n.Directory == nil:
+		return Event{}
+	case wasShare && !n.isOnShare(): // even with the backed-up files, since the mount may have hidden an older copy
+		return Event{Kind: Lost, Fault: state.DirectoryNotMounted}
+	case now.IsZero(): // missing files prove no loss, since the application may have deleted them
+		return Event{}
+	case now.Equal(c.Directory):
+		return lostIf(c, false, "")
+	}
+	return d.checkOtherDirectory(c, n)
+}
+
+// lostIf returns Lost, or else Found for a copy that was Missing.
+func lostIf(c Copy, isLost bool, fault state.DirectoryFault) Event {
+	switch {
+	case isLost:
+		return Event{Kind: Lost, Fault: fault}
+	case c.Role == Missing:
+		return Event{Kind: Found, Directory: c.Directory}
+	}
+	return Event{}
+}
+
+// checkOtherDirectory judges a directory that is not the recorded one by its files.
+func (d *deriver) checkOtherDirectory(c Copy, n Node) Event {
+	hasFiles, fault := n.HasFiles, state.DirectoryReplaced
+	switch {
+	case d.b.IsShare() && !n.isOnShare(): // only the share's server has its files on a local disk
+		fault = state.DirectoryNotMounted
+	case d.isFirstDirectory(c, n) && n.AreBackupsUnlisted:
+		hasFiles = state.Unknown
+	case d.isFirstDirectory(c, n):
+		hasFiles = state.Present
+	case hasFiles == state.Present:
+		hasFiles, fault = d.hasUnsavedFiles(c, n), state.DirectoryRecreated
+	}
+	return map[state.Presence]Event{
+		state.Present: {Kind: Found, Directory: n.identity()},
+		state.Absent:  {Kind: Lost, Fault: fault},
+	}[hasFiles]
+}
+
+// isFirstDirectory reports whether a home has no recorded directory, and no backup shows that it had an earlier one.
+func (d *deriver) isFirstDirectory(c Copy, n Node) bool {
+	isNewerThanBackup := !n.BackedUpAt.IsZero() && n.BackedUpAt.Before(n.BornAt)
+	isBackupGivenUp := d.b.Cause == ByApproval || d.b.BeganAt.After(n.BackedUpAt)
+	return c.Role == Home && c.Directory.IsZero() && (!isNewerThanBackup || isBackupGivenUp)
+}
+
+// hasUnsavedFiles judges a volume that has replaced one of which no backup has a file. New files show that the service
+// writes there. A later backup has only those files, so it does not end the alarm.
+func (d *deriver) hasUnsavedFiles(c Copy, n Node) state.Presence {
+	files := cmp.Or(n.Directory.Files, &state.DirectoryFiles{})
+	switch {
+	case c.Fault == state.DirectoryRecreated:
+		return state.Absent
+	case !d.IsVolume, !n.WasUnsaved, c.Directory.IsZero(), n.BornAt.IsZero():
+	case n.Directory.IsUnlisted:
+		return state.Unknown
+	case files.Count > 0 && !files.IsCopied:
+		return state.Absent
+	}
+	return state.Present
+}
+
+// hasNewService reports whether the service is newer than the last sight of its data, with no alarm open.
+func (d *deriver) hasNewService() bool {
+	since := cmp.Or(d.b.ServiceCreatedAt, d.BackedUpAt)
+	hasOpenAlarm := d.HasReportedLoss || d.b.has(Missing) || len(d.b.conflicts()) > 0
+	return !since.IsZero() && d.Service.CreatedAt.After(since) && !hasOpenAlarm
+}
+
+// isBornWithService reports whether a directory is known to have been created with the service. An older one may have
+// replaced the data under the former service.
+func (d *deriver) isBornWithService(n Node) bool {
+	at := d.Service.DeployedAt
+	return n.BornAt.After(at.Add(-preparationTime)) && n.BornAt.Before(at.Add(firstStartTime))
+}
+
+// hasNewData reports whether the service's deployment has given a home another directory, without the former files.
+func (d *deriver) hasNewData(c Copy, n Node) bool {
+	if !d.isBornWithService(n) || n.identity().Equal(c.Directory) || d.isFirstDirectory(c, n) || d.b.IsShare() {
+		return false
+	}
+	isNewVolume := d.IsVolume && n.Directory.Files != nil && !n.Directory.Files.IsCopied
+	return isNewVolume || n.Directory.IsUnlisted || n.HasFiles == state.Absent
+}
+
+// followRedeployment gives a new home to a service that was removed with its data, and deployed again on other nodes.
+func (d *deriver) followRedeployment() {
+	deployedOn, unused := d.away(isRunning), d.unusedHomes()
+	if holders := lists.Filter(d.Nodes, d.isBornWithService); d.IsVolume && len(holders) == 1 {
+		deployedOn = lists.AppendNew(deployedOn, d.away(d.isBornWithService)...) // it may run nowhere, as after a crash
+	}
+	mayHaveData := func(c Copy) bool { return !d.node(c.Host).IsAbsent }
+	hasMoved := len(deployedOn) > 0 && lists.Count(deployedOn, d.isBornWithService) == len(deployedOn)
+	if !hasMoved || len(unused) == 0 || slices.ContainsFunc(unused, mayHaveData) || !d.isRedeployed {
+		return
+	}
+	d.emitFor(Superseded, unused)
+	for _, n := range deployedOn {
+		d.emit(Event{Kind: Redeployed, Host: n.Host, Directory: n.identity(), At: d.Service.CreatedAt})
+	}
+}

@@ -1,0 +1,95 @@
+package binding
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// The simulator's scripts cover whole histories. These tests have those that it can't make.
+
+func atHome() Binding {
+	return Binding{Copies: []Copy{{Host: w1, Role: Home, Directory: oldDirectory}}, ReviewedAt: noon.Add(-time.Hour), Writers: state.WrittenByService}
+}
+
+func running(host state.HomeHost, directory state.DirectoryIdentity) Node {
+	return Node{Host: host, IsDeclared: true, IsAssigned: true, IsRunning: true, HasOwnFiles: true,
+		Directory: &state.LocalDirectory{Identity: directory}, BornAt: directory.BornAt}
+}
+
+func after(b Binding, o Observation) Binding {
+	o.At = noon
+	for _, e := range Events(b, o) {
+		b = b.Apply(e)
+	}
+	return b
+}
+
+func TestNothingChangesWithoutEvidence(t *testing.T) {
+	for _, role := range []Role{Spare, Moved, Diverged, Unexplained, Retired} {
+		b := atHome().Apply(Event{Kind: Lost, Host: w1, Fault: state.DirectoryReplaced}).with(Copy{Host: w2, Role: role})
+		o := Observation{Nodes: []Node{{Host: w1, IsDeclared: true}, {Host: w2, IsDeclared: true}}}
+		if events := Events(b, o); len(events) > 0 {
+			t.Errorf("%s: hosts that were not observed cause %+v", role, events)
+		}
+		if v := b.Verdict(o); len(v.Faulty) != 1 || role.IsConflict() != (len(v.Left) == 1) {
+			t.Errorf("%s: the verdict is %+v", role, v)
+		}
+	}
+}
+
+func TestARestoreVouchesOnlyForTheDirectoryThatItHasFilled(t *testing.T) {
+	filled := state.DirectoryIdentity{Inode: "3", BornAt: noon.Add(-time.Minute)}
+	for name, c := range map[string]struct {
+		restore Restore
+		now     state.DirectoryIdentity
+		want    Role
+	}{
+		"it is still there":                           {Restore{Directory: filled}, filled, Home},
+		"also after a recovery":                       {Restore{Directory: filled, IsBeforeRecovery: true}, filled, Home},
+		"it was replaced":                             {Restore{Directory: filled}, newDirectory, Missing},
+		"the host has recorded none":                  {Restore{}, newDirectory, Home},
+		"none, and the swarm was recovered meanwhile": {Restore{IsBeforeRecovery: true}, newDirectory, Missing},
+	} {
+		n := running(w1, c.now)
+		n.HasFiles = state.Absent // as after a rollback to a much older backup
+		c.restore.ID, c.restore.Host = "20260105T115900Z-aaaaaa", w1
+		if got := after(atHome(), Observation{Nodes: []Node{n}, Restores: []Restore{c.restore}}).CopyOn(w1).Role; got != c.want {
+			t.Errorf("%s: the copy is %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestARestoreOnAnUnobservedHostKeepsItsShare(t *testing.T) {
+	share := Copy{Host: w1, Role: Home, Directory: state.DirectoryIdentity{Share: "nfs nas:/x"}}
+	o := Observation{Nodes: []Node{{Host: w1, IsDeclared: true}}, Restores: []Restore{{ID: "1", Host: w1, Directory: newDirectory}}}
+	if diff := cmp.Diff([]Copy{share}, after(Binding{Copies: []Copy{share}}, o).Copies); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestAnUpgradeRaisesNoAlarmForAMirror(t *testing.T) {
+	mirror := Node{Host: w2, IsDeclared: true, HasOwnFiles: true, ChangedAt: noon.Add(-time.Minute)}
+	visited := mirror
+	visited.HasRun = true
+	for name, c := range map[string]struct {
+		writers state.DirectoryWriters
+		other   Node
+		want    Role
+	}{
+		"an older release has recorded the home":  {"", mirror, None},
+		"but a container shows a failover":        {"", visited, Diverged},
+		"this release has seen no mirror":         {state.WrittenByService, mirror, Unexplained},
+		"a container counts also beside a mirror": {state.WrittenBySeveral, visited, Diverged},
+	} {
+		b := atHome()
+		b.Writers = c.writers
+		o := Observation{Nodes: []Node{running(w1, oldDirectory), c.other}}
+		if got := after(after(b, o), o).CopyOn(w2).Role; got != c.want {
+			t.Errorf("%s: the other copy is %q, want %q", name, got, c.want)
+		}
+	}
+}

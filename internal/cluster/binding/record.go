@@ -1,0 +1,110 @@
+package binding
+
+import (
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Record returns the stored form of a binding, with the faults of its verdict. Older releases read and update all its
+// fields except Roles, DefinedAt and Writers.
+func (b Binding) Record(v Verdict) state.DataHome {
+	h := state.DataHome{Service: b.Service, ID: b.ID, Since: b.Since, ServiceCreatedAt: b.ServiceCreatedAt,
+		ReviewedAt: b.ReviewedAt, Writers: b.Writers, IsAccepted: b.Cause == ByApproval,
+		IsUndecided: len(b.conflicts()) > 0, IsMovedByHand: b.has(Moved), HasUnseenWrites: b.has(Diverged, Unexplained)}
+	if h.IsAccepted {
+		h.AcceptedAt = b.BeganAt
+	} else {
+		h.RenewedAt = b.BeganAt
+	}
+	if b.has(Visited, Moved) {
+		h.DefinedAt = b.DefinedAt
+	}
+	if !b.IsShare() {
+		h.Hosts, h.Spares = b.Homes(), hostsOf(b.copiesThat(func(r Role) bool { return r == Spare }))
+	}
+	for _, role := range []Role{Visited, Moved, Diverged, Unexplained, Retired} { // the copy that was last used is first
+		h.Others = append(h.Others, hostsOf(b.copiesThat(func(r Role) bool { return r == role }))...)
+	}
+	for _, c := range b.conflicts() {
+		h.Roles = append(h.Roles, state.HomeRole{Node: c.Host.Name, Role: string(c.Role)})
+	}
+	for _, c := range b.Copies {
+		d := state.HomeDirectory{Node: c.Host.Name, Identity: c.Directory, Fault: c.Fault}
+		if c.Role == Home {
+			d.Fault = lists.Find(v.Faulty, func(o state.HomeDirectory) bool { return o.Node == d.Node }).Fault
+		}
+		if d != (state.HomeDirectory{Node: d.Node}) {
+			h.Directories = append(h.Directories, d)
+		}
+	}
+	return h
+}
+
+// FromRecord returns the binding that any release has stored. The hosts of a share have only their names.
+func FromRecord(h state.DataHome) Binding {
+	b := Binding{Service: h.Service, ID: h.ID, Since: h.Since, ReviewedAt: h.ReviewedAt,
+		ServiceCreatedAt: h.ServiceCreatedAt, DefinedAt: h.DefinedAt, Writers: h.Writers}
+	switch {
+	case h.RenewedAt.After(h.AcceptedAt):
+		b.Cause, b.BeganAt = ByRedeployment, h.RenewedAt
+	case h.IsAccepted, !h.AcceptedAt.IsZero():
+		b.Cause, b.BeganAt = ByApproval, h.AcceptedAt
+	}
+	homes := h.Hosts
+	if len(homes)+len(h.Spares) == 0 {
+		homes = lists.Map(h.Directories, func(d state.HomeDirectory) state.HomeHost { return state.HomeHost{Name: d.Node} })
+	}
+	for _, host := range slices.Concat(homes, h.Spares) {
+		d := lists.Find(h.Directories, func(d state.HomeDirectory) bool { return d.Node == host.Name })
+		c := Copy{Host: host, Role: Home, Directory: d.Identity, Fault: d.Fault}
+		if slices.Contains(h.Spares, host) {
+			c.Role = Spare
+		} else if d.Fault.IsCertain() && d.Fault != state.DirectoryMountedLate {
+			c.Role = Missing
+		}
+		b.Copies = append(b.Copies, c)
+	}
+	others := Binding{Copies: lists.Map(h.Others, func(host state.HomeHost) Copy { return storedCopy(h, host) })}
+	if !others.agreesWithFlags(h) {
+		others.Copies = copiesByFlags(h)
+	}
+	b.Copies = append(b.Copies, others.Copies...)
+	if b.DefinedAt.IsZero() { // an older release has seen the service away after both times
+		b.DefinedAt = slices.MaxFunc([]time.Time{h.ReviewedAt, h.ServiceCreatedAt}, time.Time.Compare)
+	}
+	return b
+}
+
+func storedCopy(h state.DataHome, host state.HomeHost) Copy {
+	role := Role(lists.Find(h.Roles, func(r state.HomeRole) bool { return r.Node == host.Name }).Role)
+	if !role.IsConflict() {
+		role = Retired
+	}
+	return Copy{Host: host, Role: role}
+}
+
+// agreesWithFlags reports whether the stored roles still hold. An older release keeps them when it changes the flags.
+func (b Binding) agreesWithFlags(h state.DataHome) bool {
+	isOpen := h.IsUndecided || h.HasUnseenWrites
+	return isOpen == (len(b.conflicts()) > 0) && h.HasUnseenWrites == b.has(Diverged, Unexplained)
+}
+
+// copiesByFlags returns the other copies as an older release has left them. That lists the one last used first.
+func copiesByFlags(h state.DataHome) (copies []Copy) {
+	for i, host := range h.Others {
+		role := Visited
+		switch {
+		case h.HasUnseenWrites:
+			role = Diverged
+		case !h.IsUndecided, i > 0:
+			role = Retired
+		case h.IsMovedByHand:
+			role = Moved
+		}
+		copies = append(copies, Copy{Host: host, Role: role})
+	}
+	return copies
+}

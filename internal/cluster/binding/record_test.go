@@ -1,0 +1,78 @@
+package binding
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+func rolesOf(b Binding) map[string]Role {
+	roles := map[string]Role{}
+	for _, c := range b.Copies {
+		roles[c.Host.Name] = c.Role
+	}
+	return roles
+}
+
+// The records are as releases up to 682e5215 have them in an observation.
+func TestRecordsOfOlderReleases(t *testing.T) {
+	const onW1, others = `"hosts":[{"name":"w1","node_id":"1"}]`, `,"others":[{"name":"w2","node_id":"2"},{"name":"w3","node_id":"3"}]`
+	const storedRoles = `,"roles":[{"node":"w3","role":"visited"}]`
+	for name, c := range map[string]struct {
+		record string
+		want   map[string]Role
+	}{
+		"at home":       {onW1, map[string]Role{"w1": Home}},
+		"former homes":  {onW1 + others + `,"is_accepted":true`, map[string]Role{"w1": Home, "w2": Retired, "w3": Retired}},
+		"away":          {onW1 + others + `,"is_undecided":true`, map[string]Role{"w1": Home, "w2": Visited, "w3": Retired}},
+		"moved by hand": {onW1 + others + `,"is_undecided":true,"is_moved_by_hand":true`, map[string]Role{"w1": Home, "w2": Moved, "w3": Retired}},
+		"unseen writes": {onW1 + others + `,"is_undecided":true,"has_unseen_writes":true`, map[string]Role{"w1": Home, "w2": Diverged, "w3": Diverged}},
+		"a spare":       {onW1 + `,"spares":[{"name":"w2","node_id":"2"}]`, map[string]Role{"w1": Home, "w2": Spare}},
+		"replaced":      {onW1 + `,"directories":[{"node":"w1","identity":{"inode":"1"},"fault":"replaced"}]`, map[string]Role{"w1": Missing}},
+		"mounted late":  {onW1 + `,"directories":[{"node":"w1","identity":{"inode":"1"},"fault":"mounted_late"}]`, map[string]Role{"w1": Home}},
+		"a share": {`"hosts":null,"directories":[{"node":"w1","identity":{"share":"nfs nas:/x"}},{"node":"w2","fault":"not_mounted"}]`,
+			map[string]Role{"w1": Home, "w2": Missing}},
+
+		"its schedule has left the roles alone": {onW1 + others + storedRoles + `,"is_undecided":true`, map[string]Role{"w1": Home, "w2": Retired, "w3": Visited}},
+		"its schedule has ended the alarm":      {onW1 + others + storedRoles, map[string]Role{"w1": Home, "w2": Retired, "w3": Retired}},
+		"its schedule has found unseen writes": {onW1 + others + storedRoles + `,"is_undecided":true,"has_unseen_writes":true`,
+			map[string]Role{"w1": Home, "w2": Diverged, "w3": Diverged}},
+		"a release that knows of no unseen writes has ended the alarm": {
+			onW1 + others + `,"roles":[{"node":"w3","role":"diverged"}],"has_unseen_writes":true`, map[string]Role{"w1": Home, "w2": Retired, "w3": Diverged}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var record state.DataHome
+			if err := json.Unmarshal([]byte("{"+c.record+"}"), &record); err != nil {
+				t.Fatal(err)
+			}
+			b := FromRecord(record)
+			if diff := cmp.Diff(c.want, rolesOf(b)); diff != "" {
+				t.Error(diff)
+			}
+			stored := b.Record(Verdict{Faulty: record.Faults()})
+			if diff := cmp.Diff(record.Hosts, stored.Hosts) + cmp.Diff(record.Directories, stored.Directories); diff != "" {
+				t.Errorf("an older release would find other homes: %s", diff)
+			}
+			if stored.HasUnseenWrites != record.HasUnseenWrites || stored.IsUndecided != (record.IsUndecided || record.HasUnseenWrites) {
+				t.Errorf("an older release would find another alarm: %+v", stored)
+			}
+		})
+	}
+}
+
+func TestABindingSurvivesItsRecord(t *testing.T) {
+	for _, role := range []Role{Spare, Visited, Moved, Diverged, Unexplained, Retired} {
+		for _, cause := range []Cause{ByApproval, ByRedeployment} {
+			b := Binding{Service: "db", ID: "directory./srv/db", Since: "20260105T100000Z", Cause: cause, BeganAt: noon,
+				ReviewedAt: noon, ServiceCreatedAt: noon.Add(-time.Hour), DefinedAt: noon, Writers: state.WrittenBySeveral,
+				Copies: []Copy{{w1, Missing, oldDirectory, state.DirectoryRecreated}, {Host: w2, Role: role}, {Host: w3, Role: Retired}}}
+			if diff := cmp.Diff(b, FromRecord(b.Record(Verdict{}))); diff != "" {
+				t.Errorf("%s, %s: %s", role, cause, diff)
+			}
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package binding
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Verdict says whether a service has its data. It has them if Away, Left and Faulty are empty.
+type Verdict struct {
+	// Away are the hosts that have a task of the service, and are no home.
+	Away []state.HomeHost
+	// Left are the conflicts that have no task: copies that may have writes which the service lacks.
+	Left []Copy
+	// Faulty are the homes whose directory is not the service's data, or could not be checked.
+	Faulty []state.HomeDirectory
+	// StartOn are the hosts on which a new task should start. It is empty for a share, which any host may reach.
+	StartOn []state.HomeHost
+	// StartsAway reports that those are no homes: the service stays on the copy that it last used until a person chooses.
+	StartsAway bool
+}
+
+// NeedsApproval reports whether sending the service home would leave a conflict open.
+func (v Verdict) NeedsApproval() bool {
+	return slices.ContainsFunc(v.Left, func(c Copy) bool { return !c.Role.wasLastUsed() })
+}
+
+// MayBeMirrored reports whether the only conflicts are changes that another program may have made.
+func (v Verdict) MayBeMirrored() bool {
+	return len(v.Left) > 0 && !slices.ContainsFunc(v.Left, func(c Copy) bool { return c.Role != Unexplained })
+}
+
+// LeftHosts returns the hosts of Left.
+func (v Verdict) LeftHosts() []state.HomeHost { return hostsOf(v.Left) }
+
+// Verdict judges a binding to which the events of the observation have been applied.
+func (b Binding) Verdict(o Observation) (v Verdict) {
+	homes := b.homes()
+	for _, n := range o.Nodes {
+		if n.IsAssigned && len(homes) > 0 && !b.CopyOn(n.Host).Role.IsHome() {
+			v.Away = append(v.Away, n.Host)
+		}
+	}
+	v.Left = lists.Filter(b.conflicts(), func(c Copy) bool { return !o.node(c.Host).IsAssigned })
+	for _, c := range homes {
+		if fault := b.faultOf(c, o.node(c.Host)); fault != "" {
+			v.Faulty = append(v.Faulty, state.HomeDirectory{Node: c.Host.Name, Identity: c.Directory, Fault: fault})
+		}
+	}
+	if v.StartOn = v.Away; !o.Service.HasPlacedTask && !o.Service.IsRemoved && !v.NeedsApproval() {
+		v.StartOn = v.LeftHosts()
+	}
+	if v.StartsAway = len(v.StartOn) > 0; !v.StartsAway && !b.IsShare() {
+		v.StartOn = hostsOf(homes)
+	}
+	return v
+}
+
+// faultOf returns what is wrong with the directory of a home, or "".
+func (b Binding) faultOf(c Copy, n Node) state.DirectoryFault {
+	isMissingOnly := n.IsAbsent || b.IsShare() && !n.IsAssigned
+	switch {
+	case !n.IsDeclared, isMissingOnly && c.Role == Home: // a lost host has an alarm of its own
+		return ""
+	case n.IsUnanswered && n.IsRunning && !c.Directory.IsZero():
+		return cmp.Or(c.Fault, state.DirectoryMountsUnknown)
+	case n.Directory == nil, isMissingOnly, c.Fault == state.DirectoryReplaced, c.Fault == state.DirectoryRecreated:
+		return c.Fault
+	case isUnchecked(c, n):
+		return state.DirectoryUnlisted
+	case c.Role == Missing:
+		return c.Fault
+	case slices.Contains(n.Directory.StartedBeforeMount, b.Service):
+		return state.DirectoryMountedLate
+	case n.Directory.AreMountsUnknown:
+		return state.DirectoryMountsUnknown
+	}
+	return ""
+}
+
+// isUnchecked reports whether neither the identity of a directory nor its files show that it is the recorded one.
+func isUnchecked(c Copy, n Node) bool {
+	if n.identity().Equal(c.Directory) {
+		return false
+	}
+	return n.Directory.IsUnlisted || n.identity().IsZero() && n.HasFiles != state.Present
+}

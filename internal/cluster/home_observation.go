@@ -1,0 +1,144 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/binding"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// observe returns the recorded binding of some data, and the facts from which its events follow.
+func (f *homeFinder) observe(d serviceData) (binding.Binding, binding.Observation) {
+	swarm, place, hosts := f.Observed.Swarm, PlaceNamed(d.id), &hostList{homeFinder: f, id: d.id}
+	record := cmp.Or(f.recordOf(d), &Home{}).DataHome
+	b := binding.FromRecord(record).WithHosts(hosts.add)
+	b.Service, b.ID = d.service.Name, d.id
+	d.assigned, d.running = lists.Map(d.assigned, hosts.add), lists.Map(d.running, hosts.add)
+
+	o := binding.Observation{At: f.Observed.ObservedAt, IsVolume: place.Volume != "", Service: f.describeService(d.service),
+		Restores:   f.restoresOf(d, hosts),
+		IsApproved: state.NamedBy(cmp.Or(swarm.Owed, &state.Owed{}).GivenUp, d.id),
+		IsMoving:   swarm.Move.IsOpen(), IsMoveReturning: swarm.Move != nil && swarm.Move.Phase == state.MoveReturning}
+	homes := b.Homes()
+	if record.ID == "" {
+		o.Origin = f.origin(d, o.Restores)
+		for i, c := range o.Origin.Copies {
+			o.Origin.Copies[i].Host = hosts.add(c.Host)
+			homes = append(homes, o.Origin.Copies[i].Host)
+		}
+	}
+	if d.service.CreatedAt.After(b.ServiceCreatedAt) {
+		o.HasReportedLoss = f.hasSuspectCopy(d.id) || f.awaitsUncheckedData(d.service)
+		if newest := f.NewestCopy(d.id, isGoodCopy); newest != nil {
+			o.BackedUpAt = newest.Held.TakenAt
+		}
+	}
+	sentBackFrom := d.service.SentBack.Nodes(record)
+	for _, n := range f.Nodes {
+		isSentBackFrom := len(sentBackFrom) > 0 && n.Entry != nil && slices.Contains(sentBackFrom, f.Observed.NodeArgument(n.Entry))
+		if isSentBackFrom || n.Host.Storage.Directory(d.id) != nil || n.Host.Storage.Copy(d.id) != nil {
+			hosts.addNode(n)
+		}
+	}
+	for _, h := range hosts.list {
+		n := f.describeNode(d, h, sentBackFrom)
+		isRestored := slices.ContainsFunc(o.Restores, func(r binding.Restore) bool { return r.Host == n.Host && r.ID > b.Since })
+		recorded := b.CopyOn(n.Host).Directory
+		isRecorded := n.Directory != nil && !recorded.IsZero() && n.Directory.Identity.Equal(recorded)
+		if h.node != nil && (isRestored || !isRecorded && (n.IsAssigned || slices.Contains(homes, n.Host))) {
+			n.Comparison = f.compare(d, h.node, isRestored)
+		}
+		if n.IsAssigned && len(homes) > 0 && !slices.Contains(homes, n.Host) {
+			n.MayBeCurrent, n.IsHomeUnused = f.mayBeCopiedByHand(d.id, f.NodeAt(homes[0]), h.node), f.haveNeverHeld(d, homes)
+		}
+		o.Nodes = append(o.Nodes, n)
+	}
+	return b, o
+}
+
+func (f *homeFinder) describeService(a *state.Application) binding.Service {
+	manager := cmp.Or(f.Observed.Host(f.Observed.Swarm.SeenFrom), &state.Host{})
+	s := binding.Service{CreatedAt: a.CreatedAt.UTC(), DeployedAt: a.CreatedAt.Add(-manager.ClockSkew),
+		DefinedAt:      slices.MaxFunc([]time.Time{a.CreatedAt.UTC(), f.lastRecoveryAt()}, time.Time.Compare),
+		IsGlobal:       a.Mode == state.ModeGlobal,
+		IsResting:      a.Mode == state.ModeReplicated && a.Replicas == 0,
+		HasAllReplicas: a.Replicas == uint64(len(a.Tasks)), RunningReplicas: len(a.Tasks)}
+	for _, t := range a.Tasks {
+		s.IsResting, s.HasPlacedTask = s.IsResting || t.IsBetweenRuns, s.HasPlacedTask || t.NodeID != ""
+		if !t.Running {
+			s.RunningReplicas = 0
+		}
+	}
+	return s
+}
+
+// lastRecoveryAt returns when the swarm was last recovered, or the zero time.
+func (c *Cluster) lastRecoveryAt() time.Time {
+	return cmp.Or(c.expectedRecoveryAt, lineage.BegunAt(c.Observed.Swarm.Epoch))
+}
+
+// awaitsUncheckedData reports whether a restore has created a service while its data could not be checked, and the
+// service has not run as planned since. It is then expected to find those data.
+func (c *Cluster) awaitsUncheckedData(a *state.Application) bool {
+	return slices.ContainsFunc(cmp.Or(c.Observed.Swarm.Owed, &state.Owed{}).Debts, func(d state.Debt) bool {
+		return d.Name == a.Name && d.HasUncheckedData
+	})
+}
+
+// describeNode returns the facts about a host that need no backup. sentBackFrom are the nodes in the service's label.
+func (f *homeFinder) describeNode(d serviceData, h listedHost, sentBackFrom []string) binding.Node {
+	facts := binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil, IsGone: f.isGone(h.HomeHost),
+		IsAssigned: slices.Contains(d.assigned, h.HomeHost), IsRunning: slices.Contains(d.running, h.HomeHost)}
+	if entry := f.EntryOf(h.NodeID); entry != nil {
+		facts.IsAllowed = len(placement.Unfulfilled(entry, state.OwnConstraints(d.service.Constraints))) == 0
+		facts.IsSentBackFrom = len(sentBackFrom) > 0 && slices.Contains(sentBackFrom, f.Observed.NodeArgument(entry))
+	}
+	n, place := h.node, PlaceNamed(d.id)
+	if n == nil {
+		return facts
+	}
+	facts.IsAbsent, facts.HasNoCopy = n.Content(place) == ContentMissing, n.HasNoCopy(d.id) || n.shareOf(d.id) != ""
+	storage := n.Host.Storage
+	if storage == nil {
+		return facts
+	}
+	facts.Directory, facts.BornAt = storage.Directory(d.id), n.bornAt(d.id)
+	facts.HasOwnFiles, facts.IsOnOwnDisk = n.hasOwnFiles(d.id), IsOnOwnDisk(storage, place)
+	facts.IsUnanswered = storage.Path(place.Path) != nil && storage.Path(place.Path).Kind == ""
+	changedAt := cmp.Or(storage.Copy(d.id), &state.LocalCopy{}).ChangedAt.Add(-n.Host.ClockSkew)
+	if changedAt.Before(f.Observed.ObservedAt.Add(MaxSkew)) { // a file that is dated ahead says nothing
+		facts.ChangedAt = changedAt
+	}
+	if !facts.IsAssigned {
+		f.describeWriters(&facts, d, n)
+	}
+	return facts
+}
+
+// describeWriters notes what may have written to the copy of an observed node without a task.
+func (f *homeFinder) describeWriters(facts *binding.Node, d serviceData, n *Node) {
+	place, storage := PlaceNamed(d.id), n.Host.Storage
+	isOwn := func(o state.LocalContainer) bool { return o.Service == d.service.Name }
+	for _, o := range writersOf(storage.Containers, place) {
+		facts.HasRunningContainer = facts.HasRunningContainer || o.Running && isOwn(o)
+		facts.IsUsedByOthers, facts.MayBeUsedByOthers = facts.IsUsedByOthers || o.Running && !isOwn(o), true
+	}
+	facts.HasRun = slices.ContainsFunc(writersOf(slices.Concat(storage.Containers, storage.EarlierTasks), place), isOwn)
+	facts.IsUsedByOthers = facts.IsUsedByOthers || slices.ContainsFunc(f.recorded, func(o Home) bool {
+		return o.ID == d.id && f.isAmong(n, slices.Concat(o.Hosts, o.Spares))
+	})
+	facts.MayBeUsedByOthers = facts.MayBeUsedByOthers || slices.ContainsFunc(f.Observed.Swarm.Applications, func(o state.Application) bool {
+		return o.Name != d.service.Name && place.isMountedBy(&o)
+	})
+}
+
+// writersOf returns the containers, stopped ones too, that may write to a volume or directory.
+func writersOf(containers []state.LocalContainer, place *Source) []state.LocalContainer {
+	writes := func(m state.DataMount) bool { return !m.ReadOnly && m.Source == cmp.Or(place.Volume, place.Path) }
+	return lists.Filter(containers, func(o state.LocalContainer) bool { return slices.ContainsFunc(o.Mounts, writes) })
+}
