@@ -90,18 +90,21 @@ func (p *planner) restoresAllOf(faults []state.Fault) bool {
 	return lists.Count(faults, restoresSource) == len(faults)
 }
 
-// findGivenUp adds the data that the flags leave out of a recovery to those without which services
-// are to run. Flags of a restore into a living swarm only leave data as they are.
+// findGivenUp adds the lost data that -exclude names in a recovery to those without which services are to run. Any
+// other flag, and any flag for data that a home still has, leaves the data as they are.
 func (p *planner) findGivenUp() {
 	given := p.Plan.GivenUp
-	for _, f := range p.Plan.Applications {
-		isExcluded := state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+f.Application) || state.NamedBy(p.In.Exclude, "service."+f.Name)
-		if f.Outcome == document.WithoutData && p.Plan.Recovery != nil {
-			given = append(given, lists.Filter(f.Data, func(id string) bool { return isExcluded || !p.WantsPart(id) })...)
-		}
-	}
 	if p.Plan.Recovery != nil {
-		given = append(given, p.In.Exclude...)
+		excluded, atHome := slices.Clone(p.In.Exclude), p.World.DataAtHome(p.Plan)
+		for _, f := range p.Plan.Applications {
+			isExcluded := state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+f.Application) || state.NamedBy(p.In.Exclude, "service."+f.Name)
+			if f.Outcome == document.WithoutData {
+				excluded = append(excluded, lists.Filter(f.Data, func(id string) bool { return isExcluded || state.NamedBy(p.In.Exclude, id) })...)
+			}
+		}
+		given = append(given, lists.Filter(excluded, func(name string) bool {
+			return !slices.ContainsFunc(atHome, func(id string) bool { return state.NamedBy([]string{name}, id) })
+		})...)
 	}
 	p.Plan.GivenUp = lists.Set(given)
 }
