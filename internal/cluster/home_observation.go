@@ -3,8 +3,10 @@ package cluster
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/binding"
 	"github.com/requeen/requeen/internal/cluster/lineage"
@@ -53,6 +55,9 @@ func (f *homeFinder) observe(d serviceData) (binding.Binding, binding.Observatio
 		if h.node != nil && (isRestored || !isRecorded && (n.IsAssigned || slices.Contains(homes, n.Host))) {
 			n.Comparison = f.compare(d, h.node, isRestored)
 		}
+		if isHome := slices.Contains(homes, n.Host); !isHome && !n.IsAssigned && n.ChangedAt.After(b.ReviewedAt) {
+			n.IsUsedByOthers, n.MayBeUsedByOthers = f.otherUsers(d, h.node)
+		}
 		if n.IsAssigned && len(homes) > 0 && !slices.Contains(homes, n.Host) {
 			n.MayBeCurrent, n.IsHomeUnused = f.mayBeCopiedByHand(d.id, f.NodeAt(homes[0]), h.node), f.haveNeverHeld(d, homes)
 		}
@@ -95,6 +100,7 @@ func (f *homeFinder) describeNode(d serviceData, h listedHost, sentBackFrom []st
 	facts := binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil, IsGone: f.isGone(h.HomeHost),
 		IsAssigned: slices.Contains(d.assigned, h.HomeHost), IsRunning: slices.Contains(d.running, h.HomeHost)}
 	if entry := f.EntryOf(h.NodeID); entry != nil {
+		facts.IsMember = true
 		facts.IsAllowed = len(placement.Unfulfilled(entry, state.OwnConstraints(d.service.Constraints))) == 0
 		facts.IsSentBackFrom = len(sentBackFrom) > 0 && slices.Contains(sentBackFrom, f.Observed.NodeArgument(entry))
 	}
@@ -110,35 +116,57 @@ func (f *homeFinder) describeNode(d serviceData, h listedHost, sentBackFrom []st
 	facts.Directory, facts.BornAt = storage.Directory(d.id), n.bornAt(d.id)
 	facts.HasOwnFiles, facts.IsOnOwnDisk = n.hasOwnFiles(d.id), IsOnOwnDisk(storage, place)
 	facts.IsUnanswered = storage.Path(place.Path) != nil && storage.Path(place.Path).Kind == ""
-	changedAt := cmp.Or(storage.Copy(d.id), &state.LocalCopy{}).ChangedAt.Add(-n.Host.ClockSkew)
-	if changedAt.Before(f.Observed.ObservedAt.Add(MaxSkew)) { // a file that is dated ahead says nothing
-		facts.ChangedAt = changedAt
+	if changedAt := cmp.Or(storage.Copy(d.id), &state.LocalCopy{}).ChangedAt; !changedAt.IsZero() {
+		if at := changedAt.Add(-n.Host.ClockSkew); at.Before(f.Observed.ObservedAt.Add(MaxSkew)) { // a file that is dated ahead says nothing
+			facts.ChangedAt = at
+		}
 	}
-	if !facts.IsAssigned {
-		f.describeWriters(&facts, d, n)
-	}
+	describeContainers(&facts, d, n, f.Observed.ObservedAt)
 	return facts
 }
 
-// describeWriters notes what may have written to the copy of an observed node without a task.
-func (f *homeFinder) describeWriters(facts *binding.Node, d serviceData, n *Node) {
-	place, storage := PlaceNamed(d.id), n.Host.Storage
-	isOwn := func(o state.LocalContainer) bool { return o.Service == d.service.Name }
-	for _, o := range writersOf(storage.Containers, place) {
-		facts.HasRunningContainer = facts.HasRunningContainer || o.Running && isOwn(o)
-		facts.IsUsedByOthers, facts.MayBeUsedByOthers = facts.IsUsedByOthers || o.Running && !isOwn(o), true
+// describeContainers notes what the containers of an observed node show of the service's use of its copy.
+func describeContainers(facts *binding.Node, d serviceData, n *Node, now time.Time) {
+	storage, place := n.Host.Storage, PlaceNamed(d.id)
+	isWriter := func(o state.LocalContainer) bool { return o.Service == d.service.Name && writesTo(o, place.isNamedBy) }
+	facts.HasRunningContainer = slices.ContainsFunc(storage.Containers, func(o state.LocalContainer) bool { return o.Running && isWriter(o) })
+	for _, o := range lists.Filter(slices.Concat(storage.Containers, storage.EarlierTasks), isWriter) {
+		startedAt := o.CreatedAt.Add(-n.Host.ClockSkew)
+		if o.CreatedAt.IsZero() {
+			startedAt = now
+		}
+		facts.HasRun, facts.LastStartedAt = true, slices.MaxFunc([]time.Time{facts.LastStartedAt, startedAt}, time.Time.Compare)
 	}
-	facts.HasRun = slices.ContainsFunc(writersOf(slices.Concat(storage.Containers, storage.EarlierTasks), place), isOwn)
-	facts.IsUsedByOthers = facts.IsUsedByOthers || slices.ContainsFunc(f.recorded, func(o Home) bool {
-		return o.ID == d.id && f.isAmong(n, slices.Concat(o.Hosts, o.Spares))
-	})
-	facts.MayBeUsedByOthers = facts.MayBeUsedByOthers || slices.ContainsFunc(f.Observed.Swarm.Applications, func(o state.Application) bool {
-		return o.Name != d.service.Name && place.isMountedBy(&o)
-	})
 }
 
-// writersOf returns the containers, stopped ones too, that may write to a volume or directory.
-func writersOf(containers []state.LocalContainer, place *Source) []state.LocalContainer {
-	writes := func(m state.DataMount) bool { return !m.ReadOnly && m.Source == cmp.Or(place.Volume, place.Path) }
-	return lists.Filter(containers, func(o state.LocalContainer) bool { return slices.ContainsFunc(o.Mounts, writes) })
+// otherUsers returns binding.Node.IsUsedByOthers and MayBeUsedByOthers for an observed node.
+func (f *homeFinder) otherUsers(d serviceData, n *Node) (isUsed, mayBeUsed bool) {
+	place := PlaceNamed(d.id)
+	for _, o := range n.Host.Storage.Containers {
+		isUsed = isUsed || o.Service != d.service.Name && o.Running && writesTo(o, place.isNamedBy)
+		mayBeUsed = mayBeUsed || o.Service != d.service.Name && writesTo(o, place.overlaps)
+	}
+	for _, h := range f.recorded {
+		if other := PlaceNamed(h.ID); place.overlaps(cmp.Or(other.Volume, other.Path)) && f.isAmong(n, slices.Concat(h.Hosts, h.Spares)) {
+			isUsed, mayBeUsed = isUsed || h.ID == d.id, true
+		}
+	}
+	isOtherUser := func(a state.Application) bool { return a.Name != d.service.Name && place.isMountedBy(&a) }
+	return isUsed, mayBeUsed || slices.ContainsFunc(f.Observed.Swarm.Applications, isOtherUser)
+}
+
+// writesTo reports whether a container has a writable mount of a volume or path that matches.
+func writesTo(o state.LocalContainer, matches func(subject string) bool) bool {
+	return slices.ContainsFunc(o.Mounts, func(m state.DataMount) bool { return !m.ReadOnly && matches(m.Source) })
+}
+
+// isNamedBy reports whether the place is the volume or the path.
+func (s *Source) isNamedBy(subject string) bool { return subject == cmp.Or(s.Volume, s.Path) }
+
+// overlaps reports whether the place is a volume, or lies inside or around a path with data.
+func (s *Source) overlaps(subject string) bool {
+	if s.Path == "" || !strings.HasPrefix(subject, "/") {
+		return subject != "" && subject == s.Volume
+	}
+	return state.Within(subject, s.Path) || state.Within(s.Path, subject) && applications.IsData(subject, "")
 }

@@ -24,7 +24,7 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 			}
 			restore := binding.Restore{ID: id, Host: hosts.addNode(n), IsOfHome: key == ownKey,
 				Replaces:         append([]string{n.Declared.Name}, n.Declared.Replaces...),
-				IsUnfinished:     slices.ContainsFunc(f.Observed.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID <= id }),
+				IsUnfinished:     f.isStillToRestore(place, id),
 				IsBeforeRecovery: !r.IsDoneSince(f.lastRecoveryAt())}
 			isFile := cmp.Or(cmp.Or(n.Host.Storage, &state.Storage{}).Path(place.Path), &state.LocalPath{}).Kind == state.PathFile
 			if isInPlace && !isFile {
@@ -40,6 +40,16 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 	}
 	slices.SortStableFunc(list, func(a, b binding.Restore) int { return cmp.Compare(a.ID, b.ID) })
 	return list
+}
+
+// isStillToRestore reports whether a restore, or an earlier one, has yet to fill a place on some host.
+func (c *Cluster) isStillToRestore(place *Source, restoreID string) bool {
+	return slices.ContainsFunc(c.Observed.Swarm.Restores, func(r state.RestoreRecord) bool {
+		return r.ID <= restoreID && slices.ContainsFunc(r.Sources, func(source string) bool {
+			isDone := cmp.Or(c.Remembered(r.ID, source), &state.HostRestore{}).Phase == state.RestoreDone
+			return !isDone && place.liesIn(cmp.Or(PlaceNamed(source).Volume, PlaceNamed(source).Path))
+		})
+	})
 }
 
 // isDumpOf reports whether a source that a node has restored is the dump of the database in some data. They are

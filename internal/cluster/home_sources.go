@@ -108,5 +108,5 @@ func FaultText(fault state.DirectoryFault, data, nodes string) string {
 
 // MirrorText describes a change of some data on some nodes that are not their home, as a clause whose subject is their service.
 func MirrorText(data, nodes string) string {
-	return "may lack writes to " + data + ": the copy on " + nodes + " has changed, by the service or by another program"
+	return "may lack writes to " + data + ": files on " + nodes + " were changed, by the service or by another program"
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/binding"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -56,4 +57,16 @@ func (c *Cluster) hasBackedUpOldCopy(id string, n *Node) bool {
 		return d.IsLeftBehind && d.Node == n.Declared.Name && homeID(d.ID()) == id
 	}
 	return c.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isOldCopy) }) != nil
+}
+
+// MayHaveHome reports whether a host that answers may still have the current copy of some data. It needs no swarm.
+func (c *Cluster) MayHaveHome(h state.DataHome) bool {
+	place := PlaceNamed(h.ID)
+	return slices.ContainsFunc(binding.FromRecord(h).Copies, func(home binding.Copy) bool {
+		return home.Role == binding.Home && slices.ContainsFunc(c.Nodes, func(n *Node) bool {
+			isSeenOnOwnDisk := n.Host.Storage != nil && n.Content(place) != ContentUnknown && IsOnOwnDisk(n.Host.Storage, place)
+			lacksData := n.HasNoCopy(h.ID) || home.Directory.Share != "" && isSeenOnOwnDisk
+			return n.Host.Looked == state.Present && n.isRecordedAs(home.Host) && !lacksData
+		})
+	})
 }

@@ -24,8 +24,13 @@ func Events(b Binding, o Observation) []Event {
 	d.followShare()
 	d.followRedeployment()
 	d.followScaling()
+	wasShare := d.b.IsShare()
 	d.checkDirectories()
 	d.followApproval()
+	if d.b.IsShare() && !wasShare { // a share has taken the place of a home's directory, so all tasks need it
+		d.followShare()
+		d.checkDirectories()
+	}
 	d.leaveShare()
 	d.findVisits()
 	d.forgetGoneCopies()
@@ -107,7 +112,7 @@ func (d *deriver) followRestores() {
 		}
 	}
 	if d.hasEmitted(Restored) && len(d.away(isRunning)) == 0 {
-		d.dismissConflicts()
+		d.emitFor(Dismissed, d.b.conflicts())
 	}
 }
 
@@ -150,7 +155,11 @@ func (d *deriver) followRestore(r Restore) {
 // followShare makes a home of each host that reaches the share or has a task, once the data are known to be on a
 // share. A local home only gives way to a share that has its files.
 func (d *deriver) followShare() {
-	reaching := lists.Filter(d.Nodes, func(n Node) bool { return n.isOnShare() && d.b.CopyOn(n.Host).Directory.IsZero() })
+	reaching := lists.Filter(d.Nodes, func(n Node) bool {
+		recorded := d.b.CopyOn(n.Host).Directory
+		isHiddenByShare := d.isBesideTasks(n) && recorded.Share == ""
+		return n.isOnShare() && (recorded.IsZero() || isHiddenByShare)
+	})
 	isIdentified := slices.ContainsFunc(d.b.homes(), func(c Copy) bool { return !c.Directory.IsZero() })
 	hasData := func(n Node) bool {
 		isUsed := n.IsAssigned || d.b.CopyOn(n.Host).Role.IsHome()
@@ -226,7 +235,10 @@ func (d *deriver) followApproval() {
 	for _, n := range chosen {
 		d.accept(n)
 	}
-	d.dismissConflicts()
+	if d.b.has(Unexplained) {
+		d.emit(Event{Kind: Mirrored})
+	}
+	d.emitFor(Dismissed, d.b.conflicts())
 }
 
 func (d *deriver) accept(n Node) {

@@ -11,7 +11,7 @@ import (
 //
 // Only Docker writes to a volume. Anything may write to a directory, and the swarm removes old containers, so an rsync
 // and a short failover can look the same. The first such change is a conflict, and its approval marks the directory as
-// mirrored. From then on only a container of the service counts as proof.
+// mirrored. From then on only a container of the service that is newer than the review counts as proof.
 func (d *deriver) findWrites() {
 	isFirstLook := !d.IsVolume && d.b.Writers == "" && slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.Directory != nil })
 	if isFirstLook {
@@ -28,7 +28,7 @@ func (d *deriver) findWrites() {
 		case isFirstLook && n.HasOwnFiles && !n.HasRun && isOlderThanRecord:
 			d.emit(Event{Kind: Mirrored})
 		case !isChanged:
-		case n.HasRun, n.IsSentBackFrom, d.IsVolume && !n.MayBeUsedByOthers:
+		case n.LastStartedAt.After(d.b.ReviewedAt), n.IsSentBackFrom, d.IsVolume && !n.MayBeUsedByOthers:
 			d.emit(Event{Kind: Written, Host: n.Host})
 		case !n.MayBeUsedByOthers && d.b.Writers != state.WrittenBySeveral:
 			d.emit(Event{Kind: Changed, Host: n.Host})
@@ -51,7 +51,7 @@ func (d *deriver) findVisits() {
 	for _, c := range d.b.copiesThat(Role.wasLastUsed) {
 		n := d.node(c.Host)
 		isBackOnOlderData := c.Role == Moved && slices.ContainsFunc(d.Nodes, isAssigned)
-		if !n.IsAssigned && !n.IsSentBackFrom && (hasGoneOn || isRedefined || isBackOnOlderData) {
+		if !n.IsAssigned && !n.IsSentBackFrom && (hasGoneOn || isRedefined || isBackOnOlderData || !n.IsMember) {
 			d.emit(Event{Kind: Abandoned, Host: c.Host})
 		}
 	}
@@ -89,11 +89,4 @@ func (d *deriver) followSendingBack() {
 	for _, n := range d.away(func(n Node) bool { return n.IsSentBackFrom }) { // the label counts only once
 		d.emit(Event{Kind: SentBack, Host: n.Host})
 	}
-}
-
-func (d *deriver) dismissConflicts() {
-	if d.b.has(Unexplained) {
-		d.emit(Event{Kind: Mirrored})
-	}
-	d.emitFor(Dismissed, d.b.conflicts())
 }

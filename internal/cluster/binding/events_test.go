@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/requeen/requeen/internal/state"
 )
@@ -31,7 +32,7 @@ func after(b Binding, o Observation) Binding {
 func TestNothingChangesWithoutEvidence(t *testing.T) {
 	for _, role := range []Role{Spare, Moved, Diverged, Unexplained, Retired} {
 		b := atHome().Apply(Event{Kind: Lost, Host: w1, Fault: state.DirectoryReplaced}).with(Copy{Host: w2, Role: role})
-		o := Observation{Nodes: []Node{{Host: w1, IsDeclared: true}, {Host: w2, IsDeclared: true}}}
+		o := Observation{Nodes: []Node{{Host: w1, IsDeclared: true}, {Host: w2, IsDeclared: true, IsMember: true}}}
 		if events := Events(b, o); len(events) > 0 {
 			t.Errorf("%s: hosts that were not observed cause %+v", role, events)
 		}
@@ -74,7 +75,9 @@ func TestARestoreOnAnUnobservedHostKeepsItsShare(t *testing.T) {
 func TestAnUpgradeRaisesNoAlarmForAMirror(t *testing.T) {
 	mirror := Node{Host: w2, IsDeclared: true, HasOwnFiles: true, ChangedAt: noon.Add(-time.Minute)}
 	visited := mirror
-	visited.HasRun = true
+	visited.HasRun, visited.LastStartedAt = true, noon.Add(-2*time.Minute)
+	reviewed := visited
+	reviewed.LastStartedAt = noon.Add(-2 * time.Hour)
 	for name, c := range map[string]struct {
 		writers state.DirectoryWriters
 		other   Node
@@ -84,12 +87,57 @@ func TestAnUpgradeRaisesNoAlarmForAMirror(t *testing.T) {
 		"but a container shows a failover":        {"", visited, Diverged},
 		"this release has seen no mirror":         {state.WrittenByService, mirror, Unexplained},
 		"a container counts also beside a mirror": {state.WrittenBySeveral, visited, Diverged},
+		"but not one from before the last review": {state.WrittenBySeveral, reviewed, None},
 	} {
 		b := atHome()
 		b.Writers = c.writers
 		o := Observation{Nodes: []Node{running(w1, oldDirectory), c.other}}
 		if got := after(after(b, o), o).CopyOn(w2).Role; got != c.want {
 			t.Errorf("%s: the other copy is %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestEveryTaskNeedsAShareThatHasReplacedItsHome(t *testing.T) {
+	mounted := running(w1, state.DirectoryIdentity{Share: "nfs nas:/x"})
+	mounted.IsAssigned, mounted.IsRunning, mounted.HasFiles = false, false, state.Present
+	bare := running(w2, newDirectory)
+	bare.HasFiles = state.Absent
+	o := Observation{Nodes: []Node{mounted, bare}}
+	want := Verdict{Faulty: []state.HomeDirectory{{Node: "w2", Fault: state.DirectoryNotMounted}}}
+	if diff := cmp.Diff(want, after(atHome(), o).Verdict(o), cmpopts.EquateEmpty()); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestADirectoryThatAShareHasHiddenIsNoHome(t *testing.T) {
+	share := state.DirectoryIdentity{Share: "nfs nas:/x"}
+	idle := running(w1, share)
+	idle.IsAssigned, idle.IsRunning = false, false
+	b := atHome().with(Copy{Host: w2, Role: Home, Directory: share})
+	b = after(b, Observation{Nodes: []Node{idle, running(w2, share)}})
+	b = after(b, Observation{Nodes: []Node{running(w1, oldDirectory)}})
+	if c := b.CopyOn(w1); c.Fault != state.DirectoryNotMounted {
+		t.Errorf("after a boot without the mount, the copy is %+v", c)
+	}
+}
+
+func TestLeavingTheSwarmEndsNoConflict(t *testing.T) {
+	b := atHome().with(Copy{Host: w2, Role: Visited})
+	o := Observation{Nodes: []Node{running(w1, oldDirectory), {Host: w2, IsDeclared: true, HasOwnFiles: true}}}
+	if role := after(b, o).CopyOn(w2).Role; role != Diverged {
+		t.Errorf("the copy is %q", role)
+	}
+}
+
+func TestOnlyAnApprovalMarksADirectoryAsMirrored(t *testing.T) {
+	nodes := []Node{running(w1, oldDirectory), {Host: w2, IsDeclared: true, HasOwnFiles: true}}
+	for want, o := range map[state.DirectoryWriters]Observation{
+		state.WrittenBySeveral: {Nodes: nodes, IsApproved: true},
+		state.WrittenByService: {Nodes: nodes, Restores: []Restore{{ID: "1", Host: w1, Directory: oldDirectory}}},
+	} {
+		if b := after(atHome().with(Copy{Host: w2, Role: Unexplained}), o); b.Writers != want || b.CopyOn(w2).Role != Retired {
+			t.Errorf("want the writers %q: %+v", want, b)
 		}
 	}
 }

@@ -56,8 +56,8 @@ type Node struct {
 	IsAssigned, IsRunning bool
 	// HasRunningContainer is also true while a task is being stopped.
 	HasRunningContainer bool
-	// IsAllowed reports that the host fulfils the service's constraints.
-	IsAllowed bool
+	// IsMember reports that the swarm lists the host, and IsAllowed that it fulfils the service's constraints.
+	IsMember, IsAllowed bool
 	// IsSentBackFrom reports that state.SentBackLabel names the host.
 	IsSentBackFrom bool
 
@@ -75,9 +75,12 @@ type Node struct {
 
 	// HasRun reports that a container, which may have stopped, shows that the service has run there with the data.
 	HasRun bool
+	// LastStartedAt is when the newest such container was created. It is the present time if that is not known.
+	LastStartedAt time.Time
 	// IsUsedByOthers reports that the copy is another service's home, or that another container runs on it.
 	IsUsedByOthers bool
-	// MayBeUsedByOthers reports that another service or a stopped container mounts the same name.
+	// MayBeUsedByOthers reports that another service, or a stopped container of anything else, mounts the same name, or
+	// that something uses a directory inside or around the copy. Both are only set if the copy has changed.
 	MayBeUsedByOthers bool
 
 	// Comparison is empty unless the host has a task or a home, and not the recorded directory.
@@ -113,7 +116,7 @@ type Restore struct {
 	IsOfHome bool
 	// Replaces are the names of the nodes whose copy it has brought, or whose successor the host is.
 	Replaces []string
-	// IsUnfinished reports that the same restore or an earlier one may still reach other hosts.
+	// IsUnfinished reports that the same restore or an earlier one is still to bring the data to another host.
 	IsUnfinished bool
 	// IsBeforeRecovery reports that the swarm was recovered after it.
 	IsBeforeRecovery bool

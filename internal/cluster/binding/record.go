@@ -86,10 +86,14 @@ func storedCopy(h state.DataHome, host state.HomeHost) Copy {
 	return Copy{Host: host, Role: role}
 }
 
-// agreesWithFlags reports whether the stored roles still hold. An older release keeps them when it changes the flags.
+// agreesWithFlags reports whether the stored roles of the other copies still hold. An older release keeps the roles
+// when it changes the flags, and puts the copy that was last used first.
 func (b Binding) agreesWithFlags(h state.DataHome) bool {
-	isOpen := h.IsUndecided || h.HasUnseenWrites
-	return isOpen == (len(b.conflicts()) > 0) && h.HasUnseenWrites == b.has(Diverged, Unexplained)
+	if !h.IsUndecided && !h.HasUnseenWrites {
+		return len(b.conflicts()) == 0
+	}
+	isFirstInConflict := len(b.Copies) > 0 && b.Copies[0].Role.IsConflict()
+	return isFirstInConflict && h.HasUnseenWrites == b.has(Diverged, Unexplained) && h.IsMovedByHand == b.has(Moved)
 }
 
 // copiesByFlags returns the other copies as an older release has left them. That lists the one last used first.

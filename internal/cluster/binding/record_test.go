@@ -21,7 +21,7 @@ func rolesOf(b Binding) map[string]Role {
 // The records are as releases up to 682e5215 have them in an observation.
 func TestRecordsOfOlderReleases(t *testing.T) {
 	const onW1, others = `"hosts":[{"name":"w1","node_id":"1"}]`, `,"others":[{"name":"w2","node_id":"2"},{"name":"w3","node_id":"3"}]`
-	const storedRoles = `,"roles":[{"node":"w3","role":"visited"}]`
+	const storedRoles = `,"roles":[{"node":"w2","role":"visited"},{"node":"w3","role":"visited"}]`
 	for name, c := range map[string]struct {
 		record string
 		want   map[string]Role
@@ -37,12 +37,16 @@ func TestRecordsOfOlderReleases(t *testing.T) {
 		"a share": {`"hosts":null,"directories":[{"node":"w1","identity":{"share":"nfs nas:/x"}},{"node":"w2","fault":"not_mounted"}]`,
 			map[string]Role{"w1": Home, "w2": Missing}},
 
-		"its schedule has left the roles alone": {onW1 + others + storedRoles + `,"is_undecided":true`, map[string]Role{"w1": Home, "w2": Retired, "w3": Visited}},
-		"its schedule has ended the alarm":      {onW1 + others + storedRoles, map[string]Role{"w1": Home, "w2": Retired, "w3": Retired}},
+		"its schedule has left the roles alone": {onW1 + others + storedRoles + `,"is_undecided":true`, map[string]Role{"w1": Home, "w2": Visited, "w3": Visited}},
+		"its schedule has seen another visit": {onW1 + others + `,"roles":[{"node":"w3","role":"visited"}],"is_undecided":true`,
+			map[string]Role{"w1": Home, "w2": Visited, "w3": Retired}},
+		"its schedule has seen a copy made by hand": {onW1 + others + storedRoles + `,"is_undecided":true,"is_moved_by_hand":true`,
+			map[string]Role{"w1": Home, "w2": Moved, "w3": Retired}},
+		"its schedule has ended the alarm": {onW1 + others + storedRoles, map[string]Role{"w1": Home, "w2": Retired, "w3": Retired}},
 		"its schedule has found unseen writes": {onW1 + others + storedRoles + `,"is_undecided":true,"has_unseen_writes":true`,
 			map[string]Role{"w1": Home, "w2": Diverged, "w3": Diverged}},
 		"a release that knows of no unseen writes has ended the alarm": {
-			onW1 + others + `,"roles":[{"node":"w3","role":"diverged"}],"has_unseen_writes":true`, map[string]Role{"w1": Home, "w2": Retired, "w3": Diverged}},
+			onW1 + others + `,"roles":[{"node":"w2","role":"diverged"}],"has_unseen_writes":true`, map[string]Role{"w1": Home, "w2": Diverged, "w3": Retired}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var record state.DataHome

@@ -72,7 +72,7 @@ func (s *Session) addEarlierTasks(st *state.State) {
 	for _, h := range st.Hosts {
 		seen, now := s.seenTasks[h.Name], lists.Map(h.Containers, asLocalContainer)
 		if h.Storage != nil {
-			h.Storage.EarlierTasks, now = slices.Clone(seen), append(now, h.Storage.Containers...)
+			h.Storage.EarlierTasks, now = slices.Clone(seen), slices.Concat(h.Storage.Containers, now) // those have their times
 		}
 		for _, c := range now {
 			isSame := func(o state.LocalContainer) bool { return o.Name == c.Name }

@@ -28,32 +28,23 @@ func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
 	return w.cluster.Homes().Record()
 }
 
-// DataAtHome returns the IDs of the data that a home is seen to have when a recovery begins. w may be nil.
-func (w *World) DataAtHome(p *document.Plan) (ids []string) {
+// DataAtHome returns the IDs of the data that a home may still have when a recovery begins. w may be nil.
+func (w *World) DataAtHome(p *document.Plan) []string {
 	if w == nil {
 		return nil
 	}
-	add := func(id string, home *cluster.Node) {
-		if home != nil && home.Content(cluster.PlaceNamed(id)) == cluster.ContentData && !home.HasNoCopy(id) {
-			ids = append(ids, id)
-		}
-	}
-	recorded := w.recordedHomes(p)
-	for _, h := range recorded {
-		for _, host := range h.Hosts {
-			add(h.ID, w.cluster.NodeAt(host))
-		}
-	}
+	homes := w.recordedHomes(p)
+	recorded := lists.Map(homes, func(h state.DataHome) string { return h.ID })
 	for _, s := range w.services {
 		for _, d := range lists.Map(s.tasks, s.dataOf) {
 			for _, id := range lists.Map(d.places, place.id) {
-				if !d.home.isLost && !slices.ContainsFunc(recorded, func(h state.DataHome) bool { return h.ID == id }) {
-					add(id, d.home.Declared)
+				if !d.home.isLost && !slices.Contains(recorded, id) {
+					homes = append(homes, state.DataHome{ID: id, Hosts: []state.HomeHost{{Name: d.home.Name, NodeID: d.home.ID}}})
 				}
 			}
 		}
 	}
-	return ids
+	return lists.Map(lists.Filter(homes, w.cluster.MayHaveHome), func(h state.DataHome) string { return h.ID })
 }
 
 func (w *World) recoveredRecord(p *document.Plan) ([]state.DataHome, state.RecordInfo) {

@@ -41,7 +41,7 @@ func (j *judge) otherCopyCause(a *state.Application, h cluster.Home) string {
 	}
 	switch {
 	case !a.Ran():
-	case len(h.Away) == 1 && j.Cluster.IsCopiedByHand(h.ID, j.Cluster.NodeAt(h.Hosts[0]), j.Cluster.NodeAt(h.Away[0])):
+	case len(h.Away) == 1 && len(h.Hosts) > 0 && j.Cluster.IsCopiedByHand(h.ID, j.Cluster.NodeAt(h.Hosts[0]), j.Cluster.NodeAt(h.Away[0])):
 		return fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
 	case len(h.Away) > 0:
 		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
