@@ -162,8 +162,8 @@ func (r *Result) hasReturned() bool {
 	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.", r.Strays[0].Name, words.Some(r.Data), others)
 	if lists.Count(homes, cluster.Home.MayBeMirrored) == len(homes) {
 		r.Text = cluster.MirrorText(words.Some(r.Data), others) + "."
-		r.offer("If another program, such as rsync, keeps that copy, approve it once: only a container of " + s.Name +
-			" then counts as proof. Otherwise take what you need from the copy on " + others + " first.")
+		r.offer("If another program, such as rsync, puts them there, run the approval below once. Later copies then raise no " +
+			"alarm. Otherwise take what you need from " + others + " first.")
 		return true
 	}
 	if slices.ContainsFunc(homes, cluster.Home.NeedsApproval) {
@@ -177,22 +177,20 @@ func (r *Result) hasReturned() bool {
 	return true
 }
 
-// copies returns a sentence on the copies of a service that is away, as far as they were measured. Plans don't have it, since
-// it changes with each write.
+// copies returns sentences on the copies of a service that is away, as far as they were measured. Plans don't have them,
+// since they change with each write.
 func (r *Result) copies() string {
 	var each []string
-	for _, n := range slices.Concat(r.Homes, r.Strays) {
-		var sum state.LocalCopy
-		isMeasured := true
-		for _, id := range r.Data {
-			c := cmp.Or(n.storage().Copy(id), &state.LocalCopy{})
-			isMeasured = isMeasured && (c.IsEmpty || !c.ChangedAt.IsZero())
-			if sum.Bytes += c.Bytes; c.ChangedAt.After(sum.ChangedAt) {
-				sum.ChangedAt = c.ChangedAt
-			}
+	for _, id := range r.Data {
+		subject := "The copy"
+		if len(r.Data) > 1 { // one of them may be empty
+			subject += " of " + id
 		}
-		if sum.IsEmpty = sum.ChangedAt.IsZero(); isMeasured && !n.isLost {
-			each = append(each, "The copy on "+n.Name+" "+sum.Words()+".")
+		for _, n := range slices.Concat(r.Homes, r.Strays) {
+			c := cmp.Or(n.storage().Copy(id), &state.LocalCopy{})
+			if isMeasured := c.IsEmpty || !c.ChangedAt.IsZero(); isMeasured && !n.isLost {
+				each = append(each, subject+" on "+n.Name+" "+c.Words()+".")
+			}
 		}
 	}
 	return strings.Join(each, " ")
@@ -208,6 +206,9 @@ func (r *Result) choices() (ways []string) {
 	})
 	hasOneHome := len(lists.Set(lists.Map(s.homeVolumes(), func(v state.NodeVolume) string { return v.Node }))) == 1 || len(s.tasks) == 1 && len(r.Homes) == 1
 	isAtHomeToo := slices.ContainsFunc(s.nodesBefore(), func(n *Node) bool { return n == home })
+	wouldLeaveOtherData := len(s.tasks) == 1 && slices.ContainsFunc(s.homes(), func(h cluster.Home) bool {
+		return len(h.Away) == 0 && len(h.StartOn) == 1 && h.StartOn[0].NodeID == r.Strays[0].ID
+	})
 	switch {
 	case slices.ContainsFunc(r.Homes, (*Node).IsLost) || len(r.Homes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
 		if mayBootLate := home.isLost && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh(); mayBootLate {
@@ -217,6 +218,8 @@ func (r *Result) choices() (ways []string) {
 			ways = append(ways, fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Copies, ","))))
 		}
 		return ways
+	case wouldLeaveOtherData && canBeBrought:
+		return []string{r.wayToBring()}
 	case isAtHomeToo && hasOneHome && !slices.ContainsFunc(s.Mounts, func(m state.DataMount) bool { return state.IsTemplate(m.Source) }):
 		return []string{health.WayToOneReplica(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
 	case !hasOneHome:
