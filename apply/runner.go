@@ -103,6 +103,9 @@ func (r *runner) lock(ctx context.Context) error {
 		return r.onFailure.afterLocking(ctx, repository, err)
 	}
 	r.services.RestartLeftByDeadRun(ctx)
+	if changes := r.outdatedUpkeep(); len(changes) > 0 { // only now is it known which repositories can be locked
+		return &StaleError{Changes: changes, Begun: true}
+	}
 	return nil
 }
 

@@ -54,8 +54,8 @@ func (r *runner) changes() []plan.Change {
 		return []plan.Change{runerr.Change(plan.SwarmGone, "", "No manager answers for the swarm any more")}
 	}
 	return slices.Concat(r.configurationChanges(), r.recoveries.GoneRecovery(), r.recoveries.RecoveredSince(),
-		r.recoveries.LetGoElsewhere(), r.restores.MissingBackup(), r.mountedShares(), r.outdatedUpkeep(),
-		r.clusterChanges())
+		r.recoveries.LetGoElsewhere(), r.restores.FinishedElsewhere(), r.restores.MissingBackup(), r.mountedShares(),
+		r.outdatedUpkeep(), r.clusterChanges())
 }
 
 // configurationChanges reports an edit of the configuration, unless the run is in the middle of a restore. Those steps
@@ -84,8 +84,8 @@ func (r *runner) outdatedUpkeep() (changes []plan.Change) {
 		return []plan.Change{runerr.Change(plan.Expired, "", "The run is over an hour old, so the backups that are due come first")}
 	}
 	for _, s := range lists.Filter(r.Plan.Steps, r.Progress.Remains) {
-		if repository := r.Seen.Repository(s.Repository); repository == nil || repository.Looked != state.Present {
-			changes = append(changes, runerr.Change(plan.RepositoryGone, "", "Repository %q can't be read any more", s.Repository))
+		if repository := r.Seen.Repository(s.Repository); repository == nil || repository.Looked != state.Present || r.Locks.Missed[s.Repository] != nil {
+			changes = append(changes, runerr.Change(plan.RepositoryGone, "", "Repository %q can't be used any more", s.Repository))
 		}
 	}
 	return changes

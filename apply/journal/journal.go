@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -207,4 +208,11 @@ func directory(root, cluster, digest string) string {
 func Exists(root, cluster, digest string) bool {
 	_, err := os.Stat(filepath.Join(directory(root, cluster, digest), journalName))
 	return err == nil
+}
+
+// HasFinished reports whether a run of a plan has come to its end on this machine. A run that was closed has not.
+func HasFinished(root, cluster, digest string) bool {
+	data, _ := os.ReadFile(filepath.Join(directory(root, cluster, digest), journalName)) // without one there is no record
+	records, _, _ := parseRecords(data)
+	return slices.ContainsFunc(records, func(r Record) bool { return r.Type == Finished })
 }

@@ -345,6 +345,19 @@ func (r *Room) RestoresHalf() bool {
 	return replaces && left && s.RestoresData() && r.Seen.Swarm != nil
 }
 
+// FinishedElsewhere reports that another run has finished the restore, before this one had replaced anything.
+func (r *Room) FinishedElsewhere() []plan.Change {
+	s := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && !r.Journal.Intended(s.ID) })
+	if _, hasReplaced := r.Progress.Replacing(); hasReplaced || s.ID == 0 || !r.Result.Resumed || r.Seen.Swarm == nil {
+		return nil
+	}
+	h := r.Host(s.Node)
+	if was := h.Restore(s.DataRestore.ID, Source(s)); was == nil || was.Phase != state.RestoreDone || !r.task(s).endedMeanwhile() {
+		return nil
+	}
+	return []plan.Change{runerr.Change(plan.ServicesBack, s.Node, "Another run has finished the restore %s", s.DataRestore.ID)}
+}
+
 // MissingBackup reports that an interrupted run can't restore its next source: the repository no longer has the backup,
 // and the host has not unpacked it yet.
 func (r *Room) MissingBackup() []plan.Change {

@@ -53,7 +53,7 @@ func (s *Session) admitSaved(ctx context.Context, p *plan.Plan, digest string) (
 		return false, (&confirmation{session: s, saved: p, digest: digest}).compare(ctx, seen, false)
 	}
 	applied := seen.Swarm.Record.Applied
-	isApplied = applied.Plan == digest && applied.IsFinished && !journal.Exists(s.journal, p.Cluster, digest)
+	isApplied = applied.Plan == digest && applied.IsFinished && !journal.HasFinished(s.journal, p.Cluster, digest)
 	return isApplied, checkNotSuperseded(p, seen, false)
 }
 

@@ -35,7 +35,9 @@ func (s *Session) closeOutdated(ctx context.Context, opts ApplyOptions, run Inte
 func (c InterruptedRun) remainingRequest() Request {
 	left := lists.Filter(c.Plan.Steps, func(s plan.Step) bool { return !slices.Contains(c.Done, s.ID) })
 	restores := func(s plan.Step) bool { return s.OfRecovery() || s.RestoresData() || s.BringsObjects() }
-	isRecorded := func(s plan.Step) bool { return s.OfRecovery() || s.Kind == plan.Quiesce && s.RestoresData() }
+	isRecorded := func(s plan.Step) bool {
+		return s.OfRecovery() || s.Kind == plan.Quiesce && s.RestoresData() && slices.Contains(c.Intended, s.ID)
+	}
 	w := requestOf(c.Plan)
 	w.Backup = w.Backup && slices.ContainsFunc(left, func(s plan.Step) bool { return s.Kind == plan.Verify })
 	switch {
@@ -62,7 +64,13 @@ func (s *Session) repeatClosedRequest(ctx context.Context, opts ApplyOptions, t 
 	if opts.Restore != "" {
 		defer s.readFor(s.closed.Plan)()
 	}
-	return s.planAndRun(ctx, opts, t)
+	if err := s.planAndRun(ctx, opts, t); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(s.applying.OpenGoals(), func(u plan.Unmet) bool { return u.Fails }) {
+		return notReached(s.applying) // the command's own plan would hide that
+	}
+	return nil
 }
 
 // takeApproval reports whether the approval of a closed run covers a new plan. It serves for one plan only.
@@ -72,7 +80,12 @@ func (s *Session) takeApproval(opts *ApplyOptions, p *plan.Plan) bool {
 	if run == nil || opts.Digest != "" && opts.Digest != run.Digest {
 		return false
 	}
-	if len(review.CompareRemainder(run.Plan, run.Done, p)) > 0 {
+	differences := review.CompareRemainder(run.Plan, run.Done, p)
+	if p.ConfigSHA256 != run.Plan.ConfigSHA256 { // a plan does not show every edit, such as that of a command
+		differences = append(differences, "The configuration was changed.")
+	}
+	if len(differences) > 0 {
+		s.Sayf("The approval of the interrupted run does not cover the new plan. %s\n", strings.Join(differences, " "))
 		return false
 	}
 	opts.Digest = ""

@@ -63,6 +63,8 @@ func DroppedSteps(saved, current *document.Plan) (ids []int) {
 	return ids
 }
 
+const recoveryText = "recover the swarm"
+
 func changesOf(p *document.Plan) (changes []Change) {
 	for _, s := range p.Steps {
 		if !isRoutine(s) {
@@ -73,7 +75,7 @@ func changesOf(p *document.Plan) (changes []Change) {
 		changes = append(changes, newChange("set "+c.Setting+" of backup "+c.Backup, c.New, true))
 	}
 	if p.Recovery != nil {
-		changes = append(changes, newChange("recover the swarm", []string{string(p.Recovery.Rung), p.Recovery.Backup}, false))
+		changes = append(changes, newChange(recoveryText, []string{string(p.Recovery.Rung), p.Recovery.Backup}, false))
 	}
 	if p.Move != nil {
 		text := "move from " + words.List(p.Move.From) + " to " + words.List(p.Move.To)

@@ -19,6 +19,13 @@ func CompareRemainder(interrupted *document.Plan, done []int, current *document.
 			reviewed.Changes = without(reviewed.Changes, []Change{change})
 		}
 	}
+	hasCluster := slices.ContainsFunc(interrupted.Steps, func(s document.Step) bool {
+		return s.Kind == document.Init && slices.Contains(done, s.ID)
+	})
+	if hasCluster && !current.Recovery.MakesCluster() { // the remaining steps stand for the rest of the recovery
+		isOther := func(c Change) bool { return c.Text != recoveryText }
+		reviewed.Changes, now.Changes = lists.Filter(reviewed.Changes, isOther), lists.Filter(now.Changes, isOther)
+	}
 	differences := Compare(reviewed, now)
 	for _, backup := range without(now.Deletions, reviewed.Deletions) {
 		differences = append(differences, "The plan now deletes the backup "+backup+".")

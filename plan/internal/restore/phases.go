@@ -130,6 +130,19 @@ func (p *Planner) ContinueRestores() {
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
 			Reason: "A restore of their data was interrupted. It continues once the nodes are back."})
 	}
+	if p.Plan.Recovery == nil && slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) {
+		p.postponeApplicationBackups()
+	}
+}
+
+// postponeApplicationBackups lets the due backups of applications follow the steps. Before the data are back, they
+// would not find what they are to hold.
+func (p *Planner) postponeApplicationBackups() {
+	for _, n := range p.Wanted() {
+		if isOpen := n.Due && !n.Met && !n.Unmet; isOpen && n.Block.Applications != nil {
+			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
+		}
+	}
 }
 
 // FinishRecovery plans the end of an interrupted recovery, once its nodes are back: services name the
@@ -164,10 +177,4 @@ func (p *Planner) FinishRecovery() {
 	p.Data.Await(r)
 	s := &p.Plan.Steps[len(p.Plan.Steps)-1]
 	s.Reason = "Recovery " + r.ID + " has not ended with a backup. " + s.Reason
-	for _, n := range p.Needs { // what is found before the data are back is not what a backup is to hold
-		isOpen := n.Due && !n.Met && !n.Unmet
-		if continues && isOpen && n.Block.Applications != nil {
-			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
-		}
-	}
 }

@@ -61,11 +61,7 @@ func (p *Refill) PlanRefill() {
 	if f.unmet = p.chooseRefill(p.withBestCopies(newest), to); f.unmet != nil || !f.before.Brings() && !f.after.Brings() {
 		return
 	}
-	for _, n := range p.Wanted() {
-		if isToCome := n.Due && !n.Met && !n.Unmet; isToCome && n.Block.Applications != nil {
-			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
-		}
-	}
+	p.planner.postponeApplicationBackups()
 }
 
 // refillHosts returns the empty hosts that can join.
