@@ -170,7 +170,7 @@ func databaseNames(b state.Backup, list []heldDatabase) (names []string) {
 // findDatabase returns the one database that a name means. latest is the newest backup that holds it.
 func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (heldDatabase, error) {
 	holder := func(name string) (*repository.Repository, state.Backup, error) {
-		return o.FindSource(ctx, id, func(b *state.Backup) string {
+		return o.FindSource(ctx, id, name, func(b *state.Backup) string {
 			if found := databasesNamed(*b, name); len(found) > 0 {
 				return found[0].source.ID()
 			}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -52,10 +53,17 @@ func (o Catalog) FindWhole(ctx context.Context, id string, wants ...lineage.Want
 	return o.BestCopy(copies, err, IsWhole)
 }
 
-// FindSource finds a backup to read one source from, which may be partial. For held, see byGrade.
-func (o Catalog) FindSource(ctx context.Context, id string, held func(*state.Backup) string) (*repository.Repository, state.Backup, error) {
+// FindSource finds a backup to read one source from, which may be partial. For held, see byGrade. A copy that its
+// service has left behind comes last, unless the name has its node.
+func (o Catalog) FindSource(ctx context.Context, id, name string, held func(*state.Backup) string) (*repository.Repository, state.Backup, error) {
 	o.readsOneSource = true
-	return o.FindWhole(ctx, id, byGrade(held)...)
+	current := func(b *state.Backup) string {
+		if d := b.Source(held(b)); d != nil && (!d.IsLeftBehind || strings.Contains(name, "@")) {
+			return d.ID()
+		}
+		return ""
+	}
+	return o.FindWhole(ctx, id, append(byGrade(current), byGrade(held)...)...)
 }
 
 func (o Catalog) BestCopy(copies []lineage.Candidate, err error, isGood func(state.Backup) bool) (*repository.Repository, state.Backup, error) {

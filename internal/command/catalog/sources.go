@@ -18,7 +18,7 @@ import (
 func (o Catalog) FindHolder(ctx context.Context, id, source string) (*repository.Repository, state.Backup, error) {
 	var none error // of the newest backup that holds any data
 	known := false
-	repo, b, err := o.FindSource(ctx, id, func(b *state.Backup) string {
+	repo, b, err := o.FindSource(ctx, id, source, func(b *state.Backup) string {
 		if found := SourcesNamed(b, source); len(found) > 1 { // an older backup that has one of them is not what is meant
 			return found[0].ID()
 		}
