@@ -350,6 +350,8 @@ func (w *World) recover(steps []document.Step, ties []document.Tie) {
 			if len(t.on) == 0 && !t.isGivenUp || !t.isLoose && t.needsNewContainer(steps) {
 				s.end(t, t.limit.IsReached(), false)
 				s.forceIfSlow(t, t.was)
+			} else if !t.isLoose && len(t.on) > 0 && s.getsLocalTag(steps) {
+				s.replace(t)
 			}
 		}
 		if s.Mode == state.ModeGlobal {
@@ -358,6 +360,13 @@ func (w *World) recover(steps []document.Step, ties []document.Tie) {
 	}
 	w.offerVacancies()
 	w.forceGivenUp()
+}
+
+// getsLocalTag reports whether a step gives the service a loaded image under another name, which replaces its tasks.
+func (s *service) getsLocalTag(steps []document.Step) bool {
+	return slices.ContainsFunc(steps, func(step document.Step) bool {
+		return step.Adapt != nil && slices.Contains(step.Adapt.Images, s.Image)
+	})
 }
 
 // needsNewContainer reports whether the container of a task does not outlast the steps of a recovery.
