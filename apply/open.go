@@ -165,7 +165,9 @@ func (r *runner) observeFirst(ctx context.Context) error {
 // another be elected only now.
 func (r *runner) awaitLeader(ctx context.Context) error {
 	areAllEmpty := !slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool { return !h.Fresh() })
-	if !r.Result.Resumed || !r.Progress.Shapes() && !r.SwarmLost() || r.Seen.Swarm != nil || areAllEmpty {
+	next, isLeft := r.Progress.Next()
+	needsLeader := r.Progress.Shapes() || r.SwarmLost() || isLeft && r.Progress.ByStep[next.ID].OnData
+	if !r.Result.Resumed || !needsLeader || r.Seen.Swarm != nil || areAllEmpty {
 		return nil
 	}
 	r.Emit(Event{Type: Note, Text: "no manager answers for the swarm now; another may be about to lead it, so an election is waited for"})

@@ -84,7 +84,10 @@ func (c *Cluster) WhyCopyStays(m *state.Move, old state.MovedCopy) string {
 // isUsedOn reports whether a place of a node has files of something else: of a container that runs or is outside the swarm,
 // of a service that is at home there, or of a declared source.
 func (c *Cluster) isUsedOn(n *Node, place *Source) bool {
-	overlaps := func(volume, path string) bool { return place.overlaps(volume) || place.overlaps(path) }
+	overlaps := func(volume, path string) bool {
+		isAround := path != "" && place.liesIn(path) && applications.IsData(path, "")
+		return place.Volume != "" && place.Volume == volume || place.encloses(path) || isAround
+	}
 	isMounted := slices.ContainsFunc(n.Host.Storage.Containers, func(o state.LocalContainer) bool {
 		return (o.Running || o.IsStandalone()) && slices.ContainsFunc(o.Mounts, func(m state.DataMount) bool { return overlaps(m.Source, m.Directory()) })
 	})

@@ -3,10 +3,8 @@ package cluster
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/binding"
 	"github.com/requeen/requeen/internal/cluster/lineage"
@@ -55,7 +53,8 @@ func (f *homeFinder) observe(d serviceData) (binding.Binding, binding.Observatio
 		if h.node != nil && (isRestored || !isRecorded && (n.IsAssigned || slices.Contains(homes, n.Host))) {
 			n.Comparison = f.compare(d, h.node, isRestored)
 		}
-		if isHome := slices.Contains(homes, n.Host); !isHome && !n.IsAssigned && n.ChangedAt.After(b.ReviewedAt) {
+		isOfInterest := n.ChangedAt.After(b.ReviewedAt) || n.HasOwnFiles && b.Writers == "" && !o.IsVolume
+		if isOfInterest && !n.IsAssigned && !slices.Contains(homes, n.Host) {
 			n.IsUsedByOthers, n.MayBeUsedByOthers = f.otherUsers(d, h.node)
 		}
 		if n.IsAssigned && len(homes) > 0 && !slices.Contains(homes, n.Host) {
@@ -144,10 +143,10 @@ func (f *homeFinder) otherUsers(d serviceData, n *Node) (isUsed, mayBeUsed bool)
 	place := PlaceNamed(d.id)
 	for _, o := range n.Host.Storage.Containers {
 		isUsed = isUsed || o.Service != d.service.Name && o.Running && writesTo(o, place.isNamedBy)
-		mayBeUsed = mayBeUsed || o.Service != d.service.Name && writesTo(o, place.overlaps)
+		mayBeUsed = mayBeUsed || o.Service != d.service.Name && writesTo(o, place.encloses)
 	}
 	for _, h := range f.recorded {
-		if other := PlaceNamed(h.ID); place.overlaps(cmp.Or(other.Volume, other.Path)) && f.isAmong(n, slices.Concat(h.Hosts, h.Spares)) {
+		if other := PlaceNamed(h.ID); place.encloses(cmp.Or(other.Volume, other.Path)) && f.isAmong(n, slices.Concat(h.Hosts, h.Spares)) {
 			isUsed, mayBeUsed = isUsed || h.ID == d.id, true
 		}
 	}
@@ -163,10 +162,7 @@ func writesTo(o state.LocalContainer, matches func(subject string) bool) bool {
 // isNamedBy reports whether the place is the volume or the path.
 func (s *Source) isNamedBy(subject string) bool { return subject == cmp.Or(s.Volume, s.Path) }
 
-// overlaps reports whether the place is a volume, or lies inside or around a path with data.
-func (s *Source) overlaps(subject string) bool {
-	if s.Path == "" || !strings.HasPrefix(subject, "/") {
-		return subject != "" && subject == s.Volume
-	}
-	return state.Within(subject, s.Path) || state.Within(s.Path, subject) && applications.IsData(subject, "")
+// encloses reports whether the place is a volume or a path, or lies around that path.
+func (s *Source) encloses(subject string) bool {
+	return s.isNamedBy(subject) || s.Path != "" && subject != "" && state.Within(subject, s.Path)
 }

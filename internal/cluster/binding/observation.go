@@ -80,7 +80,7 @@ type Node struct {
 	// IsUsedByOthers reports that the copy is another service's home, or that another container runs on it.
 	IsUsedByOthers bool
 	// MayBeUsedByOthers reports that another service, or a stopped container of anything else, mounts the same name, or
-	// that something uses a directory inside or around the copy. Both are only set if the copy has changed.
+	// that something uses a directory inside the copy. Both are only set for a copy that is new or has changed.
 	MayBeUsedByOthers bool
 
 	// Comparison is empty unless the host has a task or a home, and not the recorded directory.

@@ -72,15 +72,19 @@ func (s *Session) addEarlierTasks(st *state.State) {
 	for _, h := range st.Hosts {
 		seen, now := s.seenTasks[h.Name], lists.Map(h.Containers, asLocalContainer)
 		if h.Storage != nil {
-			h.Storage.EarlierTasks, now = slices.Clone(seen), slices.Concat(h.Storage.Containers, now) // those have their times
+			now = append(now, h.Storage.Containers...)
 		}
 		for _, c := range now {
-			isSame := func(o state.LocalContainer) bool { return o.Name == c.Name }
-			if c.Service != "" && !slices.ContainsFunc(seen, isSame) {
+			at := slices.IndexFunc(seen, func(o state.LocalContainer) bool { return o.Name == c.Name })
+			if at >= 0 && !c.CreatedAt.IsZero() { // only an inventory has that time
+				seen[at] = c
+			} else if at < 0 && c.Service != "" {
 				seen = append(seen, c)
 			}
 		}
-		s.seenTasks[h.Name] = seen
+		if s.seenTasks[h.Name] = seen; h.Storage != nil {
+			h.Storage.EarlierTasks = slices.Clone(seen)
+		}
 	}
 }
 

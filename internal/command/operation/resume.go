@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/asked"
@@ -149,14 +150,19 @@ func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c InterruptedRun)
 	if err := s.closeOutdated(ctx, opts, c, stale); err != nil {
 		return err
 	}
+	s.noteFinishedElsewhere(ctx, meant, c, since)
+	return nil
+}
+
+// noteFinishedElsewhere keeps the command from repeating a restore that another run has finished for the ended one.
+func (s *Session) noteFinishedElsewhere(ctx context.Context, meant asked.Wish, c InterruptedRun, now time.Time) {
 	if meant.Restore == "" {
-		return nil
+		return
 	}
-	if st, err := s.Observe(ctx); err == nil && meant.FinishedElsewhere(c.cut(), st, since) {
+	if st, err := s.Observe(ctx); err == nil && meant.FinishedElsewhere(c.cut(), st, now) {
 		s.Sayf("  This restore is already finished.\n")
 		s.restored = true
 	}
-	return nil
 }
 
 // stillGood tells whether a run is to be gone on with. One that destroys, and has not
@@ -191,6 +197,7 @@ func (s *Session) stillGood(ctx context.Context, opts ApplyOptions, c Interrupte
 	}
 	if len(changes) > 0 {
 		s.Sayf("The interrupted run does not continue: %s\n  %s\n  It has replaced nothing, so requeen gives it up.\n", c.Plan.Summary, why(changes))
+		s.noteFinishedElsewhere(ctx, opts.meant(), c, s.Now())
 		return false, s.GiveUpOrClose(ctx, opts, c)
 	}
 	missing := apply.Check(c.Plan, c.Digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve})

@@ -67,7 +67,7 @@ func (s *Session) repeatClosedRequest(ctx context.Context, opts ApplyOptions, t 
 	if err := s.planAndRun(ctx, opts, t); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(s.applying.OpenGoals(), func(u plan.Unmet) bool { return u.Fails }) {
+	if slices.ContainsFunc(s.applying.OpenGoals(), func(u plan.Unmet) bool { return u.Fails || opts.Restore != "" }) {
 		return notReached(s.applying) // the command's own plan would hide that
 	}
 	return nil
