@@ -92,11 +92,11 @@ func isAnnouncedOutcome(r *Run, b breach) bool {
 		return false
 	}
 	s := b.service
-	switch f := forecastOf(b.plan.Plan, s); {
-	case f.Outcome == document.WithoutData:
+	switch f := forecastOf(b.plan.Plan, s); f.Outcome {
+	case document.WithoutData:
 		hasNoChoice := !f.MayKeepData || s.replicas > 1
 		return r.event == "restore" && hasNoChoice && (!replacesData(b.plan.Plan, s) || hasHazard(b.plan.Plan, diag.ReadElsewhere, s))
-	case f.Outcome == document.Waits:
+	case document.Waits:
 		return true
 	default:
 		return f.Outcome.IsTrouble() && len(f.Before) == 0 && len(r.tasksOf(s)) == 0
