@@ -141,3 +141,23 @@ func TestOnlyAnApprovalMarksADirectoryAsMirrored(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAPersonsConstraintSendsAServiceHome(t *testing.T) {
+	seenAt := noon.Add(-time.Hour)
+	for name, c := range map[string]struct {
+		definedAt time.Time
+		isAllowed bool
+		want      Role
+	}{
+		"a new constraint excludes the node":       {seenAt, false, Retired},
+		"the swarm has brought the service back":   {seenAt, true, Visited},
+		"the constraint has come from an old spec": {noon, false, Diverged},
+	} {
+		b := atHome().Apply(Event{Kind: Used, Host: w2, At: seenAt})
+		other := Node{Host: w2, IsDeclared: true, IsMember: true, IsAllowed: c.isAllowed, HasOwnFiles: true}
+		o := Observation{Service: Service{DefinedAt: c.definedAt}, Nodes: []Node{running(w1, oldDirectory), other}}
+		if got := after(b, o).CopyOn(w2).Role; got != c.want {
+			t.Errorf("%s: the copy is %q, want %q", name, got, c.want)
+		}
+	}
+}

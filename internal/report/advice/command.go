@@ -77,7 +77,8 @@ func parseRequest(typed string) (r request, isComplete bool) {
 			return r, false
 		}
 	}
-	return r, r.backup != "" && r.backup != "ID" && r.onto != "NODE"
+	namesNoPart := slices.ContainsFunc(r.only, func(part string) bool { return strings.HasSuffix(part, ".NAME") })
+	return r, r.backup != "" && r.backup != "ID" && r.onto != "NODE" && !namesNoPart
 }
 
 func (r request) restoresSwarm() bool {

@@ -22,6 +22,7 @@ func TestFindCommands(t *testing.T) {
 			{`requeen apply -restore=B '-only=volume.a,directory./x y' -files='it'\''s'`,
 				request{backup: "B", only: []string{"volume.a", "directory./x y"}, files: []string{"it's"}}, false}},
 		"Name one: requeen plan -restore=ID -only=volume.a":       nil,
+		"There: requeen plan -restore=latest -only=volume.NAME":   nil,
 		"Go back: requeen apply -as-of=yesterday -restore=latest": nil,
 	} {
 		var got []found
