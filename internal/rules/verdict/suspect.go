@@ -264,7 +264,7 @@ func (h history) goneDatabase(last, d *state.BackupData, all []state.BackupData)
 }
 
 // leftBy returns the last copy of the database that a server has left for the one with the mark, or nil. A further
-// replica leaves none.
+// replica leaves none, and neither does a server that has run away from the home of its data.
 func (h history) leftBy(server state.Database, mark string, all []state.BackupData) (left *state.BackupData) {
 	for _, good := range h.good {
 		hasRun := false
@@ -272,6 +272,9 @@ func (h history) leftBy(server state.Database, mark string, all []state.BackupDa
 			marks := marksOf(d, server)
 			if slices.Contains(marks, mark) {
 				return nil
+			}
+			if d.IsLeftBehind {
+				continue
 			}
 			for _, m := range marks {
 				hasRun = true
