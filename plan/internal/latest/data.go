@@ -146,7 +146,8 @@ func holdsContainer(b *state.Backup, id string) bool {
 // The backup after a restore counts too, since older ones hold what that restore has undone.
 func (p *Finder) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
 	return p.selector.In(b.Epoch, b.ParentEpoch).WithPartial().Likeliest(func(o *state.Backup) bool {
-		isEarlier := o.Backup == b.Backup && o.TakenAt.Before(b.TakenAt)
+		isOfBlock := o.Backup == b.Backup || p.In.Config.Backup(o.Backup) == nil // which may have been its former name
+		isEarlier := isOfBlock && o.TakenAt.Before(b.TakenAt)
 		isRegularOrAfterRestore := o.Kind == state.KindRegular || o.AfterRestore != nil
 		return isEarlier && isRegularOrAfterRestore && has(o)
 	})
