@@ -40,7 +40,8 @@ func printedRestores(text string) (list []printedRestore) {
 			return !strings.HasPrefix(flag, "-approve=") && flag != "-auto-approve" && flag != "-out"
 		})
 		backup := flagValue(flags, "-restore=")
-		if hasPlaceholder := backup == "ID" || slices.Contains(flags, "-onto=NODE"); backup == "" || hasPlaceholder {
+		hasPlaceholder := backup == "ID" || slices.Contains(flags, "-onto=NODE") || slices.Contains(flags, "-only=volume.NAME")
+		if backup == "" || hasPlaceholder {
 			continue
 		}
 		before := strings.TrimSpace(text[:at[0]])
