@@ -131,10 +131,11 @@ func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
 	var stale *StaleError
 	var run *RunError
 	isFailure := errors.As(err, &run)
+	hasNothingToFinish := !f.Progress.AnyOpen() && !f.Progress.MayBeDown()
 	switch {
 	case !f.Journal.EverActed, isFailure && runerr.TraitsOf(run).Untouched:
 		return overNothingBegun
-	case errors.As(err, &stale) && (stale.Closed || !f.Progress.AnyOpen() && !f.Progress.MayBeDown()):
+	case errors.As(err, &stale) && (stale.Closed || hasNothingToFinish):
 		return overStale
 	case !isFailure:
 		return resumable

@@ -166,8 +166,10 @@ func (r *runner) observeFirst(ctx context.Context) error {
 func (r *runner) awaitLeader(ctx context.Context) error {
 	areAllEmpty := !slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool { return !h.Fresh() })
 	next, isLeft := r.Progress.Next()
-	needsLeader := r.Progress.Shapes() || r.SwarmLost() || isLeft && r.Progress.ByStep[next.ID].OnData
-	if !r.Result.Resumed || !needsLeader || r.Seen.Swarm != nil || areAllEmpty {
+	continuesWithData := isLeft && r.Progress.ByStep[next.ID].OnData
+	needsLeader := r.Progress.Shapes() || r.SwarmLost() || continuesWithData
+	mayElectLeader := r.Seen.Swarm == nil && !areAllEmpty
+	if !r.Result.Resumed || !needsLeader || !mayElectLeader {
 		return nil
 	}
 	r.Emit(Event{Type: Note, Text: "no manager answers for the swarm now; another may be about to lead it, so an election is waited for"})

@@ -348,7 +348,9 @@ func (r *Room) RestoresHalf() bool {
 // FinishedElsewhere reports that another run has finished the restore, before this one had replaced anything.
 func (r *Room) FinishedElsewhere() []plan.Change {
 	s := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && !r.Journal.Intended(s.ID) })
-	if _, hasReplaced := r.Progress.Replacing(); hasReplaced || s.ID == 0 || !r.Result.Resumed || r.Seen.Swarm == nil {
+	_, hasReplaced := r.Progress.Replacing()
+	wasInterruptedBeforeReplacing := r.Result.Resumed && !hasReplaced && s.ID != 0
+	if !wasInterruptedBeforeReplacing || r.Seen.Swarm == nil {
 		return nil
 	}
 	h := r.Host(s.Node)

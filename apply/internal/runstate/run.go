@@ -268,8 +268,9 @@ func (r *Run) bringsSwarmUp(s plan.Step) bool {
 	}
 	// The only manager may be starting or locked, and only the run can end what its backup has begun on that host.
 	hasOneManager := len(r.Plan.Fingerprint.Managers) == 1 && len(r.Progress.Backups) > 0
-	isOnOnlyManager := slices.Contains(r.Progress.Backups, q) && s.Margin.Managers <= 1 || q.OnData && hasOneManager
-	return isOnOnlyManager && r.Progress.Open(q)
+	copiesOnlyManager := slices.Contains(r.Progress.Backups, q) && s.Margin.Managers <= 1
+	readsDataUnderOneManager := q.OnData && hasOneManager
+	return (copiesOnlyManager || readsDataUnderOneManager) && r.Progress.Open(q)
 }
 
 // StaleOnly leaves out what somebody else has done already.

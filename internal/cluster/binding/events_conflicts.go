@@ -22,10 +22,11 @@ func (d *deriver) findWrites() {
 	for _, n := range d.away(d.isUnattended) {
 		role := d.b.CopyOn(n.Host).Role
 		isChanged := !d.b.ReviewedAt.IsZero() && n.ChangedAt.After(d.b.ReviewedAt)
-		isOlderThanRecord := isChanged && !isRecovered || !isChanged && role == None
+		isUnknownCopy, isMirrorsChange := !isChanged && role == None, isChanged && !isRecovered
+		isOfOtherProgram := n.HasOwnFiles && !n.HasRun && (isUnknownCopy || isMirrorsChange)
 		switch {
 		case role == Spare, role.wasLastUsed(), role == Diverged:
-		case isFirstLook && n.HasOwnFiles && !n.HasRun && isOlderThanRecord:
+		case isFirstLook && isOfOtherProgram:
 			d.emit(Event{Kind: Mirrored})
 		case !isChanged:
 		case n.LastStartedAt.After(d.b.ReviewedAt), n.IsSentBackFrom, d.IsVolume && !n.MayBeUsedByOthers:
@@ -51,7 +52,8 @@ func (d *deriver) findVisits() {
 	for _, c := range d.b.copiesThat(Role.wasLastUsed) {
 		n := d.node(c.Host)
 		isBackOnOlderData := c.Role == Moved && slices.ContainsFunc(d.Nodes, isAssigned)
-		if !n.IsAssigned && !n.IsSentBackFrom && (hasGoneOn || isRedefined || isBackOnOlderData || !n.IsMember) {
+		isNobodysChoice := hasGoneOn || isRedefined || isBackOnOlderData || !n.IsMember
+		if !n.IsAssigned && !n.IsSentBackFrom && isNobodysChoice {
 			d.emit(Event{Kind: Abandoned, Host: c.Host})
 		}
 	}
