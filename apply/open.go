@@ -33,12 +33,12 @@ func newRunner(p Ports, req Request) *runner {
 	r.onFailure = &failurePolicy{rooms: r.rooms, runStep: r.runStep}
 	r.services = &scaling.Services{Shared: shared, Data: p.Data, Applications: p.Applications, ImageHolders: p.ImageHolders, Homes: map[string]state.Home{}, SlotHomes: map[string][]state.Home{}}
 
-	r.backups = &backup.Room{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
-	r.restores = &restore.Room{Shared: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,
+	r.backups = &backup.Runner{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
+	r.restores = &restore.Runner{Shared: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,
 		Containers: p.Containers, Objects: p.Objects, StageFailed: r.onFailure.afterStaging}
-	r.recoveries = &recovery.Room{Shared: shared, Restores: r.restores, Recoverer: p.Recoverer}
-	r.shapes = &shape.Room{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts}
-	r.schedules = &schedule.Room{Shared: shared, Scheduler: p.Scheduler}
+	r.recoveries = &recovery.Runner{Shared: shared, Restores: r.restores, Recoverer: p.Recoverer}
+	r.shapes = &shape.Runner{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts}
+	r.schedules = &schedule.Runner{Shared: shared, Scheduler: p.Scheduler}
 	r.Locks.CheckHolds = r.recoveries.StillStopped
 
 	for _, addKinds := range []func(step.Table){r.backups.AddKinds, r.recoveries.AddKinds, r.shapes.AddKinds, r.restores.AddKinds, r.schedules.AddKinds} {

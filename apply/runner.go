@@ -32,11 +32,11 @@ type rooms struct {
 	ports    Ports
 	services *scaling.Services
 
-	backups    *backup.Room
-	recoveries *recovery.Room
-	shapes     *shape.Room
-	restores   *restore.Room
-	schedules  *schedule.Room
+	backups    *backup.Runner
+	recoveries *recovery.Runner
+	shapes     *shape.Runner
+	restores   *restore.Runner
+	schedules  *schedule.Runner
 }
 
 // Start runs a plan, or continues it where its journal shows that an earlier try was interrupted. The error of a run

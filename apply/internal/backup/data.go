@@ -24,13 +24,13 @@ import (
 // dataTask is a step on the data of applications.
 type dataTask struct {
 	*step.Task
-	room     *Room
+	room     *Runner
 	services *scaling.Task
 }
 
-func (r *Room) newDataTask(t *step.Task) *dataTask { return &dataTask{t, r, r.Services.For(t)} }
+func (r *Runner) newDataTask(t *step.Task) *dataTask { return &dataTask{t, r, r.Services.For(t)} }
 
-func (r *Room) dataTask(s plan.Step) *dataTask { return r.newDataTask(r.NewTask(s)) }
+func (r *Runner) dataTask(s plan.Step) *dataTask { return r.newDataTask(r.NewTask(s)) }
 
 // guardData refuses where the swarm or a host is another than the plan's.
 func guardData(ctx context.Context, t *dataTask) error {
@@ -149,7 +149,7 @@ func (t *dataTask) serviceUp(ctx context.Context, name string) error {
 // readAnew forgets what a cut try has read of data that are to be of one moment, and was cut
 // before it had read all of them: the services may have run since. It also forgets what was
 // read too long before the stop that is still to come.
-func (r *Room) readAnew(q *progress.Sequence) error {
+func (r *Runner) readAnew(q *progress.Sequence) error {
 	for _, d := range q.Data {
 		why := r.outdated(d)
 		if why == "" {
@@ -164,7 +164,7 @@ func (r *Room) readAnew(q *progress.Sequence) error {
 }
 
 // outdated is why data that were read do not count any more, "" where they do.
-func (r *Room) outdated(d *progress.Sequence) string {
+func (r *Runner) outdated(d *progress.Sequence) string {
 	if d.First().Kind == plan.Quiesce && r.Journal.Done(d.First().ID) && !r.Journal.Done(d.Reading()) {
 		return "the run was cut before all of it was read, which is to be of one moment"
 	}
@@ -182,7 +182,7 @@ func (r *Room) outdated(d *progress.Sequence) string {
 // away get their scale back too.
 //
 // Without its lock a run leaves that to the next one: another may be reading the data now.
-func (r *Room) RestartStoppedServices(ctx context.Context, effects bool) string {
+func (r *Runner) RestartStoppedServices(ctx context.Context, effects bool) string {
 	var back, resting []string
 	for _, s := range r.Plan.Steps {
 		q := r.Progress.ByStep[s.ID]

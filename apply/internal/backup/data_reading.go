@@ -364,7 +364,7 @@ func missedWrites(d state.BackupData, sources []plan.DataSource, mounts []state.
 }
 
 // readingMeter returns the meter of all that the run has still to back up.
-func (r *Room) readingMeter() *meter.Meter {
+func (r *Runner) readingMeter() *meter.Meter {
 	if r.meter != nil {
 		return r.meter
 	}
@@ -387,7 +387,7 @@ func readPart(s plan.Step, source plan.DataSource) meter.Part {
 }
 
 // lastStored returns a source as the newest backup of a repository has it, or nil.
-func (r *Room) lastStored(repository, source string) *state.BackupData {
+func (r *Runner) lastStored(repository, source string) *state.BackupData {
 	if repo := r.Seen.Repository(repository); repo != nil {
 		for i := range repo.Backups {
 			if d := repo.Backups[i].Source(source); d != nil && !d.Missing {

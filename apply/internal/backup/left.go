@@ -20,7 +20,7 @@ import (
 // Back waits, bounded by the steps' own time, until the manager of a sequence
 // is seen again, and says so or not in a sentence. With effects it does what
 // the start and unlock steps would do; without it only looks.
-func (r *Room) Back(ctx context.Context, q *progress.Sequence, effects bool) (bool, string) {
+func (r *Runner) Back(ctx context.Context, q *progress.Sequence, effects bool) (bool, string) {
 	seen := ""
 	waits := map[plan.Kind]func(context.Context, *task) (string, error){plan.Start: waitStarted, plan.Unlock: waitUnlocked}
 	for _, k := range []plan.Kind{plan.Start, plan.Unlock} {
@@ -48,7 +48,7 @@ func (r *Room) Back(ctx context.Context, q *progress.Sequence, effects bool) (bo
 	return true, q.First().Node + " is back: " + seen + "."
 }
 
-func (r *Room) byHand(q *progress.Sequence) string {
+func (r *Runner) byHand(q *progress.Sequence) string {
 	s := "systemctl start " + r.Host(q.First().Node).Service.Typed() + " on " + q.First().Node
 	if _, ok := q.Step(plan.Unlock); ok {
 		s += " and docker swarm unlock"
@@ -58,7 +58,7 @@ func (r *Room) byHand(q *progress.Sequence) string {
 
 // SettleInterrupted finds out, after a cut, how far each begun backup has come on its
 // host and in its repository, and starts over what can't be gone on with.
-func (r *Room) SettleInterrupted(ctx context.Context) error {
+func (r *Runner) SettleInterrupted(ctx context.Context) error {
 	for _, q := range r.Progress.Backups {
 		if q.Own && r.Progress.Begun(q) && !r.Progress.Open(q) {
 			r.recall(ctx, q)
@@ -73,7 +73,7 @@ func (r *Room) SettleInterrupted(ctx context.Context) error {
 	return nil
 }
 
-func (r *Room) settleOne(ctx context.Context, q *progress.Sequence) error {
+func (r *Runner) settleOne(ctx context.Context, q *progress.Sequence) error {
 	t := r.task(q.First())
 	backup, stored, err := t.find(ctx)
 	if err != nil {
@@ -107,7 +107,7 @@ func (r *Room) settleOne(ctx context.Context, q *progress.Sequence) error {
 
 // recall adds a backup that an earlier try made to the result; nothing rests on
 // it, so a repository that does not answer is no reason to stop.
-func (r *Room) recall(ctx context.Context, q *progress.Sequence) {
+func (r *Runner) recall(ctx context.Context, q *progress.Sequence) {
 	if b, found, err := r.Archive.Find(ctx, q.First().Repository, q.ID); err == nil && found {
 		r.Result.Backups = append(r.Result.Backups, b)
 	}
@@ -216,7 +216,7 @@ func (t *task) hostGone(err error) error {
 
 // RestartStoppedManagers waits for each manager that this plan has stopped, and removes what
 // a run that can't be finished left. Without effects it only looks.
-func (r *Room) RestartStoppedManagers(ctx context.Context, err error, effects bool) string {
+func (r *Runner) RestartStoppedManagers(ctx context.Context, err error, effects bool) string {
 	var e *runerr.RunError
 	errors.As(err, &e)
 	var texts []string
@@ -244,13 +244,13 @@ func (r *Room) RestartStoppedManagers(ctx context.Context, err error, effects bo
 }
 
 // MayHaveStopped reports whether a backup of this run may have left a manager stopped that can be waited for.
-func (r *Room) MayHaveStopped(q *progress.Sequence) bool {
+func (r *Runner) MayHaveStopped(q *progress.Sequence) bool {
 	isOnHost := !q.Refused && !q.Gone && !q.Lost
 	return q.Own && r.Progress.Open(q) && isOnHost
 }
 
 // removeCut removes from its host what a run left that can't be finished.
-func (r *Room) removeCut(ctx context.Context, q *progress.Sequence) {
+func (r *Runner) removeCut(ctx context.Context, q *progress.Sequence) {
 	t := r.task(q.First())
 	if err := t.removeRun(ctx); err != nil {
 		t.Note(t.Step, "what the run left on %s could not be removed now; the next apply does: %v", t.Step.Node, err)
@@ -259,7 +259,7 @@ func (r *Room) removeCut(ctx context.Context, q *progress.Sequence) {
 
 // Useless tells that the copy of an earlier run, which this plan was to make a backup, can't
 // become one. The next plan takes a new copy.
-func (r *Room) Useless(e *runerr.RunError) bool {
+func (r *Runner) Useless(e *runerr.RunError) bool {
 	if e == nil || !runerr.TraitsOf(e).Again || r.Progress.KindOf(e.Step) != plan.Verify {
 		return false
 	}
@@ -268,12 +268,12 @@ func (r *Room) Useless(e *runerr.RunError) bool {
 
 // RefusedFor tells whether a host did not take a backup over, and would not the next time
 // either. Nothing was stopped there, and the next plan looks for another manager.
-func (r *Room) RefusedFor(e *runerr.RunError) bool {
+func (r *Runner) RefusedFor(e *runerr.RunError) bool {
 	q := r.Progress.ByStep[e.Step]
 	return q != nil && q.Refused && (r.Result.Resumed || runerr.Permanent(e.Err))
 }
 
-func (r *Room) Abandon(ctx context.Context, q *progress.Sequence) error {
+func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	t := r.task(q.First())
 	_, found, err := t.cutRun(ctx)
 	switch {

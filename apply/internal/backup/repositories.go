@@ -20,7 +20,7 @@ import (
 // repositoryTask is a step that copies or removes backups.
 type repositoryTask struct {
 	*step.Task
-	room *Room
+	room *Runner
 
 	pruning  plan.Pruning // what the guard of a prune step found
 	removed  int          // backups that a prune step has removed
@@ -28,7 +28,7 @@ type repositoryTask struct {
 	copying  string       // the ID of the backup that a copy step copies
 }
 
-func (r *Room) newRepositoryTask(t *step.Task) *repositoryTask {
+func (r *Runner) newRepositoryTask(t *step.Task) *repositoryTask {
 	return &repositoryTask{Task: t, room: r}
 }
 
@@ -76,7 +76,7 @@ func notCopied(s plan.Step, id string, err error) error {
 }
 
 // MissedLock is the error of a step on a repository that the run goes on without.
-func (r *Room) MissedLock(s plan.Step) error {
+func (r *Runner) MissedLock(s plan.Step) error {
 	err := r.Locks.Missed[s.Repository]
 	switch {
 	case err == nil || s.RestoresData(): // which only reads there
@@ -177,7 +177,7 @@ func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 }
 
 // keepingPayload refuses a step on a repository that does not say what it is about.
-func (r *Room) keepingPayload(s plan.Step) error {
+func (r *Runner) keepingPayload(s plan.Step) error {
 	of := s.Repository != "" && s.Backup != "" && r.Plan.SwarmID != ""
 	switch {
 	case s.Kind == plan.PruneBackups && (!of || s.Prune == nil):
@@ -218,7 +218,7 @@ func (t *repositoryTask) tidyAfter(ctx context.Context, b state.Backup) {
 // TakeDeferredLock takes the lock that a repository's last steps need. A copy waits for it for as long as
 // the step may take. Where another run has it still, the next plan copies what is missing there,
 // and removes what was to be removed.
-func (r *Room) TakeDeferredLock(ctx context.Context, s plan.Step) error {
+func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
 	if !r.Locks.Deferred[s.Repository] || r.Journal.Done(s.ID) {
 		return nil
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Room is the state that this package keeps during a run.
-type Room struct {
+// Runner is the state that this package keeps during a run.
+type Runner struct {
 	*step.Shared
 	Services *scaling.Services
 	Hosts    ports.Hosts
@@ -28,7 +28,7 @@ type Room struct {
 
 type task struct {
 	*step.Task
-	room *Room
+	room *Runner
 
 	status    state.HostRun // as last seen
 	deadSince time.Time     // the unit was first seen ended
@@ -41,15 +41,15 @@ type task struct {
 
 type kind = step.Kind[*task]
 
-func (r *Room) newTask(base *step.Task) *task {
+func (r *Runner) newTask(base *step.Task) *task {
 	t := &task{Task: base, room: r}
 	t.Unit = t
 	return t
 }
 
-func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
-func (r *Room) AddKinds(table step.Table) {
+func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForBackup, r.newTask, map[plan.Kind]kind{
 		// The manager is handed over to the detached run on its host, which stops the engine, copies, starts and
 		// unlocks by itself. The step ends when the engine is down, or further.
@@ -94,7 +94,7 @@ func ifContinued(p probe) probe {
 
 // Ready gives each backup that is still to come its ID, and its host what it needs. continueWithOthers decides
 // whether a host that can't be made ready ends the run.
-func (r *Room) Ready(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
+func (r *Runner) Ready(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
 	for _, q := range r.Progress.Backups {
 		if q.Met || q.OnHost || q.Gone || r.Journal.Done(q.Steps[len(q.Steps)-1].ID) || q.First().Kind == plan.CleanUp {
 			continue
@@ -127,7 +127,7 @@ func (r *Room) Ready(ctx context.Context, continueWithOthers func(context.Contex
 
 // ReadShares checks the earlier data of each node that is to be backed up, while all services still run. A storage
 // that fails is left to the step that writes to it.
-func (r *Room) ReadShares(ctx context.Context) {
+func (r *Runner) ReadShares(ctx context.Context) {
 	if slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Quick }) { // somebody waits for a quick backup
 		return
 	}
@@ -145,7 +145,7 @@ func (r *Room) ReadShares(ctx context.Context) {
 	}
 }
 
-func (r *Room) readShare(ctx context.Context, s plan.Step, node string) {
+func (r *Runner) readShare(ctx context.Context, s plan.Step, node string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.Locks.WhileLocked(ctx, cancel)
@@ -165,7 +165,7 @@ const sweepTime = 2 * time.Minute
 // sweepUnmade removes what was read for backups that then failed, before more is read: until one is
 // stored nothing else does, and a repository that it fills up takes no backup any more. Where this run
 // still counts on what it has read before a cut, all stays.
-func (r *Room) sweepUnmade(ctx context.Context) {
+func (r *Runner) sweepUnmade(ctx context.Context) {
 	if r.Plan.Recovery != nil || len(r.Journal.Data) > 0 {
 		return
 	}
@@ -186,7 +186,7 @@ func (r *Room) sweepUnmade(ctx context.Context) {
 // Strangers are runs on the plan's hosts that began after the plan was made and
 // are not in the journal: the plan was half carried out from elsewhere, or its
 // journal is lost.
-func (r *Room) Strangers() []plan.Change {
+func (r *Runner) Strangers() []plan.Change {
 	known := map[string]bool{}
 	for _, q := range r.Progress.Backups {
 		known[q.ID] = true

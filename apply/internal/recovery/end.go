@@ -110,7 +110,7 @@ func waitWorkers(ctx context.Context, t *task) (string, error) {
 
 // IsSwarmBack tells whether nothing is left of a recovery but commands that judge the swarm, and hosts that
 // are let back into it.
-func (r *Room) IsSwarmBack() bool {
+func (r *Runner) IsSwarmBack() bool {
 	return r.Plan.Recovery != nil && !slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.OfRecovery() && !s.Kind.Judges() && !r.Plan.LetsBack(s) && r.Progress.Remains(s)
 	})
@@ -118,7 +118,7 @@ func (r *Room) IsSwarmBack() bool {
 
 // ServicesWithoutData is the error of a recovery after which services or containers wait for data that another
 // run was to restore. The plan may not know of them before the swarm answers.
-func (r *Room) ServicesWithoutData() error {
+func (r *Runner) ServicesWithoutData() error {
 	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, plan.Step.RestoresData) {
 		return nil
 	}

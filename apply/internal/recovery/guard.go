@@ -124,7 +124,7 @@ func (t *task) listeners() []ports.Operation {
 }
 
 // answerRemedy says how to go on beside managers that answer. A new plan helps only if it can observe them.
-func (r *Room) answerRemedy(heard []ports.Hearing) string {
+func (r *Runner) answerRemedy(heard []ports.Hearing) string {
 	var undeclared []string
 	for _, h := range heard {
 		undeclared = lists.AppendNew(undeclared, lists.Filter(h.Answers, func(address string) bool {
@@ -138,7 +138,7 @@ func (r *Room) answerRemedy(heard []ports.Hearing) string {
 }
 
 // whoAnswers says which managers answer, and to whom; "" where none does.
-func (r *Room) whoAnswers(heard []ports.Hearing) string {
+func (r *Runner) whoAnswers(heard []ports.Hearing) string {
 	by := map[string][]string{}
 	var addresses []string
 	for _, h := range heard {
@@ -162,7 +162,7 @@ func (r *Room) whoAnswers(heard []ports.Hearing) string {
 
 // StillStopped asks the hosts whether the recovery still has them stopped: with the quorum gone no lock
 // tells that somebody has given it up. The network may take a moment to come back.
-func (r *Room) StillStopped(ctx context.Context) error {
+func (r *Runner) StillStopped(ctx context.Context) error {
 	for late := r.Clock.Now().Add(runstate.ElectionPatience); ; {
 		if err := r.Observe(ctx); err != nil {
 			return err
@@ -186,7 +186,7 @@ func (r *Room) StillStopped(ctx context.Context) error {
 // GoneRecovery tells of what the run has prepared or held on a host and is not there any
 // more: it was given up from another machine. That is possible also where the run was cut
 // right before it would have replaced the first thing, and nothing is left to go on with.
-func (r *Room) GoneRecovery() []plan.Change {
+func (r *Runner) GoneRecovery() []plan.Change {
 	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Replaces() && r.Journal.Done(s.ID) }) {
 		return nil
 	}
@@ -205,7 +205,7 @@ func (r *Room) GoneRecovery() []plan.Change {
 // LetGoElsewhere tells of a host that the run has held and not let go, and that its recovery does not
 // hold any more: somebody has gone on with it from another machine. What this run would still
 // fence takes part in the swarm that came of that.
-func (r *Room) LetGoElsewhere() []plan.Change {
+func (r *Runner) LetGoElsewhere() []plan.Change {
 	begun := func(s plan.Step) bool { return r.Journal.Intended(s.ID) || r.Journal.Done(s.ID) }
 	for _, s := range r.Plan.Steps {
 		h := r.Seen.Host(s.Node)
@@ -227,7 +227,7 @@ func (r *Room) LetGoElsewhere() []plan.Change {
 // whoever would still join that of this run holds state that the newer one does not know.
 // The epochs that the plan knew are older; of another one the clocks tell, which those who
 // planned may have set differently, unless this run has made its own cluster already.
-func (r *Room) RecoveredSince() []plan.Change {
+func (r *Runner) RecoveredSince() []plan.Change {
 	rec, sw := r.Plan.Recovery, r.Seen.Swarm
 	if !rec.MakesCluster() || sw == nil || !r.Journal.EverActed {
 		return nil

@@ -156,7 +156,7 @@ func runsManager(h state.Host) bool {
 
 // mayBeAhead tells whether the log of a manager that is down reaches further than that of each one
 // which runs, as where those had been off for long. A quorum that answers has every write.
-func (r *Room) mayBeAhead(down state.Host) bool {
+func (r *Runner) mayBeAhead(down state.Host) bool {
 	return r.Seen.Swarm == nil && !slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
 		have, log := h.SwarmDir.Raft, down.SwarmDir.Raft
 		return runsManager(h) && have != nil && log != nil && (have.Term > log.Term || have.Term == log.Term && have.Index >= log.Index)

@@ -22,10 +22,10 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Room is the state that this package keeps during a run.
-type Room struct {
+// Runner is the state that this package keeps during a run.
+type Runner struct {
 	*step.Shared
-	Restores  *restore.Room
+	Restores  *restore.Runner
 	Recoverer ports.Recoverer
 
 	fenced map[int]fenced // by step: managers that were stopped beside another one
@@ -33,18 +33,18 @@ type Room struct {
 
 type task struct {
 	*step.Task
-	room *Room
+	room *Runner
 }
 
 type kind = step.Kind[*task]
 
-func (r *Room) newTask(base *step.Task) *task {
+func (r *Runner) newTask(base *step.Task) *task {
 	t := &task{base, r}
 	t.Standing = t.standing
 	return t
 }
 
-func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
 func awaitServices(ctx context.Context, t *task) (string, error) {
 	return t.room.Restores.AwaitServices(ctx, t.Task)
@@ -52,7 +52,7 @@ func awaitServices(ctx context.Context, t *task) (string, error) {
 
 // AddKinds adds the steps of recoveries to the table. Their effects can be
 // repeated, so that only what would take long or speak to a swarm has a probe.
-func (r *Room) AddKinds(table step.Table) {
+func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForRecovery, r.newTask, map[plan.Kind]kind{
 		plan.Retain:     {Act: retainVolumes},
 		plan.Hold:       {Guard: guardForce, Act: holdEngine},
@@ -105,7 +105,7 @@ func (t *task) operation(node string) ports.Operation {
 }
 
 // machineOf is the machine of a node's host, as it was seen or else planned for.
-func (r *Room) machineOf(node string) string {
+func (r *Runner) machineOf(node string) string {
 	if h := r.Seen.Host(node); h != nil && h.MachineID != "" {
 		return h.MachineID
 	}
@@ -119,7 +119,7 @@ func (t *task) operations() []ports.Operation {
 
 // Ready lets the ports find what the recovery needs before the first
 // effect.
-func (r *Room) Ready(ctx context.Context) error {
+func (r *Runner) Ready(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if !s.OfRecovery() || r.Journal.Done(s.ID) || r.Progress.ByStep[s.ID].Met || r.Plan.LetsBack(s) && r.Unreached(s.Node) {
 			continue
@@ -142,7 +142,7 @@ func inClear(h *state.Host) bool {
 }
 
 // keyTo is where a rotation that is still to come will deliver the key.
-func (r *Room) keyTo() ports.KeyTo {
+func (r *Runner) keyTo() ports.KeyTo {
 	for _, s := range r.Plan.Steps {
 		if s.KeyTo != nil && !r.Journal.Done(s.ID) {
 			return r.task(s).operation(s.Node).KeyTo
@@ -152,7 +152,7 @@ func (r *Room) keyTo() ports.KeyTo {
 }
 
 // saves tells whether a safety copy is still to be stored.
-func (r *Room) saves() bool {
+func (r *Runner) saves() bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Save && !r.Journal.Done(s.ID) })
 }
 
@@ -169,7 +169,7 @@ func (t *task) standing() string {
 
 // HeldAny tells whether the recovery has begun to stop an engine, or an earlier run holds one: it
 // may be down then.
-func (r *Room) HeldAny() bool {
+func (r *Runner) HeldAny() bool {
 	isHeldByStep := func(s plan.Step) bool { return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.letBack(s.Node) }
 	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) || slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
 		return !r.letBack(h.Name) && slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
@@ -177,7 +177,7 @@ func (r *Room) HeldAny() bool {
 }
 
 // letBack tells whether the recovery has started a node's engine again.
-func (r *Room) letBack(node string) bool {
+func (r *Runner) letBack(node string) bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		startsEngine := s.Kind.StartsEngine() || s.Kind.Effect() == document.NodeJoins
 		return s.OfRecovery() && s.Node == node && startsEngine && r.Journal.Done(s.ID)
@@ -377,7 +377,7 @@ func (t *task) fences() ([]*task, error) {
 }
 
 // fresh tells whether a node's host was seen in no swarm, with nothing of one.
-func (r *Room) fresh(node string) bool {
+func (r *Runner) fresh(node string) bool {
 	h := r.Seen.Host(node)
 	return h != nil && h.Fresh()
 }

@@ -18,7 +18,7 @@ import (
 // hosts fetch their data. These only lie beside empty places, until the steps that follow the probes put them there.
 
 // SendHelpers sends the helper to the nodes whose data a recovery restores, while the swarm comes up.
-func (r *Room) SendHelpers(ctx context.Context) {
+func (r *Runner) SendHelpers(ctx context.Context) {
 	if r.Plan.Recovery == nil {
 		return
 	}
@@ -38,7 +38,7 @@ func (r *Room) SendHelpers(ctx context.Context) {
 }
 
 // StopTransfers ends what was sent or unpacked ahead of its steps.
-func (r *Room) StopTransfers() {
+func (r *Runner) StopTransfers() {
 	if r.stopSending != nil {
 		r.stopSending()
 	}
@@ -47,7 +47,7 @@ func (r *Room) StopTransfers() {
 
 // FetchAhead lets the new hosts of a recovery fetch their data, from the step next on. A manager that joins has to get
 // the swarm's state in time, so until the last one has joined, nothing is fetched through any manager's link.
-func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
+func (r *Runner) FetchAhead(ctx context.Context, next plan.Step) {
 	bringsSwarm := next.OfRecovery() && r.Plan.Recovery.MakesCluster() && r.Plan.Move == nil
 	if !bringsSwarm || r.Journal.Done(next.ID) {
 		return
@@ -75,7 +75,7 @@ func (r *Room) FetchAhead(ctx context.Context, next plan.Step) {
 }
 
 // leavesRoomForSwarm reports whether the data of a node's steps fit beside the swarm that is to start there.
-func (r *Room) leavesRoomForSwarm(ofNode []plan.Step) bool {
+func (r *Runner) leavesRoomForSwarm(ofNode []plan.Step) bool {
 	free, isKnown := r.Host(ofNode[0].Node).SwarmDir.RootRoom()
 	for _, s := range ofNode {
 		free -= s.DataRestore.Bytes
@@ -84,7 +84,7 @@ func (r *Room) leavesRoomForSwarm(ofNode []plan.Step) bool {
 }
 
 // FreeLinks ends the transfers that run ahead, and reports whether there may have been any. The next step begins them again.
-func (r *Room) FreeLinks() bool {
+func (r *Runner) FreeLinks() bool {
 	hasBegun := r.unpacking != nil && len(r.unpacking.waves) > 0
 	if hasBegun {
 		r.StopTransfers()
@@ -93,21 +93,21 @@ func (r *Room) FreeLinks() bool {
 	return hasBegun
 }
 
-func (r *Room) joinsAsWorker(node string) bool {
+func (r *Runner) joinsAsWorker(node string) bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.Join && s.Node == node && s.Join.Role == state.RoleWorker
 	})
 }
 
 // wasNew reports whether the plan found a step's host without a swarm, and the host is still that machine.
-func (r *Room) wasNew(s plan.Step) bool {
+func (r *Runner) wasNew(s plan.Step) bool {
 	isNew := func(h plan.HostPrint) bool { return h.Name == s.Node && h.NodeID == "" }
 	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).OtherMachine()) == 0
 }
 
 // mayServeOthers reports whether a step's place is not known to be empty, or may be one that the old swarm still uses:
 // a share, or the device of a volume with options.
-func (r *Room) mayServeOthers(s plan.Step) bool {
+func (r *Runner) mayServeOthers(s plan.Step) bool {
 	held := r.heldSource(s.DataRestore.Backup, Source(s))
 	return !s.DataRestore.Gone || held.Shared || held.Mounted
 }

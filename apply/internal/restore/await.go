@@ -24,7 +24,7 @@ import (
 // awaitTask is the wait for the applications.
 type awaitTask struct {
 	*step.Task
-	room  *Room
+	room  *Runner
 	watch health.Watch
 	debts []state.Debt // for the services and containers that it waits for
 }
@@ -33,7 +33,7 @@ func awaitAll(ctx context.Context, t *task) (string, error) { return t.room.Awai
 
 // AwaitServices waits for the services and containers that ran before. It records those that do not run as complaints,
 // which end the run as a failure once everything else is done.
-func (r *Room) AwaitServices(ctx context.Context, base *step.Task) (string, error) {
+func (r *Runner) AwaitServices(ctx context.Context, base *step.Task) (string, error) {
 	t := &awaitTask{Task: base, room: r}
 	list, err := t.awaitRunning(ctx)
 	if err != nil {
@@ -250,13 +250,13 @@ func (t *awaitTask) keptOut(ctx context.Context) (texts []string) {
 }
 
 // ServiceTally returns how many services run, as the wait for them has found; "" where there was none.
-func (r *Room) ServiceTally() string {
+func (r *Runner) ServiceTally() string {
 	wait := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices && !r.Journal.Outcomes[s.ID].Skipped })
 	return r.Journal.Outcomes[wait.ID].Text
 }
 
 // FoundDataLacking reports whether the wait for the services has complained of more than services that don't run.
-func (r *Room) FoundDataLacking() bool {
+func (r *Runner) FoundDataLacking() bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.AwaitServices && slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down.Name == "" })
 	})
@@ -272,7 +272,7 @@ func downComplaint(name, node, why string) journal.Record {
 }
 
 // restoreComplaints returns the complaints of the steps that restore applications.
-func (r *Room) restoreComplaints() (list []journal.Record) {
+func (r *Runner) restoreComplaints() (list []journal.Record) {
 	for _, s := range r.Plan.Steps {
 		for _, c := range r.Journal.Complaints[s.ID] {
 			if s.Kind == plan.AwaitServices || s.RestoresData() && c.Service == "" {
@@ -309,7 +309,7 @@ type NotBackError struct {
 }
 
 // ServicesNotBack is the error of a restore after which not everything runs, or not all data are back.
-func (r *Room) ServicesNotBack() error {
+func (r *Runner) ServicesNotBack() error {
 	complaints := r.restoreComplaints()
 	texts := complaintTexts(complaints)
 	if len(texts) == 0 {

@@ -144,7 +144,7 @@ func makeMounts(ctx context.Context, t *task) error {
 
 // cameWithAnother reports whether an earlier step has restored a source that holds the step's, as the directory
 // in which a link's target lies.
-func (r *Room) cameWithAnother(s plan.Step, held state.BackupData) bool {
+func (r *Runner) cameWithAnother(s plan.Step, held state.BackupData) bool {
 	return slices.ContainsFunc(r.Plan.Steps[:s.ID-1], func(o plan.Step) bool {
 		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !r.Journal.Outcomes[o.ID].Kept
 		hasOwnDisk := held.Layout != nil && held.Layout.Mount != ""

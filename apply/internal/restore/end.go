@@ -37,7 +37,7 @@ func StepIDs(p *plan.Plan, first int) (ids []int) {
 // end, where their data are as they were: a failure is no reason for an application to stay
 // down. Where data were replaced or a place is empty they go on waiting, and the text says
 // why and what to type.
-func (r *Room) RestartUnchangedApplications(ctx context.Context, effects bool) string {
+func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool) string {
 	var texts []string
 	for _, s := range r.Plan.Steps {
 		steps := restoreSteps(r.Plan, s.ID)
@@ -78,14 +78,14 @@ func (r *Room) RestartUnchangedApplications(ctx context.Context, effects bool) s
 
 // withheldBy are the services that a quiesce step keeps from starting, without those that
 // the swarm is seen not to have.
-func (r *Room) withheldBy(s plan.Step) []string {
+func (r *Runner) withheldBy(s plan.Step) []string {
 	return slices.DeleteFunc(slices.Clone(s.DataRestore.Services), func(name string) bool {
 		return r.Seen.Swarm != nil && r.Seen.Swarm.Services != nil && r.Seen.Swarm.Service(name) == nil
 	})
 }
 
 // isRestored reports whether the host remembers that a step's restore has put the data in their place.
-func (r *Room) isRestored(s plan.Step) bool {
+func (r *Runner) isRestored(s plan.Step) bool {
 	h := r.Host(s.Node)
 	was := h.Restore(s.DataRestore.ID, Source(s))
 	return was != nil && was.Phase == state.RestoreDone
@@ -95,7 +95,7 @@ func volumeSteps(steps []plan.Step) []plan.Step {
 	return lists.Filter(steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
 }
 
-func (r *Room) observePlace(ctx context.Context, s plan.Step) (ports.DataPlace, error) {
+func (r *Runner) observePlace(ctx context.Context, s plan.Step) (ports.DataPlace, error) {
 	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 	defer cancel()
 	return r.Recoverer.LookData(ctx, r.task(s).dataRestore())
@@ -103,7 +103,7 @@ func (r *Room) observePlace(ctx context.Context, s plan.Step) (ports.DataPlace, 
 
 // unlikeBefore says of which data of a restore it is not sure that they are as they were,
 // and there: nil where it is of all of them.
-func (r *Room) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []string) {
+func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []string) {
 	if r.Answered != nil && r.Answered.Epoch == steps[0].DataRestore.ID {
 		reasons = append(reasons, "the recovery has not brought all of them")
 	}
@@ -138,7 +138,7 @@ func (r *Room) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []s
 // lacksData says which data of a restore are not what its services ran on before: somebody else has gone on
 // with it, or they were lost, and an engine would start a database on an empty volume. It objects to less
 // than unlikeBefore does: somebody gives the run up, and a host that is gone must not keep it open.
-func (r *Room) lacksData(ctx context.Context, steps []plan.Step) string {
+func (r *Runner) lacksData(ctx context.Context, steps []plan.Step) string {
 	if r.IsHalfRolledBack() {
 		return "a part of the application is rolled back already"
 	}
@@ -164,7 +164,7 @@ func (r *Room) lacksData(ctx context.Context, steps []plan.Step) string {
 
 // halfBefore says that the restore takes the place of one that was cut between its data, ""
 // where it does not: its services waited before, and were not to run on half of them.
-func (r *Room) halfBefore(steps []plan.Step) string {
+func (r *Runner) halfBefore(steps []plan.Step) string {
 	first := steps[0]
 	if slices.ContainsFunc(r.Plan.Hazards, func(h plan.Hazard) bool { return h.Code == diag.WrittenSince && h.Step == first.ID }) {
 		return "" // they ran before, too
@@ -215,7 +215,7 @@ func (t *task) forgetLeft(ctx context.Context) {
 
 // owedContainers returns the IDs of the containers that a restore brings, once it is too late to give the restore up:
 // some may have been made or set aside, or their empty host may have joined. Only the swarm's record leads a new plan to them.
-func (r *Room) owedContainers(steps []plan.Step) (ids []string) {
+func (r *Runner) owedContainers(steps []plan.Step) (ids []string) {
 	first := steps[0].DataRestore
 	hasBegun := !r.Plan.Opened(first.ID) || len(formerRestores(first)) > 0
 	for _, s := range r.Plan.Steps[steps[0].ID:] {
@@ -234,10 +234,10 @@ func (r *Room) owedContainers(steps []plan.Step) (ids []string) {
 
 // IsHalfRolledBack reports whether a rollback has changed an image, data or a spec, in this run or in one whose place
 // it takes. Its applications must not run again before all of that is back.
-func (r *Room) IsHalfRolledBack() bool { return r.hasRolledBack(r.Plan.Steps) }
+func (r *Runner) IsHalfRolledBack() bool { return r.hasRolledBack(r.Plan.Steps) }
 
 // hasRolledBack is isHalfRolledBack for some of the steps.
-func (r *Room) hasRolledBack(steps []plan.Step) bool {
+func (r *Runner) hasRolledBack(steps []plan.Step) bool {
 	if r.Plan.Rollback == nil {
 		return false
 	}
@@ -248,7 +248,7 @@ func (r *Room) hasRolledBack(steps []plan.Step) bool {
 }
 
 // giveUpRestore ends a restore that has replaced nothing. The next try begins it anew, with all its applications.
-func (r *Room) giveUpRestore(ctx context.Context, steps []plan.Step) error {
+func (r *Runner) giveUpRestore(ctx context.Context, steps []plan.Step) error {
 	first := r.task(r.Failures().Narrow(steps[0]))
 	if err := r.forgetUnpacked(ctx, steps); err != nil {
 		return err
@@ -270,7 +270,7 @@ func (r *Room) giveUpRestore(ctx context.Context, steps []plan.Step) error {
 }
 
 // forgetUnpacked removes what the steps have unpacked. It fails where one has put its data in place.
-func (r *Room) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
+func (r *Runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
 	first := r.task(steps[0])
 	for _, s := range volumeSteps(steps) {
 		if !r.Journal.Intended(s.ID) {
@@ -302,7 +302,7 @@ func (t *task) keepsUnpacked(source string) bool {
 }
 
 // HalfGivenUp says why services can't run again that the run would let run, "" where they can.
-func (r *Room) HalfGivenUp(ctx context.Context) string {
+func (r *Runner) HalfGivenUp(ctx context.Context) string {
 	for _, s := range r.Plan.Steps {
 		if r.GivesUp && r.Progress.LetsRun(s) {
 			if r.Seen.Swarm == nil {
@@ -321,7 +321,7 @@ func (r *Room) HalfGivenUp(ctx context.Context) string {
 }
 
 // UndoStops starts the services that the restores of a run have stopped, when it is given up.
-func (r *Room) UndoStops(ctx context.Context) error {
+func (r *Runner) UndoStops(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if r.Progress.LetsRun(s) {
 			t := r.task(s)
@@ -339,14 +339,14 @@ func (r *Room) UndoStops(ctx context.Context) error {
 
 // RestoresHalf tells whether the run has replaced something, and is at the data of the
 // applications: it can't be given up, and the swarm keeps what is still to come.
-func (r *Room) RestoresHalf() bool {
+func (r *Runner) RestoresHalf() bool {
 	_, replaces := r.Progress.Replacing()
 	s, left := r.Progress.Next()
 	return replaces && left && s.RestoresData() && r.Seen.Swarm != nil
 }
 
 // FinishedElsewhere reports that another run has finished the restore, before this one had replaced anything.
-func (r *Room) FinishedElsewhere() []plan.Change {
+func (r *Runner) FinishedElsewhere() []plan.Change {
 	s := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && !r.Journal.Intended(s.ID) })
 	_, hasReplaced := r.Progress.Replacing()
 	wasInterruptedBeforeReplacing := r.Result.Resumed && !hasReplaced && s.ID != 0
@@ -362,7 +362,7 @@ func (r *Room) FinishedElsewhere() []plan.Change {
 
 // MissingBackup reports that an interrupted run can't restore its next source: the repository no longer has the backup,
 // and the host has not unpacked it yet.
-func (r *Room) MissingBackup() []plan.Change {
+func (r *Runner) MissingBackup() []plan.Change {
 	s, isLeft := r.Progress.Next()
 	if !isLeft || !r.Result.Resumed || s.Kind != plan.RestoreVolume {
 		return nil
@@ -382,6 +382,6 @@ func (r *Room) MissingBackup() []plan.Change {
 
 // DamagedData tells that the archive of data which were to be put back is damaged. No other try
 // mends that: the swarm keeps what is still to come, and a new plan goes by it.
-func (r *Room) DamagedData(e *runerr.RunError) bool {
+func (r *Runner) DamagedData(e *runerr.RunError) bool {
 	return e.Diag.Code == diag.BackupDamaged && r.Progress.KindOf(e.Step) == plan.RestoreVolume
 }

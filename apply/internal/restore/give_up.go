@@ -24,20 +24,20 @@ import (
 // without them. The run is over at its last step: the swarm's record leads the next plan to the applications that
 // stay stopped.
 
-func (r *Room) Failures() Failures { return r.Journal.GivenUp }
+func (r *Runner) Failures() Failures { return r.Journal.GivenUp }
 
 // isGivenUp reports whether the run continues without a step, because an application has failed.
-func (r *Room) isGivenUp(s plan.Step) bool { return r.Failures().Omits(r.Plan, s) }
+func (r *Runner) isGivenUp(s plan.Step) bool { return r.Failures().Omits(r.Plan, s) }
 
 // IsForApplication reports whether only some applications depend on a step.
-func (r *Room) IsForApplication(s plan.Step) bool {
+func (r *Runner) IsForApplication(s plan.Step) bool {
 	isNewerSpec := s.BringsObjects() && r.Plan.Recovery != nil
 	return s.RestoresSource() || s.Kind == plan.MakeMounts || len(s.Containers) > 0 || isNewerSpec
 }
 
 // PartsLostWith returns the parts that fail with a step. A node that is away takes all its applications with it, so
 // that it is waited for only once.
-func (r *Room) PartsLostWith(s plan.Step) []string {
+func (r *Runner) PartsLostWith(s plan.Step) []string {
 	parts := Parts(s)
 	for _, o := range r.Plan.Steps {
 		if s.RestoresData() && o.Node == s.Node && r.needsAbsentNode(o) && o.DataRestore.ID == s.DataRestore.ID {
@@ -47,13 +47,13 @@ func (r *Room) PartsLostWith(s plan.Step) []string {
 	return lists.Filter(parts, func(part string) bool { return !r.Failures().Has(part) })
 }
 
-func (r *Room) needsAbsentNode(s plan.Step) bool {
+func (r *Runner) needsAbsentNode(s plan.Step) bool {
 	isPending := s.RestoresData() && !r.Journal.Done(s.ID)
 	return isPending && r.task(s).TouchesHost() && r.Unreached(s.Node)
 }
 
 // imagesFor returns the images that finished steps were to load on a node.
-func (r *Room) imagesFor(node string) (sources []string) {
+func (r *Runner) imagesFor(node string) (sources []string) {
 	for _, s := range r.Plan.Steps {
 		isForNode := s.Node == node || slices.Contains(s.With, node)
 		if s.Kind == plan.LoadImage && isForNode && r.Journal.Done(s.ID) {
@@ -65,7 +65,7 @@ func (r *Room) imagesFor(node string) (sources []string) {
 
 // GiveUpApplication takes the failed parts out of the run, with all that depends on them. It returns the failure where
 // that would help no other application.
-func (r *Room) GiveUpApplication(ctx context.Context, s plan.Step, failure error, failed []string) error {
+func (r *Runner) GiveUpApplication(ctx context.Context, s plan.Step, failure error, failed []string) error {
 	dependents := r.dependents(ctx)
 	d, _ := runerr.DiagnosticOf(failure)
 	g := journal.GivenUp{Parts: dependents.Affected(failed...), Remedy: d.Remedy,
@@ -94,7 +94,7 @@ func (r *Room) GiveUpApplication(ctx context.Context, s plan.Step, failure error
 }
 
 // dependents relates the parts of the plan. Where a host can't be asked for its links, paths compare as text.
-func (r *Room) dependents(ctx context.Context) Dependents {
+func (r *Runner) dependents(ctx context.Context) Dependents {
 	directories := lists.Filter(volumeSteps(r.Plan.Steps), func(s plan.Step) bool { return s.DataRestore.Path != "" && !r.Unreached(s.Node) })
 	places := lists.Map(directories, func(s plan.Step) ports.DataRestore { return r.task(s).dataRestore() })
 	var aliases map[string][]string
@@ -109,7 +109,7 @@ func (r *Room) dependents(ctx context.Context) Dependents {
 
 // fateOf decides whether failed applications stay stopped, or are not stopped at all. With neither they start again:
 // their data are as they were, and what was unpacked for them is removed.
-func (r *Room) fateOf(ctx context.Context, id string, own Failures) (stopped, untouched bool) {
+func (r *Runner) fateOf(ctx context.Context, id string, own Failures) (stopped, untouched bool) {
 	stop := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == id })
 	isRecorded := slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == id })
 	if stop.ID == 0 { // a recovery has withheld the services, or none uses the data
@@ -134,7 +134,7 @@ func formerRestores(r *plan.DataRestore) []string {
 }
 
 // omitGivenUp ends the steps of which nothing is left.
-func (r *Room) omitGivenUp() error {
+func (r *Runner) omitGivenUp() error {
 	for _, s := range r.Plan.Steps {
 		isMountOfAbsentNode := len(r.Failures()) > 0 && s.Kind == plan.MakeMounts && r.needsAbsentNode(s)
 		if r.Journal.Done(s.ID) || !r.isGivenUp(s) && !isMountOfAbsentNode {
@@ -148,7 +148,7 @@ func (r *Room) omitGivenUp() error {
 }
 
 // ApplicationsNotBack is the error of a run that has continued without some applications.
-func (r *Room) ApplicationsNotBack() error {
+func (r *Runner) ApplicationsNotBack() error {
 	var remedies []string
 	for _, g := range r.Failures() {
 		if g.Remedy != "" && !strings.HasPrefix(g.Remedy, "Fix what the message names") {
@@ -167,7 +167,7 @@ func (r *Room) ApplicationsNotBack() error {
 }
 
 // applicationOf returns the parts that a failure of a step takes out of the run.
-func (r *Room) applicationOf(s plan.Step) Failures {
+func (r *Runner) applicationOf(s plan.Step) Failures {
 	st := state.State{Swarm: cmp.Or(r.Answered, &state.Swarm{}), Repositories: r.Seen.Repositories}
 	return Failures{{Parts: DependentsOf(r.Plan, &st, nil).Affected(Parts(s)...)}}
 }

@@ -144,7 +144,7 @@ func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.Im
 
 // ReadyContainers gets the images and networks of the containers that a restore starts, before it replaces any data or
 // rolls anything back. Any other goes ahead: one container that can't be made is no reason to keep the others down.
-func (r *Room) ReadyContainers(ctx context.Context) error {
+func (r *Runner) ReadyContainers(ctx context.Context) error {
 	replacesData := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.Destroys() })
 	if _, hasBegun := r.Progress.Replacing(); hasBegun || !replacesData && r.Plan.Rollback == nil {
 		return nil

@@ -62,7 +62,7 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 }
 
 // hasRestored reports whether a step has put data in their place.
-func (r *Room) hasRestored(s plan.Step) bool {
+func (r *Runner) hasRestored(s plan.Step) bool {
 	outcome, isDone := r.Journal.Outcomes[s.ID]
 	isPassedOver := outcome.Kept || outcome.LeftOut
 	return s.Kind == plan.RestoreVolume && isDone && !isPassedOver

@@ -21,7 +21,7 @@ import (
 
 // StageData stages the data before any service is stopped for them. What a recovery
 // restores its prepare step proves, where applications run until then.
-func (r *Room) StageData(ctx context.Context) error {
+func (r *Runner) StageData(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil && r.Plan.Move == nil
 		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isGivenUp(s) {
@@ -81,7 +81,7 @@ func (t *task) stageData(ctx context.Context) error {
 
 // withheldFor tells whether services are down for a restore already, as after a cut: to read
 // the archives once more than their steps do would keep them down for as long again.
-func (r *Room) withheldFor(restore string) bool {
+func (r *Runner) withheldFor(restore string) bool {
 	return r.Seen.Swarm != nil && slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == restore && !o.WithheldAt.IsZero() })
 }
 
@@ -105,7 +105,7 @@ func dataNotReady(s plan.Step, err error) error {
 
 // outOfAnother adds to the error of a damaged archive how the data of its application come
 // out of another backup.
-func (r *Room) outOfAnother(damaged plan.Step, err error) error {
+func (r *Runner) outOfAnother(damaged plan.Step, err error) error {
 	var run *runerr.RunError
 	if !errors.As(err, &run) || !r.DamagedData(run) || strings.Contains(run.Diag.Remedy, "requeen apply -restore=") { // it offers a copy already
 		return err
@@ -122,7 +122,7 @@ func (r *Room) outOfAnother(damaged plan.Step, err error) error {
 }
 
 // hasRestoreBegun reports whether this run or an earlier one has begun a step's restore.
-func (r *Room) hasRestoreBegun(s plan.Step) bool {
+func (r *Runner) hasRestoreBegun(s plan.Step) bool {
 	isJournalled := slices.ContainsFunc(r.Plan.Steps[:s.ID], func(o plan.Step) bool {
 		return o.DataRestore != nil && o.DataRestore.ID == s.DataRestore.ID && r.Journal.Intended(o.ID)
 	})
@@ -132,7 +132,7 @@ func (r *Room) hasRestoreBegun(s plan.Step) bool {
 
 // StageImages brings images to their nodes and makes the swarm's networks, before a restore into a living swarm stops
 // anything. The steps then only give tags.
-func (r *Room) StageImages(ctx context.Context) error {
+func (r *Runner) StageImages(ctx context.Context) error {
 	if r.Optional.ImageStager == nil || r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
 		return nil
 	}
@@ -157,7 +157,7 @@ func (r *Room) StageImages(ctx context.Context) error {
 }
 
 // stagedParts returns a step's image with the services that are to run it. Their current specs may name another one.
-func (r *Room) stagedParts(s plan.Step) []string {
+func (r *Runner) stagedParts(s plan.Step) []string {
 	parts := Parts(s)
 	for _, image := range r.Plan.Images {
 		if s.Kind == plan.LoadImage && state.LocalTag(image.Reference) == state.LocalTag(state.SourceSubject(s.DataRestore.Name)) {
@@ -190,7 +190,7 @@ func notStaged(summary, remedy string, err error) error {
 }
 
 // pullImages pulls the images of the services that work now. The swarm pulls those of the others.
-func (r *Room) pullImages(ctx context.Context) error {
+func (r *Runner) pullImages(ctx context.Context) error {
 	for _, image := range lists.Filter(r.Plan.Images, func(image plan.ServiceImage) bool {
 		return image.Required && !r.Failures().HasService(image.Service)
 	}) {
@@ -222,7 +222,7 @@ func (r *Room) pullImages(ctx context.Context) error {
 }
 
 // newestBackupIn returns the ID of a repository's newest backup, or "".
-func (r *Room) newestBackupIn(repository string) (id string) {
+func (r *Runner) newestBackupIn(repository string) (id string) {
 	if repo := r.Seen.Repository(repository); repo != nil {
 		for _, b := range repo.Backups {
 			id = max(id, b.ID)

@@ -84,7 +84,7 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 }
 
 // unlessMoving returns the remedy for a container, or "" on the new side of a move: the move returns, and removes it.
-func (r *Room) unlessMoving(remedy string) string {
+func (r *Runner) unlessMoving(remedy string) string {
 	if r.Plan.Move != nil && r.Plan.Move.Stage != plan.StageReturn {
 		return ""
 	}
@@ -137,7 +137,7 @@ func (t *task) startStopped(ctx context.Context) error {
 var ErrNoContainers = errors.New("nothing here can start or stop containers")
 
 // staysStopped reports whether a rollback has stopped a container for good.
-func (r *Room) staysStopped(name, node string) bool {
+func (r *Runner) staysStopped(name, node string) bool {
 	return r.Plan.Rollback != nil && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return LeavesStopped(s, name, node) && r.Journal.Done(s.ID)
 	})
@@ -269,7 +269,7 @@ func (t *task) restoredHomes(restore string) (homes map[string]state.Home, onlyD
 }
 
 // followers returns the services that start where a source was restored.
-func (r *Room) followers(b restoredSource, home state.Home) (names []string) {
+func (r *Runner) followers(b restoredSource, home state.Home) (names []string) {
 	workedThere := func(v *state.ServiceScale) bool { return v.Home != "" && (v.Home == b.from || v.Home == home) }
 	if b.volume != "" {
 		for _, v := range cluster.UsersOf(r.Seen.Swarm, b.services, b.volume, home, b.from) {
@@ -345,7 +345,7 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 
 // waitFor are the services that rest for a restore: those that it names, and others that a recovery has
 // found to use its data.
-func (r *Room) waitFor(d *plan.DataRestore) []string {
+func (r *Runner) waitFor(d *plan.DataRestore) []string {
 	names := slices.Clone(d.Services)
 	if r.Seen.Swarm == nil {
 		return names
@@ -360,7 +360,7 @@ func (r *Room) waitFor(d *plan.DataRestore) []string {
 
 // heldSource returns what a backup says of a source, which may be named as a host knows it. It is empty where
 // the backup is not seen.
-func (r *Room) heldSource(backup, source string) state.BackupData {
+func (r *Runner) heldSource(backup, source string) state.BackupData {
 	for _, repo := range r.Seen.Repositories {
 		at := slices.IndexFunc(repo.Backups, func(b state.Backup) bool { return b.ID == backup })
 		if at < 0 {
@@ -381,7 +381,7 @@ func (r *Room) heldSource(backup, source string) state.BackupData {
 }
 
 // heldAs is heldSource as a source that is restored.
-func (r *Room) heldAs(backup, source string) restoredSource {
+func (r *Runner) heldAs(backup, source string) restoredSource {
 	d := r.heldSource(backup, source)
 	if d.Found && d.Kind == state.DataVolume {
 		d.Volume = d.RestoredSubject()

@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Room is the state that this package keeps during a run.
-type Room struct {
+// Runner is the state that this package keeps during a run.
+type Runner struct {
 	*step.Shared
 	Services     *scaling.Services
 	Recoverer    ports.Recoverer
@@ -43,7 +43,7 @@ type Room struct {
 
 type task struct {
 	*step.Task
-	room     *Room
+	room     *Runner
 	services *scaling.Task
 
 	restored ports.DataRestored  // what came of a restore-volume step
@@ -52,15 +52,15 @@ type task struct {
 
 type kind = step.Kind[*task]
 
-func (r *Room) newTask(t *step.Task) *task {
+func (r *Runner) newTask(t *step.Task) *task {
 	return &task{Task: t, room: r, services: r.Services.For(t)}
 }
 
-func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
 // AddKinds adds the steps that bring data and objects back to the table. All of them can be begun anew: the
 // services carry what they wait for, and the host keeps what was restored.
-func (r *Room) AddKinds(table step.Table) {
+func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForData, r.newTask, map[plan.Kind]kind{
 		plan.Quiesce:           {Payload: DataPayload, Guard: guardDataRestore, Act: withholdServices, Wait: waitWithheld},
 		plan.RestoreVolume:     {Payload: DataPayload, Guard: guardRestoreVolume, Act: restoreVolume, Wait: waitRestored, Announces: true},
@@ -96,9 +96,9 @@ func checkRows(ctx context.Context, t *task) error {
 }
 
 // DataRestore and Guard are for the steps of a move, which is a restore on other nodes.
-func (r *Room) DataRestore(t *step.Task) ports.DataRestore { return r.newTask(t).dataRestore() }
+func (r *Runner) DataRestore(t *step.Task) ports.DataRestore { return r.newTask(t).dataRestore() }
 
-func (r *Room) Guard(ctx context.Context, t *step.Task) error {
+func (r *Runner) Guard(ctx context.Context, t *step.Task) error {
 	return guardDataRestore(ctx, r.newTask(t))
 }
 
@@ -214,7 +214,7 @@ func ApplicationsPayload(s plan.Step) error {
 
 // LeaveOut ends the steps that restore what is not wanted any more, and begins those again that are wanted after all. It is
 // journalled before anything else, so that a later try does not restore it either.
-func (r *Room) LeaveOut(context.Context) error {
+func (r *Runner) LeaveOut(context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if !s.RestoresSource() {
 			continue
@@ -247,7 +247,7 @@ func (t *task) leaveUndone(text string) error {
 }
 
 // restoringMeter returns the meter of all that the run has still to restore.
-func (r *Room) restoringMeter() *meter.Meter {
+func (r *Runner) restoringMeter() *meter.Meter {
 	if r.meter != nil {
 		return r.meter
 	}

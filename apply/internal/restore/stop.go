@@ -12,7 +12,7 @@ import (
 )
 
 // Withheld is what a prepared swarm directory must not run before its data are back.
-func (r *Room) Withheld() ports.Withheld {
+func (r *Runner) Withheld() ports.Withheld {
 	record := Record(r.Plan, r.Plan.Recovery.ID)
 	w := ports.Withheld{Label: record.Waits(), Record: record, Servers: r.Seen.ServerNames(), Untied: r.Plan.Recovery.Untied}
 	for _, s := range r.Plan.Steps {

@@ -201,7 +201,7 @@ func (t *task) awaitServer(ctx context.Context, service string) (node string, er
 }
 
 // isHalfFed reports whether the last restore that has changed a step's database has not ended, whichever that was.
-func (r *Room) isHalfFed(s plan.Step) bool {
+func (r *Runner) isHalfFed(s plan.Step) bool {
 	var last state.HostRestore
 	for _, h := range r.Seen.Hosts {
 		for _, was := range h.DataRestores {

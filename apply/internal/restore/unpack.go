@@ -20,7 +20,7 @@ import (
 // leastAtOnce is to how many nodes data and images are sent side by side, however little memory is free.
 const leastAtOnce = 4
 
-func (r *Room) nodesAtOnce() int { return max(leastAtOnce, r.Optional.NodesAtOnce(true)) }
+func (r *Runner) nodesAtOnce() int { return max(leastAtOnce, r.Optional.NodesAtOnce(true)) }
 
 var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts them in place")
 
@@ -56,7 +56,7 @@ func (t *task) unpackAhead(ctx context.Context) {
 }
 
 // unpackOn begins to unpack some steps of a restore on each node that isReady for its steps, and has not begun yet.
-func (r *Room) unpackOn(ctx context.Context, id string, steps []plan.Step, isReady func(ofNode []plan.Step) bool) {
+func (r *Runner) unpackOn(ctx context.Context, id string, steps []plan.Step, isReady func(ofNode []plan.Step) bool) {
 	if r.unpacking == nil || r.unpacking.restore != id {
 		r.stopUnpacking()
 		r.unpacking = &unpacking{restore: id, meter: r.restoringMeter(), waves: map[int]*wave{}, nodes: map[string]bool{},
@@ -105,7 +105,7 @@ func (u *unpacking) forgetFailedNodes() {
 	}
 }
 
-func (r *Room) canUnpackAhead(id string, s plan.Step) bool {
+func (r *Runner) canUnpackAhead(id string, s plan.Step) bool {
 	if s.Kind != plan.RestoreVolume || s.DataRestore.ID != id || s.DataRestore.Dump != nil {
 		return false
 	}
@@ -116,11 +116,11 @@ func (r *Room) canUnpackAhead(id string, s plan.Step) bool {
 
 // mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
 // A place behind links is known only once its step has made them.
-func (r *Room) mayBeNested(s plan.Step) bool {
+func (r *Runner) mayBeNested(s plan.Step) bool {
 	return len(r.heldSource(s.DataRestore.Backup, Source(s)).Links()) > 0 || r.mayLieInAnother(s)
 }
 
-func (r *Room) mayLieInAnother(s plan.Step) bool {
+func (r *Runner) mayLieInAnother(s plan.Step) bool {
 	held := r.heldSource(s.DataRestore.Backup, Source(s))
 	return slices.ContainsFunc(r.Plan.Steps, func(o plan.Step) bool {
 		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
@@ -139,7 +139,7 @@ func (r *Room) mayLieInAnother(s plan.Step) bool {
 }
 
 // unpack unpacks a wave. Large sources that can't go with the others are unpacked one by one.
-func (u *unpacking) unpack(ctx context.Context, r *Room, w *wave) {
+func (u *unpacking) unpack(ctx context.Context, r *Runner, w *wave) {
 	defer close(w.done)
 	parts := lists.Map(w.steps, func(s plan.Step) meter.Part { return restoredPart(s, s.Node) })
 	if ctx.Err() == nil {
@@ -241,7 +241,7 @@ func (t *task) isFilled() bool {
 }
 
 // stopUnpacking ends the transfers that no step has waited for.
-func (r *Room) stopUnpacking() {
+func (r *Runner) stopUnpacking() {
 	if r.unpacking != nil {
 		for _, cancel := range r.unpacking.cancels {
 			cancel()

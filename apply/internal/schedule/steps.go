@@ -17,25 +17,25 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Room is the state that this package keeps during a run.
-type Room struct {
+// Runner is the state that this package keeps during a run.
+type Runner struct {
 	*step.Shared
 	Scheduler ports.Scheduler
 }
 
 type task struct {
 	*step.Task
-	room      *Room
+	room      *Runner
 	rehearsed string // what the rehearsal adds to the step's outcome
 }
 
 type kind = step.Kind[*task]
 
-func (r *Room) newTask(t *step.Task) *task { return &task{Task: t, room: r} }
+func (r *Runner) newTask(t *step.Task) *task { return &task{Task: t, room: r} }
 
-func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
-func (r *Room) AddKinds(table step.Table) {
+func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForSchedule, r.newTask, map[plan.Kind]kind{
 		plan.PutSchedule:  {Payload: schedulePayload, Probe: isScheduled, Guard: guardSchedule, Act: putSchedule, Wait: waitScheduled},
 		plan.TakeSchedule: {Payload: schedulePayload, Probe: isUnscheduled, Guard: guardSchedule, Act: takeSchedule, Wait: waitUnscheduled},
@@ -54,7 +54,7 @@ func schedulePayload(s plan.Step) error {
 }
 
 // Ready lets the port find what schedules need before the first effect.
-func (r *Room) Ready(ctx context.Context) error {
+func (r *Runner) Ready(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if s.Kind != plan.PutSchedule || r.Journal.Done(s.ID) {
 			continue

@@ -120,7 +120,7 @@ func (t *task) unlockAgain(ctx context.Context) error {
 
 // ReadyUnlocks lets the ports find the unlock key before the first effect: a manager that
 // is started without it is locked.
-func (r *Room) ReadyUnlocks(ctx context.Context) error {
+func (r *Runner) ReadyUnlocks(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if s.Kind != plan.Unlock || !s.BringsBack() || r.Journal.Done(s.ID) {
 			continue

@@ -65,7 +65,7 @@ func copyAhead(ctx context.Context, t *task) error {
 }
 
 // StopForMove stops the applications in the last backup of a move, once the swarm is copied.
-func (r *Room) StopForMove(ctx context.Context, s plan.Step) error {
+func (r *Runner) StopForMove(ctx context.Context, s plan.Step) error {
 	isLastBackup := r.Plan.Move != nil && r.Plan.Move.Stage == plan.StageLast
 	followsSwarmCopy := s.ID > 1 && r.Plan.Steps[s.ID-2].BeginsBackup()
 	if !isLastBackup || !followsSwarmCopy {

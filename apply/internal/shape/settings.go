@@ -58,7 +58,7 @@ func (t *task) swarmHas(p ports.Shaper, ctx context.Context, s ports.Shape) (boo
 
 // ReadyKeyDelivery lets the ports find out before the first effect whether an unlock key
 // that will be made can be delivered.
-func (r *Room) ReadyKeyDelivery(ctx context.Context) error {
+func (r *Runner) ReadyKeyDelivery(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if !s.Shapes() || s.KeyTo == nil || r.Journal.Done(s.ID) {
 			continue

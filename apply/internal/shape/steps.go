@@ -18,18 +18,18 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Room is the state that this package keeps during a run.
-type Room struct {
+// Runner is the state that this package keeps during a run.
+type Runner struct {
 	*step.Shared
 	Services *scaling.Services
-	Restores *restore.Room
+	Restores *restore.Runner
 	Shaper   ports.Shaper
 	Hosts    ports.Hosts
 }
 
 type task struct {
 	*step.Task
-	room     *Room
+	room     *Runner
 	services *scaling.Task
 
 	deadSince time.Time    // the engine was first seen to join no swarm
@@ -39,16 +39,16 @@ type task struct {
 
 type kind = step.Kind[*task]
 
-func (r *Room) newTask(t *step.Task) *task {
+func (r *Runner) newTask(t *step.Task) *task {
 	return &task{Task: t, room: r, services: r.Services.For(t)}
 }
 
-func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
 // AddKinds adds the steps that change a cluster's shape to the table. All of them
 // can be begun anew, and the probe of each sees its effect, so that a run that was
 // cut anywhere is gone on with by what is there.
-func (r *Room) AddKinds(table step.Table) {
+func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForShape, r.newTask, map[plan.Kind]kind{
 		plan.Init:          shapeKind(saysFirst, createSwarmKind),
 		plan.Join:          shapeKind(saysRole, addingManager(joinNodeKind)),

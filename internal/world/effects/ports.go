@@ -14,25 +14,25 @@ import (
 // Some released ports span several rooms. TestTheWorldHasEveryOptionalPort checks that these lack no method.
 type (
 	hosts struct {
-		*backup.Room
+		*backup.Effects
 		ports.DiskSyncer
 	}
 	archive struct {
-		*backup.Room
+		*backup.Effects
 		*locks.Locker
 		*contents.Reader
 	}
 	data struct {
-		*backup.Room
+		*backup.Effects
 		*scaling.Scaler
 		reach.Operator
 	}
 	restorer struct {
-		*restore.Room
+		*restore.Effects
 		*scaling.Scaler
 	}
 	recoverer struct {
-		*recovery.Room
+		*recovery.Effects
 		restorer
 		reach.Operator
 	}
@@ -42,6 +42,6 @@ type (
 func (w *World) Ports() ports.Ports {
 	restores := restorer{w.Restores, w.Scaling}
 	return ports.Ports{Hosts: hosts{w.Backups, w.Restores}, Archive: archive{w.Backups, w.Locks, w.Contents}, Locker: w.Locks,
-		Recoverer: recoverer{Room: w.Recoveries, restorer: restores}, Shaper: w.Shapes, Scheduler: w.Schedules, Objects: w.Restores,
-		Data: data{Room: w.Backups, Scaler: w.Scaling}, ImageHolders: w.Scaling, Applications: w.Restores, Containers: restores}
+		Recoverer: recoverer{Effects: w.Recoveries, restorer: restores}, Shaper: w.Shapes, Scheduler: w.Schedules, Objects: w.Restores,
+		Data: data{Effects: w.Backups, Scaler: w.Scaling}, ImageHolders: w.Scaling, Applications: w.Restores, Containers: restores}
 }

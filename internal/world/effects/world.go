@@ -34,12 +34,12 @@ type World struct {
 	Contents   *contents.Reader
 	Locks      *locks.Locker
 	Scaling    *scaling.Scaler
-	Backups    *backup.Room
-	Recoveries *recovery.Room
-	Shapes     *shape.Room
-	Restores   *restore.Room
-	Schedules  *schedule.Room
-	Drills     *drill.Room
+	Backups    *backup.Effects
+	Recoveries *recovery.Effects
+	Shapes     *shape.Effects
+	Restores   *restore.Effects
+	Schedules  *schedule.Effects
+	Drills     *drill.Effects
 }
 
 // New makes a World. Nothing is contacted.
@@ -47,12 +47,12 @@ func New(o reach.Options) *World {
 	r := reach.New(o)
 	keys := &keyring.Ring{Reach: r}
 	w := &World{Contents: &contents.Reader{Reach: r, Keys: keys, Opened: &contents.Opened{}},
-		Locks: &locks.Locker{Reach: r, Nonce: clusterlock.NewNonce()}, Scaling: &scaling.Scaler{Reach: r}, Schedules: &schedule.Room{Reach: r}}
-	w.Drills = &drill.Room{Reach: r, Keys: keys, Contents: w.Contents}
-	w.Backups = &backup.Room{Reach: r, Keys: keys, Contents: w.Contents, Drills: w.Drills}
-	w.Recoveries = &recovery.Room{Reach: r, Keys: keys, Contents: w.Contents, Locks: w.Locks, Backups: w.Backups}
-	w.Shapes = &shape.Room{Reach: r, Keys: keys, Locks: w.Locks, Scaling: w.Scaling, Recoveries: w.Recoveries}
-	w.Restores = &restore.Room{Reach: r, Contents: w.Contents, Scaling: w.Scaling, Began: time.Now()}
+		Locks: &locks.Locker{Reach: r, Nonce: clusterlock.NewNonce()}, Scaling: &scaling.Scaler{Reach: r}, Schedules: &schedule.Effects{Reach: r}}
+	w.Drills = &drill.Effects{Reach: r, Keys: keys, Contents: w.Contents}
+	w.Backups = &backup.Effects{Reach: r, Keys: keys, Contents: w.Contents, Drills: w.Drills}
+	w.Recoveries = &recovery.Effects{Reach: r, Keys: keys, Contents: w.Contents, Locks: w.Locks, Backups: w.Backups}
+	w.Shapes = &shape.Effects{Reach: r, Keys: keys, Locks: w.Locks, Scaling: w.Scaling, Recoveries: w.Recoveries}
+	w.Restores = &restore.Effects{Reach: r, Contents: w.Contents, Scaling: w.Scaling, Began: time.Now()}
 	return w
 }
 

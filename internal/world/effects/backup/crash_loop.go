@@ -23,7 +23,7 @@ const (
 // markCrashing returns a request's data, with Crashing set to the database servers that are in a crash loop. It watches
 // each server that did not answer while its source was read. Where that decides nothing, as for a service that was
 // scaled to 0 meanwhile, the plan's observation stands.
-func (room *Room) markCrashing(ctx context.Context, req ports.StoreRequest, earlier []state.Backup,
+func (room *Effects) markCrashing(ctx context.Context, req ports.StoreRequest, earlier []state.Backup,
 	progress func(ports.StoreProgress),
 ) []ports.StoredData {
 	reportWait := func() { progress(ports.StoreProgress{Stage: "wait for a database to start"}) }
@@ -56,7 +56,7 @@ func isCrashing(server verdict.SilentServer, result health.CrashVerdict, wasCras
 }
 
 // starts returns the starts of a service or container on the node of a source.
-func (room *Room) starts(ctx context.Context, req ports.StoreRequest, d state.BackupData, name string) (
+func (room *Effects) starts(ctx context.Context, req ports.StoreRequest, d state.BackupData, name string) (
 	starts map[int]state.Starts, err error,
 ) {
 	if state.FindApplication(req.Services, name) == nil {

@@ -21,7 +21,7 @@ import (
 )
 
 // RunDataCommand runs a command on the host as root, or in a container of a service there.
-func (room *Room) RunDataCommand(ctx context.Context, c ports.DataCommand) error {
+func (room *Effects) RunDataCommand(ctx context.Context, c ports.DataCommand) error {
 	if c.Service == "" {
 		h, err := room.Reach.Host(c.Node)
 		if err != nil {
@@ -58,7 +58,7 @@ func ahead(list []ports.StoredData) []state.StoredObject {
 
 // putData stores what is known of the data, which is too telling for the manifest, and
 // gives the manifest what it may say.
-func (room *Room) putData(ctx context.Context, writer *repository.Writer, manifest *state.Backup, list []ports.StoredData) error {
+func (room *Effects) putData(ctx context.Context, writer *repository.Writer, manifest *state.Backup, list []ports.StoredData) error {
 	if len(list) == 0 {
 		return nil
 	}
@@ -96,13 +96,13 @@ func occupied(err error) error {
 }
 
 // StoreData is StoreTogether of one source.
-func (room *Room) StoreData(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (room *Effects) StoreData(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	result := room.StoreTogether(ctx, []ports.DataRequest{req}, func(_ int, p ports.StoreProgress) { progress(p) })[0]
 	return result.Stored, result.Err
 }
 
 // StoreTogether stores sources of one node.
-func (room *Room) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) []ports.DataResult {
+func (room *Effects) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) []ports.DataResult {
 	results := room.Reach.Sources.StoreTogether(ctx, room.withResolvedPaths(ctx, list), progress)
 	for i, r := range results {
 		if errors.Is(r.Err, repoerr.ErrNoSpace) {
@@ -113,7 +113,7 @@ func (room *Room) StoreTogether(ctx context.Context, list []ports.DataRequest, p
 }
 
 // ReadyRestic is ports.ResticKeeper's.
-func (room *Room) ReadyRestic(ctx context.Context, node string) error {
+func (room *Effects) ReadyRestic(ctx context.Context, node string) error {
 	if lack := room.Reach.Pool.LocalRestic().LackHere(); lack.Exists() {
 		return host.ResticError(lack)
 	}
@@ -129,7 +129,7 @@ func (room *Room) ReadyRestic(ctx context.Context, node string) error {
 }
 
 // ReadShare is ports.ShareReader's.
-func (room *Room) ReadShare(ctx context.Context, name, node string, progress func(ports.StoreProgress)) error {
+func (room *Effects) ReadShare(ctx context.Context, name, node string, progress func(ports.StoreProgress)) error {
 	repo, err := room.Reach.RepositoryToStore(ctx, name, reach.Reporting(progress))
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ import (
 
 // Ready fetches the unlock key of an auto-locked swarm and puts the helper on
 // the host that will unlock with it.
-func (room *Room) Ready(ctx context.Context, run ports.Run) error {
+func (room *Effects) Ready(ctx context.Context, run ports.Run) error {
 	if err := repository.CanSign(room.Reach.Repositories[run.Repository]); err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (room *Room) Ready(ctx context.Context, run ports.Run) error {
 }
 
 // BeginBackup launches the detached run.
-func (room *Room) BeginBackup(ctx context.Context, run ports.Run) error {
+func (room *Effects) BeginBackup(ctx context.Context, run ports.Run) error {
 	h, err := room.Reach.Host(run.Node)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (room *Room) BeginBackup(ctx context.Context, run ports.Run) error {
 }
 
 // RunStatus asks the host how far the detached run is.
-func (room *Room) RunStatus(ctx context.Context, node, runID string) (state.HostRun, bool, error) {
+func (room *Effects) RunStatus(ctx context.Context, node, runID string) (state.HostRun, bool, error) {
 	h, err := room.Reach.Host(node)
 	if err != nil {
 		return state.HostRun{}, false, err
@@ -81,7 +81,7 @@ func (room *Room) RunStatus(ctx context.Context, node, runID string) (state.Host
 }
 
 // StartEngine starts the engine of a host, whether a cut run left it stopped or not.
-func (room *Room) StartEngine(ctx context.Context, run ports.Run) error {
+func (room *Effects) StartEngine(ctx context.Context, run ports.Run) error {
 	h, err := room.Reach.Host(run.Node)
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (room *Room) StartEngine(ctx context.Context, run ports.Run) error {
 }
 
 // Unlock unlocks the node's manager over its engine's API.
-func (room *Room) Unlock(ctx context.Context, run ports.Run) error {
+func (room *Effects) Unlock(ctx context.Context, run ports.Run) error {
 	keys, asked := room.Keys.LaterKeys(ctx, run)
 	if len(keys) == 0 {
 		return keyring.NoUnlockKey(run.Node, asked)
@@ -116,7 +116,7 @@ func (room *Room) Unlock(ctx context.Context, run ports.Run) error {
 
 // Reachable asks the managers, the node itself last, whether it is a reachable
 // manager of the swarm.
-func (room *Room) Reachable(ctx context.Context, node, nodeID string) (bool, string, error) {
+func (room *Effects) Reachable(ctx context.Context, node, nodeID string) (bool, string, error) {
 	return reachableFor(room.Reach.Managers(node), node, nodeID, func(name string) (nodes []state.SwarmNode, err error) {
 		return reach.FromEngine(ctx, room.Reach, name, reach.CallTimeout, (*engine.Client).Nodes)
 	})
@@ -169,6 +169,6 @@ func ReachableIn(nodes []state.SwarmNode, from, node, nodeID string) (bool, stri
 }
 
 // RemoveRun removes what a run left on a host.
-func (room *Room) RemoveRun(ctx context.Context, node, runID string, token uint64) error {
+func (room *Effects) RemoveRun(ctx context.Context, node, runID string, token uint64) error {
 	return room.Reach.OnHost(node, func(h host.Machine) error { return h.RemoveRun(ctx, runID, token) })
 }

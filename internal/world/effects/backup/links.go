@@ -11,7 +11,7 @@ import (
 
 // withResolvedPaths adds to the declared sources of one node where their paths lead. A source gets no record if its
 // host does not answer. Reading it reports that failure.
-func (room *Room) withResolvedPaths(ctx context.Context, list []ports.DataRequest) []ports.DataRequest {
+func (room *Effects) withResolvedPaths(ctx context.Context, list []ports.DataRequest) []ports.DataRequest {
 	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
 	defer cancel()
 	list = slices.Clone(list)
@@ -39,7 +39,7 @@ func (room *Room) withResolvedPaths(ctx context.Context, list []ports.DataReques
 }
 
 // declaredPath returns the path of a directory block or the device of a volume block, and "" for any other source.
-func (room *Room) declaredPath(ctx context.Context, d state.BackupData) string {
+func (room *Effects) declaredPath(ctx context.Context, d state.BackupData) string {
 	switch {
 	case d.Found:
 		return ""

@@ -126,10 +126,10 @@ func TestLeftoversThatStayKeepNoBackupAway(t *testing.T) {
 	}
 }
 
-func newRoom(o reach.Options) *Room {
+func newRoom(o reach.Options) *Effects {
 	r := reach.New(o)
 	keys := &keyring.Ring{Reach: r}
-	return &Room{Reach: r, Keys: keys, Contents: &contents.Reader{Reach: r, Keys: keys}, Drills: &drill.Room{Reach: r}}
+	return &Effects{Reach: r, Keys: keys, Contents: &contents.Reader{Reach: r, Keys: keys}, Drills: &drill.Effects{Reach: r}}
 }
 
 func TestMain(m *testing.M) {

@@ -19,7 +19,7 @@ import (
 const cutFor = time.Hour
 
 // Remove removes a backup while the one that is to stay is there.
-func (room *Room) Remove(ctx context.Context, q ports.Removal) (bool, error) {
+func (room *Effects) Remove(ctx context.Context, q ports.Removal) (bool, error) {
 	repo, err := room.Reach.Repository(ctx, q.Repository)
 	if err != nil {
 		return false, err
@@ -81,7 +81,7 @@ func stays(ctx context.Context, repo *repository.Repository, q ports.Removal, id
 }
 
 // Sweep removes what uploads and removals that were cut left.
-func (room *Room) Sweep(ctx context.Context, name string) error {
+func (room *Effects) Sweep(ctx context.Context, name string) error {
 	repo, err := room.Reach.Repository(ctx, name)
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (room *Room) Sweep(ctx context.Context, name string) error {
 }
 
 // PruneSnapshots removes the incremental data that no backup needs.
-func (room *Room) PruneSnapshots(ctx context.Context, name string, released bool, progress func(ports.StoreProgress)) ([]string, error) {
+func (room *Effects) PruneSnapshots(ctx context.Context, name string, released bool, progress func(ports.StoreProgress)) ([]string, error) {
 	repo, err := room.Reach.RepositoryWith(ctx, name, reach.Reporting(progress))
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func (room *Room) PruneSnapshots(ctx context.Context, name string, released bool
 // Copy stores in one repository what another one holds. Where that was encrypted anew,
 // it is opened with the identity of the repository that it went into, if that is at
 // hand.
-func (room *Room) Copy(ctx context.Context, q ports.CopyRequest, progress func(ports.StoreProgress)) (b state.Backup, err error) {
+func (room *Effects) Copy(ctx context.Context, q ports.CopyRequest, progress func(ports.StoreProgress)) (b state.Backup, err error) {
 	from, err := room.Reach.Repository(ctx, q.From)
 	if err != nil {
 		return b, err

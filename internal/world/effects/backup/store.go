@@ -31,17 +31,17 @@ import (
 	"github.com/requeen/requeen/internal/world/raftdir"
 )
 
-// Room does the steps of backups.
-type Room struct {
+// Effects does the steps of backups.
+type Effects struct {
 	Reach    *reach.Reach
 	Keys     *keyring.Ring
 	Contents *contents.Reader
-	Drills   *drill.Room
+	Drills   *drill.Effects
 }
 
 // putKey stores the unlock key beside the backup where that is declared; in clear it
 // is stored nowhere.
-func (room *Room) putKey(ctx context.Context, writer *repository.Writer, manifest *state.Backup, key []byte) error {
+func (room *Effects) putKey(ctx context.Context, writer *repository.Writer, manifest *state.Backup, key []byte) error {
 	if len(key) == 0 || manifest.PlainStored || !room.Reach.Escrow[manifest.Backup] {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (room *Room) putKey(ctx context.Context, writer *repository.Writer, manifes
 // Store makes the host's copy a backup. The copy is proved readable on a
 // private, memory-backed copy before a byte of it is encrypted and stored, and
 // what is stored are the very bytes that were proved.
-func (room *Room) Store(ctx context.Context, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.Backup, error) {
+func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.Backup, error) {
 	repo, err := room.Reach.RepositoryToStore(ctx, req.Run.Repository, reach.Reporting(progress))
 	if err != nil {
 		return state.Backup{}, err
@@ -122,7 +122,7 @@ func (room *Room) Store(ctx context.Context, req ports.StoreRequest, progress fu
 	return stored, err
 }
 
-func (room *Room) reportStored(repo *repository.Repository, b *state.Backup) {
+func (room *Effects) reportStored(repo *repository.Repository, b *state.Backup) {
 	if room.Reach.OnStored != nil {
 		room.Reach.OnStored(repo.Name(), b)
 	}
@@ -140,7 +140,7 @@ func markSuspect(req ports.StoreRequest, earlier []state.Backup) []ports.StoredD
 
 // noteDisks has every manager note the disk that its state is on: after a power cut any may lack it. One
 // that does not answer does so with the next backup.
-func (room *Room) noteDisks(ctx context.Context, dataRoots map[string]string) {
+func (room *Effects) noteDisks(ctx context.Context, dataRoots map[string]string) {
 	for name, root := range dataRoots {
 		if h, err := room.Reach.Host(name); err == nil {
 			call, cancel := context.WithTimeout(ctx, reach.CallTimeout)
@@ -161,7 +161,7 @@ func takenBefore(list []state.Backup, copied, now time.Time) []state.Backup {
 // records that it opens (safety rule 24). A backup that does not open with this
 // identity may open with another of its recipients' and is kept: status goes on
 // to say that nobody opened it.
-func (room *Room) openBack(ctx context.Context, repo *repository.Repository, b *state.Backup, unlockKey []byte, progress func(ports.StoreProgress)) {
+func (room *Effects) openBack(ctx context.Context, repo *repository.Repository, b *state.Backup, unlockKey []byte, progress func(ports.StoreProgress)) {
 	identity := room.Reach.Repositories[repo.Name()].IdentityFile
 	if _, err := os.Stat(identity); identity == "" || err != nil && !b.PlainStored { // as on a schedule's host
 		return
@@ -176,7 +176,7 @@ func (room *Room) openBack(ctx context.Context, repo *repository.Repository, b *
 	}
 }
 
-func (room *Room) fetch(ctx context.Context, private *privatedir.Directory, req ports.StoreRequest, progress func(ports.StoreProgress)) (swarmcopy.Copy, error) {
+func (room *Effects) fetch(ctx context.Context, private *privatedir.Directory, req ports.StoreRequest, progress func(ports.StoreProgress)) (swarmcopy.Copy, error) {
 	h, err := room.Reach.Host(req.Run.Node)
 	if err != nil {
 		return swarmcopy.Copy{}, err
@@ -212,7 +212,7 @@ func settle(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest) error
 // sealed. Only an error about the copy itself is an UnreadableError, upon which
 // the copy is removed; one about this machine, such as too little memory, says
 // nothing about the copy.
-func (room *Room) prove(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.RaftReport, []byte, error) {
+func (room *Effects) prove(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.RaftReport, []byte, error) {
 	progress(ports.StoreProgress{Stage: "prove", Bytes: c.Size, Total: c.Size})
 	dir := filepath.Join(c.Dir, "swarm")
 	var key []byte
@@ -249,7 +249,7 @@ func lastSeen(version uint64) uint64 {
 // rotated after the copy was made does not. Where the living managers tell their key, and it
 // is another or none, the copy is of no use: a new one opens, and nobody has to look for the
 // key of that time.
-func (room *Room) keyFor(ctx context.Context, req ports.StoreRequest, nodeKey []byte) ([]byte, error) {
+func (room *Effects) keyFor(ctx context.Context, req ports.StoreRequest, nodeKey []byte) ([]byte, error) {
 	candidates, asked := room.Keys.LaterKeys(ctx, req.Run)
 	for _, key := range candidates {
 		if raftdir.KeyOpens(nodeKey, key) == nil {
@@ -279,7 +279,7 @@ func fits(r state.RaftReport, req ports.StoreRequest) error {
 	return nil
 }
 
-func (room *Room) manifest(req ports.StoreRequest, report state.RaftReport, key []byte) state.Backup {
+func (room *Effects) manifest(req ports.StoreRequest, report state.RaftReport, key []byte) state.Backup {
 	b := state.Backup{
 		ID: req.Run.ID, FormatVersion: 1, ToolVersion: req.ToolVersion, Kind: state.KindRegular,
 		Cluster: req.Run.Cluster, Backup: req.Run.Backup, SwarmID: report.ClusterID, Epoch: report.Epoch, ParentEpoch: report.ParentEpoch,
@@ -298,7 +298,7 @@ func (room *Room) manifest(req ports.StoreRequest, report state.RaftReport, key 
 	return b
 }
 
-func (room *Room) Put(ctx context.Context, repo *repository.Repository, c swarmcopy.Copy, manifest state.Backup, key []byte, data []ports.StoredData, progress func(ports.StoreProgress)) (_ state.Backup, err error) {
+func (room *Effects) Put(ctx context.Context, repo *repository.Repository, c swarmcopy.Copy, manifest state.Backup, key []byte, data []ports.StoredData, progress func(ports.StoreProgress)) (_ state.Backup, err error) {
 	writer, err := begun(ctx, repo, manifest.ID, data)
 	if err != nil {
 		return state.Backup{}, err
@@ -339,7 +339,7 @@ func (room *Room) Put(ctx context.Context, repo *repository.Repository, c swarmc
 
 // configFiles are the configuration's files as a backup keeps them; key is the unlock key of its
 // swarm, nil where that has none.
-func (room *Room) configFiles(key []byte) []archive.File {
+func (room *Effects) configFiles(key []byte) []archive.File {
 	var files []archive.File
 	for _, f := range room.Reach.Files {
 		data := f.Bytes

@@ -21,7 +21,7 @@ import (
 
 // putContainers stores the definitions of the manifest's containers. Those of an engine that does not answer become
 // Missing, and those that are gone leave the manifest.
-func (room *Room) putContainers(ctx context.Context, writer *repository.Writer, manifest *state.Backup) error {
+func (room *Effects) putContainers(ctx context.Context, writer *repository.Writer, manifest *state.Backup) error {
 	if len(manifest.Containers) == 0 {
 		return nil
 	}
@@ -50,7 +50,7 @@ func (room *Room) putContainers(ctx context.Context, writer *repository.Writer, 
 }
 
 // askListening asks the nodes whose data were read, side by side. result waits for those that answer soon.
-func (room *Room) askListening(ctx context.Context, data []ports.StoredData) (result func() state.Listening) {
+func (room *Effects) askListening(ctx context.Context, data []ports.StoredData) (result func() state.Listening) {
 	read := lists.Filter(data, func(d ports.StoredData) bool { return !d.Data.Missing })
 	nodes := lists.Set(lists.Map(read, func(d ports.StoredData) string { return d.Data.Node }))
 	answers := make([]state.Listening, len(nodes))

@@ -33,7 +33,7 @@ type dataDrill struct {
 const aheadLimit = time.Hour
 
 // drillAhead has the data judged that were stored ahead of a backup which is being made.
-func (room *Room) drillAhead(ctx context.Context, d *state.Drill, req ports.StoreRequest, progress func(ports.StoreProgress)) error {
+func (room *Effects) drillAhead(ctx context.Context, d *state.Drill, req ports.StoreRequest, progress func(ports.StoreProgress)) error {
 	if len(req.Data) == 0 {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (room *Room) drillAhead(ctx context.Context, d *state.Drill, req ports.Stor
 
 // drillData unpacks each archive on the drill's host, or reads it to its end where that has no room, and notes
 // in d what came of it. The error is that of the context.
-func (room *Room) drillData(ctx context.Context, d *state.Drill, q dataDrill, progress func(ports.StoreProgress)) error {
+func (room *Effects) drillData(ctx context.Context, d *state.Drill, q dataDrill, progress func(ports.StoreProgress)) error {
 	h, err := room.Reach.Host(d.Node)
 	if err != nil {
 		return err

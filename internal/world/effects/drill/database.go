@@ -42,7 +42,7 @@ type DatabaseCopy struct {
 
 // drillDatabases starts each database of a source from the backup. One that does not start casts no doubt on the
 // backup: it may only lack a setting of its service.
-func (room *Room) drillDatabases(ctx context.Context, q dataDrill, s state.BackupData, node string) (list []state.DrillDatabase) {
+func (room *Effects) drillDatabases(ctx context.Context, q dataDrill, s state.BackupData, node string) (list []state.DrillDatabase) {
 	for _, db := range s.Databases {
 		if db.Image == "" {
 			continue
@@ -67,7 +67,7 @@ func (room *Room) drillDatabases(ctx context.Context, q dataDrill, s state.Backu
 
 // DumpDatabase writes a dump of a server, or of one of its databases, or of one table of that. After an error what
 // was written is incomplete.
-func (room *Room) DumpDatabase(ctx context.Context, c DatabaseCopy, name, table string, to io.Writer) error {
+func (room *Effects) DumpDatabase(ctx context.Context, c DatabaseCopy, name, table string, to io.Writer) error {
 	const limit = 7 * 24 * time.Hour // whoever waits for it can interrupt it
 	return room.startDatabase(ctx, c, limit, to, database.Named(c.Database.Kind).ExportCommand(c.Database.Program, c.Database.Libraries, trialDirectory, name, table))
 }
@@ -76,7 +76,7 @@ func (room *Room) DumpDatabase(ctx context.Context, c DatabaseCopy, name, table 
 const trialDirectory = engine.TrialVolume + "/data"
 
 // startDatabase runs a command on a copy of the database's files.
-func (room *Room) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Duration, stdout io.Writer, command []string) error {
+func (room *Effects) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Duration, stdout io.Writer, command []string) error {
 	db, size := c.Database, c.Source.Bytes
 	if database.Named(db.Kind).Name == "" {
 		return &CopyFailure{Said: "this version of requeen does not know the kind " + db.Kind, Untried: true}
@@ -140,7 +140,7 @@ func (room *Room) startDatabase(ctx context.Context, c DatabaseCopy, limit time.
 const drillRoom = 1 << 30
 
 // withImage returns the first of the nodes that has an image.
-func (room *Room) withImage(ctx context.Context, id string, nodes ...string) (string, error) {
+func (room *Effects) withImage(ctx context.Context, id string, nodes ...string) (string, error) {
 	for _, node := range nodes {
 		var image engine.Image
 		_ = room.Reach.OnEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {

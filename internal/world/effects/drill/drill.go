@@ -26,8 +26,8 @@ import (
 	"github.com/requeen/requeen/internal/world/source"
 )
 
-// Room does the work of drills.
-type Room struct {
+// Effects does the work of drills.
+type Effects struct {
 	Reach    *reach.Reach
 	Keys     *keyring.Ring
 	Contents *contents.Reader
@@ -57,7 +57,7 @@ const (
 // Drill boots a backup on a node's host, apart from everything there, and compares what comes up with what
 // the backup holds; then it has the commands judge the data. The error is about the drill; what is wrong with
 // the backup stands in the result.
-func (room *Room) Drill(ctx context.Context, b state.Backup, repo, node string, commands []ports.DrillCommand, progress func(ports.StoreProgress)) (state.Drill, error) {
+func (room *Effects) Drill(ctx context.Context, b state.Backup, repo, node string, commands []ports.DrillCommand, progress func(ports.StoreProgress)) (state.Drill, error) {
 	d, err := room.drillStored(ctx, repo, b, node, progress)
 	if err != nil || len(b.Data) == 0 {
 		return d, err
@@ -76,7 +76,7 @@ func (room *Room) Drill(ctx context.Context, b state.Backup, repo, node string, 
 }
 
 // drillStored boots a backup of a repository.
-func (room *Room) drillStored(ctx context.Context, repo string, b state.Backup, node string, progress func(ports.StoreProgress)) (d state.Drill, err error) {
+func (room *Effects) drillStored(ctx context.Context, repo string, b state.Backup, node string, progress func(ports.StoreProgress)) (d state.Drill, err error) {
 	began := room.Reach.Now()
 	if _, err := privatedir.Sweep(); err != nil {
 		return d, err
@@ -109,7 +109,7 @@ func (room *Room) drillStored(ctx context.Context, repo string, b state.Backup, 
 
 // drill boots the swarm directory in source, of an engine of the version made, and makes a new one of it in out.
 // began is when the way from the backup to a swarm began.
-func (room *Room) drill(ctx context.Context, node, made, source, out string, key []byte, began time.Time, progress func(ports.StoreProgress)) (state.Drill, error) {
+func (room *Effects) drill(ctx context.Context, node, made, source, out string, key []byte, began time.Time, progress func(ports.StoreProgress)) (state.Drill, error) {
 	d := state.Drill{At: began.UTC().Truncate(time.Second), Node: node}
 	h, err := room.Reach.Host(node)
 	if err != nil {
@@ -264,7 +264,7 @@ func leads(ctx context.Context, c *engine.Client) error {
 
 // Drilled boots a copy before it is stored, and notes that in its manifest. One that does not come back
 // whole is suspect; where the drill can't be tried, or not within limit, nothing is known of it.
-func (room *Room) Drilled(ctx context.Context, limit time.Duration, c swarmcopy.Copy, key []byte, req ports.StoreRequest, b *state.Backup, progress func(ports.StoreProgress)) error {
+func (room *Effects) Drilled(ctx context.Context, limit time.Duration, c swarmcopy.Copy, key []byte, req ports.StoreRequest, b *state.Backup, progress func(ports.StoreProgress)) error {
 	if req.Drill == "" {
 		return nil
 	}

@@ -220,10 +220,10 @@ func TestHowADrillEndsTakesNothingBack(t *testing.T) {
 	}
 }
 
-func newRoom(o reach.Options) *Room {
+func newRoom(o reach.Options) *Effects {
 	r := reach.New(o)
 	keys := &keyring.Ring{Reach: r}
-	return &Room{Reach: r, Keys: keys, Contents: &contents.Reader{Reach: r, Keys: keys}}
+	return &Effects{Reach: r, Keys: keys, Contents: &contents.Reader{Reach: r, Keys: keys}}
 }
 
 func TestMain(m *testing.M) {

@@ -20,14 +20,14 @@ import (
 )
 
 // RunningContainers returns the IDs of a node's running containers, by the name of their service or their own.
-func (room *Room) RunningContainers(ctx context.Context, node string) (ids map[string][]string, err error) {
+func (room *Effects) RunningContainers(ctx context.Context, node string) (ids map[string][]string, err error) {
 	return reach.FromEngine(ctx, room.Reach, node, reach.ForceTimeout, func(c *engine.Client, ctx context.Context) (map[string][]string, error) {
 		return c.WorkloadContainers(ctx, false)
 	})
 }
 
 // LastLines returns the end of the longest log of a service or container, or nil. Its newest task may have only begun.
-func (room *Room) LastLines(ctx context.Context, node, name string) (lines []string) {
+func (room *Effects) LastLines(ctx context.Context, node, name string) (lines []string) {
 	_ = room.Reach.OnEngineFor(ctx, node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error {
 		ids, err := c.WorkloadContainers(ctx, true)
 		for _, id := range ids[name] {
@@ -50,7 +50,7 @@ func (s *DrillSubject) Clients() []string {
 }
 
 // HoldServices keeps exactly these services of a sandbox from starting.
-func (room *Room) HoldServices(ctx context.Context, sandbox ports.Shape, services []string) error {
+func (room *Effects) HoldServices(ctx context.Context, sandbox ports.Shape, services []string) error {
 	labels := map[string]string{}
 	for _, name := range services {
 		labels[engine.HoldLabel+name] = "true"
@@ -69,7 +69,7 @@ const smallFilesScript = `cd /var/lib/docker/volumes && for place; do find "$pla
 
 // Upstreams returns the applications that a workload in a sandbox names as hosts: in its mounted files,
 // or by any word of some lines of its log.
-func (room *Room) Upstreams(ctx context.Context, node string, c *DrillContents, of DrillWorkload, log []string) []string {
+func (room *Effects) Upstreams(ctx context.Context, node string, c *DrillContents, of DrillWorkload, log []string) []string {
 	texts := []string{"//" + strings.NewReplacer(" ", " //", `"`, " //", "'", " //").Replace(strings.Join(log, " "))}
 	if h, err := room.Reach.Host(node); err == nil {
 		places := lists.Map(lists.Filter(of.Mounts, isDataMount), func(m state.DataMount) string { return m.Source })
@@ -91,7 +91,7 @@ type Comparison struct {
 }
 
 // CheckContents counts a database that runs on a restored source. An error means that this is not possible, or not yet.
-func (room *Room) CheckContents(ctx context.Context, node string, held state.BackupData, recorded state.Contents) (c Comparison, err error) {
+func (room *Effects) CheckContents(ctx context.Context, node string, held state.BackupData, recorded state.Contents) (c Comparison, err error) {
 	h, err := room.Reach.Host(node)
 	if err != nil {
 		return c, err
@@ -141,7 +141,7 @@ func compareRows(restored, recorded state.Contents) (c Comparison) {
 }
 
 // Listening returns the ports of the services and containers that run on a node.
-func (room *Room) Listening(ctx context.Context, node string) (state.Listening, error) {
+func (room *Effects) Listening(ctx context.Context, node string) (state.Listening, error) {
 	h, err := room.Reach.Host(node)
 	if err != nil {
 		return nil, err

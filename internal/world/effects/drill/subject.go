@@ -58,7 +58,7 @@ type DrillSubject struct {
 }
 
 // DrillContents decrypts the definitions of a backup.
-func (room *Room) DrillContents(ctx context.Context, repository string, b state.Backup) (*DrillContents, error) {
+func (room *Effects) DrillContents(ctx context.Context, repository string, b state.Backup) (*DrillContents, error) {
 	objects, err := room.Contents.ObjectsOf(ctx, repository, b.ID)
 	if err != nil {
 		return nil, err

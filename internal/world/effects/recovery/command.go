@@ -23,7 +23,7 @@ const (
 )
 
 // RunCheck runs a command of recovery.verify.
-func (room *Room) RunCheck(ctx context.Context, op ports.Operation, line func(string)) error {
+func (room *Effects) RunCheck(ctx context.Context, op ports.Operation, line func(string)) error {
 	said, err := room.shell(ctx, op, op.Command, nil, line)
 	if err != nil {
 		return fmt.Errorf("it %w%s", err, ended(said))
@@ -34,7 +34,7 @@ func (room *Room) RunCheck(ctx context.Context, op ports.Operation, line func(st
 // shell runs a command of the configuration by sh -c, where requeen runs, and gives
 // the end of what it wrote. It is a process group of its own: a terminal's
 // interrupt lets the step end, and a time-out ends all that it started.
-func (room *Room) shell(ctx context.Context, op ports.Operation, command string, stdin []byte, line func(string)) ([]byte, error) {
+func (room *Effects) shell(ctx context.Context, op ports.Operation, command string, stdin []byte, line func(string)) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

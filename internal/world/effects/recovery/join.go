@@ -25,7 +25,7 @@ import (
 // failed join erases is copied aside by the fence; what makes a join fail is
 // looked at before: a sealed key, and a manager that does not answer from there
 // (safety rule 2).
-func (room *Room) JoinSwarm(ctx context.Context, op ports.Operation) error {
+func (room *Effects) JoinSwarm(ctx context.Context, op ports.Operation) error {
 	h, err := room.Reach.Host(op.Node)
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func joinsAt(o reach.Options, had state.SwarmDir) engine.JoinRequest {
 // AsksToJoin lets a node's engine join at its declared address with the port, once the
 // guard stands and ready, where it is given, finds nothing wrong. A join that goes on in
 // the background is never asked for twice, only waited for.
-func (room *Room) AsksToJoin(ctx context.Context, node string, guard host.Guard, port string, r engine.JoinRequest, ready func(context.Context) error) error {
+func (room *Effects) AsksToJoin(ctx context.Context, node string, guard host.Guard, port string, r engine.JoinRequest, ready func(context.Context) error) error {
 	r.AdvertiseAddr = net.JoinHostPort(room.Reach.Nodes[node].Address, port)
 	err := room.Reach.GuardedEngine(ctx, node, guard, func(ctx context.Context, c *engine.Client) error {
 		if ready != nil {
@@ -108,7 +108,7 @@ func (room *Room) AsksToJoin(ctx context.Context, node string, guard host.Guard,
 // readmit takes a manager that is to join out of the raft membership: its raft state is set
 // aside, and a swarm refuses a member that comes without. Beside a new one it would count for
 // the quorum, and never come back. One that joins with its certificates gets back its role.
-func (room *Room) readmit(ctx context.Context, op ports.Operation) error {
+func (room *Effects) readmit(ctx context.Context, op ports.Operation) error {
 	if op.Role != state.RoleManager || op.NodeID == "" {
 		return nil
 	}
@@ -166,7 +166,7 @@ const membershipPause = 250 * time.Millisecond
 // listed tells whether the host may join with its certificates: the swarm lists
 // its node ID in that role (safety rule 12). A node that it does not list would be
 // a worker refused for ever, or a voter that no entry belongs to.
-func (room *Room) listed(ctx context.Context, op ports.Operation) (bool, error) {
+func (room *Effects) listed(ctx context.Context, op ports.Operation) (bool, error) {
 	if !op.Keep || op.NodeID == "" {
 		return false, nil
 	}
@@ -177,13 +177,13 @@ func (room *Room) listed(ctx context.Context, op ports.Operation) (bool, error) 
 // joinState is what the host's engine says of the swarm: it is in it by a join that was cut
 // or goes on, or has failed by one that it gave up and does not try again.
 // It is empty while the engine is held, so that nothing answers.
-func (room *Room) joinState(ctx context.Context, op ports.Operation) state.Engine {
+func (room *Effects) joinState(ctx context.Context, op ports.Operation) state.Engine {
 	e, _ := reach.FromEngine(ctx, room.Reach, op.Node, reach.CallTimeout, (*engine.Client).Info)
 	return e
 }
 
 // joinToken asks a manager for the token of a role.
-func (room *Room) joinToken(ctx context.Context, source, role string) (string, error) {
+func (room *Effects) joinToken(ctx context.Context, source, role string) (string, error) {
 	var worker, manager string
 	err := room.Reach.OnEngine(ctx, source, func(ctx context.Context, c *engine.Client) (err error) {
 		worker, manager, err = c.JoinTokens(ctx)
@@ -197,7 +197,7 @@ func (room *Room) joinToken(ctx context.Context, source, role string) (string, e
 
 // unsealOnHost opens the node key of a manager of an auto-locked swarm: sealed, the
 // join fails and the engine erases the swarm directory. The swarm seals it again.
-func (room *Room) unsealOnHost(ctx context.Context, h host.Machine, op ports.Operation) error {
+func (room *Effects) unsealOnHost(ctx context.Context, h host.Machine, op ports.Operation) error {
 	nodeKey, err := h.NodeKey(ctx, reach.Surgery(op).SwarmDir, false)
 	if err != nil {
 		return err
@@ -218,7 +218,7 @@ func (room *Room) unsealOnHost(ctx context.Context, h host.Machine, op ports.Ope
 }
 
 // Joined asks the source for the node.
-func (room *Room) Joined(ctx context.Context, op ports.Operation) (joined bool, seen string, err error) {
+func (room *Effects) Joined(ctx context.Context, op ports.Operation) (joined bool, seen string, err error) {
 	info := room.joinState(ctx, op)
 	id := info.NodeID
 	switch {
@@ -248,7 +248,7 @@ func (room *Room) Joined(ctx context.Context, op ports.Operation) (joined bool, 
 
 // NotReady goes by the source's list of nodes: no worker is asked, of which there
 // may be hundreds.
-func (room *Room) NotReady(ctx context.Context, ops []ports.Operation) (names []string, err error) {
+func (room *Effects) NotReady(ctx context.Context, ops []ports.Operation) (names []string, err error) {
 	nodes, err := reach.FromEngine(ctx, room.Reach, ops[0].Source, reach.CallTimeout, (*engine.Client).Nodes)
 	if err != nil {
 		return nil, err
@@ -274,11 +274,11 @@ func unanswered(err error) error {
 }
 
 // TakeOver reads the old entry and the node's new ID, and changes the new entry.
-func (room *Room) TakeOver(ctx context.Context, op ports.Operation) error {
+func (room *Effects) TakeOver(ctx context.Context, op ports.Operation) error {
 	return unanswered(room.takeOver(ctx, op))
 }
 
-func (room *Room) takeOver(ctx context.Context, op ports.Operation) error {
+func (room *Effects) takeOver(ctx context.Context, op ports.Operation) error {
 	info, err := reach.FromEngine(ctx, room.Reach, op.Node, reach.CallTimeout, (*engine.Client).Info)
 	switch {
 	case err != nil:
@@ -314,7 +314,7 @@ func (room *Room) takeOver(ctx context.Context, op ports.Operation) error {
 // RemoveEntry removes the old entry with force: its host is in the swarm under
 // another ID, so that nothing runs under this one. An engine that has it as a
 // manager demotes it first.
-func (room *Room) RemoveEntry(ctx context.Context, op ports.Operation) error {
+func (room *Effects) RemoveEntry(ctx context.Context, op ports.Operation) error {
 	return unanswered(room.Reach.ChangeOnSource(ctx, op, func(ctx context.Context, c *engine.Client) error {
 		return removeEntry(ctx, c, op.Entry)
 	}))
@@ -336,6 +336,6 @@ func removeEntry(ctx context.Context, c *engine.Client, id string) error {
 }
 
 // RotateJoinTokens makes both join tokens anew.
-func (room *Room) RotateJoinTokens(ctx context.Context, op ports.Operation) error {
+func (room *Effects) RotateJoinTokens(ctx context.Context, op ports.Operation) error {
 	return unanswered(room.Reach.ChangeOnSource(ctx, op, func(ctx context.Context, c *engine.Client) error { return c.RotateJoinTokens(ctx) }))
 }

@@ -28,7 +28,7 @@ import (
 
 // Prepare makes the new swarm directory in private storage and lays it beside the
 // old one on the host.
-func (room *Room) Prepare(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (seen string, err error) {
+func (room *Effects) Prepare(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (seen string, err error) {
 	if _, err := privatedir.Sweep(); err != nil {
 		return "", err
 	}
@@ -72,7 +72,7 @@ func unfit(op ports.Operation, err error) error {
 }
 
 // rewrite makes the prepared directory and remembers what the swarm must hold.
-func (room *Room) rewrite(ctx context.Context, source, out string, op ports.Operation) (raftdir.Prepared, error) {
+func (room *Effects) rewrite(ctx context.Context, source, out string, op ports.Operation) (raftdir.Prepared, error) {
 	nodeKey, err := swarmcopy.NodeKey(source)
 	if errors.Is(err, fs.ErrNotExist) {
 		return raftdir.Prepared{}, &raftdir.Error{Kind: raftdir.ErrMissing, File: "certificates/swarm-node.key", What: "it is not there",
@@ -151,7 +151,7 @@ func preparedText(op ports.Operation, done raftdir.Prepared) string {
 }
 
 // stage sends a prepared directory to the host.
-func (room *Room) stage(ctx context.Context, op ports.Operation, dir string) error {
+func (room *Effects) stage(ctx context.Context, op ports.Operation, dir string) error {
 	size, err := swarmcopy.PackedSize(dir)
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func (room *Room) stage(ctx context.Context, op ports.Operation, dir string) err
 
 // Save stores what a held host holds as a safety copy: it satisfies no max_age,
 // and no prune of regular backups removes it.
-func (room *Room) Save(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (b state.Backup, err error) {
+func (room *Effects) Save(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (b state.Backup, err error) {
 	repo, err := room.Reach.Repository(ctx, op.Repository)
 	if err != nil {
 		return b, err
@@ -205,7 +205,7 @@ func (room *Room) Save(ctx context.Context, op ports.Operation, progress func(po
 // readSurvivor proves a survivor's directory as that of any backup. One that does
 // not verify, as after a SIGKILL, is kept all the same for as far as it can be read:
 // it may be all that there is. It is not called verified then.
-func (room *Room) readSurvivor(ctx context.Context, dir string, key []byte) (report state.RaftReport, verified bool, err error) {
+func (room *Effects) readSurvivor(ctx context.Context, dir string, key []byte) (report state.RaftReport, verified bool, err error) {
 	report, err = raftdir.Verify(ctx, dir, raftdir.Options{UnlockKey: key, Now: room.Reach.Now()})
 	var damaged *raftdir.Error
 	if err == nil || !errors.As(err, &damaged) {
@@ -215,7 +215,7 @@ func (room *Room) readSurvivor(ctx context.Context, dir string, key []byte) (rep
 	return report, false, err
 }
 
-func (room *Room) safetyManifest(op ports.Operation, report state.RaftReport, key []byte, verified bool) state.Backup {
+func (room *Effects) safetyManifest(op ports.Operation, report state.RaftReport, key []byte, verified bool) state.Backup {
 	now := room.Reach.Now().UTC()
 	b := state.Backup{ID: safetyID(op.ID, now), FormatVersion: 1, ToolVersion: op.ToolVersion, Kind: state.KindSafety,
 		Cluster: op.Cluster, SwarmID: report.ClusterID, Epoch: report.Epoch, ParentEpoch: report.ParentEpoch,
@@ -239,7 +239,7 @@ func safetyID(recovery string, now time.Time) string {
 
 // besidePaths asks the hosts of directories which others are the same. Of one that can't be
 // asked now the text counts: before anything is replaced there its containers are looked at.
-func (room *Room) besidePaths(ctx context.Context, held ports.Withheld) func([]string) map[string][]string {
+func (room *Effects) besidePaths(ctx context.Context, held ports.Withheld) func([]string) map[string][]string {
 	return func(dirs []string) map[string][]string {
 		all := map[string][]string{}
 		paths, hosts := map[string][]string{}, map[string]state.Host{}
@@ -268,7 +268,7 @@ func (room *Room) besidePaths(ctx context.Context, held ports.Withheld) func([]s
 // on its target tells now: managers may have joined since the newest backup, and one that
 // is away must not be taken for a member when it returns (safety rule 1). This only adds
 // caution, so that a log which can't be read holds no restore up.
-func (room *Room) everSeen(ctx context.Context, private *privatedir.Directory, op ports.Operation) ports.Operation {
+func (room *Effects) everSeen(ctx context.Context, private *privatedir.Directory, op ports.Operation) ports.Operation {
 	if d := op.Host.SwarmDir; !d.HasRaft || d.ClusterID != op.SwarmID || private.EnsureRoom(2*d.Bytes) != nil {
 		return op
 	}
@@ -311,7 +311,7 @@ type survivor struct {
 
 // keepSurvivor leaves a copy that was stored for survivorRead. Where that never comes, private
 // storage ends with the process.
-func (room *Room) keepSurvivor(op ports.Operation, private *privatedir.Directory, copied swarmcopy.Copy) bool {
+func (room *Effects) keepSurvivor(op ports.Operation, private *privatedir.Directory, copied swarmcopy.Copy) bool {
 	if os.Remove(copied.Tar) != nil { // its room is for what is made of the copy
 		return false
 	}
@@ -321,7 +321,7 @@ func (room *Room) keepSurvivor(op ports.Operation, private *privatedir.Directory
 
 // survivorRead gives what keepSurvivor left, once, and the swarm directory there; nil where this
 // process has read nothing of the host yet.
-func (room *Room) survivorRead(op ports.Operation) (private *privatedir.Directory, source string, err error) {
+func (room *Effects) survivorRead(op ports.Operation) (private *privatedir.Directory, source string, err error) {
 	s := room.survivors.Take(op.ID + " " + op.Node)
 	if s.private == nil {
 		return nil, "", nil

@@ -24,13 +24,13 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Room does the steps of recoveries.
-type Room struct {
+// Effects does the steps of recoveries.
+type Effects struct {
 	Reach    *reach.Reach
 	Keys     *keyring.Ring
 	Contents *contents.Reader
 	Locks    *locks.Locker
-	Backups  *backup.Room
+	Backups  *backup.Effects
 
 	// prepared is the inventory of each prepared directory, by the recovery's ID.
 	prepared parallel.Table[string, state.Inventory]
@@ -41,7 +41,7 @@ type Room struct {
 // ReadyRecovery finds the unlock key where one will be needed, and tries the place
 // of a new one. A swarm that answers is asked for its own key: that of the backup
 // which replaces it may be another.
-func (room *Room) ReadyRecovery(ctx context.Context, op ports.Operation) error {
+func (room *Effects) ReadyRecovery(ctx context.Context, op ports.Operation) error {
 	if err := room.ReadyForKey(op.KeyTo); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (room *Room) ReadyRecovery(ctx context.Context, op ports.Operation) error {
 
 // Hold stops the engine and keeps it from starting. What it holds is read afterwards,
 // so that a key which opens it has to be at hand before.
-func (room *Room) Hold(ctx context.Context, op ports.Operation) error {
+func (room *Effects) Hold(ctx context.Context, op ports.Operation) error {
 	return room.Reach.OnHost(op.Node, func(h host.Machine) error {
 		if err := room.Keys.KeyBeforeStop(ctx, h, op); err != nil && (op.Backup == "" || op.ReplacesLocked) {
 			return err
@@ -74,7 +74,7 @@ func (room *Room) Hold(ctx context.Context, op ports.Operation) error {
 }
 
 // Fence holds the host and sets its raft state aside.
-func (room *Room) Fence(ctx context.Context, op ports.Operation) (aside string, err error) {
+func (room *Effects) Fence(ctx context.Context, op ports.Operation) (aside string, err error) {
 	err = room.Reach.OnHost(op.Node, func(h host.Machine) (err error) {
 		// Without a key it is fenced all the same: it must not run beside the new cluster.
 		_ = room.Keys.KeyBeforeStop(ctx, h, op)
@@ -85,7 +85,7 @@ func (room *Room) Fence(ctx context.Context, op ports.Operation) (aside string, 
 }
 
 // Swap puts the prepared directory in place.
-func (room *Room) Swap(ctx context.Context, op ports.Operation) (aside string, err error) {
+func (room *Effects) Swap(ctx context.Context, op ports.Operation) (aside string, err error) {
 	err = room.Reach.OnHost(op.Node, func(h host.Machine) (err error) {
 		aside, err = h.Swap(ctx, reach.Surgery(op))
 		return err
@@ -94,7 +94,7 @@ func (room *Room) Swap(ctx context.Context, op ports.Operation) (aside string, e
 }
 
 // Lift lets the engine start, and starts it.
-func (room *Room) Lift(ctx context.Context, op ports.Operation) error {
+func (room *Effects) Lift(ctx context.Context, op ports.Operation) error {
 	return room.Reach.OnHost(op.Node, func(h host.Machine) error { return h.Lift(ctx, reach.Surgery(op)) })
 }
 
@@ -115,7 +115,7 @@ func held(op ports.Operation) bool {
 
 // StartEngines starts stopped engines, and restarts those that run and forgot
 // their swarm or gave it up: docker-state.json tells them of it when they start.
-func (room *Room) StartEngines(ctx context.Context, ops []ports.Operation) error {
+func (room *Effects) StartEngines(ctx context.Context, ops []ports.Operation) error {
 	return sideBySide(ops, func(op ports.Operation) error {
 		return room.Reach.OnHost(op.Node, func(h host.Machine) error {
 			if held(op) {
@@ -134,7 +134,7 @@ func (room *Room) StartEngines(ctx context.Context, ops []ports.Operation) error
 }
 
 // UnlockEngines gives every manager the key at once.
-func (room *Room) UnlockEngines(ctx context.Context, ops []ports.Operation) error {
+func (room *Effects) UnlockEngines(ctx context.Context, ops []ports.Operation) error {
 	keys, asked := room.Keys.KeyCandidates(ctx, ops[0].Node, ops[0].SwarmID)
 	if len(keys) == 0 {
 		return keyring.NoUnlockKey(ops[0].Node, asked)
@@ -157,7 +157,7 @@ func (room *Room) UnlockEngines(ctx context.Context, ops []ports.Operation) erro
 // Force makes the new cluster, unless it is made already. An engine that says
 // that it goes on in the background has forced it; whether it leads is waited for.
 // The unlock key that was remembered may be another than the new cluster's.
-func (room *Room) Force(ctx context.Context, op ports.Operation) error {
+func (room *Effects) Force(ctx context.Context, op ports.Operation) error {
 	room.Keys.ForgetKey(op.SwarmID)
 	return room.Reach.ChangeOnNode(ctx, op, func(ctx context.Context, c *engine.Client) error {
 		info, err := c.Info(ctx)
@@ -177,7 +177,7 @@ func (room *Room) Force(ctx context.Context, op ports.Operation) error {
 }
 
 // Leads asks the node's own engine who leads. seen is empty while nobody does.
-func (room *Room) Leads(ctx context.Context, op ports.Operation) (leads bool, seen string, err error) {
+func (room *Effects) Leads(ctx context.Context, op ports.Operation) (leads bool, seen string, err error) {
 	err = room.Reach.OnEngine(ctx, op.Node, func(ctx context.Context, c *engine.Client) error {
 		info, err := c.Info(ctx)
 		if err != nil {
@@ -198,7 +198,7 @@ func (room *Room) Leads(ctx context.Context, op ports.Operation) (leads bool, se
 
 // Missing compares the swarm with what was prepared, where that is still known. One that
 // is to be auto-locked and was made without it gets it now.
-func (room *Room) Missing(ctx context.Context, op ports.Operation) (missing string, compared bool, err error) {
+func (room *Effects) Missing(ctx context.Context, op ports.Operation) (missing string, compared bool, err error) {
 	want, known := room.prepared.Load(op.ID)
 	if !known && !op.Autolock {
 		return "", false, nil
@@ -249,7 +249,7 @@ const hearTimeout = 8 * time.Second
 
 // Answering connects from every node's host to the managers' port of every manager that
 // is only said to be dead.
-func (room *Room) Answering(ctx context.Context, ops []ports.Operation) []ports.Hearing {
+func (room *Effects) Answering(ctx context.Context, ops []ports.Operation) []ports.Hearing {
 	return hear(ctx, ops, hearTimeout, func(ctx context.Context, op ports.Operation) ([]string, error) {
 		h, err := room.Reach.Host(op.Node)
 		if err != nil {
@@ -299,7 +299,7 @@ func hear(ctx context.Context, ops []ports.Operation, limit time.Duration, ask f
 
 // Retain creates a container that mounts another's volumes, named after the
 // recovery and that container, so that it is created once.
-func (room *Room) Retain(ctx context.Context, op ports.Operation, container string, volumes []string) (held string, err error) {
+func (room *Effects) Retain(ctx context.Context, op ports.Operation, container string, volumes []string) (held string, err error) {
 	name := fmt.Sprintf("requeen-%s-%.12s", op.ID, container)
 	s := reach.Surgery(op)
 	guard := host.Guard{Cluster: s.Cluster, Token: s.Token, MachineID: s.MachineID, CertificateSHA256: s.CertificateSHA256, SwarmDir: s.SwarmDir}
@@ -314,7 +314,7 @@ func (room *Room) Retain(ctx context.Context, op ports.Operation, container stri
 }
 
 // GiveUp undoes on the host what a recovery that has replaced nothing has done there.
-func (room *Room) GiveUp(ctx context.Context, op ports.Operation) error {
+func (room *Effects) GiveUp(ctx context.Context, op ports.Operation) error {
 	s := reach.Surgery(op)
 	if err := room.Reach.OnHost(op.Node, func(h host.Machine) error { return h.GiveUp(ctx, s) }); err != nil {
 		return err
@@ -340,7 +340,7 @@ type Holder struct {
 // ReleaseVolumes removes the container and leaves its volumes. Where another
 // container mounts one of them, with which the volume could go, or somebody started
 // the holder, nothing is removed and kept says why; one that is gone is no error.
-func (room *Room) ReleaseVolumes(ctx context.Context, l Holder) (kept string, err error) {
+func (room *Effects) ReleaseVolumes(ctx context.Context, l Holder) (kept string, err error) {
 	guard := host.Guard{Cluster: l.Cluster, Token: l.Token, MachineID: l.Host.MachineID, Recovery: l.Recovery}
 	err = room.Reach.GuardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
 		kept, err = c.ReleaseVolumes(ctx, l.ID)

@@ -17,7 +17,7 @@ import (
 // be joined again: an engine whose request for a certificate met no leader stays in the
 // state "error" and never tries again (measured on 28.5.2). A host that holds a node's
 // certificate or raft state is not touched, for leaving erases them.
-func (room *Room) leavesFailedJoin(ctx context.Context, h host.Machine, op ports.Operation) error {
+func (room *Effects) leavesFailedJoin(ctx context.Context, h host.Machine, op ports.Operation) error {
 	if err := holdsNoNode(ctx, h, op); err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func holdsNoNode(ctx context.Context, h host.Machine, op ports.Operation) error 
 
 // forgetUnfinished removes the entry that a join which was given up has left: one that
 // never told its hostname. The host never comes back under that ID.
-func (room *Room) forgetUnfinished(ctx context.Context, op ports.Operation) error {
+func (room *Effects) forgetUnfinished(ctx context.Context, op ports.Operation) error {
 	return room.Reach.ChangeOnSource(ctx, op, func(ctx context.Context, c *engine.Client) error {
 		nodes, err := c.Nodes(ctx)
 		if err != nil {

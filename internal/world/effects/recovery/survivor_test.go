@@ -89,10 +89,10 @@ func TestASurvivorIsReadOnce(t *testing.T) {
 	}
 }
 
-func newRoom(o reach.Options) *Room {
+func newRoom(o reach.Options) *Effects {
 	r := reach.New(o)
 	keys := &keyring.Ring{Reach: r}
-	return &Room{Reach: r, Keys: keys, Contents: &contents.Reader{Reach: r, Keys: keys}, Locks: &locks.Locker{Reach: r}}
+	return &Effects{Reach: r, Keys: keys, Contents: &contents.Reader{Reach: r, Keys: keys}, Locks: &locks.Locker{Reach: r}}
 }
 
 func TestMain(m *testing.M) {

@@ -23,7 +23,7 @@ import (
 
 // RotateUnlockKey makes the swarm's unlock key anew. What was remembered of the old
 // one is forgotten: the backup that follows must be given the new one.
-func (room *Room) RotateUnlockKey(ctx context.Context, op ports.Operation) error {
+func (room *Effects) RotateUnlockKey(ctx context.Context, op ports.Operation) error {
 	err := room.Reach.ChangeOnSource(ctx, op, func(ctx context.Context, c *engine.Client) error { return c.RotateUnlockKeyOnce(ctx, op.ID) })
 	room.Keys.ForgetKeys()
 	if errors.Is(err, engine.ErrNotAutolocked) {
@@ -37,7 +37,7 @@ func (room *Room) RotateUnlockKey(ctx context.Context, op ports.Operation) error
 // DeliverUnlockKey brings the key that a live manager tells to its place, and notes
 // in the swarm that it is there. What somebody else's command or the file system says
 // of it never holds the key.
-func (room *Room) DeliverUnlockKey(ctx context.Context, op ports.Operation) (string, error) {
+func (room *Effects) DeliverUnlockKey(ctx context.Context, op ports.Operation) (string, error) {
 	key, err := room.LiveKey(ctx, op.Source)
 	if err != nil {
 		return "", err
@@ -58,7 +58,7 @@ func (room *Room) DeliverUnlockKey(ctx context.Context, op ports.Operation) (str
 }
 
 // fileKey writes the key's file, encrypted.
-func (room *Room) fileKey(op ports.Operation, key []byte) error {
+func (room *Effects) fileKey(op ports.Operation, key []byte) error {
 	sealed, err := room.Keys.SealKey(op.KeyTo.Repository, key)
 	if err == nil && sealed == nil {
 		err = fmt.Errorf("repository %q has no recipients, and the key is written nowhere in clear", op.KeyTo.Repository)
@@ -73,7 +73,7 @@ func (room *Room) fileKey(op ports.Operation, key []byte) error {
 }
 
 // LiveKey asks a manager for the unlock key.
-func (room *Room) LiveKey(ctx context.Context, manager string) (key []byte, err error) {
+func (room *Effects) LiveKey(ctx context.Context, manager string) (key []byte, err error) {
 	key, err = reach.FromEngine(ctx, room.Reach, manager, reach.CallTimeout, (*engine.Client).UnlockKey)
 	if err == nil && len(key) == 0 {
 		err = fmt.Errorf("%s: the swarm tells no unlock key", manager)
@@ -83,7 +83,7 @@ func (room *Room) LiveKey(ctx context.Context, manager string) (key []byte, err 
 
 // ReadyForKey tries whether a key could be delivered, before anything is changed:
 // once it is made anew it is too late to find that out.
-func (room *Room) ReadyForKey(to ports.KeyTo) error {
+func (room *Effects) ReadyForKey(to ports.KeyTo) error {
 	if to.File == "" {
 		return nil
 	}
@@ -143,7 +143,7 @@ func writeWhole(path string, data []byte) error {
 }
 
 // pipeKey gives the key, a line, to the command.
-func (room *Room) pipeKey(ctx context.Context, op ports.Operation, key []byte) error {
+func (room *Effects) pipeKey(ctx context.Context, op ports.Operation, key []byte) error {
 	said, err := room.shell(ctx, op, op.KeyTo.Command, append(bytes.Clone(key), '\n'), nil)
 	if err != nil {
 		return fmt.Errorf("the command of recovery.unlock_key_to %w%s", err, ended(withoutKey(said, key)))
@@ -161,7 +161,7 @@ func withoutKey(said, key []byte) []byte {
 }
 
 // Resealed reads the node keys of the managers whose engine is an active manager.
-func (room *Room) Resealed(ctx context.Context, ops []ports.Operation) (all bool, seen string, err error) {
+func (room *Effects) Resealed(ctx context.Context, ops []ports.Operation) (all bool, seen string, err error) {
 	if len(ops) == 0 {
 		return false, "", errors.New("no host can be looked at")
 	}
@@ -180,7 +180,7 @@ func (room *Room) Resealed(ctx context.Context, ops []ports.Operation) (all bool
 }
 
 // CountSealed counts the active managers whose node key is sealed with an unlock key, up to the first whose key is not.
-func (room *Room) CountSealed(ctx context.Context, ops []ports.Operation, key []byte) (unsealed string, sealed int, _ error) {
+func (room *Effects) CountSealed(ctx context.Context, ops []ports.Operation, key []byte) (unsealed string, sealed int, _ error) {
 	for _, op := range ops {
 		var nodeKey []byte
 		err := room.Reach.OnHost(op.Node, func(h host.Machine) (err error) {

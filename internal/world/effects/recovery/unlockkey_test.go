@@ -19,7 +19,7 @@ const (
 	testKey       = "SWMKEY-1-c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0"
 )
 
-func keyWorld() *Room {
+func keyWorld() *Effects {
 	return newRoom(reach.Options{Now: time.Now, Nodes: map[string]reach.Node{"m1": {Address: "10.0.0.11", Manager: true}},
 		Repositories: map[string]repository.Options{"local": {Recipients: []string{testRecipient}}, "clear": {Plaintext: true}}})
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // PullAhead pulls an image by its digest.
-func (room *Room) PullAhead(ctx context.Context, node, digest string) error {
+func (room *Effects) PullAhead(ctx context.Context, node, digest string) error {
 	return room.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, c *engine.Client) error { return c.PullMissing(ctx, digest, "") })
 }
 
@@ -75,7 +75,7 @@ func (u *copyUpdate) run(ctx context.Context, isLast bool) error {
 }
 
 // CopyAhead brings the copies that one node keeps for a move to the state of the requests' backup.
-func (room *Room) CopyAhead(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) (out ports.CopiedAhead, err error) {
+func (room *Effects) CopyAhead(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) (out ports.CopiedAhead, err error) {
 	if len(list) == 0 {
 		return out, nil
 	}
@@ -111,7 +111,7 @@ func (room *Room) CopyAhead(ctx context.Context, list []ports.DataRestore, progr
 }
 
 // addFuturePlaces adds the sources, each with the place that it has or will have.
-func (room *Room) addFuturePlaces(ctx context.Context, u *copyUpdate, list []ports.DataRestore) error {
+func (room *Effects) addFuturePlaces(ctx context.Context, u *copyUpdate, list []ports.DataRestore) error {
 	dataRoot := sync.OnceValues(func() (string, error) {
 		info, err := reach.FromEngine(ctx, room.Reach, list[0].Node, reach.CallTimeout, (*engine.Client).Info)
 		return info.DataRoot, err
@@ -133,7 +133,7 @@ func (room *Room) addFuturePlaces(ctx context.Context, u *copyUpdate, list []por
 }
 
 // futureDirectory returns where a volume has or will have its files, "" where it is mounted only while it is used.
-func (room *Room) futureDirectory(ctx context.Context, d ports.DataRestore, held state.BackupData, dataRoot func() (string, error)) (string, error) {
+func (room *Effects) futureDirectory(ctx context.Context, d ports.DataRestore, held state.BackupData, dataRoot func() (string, error)) (string, error) {
 	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
 	if err != nil || v.Looked != state.Absent {
 		return v.Directory(), err
@@ -145,7 +145,7 @@ func (room *Room) futureDirectory(ctx context.Context, d ports.DataRestore, held
 }
 
 // DropAhead removes all of the cluster's copies from a node.
-func (room *Room) DropAhead(ctx context.Context, d ports.DataRestore) error {
+func (room *Effects) DropAhead(ctx context.Context, d ports.DataRestore) error {
 	h, err := room.Reach.Host(d.Node)
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (room *Room) DropAhead(ctx context.Context, d ports.DataRestore) error {
 }
 
 // copyKeys returns the keys of a node's copies, none where it can't be asked. A node without any is asked once.
-func (room *Room) copyKeys(ctx context.Context, d ports.DataRestore) []string {
+func (room *Effects) copyKeys(ctx context.Context, d ports.DataRestore) []string {
 	h, err := room.Reach.Host(d.Node)
 	if _, hasNone := room.withoutCopies.Load(d.Node); hasNone || err != nil || d.Host.MachineID == "" {
 		return nil
@@ -172,7 +172,7 @@ func (room *Room) copyKeys(ctx context.Context, d ports.DataRestore) []string {
 
 // adoptCopies makes the copies of some sources of a node the unpacked data of their restores, and returns the IDs of
 // those. It reports no error: a restore transfers whatever is not unpacked.
-func (room *Room) adoptCopies(ctx context.Context, repo *repository.Repository, list []ports.DataRestore, restores []host.DataRestore, progress func(ports.StoreProgress)) []string {
+func (room *Effects) adoptCopies(ctx context.Context, repo *repository.Repository, list []ports.DataRestore, restores []host.DataRestore, progress func(ports.StoreProgress)) []string {
 	keys := room.copyKeys(ctx, list[0])
 	u := &copyUpdate{guard: guardOf(list[0]), repo: repo, progress: progress}
 	var useless []host.Copy

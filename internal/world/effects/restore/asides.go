@@ -54,10 +54,10 @@ func (l *asideList) add(node string, r host.DataRestore, paths []string) {
 }
 
 // Asides returns the data that the run has set aside, once it has ended.
-func (room *Room) Asides() []Aside { return room.asides.all }
+func (room *Effects) Asides() []Aside { return room.asides.all }
 
 // ExcludedFileIn returns a file of set-aside data that patterns leave out of backups, or "".
-func (room *Room) ExcludedFileIn(ctx context.Context, a Aside, patterns []string) (file string, _ error) {
+func (room *Effects) ExcludedFileIn(ctx context.Context, a Aside, patterns []string) (file string, _ error) {
 	h, err := room.Reach.Host(a.Node)
 	if err != nil || len(patterns) == 0 {
 		return "", err
@@ -70,7 +70,7 @@ func (room *Room) ExcludedFileIn(ctx context.Context, a Aside, patterns []string
 }
 
 // RemoveUnneeded is RemoveAside that returns, as a clause, why one stays that a process uses or that holds a repository.
-func (room *Room) RemoveUnneeded(ctx context.Context, a Aside) (needed string, _ error) {
+func (room *Effects) RemoveUnneeded(ctx context.Context, a Aside) (needed string, _ error) {
 	err := room.RemoveAside(ctx, a)
 	if refusal, is := errors.AsType[*ssh.Error](err); is && errors.Is(err, host.ErrNeeded) {
 		return strings.TrimSuffix(refusal.Diagnostic.Detail, "."), nil
@@ -81,7 +81,7 @@ func (room *Room) RemoveUnneeded(ctx context.Context, a Aside) (needed string, _
 // RemoveAside removes one. A directory of another name, or of a recovery that
 // still holds the host, is refused with host's errors; one that is gone is no
 // error.
-func (room *Room) RemoveAside(ctx context.Context, a Aside) error {
+func (room *Effects) RemoveAside(ctx context.Context, a Aside) error {
 	h, err := room.Reach.Host(a.Node)
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ func (room *Room) RemoveAside(ctx context.Context, a Aside) error {
 // It returns the directories that hold the copy, none for a file or an empty or missing place, and a
 // *ports.DataUsedError while a container uses it. id has the form of a restore's ID, and is no restore's. After an
 // interruption it can be called with the same id or another.
-func (room *Room) SetAside(ctx context.Context, at ports.Shape, id, source string) (paths []string, err error) {
+func (room *Effects) SetAside(ctx context.Context, at ports.Shape, id, source string) (paths []string, err error) {
 	d := ports.DataRestore{Shape: at, RestoreID: id, Replace: true}
 	d.Kind, d.Name, _ = strings.Cut(source, ".")
 	switch d.Kind {
@@ -157,7 +157,7 @@ func isFile(d ports.DataRestore) bool {
 }
 
 // setLogsAside keeps stopped containers from replaying their SQLite logs onto restored files that they mount alone.
-func (room *Room) setLogsAside(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
+func (room *Effects) setLogsAside(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
 	hasSQLite := slices.ContainsFunc(held.Databases, func(db state.Database) bool { return db.Kind == state.SQLite })
 	if d.Kind != state.DataDirectory || d.OnlyStage || !held.File && !hasSQLite {
 		return nil

@@ -16,7 +16,7 @@ import (
 )
 
 // ReadyContainers gets the images and networks of containers that are to be made.
-func (room *Room) ReadyContainers(ctx context.Context, r ports.ContainerRestore) (map[string]string, error) {
+func (room *Effects) ReadyContainers(ctx context.Context, r ports.ContainerRestore) (map[string]string, error) {
 	list, err := room.recreations(ctx, r)
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (room *Room) ReadyContainers(ctx context.Context, r ports.ContainerRestore)
 }
 
 // MakeContainers makes containers of backups, each after those whose namespaces or volumes it shares.
-func (room *Room) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([]ports.ContainerMade, error) {
+func (room *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([]ports.ContainerMade, error) {
 	list, err := room.recreations(ctx, r)
 	if err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func (room *Room) MakeContainers(ctx context.Context, r ports.ContainerRestore) 
 	})
 }
 
-func (room *Room) recreations(ctx context.Context, r ports.ContainerRestore) ([]engine.Recreation, error) {
+func (room *Effects) recreations(ctx context.Context, r ports.ContainerRestore) ([]engine.Recreation, error) {
 	h, err := room.Reach.Host(r.Node)
 	if err != nil {
 		return nil, err

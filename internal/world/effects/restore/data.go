@@ -24,8 +24,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// Room does the steps of restores.
-type Room struct {
+// Effects does the steps of restores.
+type Effects struct {
 	Reach    *reach.Reach
 	Contents *contents.Reader
 	Scaling  *scaling.Scaler
@@ -41,7 +41,7 @@ type Room struct {
 }
 
 // openSource opens the repository of a restore, and finds the source in its backup.
-func (room *Room) openSource(ctx context.Context, d ports.DataRestore) (repo *repository.Repository, held state.BackupData, stored state.StoredObject, err error) {
+func (room *Effects) openSource(ctx context.Context, d ports.DataRestore) (repo *repository.Repository, held state.BackupData, stored state.StoredObject, err error) {
 	if repo, err = room.Reach.RepositoryToRestore(ctx, d.Repository); err == nil {
 		if held, stored, err = room.Contents.HeldData(ctx, repo, d); err != nil {
 			_ = repo.Close()
@@ -52,7 +52,7 @@ func (room *Room) openSource(ctx context.Context, d ports.DataRestore) (repo *re
 
 // ReadyData reads an archive to its end and keeps nothing of it, and looks whether its
 // place can take it. A snapshot of files is checked as by verify: to decrypt it here would take longer than its restore.
-func (room *Room) ReadyData(ctx context.Context, d ports.DataRestore) error {
+func (room *Effects) ReadyData(ctx context.Context, d ports.DataRestore) error {
 	repo, held, stored, err := room.openSource(ctx, d)
 	if err != nil {
 		return err
@@ -75,7 +75,7 @@ func (room *Room) ReadyData(ctx context.Context, d ports.DataRestore) error {
 }
 
 // RestoreData brings one volume or directory back.
-func (room *Room) RestoreData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (ports.DataRestored, error) {
+func (room *Effects) RestoreData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (ports.DataRestored, error) {
 	var out ports.DataRestored
 	repo, held, stored, err := room.openSource(ctx, d)
 	if err != nil {
@@ -134,7 +134,7 @@ func (room *Room) RestoreData(ctx context.Context, d ports.DataRestore, progress
 }
 
 // inPlace calls use with the place that the data belong into. A volume that is not there is made, as it was.
-func (room *Room) inPlace(ctx context.Context, d ports.DataRestore, held state.BackupData, use func(reach.DataPlace) error) error {
+func (room *Effects) inPlace(ctx context.Context, d ports.DataRestore, held state.BackupData, use func(reach.DataPlace) error) error {
 	if d.Kind != state.DataVolume {
 		return use(reach.DataPlace{Path: d.Path})
 	}
@@ -153,7 +153,7 @@ func (room *Room) inPlace(ctx context.Context, d ports.DataRestore, held state.B
 }
 
 // holdVolumes protects volumes of a restore from a prune until their applications have started.
-func (room *Room) holdVolumes(ctx context.Context, d ports.DataRestore, volumes []string) {
+func (room *Effects) holdVolumes(ctx context.Context, d ports.DataRestore, volumes []string) {
 	if len(volumes) == 0 {
 		return
 	}
@@ -235,7 +235,7 @@ func (a *countedArchive) StayCompressed() (size int64) {
 }
 
 // Aliases asks each host of the places once.
-func (room *Room) Aliases(ctx context.Context, places []ports.DataRestore, dirs []string) (map[string][]string, error) {
+func (room *Effects) Aliases(ctx context.Context, places []ports.DataRestore, dirs []string) (map[string][]string, error) {
 	paths, machines := map[string][]string{}, map[string]string{}
 	for _, d := range places {
 		paths[d.Node], machines[d.Node] = append(paths[d.Node], d.Path), d.Host.MachineID

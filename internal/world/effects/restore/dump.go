@@ -25,7 +25,7 @@ func dumpRecord(h host.Machine, d ports.DataRestore) host.DumpRecord {
 }
 
 // restoreDump sets the current data of a database aside, and feeds it with an archive's dump.
-func (room *Room) restoreDump(ctx context.Context, d ports.DataRestore, record host.DumpRecord, bytes int64, open func(context.Context) (io.ReadCloser, error)) (ports.DataRestored, error) {
+func (room *Effects) restoreDump(ctx context.Context, d ports.DataRestore, record host.DumpRecord, bytes int64, open func(context.Context) (io.ReadCloser, error)) (ports.DataRestored, error) {
 	out := ports.DataRestored{Place: d.Dump.Service, Bytes: bytes}
 	was, err := record.Progress(ctx)
 	if out.Before, out.Asides = was.Phase == state.RestoreDone, was.Asides; err != nil || out.Before {

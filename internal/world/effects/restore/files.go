@@ -21,7 +21,7 @@ import (
 )
 
 // RestoreFiles puts single files of a volume or directory back. It makes no volume.
-func (room *Room) RestoreFiles(ctx context.Context, d ports.DataRestore, paths []string, bytes int64, progress func(ports.StoreProgress)) (out ports.FilesRestored, err error) {
+func (room *Effects) RestoreFiles(ctx context.Context, d ports.DataRestore, paths []string, bytes int64, progress func(ports.StoreProgress)) (out ports.FilesRestored, err error) {
 	if len(d.Routes) > 0 && room.Reach.Isolated { // a drill has no proxy
 		return out, nil
 	}

@@ -18,12 +18,12 @@ import (
 // LoadImage streams an image from the repository into a node's engine, and tags it. The host's guard is
 // checked before the transfer and stands while tags change. It can't stand for the whole transfer, which may
 // outlast it, and which adds only an image without a name.
-func (room *Room) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
+func (room *Effects) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
 	return room.loadImage(ctx, l, progress, func(c *engine.Client) imageEngine { return c })
 }
 
 // StageImage is LoadImage without the tags.
-func (room *Room) StageImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
+func (room *Effects) StageImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
 	return room.loadImage(ctx, l, progress, func(c *engine.Client) imageEngine { return withoutTags{c} })
 }
 
@@ -32,7 +32,7 @@ type withoutTags struct{ imageEngine }
 
 func (withoutTags) TagImage(context.Context, string, string) error { return nil }
 
-func (room *Room) loadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress), tagger func(*engine.Client) imageEngine) (out ports.ImageLoaded, err error) {
+func (room *Effects) loadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress), tagger func(*engine.Client) imageEngine) (out ports.ImageLoaded, err error) {
 	repo, err := room.Reach.RepositoryToRestore(ctx, l.Repository)
 	if err != nil {
 		return out, err
@@ -79,7 +79,7 @@ func tagGuard(l ports.ImageLoad) host.Guard {
 
 func isOnNode(l ports.ImageLoaded) bool { return l.Present || l.ID != "" }
 
-func (room *Room) heldImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad) (state.BackupData, error) {
+func (room *Effects) heldImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad) (state.BackupData, error) {
 	held, _, err := room.Contents.HeldData(ctx, repo, ports.DataRestore{Backup: l.Backup, Kind: state.DataImage, Name: l.Name, ObjectSHA256: l.ObjectSHA256})
 	if err == nil && held.Image == nil {
 		err = contents.Damaged(l.Backup, "it does not say which image "+held.ID()+" is")
@@ -89,7 +89,7 @@ func (room *Room) heldImage(ctx context.Context, repo *repository.Repository, l 
 
 // streamImage loads the archive and returns the image's ID, once the digests of all bytes that were read have held.
 // It first leaves out the layers that the node has. If that fails, as after a prune there, it sends the whole archive.
-func (room *Room) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, sendsAll bool, progress func(ports.StoreProgress)) (id string, err error) {
+func (room *Effects) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, sendsAll bool, progress func(ports.StoreProgress)) (id string, err error) {
 	report := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: held.Bytes}) }
 	layers := room.layers.of(l.Node)
 	release, err := layers.take(ctx, func() { report(0) })
@@ -237,7 +237,7 @@ func (t imageTag) setAside(ctx context.Context, c imageEngine) (string, error) {
 }
 
 // SendHelper puts the helper on a node's host.
-func (room *Room) SendHelper(ctx context.Context, node string) error {
+func (room *Effects) SendHelper(ctx context.Context, node string) error {
 	return room.Reach.OnHost(node, func(h host.Machine) error {
 		h.SeparateBulk() // the steps of the recovery run meanwhile
 		_, err := h.EnsureHelper(ctx)
@@ -247,7 +247,7 @@ func (room *Room) SendHelper(ctx context.Context, node string) error {
 
 // LoadImages transfers the images that a node lacks, syncs its disks once, and then sets the tags. After a power cut
 // it leaves all images to LoadImage.
-func (room *Room) LoadImages(ctx context.Context, loads []ports.ImageLoad, progress func(int, ports.StoreProgress)) (done []ports.ImageLoaded, err error) {
+func (room *Effects) LoadImages(ctx context.Context, loads []ports.ImageLoad, progress func(int, ports.StoreProgress)) (done []ports.ImageLoaded, err error) {
 	first := loads[0]
 	defer func() { room.layers.of(first.Node).noteSync(err) }()
 	if torn, err := room.tornImages(ctx, first); err != nil || len(torn) > 0 {
@@ -287,7 +287,7 @@ func (room *Room) LoadImages(ctx context.Context, loads []ports.ImageLoad, progr
 }
 
 // transferImages loads the lacking images without their tags.
-func (room *Room) transferImages(ctx context.Context, repo *repository.Repository, loads []ports.ImageLoad, held []state.BackupData, progress func(int, ports.StoreProgress)) error {
+func (room *Effects) transferImages(ctx context.Context, repo *repository.Repository, loads []ports.ImageLoad, held []state.BackupData, progress func(int, ports.StoreProgress)) error {
 	var lacking []int
 	var ids []string
 	first := loads[0]

@@ -114,7 +114,7 @@ func (n *nodeLayers) loadLacking(archive io.Reader, load func(io.Reader) (string
 }
 
 // LendImage copies an image from a node's engine into the sandbox on that node. A restore there then only tags it.
-func (room *Room) LendImage(ctx context.Context, node, id string, sandbox *Room) error {
+func (room *Effects) LendImage(ctx context.Context, node, id string, sandbox *Effects) error {
 	return room.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, from *engine.Client) error {
 		archive, err := from.SaveImage(ctx, id)
 		if err != nil {
@@ -136,7 +136,7 @@ const (
 )
 
 // AskRegistries asks for images through the engines of their nodes, and returns the answers in the same order.
-func (room *Room) AskRegistries(ctx context.Context, images []ports.RegistryImage) []state.RegistryAnswer {
+func (room *Effects) AskRegistries(ctx context.Context, images []ports.RegistryImage) []state.RegistryAnswer {
 	logins := lists.Map(images, func(image ports.RegistryImage) string { return room.loginOf(ctx, image) })
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
@@ -152,7 +152,7 @@ func (room *Room) AskRegistries(ctx context.Context, images []ports.RegistryImag
 
 // ContainersWithoutImages returns the containers whose images their nodes and registries are known to lack.
 // A failure leaves the question to the restore.
-func (room *Room) ContainersWithoutImages(ctx context.Context, restores []ports.ContainerRestore) []ports.ContainerWork {
+func (room *Effects) ContainersWithoutImages(ctx context.Context, restores []ports.ContainerRestore) []ports.ContainerWork {
 	type question struct {
 		node       string
 		work       ports.ContainerWork
@@ -178,7 +178,7 @@ func (room *Room) ContainersWithoutImages(ctx context.Context, restores []ports.
 }
 
 // PullImage pulls an image unless the node has it.
-func (room *Room) PullImage(ctx context.Context, image ports.RegistryImage) error {
+func (room *Effects) PullImage(ctx context.Context, image ports.RegistryImage) error {
 	login := room.loginOf(ctx, image)
 	return room.Reach.OnEngineFor(ctx, image.Node, pullTimeout, func(ctx context.Context, c *engine.Client) error {
 		return c.PullMissing(ctx, image.Reference, login)
@@ -186,7 +186,7 @@ func (room *Room) PullImage(ctx context.Context, image ports.RegistryImage) erro
 }
 
 // loginOf returns the login of a service in a backup, or "". It is only given to the repository that it was for.
-func (room *Room) loginOf(ctx context.Context, image ports.RegistryImage) string {
+func (room *Effects) loginOf(ctx context.Context, image ports.RegistryImage) string {
 	held, err := room.Contents.ObjectsOf(ctx, image.Repository, image.Backup)
 	if err != nil {
 		return ""
@@ -201,6 +201,6 @@ func (room *Room) loginOf(ctx context.Context, image ports.RegistryImage) string
 }
 
 // Storage lists the containers and images of a node.
-func (room *Room) Storage(ctx context.Context, node string) (storage state.Storage, err error) {
+func (room *Effects) Storage(ctx context.Context, node string) (storage state.Storage, err error) {
 	return reach.FromEngine(ctx, room.Reach, node, reach.CallTimeout, (*engine.Client).Storage)
 }

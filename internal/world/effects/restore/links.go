@@ -16,7 +16,7 @@ import (
 )
 
 // checkLinks refuses to write through a link that leads elsewhere than in the backup, unless the plan names that link.
-func (room *Room) checkLinks(ctx context.Context, h host.Machine, d ports.DataRestore, held state.BackupData, place reach.DataPlace) error {
+func (room *Effects) checkLinks(ctx context.Context, h host.Machine, d ports.DataRestore, held state.BackupData, place reach.DataPlace) error {
 	isEnginesOwn := d.Kind == state.DataVolume && !place.Bound
 	fillsNewHost := !d.Replace && held.Machine != state.MachineMark(d.Host.MachineID)
 	if isEnginesOwn || fillsNewHost || room.Reach.Isolated {

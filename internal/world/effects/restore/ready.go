@@ -18,7 +18,7 @@ import (
 // readyPlace refuses a place that can't take the data, before a service is stopped for
 // them. A volume that is not there is still to be made, and has its place then; an engine
 // that does not answer may be started by a step before.
-func (room *Room) readyPlace(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
+func (room *Effects) readyPlace(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
 	if d.Host.MachineID == "" {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (room *Room) readyPlace(ctx context.Context, d ports.DataRestore, held stat
 	return err
 }
 
-func (room *Room) readyVolume(ctx context.Context, d ports.DataRestore, held state.BackupData, ready func(reach.DataPlace) error) error {
+func (room *Effects) readyVolume(ctx context.Context, d ports.DataRestore, held state.BackupData, ready func(reach.DataPlace) error) error {
 	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func noStranger(err error) error {
 }
 
 // LookData tells how the place of a volume or directory stands. A volume that is not there has no place.
-func (room *Room) LookData(ctx context.Context, d ports.DataRestore) (out ports.DataPlace, err error) {
+func (room *Effects) LookData(ctx context.Context, d ports.DataRestore) (out ports.DataPlace, err error) {
 	h, err := room.Reach.Host(d.Node)
 	if err != nil {
 		return out, err
@@ -107,7 +107,7 @@ func (room *Room) LookData(ctx context.Context, d ports.DataRestore) (out ports.
 }
 
 // ForgetData gives up what a restore has begun in one place.
-func (room *Room) ForgetData(ctx context.Context, d ports.DataRestore) (replaced bool, err error) {
+func (room *Effects) ForgetData(ctx context.Context, d ports.DataRestore) (replaced bool, err error) {
 	h, err := room.Reach.Host(d.Node)
 	if err != nil {
 		return false, err
@@ -130,7 +130,7 @@ func (room *Room) ForgetData(ctx context.Context, d ports.DataRestore) (replaced
 
 // removeEmptyVolume removes the volume at a restore's Path if that holds nothing. Without the host's record of the
 // restore, a later plan would take it for one that has its data.
-func (room *Room) removeEmptyVolume(ctx context.Context, d ports.DataRestore) error {
+func (room *Effects) removeEmptyVolume(ctx context.Context, d ports.DataRestore) error {
 	name := path.Base(path.Dir(d.Path))
 	v, err := room.Reach.Volume(ctx, d.Node, name)
 	if err != nil || v.Looked == state.Absent || !v.Plain() {
@@ -144,7 +144,7 @@ func (room *Room) removeEmptyVolume(ctx context.Context, d ports.DataRestore) er
 }
 
 // inExistingPlace is inPlace that makes no volume, and does not call use where there is none.
-func (room *Room) inExistingPlace(ctx context.Context, h host.Machine, d ports.DataRestore, use func(reach.DataPlace) error) error {
+func (room *Effects) inExistingPlace(ctx context.Context, h host.Machine, d ports.DataRestore, use func(reach.DataPlace) error) error {
 	switch {
 	case d.Kind != state.DataVolume:
 		return use(reach.DataPlace{Path: d.Path})
@@ -165,7 +165,7 @@ func hostRestore(d ports.DataRestore, place reach.DataPlace) host.DataRestore {
 }
 
 // StageData lays the data of a volume or directory beside their place.
-func (room *Room) StageData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) error {
+func (room *Effects) StageData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) error {
 	if d.OnlyStage = room.canStage(ctx, d); !d.OnlyStage {
 		return room.ReadyData(ctx, d)
 	}
@@ -175,7 +175,7 @@ func (room *Room) StageData(ctx context.Context, d ports.DataRestore, progress f
 
 // canStage reports whether a place can be reached before the run's first step. A step may have to start its engine,
 // and a plugin may mount a volume on one node at a time.
-func (room *Room) canStage(ctx context.Context, d ports.DataRestore) bool {
+func (room *Effects) canStage(ctx context.Context, d ports.DataRestore) bool {
 	if d.Dump != nil || d.Host.MachineID == "" || d.Host.Engine.Answered != state.Present {
 		return false
 	}
@@ -202,12 +202,12 @@ func treeOf(repo *repository.Repository, backup string, held state.BackupData, p
 }
 
 // MakeDirectory makes an excluded directory again.
-func (room *Room) MakeDirectory(ctx context.Context, d ports.DataRestore, e state.ExcludedPath) error {
+func (room *Effects) MakeDirectory(ctx context.Context, d ports.DataRestore, e state.ExcludedPath) error {
 	return room.Reach.OnHost(d.Node, func(h host.Machine) error { return h.MakeDirectory(ctx, guardOf(d), e) })
 }
 
 // makeParents makes the missing directories above a found directory with their former owners, each once in a run.
-func (room *Room) makeParents(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
+func (room *Effects) makeParents(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
 	if held.Layout == nil || d.Path != held.Subject() {
 		return nil
 	}
@@ -225,7 +225,7 @@ func (room *Room) makeParents(ctx context.Context, d ports.DataRestore, held sta
 }
 
 // MakeVolume makes a shared volume on a node that does not restore its data.
-func (room *Room) MakeVolume(ctx context.Context, d ports.DataRestore) error {
+func (room *Effects) MakeVolume(ctx context.Context, d ports.DataRestore) error {
 	repo, held, _, err := room.openSource(ctx, d)
 	if err != nil {
 		return err

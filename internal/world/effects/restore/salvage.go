@@ -27,7 +27,7 @@ type salvagedSource struct {
 }
 
 // restoreReadable is Host.RestoreData that gets past the damage of a snapshot of files. A stream does that by itself.
-func (room *Room) restoreReadable(ctx context.Context, repo *repository.Repository, h host.Machine, d ports.DataRestore, held state.BackupData, r host.DataRestore,
+func (room *Effects) restoreReadable(ctx context.Context, repo *repository.Repository, h host.Machine, d ports.DataRestore, held state.BackupData, r host.DataRestore,
 	progress func(ports.StoreProgress)) (host.DataRestored, error) {
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
 	known, _ := room.salvaged.Load(salvageKey(d))
@@ -62,7 +62,7 @@ func (room *Room) restoreReadable(ctx context.Context, repo *repository.Reposito
 }
 
 // verifyReadable checks a snapshot of files that can't be unpacked yet.
-func (room *Room) verifyReadable(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData) error {
+func (room *Effects) verifyReadable(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData) error {
 	err := repo.VerifySource(ctx, d.Backup, held)
 	if !errors.Is(err, repoerr.ErrDigest) {
 		return err
@@ -79,7 +79,7 @@ func salvageKey(d ports.DataRestore) [4]string {
 }
 
 // salvage finds the readable part of a source after a failure. Without damage it returns that failure.
-func (room *Room) salvage(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData, failure error, reads func(int64)) (s salvagedSource, err error) {
+func (room *Effects) salvage(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData, failure error, reads func(int64)) (s salvagedSource, err error) {
 	if s.Salvaged, err = repo.SalvageSource(ctx, d.Backup, held, failure, reads); err != nil {
 		return s, err
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Connect implements ports.Connector.
-func (room *Room) Connect(ctx context.Context, s ports.Shape, a state.Attachment) error {
+func (room *Effects) Connect(ctx context.Context, s ports.Shape, a state.Attachment) error {
 	if a.Node == "" {
 		return room.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.ConnectService(ctx, a) })
 	}
@@ -22,12 +22,12 @@ func (room *Room) Connect(ctx context.Context, s ports.Shape, a state.Attachment
 }
 
 // DetachedTasks implements ports.TaskInspector.
-func (room *Room) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
+func (room *Effects) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
 	return reach.FromEngine(ctx, room.Reach, node, reach.CallTimeout, (*engine.Client).DetachedTasks)
 }
 
 // StopTasks implements ports.TaskInspector.
-func (room *Room) StopTasks(ctx context.Context, s ports.Shape, names []string) error {
+func (room *Effects) StopTasks(ctx context.Context, s ports.Shape, names []string) error {
 	return room.Scaling.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.KillContainers(ctx, names) })
 }
 
@@ -35,7 +35,7 @@ func (room *Room) StopTasks(ctx context.Context, s ports.Shape, names []string) 
 const mountsTimeout = time.Minute
 
 // LiveMounts implements ports.MountInspector.
-func (room *Room) LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error) {
+func (room *Effects) LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error) {
 	mounts, err := reach.FromEngine(ctx, room.Reach, node, mountsTimeout, func(c *engine.Client, ctx context.Context) ([]state.LiveMount, error) {
 		return c.LiveMounts(ctx, isWanted)
 	})
@@ -52,7 +52,7 @@ func (room *Room) LiveMounts(ctx context.Context, node, machineID string, isWant
 }
 
 // AdaptService changes a service through a manager.
-func (room *Room) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {
+func (room *Effects) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {
 	err = room.Reach.Change(ctx, a.Shape, func(ctx context.Context, c *engine.Client) (err error) {
 		changes, err = c.AdaptService(ctx, a.Service, engine.Adaptation{Successors: a.Successors, FormerImage: a.FormerImage, Image: a.Image, Dropped: a.Dropped, Volumes: a.Volumes, Stop: a.Stop,
 			Tie: a.Tie, Restart: a.Restart})
@@ -65,7 +65,7 @@ func (room *Room) AdaptService(ctx context.Context, a ports.Adaptation) (changes
 const atATime = 100
 
 // BringBack gives the swarm what the backup holds, through a manager.
-func (room *Room) BringBack(ctx context.Context, o ports.ObjectsBack, told func(done int)) error {
+func (room *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, told func(done int)) error {
 	held, err := room.Contents.ObjectsOf(ctx, o.Repository, o.Backup)
 	if err != nil {
 		return err
@@ -94,13 +94,13 @@ func (room *Room) BringBack(ctx context.Context, o ports.ObjectsBack, told func(
 }
 
 // RefillStandby implements ports.StandbyKeeper.
-func (room *Room) RefillStandby(ctx context.Context, d ports.DataRestore, name string) error {
+func (room *Effects) RefillStandby(ctx context.Context, d ports.DataRestore, name string) error {
 	source := state.BackupData{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path}
 	return room.Reach.Sources.RefillStandby(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
 }
 
 // CheckStandby implements ports.StandbyKeeper.
-func (room *Room) CheckStandby(ctx context.Context, node, name string) error {
+func (room *Effects) CheckStandby(ctx context.Context, node, name string) error {
 	standing, err := room.AskMember(ctx, node, state.Membership{Kind: state.PostgreSQL, Service: name})
 	if standing.Fault != "" {
 		return errors.New(standing.Fault)
@@ -109,6 +109,6 @@ func (room *Room) CheckStandby(ctx context.Context, node, name string) error {
 }
 
 // AskMember implements ports.MemberAsker.
-func (room *Room) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
+func (room *Effects) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
 	return room.Reach.Sources.AskMember(ctx, node, m)
 }

@@ -20,11 +20,11 @@ import (
 func dataRootOf(h state.Host) string { return cmp.Or(h.Engine.DataRoot, "/var/lib/docker") }
 
 // SyncDisks makes what requeen and the engine have written on hosts survive a power cut. A drill keeps nothing.
-func (room *Room) SyncDisks(ctx context.Context, hosts []state.Host) error {
+func (room *Effects) SyncDisks(ctx context.Context, hosts []state.Host) error {
 	return errors.Join(parallel.Map(hosts, parallel.All, func(h state.Host) error { return room.syncDisks(ctx, h) })...)
 }
 
-func (room *Room) syncDisks(ctx context.Context, seen state.Host) error {
+func (room *Effects) syncDisks(ctx context.Context, seen state.Host) error {
 	h, err := room.Reach.Host(seen.Name)
 	if err != nil || room.Reach.Isolated {
 		return err
@@ -37,7 +37,7 @@ func (room *Room) syncDisks(ctx context.Context, seen state.Host) error {
 
 // tornImages returns the images whose loads a reboot or a failed sync has interrupted, by their IDs in backups.
 // The host is asked once, and again after a load has failed.
-func (room *Room) tornImages(ctx context.Context, l ports.ImageLoad) ([]string, error) {
+func (room *Effects) tornImages(ctx context.Context, l ports.ImageLoad) ([]string, error) {
 	known := &room.layers.of(l.Node).torn
 	if ids := known.Load(); ids != nil {
 		return *ids, nil
@@ -59,7 +59,7 @@ const failedLoadSync = 5 * time.Second
 // loadDurably calls load and syncs, so that no image gets a tag before it is on the disk. An engine reuses the layers
 // that it has, also torn ones of which no image is left. So after a power cut an image is loaded, removed with its
 // layers, and loaded again. stored has several images only where none is torn.
-func (room *Room) loadDurably(ctx context.Context, l ports.ImageLoad, stored, torn []string, load func() (string, error)) (id string, err error) {
+func (room *Effects) loadDurably(ctx context.Context, l ports.ImageLoad, stored, torn []string, load func() (string, error)) (id string, err error) {
 	h, err := room.Reach.Host(l.Node)
 	if err != nil {
 		return "", err

@@ -24,7 +24,7 @@ func guardOf(d ports.DataRestore) host.Guard {
 }
 
 // UnpackTogether lays the data of one node's empty places beside them. All are of one repository.
-func (room *Room) UnpackTogether(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) ([]ports.Unpacked, error) {
+func (room *Effects) UnpackTogether(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) ([]ports.Unpacked, error) {
 	h, err := room.Reach.Host(list[0].Node)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (room *Room) UnpackTogether(ctx context.Context, list []ports.DataRestore, 
 }
 
 // unpacking returns how a source is unpacked. A volume has no place yet.
-func (room *Room) unpacking(ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress)) (host.Unpacking, state.BackupData, error) {
+func (room *Effects) unpacking(ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress)) (host.Unpacking, state.BackupData, error) {
 	held, stored, err := room.Contents.HeldData(ctx, repo, d)
 	if err != nil {
 		return host.Unpacking{}, held, err
@@ -92,7 +92,7 @@ func (room *Room) unpacking(ctx context.Context, repo *repository.Repository, d 
 }
 
 // placeVolumes makes the missing volumes that have no options, and sets the places of plain volumes.
-func (room *Room) placeVolumes(ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking) (isMade []bool, err error) {
+func (room *Effects) placeVolumes(ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking) (isMade []bool, err error) {
 	isMade = make([]bool, len(list))
 	var volumes []int
 	for i, d := range list {
@@ -122,7 +122,7 @@ func (room *Room) placeVolumes(ctx context.Context, list []ports.DataRestore, he
 
 // removeUnrecorded removes the volumes that were made a moment ago, and whose restores have not begun. Without the
 // host's record a later plan would take such a volume for one that has its data.
-func (room *Room) removeUnrecorded(ctx context.Context, list []ports.DataRestore, isMade []bool, begun []string) {
+func (room *Effects) removeUnrecorded(ctx context.Context, list []ports.DataRestore, isMade []bool, begun []string) {
 	for i, d := range list {
 		if isMade[i] && !slices.Contains(begun, dataRestoreID(d)) {
 			err := room.Reach.OnEngineFor(context.WithoutCancel(ctx), d.Node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error {
@@ -136,7 +136,7 @@ func (room *Room) removeUnrecorded(ctx context.Context, list []ports.DataRestore
 }
 
 // FillTogether moves unpacked data into those of their places that are empty and unused.
-func (room *Room) FillTogether(ctx context.Context, list []ports.DataRestore, laid []ports.Unpacked) (isFilled []bool, err error) {
+func (room *Effects) FillTogether(ctx context.Context, list []ports.DataRestore, laid []ports.Unpacked) (isFilled []bool, err error) {
 	h, err := room.Reach.Host(list[0].Node)
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ func hideOuterMounts(byPlace map[string]map[string]string) {
 
 // usersOfEach returns who uses each of some places of a node. The kernel says who has mounted a place or
 // a part of it. The engine adds the containers that may write to it from above, and those that are about to restart.
-func (room *Room) usersOfEach(ctx context.Context, node, machineID string, places []engine.Place, areInner bool) (users [][]engine.User, _ error) {
+func (room *Effects) usersOfEach(ctx context.Context, node, machineID string, places []engine.Place, areInner bool) (users [][]engine.User, _ error) {
 	h, err := room.Reach.Host(node)
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func mountingUsers(ctx context.Context, h host.Machine, c *engine.Client, machin
 }
 
 // unusedPlace returns a *ports.DataUsedError where something uses the place of the data.
-func (room *Room) unusedPlace(ctx context.Context, d ports.DataRestore, place reach.DataPlace) error {
+func (room *Effects) unusedPlace(ctx context.Context, d ports.DataRestore, place reach.DataPlace) error {
 	places := []engine.Place{{Volume: d.Volume, Path: place.Path}}
 	if place.Bound { // containers may also reach it as the directory that it is
 		places = append(places, engine.Place{Path: place.Path})

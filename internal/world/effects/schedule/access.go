@@ -19,7 +19,7 @@ func accessOf(a ports.AccessAt, machineID string) host.AccessOf {
 
 // Authorize makes the key of a schedule, and lets it log in to a node. The route comes last:
 // the next plan repeats a step that has left none.
-func (room *Room) Authorize(ctx context.Context, a ports.AccessAt) error {
+func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	on, err := room.Reach.Host(a.On)
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func (room *Room) Authorize(ctx context.Context, a ports.AccessAt) error {
 }
 
 // Revoke takes the login on a node from a schedule, or the key from its host.
-func (room *Room) Revoke(ctx context.Context, a ports.AccessAt) error {
+func (room *Effects) Revoke(ctx context.Context, a ports.AccessAt) error {
 	node, err := room.Reach.Host(a.Node)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (room *Room) Revoke(ctx context.Context, a ports.AccessAt) error {
 type loginFailure struct{ repository, detail, remedy string }
 
 // authorizeAtServers gives a schedule's key the login that this machine has at the SFTP servers of repositories.
-func (room *Room) authorizeAtServers(ctx context.Context, h host.Machine, s ports.ScheduleAt, labels []string) ([]loginFailure, error) {
+func (room *Effects) authorizeAtServers(ctx context.Context, h host.Machine, s ports.ScheduleAt, labels []string) ([]loginFailure, error) {
 	if len(labels) == 0 {
 		return nil, nil
 	}

@@ -22,11 +22,11 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-// Room does the steps of schedules.
-type Room struct{ Reach *reach.Reach }
+// Effects does the steps of schedules.
+type Effects struct{ Reach *reach.Reach }
 
 // ReadySchedule finds what a schedule takes along, and puts the programs on the host.
-func (room *Room) ReadySchedule(ctx context.Context, s ports.ScheduleAt) error {
+func (room *Effects) ReadySchedule(ctx context.Context, s ports.ScheduleAt) error {
 	with, err := room.Reach.Schedule(s.Backup)
 	if err != nil {
 		return err
@@ -45,11 +45,11 @@ func (room *Room) ReadySchedule(ctx context.Context, s ports.ScheduleAt) error {
 }
 
 // PutSchedule puts a schedule with all that it needs on the host, without a rehearsal.
-func (room *Room) PutSchedule(ctx context.Context, s ports.ScheduleAt) error {
+func (room *Effects) PutSchedule(ctx context.Context, s ports.ScheduleAt) error {
 	return room.putSchedule(ctx, s, nil)
 }
 
-func (room *Room) putSchedule(ctx context.Context, s ports.ScheduleAt, rehearsal *host.Rehearsal) error {
+func (room *Effects) putSchedule(ctx context.Context, s ports.ScheduleAt, rehearsal *host.Rehearsal) error {
 	h, err := room.Reach.Host(s.Node)
 	if err != nil {
 		return err
@@ -75,7 +75,7 @@ func (room *Room) putSchedule(ctx context.Context, s ports.ScheduleAt, rehearsal
 }
 
 // scheduled is a schedule as its host gets it.
-func (room *Room) scheduled(s ports.ScheduleAt, with reach.Schedule) host.Schedule {
+func (room *Effects) scheduled(s ports.ScheduleAt, with reach.Schedule) host.Schedule {
 	written := room.writes(with, s.Textfile)
 	return host.Schedule{
 		Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token, Declared: s.Declared, Version: s.Version,
@@ -87,7 +87,7 @@ func (room *Room) scheduled(s ports.ScheduleAt, with reach.Schedule) host.Schedu
 }
 
 // TakeSchedule takes a schedule away from the host.
-func (room *Room) TakeSchedule(ctx context.Context, s ports.ScheduleAt) error {
+func (room *Effects) TakeSchedule(ctx context.Context, s ports.ScheduleAt) error {
 	return room.Reach.OnHost(s.Node, func(h host.Machine) error { return h.TakeSchedule(ctx, s.Cluster, s.Backup, s.Host.MachineID, s.Token) })
 }
 
@@ -104,7 +104,7 @@ func openTo(with reach.Schedule, written []string) systemd.ScheduleOpen {
 }
 
 // writes are the paths on the host that a run writes to.
-func (room *Room) writes(with reach.Schedule, textfile string) []string {
+func (room *Effects) writes(with reach.Schedule, textfile string) []string {
 	list := lists.Filter([]string{textfile, with.Overview}, func(file string) bool { return file != "" })
 	for _, label := range with.Repositories {
 		if u, err := url.Parse(room.Reach.Repositories[label].URL); err == nil && u.Scheme == "file" {
@@ -126,7 +126,7 @@ const probeTime = 30 * time.Second
 
 // PutRehearsed puts a schedule on its host, and rehearses it there. Where the host gives no verdict, the
 // probes stay: the runs then look for them before they store anything.
-func (room *Room) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untried []string, err error) {
+func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untried []string, err error) {
 	h, err := room.Reach.Host(s.Node)
 	if err != nil {
 		return nil, err
@@ -164,7 +164,7 @@ func (room *Room) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untried
 }
 
 // putProbes writes the rehearsal's probe into the repositories, and returns a finding for each that takes none.
-func (room *Room) putProbes(ctx context.Context, s ports.ScheduleAt, labels []string, rehearsal *host.Rehearsal) (findings diag.Diagnostics) {
+func (room *Effects) putProbes(ctx context.Context, s ports.ScheduleAt, labels []string, rehearsal *host.Rehearsal) (findings diag.Diagnostics) {
 	for _, label := range labels {
 		err := room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
 			return r.PutProbe(ctx, s.Backup, rehearsal.Probe)
@@ -181,7 +181,7 @@ func (room *Room) putProbes(ctx context.Context, s ports.ScheduleAt, labels []st
 	return findings
 }
 
-func (room *Room) onProbes(ctx context.Context, label string, f func(context.Context, *repository.Repository) error) error {
+func (room *Effects) onProbes(ctx context.Context, label string, f func(context.Context, *repository.Repository) error) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
 	r, err := room.Reach.Repository(ctx, label)

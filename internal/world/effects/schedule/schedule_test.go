@@ -13,7 +13,7 @@ import (
 // TestWhatIsOpenToASchedule: a run can write into every repository of its backup and to
 // its metrics, waits for the disks that they lie on, and sees what it is to read.
 func TestWhatIsOpenToASchedule(t *testing.T) {
-	room := &Room{Reach: reach.New(reach.Options{Repositories: map[string]repository.Options{
+	room := &Effects{Reach: reach.New(reach.Options{Repositories: map[string]repository.Options{
 		"bucket": {URL: "s3://home"}, "srv": {URL: "file:///srv/backups"}, "home": {URL: "file:///home/backups"},
 		"tmp": {URL: "file:///var/tmp/backups"}, "like": {URL: "file:///homes/x"},
 	}})}

@@ -20,7 +20,7 @@ import (
 // JoinNode joins a host that is in no swarm. While nobody else changes anything on
 // the host its directory is looked into once more: a join that fails erases what is
 // in it (safety rule 2).
-func (room *Room) JoinNode(ctx context.Context, s ports.Shape) error {
+func (room *Effects) JoinNode(ctx context.Context, s ports.Shape) error {
 	h, err := room.Reach.Host(s.Node)
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (room *Room) JoinNode(ctx context.Context, s ports.Shape) error {
 
 // takesPart tells whether the host's engine is in this swarm already, or about to
 // be: of a join that was cut, or has not ended.
-func (room *Room) takesPart(ctx context.Context, s ports.Shape) (bool, error) {
+func (room *Effects) takesPart(ctx context.Context, s ports.Shape) (bool, error) {
 	info, err := room.account(ctx, s)
 	if err != nil {
 		return false, err
@@ -126,7 +126,7 @@ func holdsNothing(ctx context.Context, h host.Machine, s ports.Shape) error {
 
 // NodeReady goes by the host's own engine for its node ID, and by the swarm's list
 // for the rest.
-func (room *Room) NodeReady(ctx context.Context, s ports.Shape) (ready bool, seen string, err error) {
+func (room *Effects) NodeReady(ctx context.Context, s ports.Shape) (ready bool, seen string, err error) {
 	info, err := room.account(ctx, s)
 	switch {
 	case err != nil:
@@ -154,7 +154,7 @@ func (room *Room) NodeReady(ctx context.Context, s ports.Shape) (ready bool, see
 
 // CheckPort needs a listener: a firewall that rejects looks like a port at which nothing listens. Where there
 // can be none, only silence shows that the port is closed.
-func (room *Room) CheckPort(ctx context.Context, s ports.Shape) error {
+func (room *Effects) CheckPort(ctx context.Context, s ports.Shape) error {
 	if len(s.Through) == 0 {
 		return ports.ErrNoManager
 	}
@@ -187,7 +187,7 @@ func (room *Room) CheckPort(ctx context.Context, s ports.Shape) error {
 }
 
 // CreateSwarm makes a swarm without auto-lock: a later step turns that on, and delivers the key.
-func (room *Room) CreateSwarm(ctx context.Context, s ports.Shape) error {
+func (room *Effects) CreateSwarm(ctx context.Context, s ports.Shape) error {
 	h, err := room.Reach.Host(s.Node)
 	if err != nil {
 		return err

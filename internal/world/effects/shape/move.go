@@ -24,12 +24,12 @@ import (
 // Side is a swarm on which a cut-over acts between its stages. The move's lock keeps other cut-overs away, and its
 // record all other plans.
 type Side struct {
-	room  *Room
+	room  *Effects
 	swarm ports.Shape
 }
 
 // Side returns the swarm of an ID, which is reached through the declared managers.
-func (room *Room) Side(swarmID string) Side {
+func (room *Effects) Side(swarmID string) Side {
 	return Side{room, ports.Shape{SwarmID: swarmID, Through: lists.Map(room.Reach.Managers(""), func(name string) ports.Manager { return ports.Manager{Name: name} })}}
 }
 

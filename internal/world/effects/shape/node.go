@@ -16,7 +16,7 @@ import (
 )
 
 // RemoveNode removes an entry with force.
-func (room *Room) RemoveNode(ctx context.Context, s ports.Shape) error {
+func (room *Effects) RemoveNode(ctx context.Context, s ports.Shape) error {
 	err := room.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.RemoveNode(ctx, s.Entry, true) })
 	switch {
 	case errors.Is(err, engine.ErrNoSuchNode):
@@ -28,7 +28,7 @@ func (room *Room) RemoveNode(ctx context.Context, s ports.Shape) error {
 }
 
 // IsRemoved looks for the entry.
-func (room *Room) IsRemoved(ctx context.Context, s ports.Shape) (removed bool, seen string, err error) {
+func (room *Effects) IsRemoved(ctx context.Context, s ports.Shape) (removed bool, seen string, err error) {
 	n, err := room.entry(ctx, s, s.Entry)
 	if err != nil || n != nil {
 		return false, "", err
@@ -37,7 +37,7 @@ func (room *Room) IsRemoved(ctx context.Context, s ports.Shape) (removed bool, s
 }
 
 // ownID is the node ID under which the host is in the swarm now.
-func (room *Room) ownID(ctx context.Context, s ports.Shape) (string, error) {
+func (room *Effects) ownID(ctx context.Context, s ports.Shape) (string, error) {
 	if s.Entry != "" {
 		return s.Entry, nil
 	}
@@ -49,7 +49,7 @@ func (room *Room) ownID(ctx context.Context, s ports.Shape) (string, error) {
 }
 
 // ChangeNode changes availability and labels of the entry.
-func (room *Room) ChangeNode(ctx context.Context, s ports.Shape) error {
+func (room *Effects) ChangeNode(ctx context.Context, s ports.Shape) error {
 	id, err := room.ownID(ctx, s)
 	if err != nil {
 		return err
@@ -66,7 +66,7 @@ func nodeChange(s ports.Shape) engine.NodeChange {
 }
 
 // NodeHas counts tasks only on a drained node that is up: those of another don't end.
-func (room *Room) NodeHas(ctx context.Context, s ports.Shape) (has bool, tasks int, err error) {
+func (room *Effects) NodeHas(ctx context.Context, s ports.Shape) (has bool, tasks int, err error) {
 	id, err := room.ownID(ctx, s)
 	if err != nil {
 		return false, 0, err
@@ -87,7 +87,7 @@ func (room *Room) NodeHas(ctx context.Context, s ports.Shape) (has bool, tasks i
 }
 
 // SetRole changes the role that the swarm desires of the node.
-func (room *Room) SetRole(ctx context.Context, s ports.Shape) error {
+func (room *Effects) SetRole(ctx context.Context, s ports.Shape) error {
 	err := room.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		return c.UpdateNode(ctx, s.Entry, engine.NodeChange{Role: &s.Role})
 	})
@@ -110,7 +110,7 @@ func goneEntry(s ports.Shape, err error) error {
 // HasRole goes by the swarm's list, and for a worker whose engine was seen to answer
 // by that too: a manager that was demoted has to hear of it before anything else is
 // asked of it.
-func (room *Room) HasRole(ctx context.Context, s ports.Shape) (has bool, seen string, err error) {
+func (room *Effects) HasRole(ctx context.Context, s ports.Shape) (has bool, seen string, err error) {
 	return hasRole(s,
 		func() (state.Engine, error) { return room.account(ctx, s) },
 		func() (nodes []state.SwarmNode, err error) {
@@ -167,7 +167,7 @@ func inRole(n *state.SwarmNode, s ports.Shape, role string) (bool, string) {
 }
 
 // LeaveSwarm takes a worker out of the swarm.
-func (room *Room) LeaveSwarm(ctx context.Context, s ports.Shape) error {
+func (room *Effects) LeaveSwarm(ctx context.Context, s ports.Shape) error {
 	info, err := room.account(ctx, s)
 	switch {
 	case err != nil:
@@ -213,7 +213,7 @@ func stillManager(s ports.Shape, detail string) error {
 
 // HasLeft also looks at the disk: an engine that leaves is in no swarm a while before
 // it has cleared its directory, and a join until then would meet what is in it.
-func (room *Room) HasLeft(ctx context.Context, s ports.Shape) (left bool, seen string, err error) {
+func (room *Effects) HasLeft(ctx context.Context, s ports.Shape) (left bool, seen string, err error) {
 	info, err := room.account(ctx, s)
 	if err != nil {
 		return false, "", err

@@ -10,12 +10,12 @@ import (
 )
 
 // UpdateLabels implements statemgr.Backend, through any manager of the observed swarm.
-func (room *Room) UpdateLabels(ctx context.Context, seen *state.State, change func(map[string]string) map[string]string) error {
+func (room *Effects) UpdateLabels(ctx context.Context, seen *state.State, change func(map[string]string) map[string]string) error {
 	return room.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error { return c.ChangeLabels(ctx, change) })
 }
 
 // WriteRecordCopy implements statemgr.Backend.
-func (room *Room) WriteRecordCopy(ctx context.Context, cluster string, seen state.Host, text string) error {
+func (room *Effects) WriteRecordCopy(ctx context.Context, cluster string, seen state.Host, text string) error {
 	h, err := room.Reach.Host(seen.Name)
 	if err != nil {
 		return err
@@ -26,7 +26,7 @@ func (room *Room) WriteRecordCopy(ctx context.Context, cluster string, seen stat
 }
 
 // ForceTasks replaces all tasks of a service in an observed swarm.
-func (room *Room) ForceTasks(ctx context.Context, seen *state.State, service string) error {
+func (room *Effects) ForceTasks(ctx context.Context, seen *state.State, service string) error {
 	return room.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error {
 		_, err := c.AdaptService(ctx, service, engine.Adaptation{Restart: true})
 		return err
@@ -34,7 +34,7 @@ func (room *Room) ForceTasks(ctx context.Context, seen *state.State, service str
 }
 
 // callObserved calls a manager of an observed swarm.
-func (room *Room) callObserved(ctx context.Context, seen *state.State, call func(context.Context, *engine.Client) error) error {
+func (room *Effects) callObserved(ctx context.Context, seen *state.State, call func(context.Context, *engine.Client) error) error {
 	swarm := ports.Shape{SwarmID: seen.Swarm.ID, Through: []ports.Manager{{Name: seen.Swarm.SeenFrom}}}
 	for _, h := range seen.Hosts {
 		if h.Engine.ControlAvailable && h.Name != seen.Swarm.SeenFrom {

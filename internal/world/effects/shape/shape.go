@@ -16,22 +16,22 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// Room does the steps of the cluster's shape.
-type Room struct {
+// Effects does the steps of the cluster's shape.
+type Effects struct {
 	Reach      *reach.Reach
 	Keys       *keyring.Ring
 	Locks      *locks.Locker
 	Scaling    *scaling.Scaler
-	Recoveries *recovery.Room
+	Recoveries *recovery.Effects
 }
 
 // account is what the engine of the change's own host says of itself.
-func (room *Room) account(ctx context.Context, s ports.Shape) (info state.Engine, err error) {
+func (room *Effects) account(ctx context.Context, s ports.Shape) (info state.Engine, err error) {
 	return reach.FromEngine(ctx, room.Reach, s.Node, reach.CallTimeout, (*engine.Client).Info)
 }
 
 // entry finds a node in the swarm's list, nil where it has none of this ID.
-func (room *Room) entry(ctx context.Context, s ports.Shape, id string) (found *state.SwarmNode, err error) {
+func (room *Effects) entry(ctx context.Context, s ports.Shape, id string) (found *state.SwarmNode, err error) {
 	err = room.Reach.Ask(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		nodes, err := c.Nodes(ctx)
 		for i := range nodes {
@@ -53,7 +53,7 @@ func called(s ports.Shape) string {
 }
 
 // ReadyShape tries whether the unlock key can be delivered.
-func (room *Room) ReadyShape(_ context.Context, s ports.Shape) error {
+func (room *Effects) ReadyShape(_ context.Context, s ports.Shape) error {
 	return room.Recoveries.ReadyForKey(s.KeyTo)
 }
 
@@ -72,7 +72,7 @@ func keyLabel(s ports.Shape, how string) map[string]string {
 
 // ChangeSwarm updates the swarm's spec. What was remembered of its unlock key is
 // forgotten.
-func (room *Room) ChangeSwarm(ctx context.Context, s ports.Shape) error {
+func (room *Effects) ChangeSwarm(ctx context.Context, s ports.Shape) error {
 	defer room.Keys.ForgetKeys()
 	return room.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		if has, err := c.SwarmHas(ctx, s.Settings, keyLabel(s, state.KeyDelivered)); has || err != nil {
@@ -83,7 +83,7 @@ func (room *Room) ChangeSwarm(ctx context.Context, s ports.Shape) error {
 }
 
 // SwarmHas tells whether nothing is left to change, and to deliver.
-func (room *Room) SwarmHas(ctx context.Context, s ports.Shape) (has bool, err error) {
+func (room *Effects) SwarmHas(ctx context.Context, s ports.Shape) (has bool, err error) {
 	err = room.Reach.Ask(ctx, s, func(ctx context.Context, c *engine.Client) (err error) {
 		has, err = c.SwarmHas(ctx, s.Settings, keyLabel(s, state.KeyDelivered))
 		return err
@@ -92,7 +92,7 @@ func (room *Room) SwarmHas(ctx context.Context, s ports.Shape) (has bool, err er
 }
 
 // DeliverKey brings the key to its place as a recovery does.
-func (room *Room) DeliverKey(ctx context.Context, s ports.Shape) (seen string, err error) {
+func (room *Effects) DeliverKey(ctx context.Context, s ports.Shape) (seen string, err error) {
 	err = reach.EachManager(ctx, s, func(m ports.Manager) (err error) {
 		seen, err = room.Recoveries.DeliverUnlockKey(ctx, ports.Operation{ID: s.ID, Cluster: s.Cluster, Token: s.Token, Node: m.Name, Source: m.Name, SourceMachineID: m.MachineID, KeyTo: s.KeyTo})
 		return err
@@ -101,7 +101,7 @@ func (room *Room) DeliverKey(ctx context.Context, s ports.Shape) (seen string, e
 }
 
 // Sealed reads the node keys of the hosts that are managers by their own account.
-func (room *Room) Sealed(ctx context.Context, s ports.Shape, hosts []state.Host) (all bool, seen string, err error) {
+func (room *Effects) Sealed(ctx context.Context, s ports.Shape, hosts []state.Host) (all bool, seen string, err error) {
 	var key []byte
 	err = reach.EachManager(ctx, s, func(m ports.Manager) (err error) {
 		key, err = room.Recoveries.LiveKey(ctx, m.Name)
@@ -122,13 +122,13 @@ func (room *Room) Sealed(ctx context.Context, s ports.Shape, hosts []state.Host)
 }
 
 // ForceService updates a service with force, once for a mark.
-func (room *Room) ForceService(ctx context.Context, s ports.Shape) error {
+func (room *Effects) ForceService(ctx context.Context, s ports.Shape) error {
 	return reach.NoService(s, room.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.ForceService(ctx, s.Service, s.Mark) }))
 }
 
 // Converged goes by the swarm's own word for the update; where it has none, nothing
 // had to be updated, or it has not begun: then the tasks of the newest spec count.
-func (room *Room) Converged(ctx context.Context, s ports.Shape) (bool, string, error) {
+func (room *Effects) Converged(ctx context.Context, s ports.Shape) (bool, string, error) {
 	var service engine.Service
 	err := room.Reach.Ask(ctx, s, func(ctx context.Context, c *engine.Client) (err error) {
 		service, err = c.Service(ctx, s.Service)
