@@ -10,10 +10,10 @@ import (
 // findBackupGaps lists the data that the plan's backups should hold, and that no step can read.
 func (p *planner) findBackupGaps() {
 	stores := lists.Filter(p.Plan.Steps, func(s Step) bool { return s.Kind == Verify })
-	if len(stores) == 0 || p.Plan.Recovery != nil || !p.Cluster.Usable() {
+	if len(stores) == 0 || p.Plan.Recovery != nil || !p.Cluster.Quorum.IsSwarmUsable() {
 		return
 	}
-	if len(p.Cluster.Homeless())+len(p.Cluster.Inventory().Unchecked) == 0 { // spares most plans the verdict
+	if len(p.Cluster.Sources.UnprotectedDatabases())+len(p.Cluster.Sources.Inventory().Unchecked) == 0 { // spares most plans the verdict
 		return
 	}
 	report := verdict.Judge(verdict.Input{Cluster: p.Cluster, Needs: p.Needs, Now: p.In.Now})

@@ -57,38 +57,38 @@ type Unseen struct {
 // FindDrift compares. A backup is judged by its age at now.
 func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 	c := cluster.Join(cfg, st)
-	d := &Drift{Cluster: cfg.Cluster.Name, Condition: c.Condition, ObservedAt: st.ObservedAt.UTC()}
-	if c.Identity.Problem != nil {
-		d.Differs = append(d.Differs, c.Identity.Problem.Worded())
+	d := &Drift{Cluster: cfg.Cluster.Name, Condition: c.Quorum.Condition, ObservedAt: st.ObservedAt.UTC()}
+	if c.Membership.Identity.Problem != nil {
+		d.Differs = append(d.Differs, c.Membership.Identity.Problem.Worded())
 	} else {
-		for _, n := range c.Nodes {
+		for _, n := range c.Membership.Nodes {
 			if n.Doubt != nil {
 				d.Differs = append(d.Differs, n.Doubt.Worded())
 			}
 		}
-		if move := c.MoveInTheWay(); move != nil { // it has changed nodes on purpose
+		if move := cluster.UnmetForBlockingMove(c.Observed); move != nil { // it has changed nodes on purpose
 			d.Differs = append(d.Differs, move.Worded())
 		} else {
-			d.Differs = slices.Concat(d.Differs, c.Differences(), c.KeptLabels(), applicationDrift(c))
+			d.Differs = slices.Concat(d.Differs, c.Drift.Differences(), c.Drift.KeptLabelDifferences(), applicationDrift(c))
 		}
 	}
-	for _, n := range c.Nodes {
+	for _, n := range c.Membership.Nodes {
 		if n.Host.Looked != state.Present && !n.Declared.Connection.None {
 			d.Unseen = append(d.Unseen, Unseen{Node: n.Declared.Name, Reason: words.Sentence(cmp.Or(cluster.ProblemText(n.Host.Problem), "it was not checked"))})
 		}
 	}
-	for _, n := range c.Needs(now, nil) {
+	for _, n := range c.DueBackups.Needs(now, nil) {
 		if n.Repo != nil {
 			d.Backups = append(d.Backups, backupAge(n, now))
 		}
 	}
-	d.unseenRepositories(c)
+	d.unseenRepositories(c.Declared, c.Observed)
 	return d
 }
 
 // applicationDrift returns the problems with applications and with the state record for which an apply fails.
 func applicationDrift(c *cluster.Cluster) (list []Unmet) {
-	if !c.Usable() {
+	if !c.Quorum.IsSwarmUsable() {
 		return nil
 	}
 	for _, f := range health.Failing(health.Judge(c.Observed, forecast.Expected(c))) {
@@ -96,18 +96,18 @@ func applicationDrift(c *cluster.Cluster) (list []Unmet) {
 		list = append(list, Unmet{Code: t.Code, About: cluster.Goal{Value: "run " + t.Name + " as planned"}, Node: t.Node,
 			Reason: t.Name + " " + t.Text, Remedy: "To see what to do: requeen status"}.Worded())
 	}
-	if problem := c.RecordProblem(); problem != nil {
+	if problem := c.Homes.RecordProblem(); problem != nil {
 		list = append(list, problem.Worded())
 	}
 	return list
 }
 
 // unseenRepositories are those that a backup names.
-func (d *Drift) unseenRepositories(c *cluster.Cluster) {
+func (d *Drift) unseenRepositories(cfg *schema.Config, st *state.State) {
 	var seen []string
-	for _, b := range cluster.SortedBackups(c.Declared) {
+	for _, b := range cluster.SortedBackups(cfg) {
 		for _, name := range b.Places() {
-			r := c.Observed.Repository(name)
+			r := st.Repository(name)
 			if slices.Contains(seen, name) || r != nil && r.Looked == state.Present {
 				continue
 			}
@@ -152,7 +152,7 @@ func Quorum(cfg *schema.Config, st *state.State) Margin {
 // Leader is the manager that leads, as it is called in a plan; empty where none
 // or more than one does.
 func Leader(cfg *schema.Config, st *state.State) string {
-	if v := cluster.Join(cfg, st).Leader(); v != nil {
+	if v := cluster.Join(cfg, st).Quorum.Leader(); v != nil {
 		return v.Label()
 	}
 	return ""
@@ -194,10 +194,10 @@ type SourceFreshness struct {
 func Freshnesses(cfg *schema.Config, st *state.State, now time.Time) []Freshness {
 	c := cluster.Join(cfg, st)
 	var list []Freshness
-	for _, n := range c.Needs(now, nil) {
-		f := Freshness{Block: backup.BlockView(c, n.Block), Goal: n.Goal().String(), About: n.Goal(), Looked: n.Repo != nil, Newest: n.Newest, Due: n.Due || n.Suspect != nil || len(n.Missing) > 0, Lacks: cluster.PlaceNames(n.Missing), Reason: n.Reason}
+	for _, n := range c.DueBackups.Needs(now, nil) {
+		f := Freshness{Block: backup.BlockView(c.Sources, n.Block), Goal: n.Goal().String(), About: n.Goal(), Looked: n.Repo != nil, Newest: n.Newest, Due: n.Due || n.Suspect != nil || len(n.Missing) > 0, Lacks: cluster.PlaceNames(n.Missing), Reason: n.Reason}
 		if n.Repo == nil {
-			u := c.UnusableRepository(n)
+			u := cluster.UnmetForUnusableRepository(c.Observed, n)
 			f.Reason, f.Remedy = u.Reason, cmp.Or(u.Remedy, diag.Remedy(diag.RepositoryUnusable))
 		}
 		for _, s := range n.Coverage {
@@ -232,7 +232,7 @@ func NewestWith(st *state.State, like state.Backup, id string) *state.Backup {
 
 // AtRest are the services that a run has left without tasks, and that wait for no data.
 func AtRest(st *state.State) []string {
-	return (&cluster.Cluster{Observed: st}).AtRest()
+	return cluster.ServicesLeftStopped(st)
 }
 
 // Waiting says in sentences which services have no tasks because of a run that was cut,
@@ -242,8 +242,8 @@ func Waiting(cfg *schema.Config, st *state.State) (texts []string) {
 	if st.Swarm == nil {
 		return nil
 	}
-	pending, resting := c.PendingRestores(), c.AtRest()
-	if l := c.AtWork(); l != nil {
+	pending, resting := cluster.PendingRestores(c.Observed), cluster.ServicesLeftStopped(c.Observed)
+	if l := cluster.ActiveLock(c.Observed); l != nil {
 		for _, r := range pending {
 			resting = append(resting, r.Waiting...)
 		}

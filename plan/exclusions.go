@@ -54,15 +54,15 @@ func (p *planner) isObserved(pattern string) bool {
 	hasUnreadBackups := slices.ContainsFunc(seen.Repositories, func(r state.Repository) bool {
 		return r.Looked != state.Present || slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem != nil && len(b.Data) == 0 })
 	})
-	hasUnreadHosts := slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool {
+	hasUnreadHosts := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		return !n.Declared.Connection.None && n.Host.Engine.Answered != state.Present
 	})
-	return !hasUnreadBackups && !hasUnreadHosts && p.Plan.Opens == nil && (p.Cluster.Usable() || p.hasOpenedRecovery())
+	return !hasUnreadBackups && !hasUnreadHosts && p.Plan.Opens == nil && (p.Cluster.Quorum.IsSwarmUsable() || p.hasOpenedRecovery())
 }
 
 // hasOpenedRecovery reports whether the services of the backup that a recovery restores were read.
 func (p *planner) hasOpenedRecovery() bool {
-	return p.Plan.Recovery != nil && slices.ContainsFunc(p.Cluster.Manifests(), func(b state.Backup) bool {
+	return p.Plan.Recovery != nil && slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
 		return b.ID == p.Plan.Recovery.Backup && b.Opening != nil && b.Opening.Store != nil
 	})
 }
@@ -77,7 +77,7 @@ func (p *planner) restoredParts() (parts []string) {
 			parts = append(parts, c.Source)
 		}
 	}
-	for _, r := range p.Cluster.PendingRestores() {
+	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		parts = append(parts, r.Sources...)
 	}
 	return lists.Filter(parts, func(part string) bool { return !state.NamedBy(p.In.Exclude, part) })

@@ -12,13 +12,13 @@ import (
 
 // fingerprint is what the plan's decisions rest on, and no more.
 func fingerprint(c *cluster.Cluster, p *Plan, needs []*cluster.Need) Fingerprint {
-	f := Fingerprint{SwarmID: cmp.Or(c.Identity.Replaces, c.Identity.ID), Managers: []ManagerPrint{}, Hosts: []HostPrint{}, NewestBackups: []BackupPrint{}}
+	f := Fingerprint{SwarmID: cmp.Or(c.Membership.Identity.Replaces, c.Membership.Identity.ID), Managers: []ManagerPrint{}, Hosts: []HostPrint{}, NewestBackups: []BackupPrint{}}
 	if s := c.Observed.Swarm; s != nil {
 		f.Epoch, f.Autolock, f.RaftIndexAtLeast = s.Epoch, s.Autolock, cmp.Or(s.LastingIndex, s.VersionIndex)
-		f.Managers = managerPrints(c, p)
+		f.Managers = managerPrints(c.Quorum, p)
 	}
 	f.Hosts = hostPrints(c, p)
-	f.Entries = entryPrints(c, p)
+	f.Entries = entryPrints(c.Membership, p)
 	if slices.ContainsFunc(p.Steps, Step.ChangesPlacement) && !p.Creates() {
 		f.Placed = f.PlacedIn(c.Observed.Swarm)
 	}
@@ -46,18 +46,18 @@ func hostPrints(c *cluster.Cluster, p *Plan) []HostPrint {
 	seen, list := map[string]bool{"": true}, []HostPrint{}
 	for _, s := range p.Steps {
 		for _, name := range append([]string{s.Node}, s.With...) {
-			n := c.Node(name)
-			if seen[name] || s.Shapes() && n.Host.Looked != state.Present && !c.Dead(n) {
+			n := c.Membership.Node(name)
+			if seen[name] || s.Shapes() && n.Host.Looked != state.Present && !c.Drift.IsConsideredDead(n) {
 				continue
 			}
 			seen[name] = true
 			list = append(list, HostPrint{Name: name, MachineID: n.Host.MachineID, HostKey: n.Host.HostKey, NodeID: n.NodeID(), ClusterID: n.ClusterID(),
-				Absent: s.Shapes() && c.Dead(n)})
+				Absent: s.Shapes() && c.Drift.IsConsideredDead(n)})
 		}
 	}
 	if p.Recovery != nil {
 		for _, u := range p.Recovery.Unfenced {
-			if n := c.Node(u.Node); n != nil && n.Host.Looked != state.Present && !seen[u.Node] {
+			if n := c.Membership.Node(u.Node); n != nil && n.Host.Looked != state.Present && !seen[u.Node] {
 				seen[u.Node] = true
 				list = append(list, HostPrint{Name: u.Node, Absent: true})
 			}
@@ -68,11 +68,11 @@ func hostPrints(c *cluster.Cluster, p *Plan) []HostPrint {
 }
 
 // entryPrints are the entries that steps on the shape change.
-func entryPrints(c *cluster.Cluster, p *Plan) []EntryPrint {
+func entryPrints(membership *cluster.Membership, p *Plan) []EntryPrint {
 	var list []EntryPrint
 	at := map[string]int{}
 	for _, s := range p.Steps {
-		m := c.EntryOf(s.Entry)
+		m := membership.EntryByID(s.Entry)
 		if !s.Shapes() || m == nil {
 			continue
 		}
@@ -82,7 +82,7 @@ func entryPrints(c *cluster.Cluster, p *Plan) []EntryPrint {
 			at[m.ID] = i
 			list = append(list, EntryPrint{NodeID: m.ID, Name: s.Where()})
 		}
-		n := c.DeclaredAs(m.ID)
+		n := membership.NodeByEntryID(m.ID)
 		list[i].Down = list[i].Down || s.Kind == RemoveNode && m.Lost() && (n == nil || !n.Back)
 	}
 	sort.Slice(list, func(i, j int) bool { return list[i].NodeID < list[j].NodeID })
@@ -91,15 +91,15 @@ func entryPrints(c *cluster.Cluster, p *Plan) []EntryPrint {
 
 // managerPrints are the voters as they were observed, before the plan's own
 // steps bring any of them back.
-func managerPrints(c *cluster.Cluster, p *Plan) []ManagerPrint {
+func managerPrints(quorum *cluster.Quorum, p *Plan) []ManagerPrint {
 	list := []ManagerPrint{}
-	for _, v := range c.Voters {
+	for _, v := range quorum.Voters {
 		m := ManagerPrint{NodeID: v.ID, Reachable: v.Entry.Reachable()}
 		if v.Node != nil {
 			m.Name = v.Node.Declared.Name
 		}
 		for _, s := range p.Steps {
-			if s.Kind == Stop && s.NodeID == v.ID && len(c.Voters) > 1 {
+			if s.Kind == Stop && s.NodeID == v.ID && len(quorum.Voters) > 1 {
 				m.MustNotLead = true
 			}
 		}

@@ -53,7 +53,7 @@ func (p *planner) unreadHazard(r *state.Repository) {
 // hazards gathers what to know before approving, ordered by step, code and
 // node; what is about the whole plan comes first.
 func (p *planner) hazards() {
-	if len(p.Needs) > 0 || p.Shapes() || !p.Cluster.Usable() {
+	if len(p.Needs) > 0 || p.Shapes() || !p.Cluster.Quorum.IsSwarmUsable() {
 		p.hostHazards(p.Wanted())
 		p.managerHazards()
 		p.backups.RunHazards()
@@ -69,7 +69,7 @@ func (p *planner) hazards() {
 		p.helperHazards(s)
 		p.scheduledResticHazards(s)
 	}
-	for _, r := range p.Cluster.UsedRepositories() {
+	for _, r := range p.Cluster.History.UsedRepositories() {
 		p.repositoryHazards(r)
 	}
 	for _, n := range p.Needs {
@@ -133,7 +133,7 @@ func (p *planner) locks(r *state.Repository) bool {
 }
 
 func (p *planner) repositoryHazards(r *state.Repository) {
-	if l := r.Lock; l != nil && !p.Cluster.SameRun(l) {
+	if l := r.Lock; l != nil && !cluster.IsLockOfActiveRun(p.Cluster.Observed, l) {
 		then := "Until that run ends, apply refuses to start"
 		if !p.locks(r) {
 			then = "This plan does not wait for that run"
@@ -233,7 +233,7 @@ func (p *planner) standingHazards(r *state.Repository) {
 
 // lockHazard tells of a run that is at work, for which an apply would have to wait.
 func (p *planner) lockHazard() {
-	l := p.Cluster.AtWork()
+	l := cluster.ActiveLock(p.Cluster.Observed)
 	if l == nil {
 		return
 	}
@@ -253,7 +253,7 @@ func (p *planner) held(l *state.Lock, format string, args ...any) {
 // hostHazards tells what of the declared managers, and of the hosts of data that is backed up,
 // could not be looked at, unless an unmet goal on that node does.
 func (p *planner) hostHazards(needs []*cluster.Need) {
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		h, name := n.Host, n.Declared.Name
 		if !n.IsManager() && !slices.ContainsFunc(needs, func(o *cluster.Need) bool { return o.HasDataOn(name) }) {
 			continue
@@ -289,12 +289,12 @@ func (p *planner) managerHazards() {
 	if p.Cluster.Observed.Swarm == nil {
 		return
 	}
-	pruned := p.Cluster.Undeclared()
-	for _, v := range p.Cluster.Voters {
+	pruned := p.Cluster.Drift.EntriesToPrune()
+	for _, v := range p.Cluster.Quorum.Voters {
 		if slices.Contains(pruned, v.Entry) {
 			continue
 		}
-		if v.Node == nil && !p.Cluster.MayBeDeclared(v.Entry) {
+		if v.Node == nil && !p.Cluster.Membership.MayBeDeclared(v.Entry) {
 			p.Hazard(diag.UndeclaredManager, 0, "", "Manager %s (%s, node %s) is not in the configuration. It counts for the quorum, but requeen can't check its host",
 				cmp.Or(v.Entry.Hostname, "?"), cmp.Or(v.Entry.ManagerAddr, v.Entry.Addr), v.ID)
 		}
@@ -321,7 +321,7 @@ func (p *planner) withoutLock() {
 // cloneHazard names the hosts that have one machine ID and are several machines.
 func (p *planner) cloneHazard() {
 	names := map[string][]string{}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Host.Looked == state.Present && (n.Doubt == nil || n.Doubt.Code != diag.OneMachineTwice) {
 			names[n.Host.MachineID] = append(names[n.Host.MachineID], n.Declared.Name)
 		}
@@ -343,7 +343,7 @@ func (p *planner) helperHazards(s Step) {
 		p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.HelperMissing, Step: s.ID, Node: n.Declared.Name,
 			Text: words.Sentence(fmt.Sprintf("%s: it %s", consequence, p.hosts.HelperNeed(n))), Remedy: p.hosts.HelperRemedy(n)})
 	}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		switch name := n.Declared.Name; {
 		case !p.hosts.IsKnownToLackHelper(n):
 		case s.Drill == name && p.hosts.IsUnrelayed(n):
@@ -366,8 +366,8 @@ func (p *planner) scheduledResticHazards(s Step) {
 	if s.Kind != PutSchedule || !p.Cluster.Declared.Backup(s.Schedule.Backup).Incremental {
 		return
 	}
-	on := p.Cluster.Node(s.Node)
-	for _, n := range p.Cluster.Nodes {
+	on := p.Cluster.Membership.Node(s.Node)
+	for _, n := range p.Cluster.Membership.Nodes {
 		if h := n.Host; h.System != "" && h.System != on.Host.System && !h.Restic.IsUsable() {
 			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.ResticMissing, Step: s.ID, Node: n.Declared.Name, Remedy: state.InstallRestic(n.Declared.Name),
 				Text: fmt.Sprintf("Scheduled runs can't back up data on %s: it has no usable restic, and that of %s is no program for %s.", n.Declared.Name, s.Node, h.System)})

@@ -15,8 +15,7 @@ import (
 // Declined tells whether somebody has let the services of a restore of data run on what is there,
 // by taking ScaleWaitsLabel off all of them.
 func Declined(st *state.State, restore string) bool {
-	c := &cluster.Cluster{Observed: st}
-	return slices.ContainsFunc(c.PendingRestores(), func(r *cluster.PendingRestore) bool { return r.ID == restore && r.Declined })
+	return slices.ContainsFunc(cluster.PendingRestores(st), func(r *cluster.PendingRestore) bool { return r.ID == restore && r.Declined })
 }
 
 // PartSwarm names the swarm itself among the parts of a backup; its data are named as

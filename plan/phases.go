@@ -27,13 +27,13 @@ func (p *planner) refuseUnfitInput() {
 		otherCluster = &Unmet{Code: diag.WrongCluster, About: cluster.GoalCluster(p.In.Config), Remedy: diag.Remedy(diag.WrongCluster),
 			Reason: fmt.Sprintf("The observed cluster is %q, but the configuration is for %q. Nothing is planned.", observed, declared)}
 	}
-	p.refuse(cmp.Or(otherCluster, p.Cluster.Identity.Problem, p.finder.TimeRefusal()))
+	p.refuse(cmp.Or(otherCluster, p.Cluster.Membership.Identity.Problem, p.finder.TimeRefusal()))
 }
 
-func (p *planner) refuseDuringMove() { p.refuse(p.Cluster.MoveInTheWay()) }
+func (p *planner) refuseDuringMove() { p.refuse(cluster.UnmetForBlockingMove(p.Cluster.Observed)) }
 
 func (p *planner) reportDoubtfulNodes() {
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Doubt != nil {
 			p.Unmet(*n.Doubt)
 		}
@@ -41,7 +41,7 @@ func (p *planner) reportDoubtfulNodes() {
 }
 
 func (p *planner) reportRecord() {
-	if problem := p.Cluster.RecordProblem(); problem != nil {
+	if problem := p.Cluster.Homes.RecordProblem(); problem != nil {
 		p.Unmet(*problem)
 	}
 }

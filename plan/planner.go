@@ -88,7 +88,7 @@ func (p *planner) unrelayedNodes() (nodes []*cluster.Node) {
 			continue
 		}
 		for _, name := range append([]string{s.Node}, s.With...) {
-			if n := p.Cluster.Node(name); p.hosts.IsUnrelayed(n) {
+			if n := p.Cluster.Membership.Node(name); p.hosts.IsUnrelayed(n) {
 				nodes = lists.AppendNew(nodes, n)
 			}
 		}

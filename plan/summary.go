@@ -85,10 +85,10 @@ func (p *planner) findAway() {
 	if len(p.Plan.Steps)+len(p.Plan.Unmet) > 0 || p.In.Prune {
 		return
 	}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		unseen := n.Host.Looked != state.Present && !n.Declared.Connection.None
 		out := n.Entry != nil && n.Entry.Ails()
-		if (unseen || out) && p.WantsNode(n.Declared.Name) && !slices.Contains(p.Cluster.Rules().AssumeDead, n.Declared.Name) {
+		if (unseen || out) && p.WantsNode(n.Declared.Name) && !slices.Contains(cluster.RecoveryRules(p.Cluster.Declared).AssumeDead, n.Declared.Name) {
 			p.Plan.Away = append(p.Plan.Away, n.Declared.Name)
 		}
 	}

@@ -42,7 +42,7 @@ func (p *planner) forecastFinalCheck() {
 }
 
 func (p *planner) hasBrokenRelease(f health.Finding) bool {
-	a := p.Cluster.Application(f.Name)
+	a := p.Cluster.Workloads.Application(f.Name)
 	followsCrash := func(t state.PlannedTask) bool { return t.Crashes > 0 }
 	return a != nil && (f.HasCrashed || a.Update != "" || slices.ContainsFunc(a.Tasks, followsCrash))
 }

@@ -40,11 +40,11 @@ func (d *AnonymousDatabase) Remedy() string {
 
 // AnonymousDatabaseOf returns a database that the service keeps in an anonymous volume, or nil. Caches and
 // services that opt out of backups are meant to start empty.
-func (c *Cluster) AnonymousDatabaseOf(service string) *AnonymousDatabase {
-	if a := c.Application(service); a != nil && a.Excluded {
+func (w *Workloads) AnonymousDatabaseOf(service string) *AnonymousDatabase {
+	if a := w.Application(service); a != nil && a.Excluded {
 		return nil
 	}
-	for _, h := range c.Observed.Hosts {
+	for _, h := range w.Observed.Hosts {
 		if h.Storage == nil {
 			continue
 		}
@@ -54,7 +54,7 @@ func (c *Cluster) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 				continue
 			}
 			for _, path := range server.Paths {
-				if match := inAnonymousVolume.FindStringSubmatch(path); match != nil && !c.isDisposableAnonymous(h.Storage, match[1]) {
+				if match := inAnonymousVolume.FindStringSubmatch(path); match != nil && !w.durability.isDisposableAnonymousVolume(h.Storage, match[1]) {
 					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: match[1], Server: server}
 				}
 			}
@@ -63,12 +63,12 @@ func (c *Cluster) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 	return nil
 }
 
-// isDisposableAnonymous is IsDisposable for the engine's name of a task's anonymous volume.
-func (c *Cluster) isDisposableAnonymous(storage *state.Storage, volume string) bool {
+// isDisposableAnonymousVolume is IsDisposable for the engine's name of a task's anonymous volume.
+func (dur *DurabilityRules) isDisposableAnonymousVolume(storage *state.Storage, volume string) bool {
 	for _, task := range storage.Containers {
 		for _, m := range task.Mounts {
 			if m.Source == volume && task.Service != "" {
-				return c.IsDisposable(state.DataVolume + "." + state.SourceName(task.Service+":"+m.AnonymousAt, ""))
+				return dur.IsDisposable(state.DataVolume + "." + state.SourceName(task.Service+":"+m.AnonymousAt, ""))
 			}
 		}
 	}

@@ -20,16 +20,17 @@ type side struct {
 	managers []string // the declared ones that say that they follow it, sorted
 }
 
-// sides are told by the managers themselves: a log of a running manager is not read.
-func (c *Cluster) sides() []side {
+// leaderGroups groups the managers by the leader that each one reports, because the log of a running manager is not
+// read.
+func (q *Quorum) leaderGroups() []side {
 	by := map[string]*side{}
-	for _, n := range c.Managers() {
+	for _, n := range q.membership.Managers() {
 		a := n.Host.Account
 		if a == nil {
 			continue
 		}
 		if by[a.Leader] == nil {
-			by[a.Leader] = &side{leader: c.nameOf(a.Leader), epoch: a.Epoch}
+			by[a.Leader] = &side{leader: q.voterName(a.Leader), epoch: a.Epoch}
 		}
 		by[a.Leader].managers = append(by[a.Leader].managers, n.Declared.Name)
 	}
@@ -41,9 +42,9 @@ func (c *Cluster) sides() []side {
 	return list
 }
 
-// nameOf calls a node of the swarm by its declared name, where it has one.
-func (c *Cluster) nameOf(id string) string {
-	for _, v := range c.Voters {
+// voterName returns the declared name of a voter, or else its hostname or its node ID.
+func (q *Quorum) voterName(id string) string {
+	for _, v := range q.Voters {
 		if v.ID == id {
 			return v.Label()
 		}
@@ -51,11 +52,11 @@ func (c *Cluster) nameOf(id string) string {
 	return "node " + id
 }
 
-// sidesWords says who is in which epoch, "" where the managers did not tell.
-func (c *Cluster) sidesWords() string {
+// describeLeaderGroups returns which managers are in which epoch, or "" if no manager has reported that.
+func (q *Quorum) describeLeaderGroups() string {
 	var parts []string
 	told := map[string]bool{}
-	for _, s := range c.sides() {
+	for _, s := range q.leaderGroups() {
 		parts = append(parts, fmt.Sprintf("%s %s in %s, led by %s", words.List(s.managers), words.Plural(len(s.managers), "is", "are"), EpochName(s.epoch), s.leader))
 		for _, m := range s.managers {
 			told[m] = true
@@ -65,7 +66,7 @@ func (c *Cluster) sidesWords() string {
 		return ""
 	}
 	var silent []string
-	for _, n := range c.Managers() {
+	for _, n := range q.membership.Managers() {
 		if !told[n.Declared.Name] {
 			silent = append(silent, n.Declared.Name)
 		}
@@ -76,31 +77,31 @@ func (c *Cluster) sidesWords() string {
 	return strings.Join(parts, "; ")
 }
 
-// ByHand is what people do about the condition. Of a split it names the side that is
-// to be stopped, where the epochs tell it: it is the one that the other follows.
-func (c *Cluster) ByHand() string {
-	if c.Condition.Name == Foreign && c.Identity.old != "" {
-		return c.Identity.Problem.Remedy
+// ManualRemedy returns what an operator should do about the condition. For a split, it names the managers to stop if
+// the epochs show which swarm is the older one.
+func (q *Quorum) ManualRemedy() string {
+	if q.Condition.Name == Foreign && q.membership.Identity.old != "" {
+		return q.membership.Identity.Problem.Remedy
 	}
-	if bare := lists.Filter(c.Nodes, func(n *Node) bool { return LacksDocker(&n.Host) }); c.Condition.Name == Unknown && slices.ContainsFunc(bare, (*Node).IsManager) {
+	if bare := lists.Filter(q.membership.Nodes, func(n *Node) bool { return LacksDocker(&n.Host) }); q.Condition.Name == Unknown && slices.ContainsFunc(bare, (*Node).IsManager) {
 		return fmt.Sprintf("Install Docker on %s, and don't run docker swarm init. Then plan again.", Names(bare))
 	}
-	if hidden := lists.Filter(c.Managers(), (*Node).jumpHostFails); c.Condition.Name == Unknown && len(hidden) > 0 {
+	if hidden := lists.Filter(q.membership.Managers(), (*Node).jumpHostFails); q.Condition.Name == Unknown && len(hidden) > 0 {
 		return fmt.Sprintf("%s may be running. Fix the jump host, then plan again. If it is gone for good: requeen explain %s", Names(hidden), diag.JumpHostFails)
 	}
-	if alive := c.namedAlive(); c.Condition.Name == Unknown && len(alive) > 0 {
+	if alive := q.membership.assumedDeadThatAnswer(); q.Condition.Name == Unknown && len(alive) > 0 {
 		return fmt.Sprintf("recovery { assume_dead } names %s, but an ssh server answers there, so a manager may still be running. Switch the machine off, or make the login work. Then plan again.", words.List(alive))
 	}
-	if c.Condition.Name == Foreign && c.Observed.Swarm == nil && c.Identity.Problem == nil {
-		return byHand[Foreign] + c.bringOver()
+	if q.Condition.Name == Foreign && q.Observed.Swarm == nil && q.membership.Identity.Problem == nil {
+		return byHand[Foreign] + q.foreignManagerRemedy()
 	}
-	if c.Condition.Name == Forked {
-		return c.chooseLine()
+	if q.Condition.Name == Forked {
+		return q.forkRemedy()
 	}
-	if c.Condition.Name != Split {
-		return byHand[c.Condition.Name]
+	if q.Condition.Name != Split {
+		return byHand[q.Condition.Name]
 	}
-	older, newer := c.olderSides()
+	older, newer := q.leaderGroupsByEpoch()
 	if len(older) == 0 {
 		return byHand[Split]
 	}
@@ -114,44 +115,45 @@ func LacksDocker(h *state.Host) bool {
 	return h.Service.NoClient && !hasUnit && h.SwarmDir.Problem == nil
 }
 
-// bringOver is what to type where a manager was put into another swarm while others hold the state of
-// this one. Nothing is erased by it.
-func (c *Cluster) bringOver() string {
+// foreignManagerRemedy returns the commands for a manager that is in another swarm while other managers hold the state
+// of this one, or "". The commands erase nothing.
+func (q *Quorum) foreignManagerRemedy() string {
 	var elsewhere *Node
 	holds := false
-	for _, n := range c.Managers() {
+	for _, n := range q.membership.Managers() {
 		if n.State.State == NodeForeign {
 			elsewhere = n
 		}
-		holds = holds || n.ClusterID() == c.Identity.ID
+		holds = holds || n.ClusterID() == q.membership.Identity.ID
 	}
 	if elsewhere == nil || !holds {
 		return ""
 	}
-	return " If somebody typed docker swarm init there by mistake: " + strings.ToLower(c.MoveAside(elsewhere)[:1]) + c.MoveAside(elsewhere)[1:]
+	return " If somebody typed docker swarm init there by mistake: " + strings.ToLower(MoveAsideRemedy(elsewhere)[:1]) + MoveAsideRemedy(elsewhere)[1:]
 }
 
-// chooseLine says how a swarm goes on of which backups show a newer epoch. What answers may be the
-// one that is used, and the other have been a trial: only people know.
-func (c *Cluster) chooseLine() string {
+// forkRemedy returns the choices for a swarm whose backups show a newer epoch. Only an operator knows whether that
+// epoch was a trial and the running swarm is the real one.
+func (q *Quorum) forkRemedy() string {
 	var where []string
-	lines := c.ofNewerLines()
+	lines := q.recoveries.backupsOfLaterEpochs()
 	for _, newer := range lines {
-		where = append(where, fmt.Sprintf("%s/%s in repository %q", c.Declared.Cluster.Name, newer.Backup.ID, newer.Repository))
+		where = append(where, fmt.Sprintf("%s/%s in repository %q", q.Declared.Cluster.Name, newer.Backup.ID, newer.Repository))
 	}
-	if c.begunAfter(lines) {
+	if q.recoveries.wasSwarmCreatedAfter(lines) {
 		return fmt.Sprintf("To keep the new swarm: move the old one's backups out of the repository (%s), then plan again. To restore the old swarm and keep the current application data: requeen plan -only=swarm -restore=latest", words.Some(where))
 	}
 	return fmt.Sprintf("If that recovery was only a trial on other machines, stop nothing: move its backups out of the repository (%s), then plan again. If the recovered swarm is the real one, stop the engines of the old one. Then plan again, and they join the recovered one.", words.Some(where))
 }
 
-// olderSides parts the sides by epoch; older is empty where the epochs don't tell.
-func (c *Cluster) olderSides() (older []string, newer side) {
-	newest := c.Lineage().Newest()
+// leaderGroupsByEpoch returns descriptions of the groups in older epochs, and the group in the newest one. older is
+// empty if the epochs don't decide that.
+func (q *Quorum) leaderGroupsByEpoch() (older []string, newer side) {
+	newest := q.recoveries.Lineage().Newest()
 	if len(newest) != 1 {
 		return nil, side{}
 	}
-	for _, s := range c.sides() {
+	for _, s := range q.leaderGroups() {
 		switch {
 		case s.epoch != newest[0]:
 			older = append(older, fmt.Sprintf("%s (%s)", words.List(s.managers), EpochName(s.epoch)))
@@ -169,7 +171,7 @@ func (c *Cluster) olderSides() (older []string, newer side) {
 
 // ByHand is what people do about the cluster's condition, empty for healthy and
 // degraded.
-func ByHand(cfg *schema.Config, st *state.State) string { return Join(cfg, st).ByHand() }
+func ByHand(cfg *schema.Config, st *state.State) string { return Join(cfg, st).Quorum.ManualRemedy() }
 
 // byHand says for each condition what people do about it: plan, where a rung of
 // the ladder is for it; and by hand what comes before, where none is.

@@ -41,10 +41,10 @@ func TestWhoLeadsAndWhoIsTold(t *testing.T) {
 		{[]string{"m1-"}, "", ""},
 	} {
 		j, leader, through := joined(c.managers...), "", ""
-		if v := j.Leader(); v != nil {
+		if v := j.Quorum.Leader(); v != nil {
 			leader = v.Label()
 		}
-		if n := j.Through(); n != nil {
+		if n := j.Quorum.PreferredManager(); n != nil {
 			through = n.Declared.Name
 		}
 		if leader != c.leader || through != c.through {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -40,124 +39,97 @@ type Condition struct {
 
 // ConditionOf gives the condition of the cluster: the first that fits in the
 // order of the constants. What was not looked at is unknown, never absent.
-func ConditionOf(cfg *schema.Config, st *state.State) Condition { return Join(cfg, st).Condition }
+func ConditionOf(cfg *schema.Config, st *state.State) Condition {
+	return Join(cfg, st).Quorum.Condition
+}
 
-func (c *Cluster) findCondition() Condition {
+func (q *Quorum) findCondition() Condition {
 	for _, try := range []func() (ConditionName, string){
-		c.foreign, c.forked, c.split, c.led, c.stalled, c.unsure, c.withoutLeader,
+		q.checkForeign, q.checkForked, q.checkSplit, q.checkHealthyOrDegraded, q.checkStalled, q.checkUnknown, q.checkWithoutQuorum,
 	} {
 		if name, reason := try(); name != "" {
 			return Condition{Name: name, Reason: words.Sentence(reason)}
 		}
 	}
-	return Condition{Name: Unknown, Reason: words.Sentence(c.eachState())}
+	return Condition{Name: Unknown, Reason: words.Sentence(q.describeManagerStates())}
 }
 
-func (c *Cluster) foreign() (ConditionName, string) {
-	if p := c.Identity.Problem; p != nil {
+func (q *Quorum) checkForeign() (ConditionName, string) {
+	if p := q.membership.Identity.Problem; p != nil {
 		return Foreign, p.Reason
 	}
-	if c.Identity.Replaces != "" {
-		return Foreign, fmt.Sprintf("the hosts are in swarm %s%s, but the backups are from swarm %s", c.Identity.Replaces, BegunWords(c.Observed), c.Identity.ID)
+	if q.membership.Identity.Replaces != "" {
+		return Foreign, fmt.Sprintf("the hosts are in swarm %s%s, but the backups are from swarm %s", q.membership.Identity.Replaces, BegunWords(q.Observed), q.membership.Identity.ID)
 	}
-	if s := c.Observed.Swarm; s != nil && c.Identity.ID != "" && s.ID != c.Identity.ID {
-		return Foreign, fmt.Sprintf("The running swarm (seen from %s) is %s, not %s", cmp.Or(s.SeenFrom, "a host"), s.ID, c.Identity.ID)
+	if s := q.Observed.Swarm; s != nil && q.membership.Identity.ID != "" && s.ID != q.membership.Identity.ID {
+		return Foreign, fmt.Sprintf("The running swarm (seen from %s) is %s, not %s", cmp.Or(s.SeenFrom, "a host"), s.ID, q.membership.Identity.ID)
 	}
-	for _, n := range c.Managers() { // a worker elsewhere says nothing of the swarm
+	for _, n := range q.membership.Managers() { // a worker elsewhere says nothing of the swarm
 		if n.State.State == NodeForeign {
-			return Foreign, fmt.Sprintf("%s belongs to the swarm %s, not to %s", n.Declared.Name, c.otherSwarm(n), c.Identity.ID)
+			return Foreign, fmt.Sprintf("%s belongs to the swarm %s, not to %s", n.Declared.Name, q.membership.foreignSwarmID(n), q.membership.Identity.ID)
 		}
 	}
 	return "", ""
 }
 
-// forked finds a backup whose epoch descends from the epoch of the swarm that
-// answers: then this is the old line, and a newer one exists or existed.
-func (c *Cluster) forked() (ConditionName, string) {
-	list := c.ofNewerLines()
+// checkForked looks for a backup whose epoch descends from that of the running swarm. The running swarm is then the old
+// branch, and a newer one exists or existed.
+func (q *Quorum) checkForked() (ConditionName, string) {
+	list := q.recoveries.backupsOfLaterEpochs()
 	switch {
 	case len(list) == 0:
 		return "", ""
-	case c.begunAfter(list):
+	case q.recoveries.wasSwarmCreatedAfter(list):
 		return Forked, fmt.Sprintf("The swarm has the same ID as in backup %s, but it is a new one%s. That happens when a manager starts without its raft log",
-			list[0].Backup.ID, BegunWords(c.Observed))
+			list[0].Backup.ID, BegunWords(q.Observed))
 	}
 	return Forked, fmt.Sprintf("The swarm that answers is in %s, but a later recovery began %s (see backup %s)",
-		EpochName(c.Observed.Swarm.Epoch), EpochName(list[0].Backup.Epoch), list[0].Backup.ID)
+		EpochName(q.Observed.Swarm.Epoch), EpochName(list[0].Backup.Epoch), list[0].Backup.ID)
 }
 
-// begunAfter tells whether the swarm that answers was begun after backups of it were taken, and lists all
-// managers: then it is no old line, and what was before is in the backups alone.
-func (c *Cluster) begunAfter(backups []lineage.Candidate) bool {
-	for _, one := range backups {
-		if !c.Observed.Swarm.CreatedAt.After(one.Backup.TakenAt.Add(MaxSkew)) {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(c.Managers(), func(n *Node) bool { return n.Entry == nil })
-}
-
-// ofNewerLines are the backups of epochs that descend from that of the swarm that answers, apart from trials.
-func (c *Cluster) ofNewerLines() (list []lineage.Candidate) {
-	if c.Observed.Swarm == nil {
-		return nil
-	}
-	l, live := c.lineageWithTrials(), c.Observed.Swarm.Epoch
-	for _, r := range c.Observed.Repositories {
-		for i := range r.Backups {
-			b := &r.Backups[i]
-			isLater := b.Problem == nil && b.SwarmID == c.Identity.ID && b.Epoch != "" && b.Epoch != live
-			if isLater && !c.ranElsewhere(l, b.Epoch) && (b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live)) {
-				list = append(list, lineage.Candidate{Backup: b, Repository: r.Name})
-			}
-		}
-	}
-	return list
-}
-
-func (c *Cluster) split() (ConditionName, string) {
-	if c.Observed.Swarm == nil || Leaders(c.Voters) < 2 {
+func (q *Quorum) checkSplit() (ConditionName, string) {
+	if q.Observed.Swarm == nil || Leaders(q.Voters) < 2 {
 		return "", ""
 	}
 	var list []*Voter
-	for _, v := range c.Voters {
+	for _, v := range q.Voters {
 		if v.Leader {
 			list = append(list, v)
 		}
 	}
 	text := "More than one manager leads: " + words.List(Labels(list))
-	if sides := c.sidesWords(); sides != "" {
+	if sides := q.describeLeaderGroups(); sides != "" {
 		text += ". " + sides
 	}
 	return Split, text
 }
 
-// led tells healthy from degraded where a leader was seen.
-func (c *Cluster) led() (ConditionName, string) {
-	if c.Observed.Swarm == nil || Leaders(c.Voters) != 1 {
+// checkHealthyOrDegraded returns the condition of a swarm with exactly one leader.
+func (q *Quorum) checkHealthyOrDegraded() (ConditionName, string) {
+	if q.Observed.Swarm == nil || Leaders(q.Voters) != 1 {
 		return "", ""
 	}
 	var leader *Voter
 	var gone []string
-	for _, v := range c.Voters {
+	for _, v := range q.Voters {
 		if v.Leader {
 			leader = v
 		}
 		if !v.Up {
-			gone = append(gone, v.Label()+c.whyDown(v))
+			gone = append(gone, v.Label()+describeDownVoter(v))
 		}
 	}
 	var none []string
-	for _, n := range c.Managers() {
-		if c.VoterOf(n) == nil && len(n.Rivals) == 0 {
+	for _, n := range q.membership.Managers() {
+		if q.VoterOf(n) == nil && len(n.Rivals) == 0 {
 			none = append(none, n.Declared.Name)
 		}
 	}
 	if len(none) > 0 {
 		gone = append(gone, words.List(none)+words.Plural(len(none), " is not a manager", " are not managers")+" of the swarm")
 	}
-	gone = append(gone, c.risks()...)
-	tally := c.Tally()
+	gone = append(gone, q.managerRisks()...)
+	tally := q.Tally()
 	up := fmt.Sprintf("%s leads; %d of %s reachable, quorum %d", leader.Label(), tally.Up,
 		words.Count(tally.Managers, "manager is", "managers are"), tally.Needed())
 	if len(gone) == 0 {
@@ -166,15 +138,15 @@ func (c *Cluster) led() (ConditionName, string) {
 	return Degraded, up + "; " + strings.Join(gone, "; ")
 }
 
-// stalled is for a swarm that has a leader and commits nothing.
-func (c *Cluster) stalled() (ConditionName, string) {
-	if c.Observed.Stall == nil {
+// checkStalled returns the condition of a swarm that has a leader and commits nothing.
+func (q *Quorum) checkStalled() (ConditionName, string) {
+	if q.Observed.Stall == nil {
 		return "", ""
 	}
-	return Stalled, ProblemText(c.Observed.SwarmProblem)
+	return Stalled, ProblemText(q.Observed.SwarmProblem)
 }
 
-func (c *Cluster) whyDown(v *Voter) string {
+func describeDownVoter(v *Voter) string {
 	if v.Node == nil {
 		return " is unreachable"
 	}
@@ -188,16 +160,16 @@ func (c *Cluster) whyDown(v *Voter) string {
 	}
 }
 
-// unsure is for when those managers that could not be looked at could be a
-// quorum by themselves, or when an engine that answers leaves it open.
-func (c *Cluster) unsure() (ConditionName, string) {
-	managers := c.Managers()
+// checkUnknown returns Unknown if the managers that were not observed, or whose engines don't say whether there is a
+// leader, could be a quorum by themselves.
+func (q *Quorum) checkUnknown() (ConditionName, string) {
+	managers := q.membership.Managers()
 	if len(managers) == 0 {
 		return Unknown, "No manager is declared"
 	}
-	open := c.InState(NodeInactive)
+	open := q.membership.ManagersInState(NodeInactive)
 	for _, n := range managers {
-		if n.State.State == NodeUnknown && !c.SaidDead(n) {
+		if n.State.State == NodeUnknown && !IsAssumedDead(q.Declared, n) {
 			open = append(open, n.Declared.Name)
 		}
 		if n.State.State == NodeActive && !leaderless(n) && !n.onlyWorks() {
@@ -205,7 +177,7 @@ func (c *Cluster) unsure() (ConditionName, string) {
 		}
 	}
 	if len(open) >= state.Majority(len(managers)) {
-		return Unknown, c.eachState() + ", so it is not known whether the swarm has a leader"
+		return Unknown, q.describeManagerStates() + ", so it is not known whether the swarm has a leader"
 	}
 	return "", ""
 }
@@ -217,14 +189,14 @@ func (n *Node) onlyWorks() bool {
 	return d.Role == schema.RoleWorker && !d.HasRaft && !n.Host.Engine.ControlAvailable
 }
 
-// WorkersAlone are the declared managers that are workers of a swarm, where no other one can be looked
-// at: the swarm may live on, with managers that are declared wrongly, or not at all.
-func (c *Cluster) WorkersAlone() (list []*Node) {
-	for _, n := range c.Managers() {
+// ManagersSeenAsWorkers returns the declared managers that are workers of a swarm, provided that no other manager could
+// be observed. The swarm may then be alive, with managers that are declared wrongly or not at all.
+func (ms *Membership) ManagersSeenAsWorkers() (list []*Node) {
+	for _, n := range ms.Managers() {
 		switch {
 		case n.State.State == NodeActive && n.onlyWorks() && !leaderless(n):
 			list = append(list, n)
-		case n.State.State != NodeUnknown || c.SaidDead(n):
+		case n.State.State != NodeUnknown || IsAssumedDead(ms.Declared, n):
 			return nil
 		}
 	}
@@ -236,67 +208,54 @@ func leaderless(n *Node) bool {
 	return n.Host.Engine.Pending() || strings.Contains(n.Host.Engine.SwarmError, "does not have a leader")
 }
 
-// withoutLeader tells apart the conditions in which no quorum can be there.
-func (c *Cluster) withoutLeader() (ConditionName, string) {
-	if c.Observed.Swarm != nil {
+// checkWithoutQuorum distinguishes the conditions in which there can be no quorum.
+func (q *Quorum) checkWithoutQuorum() (ConditionName, string) {
+	if q.Observed.Swarm != nil {
 		return Unknown, "A manager answers, but it knows no leader"
 	}
-	rest := c.eachState()
-	if len(c.InState(NodeLocked)) > 0 {
+	rest := q.describeManagerStates()
+	if len(q.membership.ManagersInState(NodeLocked)) > 0 {
 		return Locked, rest
 	}
-	if len(c.InState(NodeActive)) > 0 {
+	if len(q.membership.ManagersInState(NodeActive)) > 0 {
 		return Leaderless, rest
 	}
-	if len(c.InState(NodeStopped)) > 0 {
+	if len(q.membership.ManagersInState(NodeStopped)) > 0 {
 		return Stopped, rest
 	}
-	if len(c.InState(NodeOrphaned)) > 0 {
+	if len(q.membership.ManagersInState(NodeOrphaned)) > 0 {
 		return Orphaned, rest
 	}
-	if c.Furthest() != nil {
+	if q.logs.FurthestManager() != nil {
 		return Leaderless, rest
 	}
-	empty, dead := len(c.InState(NodeEmpty)), 0
-	for _, n := range c.Managers() {
-		if c.SaidDead(n) {
+	empty, dead := len(q.membership.ManagersInState(NodeEmpty)), 0
+	for _, n := range q.membership.Managers() {
+		if IsAssumedDead(q.Declared, n) {
 			dead++
 		}
 	}
 	switch {
-	case empty == len(c.Managers()):
+	case empty == len(q.membership.Managers()):
 		return AbsentAll, "No declared manager has a swarm state on its disk"
-	case empty > 0 && empty+dead == len(c.Managers()):
+	case empty > 0 && empty+dead == len(q.membership.Managers()):
 		return AbsentAll, "No readable disk has a swarm state, and assume_dead names every other manager: " + rest
-	case c.LogsLost() && !slices.ContainsFunc(c.Managers(), HoldsUnread):
+	case q.logs.AreAllLost() && !slices.ContainsFunc(q.membership.Managers(), HoldsUnread):
 		return AbsentAll, "No manager has a state from which a swarm can be made: " + rest
 	}
 	return "", ""
 }
 
-// LogsLost tells whether no manager is left that could be well, and none has a log out of which the
-// swarm could be made, as far as they could be read: to wait or to look again brings nothing back.
-func (c *Cluster) LogsLost() bool {
-	for _, n := range c.Managers() {
-		running := n.Host.Engine.InSwarm() // on files that are gone
-		if gone := n.State.State == NodeEmpty || n.State.State == NodeDamaged && !running; !gone && !c.SaidDead(n) {
-			return false
-		}
-	}
-	return c.Furthest() == nil
+// IsAssumedDead reports whether a manager can't be reached and assume_dead names it. A host that shows another host key
+// than before is alive (safety rule 4). For a node without a connection, the configuration alone decides.
+func IsAssumedDead(cfg *schema.Config, n *Node) bool {
+	return (outOfReach(n) || n.Declared.Connection.None && n.Host.Looked == state.Unknown) && slices.Contains(RecoveryRules(cfg).AssumeDead, n.Declared.Name)
 }
 
-// SaidDead tells whether a manager can't be reached and the configuration says
-// that it is gone for good. A host that shows another key than before is alive
-// (safety rule 4). Of one without a connection nobody but the configuration can say it.
-func (c *Cluster) SaidDead(n *Node) bool {
-	return (outOfReach(n) || n.Declared.Connection.None && n.Host.Looked == state.Unknown) && slices.Contains(c.Rules().AssumeDead, n.Declared.Name)
-}
-
-// namedAlive are the managers that the configuration says are gone for good, and that answer.
-func (c *Cluster) namedAlive() (names []string) {
-	for _, n := range c.Managers() {
-		if n.Host.Looked == state.Absent && n.Host.Answers && slices.Contains(c.Rules().AssumeDead, n.Declared.Name) {
+// assumedDeadThatAnswer returns the names of the managers in assume_dead at whose addresses an SSH server answers.
+func (ms *Membership) assumedDeadThatAnswer() (names []string) {
+	for _, n := range ms.Managers() {
+		if n.Host.Looked == state.Absent && n.Host.Answers && slices.Contains(RecoveryRules(ms.Declared).AssumeDead, n.Declared.Name) {
 			names = append(names, n.Declared.Name)
 		}
 	}
@@ -317,25 +276,24 @@ func (n *Node) jumpHostFails() bool {
 	return n.Host.Problem != nil && n.Host.Problem.Code == diag.JumpHostFails
 }
 
-// OnlyOutOfReach tells whether the condition is unknown for no other reason than
-// that hosts can't be reached, while a log of the swarm could be read: a cluster
-// can be forced out of that once somebody takes those hosts for dead. Without a
-// log they have to be named in the configuration (safety rule 4).
-func (c *Cluster) OnlyOutOfReach() bool {
-	for _, n := range c.Managers() {
+// IsBlockedOnlyByUnreachableHosts reports whether the condition is unknown only because hosts can't be reached, while a
+// log of the swarm was read. A new cluster can be forced from that log once somebody accepts that those hosts are dead.
+// Without a log, the configuration has to name them (safety rule 4).
+func (q *Quorum) IsBlockedOnlyByUnreachableHosts() bool {
+	for _, n := range q.membership.Managers() {
 		switch {
-		case n.State.State == NodeUnknown && !outOfReach(n) && !c.SaidDead(n), n.State.State == NodeInactive,
+		case n.State.State == NodeUnknown && !outOfReach(n) && !IsAssumedDead(q.Declared, n), n.State.State == NodeInactive,
 			n.State.State == NodeActive && !leaderless(n) && !n.onlyWorks():
 			return false
 		}
 	}
-	return c.Furthest() != nil && c.Observed.Swarm == nil
+	return q.logs.FurthestManager() != nil && q.Observed.Swarm == nil
 }
 
-// InState names the declared managers that are in one of the states.
-func (c *Cluster) InState(states ...NodeStateName) []string {
+// ManagersInState returns the names of the managers that are in one of the states.
+func (ms *Membership) ManagersInState(states ...NodeStateName) []string {
 	var names []string
-	for _, n := range c.Managers() {
+	for _, n := range ms.Managers() {
 		for _, s := range states {
 			if n.State.State == s {
 				names = append(names, n.Declared.Name)
@@ -345,13 +303,13 @@ func (c *Cluster) InState(states ...NodeStateName) []string {
 	return names
 }
 
-// eachState says the state of every declared manager with its reason, once for all of which the
-// same holds, and why no manager gave an account of the swarm.
-func (c *Cluster) eachState() string {
+// describeManagerStates returns the state of every manager with its reason, and why no manager has described the swarm.
+// Managers with the same text are named together.
+func (q *Quorum) describeManagerStates() string {
 	var all []string
 	alike, looked := map[string][]*Node{}, false
-	why := ProblemText(c.Observed.SwarmProblem)
-	for _, n := range c.Managers() {
+	why := ProblemText(q.Observed.SwarmProblem)
+	for _, n := range q.membership.Managers() {
 		says := n.Says(1)
 		if alike[says] == nil {
 			all = append(all, says)

@@ -8,20 +8,20 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// ContainersOf returns the containers outside the swarm that a backup block takes. Those of its newest backup stay
-// listed, as missing, while their node can't be checked or an interrupted restore is still to start them.
-func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContainer) {
+// StandaloneContainersOf returns the containers outside the swarm that a backup block takes. Those of its newest backup
+// stay listed, as missing, while their node can't be checked or an interrupted restore is still to start them.
+func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.BackupContainer) {
 	if block.Applications == nil {
 		return nil
 	}
-	newest := c.newestBackupOf(block.Name)
-	for _, n := range c.Nodes {
+	newest := ss.history.newestOfBlock(block.Name)
+	for _, n := range ss.membership.Nodes {
 		if n.Doubt != nil || n.Host.Storage == nil {
 			continue
 		}
 		for i := range n.Host.Storage.Containers {
 			o := &n.Host.Storage.Containers[i]
-			isSettled := !c.isBeingRestored(state.ContainerID(o.Name, n.Declared.Name))
+			isSettled := !isContainerBeingRestored(ss.Observed, state.ContainerID(o.Name, n.Declared.Name))
 			if o.IsStandalone() && !o.Excluded && isSettled && applications.TakesContainer(block.Applications, o.Name, n.Declared.Name) {
 				list = append(list, state.BackupContainer{Name: o.Name, Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID),
 					Origin: o.Origin, Application: o.Application(), Image: imageReference(o, n, newest), Mounts: o.Mounts, Running: o.Running || o.Restarting, Restarting: o.Restarting, Unhealthy: o.Unhealthy, Guest: o.GuestOf != "", Ports: o.Ports})
@@ -33,20 +33,15 @@ func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContaine
 		return list
 	}
 	for _, held := range newest.Containers {
-		n := c.Successor(held.Node, held.NodeID)
+		n := ss.membership.Successor(held.Node, held.NodeID)
 		isUnchecked := n != nil && (n.Doubt != nil || n.Host.Storage == nil || n.Fresh())
 		isListed := slices.ContainsFunc(list, func(o state.BackupContainer) bool { return o.ID() == held.ID() })
-		if !isListed && (isUnchecked || c.isBeingRestored(held.ID())) && applications.TakesContainer(block.Applications, held.Name, held.Node) {
+		if !isListed && (isUnchecked || isContainerBeingRestored(ss.Observed, held.ID())) && applications.TakesContainer(block.Applications, held.Name, held.Node) {
 			held.Missing = true
 			list = append(list, held)
 		}
 	}
 	return list
-}
-
-// newestBackupOf returns the newest backup of a block, or nil.
-func (c *Cluster) newestBackupOf(block string) *state.Backup {
-	return applications.NewestBackups(c.Declared.Cluster.Name, c.Observed.OwnRepositories())[block]
 }
 
 // imageReference returns the reference under which backups have a container's image. An engine that has lost the
@@ -61,13 +56,13 @@ func imageReference(o *state.LocalContainer, n *Node, newest *state.Backup) stri
 	return o.Image
 }
 
-func (c *Cluster) isBeingRestored(container string) bool {
-	return c.IsPending(container) || slices.ContainsFunc(c.PendingRestores(), func(r *PendingRestore) bool { return slices.Contains(r.Stopped, container) })
+func isContainerBeingRestored(st *state.State, container string) bool {
+	return IsRestorePending(st, container) || slices.ContainsFunc(PendingRestores(st), func(r *PendingRestore) bool { return slices.Contains(r.Stopped, container) })
 }
 
 // ContainerPresence reports whether the node that a backup's container belongs on has one of its name.
-func (c *Cluster) ContainerPresence(held state.BackupContainer) state.Presence {
-	switch n := c.Successor(held.Node, held.NodeID); {
+func (loc *Locator) ContainerPresence(held state.BackupContainer) state.Presence {
+	switch n := loc.membership.Successor(held.Node, held.NodeID); {
 	case n == nil:
 		return state.Absent
 	case n.Host.Storage == nil:
@@ -76,10 +71,4 @@ func (c *Cluster) ContainerPresence(held state.BackupContainer) state.Presence {
 		return state.Absent
 	}
 	return state.Present
-}
-
-// HasLogInContainer reports whether a source of a block's newest backup has a SQLite file whose latest writes were in a container.
-func (c *Cluster) HasLogInContainer(block, source string) bool {
-	b := c.newestBackupOf(block)
-	return b != nil && b.Holds(source) && b.Source(source).HasLoneSQLite()
 }

@@ -3,18 +3,17 @@ package cluster
 import (
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// place finds which of a block's repositories can be used. A new backup is stored in
-// the first of them: where it can't be looked at or is full, the next one stands in for it.
-func (c *Cluster) place(n *Need) {
+// chooseRepositories records in n which of its block's repositories can be used. A new backup is stored in the first
+// one. If that was not observed or is full, the next one takes its place.
+func chooseRepositories(st *state.State, n *Need) {
 	for _, name := range n.Block.Places() {
-		if r := c.Observed.Repository(name); r != nil && r.Looked == state.Present {
+		if r := st.Repository(name); r != nil && r.Looked == state.Present {
 			n.Places = append(n.Places, r)
 		} else {
 			n.Unlooked = append(n.Unlooked, name)
@@ -80,33 +79,11 @@ func PlaceNames(list []*state.Repository) []string {
 	return out
 }
 
-// PlacesFirst are all repositories that were observed, those of the backup blocks
-// first, in the order in which each names them.
-func (c *Cluster) PlacesFirst() []*state.Repository {
-	var list []*state.Repository
-	add := func(name string) {
-		if r := c.Observed.Repository(name); r != nil && !slices.Contains(list, r) {
-			list = append(list, r)
-		}
-	}
-	for _, b := range SortedBackups(c.Declared) {
-		for _, name := range b.Places() {
-			if len(b.Copies) > 0 {
-				add(name)
-			}
-		}
-	}
-	for i := range c.Observed.Repositories {
-		add(c.Observed.Repositories[i].Name)
-	}
-	return list
-}
-
-// awaitsWord plans no other backup where the newest one is suspect and the swarm holds as many
-// services as then: the next one would be suspect too, and each apply would stop a manager for it.
-// Data that can be read now, and that the suspect one does not hold, wait for nobody's word.
-func (c *Cluster) awaitsWord(n *Need, m Measure) {
-	if !n.Due || n.Asked || c.Observed.Swarm == nil {
+// deferForSuspectBackup makes a backup not due if the newest one is suspect and the swarm has as many services as it
+// had then. The next one would be suspect too, and every apply would stop a manager for it. The backup stays due if it
+// can read data that the suspect one lacks.
+func (due *DueBackups) deferForSuspectBackup(n *Need, m Measure) {
+	if !n.Due || n.Asked || due.Observed.Swarm == nil {
 		return
 	}
 	for _, r := range n.Places {
@@ -116,7 +93,7 @@ func (c *Cluster) awaitsWord(n *Need, m Measure) {
 			trusted.Suspect = nil
 			if fault, concerns := m.Fault(&trusted); !concerns || fault != "" || len(b.Suspect) == 0 || damagedThere(b) ||
 				m.Now.Sub(b.TakenAt) >= n.Block.MaxAge || n.Newest != nil && !b.TakenAt.After(n.Newest.TakenAt) ||
-				b.Raft.Objects.Services != c.Observed.Swarm.Objects.Services || c.readsMore(n, b) {
+				b.Raft.Objects.Services != due.Observed.Swarm.Objects.Services || due.canReadMore(n, b) {
 				continue
 			}
 			n.Due, n.Suspect = false, b
@@ -131,10 +108,10 @@ func damagedThere(b *state.Backup) bool {
 	return len(b.Suspect) == 1 && b.StoredDamaged()
 }
 
-// readsMore tells whether another backup would hold data that this one does not.
-func (c *Cluster) readsMore(n *Need, than *state.Backup) bool {
+// canReadMore reports whether a new backup would hold data that the given one lacks.
+func (due *DueBackups) canReadMore(n *Need, than *state.Backup) bool {
 	return slices.ContainsFunc(n.Coverage, func(s Coverage) bool {
-		return s.Late && !than.Holds(s.ID()) && c.DataObstacle(s.Source).Code == ""
+		return s.Late && !than.Holds(s.ID()) && due.sources.ReadObstacle(s.Source).Code == ""
 	})
 }
 
@@ -159,21 +136,4 @@ func (n *Need) awaitsManifest(m Measure) {
 			return
 		}
 	}
-}
-
-// UsedRepositories are those that a backup block names and that were looked at.
-func (c *Cluster) UsedRepositories() []*state.Repository {
-	var list []*state.Repository
-	var names []string
-	for _, b := range SortedBackups(c.Declared) {
-		for _, place := range b.Places() {
-			r := c.Observed.Repository(place)
-			if r != nil && r.Looked == state.Present && !slices.Contains(names, r.Name) {
-				names = append(names, r.Name)
-				list = append(list, r)
-			}
-		}
-	}
-	sort.SliceStable(list, func(i, j int) bool { return list[i].Name < list[j].Name })
-	return list
 }

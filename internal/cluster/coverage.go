@@ -42,19 +42,19 @@ func (m Measure) Sound(b *state.Backup) bool {
 	return fault == ""
 }
 
-// coverage judges each source of a block by itself.
-func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
-	m, list := c.Measure(n.Block.Name, now), make([]Coverage, 0, len(n.Sources))
+// coverageOf returns how the backups cover each source of a block.
+func (due *DueBackups) coverageOf(n *Need, now time.Time) []Coverage {
+	m, list := due.MeasureFor(n.Block.Name, now), make([]Coverage, 0, len(n.Sources))
 	if len(n.Sources) == 0 {
 		return list
 	}
-	selector := c.Selector(n.Places, now).ForSources()
+	selector := due.history.Selector(n.Places, now).ForSources()
 	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
 		best := selector.Likeliest(func(b *state.Backup) bool { return holds(b, id) && m.Sound(b) })
 		if best == nil {
 			return nil, nil
 		}
-		return best.Backup, c.Observed.Repository(best.Repository)
+		return best.Backup, due.Observed.Repository(best.Repository)
 	}
 	for _, d := range n.Sources {
 		s := Coverage{Source: d}
@@ -62,7 +62,7 @@ func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
 		if s.Last = s.Newest; s.Newest == nil || s.Newest != n.Newest {
 			s.Last, _ = newest(func(b *state.Backup, _ string) bool { return d.CopyIn(b) != nil }, d.ID())
 		}
-		s.Elsewhere = cmp.Or(c.WorksElsewhere(d), c.homeElsewhere(d))
+		s.Elsewhere = cmp.Or(due.sources.describeMisplacedService(d), due.homes.describeMovedHome(d))
 		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
 		if s.Newest != nil && !s.Newest.HoldsWhole(d.ID()) {
 			s.Emptied, s.EmptiedIn = newest((*state.Backup).HoldsWhole, d.ID())
@@ -75,69 +75,58 @@ func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
 	return list
 }
 
-// NewestWith returns the newest sound backup of a block that has something, or nil.
-func (c *Cluster) NewestWith(n *Need, now time.Time, has func(*state.Backup) bool) *state.Backup {
-	m := c.Measure(n.Block.Name, now)
-	if best := c.Selector(n.Places, now).WithPartial().Likeliest(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
+// NewestSoundBackup returns the newest sound backup of a block that has something, or nil.
+func (due *DueBackups) NewestSoundBackup(n *Need, now time.Time, has func(*state.Backup) bool) *state.Backup {
+	m := due.MeasureFor(n.Block.Name, now)
+	if best := due.history.Selector(n.Places, now).WithPartial().Likeliest(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
 		return best.Backup
 	}
 	return nil
 }
 
-// IsNew reports whether a found source has appeared since a backup, and the next one can take it.
-func (c *Cluster) IsNew(d *Source, newest *state.Backup) bool {
+// IsNewSince reports whether a found source has appeared since a backup, and the next one can take it.
+func (ss *Sources) IsNewSince(d *Source, newest *state.Backup) bool {
 	if !d.Found || newest == nil || newest.Source(d.ID()) != nil {
 		return false
 	}
 	wasOverlooked := newest.Omitted != nil && slices.Contains(newest.Omitted.NotChecked, d.Node)
-	return !wasOverlooked && c.DataObstacle(d).Code == ""
+	return !wasOverlooked && ss.ReadObstacle(d).Code == ""
 }
 
-// WorksElsewhere says where a volume's services run, if that is not on its node: a swarm moves tasks
-// from a node that is drained or gone, and none of their data. Each node has a volume of its own by
-// that name, and the one that is backed up changes no more.
-func (c *Cluster) WorksElsewhere(d *Source) string {
-	n := c.Node(d.Node)
-	if d.Kind != schema.DataVolume || n == nil || n.NodeID() == "" || c.Observed.Swarm == nil {
+// describeMisplacedService returns where a volume's services run if that is not on the volume's node, or "". A swarm
+// moves tasks away from a node that is drained or gone, but not their data. Each node has its own volume of that name,
+// and the one that is backed up no longer changes.
+func (ss *Sources) describeMisplacedService(d *Source) string {
+	n := ss.membership.Node(d.Node)
+	if d.Kind != schema.DataVolume || n == nil || n.NodeID() == "" || ss.Observed.Swarm == nil {
 		return ""
 	}
 	text := ""
 	for _, name := range d.Quiesce {
-		s := c.Observed.Swarm.Service(name)
+		s := ss.Observed.Swarm.Service(name)
 		switch {
 		case s == nil || !state.AnySourceMatches(s.Volumes, d.Volume) || len(s.RunsOn) == 0:
 			continue
 		case slices.Contains(s.RunsOn, n.NodeID()):
 			return ""
 		}
-		text = fmt.Sprintf("Service %s runs on %s, with its own volume %s there, and not on %s", name, c.Names(s.RunsOn), d.Volume, d.Node)
+		text = fmt.Sprintf("Service %s runs on %s, with its own volume %s there, and not on %s", name, ss.membership.DescribeEntries(s.RunsOn), d.Volume, d.Node)
 	}
 	return text
 }
 
-// Names are nodes in words, by their IDs.
-func (c *Cluster) Names(ids []string) string {
-	var list []string
-	for _, id := range ids {
-		if m := c.EntryOf(id); m != nil {
-			list = append(list, c.Called(m, c.DeclaredAs(id)))
-		}
-	}
-	return cmp.Or(words.Some(list), "another node")
-}
-
-// DataDue makes a backup due whose swarm is fresh, for data that it does not hold and that
-// can be read now. What can't be read, and may be left out, stops nobody: the swarm's
-// backups keep their own rhythm. What was tried in vain is tried again with the next one.
-func (c *Cluster) DataDue(n *Need, now time.Time) {
+// MarkDueForData makes a backup due although its copy of the swarm is recent, if it lacks data that can be read now.
+// Optional data that can't be read make no backup due, so the swarm's backups keep their interval. Data whose read has
+// failed are tried again with the next backup.
+func (due *DueBackups) MarkDueForData(n *Need, now time.Time) {
 	var lacks, back []string
 	for _, s := range n.Coverage {
 		d := n.Newest.Source(s.ID())
 		switch {
-		case (c.HasNewDirectory(s.Source, n.Newest) || c.IsNewlyAccepted(s.Source)) && c.DataObstacle(s.Source).Code == "":
+		case (due.homes.HasNewDirectory(s.Source, n.Newest) || due.homes.IsNewlyAccepted(s.Source)) && due.sources.ReadObstacle(s.Source).Code == "":
 			lacks = append(lacks, s.ID())
 		case d != nil && (!d.Missing || !d.Skipped || !s.Late && !d.Found):
-		case s.IsOptional && c.DataObstacle(s.Source).Code != "":
+		case s.IsOptional && due.sources.ReadObstacle(s.Source).Code != "":
 		case d == nil || d.Found:
 			lacks = append(lacks, s.ID())
 		default:

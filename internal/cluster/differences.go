@@ -13,6 +13,15 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// Drift compares the running swarm's nodes, labels and settings with the declared ones.
+type Drift struct {
+	Declared *schema.Config
+	Observed *state.State
+
+	membership *Membership
+	quorum     *Quorum
+}
+
 // DefaultListen is where an engine listens that was told nothing.
 const DefaultListen = "0.0.0.0:2377"
 
@@ -22,31 +31,31 @@ const DefaultListen = "0.0.0.0:2377"
 // those that a step can reach. What is not declared, and what could not be looked
 // at, is no difference. The order is that of the node names, then the cluster's.
 func Differences(cfg *schema.Config, st *state.State) []Unmet {
-	return Join(cfg, st).Differences()
+	return Join(cfg, st).Drift.Differences()
 }
 
-// Differences are the goals that are not reached.
-func (c *Cluster) Differences() []Unmet {
-	if other := c.Observed.Cluster; !c.Usable() || other != "" && other != c.Declared.Cluster.Name {
+// Differences returns the goals of the configuration that the swarm does not meet.
+func (dr *Drift) Differences() []Unmet {
+	if other := dr.Observed.Cluster; !dr.quorum.IsSwarmUsable() || other != "" && other != dr.Declared.Cluster.Name {
 		return nil
 	}
 	var list []Unmet
-	for _, n := range c.Nodes {
+	for _, n := range dr.membership.Nodes {
 		switch {
 		case n.Doubt != nil || len(n.Rivals) > 0 && !n.Nameless():
 		case n.AwaitsVote():
-			list = append(list, c.closedPort(n))
-		case c.Dead(n):
-			list = append(list, c.DeadDifference(n))
+			list = append(list, dr.closedPortDifference(n))
+		case dr.IsConsideredDead(n):
+			list = append(list, dr.DeadNodeDifference(n))
 		default:
-			list = append(list, c.nodeDifferences(n)...)
+			list = append(list, dr.nodeDifferences(n)...)
 		}
 	}
-	list = append(list, c.clusterDifferences()...)
-	for _, m := range c.Undeclared() {
-		list = append(list, c.toRemove(m))
+	list = append(list, dr.clusterDifferences()...)
+	for _, m := range dr.EntriesToPrune() {
+		list = append(list, dr.removalDifference(m))
 	}
-	list = append(list, c.pruneInDoubt()...)
+	list = append(list, dr.blockedPruneDifferences()...)
 	for i := range list {
 		list[i] = list[i].Worded()
 	}
@@ -54,38 +63,38 @@ func (c *Cluster) Differences() []Unmet {
 }
 
 // nodeDifferences compares a declared node with its entry in the swarm's list.
-func (c *Cluster) nodeDifferences(n *Node) []Unmet {
+func (dr *Drift) nodeDifferences(n *Node) []Unmet {
 	m := n.Entry
 	if m == nil {
-		return c.notJoined(n)
+		return dr.notJoinedDifferences(n)
 	}
 	var list []Unmet
 	add := func(goal Goal, reason, command string) {
 		list = append(list, Unmet{Code: diag.NodeDiffers, About: goal, Node: n.Declared.Name, Reason: reason, Remedy: OnManager(command)})
 	}
 	if reason := RoleDifference(n); reason != "" {
-		command := "docker node promote " + c.Entry(m)
+		command := "docker node promote " + dr.membership.NodeArgument(m)
 		if n.Declared.Role == schema.RoleWorker {
-			command = "docker node demote " + c.Entry(m)
+			command = "docker node demote " + dr.membership.NodeArgument(m)
 		}
 		add(GoalRole(n), reason, command)
 	}
 	if want := n.Declared.Availability; want != "" && m.Availability != want {
 		add(GoalAvailability(n), fmt.Sprintf("%s has the availability %s, but %s is declared.", n.Declared.Name, m.Availability, want),
-			"docker node update --availability "+want+" "+c.Entry(m))
+			"docker node update --availability "+want+" "+dr.membership.NodeArgument(m))
 	}
-	if want, have := c.Labels(n); want != nil {
+	if want, have := dr.WantedAndActualLabels(n); want != nil {
 		if text, flags := labelDifferences(want, have); text != "" {
-			add(GoalLabels(n), fmt.Sprintf("%s: %s.", n.Declared.Name, text), "docker node update "+flags+" "+c.Entry(m))
-			if c.HasOnlyAddedLabels(n) {
+			add(GoalLabels(n), fmt.Sprintf("%s: %s.", n.Declared.Name, text), "docker node update "+flags+" "+dr.membership.NodeArgument(m))
+			if dr.HasOnlyAddedLabels(n) {
 				added := &list[len(list)-1]
-				added.Remedy = LabelAdvice(n) + "\nTo remove them instead, on a manager: docker node update " + flags + " " + c.Entry(m)
+				added.Remedy = LabelAdvice(n) + "\nTo remove them instead, on a manager: docker node update " + flags + " " + dr.membership.NodeArgument(m)
 			}
 		}
 	}
-	list = append(list, c.addressDifferences(n)...)
-	for _, old := range c.OldEntries(n) {
-		add(GoalRemoved(c, old), fmt.Sprintf("%s is in the swarm as node %s, but its old entry %s is still listed.", n.Declared.Name, m.ID, old.ID),
+	list = append(list, dr.addressDifferences(n)...)
+	for _, old := range dr.membership.OldEntries(n) {
+		add(GoalRemoved(dr.membership, old), fmt.Sprintf("%s is in the swarm as node %s, but its old entry %s is still listed.", n.Declared.Name, m.ID, old.ID),
 			"docker node rm --force "+old.ID)
 	}
 	return list
@@ -105,16 +114,16 @@ func GoalLabels(n *Node) Goal { return Goal{Aspect: HasLabels, Subject: n.Declar
 // GoalAddress is the goal that a node advertises its declared address.
 func GoalAddress(n *Node) Goal { return Goal{Advertises, n.Declared.Name, n.Declared.Address} }
 
-// Labels are those that a node's entry is to have, nil where any will do, and those
-// that it has. The mark of a node that is moving, or over which services are still to
-// be spread, is no label of anybody's; where neither is to come it is in the way.
-func (c *Cluster) Labels(n *Node) (want, have map[string]string) {
-	want, have = c.WantedLabels(n), n.Entry.Labels
+// WantedAndActualLabels returns the labels that a node's entry should have, or nil if any will do, and those that it
+// has. The labels that mark a pending address change or rebalancing are ignored. If that work is no longer pending,
+// they count as differences.
+func (dr *Drift) WantedAndActualLabels(n *Node) (want, have map[string]string) {
+	want, have = dr.WantedLabels(n), n.Entry.Labels
 	moves, spreads := have[state.MovesLabel] != "", have[state.RebalanceLabel] != ""
 	switch {
 	case !moves && !spreads:
 		return want, have
-	case (!moves || n.IsManager() && n.OtherAddress() != "") && (!spreads || c.Spreads(n)):
+	case (!moves || n.IsManager() && n.OtherAddress() != "") && (!spreads || AwaitsRebalance(dr.Declared, n)):
 		return want, Unmarked(have)
 	case want == nil:
 		want = Unmarked(have)
@@ -198,7 +207,7 @@ func (n *Node) OtherAddress() string {
 }
 
 // addressDifferences compares what an engine keeps for as long as it is in a swarm.
-func (c *Cluster) addressDifferences(n *Node) []Unmet {
+func (dr *Drift) addressDifferences(n *Node) []Unmet {
 	d := n.Host.SwarmDir
 	var list []Unmet
 	if have := n.OtherAddress(); have != "" {
@@ -206,20 +215,20 @@ func (c *Cluster) addressDifferences(n *Node) []Unmet {
 			Reason: fmt.Sprintf("%s has the address %s in the swarm, but is declared with %s. It can change that only by leaving and joining again.", n.Declared.Name, have, n.Declared.Address),
 			Remedy: "If the configuration is wrong, correct the address there. Otherwise let the node leave and join again with --advertise-addr. Demote a manager first and promote it afterwards, one at a time."})
 	}
-	if want := c.Declared.Cluster.ListenAddr; want != "" && (d.ListenAddr != "" || d.AdvertiseAddr != "") {
+	if want := dr.Declared.Cluster.ListenAddr; want != "" && (d.ListenAddr != "" || d.AdvertiseAddr != "") {
 		if have := cmp.Or(d.ListenAddr, DefaultListen); !sameEndpoint(want, have) {
-			list = append(list, c.fixed(n, "listen_addr", have, want))
+			list = append(list, joinSettingDifference(n, "listen_addr", have, want))
 		}
 	}
-	if want := c.Declared.Cluster.DataPathAddr; net.ParseIP(want) != nil && d.AdvertiseAddr != "" {
+	if want := dr.Declared.Cluster.DataPathAddr; net.ParseIP(want) != nil && d.AdvertiseAddr != "" {
 		if have := cmp.Or(d.DataPathAddr, state.HostOf(d.AdvertiseAddr)); net.ParseIP(have) != nil && !net.ParseIP(have).Equal(net.ParseIP(want)) {
-			list = append(list, c.fixed(n, "data_path_addr", have, want))
+			list = append(list, joinSettingDifference(n, "data_path_addr", have, want))
 		}
 	}
 	return list
 }
 
-func (c *Cluster) fixed(n *Node, attribute, have, want string) Unmet {
+func joinSettingDifference(n *Node, attribute, have, want string) Unmet {
 	return Unmet{Code: diag.NodeDiffers, About: GoalFixed(n, attribute, want), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("cluster.%s is declared as %s, but %s joined with %s. It can change that only by leaving and joining again.", attribute, want, n.Declared.Name, have),
 		Remedy: "Correct cluster." + attribute + ", or let the node leave and join again with it."}
@@ -240,15 +249,6 @@ func sameEndpoint(declared, have string) bool {
 	}
 	a, b := net.ParseIP(host), net.ParseIP(haveHost)
 	return port == havePort && (a == nil || b == nil || a.Equal(b))
-}
-
-// Entry is how docker's command names a node: its hostname where that is
-// unique, else its ID.
-func (c *Cluster) Entry(m *state.SwarmNode) string {
-	if m.Hostname == "" || c.Index.hostnames[strings.ToLower(m.Hostname)] != 1 {
-		return m.ID
-	}
-	return words.Argument(m.Hostname)
 }
 
 // OnManager is a remedy that is a command.

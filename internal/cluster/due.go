@@ -17,6 +17,18 @@ import (
 // MaxSkew is how far clocks may differ (safety rule 25).
 const MaxSkew = lineage.MaxSkew
 
+// DueBackups decides which backup blocks need a new backup, and how well the existing backups cover their sources.
+type DueBackups struct {
+	Declared *schema.Config
+	Observed *state.State
+
+	membership *Membership
+	history    *BackupHistory
+	logs       *RaftLogs
+	homes      *DataHomes
+	sources    *Sources
+}
+
 // Need is a backup block with what its repository holds for it.
 type Need struct {
 	Block  schema.Backup
@@ -62,12 +74,12 @@ type Measure struct {
 	Now                     time.Time
 }
 
-// Measure is what a backup of a block must be to count now.
-func (c *Cluster) Measure(block string, now time.Time) Measure {
-	m := Measure{Cluster: c.Declared.Cluster.Name, Block: block, SwarmID: c.Identity.ID, Now: now}
-	if c.Observed.Swarm != nil {
-		m.Epoch, m.EpochKnown = c.Observed.Swarm.Epoch, true
-	} else if best := c.Furthest(); best != nil && Opened(best.Host.SwarmDir.Raft) {
+// MeasureFor returns the criteria that a backup of a block must meet to count now.
+func (due *DueBackups) MeasureFor(block string, now time.Time) Measure {
+	m := Measure{Cluster: due.Declared.Cluster.Name, Block: block, SwarmID: due.membership.Identity.ID, Now: now}
+	if due.Observed.Swarm != nil {
+		m.Epoch, m.EpochKnown = due.Observed.Swarm.Epoch, true
+	} else if best := due.logs.FurthestManager(); best != nil && Opened(best.Host.SwarmDir.Raft) {
 		m.Epoch, m.EpochKnown = best.Host.SwarmDir.Raft.Epoch, true
 	}
 	return m
@@ -118,23 +130,23 @@ func (m Measure) Newest(list []state.Backup) (best, out *state.Backup, why strin
 
 // Needs judges every backup block by the age of what its repository holds. A new backup of those that
 // asked tells of is due at any age; nil asks for none.
-func (c *Cluster) Needs(now time.Time, asked func(block string) bool) []*Need {
+func (due *DueBackups) Needs(now time.Time, asked func(block string) bool) []*Need {
 	var list []*Need
-	for _, block := range SortedBackups(c.Declared) {
-		n := &Need{Block: block, Sources: c.SourcesOf(block.Name), Asked: asked != nil && asked(block.Name)}
+	for _, block := range SortedBackups(due.Declared) {
+		n := &Need{Block: block, Sources: due.sources.OfBlock(block.Name), Asked: asked != nil && asked(block.Name)}
 		list = append(list, n)
-		if c.place(n); n.Repo != nil {
-			c.judge(n, now)
+		if chooseRepositories(due.Observed, n); n.Repo != nil {
+			due.decideIfDue(n, now)
 		}
 	}
 	return list
 }
 
-func (c *Cluster) judge(n *Need, now time.Time) {
-	m := c.Measure(n.Block.Name, now)
+func (due *DueBackups) decideIfDue(n *Need, now time.Time) {
+	m := due.MeasureFor(n.Block.Name, now)
 	out, at, why := n.newestOf(m)
 	best := n.Newest
-	n.Coverage = c.coverage(n, now)
+	n.Coverage = due.coverageOf(n, now)
 	switch {
 	case best == nil && out != nil:
 		n.Due = true
@@ -152,7 +164,7 @@ func (c *Cluster) judge(n *Need, now time.Time) {
 		age := max(now.Sub(best.TakenAt), 0)
 		n.Due = age >= n.Block.MaxAge
 		n.Reason = fmt.Sprintf("the newest verified backup is %s old (%s, limit %s)", words.Span(age), words.Time(best.TakenAt), words.Span(n.Block.MaxAge))
-		c.DataDue(n, now)
+		due.MarkDueForData(n, now)
 		if out != nil && out.TakenAt.After(best.TakenAt) {
 			n.Reason += fmt.Sprintf("; %s is newer, but can't be used, because %s", out.ID, why)
 		}
@@ -161,24 +173,23 @@ func (c *Cluster) judge(n *Need, now time.Time) {
 		}
 	}
 	n.awaitsManifest(m)
-	c.awaitsWord(n, m)
+	due.deferForSuspectBackup(n, m)
 	if n.Asked {
 		n.Due = true
 		n.Reason = "you asked for a new one; " + n.Reason
 	}
 }
 
-// UnusableRepository is the unmet goal of a block whose repository could not be
-// looked at.
-func (c *Cluster) UnusableRepository(n *Need) Unmet {
-	return c.UnlookedRepository(n, n.Goal(), "it is not known whether a backup is due")
+// UnmetForUnusableRepository returns the unmet goal of a backup block whose repository could not be observed.
+func UnmetForUnusableRepository(st *state.State, n *Need) Unmet {
+	return UnmetForUnobservedRepository(st, n, n.Goal(), "it is not known whether a backup is due")
 }
 
-// UnlookedRepository is the unmet goal of a repository that could not be looked at; so says what
-// follows from that.
-func (c *Cluster) UnlookedRepository(n *Need, goal Goal, so string) Unmet {
+// UnmetForUnobservedRepository returns the given goal as unmet because a repository could not be observed. so is a
+// clause that states the consequence.
+func UnmetForUnobservedRepository(st *state.State, n *Need, goal Goal, so string) Unmet {
 	reason, fix := "it was not checked", ""
-	if r := c.Observed.Repository(n.Block.Repository); r != nil && r.Problem != nil {
+	if r := st.Repository(n.Block.Repository); r != nil && r.Problem != nil {
 		reason, fix = r.Problem.Text, r.Problem.Remedy
 	}
 	return Unmet{Code: diag.RepositoryUnusable, About: goal, Because: Cause{StorageProblem, n.Block.Repository},

@@ -9,48 +9,33 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Application returns a service of the swarm that answers, nil where there is none.
-func (c *Cluster) Application(name string) *state.Application {
-	if !c.Usable() {
-		return nil
-	}
-	return c.Observed.Swarm.Application(name)
-}
-
-// runnerOf returns the declared node that runs the only task of a service, nil where there is none.
-func (c *Cluster) runnerOf(service string) *Node {
-	if id := c.Application(service).OnlyNode(); id != "" {
-		return c.DeclaredAs(id)
-	}
-	return nil
-}
-
 // dumpObstacle is why a service can't be asked for a dump.
-func (c *Cluster) dumpObstacle(d *Source) Obstacle {
+func (ss *Sources) dumpObstacle(d *Source) Obstacle {
 	name := d.Dump.Service
 	unusable := func(text string) Obstacle { return Obstacle{Code: diag.DataUnusable, Text: text} }
-	switch a, n := c.Application(name), c.runnerOf(name); {
-	case !c.Usable():
+	switch a, n := ss.workloads.Application(name), ss.workloads.nodeOfOnlyTask(name); {
+	case !ss.quorum.IsSwarmUsable():
 		return unusable("no manager says where " + name + " runs")
 	case a == nil:
 		return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("the swarm has no service %q, which %s names", name, d.ID())}
-	case c.IsPending(d.ID()):
+	case IsRestorePending(ss.Observed, d.ID()):
 		return unusable(pendingText)
 	case len(a.Tasks) > 1:
 		return unusable(fmt.Sprintf("%s has %d tasks, and a dump needs a service with one", name, len(a.Tasks)))
 	case a.OnlyNode() == "":
 		return unusable(name + " has no running task")
 	case n == nil || n.Declared.Connection.None:
-		return unusable(fmt.Sprintf("%s runs on %s, which needs a node block with a connection", name, c.Names([]string{a.OnlyNode()})))
+		return unusable(fmt.Sprintf("%s runs on %s, which needs a node block with a connection", name, ss.membership.DescribeEntries([]string{a.OnlyNode()})))
 	}
 	return Obstacle{}
 }
 
-// DataMounts returns the mounts in which a service may keep a database. It has none if that is known to lie elsewhere.
-func (c *Cluster) DataMounts(service string) []state.DataMount {
-	a := c.Application(service)
-	isHomeless := slices.ContainsFunc(c.DatabasesInNoSource(), func(db state.Database) bool { return db.Name == service })
-	if a == nil || isHomeless || c.AnonymousDatabaseOf(service) != nil {
+// PossibleDatabaseMounts returns the mounts in which a service may keep a database. It has none if that is known to lie
+// elsewhere.
+func (ss *Sources) PossibleDatabaseMounts(service string) []state.DataMount {
+	a := ss.workloads.Application(service)
+	isHomeless := slices.ContainsFunc(ss.DatabasesInNoSource(), func(db state.Database) bool { return db.Name == service })
+	if a == nil || isHomeless || ss.workloads.AnonymousDatabaseOf(service) != nil {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(a.Mounts), func(m state.DataMount) bool {
@@ -58,20 +43,20 @@ func (c *Cluster) DataMounts(service string) []state.DataMount {
 	})
 }
 
-// DumpedFiles reports whether the files from which a dump was made are still there. They are Present if the dump's
-// node has all of its mounts, and Absent if no host has any of them.
-func (c *Cluster) DumpedFiles(held state.BackupData) state.Presence {
-	own, mounts := c.Successor(held.Node, held.NodeID), held.Dump.Mounts
+// DumpedFilesPresence reports whether the files from which a dump was made are still there. They are Present if the
+// dump's node has all of its mounts, and Absent if no host has any of them.
+func (loc *Locator) DumpedFilesPresence(held state.BackupData) state.Presence {
+	own, mounts := loc.membership.Successor(held.Node, held.NodeID), held.Dump.Mounts
 	isSameMachine := own != nil && held.Machine == state.MachineMark(own.Host.MachineID)
 	isLacking := func(m state.DataMount) bool { return !m.Shared && (!isSameMachine || !own.mayHave(m, held)) }
 	mayRunOn := len(mounts) == 0 && isSameMachine && !own.Fresh() // in a container that has its data
 	switch {
-	case own != nil && own.Host.Looked != state.Present, mayRunOn && !c.Usable():
+	case own != nil && own.Host.Looked != state.Present, mayRunOn && !loc.quorum.IsSwarmUsable():
 		return state.Unknown
 	case own != nil && len(mounts) > 0 && !slices.ContainsFunc(mounts, isLacking):
 		return state.Present
 	}
-	for _, n := range c.Nodes {
+	for _, n := range loc.membership.Nodes {
 		if slices.ContainsFunc(mounts, func(m state.DataMount) bool { return n.mayHave(m, held) }) {
 			return state.Unknown
 		}

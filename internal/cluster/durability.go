@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -13,17 +14,31 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// IsDisposable reports whether applications can do without a source. See DurabilityOf.
-func (c *Cluster) IsDisposable(id string) bool { return c.DurabilityOf(id).IsDisposable() }
+// DurabilityRules decides which volumes and directories applications can't do without.
+type DurabilityRules struct {
+	Declared *schema.Config
+	Observed *state.State
 
-// DurabilityOf decides whether the loss of a volume or directory matters. The answer is the same on all nodes, and
-// needs no working swarm. Disposable data are backed up, but have no home and raise no alarm.
-func (c *Cluster) DurabilityOf(id string) state.Durability {
+	stores func() *storeIndex // builds the index on first use
+}
+
+func newDurabilityRules(cfg *schema.Config, st *state.State) *DurabilityRules {
+	dur := &DurabilityRules{Declared: cfg, Observed: st}
+	dur.stores = sync.OnceValue(dur.indexStores)
+	return dur
+}
+
+// IsDisposable reports whether applications can do without a source. See DurabilityRules.Of.
+func (dur *DurabilityRules) IsDisposable(id string) bool { return dur.Of(id).IsDisposable() }
+
+// Of decides whether the loss of a volume or directory matters. The answer is the same on all nodes, and needs no
+// working swarm. Disposable data are backed up, but have no home and raise no alarm.
+func (dur *DurabilityRules) Of(id string) state.Durability {
 	place := PlaceNamed(id)
 	if place.Volume == "" && place.Path == "" {
 		return state.Durable
 	}
-	block := lists.Find(c.declaredData(), func(d schema.Data) bool {
+	block := lists.Find(declaredData(dur.Declared), func(d schema.Data) bool {
 		return d.ID() == id || d.Volume == place.Volume && d.Path == place.Path
 	})
 	if block.Kind != "" {
@@ -34,15 +49,15 @@ func (c *Cluster) DurabilityOf(id string) state.Durability {
 	}
 	subject := cmp.Or(place.Volume, place.Path)
 	switch {
-	case isNamedBy(c.Declared.Cluster.Durable):
+	case isNamedBy(dur.Declared.Cluster.Durable):
 		return state.DeclaredDurable
-	case isNamedBy(c.Declared.Cluster.Disposable) && !c.enclosesDurableMount(place.Path):
+	case isNamedBy(dur.Declared.Cluster.Disposable) && !dur.enclosesDurableMount(place.Path):
 		return state.DeclaredDisposable
-	case block.Kind != "", !state.IsLogOrCacheName(subject) && !c.stores().cacheVolumes[subject]:
+	case block.Kind != "", !state.IsLogOrCacheName(subject) && !dur.stores().cacheVolumes[subject]:
 		return state.Durable
-	case c.stores().includes(place), c.isNamedAfterStore(place):
+	case dur.stores().includes(place), dur.isNamedAfterStore(place):
 		return state.DurableStore
-	case c.enclosesDurableMount(place.Path):
+	case dur.enclosesDurableMount(place.Path):
 		return state.Durable
 	}
 	return state.LogOrCache
@@ -62,7 +77,7 @@ var storeWord = regexp.MustCompile(`(?i)(^|[^a-z])(wal|redo|commit|transaction|t
 	`kafka|redpanda|zookeeper|bookkeeper|pulsar|loki|victoria|mssql)([^a-z]|$)`)
 
 // isNamedAfterStore recognises such a place before a backup has seen its files.
-func (c *Cluster) isNamedAfterStore(place *Source) bool {
+func (dur *DurabilityRules) isNamedAfterStore(place *Source) bool {
 	isStore := func(a state.Application) bool {
 		tag, _ := state.SplitImage(a.Image)
 		isUser := place.isMountedBy(&a) || strings.HasPrefix(place.Volume, a.Name+":")
@@ -72,33 +87,33 @@ func (c *Cluster) isNamedAfterStore(place *Source) bool {
 	if !state.IsLogOrCacheName(subject) {
 		return false
 	}
-	return storeWord.MatchString(subject) || c.Observed.Swarm != nil && slices.ContainsFunc(c.Observed.Swarm.Applications, isStore)
+	return storeWord.MatchString(subject) || dur.Observed.Swarm != nil && slices.ContainsFunc(dur.Observed.Swarm.Applications, isStore)
 }
 
 // enclosesDurableMount reports whether an application has durable data below a directory, as on a disk at /mnt/cache.
-func (c *Cluster) enclosesDurableMount(dir string) bool {
-	return dir != "" && slices.ContainsFunc(c.stores().mountedPaths, func(inner string) bool {
+func (dur *DurabilityRules) enclosesDurableMount(dir string) bool {
+	return dir != "" && slices.ContainsFunc(dur.stores().mountedPaths, func(inner string) bool {
 		isBelow := len(inner) > len(dir) && state.Within(inner, dir)
-		return isBelow && !c.IsDisposable(state.DataDirectory+"."+state.SourceName(inner, ""))
+		return isBelow && !dur.IsDisposable(state.DataDirectory+"."+state.SourceName(inner, ""))
 	})
 }
 
 // IsDisposableCopy is IsDisposable for a source of a backup. A directory that was durable then stays so unless it is
 // declared otherwise: it may enclose the data of services that can't be seen now.
-func (c *Cluster) IsDisposableCopy(held state.BackupData) bool {
-	now := c.DurabilityOf(held.ID())
+func (dur *DurabilityRules) IsDisposableCopy(held state.BackupData) bool {
+	now := dur.Of(held.ID())
 	return now == state.DeclaredDisposable || now.IsDisposable() && (held.Durability.IsDisposable() || held.Kind == state.DataVolume)
 }
 
 // HasOnlyDisposableVolumes reports whether a service mounts data, and can start on any node without them.
-func (c *Cluster) HasOnlyDisposableVolumes(a *state.Application) bool {
+func (dur *DurabilityRules) HasOnlyDisposableVolumes(a *state.Application) bool {
 	mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool { return MayHoldData(m) || applications.IsData(m.Directory(), "") })
 	return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(m state.DataMount) bool {
-		return m.Directory() != "" || !c.IsDisposable(state.DataVolume+"."+state.SourceName(m.Source, ""))
+		return m.Directory() != "" || !dur.IsDisposable(state.DataVolume+"."+state.SourceName(m.Source, ""))
 	})
 }
 
 // UncoveredVolumes returns the IDs of the durable anonymous volumes that no backup can take.
-func (c *Cluster) UncoveredVolumes() []string {
-	return slices.DeleteFunc(c.Inventory().Uncovered(), c.IsDisposable)
+func (ss *Sources) UncoveredVolumes() []string {
+	return slices.DeleteFunc(ss.Inventory().Uncovered(), ss.durability.IsDisposable)
 }

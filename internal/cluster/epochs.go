@@ -10,11 +10,11 @@ import (
 )
 
 // Lineage reads the epochs from backups and hosts. Term and index compare logs of one epoch only (safety rule 5).
-func (c *Cluster) Lineage() lineage.Lineage { return c.lineageWithTrials().WithoutTrials() }
+func (rec *Recoveries) Lineage() lineage.Lineage { return rec.lineageWithTrials().WithoutTrials() }
 
-func (c *Cluster) lineageWithTrials() lineage.Lineage {
-	l := lineage.New(LineageInput(c.Declared, c.Identity.ID, c.PlacesFirst(), time.Time{}))
-	for _, n := range c.Nodes {
+func (rec *Recoveries) lineageWithTrials() lineage.Lineage {
+	l := lineage.New(LineageInput(rec.Declared, rec.membership.Identity.ID, rec.history.ObservedRepositories(), time.Time{}))
+	for _, n := range rec.membership.Nodes {
 		if r := n.Host.SwarmDir.Raft; Opened(r) {
 			l.Show(r.Epoch, r.ParentEpoch, n.Declared.Name, true)
 		}
@@ -33,19 +33,6 @@ func LineageInput(cfg *schema.Config, swarmID string, repositories []*state.Repo
 	return lineage.Input{Cluster: cfg.Cluster.Name, SwarmID: swarmID, Repositories: repositories, IsDeclared: isDeclared, Now: now}
 }
 
-// Selector returns the selector of "latest" among the backups in some repositories. A swarm that was begun after a
-// backup of it is not the live one: a manager started without its log, and what the swarm was is in the backups alone.
-func (c *Cluster) Selector(repositories []*state.Repository, now time.Time) lineage.Selector {
-	live := c.Observed.Swarm
-	isBefore := func(b state.Backup) bool {
-		return b.Problem == nil && b.Kind == state.KindRegular && live.CreatedAt.After(b.TakenAt.Add(MaxSkew))
-	}
-	if live != nil && (live.ID != c.Identity.ID || slices.ContainsFunc(c.Manifests(), isBefore)) {
-		live = nil
-	}
-	return lineage.NewSelector(LineageInput(c.Declared, c.Identity.ID, repositories, now), live)
-}
-
 // Opened tells whether a log was read with its key: else its epoch is not known.
 func Opened(r *state.RaftReport) bool { return r != nil && len(r.Members) > 0 }
 
@@ -57,9 +44,9 @@ func (n *Node) Epoch() (epoch string, known bool) {
 	return "", false
 }
 
-// leftEpochs are those that another one follows in which a cluster was made.
-func (c *Cluster) leftEpochs() map[string]bool {
-	l, cut, left := c.Lineage(), c.Cut(), map[string]bool{}
+// supersededEpochs returns the epochs that are followed by one whose cluster was created.
+func (rec *Recoveries) supersededEpochs() map[string]bool {
+	l, cut, left := rec.Lineage(), rec.Interrupted(), map[string]bool{}
 	for epoch := range l {
 		if epoch == "" || cut[epoch] {
 			continue
@@ -71,15 +58,15 @@ func (c *Cluster) leftEpochs() map[string]bool {
 	return left
 }
 
-// LeftBehind tells whether a host holds state of an epoch that was left, or may do so where its
-// log could not be read. Such a manager must not lead again: beside the newer cluster that would
-// be a second swarm, and in its place a way back that nobody approved.
-func (c *Cluster) LeftBehind() func(*Node) bool {
-	left := c.leftEpochs()
+// HoldsSupersededStateFunc returns a predicate that reports whether a host holds the state of a superseded epoch, or
+// may do so because its log could not be read. Such a manager must not lead again. Beside the newer cluster it would be
+// a second swarm, and in its place a rollback that nobody has approved.
+func (rec *Recoveries) HoldsSupersededStateFunc() func(*Node) bool {
+	left := rec.supersededEpochs()
 	if len(left) == 0 {
 		return func(*Node) bool { return false }
 	}
-	tookPart := c.tookPart(left)
+	tookPart := rec.joinedLastRecoveryFunc(left)
 	return func(n *Node) bool {
 		if epoch, known := n.Epoch(); known {
 			return left[epoch]
@@ -88,12 +75,12 @@ func (c *Cluster) LeftBehind() func(*Node) bool {
 	}
 }
 
-// tookPart tells whether a manager whose log could not be read was in the cluster that the last
-// recovery made. The members that backups and other logs name tell it, and its host, which that
-// recovery or a later one let join. One that nothing names may have joined after the newest
-// backup: then its log was written since.
-func (c *Cluster) tookPart(left map[string]bool) func(*Node) bool {
-	cut, newer, older := c.Cut(), map[string]bool{}, map[string]bool{}
+// joinedLastRecoveryFunc returns a predicate that reports whether a manager whose log could not be read was in the
+// cluster of the last recovery. The evidence is the members that backups and other logs name, and the host's record
+// that this recovery or a later one let it join. A manager that nothing names may have joined after the newest backup,
+// and then its log was written since.
+func (rec *Recoveries) joinedLastRecoveryFunc(left map[string]bool) func(*Node) bool {
+	cut, newer, older := rec.Interrupted(), map[string]bool{}, map[string]bool{}
 	made, newest := "", time.Time{}
 	names := func(epoch, id string, members []state.Member) {
 		named := newer
@@ -107,7 +94,7 @@ func (c *Cluster) tookPart(left map[string]bool) func(*Node) bool {
 			named[m.NodeID] = true
 		}
 	}
-	for _, b := range c.Manifests() {
+	for _, b := range rec.history.Manifests() {
 		if b.Problem != nil || cut[b.Epoch] {
 			continue
 		}
@@ -116,7 +103,7 @@ func (c *Cluster) tookPart(left map[string]bool) func(*Node) bool {
 			newest = b.TakenAt
 		}
 	}
-	for _, n := range c.Nodes {
+	for _, n := range rec.membership.Nodes {
 		if epoch, known := n.Epoch(); known && !cut[epoch] {
 			names(epoch, n.NodeID(), n.Host.SwarmDir.Raft.Members)
 			if !left[epoch] {
@@ -127,7 +114,7 @@ func (c *Cluster) tookPart(left map[string]bool) func(*Node) bool {
 	return func(n *Node) bool {
 		d := n.Host.SwarmDir
 		joined := slices.ContainsFunc(n.Host.Recoveries, func(r state.HostRecovery) bool {
-			return r.Cluster == c.Declared.Cluster.Name && r.Phase == state.RecoveryLifted && r.ID >= made
+			return r.Cluster == rec.Declared.Cluster.Name && r.Phase == state.RecoveryLifted && r.ID >= made
 		})
 		since := !newest.IsZero() && d.RaftChangedAt.Add(-n.Host.ClockSkew).After(newest)
 		return newer[n.NodeID()] || joined || since && !older[n.NodeID()]
@@ -142,15 +129,29 @@ func EpochName(epoch string) string {
 	return "the epoch " + epoch
 }
 
-// Manifests are those of this swarm that could be read, in every repository. Another
-// swarm may have had the same name.
-func (c *Cluster) Manifests() []state.Backup {
-	var list []state.Backup
-	for _, r := range c.Observed.Repositories {
-		list = slices.Grow(list, len(r.Backups))
-		for _, b := range r.Backups {
-			if b.SwarmID != "" && b.SwarmID == c.Identity.ID && b.Cluster == c.Declared.Cluster.Name {
-				list = append(list, b)
+// wasSwarmCreatedAfter reports whether the running swarm was created after all of the backups, and lists every manager.
+// It is then not an old branch, and only the backups have the earlier state.
+func (rec *Recoveries) wasSwarmCreatedAfter(backups []lineage.Candidate) bool {
+	for _, one := range backups {
+		if !rec.Observed.Swarm.CreatedAt.After(one.Backup.TakenAt.Add(MaxSkew)) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(rec.membership.Managers(), func(n *Node) bool { return n.Entry == nil })
+}
+
+// backupsOfLaterEpochs returns the backups whose epochs descend from that of the running swarm, except those of trials.
+func (rec *Recoveries) backupsOfLaterEpochs() (list []lineage.Candidate) {
+	if rec.Observed.Swarm == nil {
+		return nil
+	}
+	l, live := rec.lineageWithTrials(), rec.Observed.Swarm.Epoch
+	for _, r := range rec.Observed.Repositories {
+		for i := range r.Backups {
+			b := &r.Backups[i]
+			isLater := b.Problem == nil && b.SwarmID == rec.membership.Identity.ID && b.Epoch != "" && b.Epoch != live
+			if isLater && !rec.ranElsewhere(l, b.Epoch) && (b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live)) {
+				list = append(list, lineage.Candidate{Backup: b, Repository: r.Name})
 			}
 		}
 	}

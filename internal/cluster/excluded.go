@@ -5,20 +5,20 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// ExcludedOf returns the bind mounts that a backup block leaves out on purpose. Those of its newest backup stay
+// ExcludedPathsOf returns the bind mounts that a backup block leaves out on purpose. Those of its newest backup stay
 // listed while their node can't be checked.
-func (c *Cluster) ExcludedOf(block schema.Backup) (list []state.ExcludedPath) {
+func (ss *Sources) ExcludedPathsOf(block schema.Backup) (list []state.ExcludedPath) {
 	if block.Applications == nil {
 		return nil
 	}
-	for _, e := range c.Inventory().ExcludedBy(block) {
-		n := c.Node(e.Node)
+	for _, e := range ss.Inventory().ExcludedBy(block) {
+		n := ss.membership.Node(e.Node)
 		e.NodeID, e.Machine = n.NodeID(), state.MachineMark(n.Host.MachineID)
 		list = append(list, e)
 	}
-	if newest := c.newestBackupOf(block.Name); newest != nil {
+	if newest := ss.history.newestOfBlock(block.Name); newest != nil {
 		for _, e := range newest.Excluded {
-			if n := c.Successor(e.Node, e.NodeID); n != nil && (n.Doubt != nil || n.Host.Storage == nil || n.Fresh()) {
+			if n := ss.membership.Successor(e.Node, e.NodeID); n != nil && (n.Doubt != nil || n.Host.Storage == nil || n.Fresh()) {
 				list = append(list, e)
 			}
 		}

@@ -18,7 +18,9 @@ func (c *Cluster) WithExpectedSwarm(swarm *state.Swarm, newIDs map[string]string
 		}
 	}
 	expected := JoinAs(c.Declared, &st, Identity{ID: swarm.ID})
-	expected.Condition, expected.homes, expected.inventory = Condition{Name: Healthy}, nil, nil
-	expected.expectedRecoveryAt = recoveredAt
+	expected.Quorum.Condition = Condition{Name: Healthy}
+	// JoinAs may have filled these caches under another condition.
+	expected.Homes.resolved, expected.Sources.inventory = nil, nil
+	expected.Homes.expectedRecoveryAt = recoveredAt
 	return expected
 }

@@ -8,20 +8,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// HomeNodes returns the names of the nodes on which a backup's volume or directory is live, if no plan restores it.
+// LiveNodeNames returns the names of the nodes on which a backup's volume or directory is live, if no plan restores it.
 // Without a record of its home, that is its place in the backup, or the node to which a later restore has brought it.
-func (c *Cluster) HomeNodes(b *state.Backup, held state.BackupData, place *Source) []string {
+func (dh *DataHomes) LiveNodeNames(b *state.Backup, held state.BackupData, place *Source) []string {
 	id := held.Kind + "." + state.SourceName(cmp.Or(place.Volume, place.Path), "")
-	hosts, _ := c.hostsOf(id)
-	homes := lists.Map(hosts, c.NodeAt)
+	hosts, _ := dh.hostsOf(id)
+	homes := lists.Map(hosts, dh.membership.NodeOfHost)
 	switch {
-	case slices.Contains(homes, nil), slices.Contains(homes, c.Node(place.Node)): // a lost home's successor is the place
+	case slices.Contains(homes, nil), slices.Contains(homes, dh.membership.Node(place.Node)): // a lost home's successor is the place
 		return []string{place.Node}
 	case len(homes) > 0:
 		return lists.Map(homes, func(n *Node) string { return n.Declared.Name })
 	}
 	home, newest := place.Node, cmp.Or(held.Earlier, b.ID)
-	for _, n := range c.Nodes {
+	for _, n := range dh.membership.Nodes {
 		if restore := n.Host.LastRestoreOf(held.ID()); restore > newest && !n.Content(place).IsVacant() {
 			home, newest = n.Declared.Name, restore
 		}
@@ -29,11 +29,11 @@ func (c *Cluster) HomeNodes(b *state.Backup, held state.BackupData, place *Sourc
 	return []string{home}
 }
 
-// awaitedHosts returns the hosts on which a pending check expects a service to find a volume.
-func (c *Cluster) awaitedHosts(service, id string) (hosts []state.HomeHost) {
-	debts := cmp.Or(c.Observed.Swarm.Owed, &state.Owed{}).Debts
+// hostsOfPendingCheck returns the hosts on which a pending check expects a service to find a volume.
+func (f *homeFinder) hostsOfPendingCheck(service, id string) (hosts []state.HomeHost) {
+	debts := cmp.Or(f.Observed.Swarm.Owed, &state.Owed{}).Debts
 	for _, v := range lists.Find(debts, func(d state.Debt) bool { return d.Name == service && d.Node == "" }).Volumes {
-		if n := c.Node(v.Node); n != nil && v.Volume == PlaceNamed(id).Volume {
+		if n := f.membership.Node(v.Node); n != nil && v.Volume == PlaceNamed(id).Volume {
 			hosts = lists.AppendNew(hosts, hostOf(n))
 		}
 	}

@@ -9,16 +9,16 @@ import (
 
 // WouldLackShare reports whether a task on the node would get a local directory in place of the share of a home.
 // restored are the nodes that get the data from a backup first.
-func (c *Cluster) WouldLackShare(h Home, n *Node, restored []*Node) bool {
-	if n == nil || !h.IsShare() || c.Application(h.Service) == nil {
+func (dh *DataHomes) WouldLackShare(h Home, n *Node, restored []*Node) bool {
+	if n == nil || !h.IsShare() || dh.workloads.Application(h.Service) == nil {
 		return false
 	}
 	hasShare := func(other *Node) bool { return other.shareOf(h.ID) != "" }
 	if isChosenByRestore := slices.Contains(restored, n) && !slices.ContainsFunc(restored, hasShare); isChosenByRestore {
 		return false
 	}
-	f := &homeFinder{Cluster: c, recorded: Homes{h}}
-	expected, _ := f.home(serviceData{service: c.Application(h.Service), id: h.ID, assigned: []state.HomeHost{hostOf(n)}})
+	f := &homeFinder{DataHomes: dh, recorded: Homes{h}}
+	expected, _ := f.home(serviceData{service: dh.workloads.Application(h.Service), id: h.ID, assigned: []state.HomeHost{hostOf(n)}})
 	isOnNode := func(d state.HomeDirectory) bool { return d.Node == n.Declared.Name }
 	return lists.Find(expected.Faulty, isOnNode).Fault == state.DirectoryNotMounted
 }

@@ -12,21 +12,21 @@ import (
 // FormerNames returns the IDs and hostnames that the declared hosts have had in the swarm, by the record of homes, by
 // all backups and by their old entries. Unlike FormerNodes it does not go by the names of node blocks, which may have
 // passed to other hosts since.
-func (c *Cluster) FormerNames() (list []Former) {
+func (ms *Membership) FormerNames() (list []Former) {
 	seen := map[[2]string]bool{}
 	add := func(id, hostname string, n *Node) {
 		if key := [2]string{id, hostname}; n != nil && id != "" && !seen[key] {
 			seen[key], list = true, append(list, Former{state.BackupNode{Name: n.Declared.Name, NodeID: id, Hostname: hostname}, n})
 		}
 	}
-	for _, h := range c.recordedHosts() {
-		add(h.NodeID, h.Hostname, c.sameHost(h))
+	for _, h := range recordedHosts(ms.Observed) {
+		add(h.NodeID, h.Hostname, ms.nodeWithSameHost(h))
 	}
-	for _, n := range c.Nodes {
-		if !slices.ContainsFunc(c.Index.lost, func(m *state.SwarmNode) bool { return SameAddress(n.Declared.Address, m) }) {
+	for _, n := range ms.Nodes {
+		if !slices.ContainsFunc(ms.index.lost, func(m *state.SwarmNode) bool { return SameAddress(n.Declared.Address, m) }) {
 			continue
 		}
-		for _, old := range c.OldEntries(n) {
+		for _, old := range ms.OldEntries(n) {
 			if SameAddress(n.Declared.Address, old) {
 				add(old.ID, old.Hostname, n)
 			}
@@ -36,9 +36,9 @@ func (c *Cluster) FormerNames() (list []Former) {
 }
 
 // RejoinedAs returns the declared node whose host had a node ID, and is in the swarm under another one. It is nil for none.
-func (c *Cluster) RejoinedAs(nodeID string) *Node {
-	for _, h := range lists.Filter(c.recordedHosts(), func(h state.HomeHost) bool { return h.NodeID == nodeID }) {
-		if n := c.sameHost(h); n != nil && n.Entry != nil && n.Entry.ID != nodeID && n.Entry.Ready() {
+func (ms *Membership) RejoinedAs(nodeID string) *Node {
+	for _, h := range lists.Filter(recordedHosts(ms.Observed), func(h state.HomeHost) bool { return h.NodeID == nodeID }) {
+		if n := ms.nodeWithSameHost(h); n != nil && n.Entry != nil && n.Entry.ID != nodeID && n.Entry.Ready() {
 			return n
 		}
 	}
@@ -46,19 +46,19 @@ func (c *Cluster) RejoinedAs(nodeID string) *Node {
 }
 
 // recordedHosts returns each description of a host that the swarm's record or a backup has.
-func (c *Cluster) recordedHosts() (hosts []state.HomeHost) {
+func recordedHosts(st *state.State) (hosts []state.HomeHost) {
 	seen := map[state.HomeHost]bool{}
 	add := func(h state.HomeHost) {
 		if !seen[h] {
 			seen[h], hosts = true, append(hosts, h)
 		}
 	}
-	for _, home := range cmp.Or(c.Observed.Swarm, &state.Swarm{}).Homes {
+	for _, home := range cmp.Or(st.Swarm, &state.Swarm{}).Homes {
 		for _, h := range slices.Concat(home.Hosts, home.Others) {
 			add(h)
 		}
 	}
-	for _, r := range c.Observed.Repositories {
+	for _, r := range st.Repositories {
 		for i := range r.Backups {
 			for _, n := range r.Backups[i].Nodes {
 				add(state.HomeHost{Name: n.Name, NodeID: n.NodeID, Hostname: n.Hostname, Machine: n.Setup.Machine, Address: n.Setup.Address})
@@ -68,19 +68,21 @@ func (c *Cluster) recordedHosts() (hosts []state.HomeHost) {
 	return hosts
 }
 
-// sameHost returns the declared node that has a host's node ID, or else its machine and its address. It is nil for none.
-func (c *Cluster) sameHost(h state.HomeHost) *Node {
-	return cmp.Or(c.DeclaredAs(h.NodeID), lists.Find(c.Nodes, func(n *Node) bool {
+// nodeWithSameHost returns the declared node that has a host's node ID, or else its machine and its address. It is nil
+// for none.
+func (ms *Membership) nodeWithSameHost(h state.HomeHost) *Node {
+	return cmp.Or(ms.NodeByEntryID(h.NodeID), lists.Find(ms.Nodes, func(n *Node) bool {
 		return h.Machine != "" && h.Machine == state.MachineMark(n.Host.MachineID) && h.Address == n.Declared.Address
 	}))
 }
 
-// HasNamesake reports whether a former hostname is or was that of another host too. A constraint on it may mean either.
-func (c *Cluster) HasNamesake(f Former, formers []Former) bool {
+// IsHostnameAmbiguous reports whether a former hostname is or was that of another host too. A constraint on it may mean
+// either.
+func (ms *Membership) IsHostnameAmbiguous(f Former, formers []Former) bool {
 	isSame := func(hostname string) bool { return strings.EqualFold(hostname, f.Hostname) }
 	return slices.ContainsFunc(formers, func(o Former) bool { return o.Successor != f.Successor && isSame(o.Hostname) }) ||
-		slices.ContainsFunc(c.Observed.Swarm.Nodes, func(n state.SwarmNode) bool {
-			owner := c.DeclaredAs(n.ID)
+		slices.ContainsFunc(ms.Observed.Swarm.Nodes, func(n state.SwarmNode) bool {
+			owner := ms.NodeByEntryID(n.ID)
 			return isSame(n.Hostname) && owner != f.Successor && (owner != nil || !n.Lost())
 		})
 }

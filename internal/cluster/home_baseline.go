@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/binding"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
 
 // leastBytesMissing is the size from which a directory that has most file names can still lack most data.
@@ -24,20 +25,21 @@ func (n *Node) bornAt(id string) time.Time {
 	return time.Time{}
 }
 
-// Baseline returns the copy whose files a node's directory for some data must have, or nil. A backup of that very
-// directory proves nothing, so a copy from before the directory's birth comes first, unless a person has accepted the loss.
-func (c *Cluster) Baseline(id string, n *Node) *BackupCopy {
+// BaselineCopy returns the copy whose files a node's directory for some data must have, or nil. A backup of that very
+// directory proves nothing, so a copy from before the directory's birth comes first, unless a person has accepted the
+// loss.
+func (bh *BackupHistory) BaselineCopy(id string, n *Node) *BackupCopy {
 	bornAt := n.bornAt(id)
 	isOfNode := func(held *state.BackupData) bool { return held.Node == n.Declared.Name || held.Shared }
 	isOnlyCopy := func(held *state.BackupData) bool { return !strings.Contains(held.Name, "@") }
 	for _, fits := range []func(*state.BackupData) bool{isOfNode, isOnlyCopy} {
-		earlier := c.NewestCopy(id, func(held *state.BackupData) bool {
+		earlier := bh.NewestCopy(id, func(held *state.BackupData) bool {
 			return isGoodCopy(held) && fits(held) && (held.TakenAt.Before(bornAt) || !held.AcceptedAt.Before(bornAt))
 		})
 		if earlier != nil {
 			return earlier
 		}
-		if newest := c.NewestCopy(id, func(held *state.BackupData) bool { return isGoodCopy(held) && fits(held) }); newest != nil {
+		if newest := bh.NewestCopy(id, func(held *state.BackupData) bool { return isGoodCopy(held) && fits(held) }); newest != nil {
 			return newest
 		}
 	}
@@ -46,12 +48,12 @@ func (c *Cluster) Baseline(id string, n *Node) *BackupCopy {
 
 // hasBackedUpFiles reports whether a directory has most of the files that a backup has of some data. With no copy there
 // is nothing to lack. files is nil if the directory was not listed.
-func (c *Cluster) hasBackedUpFiles(id string, files *state.DirectoryFiles, baseline *BackupCopy) state.Presence {
+func (bh *BackupHistory) hasBackedUpFiles(id string, files *state.DirectoryFiles, baseline *BackupCopy) state.Presence {
 	isUnread := func(r state.Repository) bool { return r.Looked != state.Present }
-	if baseline == nil && (len(c.Observed.Repositories) == 0 || slices.ContainsFunc(c.Observed.Repositories, isUnread)) {
+	if baseline == nil && (len(bh.Observed.Repositories) == 0 || slices.ContainsFunc(bh.Observed.Repositories, isUnread)) {
 		return state.Unknown
 	}
-	was, instances := c.measureOf(id, baseline)
+	was, instances := contentOfCopy(bh.Declared, id, baseline)
 	switch {
 	case was.Files == 0:
 		return state.Present
@@ -72,13 +74,13 @@ func (c *Cluster) hasBackedUpFiles(id string, files *state.DirectoryFiles, basel
 	return state.Present
 }
 
-// measureOf returns what a copy holds of some data, which may be a directory inside it. The copy may be nil.
-func (c *Cluster) measureOf(id string, held *BackupCopy) (state.Lasting, []state.Instance) {
+// contentOfCopy returns what a copy holds of some data, which may be a directory inside it. The copy may be nil.
+func contentOfCopy(cfg *schema.Config, id string, held *BackupCopy) (state.Lasting, []state.Instance) {
 	if held == nil {
 		return state.Lasting{}, nil
 	}
 	measured, instances := held.Held.Lasting, held.Held.Instances
-	if inner, isInner := strings.CutPrefix(PlaceNamed(id).Path, c.subjectOf(held.Held)+"/"); isInner {
+	if inner, isInner := strings.CutPrefix(PlaceNamed(id).Path, volumeOrPathOf(cfg, held.Held)+"/"); isInner {
 		measured = lists.Find(held.Held.Owned, func(o state.OwnedPath) bool { return o.Path == inner }).Lasting
 		instances = lists.Filter(instances, func(i state.Instance) bool { return state.Within(i.Directory, "./"+inner) })
 	}
@@ -90,7 +92,7 @@ func (c *Cluster) measureOf(id string, held *BackupCopy) (state.Lasting, []state
 
 // IsCopiedByHand reports whether a node's directory for some data looks like a copy that somebody has made of their
 // home's, after the last write there.
-func (c *Cluster) IsCopiedByHand(id string, home, n *Node) bool {
+func (bh *BackupHistory) IsCopiedByHand(id string, home, n *Node) bool {
 	if home == nil || n == nil || home.Host.Storage == nil {
 		return false
 	}
@@ -102,41 +104,41 @@ func (c *Cluster) IsCopiedByHand(id string, home, n *Node) bool {
 	if left != nil && !left.ChangedAt.IsZero() {
 		isCurrent = here.Files.Bytes >= left.Bytes && !left.ChangedAt.Add(-home.Host.ClockSkew).After(n.bornAt(id))
 	}
-	return isCurrent && c.hasBackedUpFiles(id, here.Files, c.NewestCopy(id, isGoodCopy)) == state.Present
+	return isCurrent && bh.hasBackedUpFiles(id, here.Files, bh.NewestCopy(id, isGoodCopy)) == state.Present
 }
 
 // mayBeCopiedByHand is IsCopiedByHand, but also reports true if the backups or the home could not be compared.
-func (c *Cluster) mayBeCopiedByHand(id string, home, n *Node) bool {
+func (bh *BackupHistory) mayBeCopiedByHand(id string, home, n *Node) bool {
 	switch {
 	case n == nil:
 		return false
-	case c.unlistedRepository() != "" && c.NewestCopy(id, isGoodCopy) == nil:
+	case bh.unlistedRepository() != "" && bh.NewestCopy(id, isGoodCopy) == nil:
 		return true
 	case home == nil || home.Host.Storage == nil:
 		here := n.Host.Storage.Directory(id)
 		return here != nil && here.Files != nil && here.Files.IsCopied
 	}
-	return c.IsCopiedByHand(id, home, n)
+	return bh.IsCopiedByHand(id, home, n)
 }
 
 // compare relates the directory of a node to the backups. A restore may have brought it another node's copy.
 func (f *homeFinder) compare(d serviceData, n *Node, isRestored bool) binding.Comparison {
-	files, baseline := &state.DirectoryFiles{}, f.Baseline(d.id, n)
+	files, baseline := &state.DirectoryFiles{}, f.history.BaselineCopy(d.id, n)
 	if directory := n.Host.Storage.Directory(d.id); directory != nil {
 		files = directory.Files
 	} else if n.Content(PlaceNamed(d.id)) != ContentMissing {
 		return binding.Comparison{}
 	}
-	c := binding.Comparison{HasFiles: f.hasBackedUpFiles(d.id, files, baseline), WasUnsaved: f.backsUpFilesOf(d.service),
-		AreBackupsUnlisted: f.unlistedRepository() != "" && f.NewestCopy(d.id, isGoodCopy) == nil}
+	c := binding.Comparison{HasFiles: f.history.hasBackedUpFiles(d.id, files, baseline), WasUnsaved: backsUpFilesOf(f.Declared, d.service),
+		AreBackupsUnlisted: f.history.unlistedRepository() != "" && f.history.NewestCopy(d.id, isGoodCopy) == nil}
 	if isOfFormerDirectory := baseline != nil && baseline.Held.TakenAt.Before(n.bornAt(d.id)); isOfFormerDirectory {
 		c.WasUnsaved = baseline.Held.Empty()
 	}
 	isLocal := func(held *state.BackupData) bool { return isGoodCopy(held) && !held.Shared }
-	c.HasFilesOfHome = n.shareOf(d.id) != "" && f.hasBackedUpFiles(d.id, files, f.NewestCopy(d.id, isLocal)) == state.Present
+	c.HasFilesOfHome = n.shareOf(d.id) != "" && f.history.hasBackedUpFiles(d.id, files, f.history.NewestCopy(d.id, isLocal)) == state.Present
 	isOfNode := func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == n.Declared.Name }
-	if newest := f.NewestCopy(d.id, isOfNode); newest != nil {
-		c.BackedUpAt, c.IsBackedUp = newest.Held.TakenAt, f.hasBackedUpFiles(d.id, files, newest) == state.Present
+	if newest := f.history.NewestCopy(d.id, isOfNode); newest != nil {
+		c.BackedUpAt, c.IsBackedUp = newest.Held.TakenAt, f.history.hasBackedUpFiles(d.id, files, newest) == state.Present
 	} else if isRestored && baseline != nil {
 		c.BackedUpAt = baseline.Held.TakenAt
 	}
@@ -151,9 +153,9 @@ func (f *homeFinder) haveNeverHeld(d serviceData, hosts []state.HomeHost) bool {
 	own := lists.Find(all, func(o serviceData) bool { return o.id == d.id })
 	return !slices.ContainsFunc(all, func(o serviceData) bool {
 		mayHaveFiles := func(host state.HomeHost) bool {
-			n := f.NodeAt(host)
+			n := f.membership.NodeOfHost(host)
 			return n == nil || !cmp.Or(n.Host.Storage.Copy(o.id), &state.LocalCopy{}).IsEmpty
 		}
-		return slices.Equal(o.assigned, own.assigned) && (slices.ContainsFunc(hosts, mayHaveFiles) || f.NewestCopy(o.id, hasFiles) != nil)
+		return slices.Equal(o.assigned, own.assigned) && (slices.ContainsFunc(hosts, mayHaveFiles) || f.history.NewestCopy(o.id, hasFiles) != nil)
 	})
 }

@@ -18,16 +18,16 @@ type OldCopy struct {
 
 // OldCopies returns the copies that nothing uses, of data whose services are all at home. Such a copy may still have
 // the newest writes. Shared storage is never a copy.
-func (c *Cluster) OldCopies() (list []OldCopy) {
-	for _, h := range c.Homes() {
-		homes, away := c.hostsOf(h.ID)
+func (loc *Locator) OldCopies() (list []OldCopy) {
+	for _, h := range loc.homes.All() {
+		homes, away := loc.homes.hostsOf(h.ID)
 		if len(homes) == 0 || len(away)+len(h.Left) > 0 {
 			continue
 		}
 		place := PlaceNamed(h.ID)
-		for _, n := range c.Nodes {
+		for _, n := range loc.membership.Nodes {
 			isListed := slices.ContainsFunc(list, func(o OldCopy) bool { return o.ID == h.ID && o.Node == n })
-			if !isListed && n.hasOwnFiles(h.ID) && !c.isAmong(n, slices.Concat(homes, h.Spares)) && !c.isUsedOn(n, place) {
+			if !isListed && n.hasOwnFiles(h.ID) && !loc.membership.isOneOfHosts(n, slices.Concat(homes, h.Spares)) && !loc.isPlaceInUse(n, place) {
 				list = append(list, OldCopy{Home: h, Node: n})
 			}
 		}
@@ -41,31 +41,27 @@ func (n *Node) hasOwnFiles(id string) bool {
 	return n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(id) && IsOnOwnDisk(n.Host.Storage, place)
 }
 
-func (c *Cluster) isAmong(n *Node, hosts []state.HomeHost) bool {
-	return slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return c.NodeAt(host) == n })
-}
-
-// homeCopiesIn returns the services' volumes and directories that lie in a source, and whose home is its node.
-func (c *Cluster) homeCopiesIn(d *Source) (list []state.MovedCopy) {
-	n := c.Node(d.Node)
+// copiesAtHomeIn returns the services' volumes and directories that lie in a source, and whose home is its node.
+func (dh *DataHomes) copiesAtHomeIn(d *Source) (list []state.MovedCopy) {
+	n := dh.membership.Node(d.Node)
 	if n == nil || n.Host.Storage == nil {
 		return nil
 	}
-	for _, h := range c.Homes() {
+	for _, h := range dh.All() {
 		place := PlaceNamed(h.ID)
 		isInSource := place.liesIn(d.Volume) || place.liesIn(d.Path)
 		isFile := cmp.Or(n.Host.Storage.Path(place.Path), &state.LocalPath{}).Kind == state.PathFile
-		if isInSource && !isFile && c.Application(h.Service) != nil && c.isAmong(n, h.Hosts) {
+		if isInSource && !isFile && dh.workloads.Application(h.Service) != nil && dh.membership.isOneOfHosts(n, h.Hosts) {
 			list = append(list, state.MovedCopy{Source: h.ID, Node: d.Node})
 		}
 	}
 	return list
 }
 
-// WhyCopyStays returns, as a clause, why a move must not set aside a copy that its plan names, or "" if it may.
-func (c *Cluster) WhyCopyStays(m *state.Move, old state.MovedCopy) string {
-	from, to := c.Node(old.Node), c.Node(m.Successors()[old.Node])
-	homes, _ := c.hostsOf(old.Source)
+// ReasonToKeepOldCopy returns, as a clause, why a move must not set aside a copy that its plan names, or "" if it may.
+func (mr *MoveResolver) ReasonToKeepOldCopy(m *state.Move, old state.MovedCopy) string {
+	from, to := mr.membership.Node(old.Node), mr.membership.Node(m.Successors()[old.Node])
+	homes, _ := mr.homes.hostsOf(old.Source)
 	switch {
 	case !slices.Contains(m.OldCopies, old):
 		return "it has not moved"
@@ -73,17 +69,17 @@ func (c *Cluster) WhyCopyStays(m *state.Move, old state.MovedCopy) string {
 		return "its host can't be checked"
 	case from.HasNoCopy(old.Source):
 		return "it is empty, missing, or an anonymous volume" // an observation omits those that nothing mounts
-	case to == nil || !c.isAmong(to, homes) || !to.hasOwnFiles(old.Source):
+	case to == nil || !mr.membership.isOneOfHosts(to, homes) || !to.hasOwnFiles(old.Source):
 		return "the data were not seen on the new node"
-	case !slices.ContainsFunc(c.OldCopies(), func(o OldCopy) bool { return o.ID == old.Source && o.Node == from }):
+	case !slices.ContainsFunc(mr.locator.OldCopies(), func(o OldCopy) bool { return o.ID == old.Source && o.Node == from }):
 		return "a service, a container or a declared source may still need it"
 	}
 	return ""
 }
 
-// isUsedOn reports whether a place of a node has files of something else: of a container that runs or is outside the swarm,
-// of a service that is at home there, or of a declared source.
-func (c *Cluster) isUsedOn(n *Node, place *Source) bool {
+// isPlaceInUse reports whether a place of a node has files of something else: of a container that runs or is outside
+// the swarm, of a service that is at home there, or of a declared source.
+func (loc *Locator) isPlaceInUse(n *Node, place *Source) bool {
 	overlaps := func(volume, path string) bool {
 		isAround := path != "" && place.liesIn(path) && applications.IsData(path, "")
 		return place.Volume != "" && place.Volume == volume || place.encloses(path) || isAround
@@ -91,39 +87,39 @@ func (c *Cluster) isUsedOn(n *Node, place *Source) bool {
 	isMounted := slices.ContainsFunc(n.Host.Storage.Containers, func(o state.LocalContainer) bool {
 		return (o.Running || o.IsStandalone()) && slices.ContainsFunc(o.Mounts, func(m state.DataMount) bool { return overlaps(m.Source, m.Directory()) })
 	})
-	isOtherHome := slices.ContainsFunc(c.Homes(), func(h Home) bool {
-		return overlaps(PlaceNamed(h.ID).Volume, PlaceNamed(h.ID).Path) && slices.ContainsFunc(slices.Concat(h.Hosts, h.Spares), func(host state.HomeHost) bool { return c.NodeAt(host) == n })
+	isOtherHome := slices.ContainsFunc(loc.homes.All(), func(h Home) bool {
+		return overlaps(PlaceNamed(h.ID).Volume, PlaceNamed(h.ID).Path) && slices.ContainsFunc(slices.Concat(h.Hosts, h.Spares), func(host state.HomeHost) bool { return loc.membership.NodeOfHost(host) == n })
 	})
-	return isMounted || isOtherHome || slices.ContainsFunc(c.Sources, func(d *Source) bool { return !d.Found && d.Node == n.Declared.Name && overlaps(d.Volume, d.Path) })
+	return isMounted || isOtherHome || slices.ContainsFunc(loc.sources.All, func(d *Source) bool { return !d.Found && d.Node == n.Declared.Name && overlaps(d.Volume, d.Path) })
 }
 
-// inventoryHomes returns the homes as an inventory needs them.
-func (c *Cluster) inventoryHomes() (list []applications.Home) {
-	for _, h := range lists.Filter(c.Homes(), func(h Home) bool { return c.Application(h.Service) != nil }) {
+// forInventory returns the homes as an inventory needs them.
+func (dh *DataHomes) forInventory() (list []applications.Home) {
+	for _, h := range lists.Filter(dh.All(), func(h Home) bool { return dh.workloads.Application(h.Service) != nil }) {
 		place := PlaceNamed(h.ID)
 		for _, host := range slices.Concat(h.Hosts, h.Spares) {
 			list = append(list, applications.Home{Service: h.Service, Kind: place.Kind, Subject: state.SourceSubject(place.Name), Node: host.Name,
-				IsGone: c.NodeAt(host) == nil && (c.isGone(host) || c.Node(host.Name) != nil)})
+				IsGone: dh.membership.NodeOfHost(host) == nil && (dh.membership.isHostGone(host) || dh.membership.Node(host.Name) != nil)})
 		}
 	}
 	return list
 }
 
 // IsNewlyAccepted reports whether a person has accepted a source in place of the copy that the newest backup has of it.
-func (c *Cluster) IsNewlyAccepted(d *Source) bool {
-	if slices.ContainsFunc(c.homesOfSource(d), func(h Home) bool { return c.isBackedUpBefore(d, h.AcceptedAt) }) {
+func (dh *DataHomes) IsNewlyAccepted(d *Source) bool {
+	if slices.ContainsFunc(dh.ofSource(d), func(h Home) bool { return dh.history.isBackedUpBefore(d, h.AcceptedAt) }) {
 		return true
 	}
-	n := c.Node(d.Node)
-	return n != nil && !d.origin.IsLeftBehind && slices.ContainsFunc(c.Homes(), func(h Home) bool {
+	n := dh.membership.Node(d.Node)
+	return n != nil && !d.origin.IsLeftBehind && slices.ContainsFunc(dh.All(), func(h Home) bool {
 		if !h.IsAccepted {
 			return false
 		}
-		isHere := slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return c.NodeAt(host) == n })
+		isHere := slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return dh.membership.NodeOfHost(host) == n })
 		if place := PlaceNamed(h.ID); !isHere || !place.liesIn(d.Volume) && !place.liesIn(d.Path) {
 			return false
 		}
-		newest := c.newestGoodBackup(d)
+		newest := dh.history.newestGoodBackup(d)
 		return newest != nil && !newest.Source(d.ID()).SamePlace(&state.BackupData{Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID)})
 	})
 }
@@ -131,15 +127,16 @@ func (c *Cluster) IsNewlyAccepted(d *Source) bool {
 // IsLeftBehind reports whether a source is a copy of a service's data on a node that is not their home.
 func (s *Source) IsLeftBehind() bool { return s.origin.IsLeftBehind }
 
-// homeElsewhere says that a declared source is an old copy, since the home of its service is another node. It is "" otherwise.
-func (c *Cluster) homeElsewhere(d *Source) string {
-	id, n := d.Kind+"."+state.SourceName(cmp.Or(d.Volume, d.Path), ""), c.Node(d.Node)
+// describeMovedHome says that a declared source is an old copy, since the home of its service is another node. It is ""
+// otherwise.
+func (dh *DataHomes) describeMovedHome(d *Source) string {
+	id, n := d.Kind+"."+state.SourceName(cmp.Or(d.Volume, d.Path), ""), dh.membership.Node(d.Node)
 	if d.Found || len(d.Containers) > 0 {
 		return ""
 	}
-	for _, h := range c.Homes() {
-		hasMoved := h.ID == id && (h.IsAccepted || slices.ContainsFunc(h.Others, func(host state.HomeHost) bool { return c.NodeAt(host) == n }))
-		if homes, away := c.hostsOf(h.ID); hasMoved && len(homes) == 1 && len(away) == 0 && c.NodeAt(homes[0]) != nil && c.NodeAt(homes[0]) != n {
+	for _, h := range dh.All() {
+		hasMoved := h.ID == id && (h.IsAccepted || slices.ContainsFunc(h.Others, func(host state.HomeHost) bool { return dh.membership.NodeOfHost(host) == n }))
+		if homes, away := dh.hostsOf(h.ID); hasMoved && len(homes) == 1 && len(away) == 0 && dh.membership.NodeOfHost(homes[0]) != nil && dh.membership.NodeOfHost(homes[0]) != n {
 			return fmt.Sprintf("The data of %s are on %s now, but the block of %s still says node = %q", h.Service, homes[0].Name, d.ID(), d.Node)
 		}
 	}

@@ -50,7 +50,7 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 	for _, m := range lists.Filter(a.Mounts, MayHoldData) {
 		for _, subject := range f.subjectsOf(a, m) {
 			d := serviceData{service: a, id: m.Kind() + "." + state.SourceName(subject, "")}
-			if f.IsDisposable(d.id) || f.hasFinishedWith(a, d.id) {
+			if f.durability.IsDisposable(d.id) || hasFinishedWith(f.Observed, a, d.id) {
 				continue
 			}
 			d.isPerNode = a.Mode == state.ModeGlobal && !placement.SelectsNodes(a.Constraints)
@@ -68,13 +68,13 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 }
 
 // hasFinishedWith reports whether a service has finished its work on the data of another service, as a migration does.
-func (c *Cluster) hasFinishedWith(a *state.Application, id string) bool {
+func hasFinishedWith(st *state.State, a *state.Application, id string) bool {
 	isDone := func(o *state.Application) bool { // a recovery gives a finished service 0 replicas
 		isIdle := o.Mode == state.ModeReplicated && o.Replicas == 0 && o.RestartCondition != ""
 		isRecorded := func(h state.DataHome) bool { return h.Service == o.Name && h.ID == id }
-		return o.Finished || isIdle && !slices.ContainsFunc(c.Observed.Swarm.Homes, isRecorded)
+		return o.Finished || isIdle && !slices.ContainsFunc(st.Swarm.Homes, isRecorded)
 	}
-	return isDone(a) && slices.ContainsFunc(c.Observed.Swarm.Applications, func(o state.Application) bool {
+	return isDone(a) && slices.ContainsFunc(st.Swarm.Applications, func(o state.Application) bool {
 		return !isDone(&o) && !o.IsJob() && PlaceNamed(id).isMountedBy(&o)
 	})
 }
@@ -91,14 +91,14 @@ func (f *homeFinder) subjectsOf(a *state.Application, m state.DataMount) (subjec
 	for _, h := range f.recorded.OfService(a.Name) {
 		subjects = append(subjects, state.SourceSubject(PlaceNamed(h.ID).Name))
 	}
-	for _, n := range f.Nodes {
+	for _, n := range f.membership.Nodes {
 		subjects = append(subjects, lists.Map(cmp.Or(n.Host.Storage, &state.Storage{}).Volumes, func(v state.LocalVolume) string { return v.Name })...)
 	}
 	return lists.Set(lists.Filter(subjects, func(subject string) bool { return state.SourceMatches(m.Source, subject) }))
 }
 
 func (f *homeFinder) addTask(d *serviceData, t state.PlannedTask) {
-	if entry := f.EntryOf(t.NodeID); entry == nil || entry.Down() {
+	if entry := f.membership.EntryByID(t.NodeID); entry == nil || entry.Down() {
 		if t.LastNodeID() != "" {
 			d.lastNodeIDs = lists.AppendNew(d.lastNodeIDs, t.LastNodeID())
 		}
@@ -119,16 +119,16 @@ func (f *homeFinder) isShared(d serviceData, n *Node) bool {
 func (f *homeFinder) isExcluded(d serviceData, host state.HomeHost) bool {
 	place := PlaceNamed(d.id)
 	place.Node = host.Name
-	return f.LeavesOut(d.service, place, cmp.Or(f.NodeAt(host), &Node{}).Host.Storage)
+	return IsExcludedFromBackups(f.Declared, d.service, place, cmp.Or(f.membership.NodeOfHost(host), &Node{}).Host.Storage)
 }
 
 // backsUpFilesOf reports whether a backup block finds the files of a service, and no block dumps its database instead.
-func (c *Cluster) backsUpFilesOf(a *state.Application) bool {
+func backsUpFilesOf(cfg *schema.Config, a *state.Application) bool {
 	finds := func(b schema.Backup) bool {
 		return b.Applications != nil && state.Includes(b.Included(), cmp.Or(a.Stack, a.Name))
 	}
 	isDump := func(d schema.Data) bool { return d.Dump != nil && d.Dump.Service == a.Name }
-	return slices.ContainsFunc(c.Declared.Backups, finds) && !slices.ContainsFunc(c.declaredData(), isDump)
+	return slices.ContainsFunc(cfg.Backups, finds) && !slices.ContainsFunc(declaredData(cfg), isDump)
 }
 
 // IsOnOwnDisk reports whether a place may have files that no other node sees.
@@ -143,16 +143,17 @@ func IsOnOwnDisk(storage *state.Storage, place *Source) bool {
 	return path == nil || path.Server == "" && path.Kind != state.PathSpecial
 }
 
-// LeavesOut reports whether the configuration or a label leaves a service's place out of the backups on purpose. The files
-// of a database that is dumped in their place are still its data. storage is that of the place's node, or nil.
-func (c *Cluster) LeavesOut(a *state.Application, place *Source, storage *state.Storage) bool {
+// IsExcludedFromBackups reports whether the configuration or a label leaves a service's place out of the backups on
+// purpose. The files of a database that is dumped in their place are still its data. storage is that of the place's
+// node, or nil.
+func IsExcludedFromBackups(cfg *schema.Config, a *state.Application, place *Source, storage *state.Storage) bool {
 	subject := cmp.Or(place.Volume, place.Path)
 	source := applications.Source{Kind: place.Kind, Name: state.SourceName(subject, ""), Subject: subject, Node: place.Node, Labelled: a.Excluded}
 	if storage != nil && storage.Volume(subject) != nil {
 		source.Labelled = source.Labelled || storage.Volume(subject).Excluded
 	}
-	isExcluded, rules := source.Labelled, applications.Find(applications.Input{Config: c.Declared})
-	for _, b := range c.Declared.Backups {
+	isExcluded, rules := source.Labelled, applications.Find(applications.Input{Config: cfg})
+	for _, b := range cfg.Backups {
 		isLeftOut := b.Applications != nil && rules.IsLeftOut(source, b.Applications)
 		isDumped := slices.ContainsFunc(b.Data, func(d schema.Data) bool { return d.Dump != nil && d.Dump.Service == a.Name })
 		if isDumped || source.DeclaredIn(b) != nil || b.TakesAllApplications() && !isLeftOut {

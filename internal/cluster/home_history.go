@@ -18,45 +18,22 @@ type BackupCopy struct {
 	Held   *state.BackupData
 }
 
-// NewestBackup returns the newest backup of the swarm's branch that has something, nil for none.
-func (c *Cluster) NewestBackup(has func(*state.Backup) bool) *state.Backup {
-	if found := c.backups().Likeliest(has); found != nil {
-		return found.Backup
-	}
-	return nil
-}
-
-// NewestCopy returns the newest copy that counts of some data, or of a directory around them. It is nil for none.
-func (c *Cluster) NewestCopy(id string, counts func(*state.BackupData) bool) *BackupCopy {
-	place := PlaceNamed(id)
-	find := func(b *state.Backup) *state.BackupData {
-		return lists.Pointer(b.Data, func(d *state.BackupData) bool {
-			isOmitted := slices.ContainsFunc(d.NestedPaths(), place.liesIn)
-			return d.Kind == place.Kind && !d.Missing && place.liesIn(c.subjectOf(d)) && !isOmitted && counts(d)
-		})
-	}
-	if b := c.NewestBackup(func(b *state.Backup) bool { return find(b) != nil }); b != nil {
-		return &BackupCopy{b, find(b)}
-	}
-	return nil
-}
-
 // liesIn reports whether the place is a volume or a directory, or lies in that directory.
 func (s *Source) liesIn(subject string) bool {
 	return subject != "" && (s.Volume == subject || s.Path != "" && state.Within(s.Path, subject))
 }
 
-// subjectOf returns the volume's name or the path of a backup's source. Only its block has that of a declared one.
-func (c *Cluster) subjectOf(d *state.BackupData) string {
+// volumeOrPathOf returns the volume's name or the path of a backup's source. Only its block has that of a declared one.
+func volumeOrPathOf(cfg *schema.Config, d *state.BackupData) string {
 	if d.Found {
 		return state.SourceSubject(d.Name)
 	}
-	block := lists.Find(c.declaredData(), func(o schema.Data) bool { return o.ID() == d.ID() })
+	block := lists.Find(declaredData(cfg), func(o schema.Data) bool { return o.ID() == d.ID() })
 	return cmp.Or(block.Volume, block.Path)
 }
 
-func (c *Cluster) declaredData() (list []schema.Data) {
-	for _, b := range c.Declared.Backups {
+func declaredData(cfg *schema.Config) (list []schema.Data) {
+	for _, b := range cfg.Backups {
 		list = append(list, lists.Filter(b.Data, func(d schema.Data) bool { return !d.Found })...)
 	}
 	return list
@@ -64,7 +41,7 @@ func (c *Cluster) declaredData() (list []schema.Data) {
 
 // recordOf returns the record of some data, or nil. A service that has taken the place of a removed one has that one's.
 func (f *homeFinder) recordOf(d serviceData) *Home {
-	isOfRemoved := func(o *Home) bool { return o.ID == d.id && f.Application(o.Service) == nil }
+	isOfRemoved := func(o *Home) bool { return o.ID == d.id && f.workloads.Application(o.Service) == nil }
 	if own := f.recorded.Of(d.service.Name, d.id); own != nil {
 		return own
 	}
@@ -73,7 +50,7 @@ func (f *homeFinder) recordOf(d serviceData) *Home {
 
 // origin returns where some data without a record are. The backups count before a pending check, and that before the tasks.
 func (f *homeFinder) origin(d serviceData, restores []binding.Restore) *binding.Origin {
-	origin, hosts := &binding.Origin{}, f.awaitedHosts(d.service.Name, d.id)
+	origin, hosts := &binding.Origin{}, f.hostsOfPendingCheck(d.service.Name, d.id)
 	for _, r := range restores {
 		origin.Since = r.ID
 	}
@@ -88,7 +65,7 @@ func (f *homeFinder) origin(d serviceData, restores []binding.Restore) *binding.
 	for _, host := range hosts {
 		origin.Copies = append(origin.Copies, binding.Copy{Host: host})
 	}
-	if newest := f.NewestCopy(d.id, isGoodCopy); newest != nil && newest.Held.Layout != nil && newest.Held.Layout.Server != "" {
+	if newest := f.history.NewestCopy(d.id, isGoodCopy); newest != nil && newest.Held.Layout != nil && newest.Held.Layout.Server != "" {
 		share := state.DirectoryIdentity{Share: newest.Held.Layout.Server}
 		for _, name := range newest.Held.Layout.Nodes {
 			origin.Copies = append(origin.Copies, binding.Copy{Host: state.HomeHost{Name: name}, Directory: share})
@@ -100,7 +77,7 @@ func (f *homeFinder) origin(d serviceData, restores []binding.Restore) *binding.
 // holders returns the hosts of a service's tasks, once those that run are seen to have the data.
 func (f *homeFinder) holders(d serviceData) []state.HomeHost {
 	isUnconfirmed := func(host state.HomeHost) bool {
-		n := f.NodeAt(host)
+		n := f.membership.NodeOfHost(host)
 		return n == nil || n.Host.Storage == nil || n.Content(PlaceNamed(d.id)) == ContentMissing
 	}
 	switch {
@@ -119,14 +96,14 @@ func (f *homeFinder) recoveredAsOf(d serviceData) time.Time {
 	if swarm.Owed == nil || !slices.ContainsFunc(swarm.Owed.Debts, isOfService) {
 		return time.Time{}
 	}
-	before := f.NewestBackup(func(b *state.Backup) bool { return b.Epoch != swarm.Epoch && b.Holds(d.id) })
+	before := f.history.NewestBackup(func(b *state.Backup) bool { return b.Epoch != swarm.Epoch && b.Holds(d.id) })
 	return cmp.Or(before, &state.Backup{}).TakenAt.UTC()
 }
 
 // backedUpHome returns the newest good copy of the data of a service that has one copy, nil for none.
 func (f *homeFinder) backedUpHome(d serviceData) *BackupCopy {
 	application := cmp.Or(d.service.Stack, d.service.Name)
-	held := f.NewestCopy(d.id, func(o *state.BackupData) bool { return o.NodeID != "" && !o.IsSuspect() && !o.IsLeftBehind })
+	held := f.history.NewestCopy(d.id, func(o *state.BackupData) bool { return o.NodeID != "" && !o.IsSuspect() && !o.IsLeftBehind })
 	if held == nil || len(d.assigned)+min(len(d.assigned), len(d.lastNodeIDs)) > 1 || d.service.Mode == state.ModeGlobal {
 		return nil
 	}
@@ -134,7 +111,7 @@ func (f *homeFinder) backedUpHome(d serviceData) *BackupCopy {
 		if plain == nil || plain.Missing || !plain.IsSuspect() { // else the service ran away from the good copy
 			return nil
 		}
-		held = f.NewestCopy(d.id, func(o *state.BackupData) bool { return o.ID() == plain.ID() && o.NodeID != "" && !o.IsSuspect() })
+		held = f.history.NewestCopy(d.id, func(o *state.BackupData) bool { return o.ID() == plain.ID() && o.NodeID != "" && !o.IsSuspect() })
 	}
 	if held == nil {
 		return nil
@@ -154,7 +131,7 @@ func (f *homeFinder) backedUpHome(d serviceData) *BackupCopy {
 // idleHolders returns the hosts with the data of a service that has no task: those that ran it last, or the only one with the volume.
 func (f *homeFinder) idleHolders(d serviceData) []state.HomeHost {
 	place := PlaceNamed(d.id)
-	holders := lists.Filter(f.Nodes, func(n *Node) bool {
+	holders := lists.Filter(f.membership.Nodes, func(n *Node) bool {
 		return n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(d.id)
 	})
 	if last := lists.Filter(holders, func(n *Node) bool { return slices.Contains(d.lastNodeIDs, n.NodeID()) }); len(d.lastNodeIDs) > 0 {
@@ -164,7 +141,7 @@ func (f *homeFinder) idleHolders(d serviceData) []state.HomeHost {
 		return lists.Map(last, hostOf)
 	}
 	isUnchecked := func(n *Node) bool { return n.Host.Storage == nil }
-	if len(holders) != 1 || place.Path != "" || d.service.IsToRun() || slices.ContainsFunc(f.Nodes, isUnchecked) {
+	if len(holders) != 1 || place.Path != "" || d.service.IsToRun() || slices.ContainsFunc(f.membership.Nodes, isUnchecked) {
 		return nil
 	}
 	return lists.Map(holders, hostOf)

@@ -15,7 +15,7 @@ func hostOf(n *Node) state.HomeHost {
 
 // hostWithID returns the host of an entry of the swarm. Where that was not observed, the record has the rest.
 func (f *homeFinder) hostWithID(id string) state.HomeHost {
-	if n := f.DeclaredAs(id); n != nil && n.Host.IsNode(id) {
+	if n := f.membership.NodeByEntryID(id); n != nil && n.Host.IsNode(id) {
 		return hostOf(n)
 	}
 	host := state.HomeHost{NodeID: id}
@@ -25,10 +25,10 @@ func (f *homeFinder) hostWithID(id string) state.HomeHost {
 			break
 		}
 	}
-	if entry := f.EntryOf(id); entry != nil {
+	if entry := f.membership.EntryByID(id); entry != nil {
 		host.Hostname = entry.Hostname
 	}
-	if n := f.DeclaredAs(id); n != nil {
+	if n := f.membership.NodeByEntryID(id); n != nil {
 		host.Name = n.Declared.Name
 	}
 	host.Name = cmp.Or(host.Name, host.Hostname)
@@ -37,10 +37,10 @@ func (f *homeFinder) hostWithID(id string) state.HomeHost {
 
 // current returns a recorded host of some data as it is now. One that is not found stays as it was.
 func (f *homeFinder) current(id string, host state.HomeHost) state.HomeHost {
-	if n := lists.Find(f.Nodes, func(n *Node) bool { return n.Host.IsNode(host.NodeID) }); n != nil {
+	if n := lists.Find(f.membership.Nodes, func(n *Node) bool { return n.Host.IsNode(host.NodeID) }); n != nil {
 		return hostOf(n)
 	}
-	if entry := f.EntryOf(host.NodeID); entry != nil && !entry.Down() {
+	if entry := f.membership.EntryByID(host.NodeID); entry != nil && !entry.Down() {
 		return f.hostWithID(entry.ID)
 	}
 	if n := f.sameMachine(host); n != nil && !n.Content(PlaceNamed(id)).IsVacant() {
@@ -65,11 +65,11 @@ type listedHost struct {
 
 // add lists a recorded host, and returns it as the list has it. The host of a share is known only by its name.
 func (l *hostList) add(host state.HomeHost) state.HomeHost {
-	if n := l.Node(host.Name); n != nil && host == (state.HomeHost{Name: host.Name}) {
+	if n := l.membership.Node(host.Name); n != nil && host == (state.HomeHost{Name: host.Name}) {
 		return l.addNode(n)
 	}
 	host = l.current(l.id, host)
-	return l.addListed(listedHost{host, l.NodeAt(host)})
+	return l.addListed(listedHost{host, l.membership.NodeOfHost(host)})
 }
 
 func (l *hostList) addNode(n *Node) state.HomeHost { return l.addListed(listedHost{hostOf(n), n}) }
@@ -87,7 +87,7 @@ func (l *hostList) addListed(h listedHost) state.HomeHost {
 // sameMachine returns the declared node that is a host under another node ID, or under none. Hosts from one template share
 // their machine ID, so the address has to be the same. The block's name serves only where no other host has that ID.
 func (f *homeFinder) sameMachine(host state.HomeHost) *Node {
-	alike := lists.Filter(f.Nodes, func(n *Node) bool { return host.Machine != "" && state.MachineMark(n.Host.MachineID) == host.Machine })
+	alike := lists.Filter(f.membership.Nodes, func(n *Node) bool { return host.Machine != "" && state.MachineMark(n.Host.MachineID) == host.Machine })
 	hasTwin := len(alike) > 1 || slices.ContainsFunc(f.recorded, func(h Home) bool {
 		return slices.ContainsFunc(h.Hosts, func(o state.HomeHost) bool { return o.Machine == host.Machine && o.Name != host.Name })
 	})
@@ -97,9 +97,9 @@ func (f *homeFinder) sameMachine(host state.HomeHost) *Node {
 	})
 }
 
-// NodeAt returns the declared node that a host of Homes is, nil for none. Its host may be out of reach.
-func (c *Cluster) NodeAt(host state.HomeHost) *Node {
-	n := c.Node(host.Name)
+// NodeOfHost returns the declared node that a host of Homes is, nil for none. Its host may be out of reach.
+func (ms *Membership) NodeOfHost(host state.HomeHost) *Node {
+	n := ms.Node(host.Name)
 	switch {
 	case n == nil:
 		return nil
@@ -113,10 +113,10 @@ func (c *Cluster) NodeAt(host state.HomeHost) *Node {
 	return nil
 }
 
-// isGone reports whether a host is no longer declared, and is no working node of the swarm.
-func (c *Cluster) isGone(host state.HomeHost) bool {
-	entry := c.EntryOf(host.NodeID)
-	return c.NodeAt(host) == nil && (entry == nil || entry.Down())
+// isHostGone reports whether a host is no longer declared, and is no working node of the swarm.
+func (ms *Membership) isHostGone(host state.HomeHost) bool {
+	entry := ms.EntryByID(host.NodeID)
+	return ms.NodeOfHost(host) == nil && (entry == nil || entry.Down())
 }
 
 // HasNoCopy reports whether the node is seen to have no files in a volume or directory.
@@ -130,4 +130,8 @@ func (n *Node) shareOf(id string) string {
 		return ""
 	}
 	return cmp.Or(n.Host.Storage.Directory(id), &state.LocalDirectory{}).Identity.Share
+}
+
+func (ms *Membership) isOneOfHosts(n *Node, hosts []state.HomeHost) bool {
+	return slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return ms.NodeOfHost(host) == n })
 }

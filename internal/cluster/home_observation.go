@@ -33,13 +33,13 @@ func (f *homeFinder) observe(d serviceData) (binding.Binding, binding.Observatio
 		}
 	}
 	if d.service.CreatedAt.After(b.ServiceCreatedAt) {
-		o.HasReportedLoss = f.hasSuspectCopy(d.id) || f.awaitsUncheckedData(d.service)
-		if newest := f.NewestCopy(d.id, isGoodCopy); newest != nil {
+		o.HasReportedLoss = f.history.hasSuspectCopy(d.id) || awaitsUncheckedData(f.Observed, d.service)
+		if newest := f.history.NewestCopy(d.id, isGoodCopy); newest != nil {
 			o.BackedUpAt = newest.Held.TakenAt
 		}
 	}
 	sentBackFrom := d.service.SentBack.Nodes(record)
-	for _, n := range f.Nodes {
+	for _, n := range f.membership.Nodes {
 		isSentBackFrom := len(sentBackFrom) > 0 && n.Entry != nil && slices.Contains(sentBackFrom, f.Observed.NodeArgument(n.Entry))
 		if isSentBackFrom || n.Host.Storage.Directory(d.id) != nil || n.Host.Storage.Copy(d.id) != nil {
 			hosts.addNode(n)
@@ -58,7 +58,7 @@ func (f *homeFinder) observe(d serviceData) (binding.Binding, binding.Observatio
 			n.IsUsedByOthers, n.MayBeUsedByOthers = f.otherUsers(d, h.node)
 		}
 		if n.IsAssigned && len(homes) > 0 && !slices.Contains(homes, n.Host) {
-			n.MayBeCurrent, n.IsHomeUnused = f.mayBeCopiedByHand(d.id, f.NodeAt(homes[0]), h.node), f.haveNeverHeld(d, homes)
+			n.MayBeCurrent, n.IsHomeUnused = f.history.mayBeCopiedByHand(d.id, f.membership.NodeOfHost(homes[0]), h.node), f.haveNeverHeld(d, homes)
 		}
 		o.Nodes = append(o.Nodes, n)
 	}
@@ -82,23 +82,23 @@ func (f *homeFinder) describeService(a *state.Application) binding.Service {
 }
 
 // lastRecoveryAt returns when the swarm was last recovered, or the zero time.
-func (c *Cluster) lastRecoveryAt() time.Time {
-	return cmp.Or(c.expectedRecoveryAt, lineage.BegunAt(c.Observed.Swarm.Epoch))
+func (dh *DataHomes) lastRecoveryAt() time.Time {
+	return cmp.Or(dh.expectedRecoveryAt, lineage.BegunAt(dh.Observed.Swarm.Epoch))
 }
 
 // awaitsUncheckedData reports whether a restore has created a service while its data could not be checked, and the
 // service has not run as planned since. It is then expected to find those data.
-func (c *Cluster) awaitsUncheckedData(a *state.Application) bool {
-	return slices.ContainsFunc(cmp.Or(c.Observed.Swarm.Owed, &state.Owed{}).Debts, func(d state.Debt) bool {
+func awaitsUncheckedData(st *state.State, a *state.Application) bool {
+	return slices.ContainsFunc(cmp.Or(st.Swarm.Owed, &state.Owed{}).Debts, func(d state.Debt) bool {
 		return d.Name == a.Name && d.HasUncheckedData
 	})
 }
 
 // describeNode returns the facts about a host that need no backup. sentBackFrom are the nodes in the service's label.
 func (f *homeFinder) describeNode(d serviceData, h listedHost, sentBackFrom []string) binding.Node {
-	facts := binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil, IsGone: f.isGone(h.HomeHost),
+	facts := binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil, IsGone: f.membership.isHostGone(h.HomeHost),
 		IsAssigned: slices.Contains(d.assigned, h.HomeHost), IsRunning: slices.Contains(d.running, h.HomeHost)}
-	if entry := f.EntryOf(h.NodeID); entry != nil {
+	if entry := f.membership.EntryByID(h.NodeID); entry != nil {
 		facts.IsMember = true
 		facts.IsAllowed = len(placement.Unfulfilled(entry, state.OwnConstraints(d.service.Constraints))) == 0
 		facts.IsSentBackFrom = len(sentBackFrom) > 0 && slices.Contains(sentBackFrom, f.Observed.NodeArgument(entry))
@@ -146,7 +146,7 @@ func (f *homeFinder) otherUsers(d serviceData, n *Node) (isUsed, mayBeUsed bool)
 		mayBeUsed = mayBeUsed || o.Service != d.service.Name && writesTo(o, place.encloses)
 	}
 	for _, h := range f.recorded {
-		if other := PlaceNamed(h.ID); place.encloses(cmp.Or(other.Volume, other.Path)) && f.isAmong(n, slices.Concat(h.Hosts, h.Spares)) {
+		if other := PlaceNamed(h.ID); place.encloses(cmp.Or(other.Volume, other.Path)) && f.membership.isOneOfHosts(n, slices.Concat(h.Hosts, h.Spares)) {
 			isUsed, mayBeUsed = isUsed || h.ID == d.id, true
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // restoresOf returns the finished restores that have filled the place of some data, the oldest first. It lists their hosts.
 func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.Restore) {
 	place, ownKey := PlaceNamed(d.id), state.SourceKey(d.id)
-	for _, n := range f.Nodes {
+	for _, n := range f.membership.Nodes {
 		for _, r := range n.Host.DataRestores {
 			id, key, _ := strings.Cut(r.ID, ".")
 			isInPlace, isAround := liesAt(n, r, place)
@@ -43,10 +43,10 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 }
 
 // isStillToRestore reports whether a restore, or an earlier one, has yet to fill a place on some host.
-func (c *Cluster) isStillToRestore(place *Source, restoreID string) bool {
-	return slices.ContainsFunc(c.Observed.Swarm.Restores, func(r state.RestoreRecord) bool {
+func (f *homeFinder) isStillToRestore(place *Source, restoreID string) bool {
+	return slices.ContainsFunc(f.Observed.Swarm.Restores, func(r state.RestoreRecord) bool {
 		return r.ID <= restoreID && slices.ContainsFunc(r.Sources, func(source string) bool {
-			isDone := cmp.Or(c.Remembered(r.ID, source), &state.HostRestore{}).Phase == state.RestoreDone
+			isDone := cmp.Or(HostRestoreOf(f.membership.Nodes, r.ID, source), &state.HostRestore{}).Phase == state.RestoreDone
 			return !isDone && place.liesIn(cmp.Or(PlaceNamed(source).Volume, PlaceNamed(source).Path))
 		})
 	})
@@ -58,7 +58,7 @@ func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
 	isDump := func(o schema.Data) bool {
 		return o.Dump != nil && o.Dump.Service == d.service.Name && state.SourceKey(o.ID()) == key
 	}
-	if !strings.HasPrefix(key, state.DataDatabase) || !slices.ContainsFunc(f.declaredData(), isDump) {
+	if !strings.HasPrefix(key, state.DataDatabase) || !slices.ContainsFunc(declaredData(f.Declared), isDump) {
 		return false
 	}
 	place, storage := PlaceNamed(d.id), cmp.Or(n.Host.Storage, &state.Storage{})

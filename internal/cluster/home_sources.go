@@ -3,56 +3,49 @@ package cluster
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// hasSuspectCopy reports whether the newest copy of some data is suspect.
-func (c *Cluster) hasSuspectCopy(id string) bool {
-	newest := c.NewestCopy(id, func(held *state.BackupData) bool { return !held.IsLeftBehind })
-	return newest != nil && newest.Held.IsSuspect()
-}
-
 // IsReportedAsReplaced reports whether the directory of some data was replaced, and a backup has reported the loss.
-func (c *Cluster) IsReportedAsReplaced(id string) bool {
+func (dh *DataHomes) IsReportedAsReplaced(id string) bool {
 	isReplaced := func(d state.HomeDirectory) bool { return d.Fault.IsOtherDirectory() }
-	homes := lists.Filter(c.Homes(), func(h Home) bool { return h.ID == id })
+	homes := lists.Filter(dh.All(), func(h Home) bool { return h.ID == id })
 	isOtherCase := func(h Home) bool { // the approval of one copy must not decide about other copies
 		hasOneCopy := len(h.Hosts) == 1 && slices.Equal(h.Hosts, homes[0].Hosts) && len(h.Away)+len(h.Left) == 0
 		return !hasOneCopy || !slices.ContainsFunc(h.Faulty, isReplaced)
 	}
-	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && c.hasSuspectCopy(id)
+	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && dh.history.hasSuspectCopy(id)
 }
 
-// homesOfSource returns the homes of the data that a source holds on its node, or of which it is a dump.
-func (c *Cluster) homesOfSource(d *Source) Homes {
+// ofSource returns the homes of the data that a source holds on its node, or of which it is a dump.
+func (dh *DataHomes) ofSource(d *Source) Homes {
 	if d.Dump != nil {
-		return c.Homes().OfService(d.Dump.Service)
+		return dh.All().OfService(d.Dump.Service)
 	}
 	id := d.Kind + "." + state.SourceName(cmp.Or(d.Volume, d.Path), "")
-	isRead := func(o state.HomeDirectory) bool { return c.reads(d, id, o) }
-	return lists.Filter(c.Homes(), func(h Home) bool {
-		return h.ID == id && c.Application(h.Service) != nil && slices.ContainsFunc(h.Directories, isRead)
+	isRead := func(o state.HomeDirectory) bool { return dh.readsDirectory(d, id, o) }
+	return lists.Filter(dh.All(), func(h Home) bool {
+		return h.ID == id && dh.workloads.Application(h.Service) != nil && slices.ContainsFunc(h.Directories, isRead)
 	})
 }
 
-// reads reports whether a source reads a home's directory. A share that has replaced the directory is the same on
-// every node.
-func (c *Cluster) reads(d *Source, id string, directory state.HomeDirectory) bool {
+// readsDirectory reports whether a source reads a home's directory. A share that has replaced the directory is the same
+// on every node.
+func (dh *DataHomes) readsDirectory(d *Source, id string, directory state.HomeDirectory) bool {
 	if directory.Node == d.Node {
 		return true
 	}
-	share := c.Node(directory.Node).shareOf(id)
-	return directory.Fault.IsOtherDirectory() && share != "" && share == c.Node(d.Node).shareOf(id)
+	share := dh.membership.Node(directory.Node).shareOf(id)
+	return directory.Fault.IsOtherDirectory() && share != "" && share == dh.membership.Node(d.Node).shareOf(id)
 }
 
 // DirectoryFault returns why the directory of a source is not its service's data, or "".
-func (c *Cluster) DirectoryFault(d *Source) state.DirectoryFault {
-	for _, h := range c.homesOfSource(d) {
+func (dh *DataHomes) DirectoryFault(d *Source) state.DirectoryFault {
+	for _, h := range dh.ofSource(d) {
 		for _, faulty := range h.Faulty {
-			if d.Dump == nil && c.reads(d, h.ID, faulty) {
+			if d.Dump == nil && dh.readsDirectory(d, h.ID, faulty) {
 				return faulty.Fault
 			}
 		}
@@ -60,31 +53,17 @@ func (c *Cluster) DirectoryFault(d *Source) state.DirectoryFault {
 	return ""
 }
 
-// IsRenewed reports whether a source's service was deployed again with new data since its newest good copy.
-func (c *Cluster) IsRenewed(d *Source) bool {
-	return slices.ContainsFunc(c.homesOfSource(d), func(h Home) bool { return c.isBackedUpBefore(d, h.RenewedAt) })
+// WasRedeployedWithNewData reports whether a source's service was deployed again with new data since its newest good
+// copy.
+func (dh *DataHomes) WasRedeployedWithNewData(d *Source) bool {
+	return slices.ContainsFunc(dh.ofSource(d), func(h Home) bool { return dh.history.isBackedUpBefore(d, h.RenewedAt) })
 }
 
 // HasNewDirectory reports whether a source's data are rightly in another directory than a backup has read.
-func (c *Cluster) HasNewDirectory(d *Source, newest *state.Backup) bool {
+func (dh *DataHomes) HasNewDirectory(d *Source, newest *state.Backup) bool {
 	held := newest.Source(d.ID())
-	isRepaired := held != nil && held.IsOtherDirectory && c.Usable() && c.DirectoryFault(d) == ""
-	return isRepaired || c.IsRenewed(d)
-}
-
-// isBackedUpBefore reports whether the newest good copy of a source is from before a time, which may be zero.
-func (c *Cluster) isBackedUpBefore(d *Source, at time.Time) bool {
-	if at.IsZero() {
-		return false
-	}
-	newest := c.newestGoodBackup(d)
-	return newest != nil && newest.TakenAt.Before(at)
-}
-
-func (c *Cluster) newestGoodBackup(d *Source) *state.Backup {
-	return c.NewestBackup(func(b *state.Backup) bool {
-		return b.Backup == d.Block && b.Kind != state.KindQuick && b.Holds(d.ID()) && !b.Source(d.ID()).IsSuspect()
-	})
+	isRepaired := held != nil && held.IsOtherDirectory && dh.quorum.IsSwarmUsable() && dh.DirectoryFault(d) == ""
+	return isRepaired || dh.WasRedeployedWithNewData(d)
 }
 
 // FaultText describes a fault of some data on some nodes, as a clause whose subject is their service.

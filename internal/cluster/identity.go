@@ -213,10 +213,10 @@ func (id Identity) ReplaceBegun() Identity {
 	return Identity{ID: id.old, declared: id.declared, Replaces: id.begun}
 }
 
-// otherSwarm is the ID of the other swarm that a host belongs to, "" if there is none, or a
-// restore replaces it or has taken the host out of it.
-func (c *Cluster) otherSwarm(n *Node) string {
-	if id := foreignID(n, c.Identity.ID); id != c.Identity.Replaces && !fenced(&n.Host, c.Declared.Cluster.Name) {
+// foreignSwarmID returns the ID of the other swarm that a host belongs to. It returns "" if there is none, or if a
+// restore replaces that swarm or has taken the host out of it.
+func (ms *Membership) foreignSwarmID(n *Node) string {
+	if id := foreignID(n, ms.Identity.ID); id != ms.Identity.Replaces && !fenced(&n.Host, ms.Declared.Cluster.Name) {
 		return id
 	}
 	return ""

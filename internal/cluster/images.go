@@ -9,13 +9,13 @@ import (
 
 // TaskImages returns the images that the tasks of services run, where a service names only a tag and the image has a
 // digest. An image without a digest can only come back from the backup, which then records its ID.
-func (c *Cluster) TaskImages() (list []state.TaskImage) {
-	for _, n := range c.Nodes {
+func (w *Workloads) TaskImages() (list []state.TaskImage) {
+	for _, n := range w.membership.Nodes {
 		if n.Host.Storage == nil {
 			continue
 		}
 		for _, task := range n.Host.Storage.Containers {
-			a, image := c.Application(task.Service), n.Host.Storage.Resolve(task.ImageID)
+			a, image := w.Application(task.Service), n.Host.Storage.Resolve(task.ImageID)
 			if a == nil || image == nil || !runsTag(task, a.ImageIn(task)) {
 				continue
 			}

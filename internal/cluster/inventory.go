@@ -9,20 +9,20 @@ import (
 )
 
 // Inventory returns what the applications use. It is empty unless the swarm answers.
-func (c *Cluster) Inventory() *applications.Inventory {
-	if c.inventory == nil {
-		in := applications.Input{Config: c.Declared, Nodes: c.inventoryNodes(), Listed: applications.Listed(c.Declared.Cluster.Name, c.Observed.OwnRepositories())}
-		if c.Usable() {
-			in.Swarm, in.Homes = c.Observed.Swarm, c.inventoryHomes()
+func (ss *Sources) Inventory() *applications.Inventory {
+	if ss.inventory == nil {
+		in := applications.Input{Config: ss.Declared, Nodes: ss.inventoryNodes(), Listed: applications.Listed(ss.Declared.Cluster.Name, ss.Observed.OwnRepositories())}
+		if ss.quorum.IsSwarmUsable() {
+			in.Swarm, in.Homes = ss.Observed.Swarm, ss.homes.forInventory()
 		}
-		c.inventory = applications.Find(in)
+		ss.inventory = applications.Find(in)
 	}
-	return c.inventory
+	return ss.inventory
 }
 
 // inventoryNodes returns the declared nodes, and the others of the swarm that are not down.
-func (c *Cluster) inventoryNodes() (list []applications.Node) {
-	for _, n := range c.Nodes {
+func (ss *Sources) inventoryNodes() (list []applications.Node) {
+	for _, n := range ss.membership.Nodes {
 		out := applications.Node{Name: n.Declared.Name, Hostname: n.Host.Hostname, Address: n.Declared.Address, Connected: !n.Declared.Connection.None}
 		if n.Doubt == nil {
 			out.Host = &n.Host
@@ -32,12 +32,12 @@ func (c *Cluster) inventoryNodes() (list []applications.Node) {
 		}
 		list = append(list, out)
 	}
-	if c.Observed.Swarm == nil {
+	if ss.Observed.Swarm == nil {
 		return list
 	}
-	for i := range c.Observed.Swarm.Nodes {
-		if m := &c.Observed.Swarm.Nodes[i]; c.DeclaredAs(m.ID) == nil && !m.Down() && !c.IsArriving(m) {
-			list = append(list, applications.Node{Name: c.Called(m, nil), ID: m.ID, Hostname: m.Hostname, Address: placeOf(m)})
+	for i := range ss.Observed.Swarm.Nodes {
+		if m := &ss.Observed.Swarm.Nodes[i]; ss.membership.NodeByEntryID(m.ID) == nil && !m.Down() && !ss.membership.isIncomingEntry(m) {
+			list = append(list, applications.Node{Name: ss.membership.DescribeEntry(m, nil), ID: m.ID, Hostname: m.Hostname, Address: placeOf(m)})
 		}
 	}
 	return list
@@ -62,13 +62,13 @@ func (p Protection) IsUnprotected() bool { return p.Block == "" && !p.LeftOut }
 
 // Protections returns how each source of the inventory is backed up, in its order. needs are those of
 // all blocks.
-func (c *Cluster) Protections(needs []*Need) (list []Protection) {
-	inventory := c.Inventory()
+func (ss *Sources) Protections(needs []*Need) (list []Protection) {
+	inventory := ss.Inventory()
 	for _, s := range inventory.Sources {
 		p := Protection{Source: s, LeftOut: inventory.IsLeftOut(s, nil)}
 		for _, n := range needs {
 			p.LeftOut = p.LeftOut || n.Block.TakesAllApplications() && inventory.IsLeftOut(s, n.Block.Applications)
-			id := c.takenAs(n, s)
+			id := ss.idInBlock(n, s)
 			if id == "" || p.Newest != nil {
 				continue
 			}
@@ -85,13 +85,13 @@ func (c *Cluster) Protections(needs []*Need) (list []Protection) {
 	return list
 }
 
-// takenAs returns the ID under which a block takes a source, "" where it does not.
-func (c *Cluster) takenAs(n *Need, s applications.Source) string {
+// idInBlock returns the ID under which a block takes a source, "" where it does not.
+func (ss *Sources) idInBlock(n *Need, s applications.Source) string {
 	block := n.Block
 	if d := s.DeclaredIn(block); d != nil {
 		return d.ID()
 	}
-	if block.Applications == nil || s.Unconnected || c.Inventory().IsLeftOut(s, block.Applications) {
+	if block.Applications == nil || s.Unconnected || ss.Inventory().IsLeftOut(s, block.Applications) {
 		return ""
 	}
 	for _, d := range n.Sources {
@@ -99,7 +99,7 @@ func (c *Cluster) takenAs(n *Need, s applications.Source) string {
 			return d.ID()
 		}
 	}
-	if len(block.Included()) > 0 && !state.Includes(block.Included(), c.ApplicationsOf(s)...) {
+	if len(block.Included()) > 0 && !state.Includes(block.Included(), ss.workloads.ApplicationsOf(s)...) {
 		return ""
 	}
 	return s.ID()

@@ -17,9 +17,9 @@ import (
 
 // WithNeededLabels returns the declared labels of a node, and those of its actual labels without which one of the
 // services would have no node. It returns nil if the node's block leaves the labels as they are.
-func (c *Cluster) WithNeededLabels(n *Node, actual map[string]string, services []state.Application) map[string]string {
+func (dr *Drift) WithNeededLabels(n *Node, actual map[string]string, services []state.Application) map[string]string {
 	labels := maps.Clone(n.Declared.Labels)
-	for key := range c.labelUsers(n, actual, services) {
+	for key := range dr.labelUsers(n, actual, services) {
 		labels[key] = actual[key]
 	}
 	return labels
@@ -27,21 +27,21 @@ func (c *Cluster) WithNeededLabels(n *Node, actual map[string]string, services [
 
 // WantedLabels is WithNeededLabels for the swarm that answers. The actual labels are those of the node's entry, of its
 // old entries, and of the given predecessors.
-func (c *Cluster) WantedLabels(n *Node, predecessors ...*state.SwarmNode) map[string]string {
-	if n.Declared.Labels == nil || c.Observed.Swarm == nil {
+func (dr *Drift) WantedLabels(n *Node, predecessors ...*state.SwarmNode) map[string]string {
+	if n.Declared.Labels == nil || dr.Observed.Swarm == nil {
 		return maps.Clone(n.Declared.Labels)
 	}
 	actual := map[string]string{}
-	for _, entry := range slices.Concat(predecessors, c.OldEntries(n), []*state.SwarmNode{n.Entry}) {
+	for _, entry := range slices.Concat(predecessors, dr.membership.OldEntries(n), []*state.SwarmNode{n.Entry}) {
 		if entry != nil {
 			maps.Copy(actual, entry.Labels)
 		}
 	}
-	return c.WithNeededLabels(n, actual, c.Observed.Swarm.Applications)
+	return dr.WithNeededLabels(n, actual, dr.Observed.Swarm.Applications)
 }
 
 // labelUsers returns the names of the services that need undeclared labels of a node, by the labels' keys.
-func (c *Cluster) labelUsers(n *Node, actual map[string]string, services []state.Application) map[string][]string {
+func (dr *Drift) labelUsers(n *Node, actual map[string]string, services []state.Application) map[string][]string {
 	undeclared := undeclaredKeys(n, actual)
 	if len(undeclared) == 0 {
 		return nil
@@ -53,7 +53,7 @@ func (c *Cluster) labelUsers(n *Node, actual map[string]string, services []state
 			constraint := placement.Parse(text)
 			key := constraint.Label()
 			asksForLabel := constraint.IsEqual && slices.Contains(undeclared, key) && strings.EqualFold(actual[key], constraint.Value)
-			if asksForLabel && !c.fitsAsDeclared(constraints) {
+			if asksForLabel && !dr.anyDeclaredNodeFits(constraints) {
 				users[key] = lists.AppendNew(users[key], a.Name)
 			}
 		}
@@ -69,9 +69,9 @@ func undeclaredKeys(n *Node, actual map[string]string) []string {
 	})
 }
 
-// fitsAsDeclared reports whether any node fulfils the constraints once it has its declared role and labels.
-func (c *Cluster) fitsAsDeclared(constraints []string) bool {
-	return slices.ContainsFunc(c.Nodes, func(n *Node) bool {
+// anyDeclaredNodeFits reports whether any node fulfils the constraints once it has its declared role and labels.
+func (dr *Drift) anyDeclaredNodeFits(constraints []string) bool {
+	return slices.ContainsFunc(dr.membership.Nodes, func(n *Node) bool {
 		entry := state.SwarmNode{ID: n.NodeID(), Hostname: n.Host.Hostname}
 		if n.Entry != nil {
 			entry = *n.Entry
@@ -84,13 +84,14 @@ func (c *Cluster) fitsAsDeclared(constraints []string) bool {
 	})
 }
 
-// KeptLabels returns a difference for each node with undeclared labels that services need. No plan removes those.
-func (c *Cluster) KeptLabels() (list []Unmet) {
-	if !c.Usable() {
+// KeptLabelDifferences returns a difference for each node with undeclared labels that services need. No plan removes
+// those.
+func (dr *Drift) KeptLabelDifferences() (list []Unmet) {
+	if !dr.quorum.IsSwarmUsable() {
 		return nil
 	}
-	for _, n := range lists.Filter(c.Nodes, func(n *Node) bool { return n.Entry != nil && n.Doubt == nil }) {
-		users := c.labelUsers(n, n.Entry.Labels, c.Observed.Swarm.Applications)
+	for _, n := range lists.Filter(dr.membership.Nodes, func(n *Node) bool { return n.Entry != nil && n.Doubt == nil }) {
+		users := dr.labelUsers(n, n.Entry.Labels, dr.Observed.Swarm.Applications)
 		var reasons []string
 		for _, key := range slices.Sorted(maps.Keys(users)) {
 			reasons = append(reasons, fmt.Sprintf("The label %q of %s is not in the configuration. It stays, because %s %s it.",
@@ -105,8 +106,8 @@ func (c *Cluster) KeptLabels() (list []Unmet) {
 }
 
 // HasOnlyAddedLabels reports whether a node has all the labels that it is to have, and undeclared ones besides.
-func (c *Cluster) HasOnlyAddedLabels(n *Node) bool {
-	want, have := c.Labels(n)
+func (dr *Drift) HasOnlyAddedLabels(n *Node) bool {
+	want, have := dr.WantedAndActualLabels(n)
 	all := Unmarked(have)
 	maps.Copy(all, want)
 	return len(undeclaredKeys(n, have)) > 0 && maps.Equal(all, have)
@@ -127,8 +128,8 @@ func LabelAdvice(n *Node) string {
 
 // NeededLabelAdvice returns a sentence with the HCL line that gives a node the labels which some constraints ask for,
 // or "" if the node lacks none.
-func (c *Cluster) NeededLabelAdvice(n *Node, constraints []string) string {
-	labels := Unmarked(c.WantedLabels(n))
+func (dr *Drift) NeededLabelAdvice(n *Node, constraints []string) string {
+	labels := Unmarked(dr.WantedLabels(n))
 	if n.Declared.Labels == nil && n.Entry != nil {
 		labels = Unmarked(n.Entry.Labels)
 	}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"maps"
 	"net"
 	"slices"
 	"sort"
@@ -12,38 +11,47 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Allowed tells whether the configuration lets a recovery take a rung. Where it
-// says nothing, engines are started and managers unlocked, and no more.
-func (c *Cluster) Allowed(word string) bool {
-	if c.Rules().Allow == nil {
+// RaftLogs compares the raft logs that were read from the managers' disks. They show the members and the newest state
+// of a swarm that does not answer.
+type RaftLogs struct {
+	Declared *schema.Config
+	Observed *state.State
+
+	membership *Membership
+	recoveries *Recoveries
+}
+
+// AllowsRecovery reports whether recovery.allow permits a recovery strategy. By default it permits only starting
+// engines and unlocking managers.
+func AllowsRecovery(cfg *schema.Config, word string) bool {
+	if RecoveryRules(cfg).Allow == nil {
 		return word == schema.AllowStart || word == schema.AllowUnlock
 	}
-	return slices.Contains(c.Rules().Allow, word)
+	return slices.Contains(RecoveryRules(cfg).Allow, word)
 }
 
-// Members is how many managers the swarm has, as the furthest log tells, else as they are
-// declared.
-func (c *Cluster) Members() int {
-	if list := c.logMembers(); list != nil {
+// MemberCount returns how many managers the furthest log names, or else how many are declared.
+func (rl *RaftLogs) MemberCount() int {
+	if list := rl.members(); list != nil {
 		return len(list)
 	}
-	return len(slices.DeleteFunc(c.Managers(), (*Node).onlyWorks))
+	return len(slices.DeleteFunc(rl.membership.Managers(), (*Node).onlyWorks))
 }
 
-// Votes tells whether a declared manager is a member by the furthest log: one that has not
-// joined yet, or was removed, neither makes a quorum nor is missing in one.
-func (c *Cluster) Votes(n *Node) bool {
-	list := c.logMembers()
+// IsMember reports whether the furthest log names a declared manager as a member. A manager that has not joined yet, or
+// was removed, neither counts for the quorum nor is missing from it.
+func (rl *RaftLogs) IsMember(n *Node) bool {
+	list := rl.members()
 	return list == nil && !n.onlyWorks() || slices.ContainsFunc(list, n.isMember)
 }
 
-// logMembers are those that the furthest log names, nil where none could be opened. What a
-// cut recovery has prepared names one, and no swarm has written it.
-func (c *Cluster) logMembers() []state.Member {
+// members returns the members that the furthest log names, or nil if no log could be opened. It ignores a log that an
+// interrupted recovery has prepared, which names one member and which no swarm has written.
+func (rl *RaftLogs) members() []state.Member {
 	var best *Node
-	cut := c.Cut()
-	for _, n := range c.Managers() {
-		if epoch, known := n.Epoch(); known && !cut[epoch] && c.Survives(n) && (best == nil || Further(n, best)) {
+	cut := rl.recoveries.Interrupted()
+	for _, n := range rl.membership.Managers() {
+		if epoch, known := n.Epoch(); known && !cut[epoch] && HasUsableLog(n) && (best == nil || Further(n, best)) {
 			best = n
 		}
 	}
@@ -53,17 +61,17 @@ func (c *Cluster) logMembers() []state.Member {
 	return best.Host.SwarmDir.Raft.Members
 }
 
-// RolledBack are the managers whose disks were put back to an older state, as RolledBack tells of logs.
-func (c *Cluster) RolledBack() (list []*Node) {
+// RolledBackManagers returns the managers whose disks were reverted to an older state; see the function RolledBack.
+func (rl *RaftLogs) RolledBackManagers() (list []*Node) {
 	var logs []*state.RaftReport
-	cut := c.Cut()
-	for _, n := range c.Managers() {
-		if epoch, known := n.Epoch(); known && !cut[epoch] && c.Survives(n) {
+	cut := rl.recoveries.Interrupted()
+	for _, n := range rl.membership.Managers() {
+		if epoch, known := n.Epoch(); known && !cut[epoch] && HasUsableLog(n) {
 			logs = append(logs, n.Host.SwarmDir.Raft)
 		}
 	}
 	back := RolledBack(logs)
-	for _, n := range c.Managers() {
+	for _, n := range rl.membership.Managers() {
 		if slices.Contains(back, n.Host.SwarmDir.Raft) {
 			list = append(list, n)
 		}
@@ -71,13 +79,13 @@ func (c *Cluster) RolledBack() (list []*Node) {
 	return list
 }
 
-// LeftOut is a manager that knows entries to be committed which the furthest log lacks, with the manager
-// that has that one; nil where there is none. Disks were put back to an older state, and their managers
-// have gone on without it, in a new term.
-func (c *Cluster) LeftOut() (out, by *Node) {
-	by = c.Furthest()
-	for _, n := range c.Managers() {
-		if log := n.Host.SwarmDir.Raft; c.Survives(n) && Opened(log) && log.Commit > by.Host.SwarmDir.Raft.Index && log.Epoch == by.Host.SwarmDir.Raft.Epoch && c.Votes(n) {
+// ManagerWithLostCommits returns a manager that has committed entries which the furthest log lacks, and the manager
+// with the furthest log. Both are nil if there is none. It happens when disks were reverted to an older state, and
+// their managers have continued in a new term without that manager.
+func (rl *RaftLogs) ManagerWithLostCommits() (out, by *Node) {
+	by = rl.FurthestManager()
+	for _, n := range rl.membership.Managers() {
+		if log := n.Host.SwarmDir.Raft; HasUsableLog(n) && Opened(log) && log.Commit > by.Host.SwarmDir.Raft.Index && log.Epoch == by.Host.SwarmDir.Raft.Epoch && rl.IsMember(n) {
 			return n, by
 		}
 	}
@@ -110,52 +118,6 @@ func RolledBack(logs []*state.RaftReport) (back []*state.RaftReport) {
 	return back
 }
 
-// Unfinished is the newest recovery that was cut before its new cluster was made, and that
-// holds a host or has replaced something; "" where there is none.
-func (c *Cluster) Unfinished() string {
-	newest := ""
-	for id := range c.Cut() {
-		newest = max(newest, id)
-	}
-	return newest
-}
-
-// SeenCut tells whether a host shows that a recovery was cut before it made its cluster. Where
-// all that are in sight are fenced, it may live on another one, and a second cluster of its epoch
-// could not be told from it.
-func (c *Cluster) SeenCut(id string) bool {
-	return slices.ContainsFunc(c.Managers(), func(n *Node) bool {
-		phase := n.Phase(id)
-		return phase != "" && phase != state.RecoveryFenced
-	})
-}
-
-// Cut are all those recoveries.
-func (c *Cluster) Cut() map[string]bool {
-	over, begun := map[string]bool{}, map[string]bool{}
-	for _, n := range c.Nodes {
-		for _, r := range n.Host.Recoveries {
-			if r.Cluster != c.Declared.Cluster.Name || r.Idle() {
-				continue
-			}
-			begun[r.ID] = true
-			over[r.ID] = over[r.ID] || r.Phase == state.RecoveryLifted && LivedOn(n, r.ID) || c.lived(r.ID)
-		}
-	}
-	maps.DeleteFunc(begun, func(id string, _ bool) bool { return over[id] })
-	return begun
-}
-
-// lived tells whether anything but the records of a recovery shows that its cluster was made: a
-// backup of it, or a log that one of its managers has written.
-func (c *Cluster) lived(epoch string) bool {
-	return slices.ContainsFunc(c.Manifests(), func(b state.Backup) bool { return b.Epoch == epoch && b.Kind == state.KindRegular }) ||
-		slices.ContainsFunc(c.Nodes, func(n *Node) bool {
-			of, known := n.Epoch()
-			return known && of == epoch && (n.Host.SwarmDir.HasStateFile || len(n.Host.SwarmDir.Raft.Members) > 1)
-		})
-}
-
 // LivedOn tells whether a host that a recovery let go shows that the new cluster
 // was made: docker-state.json says that it is in a swarm again; a log of another
 // epoch or of several members was written since; and what lacks a part, or is
@@ -178,16 +140,16 @@ func (n *Node) Phase(id string) state.RecoveryPhase {
 	return ""
 }
 
-// Rules are the recovery block's, empty where there is none.
-func (c *Cluster) Rules() schema.Recovery {
-	if c.Declared.Recovery == nil {
+// RecoveryRules returns the recovery block, or an empty one if the configuration has none.
+func RecoveryRules(cfg *schema.Config) schema.Recovery {
+	if cfg.Recovery == nil {
 		return schema.Recovery{}
 	}
-	return *c.Declared.Recovery
+	return *cfg.Recovery
 }
 
-// Survives tells whether a manager's log was read and is this cluster's.
-func (c *Cluster) Survives(n *Node) bool {
+// HasUsableLog reports whether a manager's log was read and belongs to this cluster.
+func HasUsableLog(n *Node) bool {
 	log := n.Host.SwarmDir.Raft
 	return n.Doubt == nil && n.Host.Looked == state.Present && log != nil && log.Index > 0 && keepsLog(n)
 }
@@ -220,11 +182,11 @@ func Further(a, b *Node) bool {
 	return a.Declared.Name < b.Declared.Name
 }
 
-// Furthest is the manager whose log reaches furthest, nil where none was read.
-func (c *Cluster) Furthest() *Node {
+// FurthestManager returns the manager whose log reaches furthest, or nil if no log was read.
+func (rl *RaftLogs) FurthestManager() *Node {
 	var best *Node
-	for _, n := range c.Managers() {
-		if c.Survives(n) && (best == nil || Further(n, best)) {
+	for _, n := range rl.membership.Managers() {
+		if HasUsableLog(n) && (best == nil || Further(n, best)) {
 			best = n
 		}
 	}
@@ -244,19 +206,18 @@ func SameHost(addr, address string) bool {
 	return a != nil && b != nil && a.Equal(b)
 }
 
-// Survivors are the managers out of whose logs a cluster can be made, the
-// furthest first.
-func (c *Cluster) Survivors() []*Node {
-	list := lists.Filter(c.Managers(), c.Survives)
+// ManagersWithUsableLogs returns the managers from whose logs a cluster can be created, with the furthest log first.
+func (rl *RaftLogs) ManagersWithUsableLogs() []*Node {
+	list := lists.Filter(rl.membership.Managers(), HasUsableLog)
 	sort.SliceStable(list, func(i, j int) bool { return Further(list[i], list[j]) })
 	return list
 }
 
-// WouldLead are those of the managers that are down which must not take part before there is a
-// leader: their disks were rolled back, and with the ones that run, or start now, they would be a
-// quorum without the furthest log.
-func (c *Cluster) WouldLead(need int, running, down []*Node) (list []*Node) {
-	back, old := c.RolledBack(), 0
+// UnsafeToStart returns the managers in down that must not start before there is a leader. Their disks were rolled
+// back, and together with the rolled-back managers that run or start now they would form a quorum without the furthest
+// log.
+func (rl *RaftLogs) UnsafeToStart(need int, running, down []*Node) (list []*Node) {
+	back, old := rl.RolledBackManagers(), 0
 	for _, n := range back {
 		if slices.Contains(running, n) {
 			old++
@@ -272,3 +233,43 @@ func (c *Cluster) WouldLead(need int, running, down []*Node) (list []*Node) {
 	}
 	return list
 }
+
+// markActingManagers marks the managers of a swarm without a leader that are declared as workers: somebody promoted
+// them by hand, or the configuration was edited and not applied yet. A recovery treats them as managers, because their
+// logs may be the furthest, their engines count for the quorum, and beside a new cluster they would form a second one.
+// They get their declared role once the swarm answers.
+func (rl *RaftLogs) markActingManagers() {
+	if rl.Observed.Swarm != nil {
+		return
+	}
+	for _, n := range rl.membership.Nodes {
+		d := n.Host.SwarmDir
+		n.acting = !n.IsManager() && n.Host.Looked == state.Present && d.HasRaft && d.Role == schema.RoleManager && (rl.membership.Identity.ID == "" || d.ClusterID == rl.membership.Identity.ID)
+	}
+	members := rl.members()
+	if len(members) == 0 {
+		return // which of them the swarm has is not known
+	}
+	for _, n := range rl.membership.Nodes {
+		n.acting = n.Declared.Role != schema.RoleManager && slices.ContainsFunc(members, n.isMember)
+	}
+}
+
+// AreAllLost reports whether no manager could still be healthy, and no log that was read can recreate the swarm.
+// Waiting or observing again then brings nothing back.
+func (rl *RaftLogs) AreAllLost() bool {
+	for _, n := range rl.membership.Managers() {
+		running := n.Host.Engine.InSwarm() // on files that are gone
+		if gone := n.State.State == NodeEmpty || n.State.State == NodeDamaged && !running; !gone && !IsAssumedDead(rl.Declared, n) {
+			return false
+		}
+	}
+	return rl.FurthestManager() == nil
+}
+
+// QuorumSize returns how many of the members make a quorum.
+func (rl *RaftLogs) QuorumSize() int { return state.Majority(rl.MemberCount()) }
+
+// RequiredLogCount returns how many of the members' logs must be read to see every acknowledged write. If fewer were
+// read, the other members are a quorum, and may have acknowledged a write by themselves.
+func (rl *RaftLogs) RequiredLogCount() int { return rl.MemberCount() - rl.QuorumSize() + 1 }

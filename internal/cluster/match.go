@@ -21,28 +21,27 @@ const (
 	byHostname = "hostname"
 )
 
-// match joins declared nodes and entries of the swarm's list: by the node ID
-// that was read on the host, and where the host could not tell it by address,
-// then by a hostname that is unique. An entry belongs to one node at most.
-func (c *Cluster) match() {
-	if c.Observed.Swarm == nil || c.Identity.Problem != nil {
+// matchEntries joins declared nodes and entries of the swarm's list: by the node ID that was read on the host, and
+// where the host could not tell it by address, then by a hostname that is unique. An entry belongs to one node at most.
+func (ms *Membership) matchEntries() {
+	if ms.Observed.Swarm == nil || ms.Identity.Problem != nil {
 		return
 	}
 	taken, ids := map[string]bool{}, map[string]*state.SwarmNode{}
 	at := map[string]map[string][]*state.SwarmNode{byAddress: {}, byHostname: {}}
-	for i := range c.Observed.Swarm.Nodes {
-		m := &c.Observed.Swarm.Nodes[i]
+	for i := range ms.Observed.Swarm.Nodes {
+		m := &ms.Observed.Swarm.Nodes[i]
 		place := Canonical(placeOf(m))
 		ids[m.ID], at[byAddress][place], at[byHostname][m.Hostname] = m, append(at[byAddress][place], m), append(at[byHostname][m.Hostname], m)
 	}
-	for _, n := range c.Nodes {
+	for _, n := range ms.Nodes {
 		if m := ids[n.NodeID()]; m != nil && n.NodeID() != "" {
 			n.Entry, n.MatchedBy = m, ByNodeID
 			taken[m.ID] = true
 		}
 	}
 	for _, how := range []string{byAddress, byHostname} {
-		for _, n := range c.Nodes {
+		for _, n := range ms.Nodes {
 			key := Canonical(n.Declared.Address)
 			if how == byHostname {
 				key = cmp.Or(n.Host.Hostname, n.Declared.Name)
@@ -100,10 +99,10 @@ func SameAddress(address string, m *state.SwarmNode) bool {
 	return address != "" && address == other
 }
 
-// findDoubts marks the nodes on which nothing may be planned.
-func (c *Cluster) findDoubts() {
-	machines, ids := c.twins((*Node).machineID, oneMachine), c.twins((*Node).NodeID, func(_, _ *Node) bool { return true })
-	for _, n := range c.Nodes {
+// markUnplannableNodes marks the nodes on which nothing may be planned.
+func (ms *Membership) markUnplannableNodes() {
+	machines, ids := ms.groupNodesBy((*Node).machineID, oneMachine), ms.groupNodesBy((*Node).NodeID, func(_, _ *Node) bool { return true })
+	for _, n := range ms.Nodes {
 		machine, clone := machines.of(n, n.machineID()), ids.of(n, n.NodeID())
 		switch {
 		case n.Host.Looked != state.Present && len(n.Rivals) == 0:
@@ -111,17 +110,17 @@ func (c *Cluster) findDoubts() {
 			n.Doubt = twinDoubt(n, machine)
 		case clone != nil:
 			n.Doubt = cloneDoubt(n, clone)
-		case c.Identity.ID != "" && c.otherSwarm(n) != "":
+		case ms.Identity.ID != "" && ms.foreignSwarmID(n) != "":
 			n.Doubt = &Unmet{Code: diag.WrongCluster, About: Goal{Value: "reach the node " + n.Declared.Name}, Node: n.Declared.Name,
-				Reason: fmt.Sprintf("%s (%s) belongs to the swarm %s, not to %s. Nothing is planned for it.", n.Declared.Name, n.Declared.Address, c.otherSwarm(n), c.Identity.ID),
+				Reason: fmt.Sprintf("%s (%s) belongs to the swarm %s, not to %s. Nothing is planned for it.", n.Declared.Name, n.Declared.Address, ms.foreignSwarmID(n), ms.Identity.ID),
 				Remedy: diag.Remedy(diag.WrongCluster)}
 			// It was away when the others were brought back, or somebody typed docker swarm init on it.
-			if c.Observed.Swarm != nil && (c.Observed.Swarm.Epoch != "" || c.Identity.declared) {
-				n.Doubt.Remedy += " If it belongs here, let it join again. " + c.MoveAside(n)
+			if ms.Observed.Swarm != nil && (ms.Observed.Swarm.Epoch != "" || ms.Identity.declared) {
+				n.Doubt.Remedy += " If it belongs here, let it join again. " + MoveAsideRemedy(n)
 			}
 		case n.Elsewhere != nil:
 			n.Doubt = elsewhereDoubt(n)
-		case c.ambiguous(n):
+		case hasAmbiguousEntry(n):
 			n.Doubt = &Unmet{Code: diag.AmbiguousNode, About: Goal{Value: "find out which entry of the swarm " + n.Declared.Name + " is"}, Node: n.Declared.Name,
 				Reason: fmt.Sprintf("The host of %s can't be checked, and several entries of the swarm fit it: %s.", n.Declared.Name, candidates(n.Rivals)),
 				Remedy: diag.Remedy(diag.AmbiguousNode)}
@@ -136,9 +135,9 @@ type twins struct {
 	same func(a, b *Node) bool
 }
 
-func (c *Cluster) twins(key func(*Node) string, same func(a, b *Node) bool) twins {
+func (ms *Membership) groupNodesBy(key func(*Node) string, same func(a, b *Node) bool) twins {
 	t := twins{map[string][]*Node{}, same}
-	for _, n := range c.Nodes {
+	for _, n := range ms.Nodes {
 		if k := key(n); n.Host.Looked == state.Present && k != "" {
 			t.by[k] = append(t.by[k], n)
 		}
@@ -177,9 +176,9 @@ func foreignID(n *Node, id string) string {
 	return lists.Find([]string{n.Host.Engine.ClusterID, swarmOnDisk(&n.Host)}, func(seen string) bool { return seen != "" && seen != id })
 }
 
-// ambiguous tells whether it matters that a node can't be told apart: stale
-// entries of workers are common and nothing rests on them.
-func (c *Cluster) ambiguous(n *Node) bool {
+// hasAmbiguousEntry reports whether it matters that several entries fit a node. Stale entries of workers are common,
+// and nothing depends on them.
+func hasAmbiguousEntry(n *Node) bool {
 	if n.IsManager() && len(n.Rivals) > 0 {
 		return true
 	}
@@ -241,18 +240,18 @@ type index struct {
 	unmatched map[string][]*state.SwarmNode // entries of no declared node, by hostname
 	lost      []*state.SwarmNode            // those of them that are lost
 	moving    map[string][]*state.SwarmNode // the same by the node that MovesLabel names
-	ByPlace   map[string][]*state.SwarmNode // the same by address
+	byAddress map[string][]*state.SwarmNode // the same by address
 	places    map[string]bool               // addresses of declared nodes that may have one of these
 	rivals    map[string]bool               // IDs of entries that may be a node's that can't be told apart
 	// recordedNames are those that homes and backups have for the lost entries, by their IDs.
 	recordedNames map[string][]string
 }
 
-// indexed fills the index.
-func (c *Cluster) indexed() {
+// buildIndex fills the index, once the nodes are matched to their entries.
+func (ms *Membership) buildIndex() {
 	x := index{names: map[string]*Node{}, owners: map[string]*Node{}, entries: map[string]*state.SwarmNode{}, hostnames: map[string]int{},
-		unmatched: map[string][]*state.SwarmNode{}, moving: map[string][]*state.SwarmNode{}, ByPlace: map[string][]*state.SwarmNode{}, places: map[string]bool{}, rivals: map[string]bool{}}
-	for _, n := range c.Nodes {
+		unmatched: map[string][]*state.SwarmNode{}, moving: map[string][]*state.SwarmNode{}, byAddress: map[string][]*state.SwarmNode{}, places: map[string]bool{}, rivals: map[string]bool{}}
+	for _, n := range ms.Nodes {
 		if x.names[n.Declared.Name] == nil {
 			x.names[n.Declared.Name] = n
 		}
@@ -266,9 +265,9 @@ func (c *Cluster) indexed() {
 			x.rivals[r.ID] = true
 		}
 	}
-	if c.Observed.Swarm != nil {
-		for i := range c.Observed.Swarm.Nodes {
-			m := &c.Observed.Swarm.Nodes[i]
+	if ms.Observed.Swarm != nil {
+		for i := range ms.Observed.Swarm.Nodes {
+			m := &ms.Observed.Swarm.Nodes[i]
 			x.entries[m.ID] = m
 			x.hostnames[strings.ToLower(m.Hostname)]++
 			if x.owners[m.ID] != nil {
@@ -279,14 +278,14 @@ func (c *Cluster) indexed() {
 				x.lost = append(x.lost, m)
 			}
 			place := Canonical(placeOf(m))
-			x.ByPlace[place] = append(x.ByPlace[place], m)
+			x.byAddress[place] = append(x.byAddress[place], m)
 			if name := m.Labels[state.MovesLabel]; name != "" {
 				x.moving[name] = append(x.moving[name], m)
 			}
 		}
 	}
-	x.recordedNames = c.recordedNames(x.lost)
-	c.Index = x
+	x.recordedNames = ms.recordedNames(x.lost)
+	ms.index = x
 }
 
 // Canonical is an address in the one form in which it is compared.

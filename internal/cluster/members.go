@@ -14,26 +14,27 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// notJoined names a declared node that has no entry in the swarm's list: it never joined, it left, or its entry was
-// removed. A node that may be in the list under an ID that could not be read is not named.
-func (c *Cluster) notJoined(n *Node) []Unmet {
+// notJoinedDifferences returns the difference of a declared node that has no entry in the swarm's list: it never
+// joined, it left, or its entry was removed. It returns nothing for a node that may be listed under an ID that could
+// not be read.
+func (dr *Drift) notJoinedDifferences(n *Node) []Unmet {
 	h := n.Host
 	switch {
 	case h.Looked != state.Present:
-		return c.uncheckedNode(n)
-	case n.NodeID() != "" && n.ClusterID() == c.Identity.ID:
-		return []Unmet{c.joinAnew(n, fmt.Sprintf("%s has the state of node %s, which the swarm no longer lists.", n.Declared.Name, n.NodeID()))}
+		return dr.unobservedNodeDifferences(n)
+	case n.NodeID() != "" && n.ClusterID() == dr.membership.Identity.ID:
+		return []Unmet{rejoinDifference(n, fmt.Sprintf("%s has the state of node %s, which the swarm no longer lists.", n.Declared.Name, n.NodeID()))}
 	case n.NodeID() != "":
 		return nil
 	case h.SwarmDir.Presence == state.Present && !h.SwarmDir.Bare() && !n.UsesLog():
-		return []Unmet{c.joinAnew(n, fmt.Sprintf("%s's engine is in no swarm, and %s has the remains of one (%s missing).", n.Declared.Name, h.SwarmDir.Path, Missing(n)))}
+		return []Unmet{rejoinDifference(n, fmt.Sprintf("%s's engine is in no swarm, and %s has the remains of one (%s missing).", n.Declared.Name, h.SwarmDir.Path, Missing(n)))}
 	case h.Engine.Answered == state.Present && !h.Engine.Swarmless():
 		return nil
 	case h.SwarmDir.Presence == state.Absent || h.SwarmDir.Bare():
-		return []Unmet{c.joinFirst(n)}
-	case h.SwarmDir.Problem != nil && len(c.unclaimed()) == 0, h.SwarmDir.Problem != nil && h.Engine.Swarmless():
+		return []Unmet{dr.firstJoinDifference(n)}
+	case h.SwarmDir.Problem != nil && len(dr.membership.unclaimedEntries()) == 0, h.SwarmDir.Problem != nil && h.Engine.Swarmless():
 		reason := n.Declared.Name + " is not in the swarm, and its swarm directory can't be read: " + words.Sentence(h.SwarmDir.Problem.Text)
-		return []Unmet{c.notIn(n, reason, cmp.Or(h.SwarmDir.Problem.Remedy, diag.Remedy(diag.DiskUnread)))}
+		return []Unmet{notInSwarmDifference(n, reason, cmp.Or(h.SwarmDir.Problem.Remedy, diag.Remedy(diag.DiskUnread)))}
 	}
 	return nil
 }
@@ -43,26 +44,26 @@ func (n *Node) Fresh() bool {
 	return n.NodeID() == "" && n.Host.Fresh()
 }
 
-func (c *Cluster) joinFirst(n *Node) Unmet {
+func (dr *Drift) firstJoinDifference(n *Node) Unmet {
 	reason := n.Declared.Name + " is not in the swarm yet."
-	if len(c.Formerly(n)) > 0 {
+	if len(dr.membership.EntriesBeforeRecovery(n)) > 0 {
 		reason = "The host of " + n.Declared.Name + " is there, but is in no swarm: its old swarm state is gone."
 	}
 	if n.Host.Engine.Answered != state.Present {
-		return c.notIn(n, reason, fmt.Sprintf("Start the engine of %s. The next plan then joins it.", n.Declared.Name))
+		return notInSwarmDifference(n, reason, fmt.Sprintf("Start the engine of %s. The next plan then joins it.", n.Declared.Name))
 	}
-	return c.notIn(n, reason, fmt.Sprintf("docker swarm join-token %s, typed on a manager, prints the command for %s. Add to that: --advertise-addr %s",
+	return notInSwarmDifference(n, reason, fmt.Sprintf("docker swarm join-token %s, typed on a manager, prints the command for %s. Add to that: --advertise-addr %s",
 		n.Declared.Role, n.Declared.Name, n.Declared.Address))
 }
 
-// joinAnew is for a node with state on its disk: it is moved, never deleted by
-// the leave that an engine offers.
-func (c *Cluster) joinAnew(n *Node, reason string) Unmet {
-	return c.notIn(n, reason+" It can't join over that.", c.MoveAside(n))
+// rejoinDifference returns the difference of a node that has swarm state on its disk. The remedy moves that state
+// aside, because docker swarm leave would delete it.
+func rejoinDifference(n *Node, reason string) Unmet {
+	return notInSwarmDifference(n, reason+" It can't join over that.", MoveAsideRemedy(n))
 }
 
-// MoveAside is what to type so that a host holds nothing of a swarm and can join.
-func (c *Cluster) MoveAside(n *Node) string {
+// MoveAsideRemedy returns the commands that move a host's swarm state aside, so that the host can join.
+func MoveAsideRemedy(n *Node) string {
 	return fmt.Sprintf("On %s, move that state aside: %s. The next plan then joins it.", n.Declared.Name, n.Aside())
 }
 
@@ -94,54 +95,49 @@ func (n *Node) PutBack(aside string) string {
 	return fmt.Sprintf("systemctl stop %s && %smv -T %s %s", strings.TrimSpace(n.Unit()+" "+n.Host.Service.Socket), first, words.Argument(aside), words.Argument(at))
 }
 
-func (c *Cluster) notIn(n *Node, reason, remedy string) Unmet {
+func notInSwarmDifference(n *Node, reason, remedy string) Unmet {
 	return Unmet{Code: diag.NodeDiffers, About: GoalJoined(n.Declared.Name), Node: n.Declared.Name, Reason: reason, Remedy: remedy}
 }
 
-// Undeclared are the entries of the swarm's list that prune_nodes wants out of
-// it. While a declared node can't be told apart, any entry could be its own, and
-// none is named.
-func (c *Cluster) Undeclared() []*state.SwarmNode {
-	if !c.Declared.Cluster.PruneNodes {
+// EntriesToPrune returns the entries that prune_nodes removes from the swarm. It returns none while the entry of a
+// declared node is unknown, because any entry could be that node's.
+func (dr *Drift) EntriesToPrune() []*state.SwarmNode {
+	if !dr.Declared.Cluster.PruneNodes {
 		return nil
 	}
-	return c.Strangers()
+	return dr.UndeclaredEntries()
 }
 
-// Strangers are the entries that surely no node block declares.
-func (c *Cluster) Strangers() []*state.SwarmNode {
-	if !c.Usable() || len(c.untold()) > 0 {
+// UndeclaredEntries returns the entries that certainly belong to no node block.
+func (dr *Drift) UndeclaredEntries() []*state.SwarmNode {
+	if !dr.quorum.IsSwarmUsable() || len(dr.membership.UnmatchedNodes()) > 0 {
 		return nil
 	}
-	return c.unclaimed()
+	return dr.membership.unclaimedEntries()
 }
 
-// unclaimed are the entries that no declared node was matched to, and that are none of
-// one's from before.
-func (c *Cluster) unclaimed() []*state.SwarmNode {
+// unclaimedEntries returns the entries that are neither the current nor an old entry of a declared node.
+func (ms *Membership) unclaimedEntries() []*state.SwarmNode {
 	old := map[string]bool{}
-	for _, n := range c.Nodes {
-		for _, m := range c.OldEntries(n) {
+	for _, n := range ms.Nodes {
+		for _, m := range ms.OldEntries(n) {
 			old[m.ID] = true
 		}
 	}
 	var list []*state.SwarmNode
-	for i := range c.Observed.Swarm.Nodes {
-		if m := &c.Observed.Swarm.Nodes[i]; !old[m.ID] && c.DeclaredAs(m.ID) == nil && !c.MayBeDeclared(m) {
+	for i := range ms.Observed.Swarm.Nodes {
+		if m := &ms.Observed.Swarm.Nodes[i]; !old[m.ID] && ms.NodeByEntryID(m.ID) == nil && !ms.MayBeDeclared(m) {
 			list = append(list, m)
 		}
 	}
 	return list
 }
 
-// Unmatched returns the declared nodes whose entry in the swarm is unknown. While there is one, there are no Strangers.
-func (c *Cluster) Unmatched() []string { return c.untold() }
-
-// untold names the declared nodes of which it is not known which entry they have, or
-// that they have none.
-func (c *Cluster) untold() []string {
+// UnmatchedNodes returns the names of the declared nodes of which it is unknown which entry they have, if any. While
+// there is such a node, no entry counts as undeclared.
+func (ms *Membership) UnmatchedNodes() []string {
 	var names []string
-	for _, n := range c.Nodes {
+	for _, n := range ms.Nodes {
 		if n.Entry == nil && (n.unread() || n.Doubt != nil) {
 			names = append(names, n.Declared.Name)
 		}
@@ -149,10 +145,10 @@ func (c *Cluster) untold() []string {
 	return names
 }
 
-// pruneInDoubt says why nothing is removed that is not declared, where something is.
-func (c *Cluster) pruneInDoubt() []Unmet {
-	names, list := c.untold(), c.unclaimed()
-	if !c.Declared.Cluster.PruneNodes || len(names) == 0 || len(list) == 0 {
+// blockedPruneDifferences returns why undeclared entries are not removed, if there are any.
+func (dr *Drift) blockedPruneDifferences() []Unmet {
+	names, list := dr.membership.UnmatchedNodes(), dr.membership.unclaimedEntries()
+	if !dr.Declared.Cluster.PruneNodes || len(names) == 0 || len(list) == 0 {
 		return nil
 	}
 	entries := lists.Map(list, func(m *state.SwarmNode) string { return cmp.Or(m.Hostname, m.ID) })
@@ -161,10 +157,10 @@ func (c *Cluster) pruneInDoubt() []Unmet {
 		Remedy: fmt.Sprintf("Make the host of %s reachable, or remove its node block if it is gone for good. Then plan again.", words.Some(names))}}
 }
 
-// toRemove demotes a manager while it is up: one that is stopped first counts
-// for the quorum until it is gone.
-func (c *Cluster) toRemove(m *state.SwarmNode) Unmet {
-	name, entry := cmp.Or(m.Hostname, m.ID), c.Entry(m)
+// removalDifference returns the difference of an entry to prune. Its remedy demotes a manager while it is up, because
+// one that is stopped first counts for the quorum until it is removed.
+func (dr *Drift) removalDifference(m *state.SwarmNode) Unmet {
+	name, entry := cmp.Or(m.Hostname, m.ID), dr.membership.NodeArgument(m)
 	var steps []string
 	if m.Role == schema.RoleManager {
 		steps = append(steps, "type docker node demote "+entry+" on a manager", "wait until docker node ls shows no manager status for it")
@@ -173,7 +169,7 @@ func (c *Cluster) toRemove(m *state.SwarmNode) Unmet {
 		steps = append(steps, "type docker swarm leave on it", "wait until docker node ls shows it down")
 	}
 	steps = append(steps, "type docker node rm "+entry+" on a manager")
-	return Unmet{Code: diag.NodeUndeclared, About: GoalRemoved(c, m),
+	return Unmet{Code: diag.NodeUndeclared, About: GoalRemoved(dr.membership, m),
 		Reason: fmt.Sprintf("The %s %s (node %s, %s) is not in the configuration, and cluster.prune_nodes is set.",
 			m.Role, name, m.ID, cmp.Or(m.Status, "unknown")),
 		Remedy: "Add a node block for it, or remove it: " + words.List(steps) + "."}
@@ -186,23 +182,24 @@ func GoalJoined(name string) Goal { return Goal{Aspect: InSwarm, Subject: name} 
 func GoalManager(name string) Goal { return Goal{Value: name + " is a manager of the swarm"} }
 
 // GoalRemoved is the goal that an entry is out of the swarm.
-func GoalRemoved(c *Cluster, m *state.SwarmNode) Goal {
-	return Goal{OutOfSwarm, m.ID, c.Entry(m)}
+func GoalRemoved(ms *Membership, m *state.SwarmNode) Goal {
+	return Goal{OutOfSwarm, m.ID, ms.NodeArgument(m)}
 }
 
-// UnseenManagers are those that may be well, for nobody could look.
-func (c *Cluster) UnseenManagers() (list []*Node) {
-	for _, n := range c.Managers() {
-		if n.State.State == NodeUnknown && !c.SaidDead(n) {
+// UnobservedManagers returns the managers whose state is unknown and that are not assumed to be dead. They may be
+// healthy.
+func (ms *Membership) UnobservedManagers() (list []*Node) {
+	for _, n := range ms.Managers() {
+		if n.State.State == NodeUnknown && !IsAssumedDead(ms.Declared, n) {
 			list = append(list, n)
 		}
 	}
 	return list
 }
 
-// MemberName is a raft member as the configuration calls it.
-func (c *Cluster) MemberName(m state.Member) string {
-	for _, n := range c.Nodes {
+// RaftMemberName returns the declared name of a raft member, or else its address.
+func (ms *Membership) RaftMemberName(m state.Member) string {
+	for _, n := range ms.Nodes {
 		if n.NodeID() == m.NodeID || SameHost(m.Addr, n.Declared.Address) {
 			return n.Declared.Name
 		}
@@ -210,9 +207,9 @@ func (c *Cluster) MemberName(m state.Member) string {
 	return m.Addr
 }
 
-// StaysAway tells whether a node of the swarm takes no part in it though its host was read,
-// and no recovery and no cut run is why.
-func (c *Cluster) StaysAway(n *Node) bool {
+// IsUnexpectedlyInactive reports whether a listed node takes no part in the swarm although its host was observed, and
+// neither a recovery nor an interrupted run explains that.
+func IsUnexpectedlyInactive(cfg *schema.Config, n *Node) bool {
 	if n.Doubt != nil || n.Entry == nil || n.MatchedBy != ByNodeID && !n.Nameless() || n.FencedBy() != "" {
 		return false
 	}
@@ -220,11 +217,11 @@ func (c *Cluster) StaysAway(n *Node) bool {
 	case NodeStopped, NodeOrphaned:
 		return true
 	case NodeLocked:
-		return len(c.RunsOn(n)) == 0
+		return len(RunsOnHost(cfg, n)) == 0
 	case NodeDamaged:
-		return len(c.RunsOn(n)) == 0 && !n.Host.Engine.InSwarm() && !n.AwaitsVote()
+		return len(RunsOnHost(cfg, n)) == 0 && !n.Host.Engine.InSwarm() && !n.AwaitsVote()
 	case NodeUnknown:
-		return len(c.RunsOn(n)) == 0 && n.Host.Engine.Failed()
+		return len(RunsOnHost(cfg, n)) == 0 && n.Host.Engine.Failed()
 	}
 	return false
 }

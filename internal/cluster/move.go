@@ -15,6 +15,20 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// MoveResolver works out which nodes, services, containers and data a declared move affects.
+type MoveResolver struct {
+	Declared *schema.Config
+	Observed *state.State
+
+	membership *Membership
+	history    *BackupHistory
+	quorum     *Quorum
+	workloads  *Workloads
+	homes      *DataHomes
+	sources    *Sources
+	locator    *Locator
+}
+
 // Move is a declared move as the cluster stands now.
 type Move struct {
 	state.Move
@@ -32,12 +46,12 @@ func MoveBlock(cfg *schema.Config) *schema.Backup {
 		lists.Pointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() }))
 }
 
-// MoveInTheWay returns why nothing is planned for a swarm that is in a cut-over or was left by one, or nil.
-func (c *Cluster) MoveInTheWay() *Unmet {
-	if c.Observed.Swarm == nil {
+// UnmetForBlockingMove returns why nothing is planned for a swarm that is in a cut-over or was left by one, or nil.
+func UnmetForBlockingMove(st *state.State) *Unmet {
+	if st.Swarm == nil {
 		return nil
 	}
-	m := c.Observed.Swarm.Move
+	m := st.Swarm.Move
 	goal := Goal{Value: "run the applications on one side of the move"}
 	switch {
 	case m.IsOpen():
@@ -51,25 +65,23 @@ func (c *Cluster) MoveInTheWay() *Unmet {
 	return nil
 }
 
-// IsArriving reports whether an entry of the swarm is that of an incoming node, which an unfinished cut-over has joined.
-func (c *Cluster) IsArriving(m *state.SwarmNode) bool {
+// isIncomingEntry reports whether an entry of the swarm is that of an incoming node, which an unfinished cut-over has
+// joined.
+func (ms *Membership) isIncomingEntry(m *state.SwarmNode) bool {
 	isIt := func(n schema.Node) bool { return Canonical(n.Address) == Canonical(placeOf(m)) }
-	return c.Observed.Swarm != nil && c.Observed.Swarm.Move.IsOpen() && slices.ContainsFunc(c.Declared.Incoming, isIt)
+	return ms.Observed.Swarm != nil && ms.Observed.Swarm.Move.IsOpen() && slices.ContainsFunc(ms.Declared.Incoming, isIt)
 }
 
-// Redirect lets the data and containers of some nodes belong on others, by their names.
-func (c *Cluster) Redirect(successors map[string]string) { c.redirect = successors }
-
 // DeclaredMove returns what is to move, or nil. Nodes are replaced first. Then one node after the other takes its applications.
-func (c *Cluster) DeclaredMove() *Move {
-	if !c.Usable() || !c.Declared.DeclaresMove() {
+func (mr *MoveResolver) DeclaredMove() *Move {
+	if !mr.quorum.IsSwarmUsable() || !mr.Declared.DeclaresMove() {
 		return nil
 	}
-	m := &Move{Move: state.Move{Epoch: c.Observed.Swarm.Epoch, Whole: c.Declared.MovesWholeSwarm()}}
-	successors := c.Declared.Successors()
-	for _, n := range c.Nodes {
+	m := &Move{Move: state.Move{Epoch: mr.Observed.Swarm.Epoch, Whole: mr.Declared.MovesWholeSwarm()}}
+	successors := mr.Declared.Successors()
+	for _, n := range mr.membership.Nodes {
 		if isDown := n.Entry != nil && n.Entry.Down(); len(successors) == 0 && !isDown { // its takes may be of a finished move
-			m.Applications, successors = c.takenBy(n)
+			m.Applications, successors = mr.applicationsTakenBy(n)
 		}
 	}
 	if len(successors) == 0 {
@@ -77,34 +89,35 @@ func (c *Cluster) DeclaredMove() *Move {
 	}
 	for _, name := range slices.Sorted(maps.Keys(successors)) {
 		moved := state.MovedNode{Name: name, To: successors[name]}
-		if e := c.Node(name).Entry; e != nil {
+		if e := mr.membership.Node(name).Entry; e != nil {
 			moved.ID, moved.Hostname, moved.Availability = e.ID, e.Hostname, e.Availability
 		}
 		m.Nodes = append(m.Nodes, moved)
 	}
-	if block := MoveBlock(c.Declared); block != nil {
+	if block := MoveBlock(mr.Declared); block != nil {
 		m.Block = block.Name
-		c.addMovedServices(m)
-		c.addMovedSources(m)
-		c.addMovedContainers(m, *block)
+		mr.addMovedServices(m)
+		mr.addMovedSources(m)
+		mr.addMovedContainers(m, *block)
 	}
 	m.Users, m.Behind = lists.Set(m.Users), lists.Set(m.Behind)
 	return m
 }
 
-// takenBy returns the applications that a node takes and that run elsewhere, and its name by those of their nodes.
-func (c *Cluster) takenBy(target *Node) (names []string, successors map[string]string) {
+// applicationsTakenBy returns the applications that a node takes and that run elsewhere, and its name by those of their
+// nodes.
+func (mr *MoveResolver) applicationsTakenBy(target *Node) (names []string, successors map[string]string) {
 	successors = map[string]string{}
 	add := func(application string, n *Node) {
 		if n != nil && n != target && slices.Contains(target.Declared.Takes, application) {
 			names, successors[n.Declared.Name] = lists.AppendNew(names, application), target.Declared.Name
 		}
 	}
-	for _, a := range c.Observed.Swarm.Applications {
-		nodes := lists.Map(a.Tasks, func(t state.PlannedTask) *Node { return c.DeclaredAs(t.LastNodeID()) })
-		for _, h := range c.Homes().OfService(a.Name) {
+	for _, a := range mr.Observed.Swarm.Applications {
+		nodes := lists.Map(a.Tasks, func(t state.PlannedTask) *Node { return mr.membership.NodeByEntryID(t.LastNodeID()) })
+		for _, h := range mr.homes.All().OfService(a.Name) {
 			if !a.IsToRun() {
-				nodes = append(nodes, lists.Map(h.Hosts, c.NodeAt)...)
+				nodes = append(nodes, lists.Map(h.Hosts, mr.membership.NodeOfHost)...)
 			}
 		}
 		for _, n := range nodes {
@@ -114,7 +127,7 @@ func (c *Cluster) takenBy(target *Node) (names []string, successors map[string]s
 			}
 		}
 	}
-	for _, n := range c.Nodes {
+	for _, n := range mr.membership.Nodes {
 		for _, o := range standalone(n) {
 			if o.Running {
 				add(o.Application(), n)
@@ -142,8 +155,8 @@ func (m *Move) Stops(service string) bool {
 }
 
 // addMovedServices stops the services that have data or all their tasks on the old nodes.
-func (c *Cluster) addMovedServices(m *Move) {
-	for _, a := range c.Observed.Swarm.Applications {
+func (mr *MoveResolver) addMovedServices(m *Move) {
+	for _, a := range mr.Observed.Swarm.Applications {
 		application := cmp.Or(a.Stack, a.Name)
 		staysEverywhere := len(m.Applications) > 0 && a.Mode == state.ModeGlobal
 		if !m.concerns(application, a.Name) || a.IsJob() || a.HasEnded() || staysEverywhere {
@@ -152,7 +165,7 @@ func (c *Cluster) addMovedServices(m *Move) {
 		s := state.MovedService{Name: a.Name, Ran: a.Ran() || a.IsToRun() && len(m.Applications) > 0 && a.IsUnplaced(), Constraints: state.OwnConstraints(a.Constraints), Image: a.Image, Anonymous: map[string]string{}}
 		nodes := lists.Set(lists.Map(a.Tasks, state.PlannedTask.LastNodeID))
 		left := lists.Filter(m.Nodes, func(n state.MovedNode) bool { return slices.Contains(nodes, n.ID) })
-		data := lists.Filter(c.SourcesOf(m.Block), func(d *Source) bool {
+		data := lists.Filter(mr.sources.OfBlock(m.Block), func(d *Source) bool {
 			isLeft := slices.ContainsFunc(left, func(n state.MovedNode) bool { return n.Name == d.Node })
 			return isLeft && !d.IsLeftBehind() && d.Image == nil && !d.Shared && slices.Contains(d.Services, a.Name)
 		})
@@ -173,7 +186,7 @@ func (c *Cluster) addMovedServices(m *Move) {
 		}
 		for _, d := range data {
 			target, isOwn := strings.CutPrefix(d.origin.Owner, a.Name+":")
-			if last := c.lastCopy(d.ID(), d.Node); isOwn && (last.Kind == "" || !last.Empty()) {
+			if last := mr.history.lastCopy(d.ID(), d.Node); isOwn && (last.Kind == "" || !last.Empty()) {
 				s.Anonymous[target] = d.Volume
 			}
 		}
@@ -193,19 +206,19 @@ func (m *Move) CanRead(d *Source) bool {
 	return !needsTask || !slices.ContainsFunc(d.Services, m.Stops)
 }
 
-func (c *Cluster) addMovedSources(m *Move) {
+func (mr *MoveResolver) addMovedSources(m *Move) {
 	successors := m.Successors()
-	for _, d := range c.MovableSources(m) {
+	for _, d := range mr.MovableSources(m) {
 		isOnShare := d.Shared && !m.Whole // every node of the swarm has it
 		isLeaving := successors[d.Node] != "" && m.concerns(slices.Concat(d.Applications, d.Services)...)
 		switch {
 		case !isLeaving || d.IsLeftBehind() || d.Image != nil || d.Dump != nil || isOnShare:
-		case c.DataObstacle(d).Code != "":
+		case mr.sources.ReadObstacle(d).Code != "":
 			m.Behind = append(m.Behind, d.ID())
 		default:
 			m.Sources, m.Users = append(m.Sources, d.ID()), append(m.Users, d.Applications...)
 			if !m.Whole { // the old swarm of a whole move keeps its data, for a return
-				m.OldCopies = lists.AppendNew(m.OldCopies, c.homeCopiesIn(d)...)
+				m.OldCopies = lists.AppendNew(m.OldCopies, mr.homes.copiesAtHomeIn(d)...)
 			}
 			if d.Found && d.origin.ID() != d.ID() {
 				m.Divided = lists.AppendNew(m.Divided, d.origin.ID())
@@ -216,24 +229,24 @@ func (c *Cluster) addMovedSources(m *Move) {
 			}
 		}
 	}
-	if patterns := c.Declared.Backup(m.Block).Applications.ExcludeFiles; len(patterns) > 0 {
+	if patterns := mr.Declared.Backup(m.Block).Applications.ExcludeFiles; len(patterns) > 0 {
 		m.Behind = append(m.Behind, "the files "+words.List(patterns))
 	}
-	for _, d := range c.Sources { // that only other blocks declare
+	for _, d := range mr.sources.All { // that only other blocks declare
 		isSame := func(o *Source) bool { return o.Node == d.Node && o.Volume == d.Volume && o.Path == d.Path }
 		isLeaving := successors[d.Node] != "" && m.concerns(slices.Concat(d.Applications, d.Services)...)
-		if isLeaving && !d.Found && d.Dump == nil && !slices.ContainsFunc(c.SourcesOf(m.Block), isSame) {
+		if isLeaving && !d.Found && d.Dump == nil && !slices.ContainsFunc(mr.sources.OfBlock(m.Block), isSame) {
 			m.Behind = append(m.Behind, d.ID())
 		}
 	}
-	need := &Need{Block: *c.Declared.Backup(m.Block), Sources: c.SourcesOf(m.Block)}
-	for _, s := range c.Inventory().Sources {
-		isMeant := successors[s.Node] != "" && !s.IsLeftBehind && s.Kind != state.DataImage && !s.Shared && m.concerns(slices.Concat(c.ApplicationsOf(s), s.Services)...)
-		if isMeant && c.takenAs(need, s) == "" {
+	need := &Need{Block: *mr.Declared.Backup(m.Block), Sources: mr.sources.OfBlock(m.Block)}
+	for _, s := range mr.sources.Inventory().Sources {
+		isMeant := successors[s.Node] != "" && !s.IsLeftBehind && s.Kind != state.DataImage && !s.Shared && m.concerns(slices.Concat(mr.workloads.ApplicationsOf(s), s.Services)...)
+		if isMeant && mr.sources.idInBlock(need, s) == "" {
 			m.Behind = append(m.Behind, s.ID())
 		}
 	}
-	for _, id := range c.UncoveredVolumes() {
+	for _, id := range mr.sources.UncoveredVolumes() {
 		if v, isOfService := (state.BackupData{Kind: state.DataVolume, Name: id[len(state.DataVolume)+1:], Anonymous: id}).ServiceVolume(); !isOfService || m.Stops(v.Service) {
 			m.Vanishing = append(m.Vanishing, id)
 		}
@@ -242,10 +255,10 @@ func (c *Cluster) addMovedSources(m *Move) {
 
 // addMovedContainers stops the containers that backups hold, and the others that use moved data. The rest keeps
 // running: requeen may reach the host or the repository through one of them.
-func (c *Cluster) addMovedContainers(m *Move, block schema.Backup) {
-	held := c.ContainersOf(block)
+func (mr *MoveResolver) addMovedContainers(m *Move, block schema.Backup) {
+	held := mr.sources.StandaloneContainersOf(block)
 	for _, n := range m.Nodes {
-		for _, o := range standalone(c.Node(n.Name)) {
+		for _, o := range standalone(mr.membership.Node(n.Name)) {
 			if !m.concerns(o.Application()) {
 				continue
 			}
@@ -254,7 +267,7 @@ func (c *Cluster) addMovedContainers(m *Move, block schema.Backup) {
 			if !isHeld {
 				m.Behind = append(m.Behind, id)
 			}
-			if isHeld || c.WritesToMoved(m, n.Name, o) {
+			if isHeld || mr.WritesToMovedData(m, n.Name, o) {
 				m.Containers = append(m.Containers, state.MovedContainer{Name: o.Name, Node: n.Name, Running: o.Running || o.Restarting,
 					IsSteady: o.Running && !o.Restarting, Unhealthy: o.Unhealthy, IsHeld: isHeld})
 				m.Users = append(m.Users, o.Application())
@@ -263,9 +276,9 @@ func (c *Cluster) addMovedContainers(m *Move, block schema.Backup) {
 	}
 }
 
-// WritesToMoved reports whether a container of a node may write to data that move.
-func (c *Cluster) WritesToMoved(m *Move, node string, o state.LocalContainer) bool {
-	return slices.ContainsFunc(c.MovableSources(m), func(d *Source) bool {
+// WritesToMovedData reports whether a container of a node may write to data that move.
+func (mr *MoveResolver) WritesToMovedData(m *Move, node string, o state.LocalContainer) bool {
+	return slices.ContainsFunc(mr.MovableSources(m), func(d *Source) bool {
 		writes := func(mount state.DataMount) bool {
 			isSame := mount.Source == cmp.Or(d.Volume, d.Path) || d.Path != "" && state.Within(mount.Directory(), d.Path)
 			return isSame && !mount.ReadOnly

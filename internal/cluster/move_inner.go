@@ -10,17 +10,17 @@ import (
 
 // MovableSources returns the sources of a move's block. Of a found directory that applications share with others,
 // they take only their own paths along.
-func (c *Cluster) MovableSources(m *Move) (list []*Source) {
-	taken := lists.Map(m.Applications, c.ApplicationOf) // a single service takes the paths of its stack
-	for _, d := range c.SourcesOf(m.Block) {
-		isWhole := slices.ContainsFunc(taken, func(name string) bool { return c.mountsWhole(name, d) })
-		if len(m.Applications) == 0 || len(d.Owned) == 0 || !d.Found || isWhole || c.DataObstacle(d).Code != "" {
+func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
+	taken := lists.Map(m.Applications, mr.workloads.ApplicationOf) // a single service takes the paths of its stack
+	for _, d := range mr.sources.OfBlock(m.Block) {
+		isWhole := slices.ContainsFunc(taken, func(name string) bool { return mr.workloads.mountsWholeDirectory(name, d) })
+		if len(m.Applications) == 0 || len(d.Owned) == 0 || !d.Found || isWhole || mr.sources.ReadObstacle(d).Code != "" {
 			list = append(list, d)
 			continue
 		}
 		outer := state.BackupData{Kind: d.Kind, Name: d.Name, Path: d.Path}
 		isMoved := func(o state.OwnedPath) bool {
-			return slices.ContainsFunc(taken, func(name string) bool { return slices.Contains(o.Applications, name) }) && c.storesFilesAt(d, path.Join(d.Path, o.Path))
+			return slices.ContainsFunc(taken, func(name string) bool { return slices.Contains(o.Applications, name) }) && mr.storesFilesAt(d, path.Join(d.Path, o.Path))
 		}
 		for _, o := range state.Outermost(lists.Filter(d.Owned, isMoved)) {
 			inner, held := *d, outer.Inner(o)
@@ -32,10 +32,10 @@ func (c *Cluster) MovableSources(m *Move) (list []*Source) {
 }
 
 // storesFilesAt reports whether the copy of a directory has files in use at a path or below it.
-func (c *Cluster) storesFilesAt(d *Source, dir string) bool {
-	block := c.Declared.Backup(d.Block)
-	for _, s := range c.Inventory().Sources {
-		if d.origin.Holds(s) && state.Within(s.Subject, dir) && s.DeclaredIn(*block) == nil && !c.Inventory().IsLeftOut(s, block.Applications) {
+func (mr *MoveResolver) storesFilesAt(d *Source, dir string) bool {
+	block := mr.Declared.Backup(d.Block)
+	for _, s := range mr.sources.Inventory().Sources {
+		if d.origin.Holds(s) && state.Within(s.Subject, dir) && s.DeclaredIn(*block) == nil && !mr.sources.Inventory().IsLeftOut(s, block.Applications) {
 			return true
 		}
 	}

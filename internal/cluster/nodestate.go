@@ -60,30 +60,30 @@ func (s NodeState) Ready() bool {
 // NodeStates gives the state of each declared node, sorted by name.
 func NodeStates(cfg *schema.Config, st *state.State) []NodeState {
 	c := Join(cfg, st)
-	list := make([]NodeState, 0, len(c.Nodes))
-	for _, n := range c.Nodes {
+	list := make([]NodeState, 0, len(c.Membership.Nodes))
+	for _, n := range c.Membership.Nodes {
 		list = append(list, n.State)
 	}
 	return list
 }
 
-func (c *Cluster) nodeState(n *Node) NodeState {
+func (ms *Membership) nodeState(n *Node) NodeState {
 	s := NodeState{Name: n.Declared.Name, Role: n.Declared.Role, Address: n.Declared.Address, NodeID: n.NodeID(), MatchedBy: n.MatchedBy}
 	if m := n.Entry; m != nil {
 		s.NodeID, s.Leader, s.Reachability, s.Status, s.RunningTasks = m.ID, m.Leader, m.Reachability, m.Status, m.RunningTasks
 	}
-	s.State, s.Reason = c.stateOf(n)
+	s.State, s.Reason = ms.classifyNode(n)
 	s.Because = cmp.Or(n.State.Because, n.Cause(OwnState))
 	return s
 }
 
-// stateOf judges a node, and notes in its state what of the observation the reason repeats.
-func (c *Cluster) stateOf(n *Node) (NodeStateName, string) {
+// classifyNode returns a node's state and the reason. It records in the node which observed problem the reason repeats.
+func (ms *Membership) classifyNode(n *Node) (NodeStateName, string) {
 	h := n.Host
 	if h.Looked != state.Present {
-		return NodeUnknown, c.unlooked(n)
+		return NodeUnknown, describeUnobservedHost(n)
 	}
-	if other := c.otherSwarm(n); c.Identity.ID != "" && other != "" {
+	if other := ms.foreignSwarmID(n); ms.Identity.ID != "" && other != "" {
 		return NodeForeign, "it belongs to the swarm " + other
 	}
 	if n.AwaitsVote() {
@@ -94,7 +94,7 @@ func (c *Cluster) stateOf(n *Node) (NodeStateName, string) {
 		return NodeDamaged, why
 	}
 	if h.Engine.Answered == state.Present {
-		return c.answered(n)
+		return classifyAnsweringEngine(ms.Observed, n)
 	}
 	if r := n.Elsewhere; r != nil { // what it holds may be the furthest, so it is not passed over as down
 		n.State.Because = n.Cause(HeldElsewhere)
@@ -125,9 +125,8 @@ func (n *Node) unasked() bool {
 	return h.Looked == state.Present && h.Service.Runs() && h.Engine.Answered == state.Unknown && h.Engine.Problem != nil
 }
 
-// unlooked says why a host was not looked at, and what the swarm's list says
-// all the same.
-func (c *Cluster) unlooked(n *Node) string {
+// describeUnobservedHost returns why a host was not observed, and what the swarm reports about its node.
+func describeUnobservedHost(n *Node) string {
 	reason := "it was not checked"
 	if n.Host.Looked == state.Absent {
 		reason = cmp.Or(n.repeats(HostProblem, n.Host.Problem), "its host can't be reached")
@@ -149,7 +148,7 @@ var ofRPC = regexp.MustCompile(`rpc error: code = \w+ desc = `)
 // inPlain is an engine's message without that.
 func inPlain(message string) string { return ofRPC.ReplaceAllString(message, "") }
 
-func (c *Cluster) answered(n *Node) (NodeStateName, string) {
+func classifyAnsweringEngine(st *state.State, n *Node) (NodeStateName, string) {
 	e := n.Host.Engine
 	switch e.LocalNodeState {
 	case "locked":
@@ -170,9 +169,9 @@ func (c *Cluster) answered(n *Node) (NodeStateName, string) {
 		}
 		return NodeActive, cmp.Or(inPlain(e.SwarmError), in)
 	case "error":
-		if c.Expired(n, 0) && (n.Entry == nil || !n.Entry.Reachable() && (n.IsManager() || !n.Entry.Ready())) {
+		if IsCertificateInvalid(st, n, 0) && (n.Entry == nil || !n.Entry.Reachable() && (n.IsManager() || !n.Entry.Ready())) {
 			name, reason := byDisk(n, NodeOrphaned, NodeUnknown)
-			return name, fmt.Sprintf("Docker reports an error: its node certificate %s; %s", c.CertificateFault(n), reason)
+			return name, fmt.Sprintf("Docker reports an error: its node certificate %s; %s", DescribeCertificateFault(st, n), reason)
 		}
 		// An engine can be stuck at this word while its manager works.
 		if m := n.Entry; m != nil && (m.Reachable() || !m.Votes() && m.Ready()) {
@@ -183,7 +182,7 @@ func (c *Cluster) answered(n *Node) (NodeStateName, string) {
 			return NodeDamaged, strings.TrimSuffix(reason, ".") + "; its swarm directory lacks " + part
 		}
 		switch d := n.Diagnosis(); {
-		case d.Repair == StartAgain && !c.Expired(n, 0):
+		case d.Repair == StartAgain && !IsCertificateInvalid(st, n, 0):
 			name, disk := byDisk(n, NodeOrphaned, NodeUnknown)
 			return name, strings.TrimSuffix(reason, ".") + ". The cause is gone, but an engine does not try again by itself; " + disk
 		case d.Repair == SetAsideFile:
@@ -203,23 +202,22 @@ func (c *Cluster) answered(n *Node) (NodeStateName, string) {
 	return NodeUnknown, fmt.Sprintf("Docker reports the swarm state %q", e.LocalNodeState)
 }
 
-// Expired tells whether a host's node certificate is no good any more in a while. An
-// engine that starts on one that has expired takes part in no swarm, and a join with
-// it fails and erases the swarm directory (safety rule 2). It is expired by the
-// host's clock and by the operator's: a clock that runs ahead is to be set right,
-// and costs no certificate. One that is not valid yet, by both clocks, is no better.
-func (c *Cluster) Expired(n *Node, while time.Duration) bool {
+// IsCertificateInvalid reports whether a host's node certificate is invalid now, or expires within the given time. An
+// engine that starts with an expired certificate takes part in no swarm, and a join with it fails and erases the swarm
+// directory (safety rule 2). It must be expired by both the host's clock and the operator's, because a clock that runs
+// ahead should be corrected and cost no certificate. A certificate that is not valid yet by both clocks is invalid too.
+func IsCertificateInvalid(st *state.State, n *Node, while time.Duration) bool {
 	e := n.Host.SwarmDir.CertificateExpiry
-	return !e.IsZero() && e.Before(c.Observed.ObservedAt.Add(min(n.Host.ClockSkew, 0)+while)) || c.notValidYet(n)
+	return !e.IsZero() && e.Before(st.ObservedAt.Add(min(n.Host.ClockSkew, 0)+while)) || isCertificateNotValidYet(st, n)
 }
 
-func (c *Cluster) notValidYet(n *Node) bool {
-	return n.Host.SwarmDir.CertificateStart.After(c.Observed.ObservedAt.Add(max(n.Host.ClockSkew, 0)))
+func isCertificateNotValidYet(st *state.State, n *Node) bool {
+	return n.Host.SwarmDir.CertificateStart.After(st.ObservedAt.Add(max(n.Host.ClockSkew, 0)))
 }
 
-// CertificateFault says what is wrong with a certificate that is Expired: "expired at …".
-func (c *Cluster) CertificateFault(n *Node) string {
-	if c.notValidYet(n) {
+// DescribeCertificateFault returns what is wrong with an invalid certificate, such as "expired at …".
+func DescribeCertificateFault(st *state.State, n *Node) string {
+	if isCertificateNotValidYet(st, n) {
 		return "is not valid before " + words.Time(n.Host.SwarmDir.CertificateStart)
 	}
 	return "expired at " + words.Time(n.Host.SwarmDir.CertificateExpiry)
@@ -358,11 +356,11 @@ func (n *Node) UsesLog() bool {
 	return n.Host.Service.Runs()
 }
 
-// MayRun tells whether a node may be alive though its tasks are replaced: nobody could look. A
-// worker without a connection comes back by itself, unless it is said to be gone for good.
-func (c *Cluster) MayRun(n *Node) bool {
+// MayStillRun reports whether a node that could not be observed may be alive although its tasks are replaced. A worker
+// without a connection comes back by itself, unless it is assumed to be dead.
+func MayStillRun(cfg *schema.Config, n *Node) bool {
 	return n.Host.Looked == state.Absent ||
-		n.Host.Looked == state.Unknown && n.Declared.Connection.None && (n.IsManager() || c.SaidDead(n))
+		n.Host.Looked == state.Unknown && n.Declared.Connection.None && (n.IsManager() || IsAssumedDead(cfg, n))
 }
 
 // InTouch tells whether a living swarm sees a node that can't be reached from here.

@@ -11,15 +11,15 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// DataObstacle is why a data source can't be read as it is declared, the zero value
-// where nothing that was observed is in the way.
-func (c *Cluster) DataObstacle(d *Source) Obstacle {
+// ReadObstacle returns why a source can't be read as it is declared, or the zero value if nothing that was observed
+// prevents that.
+func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	if d.Dump != nil {
-		if o := c.dumpObstacle(d); o.Code != "" {
+		if o := ss.dumpObstacle(d); o.Code != "" {
 			return o
 		}
 	}
-	n := c.Node(d.Node)
+	n := ss.membership.Node(d.Node)
 	switch {
 	case n == nil && !d.Found:
 		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the configuration has no node %q", d.Node)}
@@ -31,51 +31,44 @@ func (c *Cluster) DataObstacle(d *Source) Obstacle {
 	case n.Doubt != nil:
 		return Obstacle{Code: n.Doubt.Code, Text: fmt.Sprintf("%s can't be identified for sure (%s)", d.Node, n.Doubt.Code)}
 	}
-	if c.DirectoryFault(d) == state.DirectoryNotMounted {
+	if ss.homes.DirectoryFault(d) == state.DirectoryNotMounted {
 		return Obstacle{Code: diag.DataUnusable, Text: "its share is not mounted on " + d.Node}
 	}
-	if lack := c.ResticLack(d); lack.Exists() {
+	if lack := ss.ResticLack(d); lack.Exists() {
 		return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
 	}
 	if d.Found {
-		return c.foundObstacle(d)
+		return foundSourceObstacle(ss.Observed, d)
 	}
-	if c.Observed.Swarm != nil && d.usesServices() && (n.Entry == nil || !n.Entry.Ready()) && !c.backByPlan(n) {
+	if ss.Observed.Swarm != nil && d.usesServices() && (n.Entry == nil || !n.Entry.Ready()) && !ss.quorum.isBroughtBackByPlan(n) {
 		// A task on a node that is gone never says that it has ended, so a service would
 		// be waited for in vain.
 		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the swarm does not see %s as ready, so it is not known whether its services have stopped; the next plan makes the backup once it is ready", d.Node)}
 	}
-	if o := c.serviceObstacle(d); o.Code != "" {
+	if o := ss.serviceObstacle(d); o.Code != "" {
 		return o
 	}
 	return volumeObstacle(n, d)
 }
 
 // ResticLack is why restic can't store an incremental source whose host has answered.
-func (c *Cluster) ResticLack(d *Source) state.ResticLack {
-	if n := c.Node(d.Node); d.Incremental && n != nil && n.Host.Looked == state.Present {
-		return c.Observed.Restic.LackOn(&n.Host)
+func (ss *Sources) ResticLack(d *Source) state.ResticLack {
+	if n := ss.membership.Node(d.Node); d.Incremental && n != nil && n.Host.Looked == state.Present {
+		return ss.Observed.Restic.LackOn(&n.Host)
 	}
 	return state.ResticLack{}
 }
 
-// backByPlan tells whether steps of this plan bring the node back before any data is
-// read: they wait until the swarm sees it.
-func (c *Cluster) backByPlan(n *Node) bool {
-	v := c.VoterOf(n)
-	return n.Back || v != nil && v.Restored
-}
-
-func (c *Cluster) serviceObstacle(d *Source) Obstacle {
-	sw := c.Observed.Swarm
+func (ss *Sources) serviceObstacle(d *Source) Obstacle {
+	sw := ss.Observed.Swarm
 	if sw == nil || sw.Services == nil {
 		return Obstacle{}
 	}
 	for _, name := range d.Quiesce {
-		if db := c.DatabaseLostByStop(name); db != nil {
+		if db := ss.workloads.DatabaseLostByStop(name); db != nil {
 			return Obstacle{Code: diag.DataUnusable, Text: db.Reason() + ". " + db.Remedy()}
 		}
-		for _, h := range lists.Filter(c.Observed.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
+		for _, h := range lists.Filter(ss.Observed.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
 			if o := lists.Find(h.Storage.Containers, func(o state.LocalContainer) bool { return o.Service == name && o.SQLiteLog != "" }); o.SQLiteLog != "" {
 				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a SQLite file mounted alone, so quiesce would lose the writes in %s of the container %s on %s. %s",
 					name, o.SQLiteLog, o.Name, h.Name, state.LoneSQLiteRemedy)}
@@ -92,9 +85,9 @@ func (c *Cluster) serviceObstacle(d *Source) Obstacle {
 			return Obstacle{Code: diag.DataUnusable, Text: name + " still waits for data that an interrupted restore is to bring back; a backup now would hold the wrong data"}
 		case s.Job():
 			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("%s is a job, which can't be stopped and started again", name)}
-		case c.EntryOf(LoneNode(s)) != nil:
-			if n := c.EntryOf(s.RunsOn[0]); !n.TakesTasks() && !n.Down() {
-				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not start again on %s, which has its volume and takes no new tasks. The next plan backs it up once %[2]s takes tasks again. To see to that now, type on a manager: docker node update --availability active %s", name, n.Hostname, c.Entry(n))}
+		case ss.membership.EntryByID(LoneNode(s)) != nil:
+			if n := ss.membership.EntryByID(s.RunsOn[0]); !n.TakesTasks() && !n.Down() {
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not start again on %s, which has its volume and takes no new tasks. The next plan backs it up once %[2]s takes tasks again. To see to that now, type on a manager: docker node update --availability active %s", name, n.Hostname, ss.membership.NodeArgument(n))}
 			}
 		}
 	}
@@ -122,12 +115,12 @@ func volumeObstacle(n *Node, d *Source) Obstacle {
 
 const pendingText = "an interrupted restore is still to bring it back; a backup now would hold the wrong data"
 
-// foundObstacle is why a found source on a host that answers can't be read.
-func (c *Cluster) foundObstacle(s *Source) Obstacle {
+// foundSourceObstacle is why a found source on a host that answers can't be read.
+func foundSourceObstacle(st *state.State, s *Source) Obstacle {
 	switch {
 	case s.origin.Unreadable != "":
 		return Obstacle{Code: diag.DataUnusable, Text: s.origin.Unreadable}
-	case s.Image == nil && c.IsPending(s.ID()), c.hasPendingPath(s):
+	case s.Image == nil && IsRestorePending(st, s.ID()), hasPendingPath(st, s):
 		return Obstacle{Code: diag.DataUnusable, Text: pendingText}
 	}
 	return Obstacle{}

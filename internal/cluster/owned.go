@@ -7,13 +7,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// OwnedIn returns the paths that applications own now inside a directory.
-func (c *Cluster) OwnedIn(s *Source) []state.OwnedPath {
-	n := c.Node(s.Node)
-	if s.Kind != state.DataDirectory || s.File || n == nil || c.Observed.Swarm == nil {
+// OwnedPathsIn returns the paths that applications own now inside a directory.
+func (w *Workloads) OwnedPathsIn(s *Source) []state.OwnedPath {
+	n := w.membership.Node(s.Node)
+	if s.Kind != state.DataDirectory || s.File || n == nil || w.Observed.Swarm == nil {
 		return nil
 	}
-	return applications.Owners{Services: c.Observed.Swarm.Applications, Containers: standalone(n), NodeID: n.NodeID(), Hostname: n.Host.Hostname}.OwnedIn(s.Path)
+	return applications.Owners{Services: w.Observed.Swarm.Applications, Containers: standalone(n), NodeID: n.NodeID(), Hostname: n.Host.Hostname}.OwnedIn(s.Path)
 }
 
 // hasFilesOf reports whether a source has data of an application that the patterns name.
@@ -22,21 +22,21 @@ func (s *Source) hasFilesOf(patterns []string) bool {
 }
 
 // hasPendingPath reports whether an interrupted restore is still to bring back an owned path of a directory.
-func (c *Cluster) hasPendingPath(s *Source) bool {
+func hasPendingPath(st *state.State, s *Source) bool {
 	outer := state.BackupData{Name: s.Name, Path: s.Path}
-	return slices.ContainsFunc(s.Owned, func(o state.OwnedPath) bool { return c.IsPending(outer.InnerID(o.Path)) })
+	return slices.ContainsFunc(s.Owned, func(o state.OwnedPath) bool { return IsRestorePending(st, outer.InnerID(o.Path)) })
 }
 
-// mountsWhole reports whether an application mounts all of a directory.
-func (c *Cluster) mountsWhole(application string, s *Source) bool {
+// mountsWholeDirectory reports whether an application mounts all of a directory.
+func (w *Workloads) mountsWholeDirectory(application string, s *Source) bool {
 	isUser := func(name string) bool {
 		var mounts []state.DataMount
-		if slices.Contains(s.Services, name) && c.Application(name) != nil {
-			mounts = c.Application(name).Mounts
-		} else if container := c.containerNamed(name, s.Node); container != nil {
+		if slices.Contains(s.Services, name) && w.Application(name) != nil {
+			mounts = w.Application(name).Mounts
+		} else if container := w.containerNamed(name, s.Node); container != nil {
 			mounts = container.Mounts
 		}
-		return applications.MountsWhole(mounts, s.Path) && c.ApplicationOf(name) == application
+		return applications.MountsWhole(mounts, s.Path) && w.ApplicationOf(name) == application
 	}
 	return s.Path != "" && slices.ContainsFunc(slices.Concat(s.Services, s.Containers), isUser)
 }

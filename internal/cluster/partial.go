@@ -28,11 +28,11 @@ func (n *Need) MakeQuick(only []string) {
 
 // ApplicationNames returns the stacks, the Compose projects, the services and containers on their own, and the
 // applications whose sources are still listed, sorted.
-func (c *Cluster) ApplicationNames() (names []string) {
-	if c.Observed.Swarm != nil {
-		names = lists.Map(c.Observed.Swarm.Applications, func(a state.Application) string { return cmp.Or(a.Stack, a.Name) })
+func (ss *Sources) ApplicationNames() (names []string) {
+	if ss.Observed.Swarm != nil {
+		names = lists.Map(ss.Observed.Swarm.Applications, func(a state.Application) string { return cmp.Or(a.Stack, a.Name) })
 	}
-	for _, n := range c.Nodes {
+	for _, n := range ss.membership.Nodes {
 		if n.Host.Storage == nil {
 			continue
 		}
@@ -42,7 +42,7 @@ func (c *Cluster) ApplicationNames() (names []string) {
 			}
 		}
 	}
-	for _, s := range c.Sources {
+	for _, s := range ss.All {
 		names = append(names, s.Applications...)
 	}
 	return lists.Set(names)
@@ -50,10 +50,10 @@ func (c *Cluster) ApplicationNames() (names []string) {
 
 // UnmatchedPatterns returns the patterns that name none of the included applications. It is empty where the applications
 // were not observed.
-func (c *Cluster) UnmatchedPatterns(patterns, included []string) []string {
-	if len(patterns) == 0 || !c.Usable() || !slices.ContainsFunc(c.Nodes, func(n *Node) bool { return n.Host.Storage != nil }) {
+func (ss *Sources) UnmatchedPatterns(patterns, included []string) []string {
+	if len(patterns) == 0 || !ss.quorum.IsSwarmUsable() || !slices.ContainsFunc(ss.membership.Nodes, func(n *Node) bool { return n.Host.Storage != nil }) {
 		return nil
 	}
-	names := lists.Filter(c.ApplicationNames(), func(name string) bool { return state.Includes(included, name) })
+	names := lists.Filter(ss.ApplicationNames(), func(name string) bool { return state.Includes(included, name) })
 	return lists.Filter(patterns, func(pattern string) bool { return !state.Includes([]string{pattern}, names...) })
 }

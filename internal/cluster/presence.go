@@ -12,15 +12,24 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// Locator finds where the data in a backup belong now, and which hosts still have copies of them.
+type Locator struct {
+	membership *Membership
+	quorum     *Quorum
+	workloads  *Workloads
+	homes      *DataHomes
+	sources    *Sources
+}
+
 // PlaceOf returns a source of a backup where it belongs now, as a copy; ok is false where that is not known.
 // A block that has its name wins: that of its own backup block, else that of another. A found source belongs where
 // its services run in place of its home, else at that home, else on the successor of the node that it was read on.
-func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
+func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
 	if _, into := state.SplitRenamed(held.Name); into != "" {
-		return c.renamedPlace(held, into), true
+		return loc.renamedPlace(held, into), true
 	}
 	var declared, found *Source
-	for _, s := range c.Sources {
+	for _, s := range loc.sources.All {
 		switch {
 		case s.Kind != held.Kind || s.Name != held.Name:
 		case s.Found:
@@ -31,26 +40,26 @@ func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source
 	}
 	if declared != nil {
 		own := *declared
-		own.Node = cmp.Or(c.redirect[own.Node], own.Node)
+		own.Node = cmp.Or(loc.membership.redirect[own.Node], own.Node)
 		return &own, true
 	}
 	if !held.Found {
 		return &Source{}, false
 	}
 	node, subject := "", held.Subject()
-	if away := c.awayFrom(held); away != nil && c.redirect == nil {
+	if away := loc.homes.misplacedNodeOfCopy(held); away != nil && loc.membership.redirect == nil {
 		node = away.Declared.Name
-	} else if found != nil && c.redirect == nil && found.origin.Unreadable == "" && !c.holdsCopyFor(b, held, found.Node) {
+	} else if found != nil && loc.membership.redirect == nil && found.origin.Unreadable == "" && !loc.holdsCopyFor(b, held, found.Node) {
 		if node = found.Node; found.IsAnonymous { // its container may have been made anew, with another volume
 			subject = found.Volume
 		}
-	} else if n := c.Successor(held.Node, held.NodeID); n != nil {
+	} else if n := loc.membership.Successor(held.Node, held.NodeID); n != nil {
 		node = n.Declared.Name
-	} else if found != nil && c.Successor(found.Node, "") != nil { // its host was replaced twice since the backup
-		node = c.Successor(found.Node, "").Declared.Name
+	} else if found != nil && loc.membership.Successor(found.Node, "") != nil { // its host was replaced twice since the backup
+		node = loc.membership.Successor(found.Node, "").Declared.Name
 	}
 	place = foundAt(held.Kind, held.Name, subject, node)
-	if former := c.Successor(held.Node, held.NodeID); former != nil && !suitsRestored(b, place, c.Node(node)) {
+	if former := loc.membership.Successor(held.Node, held.NodeID); former != nil && !suitsRestored(b, place, loc.membership.Node(node)) {
 		place.Node = former.Declared.Name
 	}
 	place.IsInner = held.Inside != nil || held.OuterPath() != ""
@@ -78,42 +87,42 @@ func suitsRestored(b *state.Backup, place *Source, n *Node) bool {
 
 // Presence reports whether the hosts still have a source of a backup. It is Unknown where the host that it
 // belongs on was not observed.
-func (c *Cluster) Presence(b *state.Backup, held state.BackupData) state.Presence {
+func (loc *Locator) Presence(b *state.Backup, held state.BackupData) state.Presence {
 	if held.Image != nil {
-		return c.imagePresence(held.Image.Reference)
+		return loc.imagePresence(held.Image.Reference)
 	}
-	if held.Dump != nil && c.Application(held.Dump.Service) == nil {
+	if held.Dump != nil && loc.workloads.Application(held.Dump.Service) == nil {
 		return state.Absent
 	} else if held.Dump != nil {
 		return state.Present
 	}
-	d, placed := c.PlaceOf(b, held)
+	d, placed := loc.PlaceOf(b, held)
 	switch {
-	case d.Replaces != nil && c.Application(d.Replaces.Service) == nil:
+	case d.Replaces != nil && loc.workloads.Application(d.Replaces.Service) == nil:
 		return state.Absent
 	case d.Replaces != nil: // each of its tasks has a volume at that path
 		return state.Present
-	case len(c.HoldersOf(b, held)) > 0:
+	case len(loc.NodesHolding(b, held)) > 0:
 		return state.Present
 	case !placed && held.Found: // its node is gone
 		return state.Absent
-	case !placed || c.Node(d.Node) == nil:
+	case !placed || loc.membership.Node(d.Node) == nil:
 		return state.Unknown
 	}
-	return c.Node(d.Node).Has(d, held)
+	return loc.membership.Node(d.Node).Has(d, held)
 }
 
-// HoldersOf returns the nodes that have a source of a backup: its own, or else those to which a found volume
-// may have moved.
-func (c *Cluster) HoldersOf(b *state.Backup, held state.BackupData) (list []*Node) {
-	d, _ := c.PlaceOf(b, held)
-	if n := c.Node(d.Node); n != nil && n.Has(d, held) == state.Present {
+// NodesHolding returns the nodes that have a source of a backup: its own, or else those to which a found volume may
+// have moved.
+func (loc *Locator) NodesHolding(b *state.Backup, held state.BackupData) (list []*Node) {
+	d, _ := loc.PlaceOf(b, held)
+	if n := loc.membership.Node(d.Node); n != nil && n.Has(d, held) == state.Present {
 		return []*Node{n}
 	}
 	if !d.Found || d.Kind != schema.DataVolume || b.HoldsPerNode(held) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n.Has(d, held) != state.Present })
+	return slices.DeleteFunc(slices.Clone(loc.membership.Nodes), func(n *Node) bool { return n.Has(d, held) != state.Present })
 }
 
 // Content is what a node has in the place of a volume or a path.
@@ -201,9 +210,9 @@ func (n *Node) Has(s *Source, held state.BackupData) state.Presence {
 }
 
 // imagePresence reports whether any node has an image, also under the tag that a restore gives it.
-func (c *Cluster) imagePresence(reference string) state.Presence {
+func (loc *Locator) imagePresence(reference string) state.Presence {
 	presence := state.Absent
-	for _, n := range c.Nodes {
+	for _, n := range loc.membership.Nodes {
 		switch s := n.Host.Storage; {
 		case s == nil:
 			presence = state.Unknown

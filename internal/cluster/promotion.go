@@ -32,11 +32,11 @@ func whyNoVote(n *Node) string {
 	return "it was promoted, and has no vote yet. If that lasts, " + cause
 }
 
-// closedPort says what to do about a node that awaits its vote.
-func (c *Cluster) closedPort(n *Node) Unmet {
+// closedPortDifference says what to do about a node that awaits its vote.
+func (dr *Drift) closedPortDifference(n *Node) Unmet {
 	name := n.Declared.Name
 	return Unmet{Code: diag.PortClosed, About: Goal{Aspect: Back, Subject: name}, Node: name, Because: n.Cause(OwnState),
 		Reason: fmt.Sprintf("%s takes no part in the swarm: %s.", name, whyNoVote(n)),
 		Remedy: fmt.Sprintf("Open TCP port %s on %s for the other managers, and it becomes one by itself. Or let the next plan join it anew. For that, on %[2]s: docker swarm leave --force. %s",
-			n.Host.SwarmDir.Port(), name, OnManager("docker node rm --force "+c.Entry(n.Entry)))}
+			n.Host.SwarmDir.Port(), name, OnManager("docker node rm --force "+dr.membership.NodeArgument(n.Entry)))}
 }

@@ -1,6 +1,23 @@
 package cluster
 
-import "github.com/requeen/requeen/internal/state"
+import (
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// Quorum describes the managers that vote, and the condition of the swarm that follows from their states.
+type Quorum struct {
+	Declared *schema.Config
+	Observed *state.State
+	// Voters are sorted by ID. They come from the swarm's node list if a manager answers, or else from the raft logs
+	// and the declared managers.
+	Voters    []*Voter
+	Condition Condition
+
+	membership *Membership
+	recoveries *Recoveries
+	logs       *RaftLogs
+}
 
 // Tally counts the managers that vote, and those of them that are up.
 type Tally struct{ Managers, Up int }
@@ -21,7 +38,7 @@ func (t Tally) Without(up bool) Tally {
 }
 
 // Tally counts the voters of the cluster as it was observed.
-func (c *Cluster) Tally() Tally { return Tally{len(c.Voters), upCount(c.Voters)} }
+func (q *Quorum) Tally() Tally { return Tally{len(q.Voters), upCount(q.Voters)} }
 
 // Counted is the tally of a swarm's own list.
 func Counted(nodes []state.SwarmNode) Tally {
@@ -46,25 +63,34 @@ func Answers(s *state.Swarm) bool {
 	return leads && t.Spare() >= 0
 }
 
-// Needed is the quorum of the members.
-func (c *Cluster) Needed() int { return state.Majority(c.Members()) }
-
-// Lost tells whether the quorum is certainly lost: so many managers are seen to be down or without
-// state that the rest is no quorum, or a recovery was cut before it made its new cluster.
-func (c *Cluster) Lost() bool {
+// IsCertainlyLost reports whether so many managers are seen to be down or without state that the others are no quorum,
+// or a recovery was interrupted before it created its cluster.
+func (q *Quorum) IsCertainlyLost() bool {
 	certain, voters := 0, 0
-	for _, n := range c.Managers() {
+	for _, n := range q.membership.Managers() {
 		switch s := n.State.State; {
-		case s == NodeEmpty, s == NodeDamaged, s == NodeStopped, s == NodeOrphaned, s == NodeLocked && c.Expired(n, 0):
+		case s == NodeEmpty, s == NodeDamaged, s == NodeStopped, s == NodeOrphaned, s == NodeLocked && IsCertificateInvalid(q.Observed, n, 0):
 			certain++
-			if c.Votes(n) {
+			if q.logs.IsMember(n) {
 				voters++
 			}
 		}
 	}
-	return c.Members()-voters < c.Needed() || certain == len(c.Managers()) || c.Unfinished() != ""
+	return q.logs.MemberCount()-voters < q.logs.QuorumSize() || certain == len(q.membership.Managers()) || q.recoveries.NewestInterrupted() != ""
 }
 
-// LogsNeeded is how many of the members' logs tell of every acknowledged write. Where fewer were
-// read, the others are a quorum, and may have acknowledged a write by themselves.
-func (c *Cluster) LogsNeeded() int { return c.Members() - c.Needed() + 1 }
+// IsSwarmUsable reports whether a manager of this cluster answers, the swarm has one leader, and no backup shows a
+// later epoch. Only then may a manager be stopped.
+func (q *Quorum) IsSwarmUsable() bool {
+	if q.Observed.Swarm == nil || q.membership.Identity.Problem != nil || q.membership.Identity.ID == "" || q.Observed.Swarm.ID != q.membership.Identity.ID {
+		return false
+	}
+	switch q.Condition.Name {
+	case Healthy, Degraded:
+		return true
+	case Foreign: // a host is; the swarm that answers is the right one
+		forked, _ := q.checkForked()
+		return Leaders(q.Voters) == 1 && forked == ""
+	}
+	return false
+}

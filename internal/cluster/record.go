@@ -9,64 +9,49 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// HomesToRecord returns the homes that the state record should have after this observation.
-func (c *Cluster) HomesToRecord() []state.DataHome {
-	swarm := c.Observed.Swarm
+// ToRecord returns the homes that the state record should have after this observation.
+func (dh *DataHomes) ToRecord() []state.DataHome {
+	swarm := dh.Observed.Swarm
 	mayReturn := swarm.Move.IsOpen() && !swarm.Move.IsDecided() && swarm.Move.Phase != state.MoveReturning
-	if !c.Usable() || mayReturn {
+	if !dh.quorum.IsSwarmUsable() || mayReturn {
 		return swarm.Homes
 	}
-	return slices.DeleteFunc(c.Homes().Record(), c.isUnconfirmed)
+	return slices.DeleteFunc(dh.All().Record(), dh.isUnconfirmed)
 }
 
 // isUnconfirmed reports whether a home is a first one, and its only backups may be in a repository that can't be listed.
-func (c *Cluster) isUnconfirmed(h state.DataHome) bool {
-	if c.unlistedRepository() == "" {
+func (dh *DataHomes) isUnconfirmed(h state.DataHome) bool {
+	if dh.history.unlistedRepository() == "" {
 		return false
 	}
-	swarm := c.Observed.Swarm
+	swarm := dh.Observed.Swarm
 	isApproved := swarm.Owed != nil && state.NamedBy(swarm.Owed.GivenUp, h.ID)
 	isRecorded := slices.ContainsFunc(swarm.Homes, func(o state.DataHome) bool {
-		return o.ID == h.ID && (o.Service == h.Service || c.Application(o.Service) == nil)
+		return o.ID == h.ID && (o.Service == h.Service || dh.workloads.Application(o.Service) == nil)
 	})
 	isAnyCopy := func(*state.BackupData) bool { return true }
-	return !isApproved && !isRecorded && c.NewestCopy(h.ID, isAnyCopy) == nil
-}
-
-// unlistedRepository returns the repository of a backup block with data whose backups could not be listed, neither
-// there nor in a copy. It returns "" if there is none.
-func (c *Cluster) unlistedRepository() string {
-	isListed := func(name string) bool {
-		r := c.Observed.Repository(name)
-		return r != nil && r.Looked == state.Present
-	}
-	for _, b := range c.Declared.Backups {
-		if (b.Applications != nil || len(b.Data) > 0) && !slices.ContainsFunc(b.Places(), isListed) {
-			return b.Repository
-		}
-	}
-	return ""
+	return !isApproved && !isRecorded && dh.history.NewestCopy(h.ID, isAnyCopy) == nil
 }
 
 // RecordProblem returns why the state record can't tell whether the services have their data, or nil.
-func (c *Cluster) RecordProblem() *Unmet {
-	if !c.Usable() {
+func (dh *DataHomes) RecordProblem() *Unmet {
+	if !dh.quorum.IsSwarmUsable() {
 		return nil
 	}
-	if info := c.Observed.Swarm.Record; info.IsUnusable() {
+	if info := dh.Observed.Swarm.Record; info.IsUnusable() {
 		return UnusableRecord(info)
 	}
-	return c.UnconfirmedHomes()
+	return dh.UnconfirmedProblem()
 }
 
-// UnconfirmedHomes returns the problem of the first homes that HomesToRecord leaves out, or nil.
-func (c *Cluster) UnconfirmedHomes() *Unmet {
-	ids := lists.Map(lists.Filter(c.Homes().Record(), c.isUnconfirmed), func(h state.DataHome) string { return h.ID })
+// UnconfirmedProblem returns the problem of the first homes that ToRecord leaves out, or nil.
+func (dh *DataHomes) UnconfirmedProblem() *Unmet {
+	ids := lists.Map(lists.Filter(dh.All().Record(), dh.isUnconfirmed), func(h state.DataHome) string { return h.ID })
 	if len(ids) == 0 {
 		return nil
 	}
 	return &Unmet{Code: diag.RecordUnusable, About: Goal{Value: "record the homes of the services' data"},
-		Reason: "The repository " + c.unlistedRepository() + " can't be listed, and no home is recorded for " +
+		Reason: "The repository " + dh.history.unlistedRepository() + " can't be listed, and no home is recorded for " +
 			words.Few(lists.Set(ids), 4) + ". The backups may show that the data belong on another node.",
 		Remedy: "Make the repository available, and then: requeen apply"}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/requeen/requeen/internal/base/words"
@@ -9,6 +10,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
+
+// Recoveries reconstructs the swarm's recoveries from hosts and backups: which of them were interrupted, and which
+// epochs they began.
+type Recoveries struct {
+	Declared *schema.Config
+	Observed *state.State
+
+	membership *Membership
+	history    *BackupHistory
+}
 
 // LeftRecovery is a recovery that the hosts say was begun and is not at its end.
 type LeftRecovery struct {
@@ -31,13 +42,16 @@ func (l LeftRecovery) Ends() bool { return l.Stuck == "" && l.Unseen == "" }
 func (l LeftRecovery) Idle() bool { return len(l.Held) == 0 && l.Stuck == "" }
 
 // LeftRecoveries are those of the declared hosts, the oldest first.
-func LeftRecoveries(cfg *schema.Config, st *state.State) []LeftRecovery { return Join(cfg, st).Left() }
+func LeftRecoveries(cfg *schema.Config, st *state.State) []LeftRecovery {
+	c := Join(cfg, st)
+	return FindLeftRecoveries(c.Membership, c.Quorum)
+}
 
-// Left are the recoveries that were cut and have left something on hosts.
-func (c *Cluster) Left() []LeftRecovery {
+// FindLeftRecoveries returns the interrupted recoveries that have left something on hosts, oldest first.
+func FindLeftRecoveries(ms *Membership, q *Quorum) []LeftRecovery {
 	byID := map[string]*LeftRecovery{}
 	var ids []string
-	for _, n := range c.Nodes {
+	for _, n := range ms.Nodes {
 		for _, r := range n.Host.Recoveries {
 			if r.Phase == state.RecoveryLifted {
 				continue
@@ -61,19 +75,18 @@ func (c *Cluster) Left() []LeftRecovery {
 	var list []LeftRecovery
 	for _, id := range ids {
 		l := byID[id]
-		if l.Stuck = c.stuck(*l); l.Stuck == "" {
-			l.Unseen = c.unseen(*l)
+		if l.Stuck = reasonAgainstAbandoning(ms, q, *l); l.Stuck == "" {
+			l.Unseen = describeUnobservedCandidate(ms, *l)
 		}
 		list = append(list, *l)
 	}
 	return list
 }
 
-// stuck says why a recovery can't be given up. An engine that it holds may start again
-// only while no other cluster was made: of the recovery itself, where it is seen to have
-// gone no further, or of one that came after it.
-func (c *Cluster) stuck(l LeftRecovery) string {
-	for _, n := range c.Nodes {
+// reasonAgainstAbandoning returns why a recovery can't be abandoned, or "". An engine that it holds may start again
+// only if no other cluster was created, either by the recovery itself or by a later one.
+func reasonAgainstAbandoning(ms *Membership, q *Quorum, l LeftRecovery) string {
+	for _, n := range ms.Nodes {
 		for _, r := range n.Host.Recoveries {
 			switch {
 			case r.Idle():
@@ -81,24 +94,23 @@ func (c *Cluster) stuck(l LeftRecovery) string {
 				return fmt.Sprintf("It has already started the engine of %s again", n.Declared.Name)
 			case r.ID == l.ID && !r.Untouched():
 				return fmt.Sprintf("It has already moved the swarm state of %s aside", n.Declared.Name)
-			case r.ID != l.ID && c.outlived(l, r.ID) && (r.Aside != "" || r.Phase == state.RecoverySwapped || r.Phase == state.RecoveryLifted):
+			case r.ID != l.ID && mayBeSuperseded(ms, q, l, r.ID) && (r.Aside != "" || r.Phase == state.RecoverySwapped || r.Phase == state.RecoveryLifted):
 				return fmt.Sprintf("Recovery %s may have come after it, and %s may have the state from before", r.ID, words.List(l.Held))
 			}
 		}
 	}
-	if s := c.Observed.Swarm; s != nil && s.Epoch != "" && c.outlived(l, s.Epoch) {
+	if s := ms.Observed.Swarm; s != nil && s.Epoch != "" && mayBeSuperseded(ms, q, l, s.Epoch) {
 		return fmt.Sprintf("The swarm may have been recovered since (epoch %s), and %s may have the state from before", s.Epoch, words.List(l.Held))
 	}
 	return ""
 }
 
-// outlived tells whether a recovery may have made its cluster after another one stopped the
-// engines that it holds. It came before where it has let one of them go, where the log of
-// one is of its cluster, or where the swarm has one among its managers. Else only the IDs
-// tell, which are made of the operators' clocks.
-func (c *Cluster) outlived(l LeftRecovery, by string) bool {
-	return len(l.Held) > 0 && !LongBefore(by, l.ID) && !slices.ContainsFunc(c.Nodes, func(n *Node) bool {
-		dir, v := n.Host.SwarmDir, c.VoterOf(n)
+// mayBeSuperseded reports whether the recovery by may have created its cluster after l stopped the engines that l
+// holds. It came before l if it has released one of those engines, if the log of one belongs to its cluster, or if the
+// swarm has one among its managers. Otherwise only the IDs decide, which come from the operators' clocks.
+func mayBeSuperseded(ms *Membership, q *Quorum, l LeftRecovery, by string) bool {
+	return len(l.Held) > 0 && !LongBefore(by, l.ID) && !slices.ContainsFunc(ms.Nodes, func(n *Node) bool {
+		dir, v := n.Host.SwarmDir, q.VoterOf(n)
 		member := v != nil && v.Entry != nil && v.Entry.Votes() && v.ID == dir.NodeID
 		return slices.Contains(l.Held, n.Declared.Name) && (member || n.Phase(by) == state.RecoveryLifted || dir.Raft != nil && dir.Raft.Epoch == by)
 	})
@@ -110,36 +122,36 @@ func LongBefore(id, other string) bool {
 	return lineage.BegunAt(other).Sub(lineage.BegunAt(id)) > lineage.ClocksApart
 }
 
-// unseen names a manager that may have become a new cluster by a recovery that holds
-// others. It would be the one on which a directory was prepared.
-func (c *Cluster) unseen(l LeftRecovery) string {
-	if len(l.Held) == 0 || len(l.Staged) > 0 || c.Observed.Swarm != nil {
+// describeUnobservedCandidate returns a sentence about an unobserved manager that may have become the new cluster of a
+// recovery that holds other hosts, or "". The recovery would have prepared its directory on that manager.
+func describeUnobservedCandidate(ms *Membership, l LeftRecovery) string {
+	if len(l.Held) == 0 || len(l.Staged) > 0 || ms.Observed.Swarm != nil {
 		return ""
 	}
-	for _, n := range c.Managers() {
-		if n.Host.Looked != state.Present && !c.SaidDead(n) {
+	for _, n := range ms.Managers() {
+		if n.Host.Looked != state.Present && !IsAssumedDead(ms.Declared, n) {
 			return fmt.Sprintf("%s can't be checked, and may be running as a new cluster because of it", n.Declared.Name)
 		}
 	}
 	return ""
 }
 
-// RecoveredWithout tells whether the swarm was recovered since a manager was in it. Started as
-// it lies it could be a second swarm with one ID; it joins the new one instead.
-func (c *Cluster) RecoveredWithout(n *Node) bool {
-	s := c.Observed.Swarm
+// WasRecoveredWithout reports whether the swarm was recovered since a manager was in it. Started with its old state,
+// the manager could form a second swarm with the same ID, so it joins the new one instead.
+func (q *Quorum) WasRecoveredWithout(n *Node) bool {
+	s := q.Observed.Swarm
 	if s == nil {
-		return c.LeftBehind()(n)
+		return q.recoveries.HoldsSupersededStateFunc()(n)
 	}
 	epoch, known := n.Epoch()
-	return s.Epoch != "" && n.Host.SwarmDir.HasRaft && c.VoterOf(n) == nil && (!known || epoch != s.Epoch)
+	return s.Epoch != "" && n.Host.SwarmDir.HasRaft && q.VoterOf(n) == nil && (!known || epoch != s.Epoch)
 }
 
-// Swapped tells whether a cut recovery has put its prepared directory in place on
-// a host: the state that was there is set aside, so going on asks for no
-// permission that the cut plan did not have.
-func (c *Cluster) Swapped(n *Node) bool {
-	phase := n.Phase(c.Unfinished())
+// HasSwappedDirectory reports whether the newest interrupted recovery has put its prepared directory in place on a
+// host. The earlier state is then set aside already, so continuing needs no permission that the interrupted plan did
+// not have.
+func (rec *Recoveries) HasSwappedDirectory(n *Node) bool {
+	phase := n.Phase(rec.NewestInterrupted())
 	return phase == state.RecoverySwapped || phase == state.RecoveryLifted
 }
 
@@ -163,10 +175,10 @@ func (n *Node) FencedBy() string {
 	return ""
 }
 
-// Unlifted is a recovery that is not at its end on a host, with the host's name.
-// One that is idle there has none to come to.
-func (c *Cluster) Unlifted() (id, name string) {
-	for _, n := range c.Nodes {
+// UnfinishedOnAnyHost returns the ID of a recovery that has not ended on some host, and that host's name. Both are ""
+// if there is none. A recovery that is idle on a host does not count.
+func (rec *Recoveries) UnfinishedOnAnyHost() (id, name string) {
+	for _, n := range rec.membership.Nodes {
 		if id := n.Unlifted(); id != "" {
 			return id, n.Declared.Name
 		}
@@ -184,7 +196,53 @@ func (n *Node) Unlifted() string {
 	return ""
 }
 
-// HeldWorker tells whether a cut recovery holds a worker that is not in the swarm.
-func (c *Cluster) HeldWorker(n *Node) bool {
+// IsHeldWorker reports whether an interrupted recovery holds a worker that is not in the swarm.
+func IsHeldWorker(n *Node) bool {
 	return n.FencedBy() != "" && n.Fenceable() && (n.Entry == nil || !n.Entry.Ready())
+}
+
+// NewestInterrupted returns the ID of the newest recovery in Interrupted, or "".
+func (rec *Recoveries) NewestInterrupted() string {
+	newest := ""
+	for id := range rec.Interrupted() {
+		newest = max(newest, id)
+	}
+	return newest
+}
+
+// HasEvidenceOfInterruption reports whether a host shows that a recovery was interrupted before it created its cluster.
+// If all observed hosts are only fenced, the cluster may be running on another host, and a second cluster of the same
+// epoch could not be distinguished from it.
+func (rec *Recoveries) HasEvidenceOfInterruption(id string) bool {
+	return slices.ContainsFunc(rec.membership.Managers(), func(n *Node) bool {
+		phase := n.Phase(id)
+		return phase != "" && phase != state.RecoveryFenced
+	})
+}
+
+// Interrupted returns the IDs of the recoveries that were interrupted before they created their cluster, and that hold
+// a host or have replaced something.
+func (rec *Recoveries) Interrupted() map[string]bool {
+	over, begun := map[string]bool{}, map[string]bool{}
+	for _, n := range rec.membership.Nodes {
+		for _, r := range n.Host.Recoveries {
+			if r.Cluster != rec.Declared.Cluster.Name || r.Idle() {
+				continue
+			}
+			begun[r.ID] = true
+			over[r.ID] = over[r.ID] || r.Phase == state.RecoveryLifted && LivedOn(n, r.ID) || rec.hasCreatedCluster(r.ID)
+		}
+	}
+	maps.DeleteFunc(begun, func(id string, _ bool) bool { return over[id] })
+	return begun
+}
+
+// hasCreatedCluster reports whether anything besides a recovery's own records shows that its cluster was created: a
+// backup of it, or a log that one of its managers has written.
+func (rec *Recoveries) hasCreatedCluster(epoch string) bool {
+	return slices.ContainsFunc(rec.history.Manifests(), func(b state.Backup) bool { return b.Epoch == epoch && b.Kind == state.KindRegular }) ||
+		slices.ContainsFunc(rec.membership.Nodes, func(n *Node) bool {
+			of, known := n.Epoch()
+			return known && of == epoch && (n.Host.SwarmDir.HasStateFile || len(n.Host.SwarmDir.Raft.Members) > 1)
+		})
 }

@@ -10,12 +10,12 @@ import (
 
 // renamedPlace returns the place NEW of a source OLD=NEW. Its node is the one that NEW names, else the one on which
 // NEW is declared or used, else that of OLD.
-func (c *Cluster) renamedPlace(held state.BackupData, into string) *Source {
+func (loc *Locator) renamedPlace(held state.BackupData, into string) *Source {
 	_, node, _ := strings.Cut(into, "@")
 	subject := state.SourceSubject(into)
-	place := foundAt(held.Kind, held.Name, subject, cmp.Or(node, c.nodeWithVolume(subject), held.Node))
+	place := foundAt(held.Kind, held.Name, subject, cmp.Or(node, loc.onlyNodeWithVolume(subject), held.Node))
 	place.IsInner = held.Inside != nil
-	for _, s := range c.Sources {
+	for _, s := range loc.sources.All {
 		isNamed := s.Name == into || cmp.Or(s.Volume, s.Path) == subject && (s.Node == node || node == "" && !s.Found)
 		if s.Kind == held.Kind && isNamed {
 			place.Node, place.Volume, place.Path, place.Shared, place.Quiesce = s.Node, s.Volume, s.Path, s.Shared, s.Quiesce
@@ -24,9 +24,9 @@ func (c *Cluster) renamedPlace(held state.BackupData, into string) *Source {
 	return place
 }
 
-// nodeWithVolume returns the only node that has a volume, or "".
-func (c *Cluster) nodeWithVolume(name string) string {
-	nodes := lists.Filter(c.Nodes, func(n *Node) bool { return n.Host.Storage != nil && n.Host.Storage.Volume(name) != nil })
+// onlyNodeWithVolume returns the only node that has a volume, or "".
+func (loc *Locator) onlyNodeWithVolume(name string) string {
+	nodes := lists.Filter(loc.membership.Nodes, func(n *Node) bool { return n.Host.Storage != nil && n.Host.Storage.Volume(name) != nil })
 	if len(nodes) != 1 {
 		return ""
 	}

@@ -22,15 +22,15 @@ type PendingRestore struct {
 }
 
 // PendingRestores are the restores of data that are not at their end, sorted by ID.
-func (c *Cluster) PendingRestores() []*PendingRestore {
-	if c.Observed.Swarm == nil {
+func PendingRestores(st *state.State) []*PendingRestore {
+	if st.Swarm == nil {
 		return nil
 	}
 	byID := map[string]*PendingRestore{}
-	for _, r := range c.Observed.Swarm.Restores {
-		byID[r.ID] = &PendingRestore{RestoreRecord: r, Again: c.Observed.Swarm.RunAgain(r)}
+	for _, r := range st.Swarm.Restores {
+		byID[r.ID] = &PendingRestore{RestoreRecord: r, Again: st.Swarm.RunAgain(r)}
 	}
-	for _, s := range c.Observed.Swarm.Services {
+	for _, s := range st.Swarm.Services {
 		if s.Waits == "" {
 			continue
 		}
@@ -50,7 +50,7 @@ func (c *Cluster) PendingRestores() []*PendingRestore {
 	for _, p := range byID {
 		var freed []string
 		for name := range p.Services {
-			switch s := c.Observed.Swarm.Service(name); {
+			switch s := st.Swarm.Service(name); {
 			case s == nil || s.Waits != "" || p.Ending || slices.Contains(p.Again, name):
 			case s.Scale != "" && !p.WithheldAt.IsZero():
 				freed = append(freed, name)
@@ -68,18 +68,17 @@ func (c *Cluster) PendingRestores() []*PendingRestore {
 	return list
 }
 
-// IsOver tells whether all data of a restore are in place, as their hosts remember it.
-func (c *Cluster) IsOver(r *PendingRestore) bool {
+// IsRestoreComplete reports whether the hosts' records show that all data of a restore are in place.
+func IsRestoreComplete(nodes []*Node, r *PendingRestore) bool {
 	return !slices.ContainsFunc(r.Sources, func(source string) bool {
-		h := c.Remembered(r.ID, source)
+		h := HostRestoreOf(nodes, r.ID, source)
 		return h == nil || h.Phase != state.RestoreDone
 	})
 }
 
-// Remembered is what the host of a source knows of a restore, nil where it knows nothing or
-// can't be asked.
-func (c *Cluster) Remembered(id, source string) *state.HostRestore {
-	for _, n := range c.Nodes {
+// HostRestoreOf returns the record that a host has of the restore of a source, or nil if no observed host has one.
+func HostRestoreOf(nodes []*Node, id, source string) *state.HostRestore {
+	for _, n := range nodes {
 		if h := n.Host.Restore(id, source); h != nil {
 			return h
 		}
@@ -87,21 +86,21 @@ func (c *Cluster) Remembered(id, source string) *state.HostRestore {
 	return nil
 }
 
-// CameWith tells whether all that is in the places of a restore has come since it began: there
-// was nothing then, or the restore itself has put it there.
-func (c *Cluster) CameWith(r *PendingRestore) bool {
+// HasNoEarlierData reports whether everything in the targets of a restore has arrived since it began: they were empty
+// then, or the restore itself has filled them.
+func HasNoEarlierData(nodes []*Node, r *PendingRestore) bool {
 	return !slices.ContainsFunc(r.Sources, func(source string) bool {
-		h := c.Remembered(r.ID, source)
+		h := HostRestoreOf(nodes, r.ID, source)
 		return !slices.Contains(r.Gone, source) && (h == nil || !h.WasEmpty && h.Phase != state.RestoreDone)
 	})
 }
 
-// IsPending reports whether an interrupted restore is still to bring a source back.
-func (c *Cluster) IsPending(source string) bool {
+// IsRestorePending reports whether an interrupted restore is still to bring a source back.
+func IsRestorePending(st *state.State, source string) bool {
 	fills := func(id string) bool {
 		kind, _, _ := strings.Cut(id, ".")
 		_, into := state.SplitRenamed(id)
 		return id == source || kind+"."+into == source
 	}
-	return slices.ContainsFunc(c.PendingRestores(), func(r *PendingRestore) bool { return slices.ContainsFunc(r.Sources, fills) && !r.Ending })
+	return slices.ContainsFunc(PendingRestores(st), func(r *PendingRestore) bool { return slices.ContainsFunc(r.Sources, fills) && !r.Ending })
 }

@@ -17,9 +17,9 @@ func LacksInodes(d state.SwarmDir) bool {
 	return d.TotalBytes > 0 && d.FreeInode >= 0 && d.FreeInode < freeInodes
 }
 
-// risks say which managers work now, and fail at their next write or start.
-func (c *Cluster) risks() (list []string) {
-	for _, n := range c.Managers() {
+// managerRisks returns a clause for each manager that works now, and will fail at its next write or start.
+func (q *Quorum) managerRisks() (list []string) {
+	for _, n := range q.membership.Managers() {
 		if d := n.Host.SwarmDir; LacksRootBytes(d) || LacksRootInodes(d) {
 			list = append(list, "Docker's disk on "+n.Declared.Name+" is nearly full")
 		}

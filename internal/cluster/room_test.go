@@ -28,7 +28,7 @@ func TestABackupGoesFirstToARepositoryWithRoom(t *testing.T) {
 		st := &state.State{Repositories: []state.Repository{
 			{Name: "near", Looked: state.Present, Room: c.near, Backups: c.backups}, {Name: "far", Looked: state.Present, Room: c.far}}}
 		n := &Need{Block: schema.Backup{Name: "all", Repository: "near", Copies: []string{"near", "far"}}}
-		(&Cluster{Observed: st}).place(n)
+		chooseRepositories(st, n)
 		if n.Block.Repository != c.want || n.Places[0].Name != c.want || len(n.Places) != 2 {
 			t.Errorf("%s: %v", name, PlaceNames(n.Places))
 		}

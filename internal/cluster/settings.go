@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
 
 // Setting is one declared setting beside the swarm's.
@@ -21,8 +22,8 @@ type Setting struct {
 
 // clusterDifferences compares auto-lock, the settings, and what a swarm keeps
 // from its making.
-func (c *Cluster) clusterDifferences() []Unmet {
-	want, have := c.Declared.Cluster, c.Observed.Swarm
+func (dr *Drift) clusterDifferences() []Unmet {
+	want, have := dr.Declared.Cluster, dr.Observed.Swarm
 	var list []Unmet
 	if want.Autolock != nil && *want.Autolock != have.Autolock {
 		list = append(list, Unmet{Code: diag.SwarmDiffers, About: GoalAutolock(*want.Autolock),
@@ -32,11 +33,11 @@ func (c *Cluster) clusterDifferences() []Unmet {
 	if have.Settings == nil {
 		return list
 	}
-	settings, _ := c.Settings()
+	settings, _ := SettingDifferences(dr.Declared, dr.Observed)
 	if u, differs := settingsUnmet(settings); differs {
 		list = append(list, u)
 	}
-	return append(list, c.made()...)
+	return append(list, dr.immutableSettingDifferences()...)
 }
 
 // GoalAutolock is the goal that auto-lock is as declared.
@@ -52,10 +53,10 @@ func autolockNote(on bool) string {
 	return ""
 }
 
-// Settings are those that are declared otherwise than the swarm has them, in the order of the
-// language, and the change that gives it the declared ones.
-func (c *Cluster) Settings() (list []Setting, change state.SwarmChange) {
-	want, have := c.Declared.Cluster.Settings, c.Observed.Swarm.Settings
+// SettingDifferences returns the declared settings that differ in the swarm, in the order of the configuration
+// language, and the change that applies them.
+func SettingDifferences(cfg *schema.Config, st *state.State) (list []Setting, change state.SwarmChange) {
+	want, have := cfg.Cluster.Settings, st.Swarm.Settings
 	list = compare(list, &change.TaskHistoryLimit, "task_history_limit", want.TaskHistoryLimit, have.TaskHistoryLimit, "--task-history-limit")
 	list = compare(list, &change.CertExpiry, "cert_expiry", want.CertExpiry, have.CertExpiry, "--cert-expiry")
 	list = compare(list, &change.SnapshotInterval, "snapshot_interval", want.SnapshotInterval, have.SnapshotInterval, "--snapshot-interval")
@@ -114,9 +115,9 @@ func settingsUnmet(list []Setting) (Unmet, bool) {
 		Remedy: strings.Join(remedies, "; ")}, true
 }
 
-// made compares what is fixed when a swarm is made.
-func (c *Cluster) made() []Unmet {
-	want, have := c.Declared.Cluster, c.Observed.Swarm.Settings
+// immutableSettingDifferences compares the settings that can't be changed after a swarm is created.
+func (dr *Drift) immutableSettingDifferences() []Unmet {
+	want, have := dr.Declared.Cluster, dr.Observed.Swarm.Settings
 	var parts []string
 	add := func(name, is, declared string) {
 		parts = append(parts, fmt.Sprintf("%s is %s, but %s is declared", name, is, declared))

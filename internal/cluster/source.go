@@ -12,6 +12,23 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// Sources resolves what the backup blocks take, and decides whether each source can be read now.
+type Sources struct {
+	Declared *schema.Config
+	Observed *state.State
+	All      []*Source // the sources of all backup blocks
+
+	membership *Membership
+	history    *BackupHistory
+	durability *DurabilityRules
+	quorum     *Quorum
+	workloads  *Workloads
+	homes      *DataHomes
+
+	// inventory caches the result of Inventory. It is nil until the first call.
+	inventory *applications.Inventory
+}
+
 // Source is a volume, a directory, an image or a dump that a backup block takes. Join resolves each one once, from
 // what was found and what is declared. document.DataSource and the schema.Data of a plan.Freshness are views of it.
 type Source struct {
@@ -66,27 +83,27 @@ func (s *Source) CopyIn(b *state.Backup) *state.BackupData {
 	return b.CopyOf(state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Found: mayBeRenamed, IsLeftBehind: s.IsLeftBehind()})
 }
 
-// SourcesOf returns the sources of a backup block: those that it declares, in their order, then those that it finds.
-func (c *Cluster) SourcesOf(block string) []*Source {
-	return lists.Filter(c.Sources, func(s *Source) bool { return s.Block == block })
+// OfBlock returns the sources of a backup block: those that it declares, in their order, then those that it finds.
+func (ss *Sources) OfBlock(block string) []*Source {
+	return lists.Filter(ss.All, func(s *Source) bool { return s.Block == block })
 }
 
-func (c *Cluster) resolveSources() {
-	for i := range c.Declared.Backups {
-		b := &c.Declared.Backups[i]
+func (ss *Sources) resolveAll() {
+	for i := range ss.Declared.Backups {
+		b := &ss.Declared.Backups[i]
 		for _, d := range b.Data {
 			if !d.Found {
-				c.Sources = append(c.Sources, c.declaredSource(b, d))
+				ss.All = append(ss.All, ss.declaredSource(b, d))
 			}
 		}
 		if b.Applications != nil {
-			for _, found := range c.Inventory().TakenBy(*b) {
+			for _, found := range ss.Inventory().TakenBy(*b) {
 				isListed := true
 				if found.IsPruned {
-					found, isListed = found.TakenOver(c.newestBackupOf(b.Name))
+					found, isListed = found.TakenOver(ss.history.newestOfBlock(b.Name))
 				}
-				if s := c.foundSource(b, found); isListed && s.hasFilesOf(b.Included()) {
-					c.Sources = append(c.Sources, s)
+				if s := ss.foundSource(b, found); isListed && s.hasFilesOf(b.Included()) {
+					ss.All = append(ss.All, s)
 				}
 			}
 		}
@@ -105,7 +122,7 @@ func foundAt(kind, name, subject, node string) *Source {
 	return s
 }
 
-func (c *Cluster) foundSource(b *schema.Backup, found applications.Source) *Source {
+func (ss *Sources) foundSource(b *schema.Backup, found applications.Source) *Source {
 	s := foundAt(found.Kind, found.Name, found.Subject, found.Node)
 	s.origin, s.File, s.Shared, s.Bytes = found, found.File, found.Shared, found.Bytes
 	s.Layout = found.Layout()
@@ -115,39 +132,39 @@ func (c *Cluster) foundSource(b *schema.Backup, found applications.Source) *Sour
 	if s.Kind == state.DataImage {
 		s.Image = &state.BackupImage{Reference: found.Subject, ID: found.ImageID}
 	}
-	c.applyDefaults(s, b)
+	ss.applyDefaults(s, b)
 	return s
 }
 
 // declaredSource returns the source of a volume, directory or database block. It is treated as a found one,
 // except for what the block says.
-func (c *Cluster) declaredSource(b *schema.Backup, d schema.Data) *Source {
+func (ss *Sources) declaredSource(b *schema.Backup, d schema.Data) *Source {
 	s := &Source{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Dump: d.Dump, Quiesce: d.Quiesce, Before: d.Before, After: d.After,
 		Exclude: d.Exclude, Timeout: d.Timeout, IsOptional: d.OnError == schema.OnErrorContinue,
 		Shrinking: applications.Shrinking{IsWhole: d.MayShrink, Files: d.MayShrinkFiles}}
 	if d.Dump != nil {
-		if n := cmp.Or(c.runnerOf(d.Dump.Service), c.Through()); n != nil {
+		if n := cmp.Or(ss.workloads.nodeOfOnlyTask(d.Dump.Service), ss.quorum.PreferredManager()); n != nil {
 			s.Node = n.Declared.Name
 		}
 	}
 	if b.Applications != nil {
-		s.Users = c.declaredUsers(d)
+		s.Users = ss.declaredUsers(d)
 	}
-	c.applyDefaults(s, b)
+	ss.applyDefaults(s, b)
 	return s
 }
 
 // applyDefaults completes a source by its backup block and its users.
-func (c *Cluster) applyDefaults(s *Source, b *schema.Backup) {
+func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 	s.Block, s.Incremental, s.Direct = b.Name, b.Incremental, b.Direct
-	s.Applications, s.Consistency = c.applicationsOf(s), state.DataLive
+	s.Applications, s.Consistency = ss.workloads.applicationsOfSource(s), state.DataLive
 	if applications.MayBeDivided(state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: s.Applications[min(1, len(s.Applications)):]}) {
-		s.Owned = slices.DeleteFunc(c.OwnedIn(s), func(o state.OwnedPath) bool {
+		s.Owned = slices.DeleteFunc(ss.workloads.OwnedPathsIn(s), func(o state.OwnedPath) bool {
 			return state.WithinAny(path.Join(s.Path, o.Path), s.origin.NestedPaths())
 		})
 	}
-	c.resolveShrinking(s, b)
-	s.Durability = c.DurabilityOf(s.ID())
+	ss.resolveShrinking(s, b)
+	s.Durability = ss.durability.Of(s.ID())
 	switch {
 	case len(s.Quiesce) > 0 && s.Dump == nil:
 		s.Consistency = state.DataQuiesced
@@ -162,11 +179,11 @@ func (c *Cluster) applyDefaults(s *Source, b *schema.Backup) {
 }
 
 // resolveShrinking completes Shrinking by the applications block and by labels.
-func (c *Cluster) resolveShrinking(s *Source, b *schema.Backup) {
+func (ss *Sources) resolveShrinking(s *Source, b *schema.Backup) {
 	if b.Applications == nil || s.Kind != state.DataVolume && s.Kind != state.DataDirectory {
 		return
 	}
-	more := c.Inventory().ShrinkingOf(schema.Data{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path}, b.Applications)
+	more := ss.Inventory().ShrinkingOf(schema.Data{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path}, b.Applications)
 	s.Shrinking.IsWhole, s.Shrinking.Files = s.Shrinking.IsWhole || more.IsWhole, slices.Concat(s.Shrinking.Files, more.Files)
 }
 

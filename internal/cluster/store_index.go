@@ -21,21 +21,21 @@ type storeIndex struct {
 	mountedPaths []string
 }
 
-func (c *Cluster) indexStores() *storeIndex {
+func (dur *DurabilityRules) indexStores() *storeIndex {
 	index := &storeIndex{durable: map[string]bool{}, cacheVolumes: map[string]bool{}}
-	if c.Observed.Swarm != nil {
-		for _, a := range c.Observed.Swarm.Applications {
+	if dur.Observed.Swarm != nil {
+		for _, a := range dur.Observed.Swarm.Applications {
 			index.addMounts(a.Mounts)
 		}
 	}
-	for _, h := range c.Observed.Hosts {
+	for _, h := range dur.Observed.Hosts {
 		if h.Storage != nil {
 			index.addHost(h.Storage)
 		}
 	}
-	for _, r := range c.Observed.OwnRepositories() {
+	for _, r := range dur.Observed.OwnRepositories() {
 		for i := range r.Backups {
-			if b := &r.Backups[i]; b.Cluster == c.Declared.Cluster.Name {
+			if b := &r.Backups[i]; b.Cluster == dur.Declared.Cluster.Name {
 				for k := range b.Data {
 					index.addCopy(&b.Data[k])
 				}

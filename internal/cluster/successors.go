@@ -11,19 +11,19 @@ import (
 
 // Successor returns the declared node that stands for a node of a backup's time: the one whose host still
 // has its ID, else the one that replaces it, else the one of its name. It is nil where there is none.
-func (c *Cluster) Successor(name, nodeID string) *Node {
-	if target := c.redirect[name]; target != "" {
-		return c.Node(target)
+func (ms *Membership) Successor(name, nodeID string) *Node {
+	if target := ms.redirect[name]; target != "" {
+		return ms.Node(target)
 	}
 	for _, is := range []func(*Node) bool{
 		func(n *Node) bool { return nodeID != "" && n.NodeID() == nodeID },
 		func(n *Node) bool { return slices.Contains(n.Declared.Replaces, name) },
 	} {
-		if at := slices.IndexFunc(c.Nodes, is); at >= 0 {
-			return c.Nodes[at]
+		if at := slices.IndexFunc(ms.Nodes, is); at >= 0 {
+			return ms.Nodes[at]
 		}
 	}
-	return c.Node(name)
+	return ms.Node(name)
 }
 
 // Former is a node of a backup's time.
@@ -34,9 +34,9 @@ type Former struct {
 
 // FormerNodes returns the nodes of a backup's time that have a successor. store is what the backup holds, nil
 // where it was not opened. A node of which the manifest has no name goes by its hostname.
-func (c *Cluster) FormerNodes(b *state.Backup, store *state.Store) (list []Former) {
+func (ms *Membership) FormerNodes(b *state.Backup, store *state.Store) (list []Former) {
 	for _, n := range nodesOfBackup(b, store) {
-		if successor := c.Successor(n.Name, n.NodeID); successor != nil {
+		if successor := ms.Successor(n.Name, n.NodeID); successor != nil {
 			list = append(list, Former{n, successor})
 		}
 	}
@@ -45,14 +45,14 @@ func (c *Cluster) FormerNodes(b *state.Backup, store *state.Store) (list []Forme
 
 // FormerNodesOfSwarm is FormerNodes for the restore of a whole swarm, which brings removed nodes back. A block need not
 // list its predecessor for ever: if only one node lacks a successor, the newer node with all its data takes its place.
-func (c *Cluster) FormerNodesOfSwarm(b *state.Backup, store *state.Store) []Former {
-	list := c.FormerNodes(b, store)
-	lacksSuccessor := func(n state.BackupNode) bool { return c.Successor(n.Name, n.NodeID) == nil }
+func (loc *Locator) FormerNodesOfSwarm(b *state.Backup, store *state.Store) []Former {
+	list := loc.membership.FormerNodes(b, store)
+	lacksSuccessor := func(n state.BackupNode) bool { return loc.membership.Successor(n.Name, n.NodeID) == nil }
 	orphans := lists.Filter(nodesOfBackup(b, store), lacksSuccessor)
-	if len(orphans) != 1 || !c.Usable() || c.EntryOf(orphans[0].NodeID) != nil {
+	if len(orphans) != 1 || !loc.quorum.IsSwarmUsable() || loc.membership.EntryByID(orphans[0].NodeID) != nil {
 		return list
 	}
-	holder := c.holderOfAllData(b, orphans[0].NodeID)
+	holder := loc.holderOfAllData(b, orphans[0].NodeID)
 	if holder == nil || slices.ContainsFunc(list, func(f Former) bool { return f.Successor == holder }) {
 		return list
 	}
@@ -83,15 +83,15 @@ func nodesOfBackup(b *state.Backup, store *state.Store) (list []state.BackupNode
 }
 
 // holderOfAllData returns the node on which all data belong now that a backup has from a node's own disk, or nil.
-func (c *Cluster) holderOfAllData(b *state.Backup, nodeID string) *Node {
+func (loc *Locator) holderOfAllData(b *state.Backup, nodeID string) *Node {
 	var holders []*Node
 	for _, held := range b.Data {
 		isOnItsDisk := held.NodeID == nodeID && held.Found && !held.Shared && held.Kind != state.DataImage
 		if !isOnItsDisk {
 			continue
 		}
-		if place, isPlaced := c.PlaceOf(b, held); isPlaced {
-			holders = lists.AppendNew(holders, c.Node(place.Node))
+		if place, isPlaced := loc.PlaceOf(b, held); isPlaced {
+			holders = lists.AppendNew(holders, loc.membership.Node(place.Node))
 		}
 	}
 	if len(holders) != 1 {
@@ -101,34 +101,34 @@ func (c *Cluster) holderOfAllData(b *state.Backup, nodeID string) *Node {
 }
 
 // holdsCopyFor reports whether a backup has another live copy of a source, which belongs on a node.
-func (c *Cluster) holdsCopyFor(b *state.Backup, held state.BackupData, node string) bool {
+func (loc *Locator) holdsCopyFor(b *state.Backup, held state.BackupData, node string) bool {
 	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
 		isCopy := o.Kind == held.Kind && o.Name != held.Name && state.SourceSubject(o.Name) == state.SourceSubject(held.Name)
-		return isCopy && !o.Missing && !c.IsOldCopy(b, o) && c.Successor(o.Node, o.NodeID) == c.Node(node)
+		return isCopy && !o.Missing && !loc.homes.IsOldCopy(b, o) && loc.membership.Successor(o.Node, o.NodeID) == loc.membership.Node(node)
 	})
 }
 
 // wasRecordedAs reports whether a lost entry was recorded under a name that a node has or replaces.
-func (c *Cluster) wasRecordedAs(n *Node, nodeID string) bool {
-	isOfNode := func(name string) bool { return c.Successor(name, nodeID) == n }
-	return slices.ContainsFunc(c.Index.recordedNames[nodeID], isOfNode)
+func (ms *Membership) wasRecordedAs(n *Node, nodeID string) bool {
+	isOfNode := func(name string) bool { return ms.Successor(name, nodeID) == n }
+	return slices.ContainsFunc(ms.index.recordedNames[nodeID], isOfNode)
 }
 
 // recordedNames returns the names under which the data's homes and the backups of applications list some entries, by
 // their IDs. Only a home knows a node that has joined since the last backup.
-func (c *Cluster) recordedNames(entries []*state.SwarmNode) map[string][]string {
+func (ms *Membership) recordedNames(entries []*state.SwarmNode) map[string][]string {
 	names := map[string][]string{}
 	for _, m := range entries {
 		names[m.ID] = nil
-		for _, home := range c.Observed.Swarm.Homes {
+		for _, home := range ms.Observed.Swarm.Homes {
 			if at := slices.IndexFunc(home.Hosts, func(h state.HomeHost) bool { return h.NodeID == m.ID }); at >= 0 {
 				names[m.ID] = lists.AppendNew(names[m.ID], home.Hosts[at].Name)
 			}
 		}
 	}
-	for _, r := range c.Observed.Repositories {
+	for _, r := range ms.Observed.Repositories {
 		for i := range r.Backups {
-			if block := c.Declared.Backup(r.Backups[i].Backup); len(entries) == 0 || block == nil || block.Applications == nil {
+			if block := ms.Declared.Backup(r.Backups[i].Backup); len(entries) == 0 || block == nil || block.Applications == nil {
 				continue
 			}
 			for _, listed := range r.Backups[i].Nodes {
@@ -140,3 +140,7 @@ func (c *Cluster) recordedNames(entries []*state.SwarmNode) map[string][]string 
 	}
 	return names
 }
+
+// RedirectSuccessors makes the data and containers of some nodes belong on other nodes, for all later calls. successors
+// maps the old nodes' names to the new ones.
+func (ms *Membership) RedirectSuccessors(successors map[string]string) { ms.redirect = successors }

@@ -11,28 +11,29 @@ import (
 )
 
 // isOwnAddress reports whether an address is that of a manager of the swarm that answers, or of a declared node.
-func (c *Cluster) isOwnAddress(address string) bool {
+func (rec *Recoveries) isOwnAddress(address string) bool {
 	isDeclared := func(n schema.Node) bool {
-		return !c.Declared.IsIncoming(n.Name) && Canonical(n.Address) == Canonical(address)
+		return !rec.Declared.IsIncoming(n.Name) && Canonical(n.Address) == Canonical(address)
 	}
 	isManager := func(n state.SwarmNode) bool { return n.ManagerAddr != "" && SameHost(n.ManagerAddr, address) }
-	return slices.ContainsFunc(c.Declared.Nodes, isDeclared) || slices.ContainsFunc(c.Observed.Swarm.Nodes, isManager)
+	return slices.ContainsFunc(rec.Declared.Nodes, isDeclared) || slices.ContainsFunc(rec.Observed.Swarm.Nodes, isManager)
 }
 
 // ranElsewhere reports whether only backups show an epoch, and on other hosts than those of the swarm that answers.
-func (c *Cluster) ranElsewhere(l lineage.Lineage, epoch string) bool {
-	return l.IsElsewhere(epoch, c.isOwnAddress)
+func (rec *Recoveries) ranElsewhere(l lineage.Lineage, epoch string) bool {
+	return l.IsElsewhere(epoch, rec.isOwnAddress)
 }
 
-// StoredByAnother returns the newest backup that a copy of the swarm on other hosts has made since the swarm's own last one, or nil.
-func (c *Cluster) StoredByAnother() (newest *state.Backup) {
-	if !c.Usable() {
+// NewestBackupBySwarmCopy returns the newest backup that a copy of the swarm on other hosts has made since the swarm's
+// own last one, or nil.
+func (c *Cluster) NewestBackupBySwarmCopy() (newest *state.Backup) {
+	if !c.Quorum.IsSwarmUsable() {
 		return nil
 	}
-	l, live := c.lineageWithTrials(), c.Observed.Swarm.Epoch
-	for _, b := range c.Manifests() {
+	l, live := c.Recoveries.lineageWithTrials(), c.Observed.Swarm.Epoch
+	for _, b := range c.History.Manifests() {
 		isSince := b.TakenAt.After(l[live].Last) && b.TakenAt.After(lineage.BegunAt(live))
-		if isSince && b.Epoch != live && c.ranElsewhere(l, b.Epoch) && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
+		if isSince && b.Epoch != live && c.Recoveries.ranElsewhere(l, b.Epoch) && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
 			newest = &b
 		}
 	}

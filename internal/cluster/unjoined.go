@@ -12,15 +12,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// uncheckedNode returns the goal of a declared node that matches no entry of the swarm, and whose host was not observed.
-func (c *Cluster) uncheckedNode(n *Node) []Unmet {
+// unobservedNodeDifferences returns the goal of a declared node that matches no entry of the swarm, and whose host was
+// not observed.
+func (dr *Drift) unobservedNodeDifferences(n *Node) []Unmet {
 	name := n.Declared.Name
-	candidates := lists.Filter(c.unclaimed(), func(m *state.SwarmNode) bool { return !m.Down() })
+	candidates := lists.Filter(dr.membership.unclaimedEntries(), func(m *state.SwarmNode) bool { return !m.Down() })
 	switch {
-	case c.wasRemovedAsDead(n):
+	case dr.wasRemovedAsDead(n):
 		return nil
 	case n.Declared.Connection.None && len(candidates) == 0:
-		return []Unmet{c.notIn(n, name+" is not in the swarm, and has no connection through which requeen could join it.",
+		return []Unmet{notInSwarmDifference(n, name+" is not in the swarm, and has no connection through which requeen could join it.",
 			"Give it a connection, or remove its node block. To join it yourself, see on a manager: docker swarm join-token "+n.Declared.Role)}
 	case n.Host.Problem == nil: // nobody has tried to reach it
 		return nil
@@ -30,20 +31,20 @@ func (c *Cluster) uncheckedNode(n *Node) []Unmet {
 		reason = "The swarm has no node with the address or the name of " + name + ", and its host can't be checked: "
 	}
 	remedy := fmt.Sprintf("If %s is gone for good, remove its node block. Otherwise it joins once SSH works. %s", name, n.ReachRemedy())
-	u := c.notIn(n, reason+words.Sentence(n.Host.Problem.Text), remedy)
+	u := notInSwarmDifference(n, reason+words.Sentence(n.Host.Problem.Text), remedy)
 	u.Because = n.Cause(HostProblem)
 	return []Unmet{u}
 }
 
 // wasRemovedAsDead reports whether a node is out of the swarm as remove_down_after demands: a backup shows that it had
 // joined, and its host still does not answer. With another address, its block declares a new host that has to join.
-func (c *Cluster) wasRemovedAsDead(n *Node) bool {
-	if c.Declared.Cluster.RemoveDownAfter == 0 || !outOfReach(n) {
+func (dr *Drift) wasRemovedAsDead(n *Node) bool {
+	if dr.Declared.Cluster.RemoveDownAfter == 0 || !outOfReach(n) {
 		return false
 	}
 	var newest *state.BackupNode
 	var takenAt time.Time
-	for _, r := range c.Observed.Repositories {
+	for _, r := range dr.Observed.Repositories {
 		for _, b := range r.Backups {
 			listed := lists.Pointer(b.Nodes, func(o *state.BackupNode) bool { return o.Name == n.Declared.Name })
 			if listed != nil && !b.TakenAt.Before(takenAt) {

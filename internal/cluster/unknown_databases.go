@@ -11,17 +11,17 @@ import (
 
 // DatabaseLostByStop returns the database that a service loses if it is scaled to 0, or nil. On a host where the search
 // for databases has failed, each anonymous volume of the service may hold one.
-func (c *Cluster) DatabaseLostByStop(service string) *AnonymousDatabase {
-	if a := c.Application(service); a != nil && a.Excluded {
+func (w *Workloads) DatabaseLostByStop(service string) *AnonymousDatabase {
+	if a := w.Application(service); a != nil && a.Excluded {
 		return nil
 	}
-	if db := c.AnonymousDatabaseOf(service); db != nil {
+	if db := w.AnonymousDatabaseOf(service); db != nil {
 		return db
 	}
-	for _, h := range c.Observed.Hosts {
+	for _, h := range w.Observed.Hosts {
 		for _, task := range unsearchedContainers(h, service) {
 			for _, m := range task.Mounts {
-				if m.AnonymousAt != "" && !c.isDisposableAnonymous(h.Storage, m.Source) {
+				if m.AnonymousAt != "" && !w.durability.isDisposableAnonymousVolume(h.Storage, m.Source) {
 					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: m.Source, IsUnconfirmed: true}
 				}
 			}
@@ -32,10 +32,10 @@ func (c *Cluster) DatabaseLostByStop(service string) *AnonymousDatabase {
 
 // DatabasesInNoSource returns the databases whose files lie in no source. On a host where the search for databases has
 // failed, the findings of the newest backups still count.
-func (c *Cluster) DatabasesInNoSource() []state.Database {
-	list := slices.Clone(c.Inventory().Homeless)
-	for _, h := range lists.Filter(c.Observed.Hosts, hasUnknownDatabases) {
-		newest := applications.NewestBackups(c.Observed.Cluster, c.Observed.OwnRepositories())
+func (ss *Sources) DatabasesInNoSource() []state.Database {
+	list := slices.Clone(ss.Inventory().Homeless)
+	for _, h := range lists.Filter(ss.Observed.Hosts, hasUnknownDatabases) {
+		newest := applications.NewestBackups(ss.Observed.Cluster, ss.Observed.OwnRepositories())
 		runsHere := func(db state.Database) bool { return len(unsearchedContainers(h, db.Name)) > 0 }
 		for _, block := range slices.Sorted(maps.Keys(newest)) {
 			list = lists.AppendNew(list, lists.Filter(newest[block].Homeless, runsHere)...)

@@ -8,10 +8,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// UnrecordedCopies returns the nodes with a copy of some data that their recorded home does not account for. Copies are
-// measured only while a swarm answers, so until then nobody knows whether the service has written to them.
-func (c *Cluster) UnrecordedCopies(h state.DataHome) []*Node {
-	return lists.Filter(c.Nodes, func(n *Node) bool {
+// NodesWithUnrecordedCopies returns the nodes with a copy of some data that their recorded home does not account for.
+// Copies are measured only while a swarm answers, so until then nobody knows whether the service has written to them.
+func (dh *DataHomes) NodesWithUnrecordedCopies(h state.DataHome) []*Node {
+	return lists.Filter(dh.membership.Nodes, func(n *Node) bool {
 		if slices.ContainsFunc(slices.Concat(h.Hosts, h.Spares), n.isRecordedAs) {
 			return false
 		}
@@ -25,15 +25,15 @@ func (c *Cluster) UnrecordedCopies(h state.DataHome) []*Node {
 		if len(containers) > 0 {
 			return !n.HasNoCopy(h.ID)
 		}
-		return n.hasOwnFiles(h.ID) && !c.hasBackedUpOldCopy(h.ID, n)
+		return n.hasOwnFiles(h.ID) && !dh.history.hasBackedUpOldCopy(h.ID, n)
 	})
 }
 
 // HomeInBackup returns the home of some data as a backup has it. Without an ID, that is the newest backup with them.
-func (c *Cluster) HomeInBackup(service, id, backup string) state.DataHome {
+func (bh *BackupHistory) HomeInBackup(service, id, backup string) state.DataHome {
 	home := state.DataHome{Service: service, ID: id}
 	isInUse := func(d state.BackupData) bool { return !d.IsLeftBehind && !d.Shared && homeID(d.ID()) == id }
-	b := c.NewestBackup(func(b *state.Backup) bool {
+	b := bh.NewestBackup(func(b *state.Backup) bool {
 		return (backup == "" || b.ID == backup) && slices.ContainsFunc(b.Data, isInUse)
 	})
 	if b == nil {
@@ -52,18 +52,19 @@ func (n *Node) isRecordedAs(host state.HomeHost) bool {
 }
 
 // hasBackedUpOldCopy reports whether a backup has found the node's copy of some data unused.
-func (c *Cluster) hasBackedUpOldCopy(id string, n *Node) bool {
+func (bh *BackupHistory) hasBackedUpOldCopy(id string, n *Node) bool {
 	isOldCopy := func(d state.BackupData) bool {
 		return d.IsLeftBehind && d.Node == n.Declared.Name && homeID(d.ID()) == id
 	}
-	return c.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isOldCopy) }) != nil
+	return bh.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isOldCopy) }) != nil
 }
 
-// MayHaveHome reports whether a host that answers may still have the current copy of some data. It needs no swarm.
-func (c *Cluster) MayHaveHome(h state.DataHome) bool {
+// MayHaveCurrentCopy reports whether a host that answers may still have the current copy of some data. It needs no
+// swarm.
+func (dh *DataHomes) MayHaveCurrentCopy(h state.DataHome) bool {
 	place := PlaceNamed(h.ID)
 	return slices.ContainsFunc(binding.FromRecord(h).Copies, func(home binding.Copy) bool {
-		return home.Role == binding.Home && slices.ContainsFunc(c.Nodes, func(n *Node) bool {
+		return home.Role == binding.Home && slices.ContainsFunc(dh.membership.Nodes, func(n *Node) bool {
 			isSeenOnOwnDisk := n.Host.Storage != nil && n.Content(place) != ContentUnknown && IsOnOwnDisk(n.Host.Storage, place)
 			lacksData := n.HasNoCopy(h.ID) || home.Directory.Share != "" && isSeenOnOwnDisk
 			return n.Host.Looked == state.Present && n.isRecordedAs(home.Host) && !lacksData

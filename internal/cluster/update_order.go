@@ -8,14 +8,14 @@ import (
 
 // StartFirstWarnings returns a warning for each database whose service starts a second server on the same files
 // during an update. SQLite is made for several processes.
-func (c *Cluster) StartFirstWarnings() (list []state.Problem) {
-	if c.Observed.Swarm == nil {
+func (ss *Sources) StartFirstWarnings() (list []state.Problem) {
+	if ss.Observed.Swarm == nil {
 		return nil
 	}
-	for _, s := range c.Inventory().Sources {
+	for _, s := range ss.Inventory().Sources {
 		for _, db := range s.Databases {
 			sharesFiles := db.Kind != state.SQLite && s.Owner == "" // a new task gets a new anonymous volume
-			if a := c.Application(db.Name); a != nil && a.StartsFirst && sharesFiles {
+			if a := ss.workloads.Application(db.Name); a != nil && a.StartsFirst && sharesFiles {
 				list = lists.AppendNew(list, state.Problem{Code: diag.DatabaseStartsFirst,
 					Text:   "A deployment can ruin " + db.Words() + ". Its update order is start-first, so two servers write to the same files.",
 					Remedy: "Set stop-first in the panel or stack file, and now: docker service update --update-order stop-first " + a.Name})

@@ -22,13 +22,13 @@ type Users struct {
 
 // declaredUsers returns the users of all found sources that a volume or directory block takes over, or
 // the service of a dump.
-func (c *Cluster) declaredUsers(d schema.Data) (u Users) {
+func (ss *Sources) declaredUsers(d schema.Data) (u Users) {
 	if d.Dump != nil {
 		return Users{Services: []string{d.Dump.Service}}
 	}
 	alone := schema.Backup{Data: []schema.Data{d}}
 	var databases []state.Database
-	for _, s := range c.Inventory().Sources {
+	for _, s := range ss.Inventory().Sources {
 		if s.DeclaredIn(alone) == nil {
 			continue
 		}
@@ -37,7 +37,7 @@ func (c *Cluster) declaredUsers(d schema.Data) (u Users) {
 			databases = append(databases, s.Databases...)
 		}
 	}
-	last := c.lastCopy(d.ID(), d.Node)
+	last := ss.history.lastCopy(d.ID(), d.Node)
 	databases = lists.Map(databases, func(db state.Database) state.Database { return db.Expected(last) })
 	for _, db := range last.Databases { // only a backup finds SQLite files
 		if db.Kind == state.SQLite {
@@ -51,9 +51,9 @@ func (c *Cluster) declaredUsers(d schema.Data) (u Users) {
 }
 
 // WritersOf returns the running containers of a node that mount a volume, or else a path, and may write to it.
-func (c *Cluster) WritersOf(node, volume, path string) []state.LocalContainer {
+func WritersOf(st *state.State, node, volume, path string) []state.LocalContainer {
 	isWritten := func(m state.DataMount) bool { return !m.ReadOnly && m.Source == cmp.Or(volume, path) }
-	for _, h := range c.Observed.Hosts {
+	for _, h := range st.Hosts {
 		if h.Name == node && h.Storage != nil {
 			return lists.Filter(h.Storage.Containers, func(o state.LocalContainer) bool { return o.Running && slices.ContainsFunc(o.Mounts, isWritten) })
 		}
@@ -61,73 +61,65 @@ func (c *Cluster) WritersOf(node, volume, path string) []state.LocalContainer {
 	return nil
 }
 
-// lastCopy returns a source as the newest backups list it. It is empty where they do not.
-func (c *Cluster) lastCopy(id, node string) state.BackupData {
-	for _, held := range applications.NewestData(c.Declared.Cluster.Name, c.Observed.OwnRepositories()) {
-		if held.ID() == id && held.Node == node {
-			return held
-		}
-	}
-	return state.BackupData{}
-}
-
-// applicationsOf returns Users.Applications. A volume belongs to the stack or the project after which it is named,
-// and a directory to the application that mounts all of it.
-func (c *Cluster) applicationsOf(d *Source) (names []string) {
+// applicationsOfSource returns Users.Applications. A volume belongs to the stack or the project after which it is
+// named, and a directory to the application that mounts all of it.
+func (w *Workloads) applicationsOfSource(d *Source) (names []string) {
 	for _, service := range d.Services {
-		names = append(names, cmp.Or(c.stackOf(service), service))
+		names = append(names, cmp.Or(stackOf(w.Observed, service), service))
 	}
 	for _, name := range d.Containers {
-		if container := c.containerNamed(name, d.Node); container != nil {
+		if container := w.containerNamed(name, d.Node); container != nil {
 			names = append(names, container.Application())
 		} else { // it was removed, and its source is still listed
-			names = append(names, cmp.Or(c.lastCopy(d.ID(), d.Node).Application, name))
+			names = append(names, cmp.Or(w.history.lastCopy(d.ID(), d.Node).Application, name))
 		}
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	if at := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(d.Volume, name+"_") || c.mountsWhole(name, d) }); at > 0 {
+	if at := slices.IndexFunc(names, func(name string) bool {
+		return strings.HasPrefix(d.Volume, name+"_") || w.mountsWholeDirectory(name, d)
+	}); at > 0 {
 		return slices.Concat(names[at:at+1], names[:at], names[at+1:])
 	}
 	return names
 }
 
 // ApplicationsOf returns the applications that use a source of the inventory.
-func (c *Cluster) ApplicationsOf(s applications.Source) []string {
+func (w *Workloads) ApplicationsOf(s applications.Source) []string {
 	d := foundAt(s.Kind, s.Name, s.Subject, s.Node)
 	d.Services, d.Containers = s.Services, s.Containers
-	return c.applicationsOf(d)
+	return w.applicationsOfSource(d)
 }
 
 // ApplicationOf returns the application of a service, or of a container outside the swarm.
-func (c *Cluster) ApplicationOf(user string) string {
-	isService := c.Observed.Swarm != nil && c.Observed.Swarm.Application(user) != nil
-	if container := c.containerNamed(user, ""); container != nil && !isService {
+func (w *Workloads) ApplicationOf(user string) string {
+	isService := w.Observed.Swarm != nil && w.Observed.Swarm.Application(user) != nil
+	if container := w.containerNamed(user, ""); container != nil && !isService {
 		return container.Application()
 	}
-	return cmp.Or(c.stackOf(user), user)
+	return cmp.Or(stackOf(w.Observed, user), user)
 }
 
-// Homeless returns the databases whose files lie in no source, and of which no block makes a dump.
-func (c *Cluster) Homeless() []state.Database {
-	return lists.Filter(c.DatabasesInNoSource(), func(db state.Database) bool {
-		return !slices.ContainsFunc(c.Sources, func(d *Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
+// UnprotectedDatabases returns the databases whose files lie in no source, and of which no block makes a dump.
+func (ss *Sources) UnprotectedDatabases() []state.Database {
+	return lists.Filter(ss.DatabasesInNoSource(), func(db state.Database) bool {
+		return !slices.ContainsFunc(ss.All, func(d *Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
 	})
 }
 
-func (c *Cluster) stackOf(service string) string {
-	if c.Observed.Swarm == nil {
+func stackOf(st *state.State, service string) string {
+	if st.Swarm == nil {
 		return ""
 	}
-	if a := state.FindApplication(c.Observed.Swarm.Applications, service); a != nil {
+	if a := state.FindApplication(st.Swarm.Applications, service); a != nil {
 		return a.Stack
 	}
 	return ""
 }
 
 // containerNamed returns a node's container of that name, or else another node's, as for a share. It is nil for none.
-func (c *Cluster) containerNamed(name, node string) (found *state.LocalContainer) {
-	for _, n := range c.Nodes {
+func (w *Workloads) containerNamed(name, node string) (found *state.LocalContainer) {
+	for _, n := range w.membership.Nodes {
 		if n.Host.Storage == nil || found != nil && n.Declared.Name != node {
 			continue
 		}
@@ -137,18 +129,18 @@ func (c *Cluster) containerNamed(name, node string) (found *state.LocalContainer
 }
 
 // CrashingUsers returns the services and containers of a source that are to run, and have ended with an error.
-func (c *Cluster) CrashingUsers(d *Source) []string {
-	services := lists.Filter(d.Services, func(name string) bool { return health.Service(c.Observed, name).HasCrashed })
+func (w *Workloads) CrashingUsers(d *Source) []string {
+	services := lists.Filter(d.Services, func(name string) bool { return health.Service(w.Observed, name).HasCrashed })
 	return slices.Concat(services, lists.Filter(d.Containers, func(name string) bool {
-		container := c.containerNamed(name, d.Node)
+		container := w.containerNamed(name, d.Node)
 		return container != nil && health.Container(d.Node, *container).HasCrashed
 	}))
 }
 
-// IsUnused reports whether a found source is taken only for containers that no longer exist.
-func (c *Cluster) IsUnused(d *Source) bool {
-	n := c.Node(d.Node)
+// IsSourceUnused reports whether a found source is taken only for containers that no longer exist.
+func (w *Workloads) IsSourceUnused(d *Source) bool {
+	n := w.membership.Node(d.Node)
 	isChecked := n != nil && n.Host.Storage != nil
-	hasUser := len(d.Services) > 0 || slices.ContainsFunc(d.Containers, func(name string) bool { return c.containerNamed(name, d.Node) != nil })
+	hasUser := len(d.Services) > 0 || slices.ContainsFunc(d.Containers, func(name string) bool { return w.containerNamed(name, d.Node) != nil })
 	return isChecked && !hasUser && d.Found && len(d.Containers) > 0
 }

@@ -43,15 +43,15 @@ func IsVoter(m *state.SwarmNode) bool {
 	return m.Role == state.RoleManager && m.Ready()
 }
 
-func (c *Cluster) findVoters() []*Voter {
+func (q *Quorum) findVoters() []*Voter {
 	var list []*Voter
-	if c.Observed.Swarm == nil {
-		list = c.silentVoters()
+	if q.Observed.Swarm == nil {
+		list = q.votersFromLogs()
 	} else {
-		for i := range c.Observed.Swarm.Nodes {
-			m := &c.Observed.Swarm.Nodes[i]
-			if n := c.DeclaredAs(m.ID); IsVoter(m) && (n == nil || !n.AwaitsVote()) {
-				list = append(list, &Voter{ID: m.ID, Node: c.DeclaredAs(m.ID), Entry: m, Up: m.Reachable(), Leader: m.Leader})
+		for i := range q.Observed.Swarm.Nodes {
+			m := &q.Observed.Swarm.Nodes[i]
+			if n := q.membership.NodeByEntryID(m.ID); IsVoter(m) && (n == nil || !n.AwaitsVote()) {
+				list = append(list, &Voter{ID: m.ID, Node: q.membership.NodeByEntryID(m.ID), Entry: m, Up: m.Reachable(), Leader: m.Leader})
 			}
 		}
 	}
@@ -59,20 +59,17 @@ func (c *Cluster) findVoters() []*Voter {
 	return list
 }
 
-// DeclaredAs finds the declared node that an entry was matched to.
-func (c *Cluster) DeclaredAs(id string) *Node { return c.Index.owners[id] }
-
-// silentVoters are those of a swarm that does not answer: the members that the
-// furthest log names, or where none was read the declared managers. What a cut recovery has
-// prepared counts only where nothing else is left.
-func (c *Cluster) silentVoters() []*Voter {
-	members := c.logMembers()
-	if best := c.Furthest(); best != nil && members == nil {
+// votersFromLogs returns the voters of a swarm that does not answer: the members that the furthest log names, or the
+// declared managers if no log was read. A log that an interrupted recovery has prepared counts only if there is no
+// other.
+func (q *Quorum) votersFromLogs() []*Voter {
+	members := q.logs.members()
+	if best := q.logs.FurthestManager(); best != nil && members == nil {
 		members = best.Host.SwarmDir.Raft.Members
 	}
 	named := map[string]bool{}
 	var list []*Voter
-	for _, n := range c.Managers() {
+	for _, n := range q.membership.Managers() {
 		i := slices.IndexFunc(members, func(m state.Member) bool { return n.isMember(m) })
 		if len(members) > 0 && i < 0 || len(members) == 0 && n.onlyWorks() {
 			continue
@@ -82,7 +79,7 @@ func (c *Cluster) silentVoters() []*Voter {
 			id, named[members[i].NodeID] = members[i].NodeID, true
 		}
 		up := n.State.State == NodeActive && n.Host.Engine.SwarmError == "" && n.Host.Engine.Active()
-		isBehind := c.Observed.Stall != nil && slices.Contains(c.Observed.Stall.Behind, n.Declared.Name)
+		isBehind := q.Observed.Stall != nil && slices.Contains(q.Observed.Stall.Behind, n.Declared.Name)
 		list = append(list, &Voter{ID: id, Node: n, Up: up && !isBehind})
 	}
 	for _, m := range members {
@@ -104,34 +101,34 @@ func (n *Node) isMember(m state.Member) bool {
 
 // MayBeDeclared tells whether an entry could be a declared node's, though it was
 // matched to none: then it is not called undeclared.
-func (c *Cluster) MayBeDeclared(m *state.SwarmNode) bool {
-	return c.Index.places[Canonical(placeOf(m))] || c.Index.rivals[m.ID] || c.IsArriving(m)
+func (ms *Membership) MayBeDeclared(m *state.SwarmNode) bool {
+	return ms.index.places[Canonical(placeOf(m))] || ms.index.rivals[m.ID] || ms.isIncomingEntry(m)
 }
 
 // VoterOf is a declared node as a voter, nil where it is none.
-func (c *Cluster) VoterOf(n *Node) *Voter {
-	return lists.Find(c.Voters, func(v *Voter) bool { return v.Node == n })
+func (q *Quorum) VoterOf(n *Node) *Voter {
+	return lists.Find(q.Voters, func(v *Voter) bool { return v.Node == n })
 }
 
-// ByLabel are the voters, sorted by how they are called.
-func (c *Cluster) ByLabel() []*Voter {
-	return slices.SortedStableFunc(slices.Values(c.Voters), func(a, b *Voter) int { return cmp.Compare(a.Label(), b.Label()) })
+// VotersByLabel returns the voters, sorted by their labels.
+func (q *Quorum) VotersByLabel() []*Voter {
+	return slices.SortedStableFunc(slices.Values(q.Voters), func(a, b *Voter) int { return cmp.Compare(a.Label(), b.Label()) })
 }
 
 // Leader is the voter that leads, nil where none or more than one does.
-func (c *Cluster) Leader() *Voter {
-	at := slices.IndexFunc(c.Voters, func(v *Voter) bool { return v.Leader })
-	if Leaders(c.Voters) != 1 {
+func (q *Quorum) Leader() *Voter {
+	at := slices.IndexFunc(q.Voters, func(v *Voter) bool { return v.Leader })
+	if Leaders(q.Voters) != 1 {
 		return nil
 	}
-	return c.Voters[at]
+	return q.Voters[at]
 }
 
-// Through is the declared manager by which the swarm is told to change its own spec and services:
-// the leader where it can be reached, else another. It is nil where none answers.
-func (c *Cluster) Through() *Node {
+// PreferredManager returns the declared manager through which to change the swarm's spec and services: the leader if it
+// can be reached, or else another one. It returns nil if no manager answers.
+func (q *Quorum) PreferredManager() *Node {
 	var other *Node
-	for _, v := range c.ByLabel() {
+	for _, v := range q.VotersByLabel() {
 		if v.Node == nil || v.Node.Doubt != nil || !v.Up || v.Node.Host.Looked != state.Present {
 			continue
 		}
@@ -162,26 +159,38 @@ func Labels(list []*Voter) []string {
 	return names
 }
 
-// Workers are the declared nodes that are no managers.
-func (c *Cluster) Workers() []*Node {
-	return lists.Filter(c.Nodes, func(n *Node) bool { return !n.IsManager() })
+// AwaitsRebalance reports whether a node has joined in an earlier run that was to rebalance services onto it, and did
+// not get that far.
+func AwaitsRebalance(cfg *schema.Config, n *Node) bool {
+	return len(cfg.Cluster.Rebalance) > 0 && n.Entry.Labels[state.RebalanceLabel] != "" && cmp.Or(n.Declared.Availability, n.Entry.Availability) == schema.AvailabilityActive
 }
 
-// Spreads tells whether a node joined with an earlier plan that was to spread services
-// over it, and did not come to that.
-func (c *Cluster) Spreads(n *Node) bool {
-	return len(c.Declared.Cluster.Rebalance) > 0 && n.Entry.Labels[state.RebalanceLabel] != "" && cmp.Or(n.Declared.Availability, n.Entry.Availability) == schema.AvailabilityActive
-}
-
-// BringBack marks a manager as back for what is planned after.
-func (c *Cluster) BringBack(n *Node) {
-	if v := c.VoterOf(n); v != nil {
+// MarkBroughtBack marks a manager as up, for the steps that are planned afterwards.
+func (q *Quorum) MarkBroughtBack(n *Node) {
+	if v := q.VoterOf(n); v != nil {
 		v.Up, v.Restored = true, true
 	}
 }
 
-// Leads tells whether a node leads a swarm that answers: it is fenced last.
-func (c *Cluster) Leads(n *Node) bool {
-	v := c.VoterOf(n)
+// IsLeader reports whether a node leads the running swarm. The leader is fenced last.
+func (q *Quorum) IsLeader(n *Node) bool {
+	v := q.VoterOf(n)
 	return v != nil && v.Leader
+}
+
+// MarkVotersAsManagers treats all voters as managers, whatever role is declared. It is for a restore that replaces the
+// running swarm.
+func (q *Quorum) MarkVotersAsManagers() {
+	for _, v := range q.Voters {
+		if v.Node != nil && !v.Node.IsManager() {
+			v.Node.acting = true
+		}
+	}
+}
+
+// isBroughtBackByPlan reports whether steps of the plan bring the node back before any data are read. Those steps wait
+// until the swarm sees the node.
+func (q *Quorum) isBroughtBackByPlan(n *Node) bool {
+	v := q.VoterOf(n)
+	return n.Back || v != nil && v.Restored
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Durability says whether the loss of a volume or directory matters, and why. Cluster.DurabilityOf decides it.
+// Durability says whether the loss of a volume or directory matters, and why. DurabilityRules.Of decides it.
 type Durability string
 
 // The values of Durability.

@@ -32,7 +32,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 	}
 	add := func(part state.RevertedPart, restored string) {
 		mayHideNewer := p.AsOf != ""
-		if b := c.RecoveryBackupOf(part.ID, now); b != nil && (b.ID != restored || mayHideNewer) {
+		if b := c.History.RecoveryBackupOf(part.ID, now); b != nil && (b.ID != restored || mayHideNewer) {
 			part.OutdatedAt = b.TakenAt
 			parts = lists.AppendNew(parts, part)
 		}
@@ -51,12 +51,12 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			continue
 		}
 		if _, into := state.SplitRenamed(d.Name); into != "" { // no backup has these data in their new place
-			for _, target := range lists.Filter(c.Sources, s.restoresInto) {
+			for _, target := range lists.Filter(c.Sources.All, s.restoresInto) {
 				add(state.RevertedPart{ID: target.ID()}, "")
 			}
 			continue
 		}
-		for _, nested := range lists.Filter(c.Sources, s.replacesNested) {
+		for _, nested := range lists.Filter(c.Sources.All, s.replacesNested) {
 			add(state.RevertedPart{ID: nested.ID(), From: d.Backup}, d.Backup)
 		}
 		part := state.RevertedPart{ID: d.Kind + "." + d.Name}
@@ -74,8 +74,8 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			continue
 		}
 		isSamePart := func(earlier state.RevertedPart) bool { return earlier.ID == part.ID }
-		mixesRestores := s.Kind == RestoreFiles && slices.ContainsFunc(c.Reverted(now), isSamePart)
-		if mixesRestores || s.changesNode(c, c.RecoveryBackupOf(part.ID, now), part.ID) {
+		mixesRestores := s.Kind == RestoreFiles && slices.ContainsFunc(c.Sources.RevertedParts(now), isSamePart)
+		if mixesRestores || s.changesNode(c.Membership, c.History.RecoveryBackupOf(part.ID, now), part.ID) {
 			add(part, "") // not even the restored backup has this state
 			continue
 		}
@@ -85,12 +85,12 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 }
 
 // changesNode reports whether a step restores a source on another node than a recovery from a backup would. b may be nil.
-func (s Step) changesNode(c *cluster.Cluster, b *state.Backup, id string) bool {
+func (s Step) changesNode(membership *cluster.Membership, b *state.Backup, id string) bool {
 	if b == nil || s.Kind != RestoreVolume {
 		return false
 	}
 	held := b.Source(id)
-	return held.Found && !held.Shared && held.Dump == nil && c.Successor(held.Node, held.NodeID) != c.Node(s.Node)
+	return held.Found && !held.Shared && held.Dump == nil && membership.Successor(held.Node, held.NodeID) != membership.Node(s.Node)
 }
 
 // replacesNested reports whether a step restores a nested source from a backup that has it inside another source.
@@ -106,10 +106,10 @@ func (s Step) replacesNested(source *cluster.Source) bool {
 // fillsHome reports whether a step restores into the copy that has a plain name afterwards. A complete restore makes
 // the node of a service that is away the home of its data.
 func (s Step) fillsHome(c *cluster.Cluster, id string) bool {
-	away := c.AwayOn(id)
+	away := c.Homes.MisplacedOn(id)
 	movesHome := s.Kind == RestoreVolume && away != nil && away.Declared.Name == s.Node
 	isHome := func(source *cluster.Source) bool { return source.ID() == id && s.restoresInto(source) }
-	return movesHome || slices.ContainsFunc(c.Sources, isHome)
+	return movesHome || slices.ContainsFunc(c.Sources.All, isHome)
 }
 
 // restoresInto reports whether a step puts data into a source's volume or directory.

@@ -272,7 +272,7 @@ func PruneNow(p *document.Plan, s document.Step, st *state.State) (Pruning, erro
 // restoredNow are the backups that a restore needs which is not at its end: it may have begun since
 // the prune was planned. Of a recovery no host tells out of which backup it is.
 func restoredNow(prune document.Step, st *state.State) (ids []string) {
-	for _, r := range (&cluster.Cluster{Observed: st}).PendingRestores() {
+	for _, r := range cluster.PendingRestores(st) {
 		ids = append(ids, r.Backup)
 	}
 	for _, h := range st.Hosts {

@@ -30,7 +30,7 @@ type keeping struct {
 func newKeeping(c *cluster.Cluster) keeping {
 	k := keeping{raft: map[string]bool{}, fencing: map[string]bool{}, held: map[string]int{}, copies: map[string]bool{}, verified: map[string]map[string]bool{},
 		data: holding{}, read: map[string][]string{}}
-	for _, n := range c.Nodes {
+	for _, n := range c.Membership.Nodes {
 		name := n.Declared.Name
 		k.raft[name] = n.Host.SwarmDir.HasRaft
 		k.fencing[name] = n.IsManager() && n.Fenceable()
@@ -56,7 +56,7 @@ func newKeeping(c *cluster.Cluster) keeping {
 		}
 		for _, name := range block.Places() {
 			if r := c.Observed.Repository(name); r != nil {
-				k.counting(c, block.Name, r)
+				k.counting(c.DueBackups, block.Name, r)
 			}
 		}
 	}
@@ -67,10 +67,10 @@ func newKeeping(c *cluster.Cluster) keeping {
 }
 
 // counting takes a repository's backups of a block that count.
-func (k *keeping) counting(c *cluster.Cluster, block string, r *state.Repository) {
+func (k *keeping) counting(due *cluster.DueBackups, block string, r *state.Repository) {
 	// The planner's own now is a moment later, by which one that is dated in the
 	// future may count.
-	m := c.Measure(block, c.Observed.ObservedAt.Add(time.Hour))
+	m := due.MeasureFor(block, due.Observed.ObservedAt.Add(time.Hour))
 	for i := range r.Backups {
 		b := &r.Backups[i]
 		if fault, _ := m.Fault(b); fault == "" {
@@ -142,7 +142,7 @@ func (k *keeping) prune(s document.Step) error {
 
 // checkUnfenced tells of a manager that a forced cluster neither fences nor probes:
 // it could be a second swarm with the same ID (safety rule 10).
-func checkUnfenced(p *document.Plan, c *cluster.Cluster) error {
+func checkUnfenced(p *document.Plan, membership *cluster.Membership) error {
 	if p.Recovery == nil {
 		return nil
 	}
@@ -150,7 +150,7 @@ func checkUnfenced(p *document.Plan, c *cluster.Cluster) error {
 		if s.Kind != document.Init {
 			continue
 		}
-		for _, n := range c.Managers() {
+		for _, n := range membership.Managers() {
 			name := n.Declared.Name
 			named := slices.ContainsFunc(p.Recovery.Unfenced, func(u document.Unfenced) bool { return u.Node == name })
 			if name != s.Node && !n.Fenceable() && !named {

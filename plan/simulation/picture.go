@@ -60,11 +60,11 @@ func Picture(c *cluster.Cluster, p *document.Plan, before *Simulation) *document
 // begin takes over what was observed.
 func (s *stages) begin(p *document.Plan) {
 	touched := touchedBy(p)
-	for _, v := range s.cluster.Voters {
+	for _, v := range s.cluster.Quorum.Voters {
 		s.put(s.voter(v), v.ID)
 	}
 	members := map[string]bool{}
-	for _, n := range s.cluster.Nodes {
+	for _, n := range s.cluster.Membership.Nodes {
 		if n.Entry != nil {
 			members[n.Entry.ID] = true
 		}

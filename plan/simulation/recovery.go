@@ -12,10 +12,10 @@ import (
 )
 
 // recoveries takes over how far a cut recovery has come on the hosts.
-func (s *Simulation) recoveries(c *cluster.Cluster) {
-	for _, n := range c.Nodes {
+func (s *Simulation) recoveries(membership *cluster.Membership) {
+	for _, n := range membership.Nodes {
 		for _, r := range n.Host.Recoveries {
-			if r.Cluster != c.Declared.Cluster.Name || r.Idle() {
+			if r.Cluster != membership.Declared.Cluster.Name || r.Idle() {
 				continue
 			}
 			name := n.Declared.Name

@@ -14,11 +14,11 @@ import (
 // none is up.
 func lostThree() *cluster.Cluster {
 	w := three(false)
-	for i, n := range w.Nodes {
+	for i, n := range w.Membership.Nodes {
 		n.Declared.Role = schema.RoleManager
 		n.Host = state.Host{Name: n.Declared.Name, Looked: state.Present, Service: state.Service{Unit: "docker.service"},
 			SwarmDir: state.SwarmDir{Presence: state.Present, NodeID: n.Declared.Name, HasKey: true, HasRootCA: true, HasRaft: true}}
-		w.Voters[i].Up, w.Voters[i].Leader = false, false
+		w.Quorum.Voters[i].Up, w.Quorum.Voters[i].Leader = false, false
 	}
 	return w
 }
@@ -69,7 +69,7 @@ func judged(steps []document.Step, w *cluster.Cluster, r *document.Recovery) err
 // plan, which the error names.
 func TestTheSimulationRefusesBadRecoveries(t *testing.T) {
 	out := func(w *cluster.Cluster, name string) *cluster.Cluster {
-		w.Node(name).Host = state.Host{Name: name, Looked: state.Absent}
+		w.Membership.Node(name).Host = state.Host{Name: name, Looked: state.Absent}
 		return w
 	}
 	whole, force := forced(), func() *document.Recovery { return &document.Recovery{ID: "r", Rung: document.RungForce, Node: "m1"} }
@@ -77,11 +77,11 @@ func TestTheSimulationRefusesBadRecoveries(t *testing.T) {
 	unfenced.Unfenced = []document.Unfenced{{Node: "m3", Address: "10.0.0.13:2377"}}
 	alone := leftOut(leftOut(whole, 8), 3) // nothing of m3
 	running := lostThree()
-	running.Voters[1].Up = true
+	running.Quorum.Voters[1].Up = true
 	waiting := lostThree()
-	waiting.Nodes[1].State.State = cluster.NodeActive
+	waiting.Membership.Nodes[1].State.State = cluster.NodeActive
 	loose := lostThree()
-	loose.Nodes[2].Host.Service.Unit = "" // nothing can hold it
+	loose.Membership.Nodes[2].Host.Service.Unit = "" // nothing can hold it
 	well := three(true)
 	for name, c := range map[string]struct {
 		steps []document.Step
@@ -125,8 +125,8 @@ func TestTheSimulationRefusesBadRecoveries(t *testing.T) {
 func answering() *cluster.Cluster {
 	w := lostThree()
 	w.Observed.Swarm = &state.Swarm{Epoch: "later"}
-	w.Voters = w.Voters[:2]
-	w.Voters[0].Up, w.Voters[0].Leader, w.Voters[1].Up = true, true, true
+	w.Quorum.Voters = w.Quorum.Voters[:2]
+	w.Quorum.Voters[0].Up, w.Quorum.Voters[0].Leader, w.Quorum.Voters[1].Up = true, true, true
 	return w
 }
 
@@ -169,8 +169,8 @@ func TestTheSimulationKeepsTheLastCopy(t *testing.T) {
 		"the last":             {func(*cluster.Cluster) {}, []document.Step{cleaned}, "the last of the state that is known"},
 		"the last of two":      {func(w *cluster.Cluster) { copiedBy(w, "two") }, []document.Step{cleaned, other}, "the run two on m2 is the last"},
 		"one of two":           {func(w *cluster.Cluster) { copiedBy(w, "two") }, []document.Step{cleaned}, ""},
-		"not whole":            {func(w *cluster.Cluster) { w.Nodes[1].Host.Runs[0].CopyIntact = false }, []document.Step{cleaned}, ""},
-		"a directory is whole": {func(w *cluster.Cluster) { w.Nodes[2].Host = lostThree().Nodes[2].Host }, []document.Step{cleaned}, ""},
+		"not whole":            {func(w *cluster.Cluster) { w.Membership.Nodes[1].Host.Runs[0].CopyIntact = false }, []document.Step{cleaned}, ""},
+		"a directory is whole": {func(w *cluster.Cluster) { w.Membership.Nodes[2].Host = lostThree().Membership.Nodes[2].Host }, []document.Step{cleaned}, ""},
 		"a backup is there": {func(w *cluster.Cluster) {
 			w.Observed.Repositories = []state.Repository{{Backups: []state.Backup{{Cluster: w.Declared.Cluster.Name, Verified: "raft"}}}}
 		}, []document.Step{cleaned}, ""},
@@ -193,5 +193,5 @@ func TestTheSimulationKeepsTheLastCopy(t *testing.T) {
 }
 
 func copiedBy(w *cluster.Cluster, run string) {
-	w.Nodes[1].Host.Runs = append(w.Nodes[1].Host.Runs, state.HostRun{ID: run, CopyIntact: true})
+	w.Membership.Nodes[1].Host.Runs = append(w.Membership.Nodes[1].Host.Runs, state.HostRun{ID: run, CopyIntact: true})
 }

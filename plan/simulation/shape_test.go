@@ -20,8 +20,8 @@ func TestTheSimulationRefusesBadShapes(t *testing.T) {
 	}
 	w4 := func(up3 bool) *cluster.Cluster {
 		w := three(up3)
-		w.Nodes = append(w.Nodes, &cluster.Node{}, &cluster.Node{})
-		w.Nodes[3].Declared.Name, w.Nodes[4].Declared.Name = "m4", "w1"
+		w.Membership.Nodes = append(w.Membership.Nodes, &cluster.Node{}, &cluster.Node{})
+		w.Membership.Nodes[3].Declared.Name, w.Membership.Nodes[4].Declared.Name = "m4", "w1"
 		return w
 	}
 	sealed := func(w *cluster.Cluster) *cluster.Cluster {
@@ -29,7 +29,7 @@ func TestTheSimulationRefusesBadShapes(t *testing.T) {
 		return w
 	}
 	raftOn := func(w *cluster.Cluster, name string) *cluster.Cluster {
-		for _, n := range w.Nodes {
+		for _, n := range w.Membership.Nodes {
 			n.Host.SwarmDir.HasRaft = n.Host.SwarmDir.HasRaft || n.Declared.Name == name
 		}
 		return w
@@ -60,7 +60,7 @@ func TestTheSimulationRefusesBadShapes(t *testing.T) {
 		"nobody":                     {steps: []document.Step{{Kind: document.UpdateNode, Node: ""}}, world: w4(true), want: "in doubt"},
 		"no quorum": {steps: []document.Step{on(document.UpdateNode, "m1")}, want: "none has a quorum", world: func() *cluster.Cluster {
 			w := w4(false)
-			w.Voters[1].Up = false
+			w.Quorum.Voters[1].Up = false
 			return w
 		}()},
 	} {

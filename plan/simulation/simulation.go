@@ -38,16 +38,16 @@ func Begin(c *cluster.Cluster) *Simulation {
 	s := &Simulation{up: map[string]bool{}, waits: map[string]bool{}, leader: map[string]bool{}, locks: map[string]bool{}, name: map[string]string{},
 		stopped: map[string]int{}, unproved: map[string]int{},
 		held: map[string]bool{}, fenced: map[string]bool{}, prepared: map[string]bool{}, swapped: map[string]bool{}, byName: map[string]string{}}
-	s.recoveries(c)
+	s.recoveries(c.Membership)
 	s.kept = newKeeping(c)
-	for _, v := range c.Voters {
+	for _, v := range c.Quorum.Voters {
 		s.order = append(s.order, v.ID)
 		// One that is down leads nobody any more, whatever the list still says.
 		s.up[v.ID], s.leader[v.ID], s.name[v.ID] = v.Up, v.Leader && v.Up, v.Label()
 		if v.Node != nil {
 			s.byName[v.Node.Declared.Name] = v.ID
 		}
-		s.locks[v.ID] = v.Node != nil && c.Autolocked(v.Node)
+		s.locks[v.ID] = v.Node != nil && cluster.NeedsUnlockKey(c.Observed, v.Node)
 		s.waits[v.ID] = c.Observed.Swarm == nil && v.Node != nil && !v.Up && v.Node.State.State == cluster.NodeActive && cluster.Missing(v.Node) == ""
 	}
 	return s
@@ -183,7 +183,7 @@ func Check(s *Simulation, p *document.Plan, c *cluster.Cluster) error {
 	if r := p.Recovery; r != nil {
 		s.GivenUp, s.Rung = r.Asked, r.Rung
 	}
-	if err := checkUnfenced(p, c); err != nil {
+	if err := checkUnfenced(p, c.Membership); err != nil {
 		return err
 	}
 	for i, step := range p.Steps {
@@ -199,10 +199,10 @@ func Check(s *Simulation, p *document.Plan, c *cluster.Cluster) error {
 		if step.OnRepository() {
 			continue // on a repository
 		}
-		if step.Node == "" && step.Shapes() && step.Entry != "" && c.DeclaredAs(step.Entry) == nil {
+		if step.Node == "" && step.Shapes() && step.Entry != "" && c.Membership.NodeByEntryID(step.Entry) == nil {
 			continue // on an entry that no node block declares
 		}
-		if c.Node(step.Node) == nil || c.Node(step.Node).Doubt != nil {
+		if c.Membership.Node(step.Node) == nil || c.Membership.Node(step.Node).Doubt != nil {
 			return fmt.Errorf("step %d: %s is in doubt", step.ID, step.Node)
 		}
 	}

@@ -12,11 +12,11 @@ import (
 
 // three is a world of managers m1 (which leads), m2 and m3.
 func three(up3 bool) *cluster.Cluster {
-	w := &cluster.Cluster{Declared: &schema.Config{}, Observed: &state.State{}}
+	w := &cluster.Cluster{Declared: &schema.Config{}, Observed: &state.State{}, Membership: &cluster.Membership{}, Quorum: &cluster.Quorum{}}
 	for i, name := range []string{"m1", "m2", "m3"} {
 		n := &cluster.Node{Declared: schema.Node{Name: name}}
-		w.Nodes = append(w.Nodes, n)
-		w.Voters = append(w.Voters, &cluster.Voter{ID: name, Node: n, Up: i < 2 || up3, Leader: i == 0})
+		w.Membership.Nodes = append(w.Membership.Nodes, n)
+		w.Quorum.Voters = append(w.Quorum.Voters, &cluster.Voter{ID: name, Node: n, Up: i < 2 || up3, Leader: i == 0})
 	}
 	return w
 }
@@ -29,7 +29,7 @@ func TestTheSimulationRefusesBadPlans(t *testing.T) {
 	}
 	whole := []document.Step{step(document.Stop, "m2"), step(document.Archive, "m2"), step(document.Start, "m2"), step(document.Verify, "m2")}
 	sealed := three(true)
-	sealed.Nodes[1].Host.SwarmDir.Locked = true
+	sealed.Membership.Nodes[1].Host.SwarmDir.Locked = true
 	for name, c := range map[string]struct {
 		steps []document.Step
 		world *cluster.Cluster
@@ -53,7 +53,7 @@ func TestTheSimulationRefusesBadPlans(t *testing.T) {
 		"a step out of place": {steps: whole, world: three(true), want: "stands in place",
 			edit: func(p *document.Plan, _ *cluster.Cluster) { p.Steps[1].ID = 7 }},
 		"a node in doubt": {steps: whole, world: three(true), want: "in doubt",
-			edit: func(_ *document.Plan, w *cluster.Cluster) { w.Nodes[1].Doubt = &cluster.Unmet{} }},
+			edit: func(_ *document.Plan, w *cluster.Cluster) { w.Membership.Nodes[1].Doubt = &cluster.Unmet{} }},
 	} {
 		p := &document.Plan{}
 		s := Begin(c.world)

@@ -125,7 +125,7 @@ func (r *Runner) ServicesWithoutData() error {
 	var texts []string
 	seen := *r.Seen
 	seen.Swarm = cmp.Or(seen.Swarm, r.Answered)
-	for _, p := range (&cluster.Cluster{Observed: &seen}).PendingRestores() {
+	for _, p := range cluster.PendingRestores(&seen) {
 		if len(p.Waiting) > 0 {
 			texts = append(texts, fmt.Sprintf("%s %s no tasks yet, since data from backup %s are still to be restored.",
 				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup))

@@ -158,7 +158,7 @@ func dataSpec(d state.BackupData, imageID string) state.Spec {
 
 // imageInUse returns the ID of the image that the next backup would store as a source, or "".
 func imageInUse(c *cluster.Cluster, source string) string {
-	for _, s := range c.Inventory().Sources {
+	for _, s := range c.Sources.Inventory().Sources {
 		if s.ID() == source {
 			return s.ImageID
 		}
@@ -198,10 +198,10 @@ func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked
 		if d.Missing {
 			continue
 		}
-		if place, ok := c.PlaceOf(b, d); ok && d.Image == nil {
+		if place, ok := c.Locator.PlaceOf(b, d); ok && d.Image == nil {
 			held.Data = append(held.Data, schema.Data{Kind: place.Kind, Node: place.Node, Volume: place.Volume, Path: place.Path})
 		}
-		presence := c.Presence(b, d)
+		presence := c.Locator.Presence(b, d)
 		if presence != state.Absent {
 			list = append(list, dataSpec(d, imageInUse(c, d.ID())))
 		}
@@ -213,10 +213,10 @@ func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked
 	if block == nil {
 		return list, unchecked
 	}
-	list = append(list, containerSpecs(lists.Filter(c.ContainersOf(*block), func(o state.BackupContainer) bool { return state.Includes(b.Only, o.Application) }))...)
-	for _, s := range c.Inventory().TakenBy(*block) {
+	list = append(list, containerSpecs(lists.Filter(c.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool { return state.Includes(b.Only, o.Application) }))...)
+	for _, s := range c.Sources.Inventory().TakenBy(*block) {
 		isHeld := b.Holds(s.ID()) || s.DeclaredIn(held) != nil
-		if !isHeld && s.Unreadable == "" && state.Includes(b.Only, c.ApplicationsOf(s)...) {
+		if !isHeld && s.Unreadable == "" && state.Includes(b.Only, c.Workloads.ApplicationsOf(s)...) {
 			list = append(list, state.Spec{Kind: s.Kind, Name: s.Name, ID: s.ID()})
 		}
 	}

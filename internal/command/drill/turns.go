@@ -40,7 +40,7 @@ func (s *Driller) DrillInTurn(ctx context.Context, block *schema.Backup, b state
 		for i, a := range v.Applications {
 			v.Applications[i].Bytes = sizes[a.Name]
 		}
-		return v.NextTurn(v.Cluster, block.Name, s.Now().Local(), end, hasChanged)
+		return v.NextTurn(v.Cluster.Declared, v.Cluster.Observed, block.Name, s.Now().Local(), end, hasChanged)
 	}
 	if _, found := next(); !found {
 		return false, nil

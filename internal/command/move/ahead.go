@@ -25,7 +25,7 @@ func (s *Mover) CopyAhead(ctx context.Context, p *plan.Plan) error {
 	if _, err := g.before.ObserveWith(ctx, observe.Options{Storage: true}); err != nil {
 		return err
 	}
-	m := cluster.Join(g.before.Config(), g.before.Seen()).DeclaredMove()
+	m := cluster.Join(g.before.Config(), g.before.Seen()).Moves.DeclaredMove()
 	if m == nil || g.before.moveRecord().IsOpen() {
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveUnfit, Summary: "Nothing was copied ahead", Detail: "The swarm has changed since the plan was made.", Remedy: "requeen apply"}
 	}

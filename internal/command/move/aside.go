@@ -26,11 +26,11 @@ func (c *cutOver) setOldCopiesAside(ctx context.Context, m *state.Move, moved *c
 	restores, token := effects.New(c.during.Effects()).Restores, max(operation.HighestToken(moved.Observed), 1)
 	for _, planned := range c.reviewed.Move.SetAside {
 		old := state.MovedCopy(planned)
-		if why := moved.WhyCopyStays(m, old); why != "" {
+		if why := moved.Moves.ReasonToKeepOldCopy(m, old); why != "" {
 			c.note(fmt.Sprintf("leaves %s as it is, because %s", old, why))
 			continue
 		}
-		at := ports.Shape{Cluster: moved.Declared.Cluster.Name, Node: old.Node, Token: token, Host: moved.Node(old.Node).Host}
+		at := ports.Shape{Cluster: moved.Declared.Cluster.Name, Node: old.Node, Token: token, Host: moved.Membership.Node(old.Node).Host}
 		paths, err := restores.SetAside(ctx, at, layout.NewID(c.during.Now().UTC(), rand.Reader), old.Source)
 		switch {
 		case ctx.Err() != nil:

@@ -96,7 +96,7 @@ func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.PlanStale, Summary: "The move is not the one that was approved",
 			Detail: "Other nodes take part, or more would stay behind. Nothing was stopped.", Remedy: "requeen apply -cut-over"}
 	}
-	m := cluster.Join(c.before.Config(), c.before.Seen()).DeclaredMove()
+	m := cluster.Join(c.before.Config(), c.before.Seen()).Moves.DeclaredMove()
 	m.ID, m.PlanDigest = layout.NewID(c.before.Now().UTC(), rand.Reader), c.digest
 	return &m.Move, nil
 }
@@ -152,7 +152,7 @@ func (c *cutOver) refuseUnsaved(m *state.Move, name string, cause error) error {
 	if name == "" {
 		return cause
 	}
-	for _, d := range cluster.Join(c.before.Config(), c.before.Seen()).SourcesOf(m.Block) {
+	for _, d := range cluster.Join(c.before.Config(), c.before.Seen()).Sources.OfBlock(m.Block) {
 		isMoved := d.Shared || slices.Contains(m.StoredSources(), d.ID())
 		if isMoved && slices.Contains(slices.Concat(d.Services, d.Containers), name) {
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: cause.Error(),
@@ -287,7 +287,7 @@ func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[str
 func (c *cutOver) targetEntries(st *state.State, m *state.Move) map[string]state.SwarmNode {
 	joined, entries := cluster.Join(c.during.Config(), st), map[string]state.SwarmNode{}
 	for _, name := range m.Targets() {
-		if n := joined.Node(name); n != nil && n.Entry != nil {
+		if n := joined.Membership.Node(name); n != nil && n.Entry != nil {
 			entries[name] = *n.Entry
 		}
 	}

@@ -32,7 +32,7 @@ func (s *Notifier) runReport(e hookEvent) (r verdict.Night) {
 		r.Flaws = []verdict.Flaw{verdict.Other("drill", e.Backup, "the drill on "+e.where+" has failed: "+failureCause(e), nextStep(e.Remedy))}
 		return r
 	case e.Event == eventFailed && newest == nil:
-		failure, isUnreached := v.Unreached(v.Cluster, e.Backup)
+		failure, isUnreached := v.Unreached(v.Cluster.Membership, e.Backup)
 		if !isUnreached {
 			failure = v.Failed(e.Backup, failureCause(e), nextStep(e.Remedy))
 			failure.Code, failure.Node = e.Code, e.where
@@ -41,8 +41,8 @@ func (s *Notifier) runReport(e hookEvent) (r verdict.Night) {
 		r.Flaws = append(r.Flaws, lists.Filter(v.Alarms(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })...)
 		return r
 	}
-	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Usable()
-	r.Warnings = slices.Concat(s.Warnings, v.Changes(e.Backup), v.Cluster.StartFirstWarnings())
+	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Quorum.IsSwarmUsable()
+	r.Warnings = slices.Concat(s.Warnings, v.Changes(e.Backup), v.Cluster.Sources.StartFirstWarnings())
 	isAway := func(f verdict.Flaw) bool { return f.Kind == verdict.Away || f.Kind == verdict.Suspect }
 	isExplained := e.Code == diag.SourcesFailed && !r.IsWhole() || e.Code == diag.DataLeftBehind && slices.ContainsFunc(r.Flaws, isAway)
 	if e.Event == eventFailed && !isExplained {

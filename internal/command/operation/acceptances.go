@@ -35,7 +35,7 @@ func (s *Session) Acceptances() (list []Acceptance) {
 	if st.Swarm == nil {
 		return list
 	}
-	for _, home := range cluster.Join(s.cfg, st).Homes() {
+	for _, home := range cluster.Join(s.cfg, st).Homes.All() {
 		if slices.Contains(promised.accepted, home.ID) {
 			add(diag.DataLeftBehind, homeProblems(home)...)
 		}
@@ -94,7 +94,7 @@ func (s *Session) dividedData() (text string) {
 	if len(accepted) == 0 || st == nil || st.Swarm == nil {
 		return ""
 	}
-	homes := cluster.Join(s.cfg, st).Homes()
+	homes := cluster.Join(s.cfg, st).Homes.All()
 	for _, id := range accepted {
 		users := lists.Filter(homes, func(h cluster.Home) bool { return h.ID == id })
 		away := lists.Find(users, func(h cluster.Home) bool { return len(h.Away) > 0 })

@@ -21,7 +21,7 @@ import (
 // The place may be a source, a folder in one, or no longer in use.
 func ExcludedFrom(c *cluster.Cluster, a restore.Aside) (patterns []string) {
 	isKnown := false
-	for _, s := range c.Sources {
+	for _, s := range c.Sources.All {
 		top := cmp.Or(state.BackupData{Layout: s.Layout}.RealPath(), s.Path)
 		isVolume := s.Volume != "" && s.Node == a.Node && strings.HasSuffix(a.Place, "/"+s.Volume+"/_data") // also if it was filled from another
 		switch {

@@ -33,7 +33,7 @@ func acceptedData(approvals []string) (ids []string) {
 func (s *Session) acceptReplacedDirectories(st *state.State) {
 	for _, approval := range s.promised().approvals {
 		id, isOfCopy := strings.CutPrefix(approval, diag.DataShrunk+":")
-		if isOfCopy && cluster.Join(s.cfg, st).IsReportedAsReplaced(id) {
+		if isOfCopy && cluster.Join(s.cfg, st).Homes.IsReportedAsReplaced(id) {
 			s.promised().accepted = lists.AppendNew(s.promised().accepted, id)
 		}
 	}
@@ -55,10 +55,10 @@ func (s *Session) markSources(ctx context.Context, p *plan.Plan) {
 	for _, step := range reads {
 		for i, d := range step.Data.Sources {
 			source := &cluster.Source{Block: step.Backup, Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path}
-			if fault := c.DirectoryFault(source); fault.IsOtherDirectory() || fault == state.DirectoryNotMounted {
+			if fault := c.Homes.DirectoryFault(source); fault.IsOtherDirectory() || fault == state.DirectoryNotMounted {
 				step.Data.Sources[i].IsOtherDirectory = true
 			}
-			step.Data.Sources[i].IsRenewed = d.IsRenewed || c.IsRenewed(source)
+			step.Data.Sources[i].IsRenewed = d.IsRenewed || c.Homes.WasRedeployedWithNewData(source)
 		}
 	}
 }
@@ -108,7 +108,7 @@ func (s *Session) checkHasHome(ctx context.Context, id string) error {
 	if err != nil || st.Swarm == nil {
 		return err
 	}
-	ids := lists.Map(cluster.Join(s.cfg, st).Homes(), func(h cluster.Home) string { return h.ID })
+	ids := lists.Map(cluster.Join(s.cfg, st).Homes.All(), func(h cluster.Home) string { return h.ID })
 	for _, d := range cmp.Or(st.Swarm.Owed, &state.Owed{}).Debts {
 		ids = append(ids, lists.Map(d.Volumes, func(v state.NodeVolume) string { return state.DataVolume + "." + v.Volume })...)
 	}
@@ -140,7 +140,7 @@ func withAccepted(st *state.State, ids []string) *state.State {
 // replaceHomes puts the homes of an observation into the record. It reports false, and changes nothing, if another run
 // has recorded other homes since that observation.
 func replaceHomes(record *statemgr.Record, c *cluster.Cluster) bool {
-	current, next := statemgr.Record{Homes: record.Homes}, statemgr.Record{Homes: c.HomesToRecord()}
+	current, next := statemgr.Record{Homes: record.Homes}, statemgr.Record{Homes: c.Homes.ToRecord()}
 	if !current.Equal(statemgr.Record{Homes: c.Observed.Swarm.Homes}) {
 		return current.Equal(next)
 	}
@@ -155,7 +155,7 @@ func (s *Session) RecordHomes(ctx context.Context) (*cluster.Cluster, error) {
 		return nil, err
 	}
 	c := cluster.Join(s.cfg, st)
-	if !c.Usable() {
+	if !c.Quorum.IsSwarmUsable() {
 		return c, nil
 	}
 	var isReplaced bool

@@ -173,7 +173,7 @@ func (s *Session) findDependencies(ctx context.Context, st *state.State, b *stat
 		}
 	}
 	parts.HeldUses, parts.HeldAttachments, heldErr = s.world.Contents.HeldDependencies(ctx, parts.Repository, b, complete)
-	if manager := cluster.Join(s.cfg, st).Through(); manager != nil {
+	if manager := cluster.Join(s.cfg, st).Quorum.PreferredManager(); manager != nil {
 		parts.LiveUses, parts.LiveAttachments, liveErr = s.world.Contents.LiveDependencies(ctx, manager.Declared.Name, st.Hosts)
 	}
 	if err := errors.Join(heldErr, liveErr); err != nil && ctx.Err() == nil {

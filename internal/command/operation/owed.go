@@ -109,7 +109,7 @@ func (s *Session) judgeApplications(ctx context.Context, q judging) (findings []
 	var st *state.State
 	var expected health.Expected
 	began, shown, waits := time.Now(), "", !q.hasFailed && !s.interrupted
-	limit := cmp.Or((&cluster.Cluster{Declared: s.cfg}).Rules().ServiceTimeout, schema.DefaultServiceTimeout)
+	limit := cmp.Or(cluster.RecoveryRules(s.cfg).ServiceTimeout, schema.DefaultServiceTimeout)
 	err = health.Poll(ctx, realClock{}, began.Add(limit), time.Second, func() (isSteady bool, err error) {
 		if st, err = s.observeApplications(ctx, q, st == nil); err != nil || st.Swarm == nil {
 			return !waits || !q.needsSwarm || !s.promised().hasRun || time.Since(began) > electionPatience, err
@@ -223,7 +223,7 @@ func (s *Session) adjusted(q judging, record state.Owed) state.Owed {
 func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged health.Expected, findings []health.Finding) error {
 	c := s.judged(q, st)
 	s.promised().accepted = lists.Filter(s.promised().accepted, func(id string) bool { // a task that does not run has no copy to accept
-		return !slices.ContainsFunc(c.Homes(), func(h cluster.Home) bool { return h.ID == id && len(h.Away)+len(h.Faulty) > 0 })
+		return !slices.ContainsFunc(c.Homes.All(), func(h cluster.Home) bool { return h.ID == id && len(h.Away)+len(h.Faulty) > 0 })
 	})
 	err := s.persistRecord(ctx, st, func(record *statemgr.Record) {
 		judged := judged
@@ -231,14 +231,14 @@ func (s *Session) settle(ctx context.Context, q judging, st *state.State, judged
 			judged.GivenUp = nil // so they stay given up until a later run records their homes
 		}
 		left := health.Settle(s.adjusted(q, record.Pending), judged, findings)
-		left.Reverted = lists.Filter(left.Reverted, func(part state.RevertedPart) bool { return !c.HasBackupAfter(part, s.Now()) })
+		left.Reverted = lists.Filter(left.Reverted, func(part state.RevertedPart) bool { return !c.History.HasBackupSinceRestore(part, s.Now()) })
 		record.Pending = left
 		if q.recordApplied != nil {
 			q.recordApplied(&record.Applied)
 		}
 	})
 	// A schedule may have no access to the repositories of other blocks. Its own backup confirms the homes for its next run.
-	if problem := c.UnconfirmedHomes(); err == nil && problem != nil && !q.unattended {
+	if problem := c.Homes.UnconfirmedProblem(); err == nil && problem != nil && !q.unattended {
 		return recordProblem(problem)
 	}
 	return err

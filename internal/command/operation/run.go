@@ -162,7 +162,7 @@ var watched = func(_ *Session, _ *plan.Plan, sink apply.Sink) apply.Sink { retur
 
 func (s *Session) request(opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool, interrupt <-chan struct{}) apply.Request {
 	return apply.Request{
-		ServiceTimeout: (&cluster.Cluster{Declared: s.cfg}).Rules().ServiceTimeout,
+		ServiceTimeout: cluster.RecoveryRules(s.cfg).ServiceTimeout,
 
 		Plan: p, Digest: digest, PlanBytes: raw, JournalRoot: s.journal,
 		Approval:  apply.Approval{Digest: opts.Digest, Codes: opts.Approve, Typed: typed, AtWork: opts.atWork},

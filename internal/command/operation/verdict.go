@@ -77,7 +77,7 @@ func (o Outcome) Verdict() Judgement {
 	}
 	o.addMarks(&st)
 	c, now := cluster.Join(o.Config, &st), o.At.UTC()
-	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(now, nil), Now: now, Unread: unread})
+	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(now, nil), Now: now, Unread: unread})
 	newChecker := advice.ForNow
 	if o.Inventoried == nil {
 		newChecker = advice.ForLater
@@ -141,7 +141,7 @@ func (s *Session) showVerdict(ctx context.Context, p *plan.Plan, result apply.Re
 	v := s.verdictWith(result.Backups, result.LeftOut)
 	switch {
 	case s.JSON || p.Recovery != nil:
-	case !v.Cluster.Usable(): // the backups alone know no undeclared node
+	case !v.Cluster.Quorum.IsSwarmUsable(): // the backups alone know no undeclared node
 		s.Sayf("\nThe swarm could not be observed after the backup, so it is not known whether all applications are protected. To check: requeen status\n")
 	default:
 		alarming := lists.Filter(v.Applications, verdict.Application.IsAlarming)

@@ -28,15 +28,15 @@ func (s *Runner) UndeclaredNodes(ctx context.Context) (*schema.Config, []*state.
 		return nil, nil, err
 	}
 	c := cluster.Join(s.Config(), st)
-	if !c.Usable() {
+	if !c.Quorum.IsSwarmUsable() {
 		return nil, nil, diag.Diagnostic{Severity: diag.Error, Summary: "No manager answers for the swarm",
 			Detail: "So its nodes are unknown. Nothing was changed.", Remedy: "to see why: requeen status"}
 	}
-	if unmatched := c.Unmatched(); len(unmatched) > 0 {
+	if unmatched := c.Membership.UnmatchedNodes(); len(unmatched) > 0 {
 		return nil, nil, diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't tell which node of the swarm is " + strings.Join(unmatched, ", "),
 			Detail: "A node could get a second block. Nothing was changed.", Remedy: "bring that host back, or remove its node block. To see what is wrong: requeen status"}
 	}
-	return s.Config(), c.Strangers(), nil
+	return s.Config(), c.Drift.UndeclaredEntries(), nil
 }
 
 // NodeFile is a new file of the configuration, with the block of one node.

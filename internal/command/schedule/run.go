@@ -255,9 +255,9 @@ func (s *Runner) leftBehind(backup string) error {
 		return nil
 	}
 	c := cluster.Join(s.Config(), s.Seen())
-	n := c.Node(s.ScheduledOn())
-	if n == nil || n.Entry != nil || len(n.Rivals) > 0 || !c.Usable() || n.Host.SwarmDir.Presence == state.Unknown || n.Nameless() ||
-		len(c.Index.ByPlace[cluster.Canonical(n.Declared.Address)]) > 0 { // it has lost its state, and is listed still
+	n := c.Membership.Node(s.ScheduledOn())
+	if n == nil || n.Entry != nil || len(n.Rivals) > 0 || !c.Quorum.IsSwarmUsable() || n.Host.SwarmDir.Presence == state.Unknown || n.Nameless() ||
+		len(c.Membership.UnmatchedEntriesAt(n.Declared.Address)) > 0 { // it has lost its state, and is listed still
 		return nil
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.ScheduledOn(), Summary: "This machine is no longer in the swarm, but still has a schedule",

@@ -38,7 +38,7 @@ type Checker struct {
 func ForNow(in plan.Input) *Checker {
 	return &Checker{
 		in:       plan.Input{Config: in.Config, State: in.State, Now: in.Now},
-		deployed: sync.OnceValue(func() []string { return cluster.Join(in.Config, in.State).ApplicationNames() }),
+		deployed: sync.OnceValue(func() []string { return cluster.Join(in.Config, in.State).Sources.ApplicationNames() }),
 		refusals: map[string]*plan.Unmet{},
 	}
 }

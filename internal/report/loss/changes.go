@@ -23,7 +23,7 @@ func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 		return nil
 	}
 	before := newSurvey(in, here)
-	if !before.cluster.Usable() {
+	if !before.cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
 	after, was := before.after(p), before.losses()
@@ -63,7 +63,7 @@ func (s *survey) after(p *plan.Plan) *survey {
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
 		isIt := func(n *state.SwarmNode) bool {
-			return h.IsNode(n.ID) || s.cluster.EntryOf(n.ID) == nil && n.Addr == h.Address
+			return h.IsNode(n.ID) || s.cluster.Membership.EntryByID(n.ID) == nil && n.Addr == h.Address
 		}
 		if n := lists.Pointer(st.Swarm.Nodes, isIt); n != nil && (n.ID != h.NodeID() || n.Role != h.SwarmDir.Role) {
 			d := &h.SwarmDir

@@ -54,8 +54,8 @@ type survey struct {
 func newSurvey(in plan.Input, here string) *survey {
 	s := &survey{in: plan.Input{Config: in.Config, State: in.State, Now: in.Now, HelperSystems: in.HelperSystems, HelperLacks: in.HelperLacks},
 		here: here, cluster: cluster.Join(in.Config, in.State), intervals: map[string]int64{}}
-	s.needs = s.cluster.Needs(in.Now, func(string) bool { return false })
-	s.sources = s.cluster.Protections(s.needs)
+	s.needs = s.cluster.DueBackups.Needs(in.Now, func(string) bool { return false })
+	s.sources = s.cluster.Sources.Protections(s.needs)
 	for _, h := range in.State.Hosts {
 		for _, installed := range h.Schedules {
 			setting := cmp.Or(installed.Protection, &state.Protection{}).Setting(protection.Schedule)
@@ -70,7 +70,7 @@ func newSurvey(in plan.Input, here string) *survey {
 // Of returns the table of an observation. here is the node on which requeen runs, or "".
 func Of(in plan.Input, here string) (*Table, error) {
 	s := newSurvey(in, here)
-	if !s.cluster.Usable() {
+	if !s.cluster.Quorum.IsSwarmUsable() {
 		return nil, ErrNoSwarm
 	}
 	return &Table{FormatVersion, in.Config.Cluster.Name, in.Now, parallel.Map(s.losses(), runtime.GOMAXPROCS(0), s.withWayBack)}, nil
@@ -102,7 +102,7 @@ func (s *survey) losses() (list []scenario) {
 }
 
 func (s *survey) nameOf(n state.SwarmNode) string {
-	if d := s.cluster.DeclaredAs(n.ID); d != nil {
+	if d := s.cluster.Membership.NodeByEntryID(n.ID); d != nil {
 		return d.Declared.Name
 	}
 	return cmp.Or(n.Hostname, n.ID)
@@ -112,7 +112,7 @@ func (s *survey) lose(kind document.LossKind, name string, nodes ...state.SwarmN
 	l := scenario{Loss: document.Loss{Kind: kind, Name: name, Nodes: lists.Map(nodes, s.nameOf), Swarm: document.SwarmWorks}, world: forecast.Observed(s.cluster)}
 	for _, n := range nodes {
 		l.ids = append(l.ids, n.ID)
-		if d := s.cluster.DeclaredAs(n.ID); d == nil || d.Host.Storage == nil {
+		if d := s.cluster.Membership.NodeByEntryID(n.ID); d == nil || d.Host.Storage == nil {
 			l.Unchecked = append(l.Unchecked, s.nameOf(n))
 		}
 	}
@@ -130,10 +130,10 @@ func (s *survey) lose(kind document.LossKind, name string, nodes ...state.SwarmN
 
 // noteMembers marks the services whose stores keep members on other nodes, and returns the IDs of their lost data.
 func (s *survey) noteMembers(l *document.Loss) (replicated []string) {
-	b := s.cluster.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Data) > 0 })
+	b := s.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Data) > 0 })
 	for _, store := range lists.Filter(cmp.Or(b, &state.Backup{}).ReplicatedStores(), state.ReplicatedStore.IsShown) {
 		staying := state.ReplicatedStore(lists.Filter(store, func(d *state.BackupData) bool {
-			n := s.cluster.Successor(d.Node, d.NodeID)
+			n := s.cluster.Membership.Successor(d.Node, d.NodeID)
 			return n != nil && n.Entry != nil && !n.Entry.Down() && !slices.Contains(l.Nodes, n.Declared.Name)
 		}))
 		lost := lists.Filter(store, func(d *state.BackupData) bool { return !staying.Has(d.ID()) })

@@ -97,12 +97,12 @@ func (s *survey) afterLoss(l scenario) plan.Input {
 		st.Hosts[i].Runs = nil
 	}
 	for i, entry := range s.in.State.Swarm.Nodes {
-		d := s.cluster.DeclaredAs(entry.ID)
+		d := s.cluster.Membership.NodeByEntryID(entry.ID)
 		if isReplaced := slices.Contains(l.ids, entry.ID) || entry.Down() && d != nil && l.Swarm != document.SwarmWorks; !isReplaced {
 			continue
 		}
 		block := schema.Node{Name: s.nameOf(entry), Role: entry.Role}
-		like := s.cluster.Through()
+		like := s.cluster.Quorum.PreferredManager()
 		if d != nil {
 			block = d.Declared
 			if d.Host.Engine.Answered == state.Present {

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/plan"
 )
@@ -30,7 +31,7 @@ func (j *judge) applications() {
 	if len(a.Unprotected) > 0 {
 		j.find(Note, diag.DataUnprotected, "", fmt.Sprintf("No backup holds %s. If a host is lost, its data are lost with it.", sourceNames(a.Unprotected)), j.toProtect())
 	}
-	if ids := j.cluster.UncoveredVolumes(); len(ids) > 0 {
+	if ids := j.cluster.Sources.UncoveredVolumes(); len(ids) > 0 {
 		text, remedy := applications.UncoveredWords(ids)
 		j.find(Note, diag.DataUnprotected, "", text, remedy)
 	}
@@ -93,7 +94,7 @@ func (j *judge) unused(list []UnusedSource) {
 	}
 	names := lists.Map(list, func(s UnusedSource) string { return fmt.Sprintf("%s (%s)", s.Source, words.Size(s.Bytes)) })
 	id, condition := list[0].BackupID, "If a stack or a volume was removed by mistake"
-	if len(j.cluster.PendingRestores()) > 0 {
+	if len(cluster.PendingRestores(j.cluster.Observed)) > 0 {
 		condition += ", finish the interrupted restore with requeen apply, and then"
 	}
 	j.find(Note, "", "", fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, mostNamed)),

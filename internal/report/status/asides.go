@@ -71,7 +71,7 @@ func judgeAside(a *Aside, cfg *schema.Config, st *state.State, h state.Host) {
 	leads := st.Swarm != nil && plan.Leader(cfg, st) != ""
 	if a.Recovery == "" && leads && a.HasRaft && st.Swarm.CreatedAt.After(a.ChangedAt.Add(-h.ClockSkew)) {
 		keep("the running swarm was created after it was written, so this may be the last copy of the old swarm",
-			fmt.Sprintf("Keep it as long as you may need anything from the old swarm. To go back to the old swarm, type on %s: %s; then run requeen plan.", h.Name, cluster.Join(cfg, st).Node(h.Name).PutBack(a.Path)))
+			fmt.Sprintf("Keep it as long as you may need anything from the old swarm. To go back to the old swarm, type on %s: %s; then run requeen plan.", h.Name, cluster.Join(cfg, st).Membership.Node(h.Name).PutBack(a.Path)))
 		return
 	}
 	if a.Recovery == "" && leads {

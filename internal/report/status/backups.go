@@ -39,7 +39,7 @@ func (j *judge) backups() {
 
 // reverted reports the restores that no backup has followed.
 func (j *judge) reverted() {
-	ids := lists.Map(j.cluster.Reverted(j.in.Now), func(part state.RevertedPart) string { return part.ID })
+	ids := lists.Map(j.cluster.Sources.RevertedParts(j.in.Now), func(part state.RevertedPart) string { return part.ID })
 	if len(ids) > 0 {
 		j.find(NeedsHand, "", "", "No backup was made after the restore of "+words.Some(ids)+", so a recovery would undo that restore.",
 			"To make one now: requeen apply -backup")
@@ -56,9 +56,9 @@ func (j *judge) isDueForNewSources(f plan.Freshness) bool {
 		return false
 	}
 	n.Due, n.Coverage = false, slices.DeleteFunc(slices.Clone(n.Coverage), func(s cluster.Coverage) bool {
-		return j.cluster.IsNew(s.Source, n.Newest) || j.cluster.HasNewDirectory(s.Source, n.Newest)
+		return j.cluster.Sources.IsNewSince(s.Source, n.Newest) || j.cluster.Homes.HasNewDirectory(s.Source, n.Newest)
 	})
-	j.cluster.DataDue(&n, j.in.Now)
+	j.cluster.DueBackups.MarkDueForData(&n, j.in.Now)
 	return !n.Due
 }
 

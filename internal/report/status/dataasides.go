@@ -84,7 +84,7 @@ func awaited(sw *state.Swarm, part string) bool {
 // restores tells of restores of data that were cut, with which a plan goes on: their
 // services have no tasks. Those with which none can go on are goals of the plan.
 func (j *judge) restores() {
-	pending := lists.Map(j.cluster.PendingRestores(), func(r *cluster.PendingRestore) string { return r.ID })
+	pending := lists.Map(cluster.PendingRestores(j.cluster.Observed), func(r *cluster.PendingRestore) string { return r.ID })
 	isPending := func(id string) bool { return slices.Contains(pending, id) }
 	for _, s := range j.plan.Steps {
 		r := s.DataRestore

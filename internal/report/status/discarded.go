@@ -13,10 +13,10 @@ import (
 // anonymousVolumes notes the durable files that the next deployment of their services discards.
 func (j *judge) anonymousVolumes() {
 	var ids []string
-	for _, p := range j.cluster.Protections(j.needs) {
+	for _, p := range j.cluster.Sources.Protections(j.needs) {
 		service, _, _ := strings.Cut(p.Owner, ":")
-		isOfService := len(p.Containers) == 0 && j.cluster.Application(service) != nil
-		if isOfService && !p.LeftOut && hasLastingFiles(p) && !j.cluster.IsDisposable(p.ID()) {
+		isOfService := len(p.Containers) == 0 && j.cluster.Workloads.Application(service) != nil
+		if isOfService && !p.LeftOut && hasLastingFiles(p) && !j.cluster.Durability.IsDisposable(p.ID()) {
 			ids = lists.AppendNew(ids, p.ID())
 		}
 	}
@@ -42,7 +42,7 @@ func hasLastingFiles(p cluster.Protection) bool {
 func (j *judge) changingHostnames() {
 	for _, a := range j.cluster.Observed.Swarm.Applications {
 		id := a.HostnameBoundData
-		if id == "" || j.cluster.IsDisposable(id) || j.cluster.LeavesOut(&a, cluster.PlaceNamed(id), nil) {
+		if id == "" || j.cluster.Durability.IsDisposable(id) || cluster.IsExcludedFromBackups(j.cluster.Declared, &a, cluster.PlaceNamed(id), nil) {
 			continue
 		}
 		text := fmt.Sprintf("%s has no fixed hostname, and RabbitMQ keeps its data in %s under its hostname. Its next deployment starts empty.", a.Name, id)

@@ -83,7 +83,7 @@ func (r *Report) DrillSummary() string {
 
 // expectations reports the expect blocks that name no application.
 func (j *judge) expectations() {
-	names := j.cluster.ApplicationNames()
+	names := j.cluster.Sources.ApplicationNames()
 	for _, block := range j.in.Config.Backups {
 		for _, e := range block.Expect {
 			if !slices.Contains(names, e.Application) {

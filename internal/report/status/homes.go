@@ -49,7 +49,7 @@ func (j *judge) untiedServices() {
 func (j *judge) tyingRemedy(services []string, home *state.SwarmNode) string {
 	lines := "Only a constraint in the stack's file outlasts a deployment:\n" +
 		"$ deploy: {placement: {constraints: [" + j.in.State.Tie(home) + "]}}\n"
-	command := health.TieCommand(j.in.State, j.cluster.Application(services[0]), home)
+	command := health.TieCommand(j.in.State, j.cluster.Workloads.Application(services[0]), home)
 	if len(services) == 1 {
 		return lines + "To tie it now, on a manager: " + command
 	}
@@ -59,7 +59,7 @@ func (j *judge) tyingRemedy(services []string, home *state.SwarmNode) string {
 // oldCopies notes the copies of services' data on nodes that are not their home. The notes have no remedy: requeen
 // can't know whether such a copy has writes that somebody needs.
 func (j *judge) oldCopies() {
-	for _, old := range j.cluster.OldCopies() {
+	for _, old := range j.cluster.Locator.OldCopies() {
 		node, measures := old.Node.Declared.Name, "could not be measured"
 		if measured := old.Node.Host.Storage.Copy(old.ID); measured != nil && !measured.ChangedAt.IsZero() {
 			measures = measured.Words()

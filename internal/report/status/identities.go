@@ -15,7 +15,7 @@ import (
 // of the last machine that registered under the node ID. Another address alone can also come from NAT.
 func (j *judge) clone(n Node, h *state.Host) {
 	m := j.member(h.NodeID())
-	if m == nil || !m.Ready() || j.cluster.Node(n.Name).Doubt != nil {
+	if m == nil || !m.Ready() || j.cluster.Membership.Node(n.Name).Doubt != nil {
 		return
 	}
 	const remedy = "If that is another machine, such as a clone, type there: docker swarm leave --force. Then, on %s: systemctl restart %s"
@@ -39,7 +39,7 @@ func (j *judge) rotation(s *state.Swarm) {
 	var names, ids []string
 	for i := range s.Nodes {
 		if m := &s.Nodes[i]; m.OldCertificate && !m.Ready() {
-			names, ids = append(names, j.cluster.Called(m, j.cluster.DeclaredAs(m.ID))), append(ids, j.cluster.Entry(m))
+			names, ids = append(names, j.cluster.Membership.DescribeEntry(m, j.cluster.Membership.NodeByEntryID(m.ID))), append(ids, j.cluster.Membership.NodeArgument(m))
 		}
 	}
 	if len(names) == 0 {

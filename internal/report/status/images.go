@@ -17,7 +17,7 @@ func (j *judge) registryImages() {
 		return
 	}
 	var configured []string
-	for _, p := range j.cluster.Protections(j.needs) {
+	for _, p := range j.cluster.Sources.Protections(j.needs) {
 		tag, _ := state.SplitImage(p.Subject)
 		switch {
 		case p.Kind != state.DataImage || !p.LeftOut || !j.hasBackedUpUser(p.Source):

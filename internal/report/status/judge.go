@@ -32,7 +32,7 @@ func Judge(in Input) (*Report, error) {
 		Nodes: []Node{}, Backups: []Backup{}, Repositories: []Repository{}, Unfinished: append([]Run{}, in.Unfinished...), Findings: []Finding{},
 	}}
 	j.cluster = cluster.Join(in.Config, in.State)
-	j.needs = j.cluster.Needs(in.Now, nil)
+	j.needs = j.cluster.DueBackups.Needs(in.Now, nil)
 	if s := in.State.Swarm; s != nil {
 		j.r.Autolock = s.Autolock
 		j.r.UnlockKeyKnown = j.r.UnlockKeyKnown || s.UnlockKeyKnown
@@ -51,7 +51,7 @@ func Judge(in Input) (*Report, error) {
 	j.services()
 	j.untiedServices()
 	j.oldCopies()
-	for _, w := range j.cluster.StartFirstWarnings() {
+	for _, w := range j.cluster.Sources.StartFirstWarnings() {
 		j.note(startFirstDatabases.of(), w.Code, "", w.Text, w.Remedy)
 	}
 	j.schedules()
@@ -190,15 +190,15 @@ func (j *judge) goals() {
 		j.add(Finding{Severity: severity, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy, because: u.Because})
 	}
 	for _, u := range plan.Differences(j.in.Config, j.in.State) {
-		switch n := j.cluster.Node(u.Node); {
+		switch n := j.cluster.Membership.Node(u.Node); {
 		case slices.ContainsFunc(j.plan.Unmet, func(o plan.Unmet) bool { return o.About == u.About }):
-		case u.About.Aspect == cluster.HasLabels && j.cluster.HasOnlyAddedLabels(n):
+		case u.About.Aspect == cluster.HasLabels && j.cluster.Drift.HasOnlyAddedLabels(n):
 			j.find(Note, u.Code, u.Node, u.Reason+" An apply removes such labels.", cluster.LabelAdvice(n))
 		default:
 			j.add(Finding{Severity: NeedsHand, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: "To see the steps: requeen plan. To run them: requeen apply", because: u.Because})
 		}
 	}
-	for _, u := range j.cluster.KeptLabels() {
+	for _, u := range j.cluster.Drift.KeptLabelDifferences() {
 		j.find(Note, u.Code, u.Node, u.Reason, u.Remedy)
 	}
 	for _, h := range j.plan.Hazards {

@@ -89,8 +89,8 @@ func (j *judge) nodeState(n Node, h *state.Host) {
 	case n.State == plan.NodeStopped && holder(h) != nil: // said with the recovery
 	case n.State == plan.NodeStopped && slices.ContainsFunc(h.Runs, func(r state.HostRun) bool { return r.UnitActive }):
 		j.find(NeedsHand, "", n.Name, where, "Don't start Docker there now: that would spoil the copy. The run that stopped it starts it again.")
-	case n.State == plan.NodeStopped && j.cluster.Node(n.Name).Diagnosis().NeedsHand() && j.in.State.Swarm == nil:
-		j.down(n, "", where, j.cluster.Node(n.Name).Diagnosis().Remedy(h.Service))
+	case n.State == plan.NodeStopped && j.cluster.Membership.Node(n.Name).Diagnosis().NeedsHand() && j.in.State.Swarm == nil:
+		j.down(n, "", where, j.cluster.Membership.Node(n.Name).Diagnosis().Remedy(h.Service))
 	case n.State == plan.NodeStopped:
 		j.down(n, "", where, j.back(n.Name, j.led(start)))
 	case n.State == plan.NodeLocked:

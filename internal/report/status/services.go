@@ -27,7 +27,7 @@ type BlockedService struct {
 
 // services reports the judge's findings on the services and containers.
 func (j *judge) services() {
-	if !j.cluster.Usable() {
+	if !j.cluster.Quorum.IsSwarmUsable() {
 		return
 	}
 	findings := health.Judge(j.in.State, forecast.Expected(j.cluster))
@@ -55,7 +55,7 @@ func (j *judge) services() {
 // isToldElsewhere reports whether a suspect copy or an unmet goal has a service's trouble, with a better remedy.
 func (j *judge) isToldElsewhere(f health.Finding) bool {
 	if f.State == health.WithoutData {
-		hasOtherCopy := slices.ContainsFunc(j.cluster.Homes().OfService(f.Name), func(h cluster.Home) bool { return len(h.Away)+len(h.Left) > 0 })
+		hasOtherCopy := slices.ContainsFunc(j.cluster.Homes.All().OfService(f.Name), func(h cluster.Home) bool { return len(h.Away)+len(h.Left) > 0 })
 		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreSuspect(j.flaws, f.Data)
 	}
 	isItsGoal := func(u plan.Unmet) bool {

@@ -39,10 +39,10 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 	}
 	swarm := Source{Name: plan.PartSwarm, BackupID: b.NewestID, TakenAt: b.TakenAt, Late: !f.Unsure && (f.Newest == nil || j.in.Now.Sub(b.TakenAt) >= f.Block.MaxAge)}
 	b.Sources = append(b.Sources, swarm)
-	sources := j.cluster.SourcesOf(f.Block.Name)
+	sources := j.cluster.Sources.OfBlock(f.Block.Name)
 	for i, s := range f.Sources {
 		d := sources[i]
-		isNew := j.cluster.IsNew(d, f.Newest)
+		isNew := j.cluster.Sources.IsNewSince(d, f.Newest)
 		waits := isNew && !f.Due
 		out := Source{Name: s.ID, Node: s.Node, Late: s.Late && !f.Unsure && !waits, Found: d.Found}
 		if s.Newest != nil {
@@ -60,7 +60,7 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 		}
 		b.Sources = append(b.Sources, out)
 		hasFiles := func(b *state.Backup) bool { return b.HoldsAny(s.ID) }
-		isEmptied := s.Emptied != nil && s.Newest.Source(s.ID).Empty() && j.cluster.BackupSince(s.Newest.TakenAt, j.in.Now, hasFiles) == nil
+		isEmptied := s.Emptied != nil && s.Newest.Source(s.ID).Empty() && j.cluster.History.NewestSince(s.Newest.TakenAt, j.in.Now, hasFiles) == nil
 		if isEmptied && !out.Disposable && out.Suspect == "" && !s.Newest.Source(s.ID).MayShrink {
 			j.find(Note, "", s.Node, fmt.Sprintf("%s was empty in backup %s. Backup %s (%s) is the newest with data in it, so requeen keeps it.", s.ID, s.Newest.ID, s.Emptied.ID, ago(j.in.Now, s.Emptied.TakenAt)),
 				"If it should not be empty, restore it: requeen plan -restore=latest -only="+s.ID)

@@ -43,8 +43,8 @@ func (j *judge) unfenced() {
 // or another machine. Why such a host is not in the swarm, its difference says.
 func (j *judge) seenSince() map[string]bool {
 	c, seen := cluster.Join(j.in.Config, j.in.State), map[string]bool{}
-	for _, n := range c.Nodes {
-		for _, m := range c.Formerly(n) {
+	for _, n := range c.Membership.Nodes {
+		for _, m := range c.Membership.EntriesBeforeRecovery(n) {
 			seen[m.ID] = true
 		}
 	}

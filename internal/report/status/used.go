@@ -37,17 +37,17 @@ type UnusedSource struct {
 // unless the swarm answers.
 func Used(cfg *schema.Config, st *state.State, now time.Time) *Applications {
 	c := cluster.Join(cfg, st)
-	return used(c, c.Needs(now, nil), nil)
+	return used(c, c.DueBackups.Needs(now, nil), nil)
 }
 
 // used is Used where it is not known what the backups of the unknown blocks hold.
 func used(c *cluster.Cluster, needs []*cluster.Need, unknown []string) *Applications {
-	hasStorage := slices.ContainsFunc(c.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
-	if !c.Usable() || !hasStorage && len(c.Observed.Swarm.Applications) == 0 {
+	hasStorage := slices.ContainsFunc(c.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
+	if !c.Quorum.IsSwarmUsable() || !hasStorage && len(c.Observed.Swarm.Applications) == 0 {
 		return nil
 	}
-	a := &Applications{NotChecked: c.Inventory().Unchecked}
-	for _, p := range c.Protections(needs) {
+	a := &Applications{NotChecked: c.Sources.Inventory().Unchecked}
+	for _, p := range c.Sources.Protections(needs) {
 		source := plan.UnprotectedSource{Source: p.ID(), Node: p.Node, Bytes: p.Bytes, Services: p.Services, Containers: p.Containers}
 		switch {
 		case p.IsUnprotected() && p.Unreadable == "":
@@ -73,10 +73,10 @@ func unused(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 		return nil
 	}
 	for _, d := range n.Newest.Data {
-		if d.Missing || d.Kind == state.DataImage || c.IsDisposableCopy(d) {
+		if d.Missing || d.Kind == state.DataImage || c.Durability.IsDisposableCopy(d) {
 			continue
 		}
-		if d.Found && !isInUse(c.Inventory(), d) || !d.Found && isGone(c, n, d) {
+		if d.Found && !isInUse(c.Sources.Inventory(), d) || !d.Found && isGone(c.Membership, n, d) {
 			list = append(list, UnusedSource{Source: d.ID(), Node: d.Node, Bytes: d.Bytes, BackupID: n.Newest.ID})
 		}
 	}
@@ -92,10 +92,10 @@ func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 }
 
 // isGone reports whether the engine of its node says that it has no such declared volume.
-func isGone(c *cluster.Cluster, n *cluster.Need, held state.BackupData) bool {
+func isGone(membership *cluster.Membership, n *cluster.Need, held state.BackupData) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
 		isDeclaredVolume := s.ID() == held.ID() && !s.Found && s.Kind == state.DataVolume
-		return isDeclaredVolume && c.Node(s.Node) != nil && c.Node(s.Node).Content(s) == cluster.ContentMissing
+		return isDeclaredVolume && membership.Node(s.Node) != nil && membership.Node(s.Node).Content(s) == cluster.ContentMissing
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 
 // newestCopy returns the newest live copy of a place that was read on a node. For "" it is the only live copy. It is nil for none.
 func (w *World) newestCopy(p place, nodeID string) *cluster.BackupCopy {
-	return w.cluster.NewestCopy(p.id(), func(d *state.BackupData) bool {
+	return w.cluster.History.NewestCopy(p.id(), func(d *state.BackupData) bool {
 		return !d.IsLeftBehind && (d.NodeID == nodeID || nodeID == "" && d.NodeID != "" && !strings.Contains(d.Name, "@"))
 	})
 }
@@ -32,7 +32,7 @@ func (w *World) copyToRestore(p place, home *Node) *cluster.BackupCopy {
 	isGood := func(d *state.BackupData) bool {
 		return !d.IsSuspect() && !d.IsLeftBehind && d.ID() == newest.Held.ID()
 	}
-	return cmp.Or(w.cluster.NewestCopy(p.id(), isGood), newest)
+	return cmp.Or(w.cluster.History.NewestCopy(p.id(), isGood), newest)
 }
 
 // deserted returns, in a recovery, the newest copy of a place if its service was away from it then. It is nil otherwise.
@@ -51,7 +51,7 @@ func (w *World) formerCopy(p place, home *Node) *cluster.BackupCopy {
 	isHome := func(h cluster.Home) bool {
 		return h.ID == p.id() && len(h.Hosts) == 1 && h.Hosts[0].NodeID == home.ID && !h.IsAccepted
 	}
-	if w.isSpared != nil || !slices.ContainsFunc(w.cluster.Homes(), isHome) {
+	if w.isSpared != nil || !slices.ContainsFunc(w.cluster.Homes.All(), isHome) {
 		return nil
 	}
 	return w.newestCopy(p, "")
@@ -63,7 +63,7 @@ func (w *World) nameAsBackedUp(n *Node) {
 	if n.Declared != nil {
 		return
 	}
-	if b := w.cluster.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Nodes, isIt) }); b != nil {
+	if b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Nodes, isIt) }); b != nil {
 		w.former(lists.Find(b.Nodes, isIt))
 	}
 }

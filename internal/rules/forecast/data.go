@@ -120,7 +120,7 @@ func (s *service) places(slot int, n *Node) (list []place) {
 		}
 		// No task starts without a mounted directory, so a service that is down needs even a disposable one restored.
 		isNeededToStart := m.Directory() != "" && !s.Ran() && (s.IsRefused() || s.IsUnplaced())
-		if s.world.cluster.IsDisposable(p.id()) && !isNeededToStart {
+		if s.world.cluster.Durability.IsDisposable(p.id()) && !isNeededToStart {
 			continue
 		}
 		if s.world.holdsData(p, n) && !s.excludes(p, n) {
@@ -136,19 +136,19 @@ func (s *service) volatilePlaces(n *Node) (list []place) {
 		return nil
 	}
 	c := s.world.cluster
-	for _, source := range c.Inventory().Sources {
+	for _, source := range c.Sources.Inventory().Sources {
 		target, isOwn := strings.CutPrefix(source.Owner, s.Name+":")
-		if !isOwn || source.Node != n.Name || c.IsDisposable(source.ID()) {
+		if !isOwn || source.Node != n.Name || c.Durability.IsDisposable(source.ID()) {
 			continue
 		}
 		p := place{state.DataVolume, state.ServiceVolume{Service: s.Name, Target: target}.String(), true}
-		held, db := s.world.newestCopy(p, n.ID), c.AnonymousDatabaseOf(s.Name)
+		held, db := s.world.newestCopy(p, n.ID), c.Workloads.AnonymousDatabaseOf(s.Name)
 		hasFiles := held != nil && held.Held.Lasting != nil && held.Held.Lasting.Files > 0
 		if (hasFiles || db != nil && db.Volume == source.Subject) && !source.Labelled && !s.excludes(p, n) {
 			list = append(list, p)
 		}
 	}
-	if slices.ContainsFunc(c.DatabasesInNoSource(), func(db state.Database) bool { return db.Name == s.Name }) && len(list) == 0 {
+	if slices.ContainsFunc(c.Sources.DatabasesInNoSource(), func(db state.Database) bool { return db.Name == s.Name }) && len(list) == 0 {
 		list = append(list, place{state.DatabasePart, s.Name, true})
 	}
 	return list
@@ -168,7 +168,7 @@ func (w *World) holdsData(p place, n *Node) bool {
 func (s *service) excludes(p place, n *Node) bool {
 	source := p.source()
 	source.Node = n.Name
-	return s.world.cluster.LeavesOut(s.Application, source, n.storage())
+	return cluster.IsExcludedFromBackups(s.world.cluster.Declared, s.Application, source, n.storage())
 }
 
 // lacking returns the places of a task whose data a node does not have.
@@ -194,7 +194,7 @@ func (w *World) has(n *Node, p place, home *Node) bool {
 		return true
 	case !home.isLost, d.Content(p.source()).IsVacant():
 		return false
-	case w.cluster.RejoinedAs(home.ID) == d:
+	case w.cluster.Membership.RejoinedAs(home.ID) == d:
 		return true
 	}
 	if c := w.newestCopy(p, home.ID); c != nil {
@@ -209,7 +209,7 @@ func (w *World) Predecessors() map[*cluster.Node][]*Node {
 	for _, old := range w.nodes {
 		if old.Declared == nil && !old.isLost {
 			w.nameAsBackedUp(old)
-			n := w.cluster.Successor(old.Name, old.ID)
+			n := w.cluster.Membership.Successor(old.Name, old.ID)
 			predecessors[n] = append(predecessors[n], old)
 		}
 	}
@@ -225,7 +225,7 @@ func (w *World) Holdings(n *Node) (ids []string) {
 			}
 		}
 	}
-	for _, h := range w.cluster.Homes() {
+	for _, h := range w.cluster.Homes.All() {
 		if slices.Contains(w.nodesAt(h.Hosts), n) {
 			ids = append(ids, h.ID)
 		}
@@ -233,19 +233,19 @@ func (w *World) Holdings(n *Node) (ids []string) {
 	isThere := func(d state.BackupData) bool {
 		return d.NodeID == n.ID && !d.IsLeftBehind && d.Image == nil && d.Dump == nil && !d.Shared && !d.Missing
 	}
-	if b := w.cluster.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isThere) }); b != nil {
+	if b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isThere) }); b != nil {
 		ids = append(ids, lists.Map(lists.Filter(b.Data, isThere), state.BackupData.ID)...)
 	}
-	return slices.DeleteFunc(lists.Set(ids), w.cluster.IsDisposable)
+	return slices.DeleteFunc(lists.Set(ids), w.cluster.Durability.IsDisposable)
 }
 
 // Successor returns the declared node that stands for one which has left or is lost, nil for none.
 func (w *World) Successor(old *Node) *cluster.Node {
 	c := w.cluster
-	heir := c.Successor(old.Name, old.ID)
+	heir := c.Membership.Successor(old.Name, old.ID)
 	if heir == nil {
-		heir = lists.Find(c.Nodes, func(n *cluster.Node) bool {
-			return slices.ContainsFunc(c.OldEntries(n), func(e *state.SwarmNode) bool { return e.ID == old.ID })
+		heir = lists.Find(c.Membership.Nodes, func(n *cluster.Node) bool {
+			return slices.ContainsFunc(c.Membership.OldEntries(n), func(e *state.SwarmNode) bool { return e.ID == old.ID })
 		})
 	}
 	if heir == nil || heir == old.Declared && old.isLost || old.isLost && heir.Host.Looked != state.Present {

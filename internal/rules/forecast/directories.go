@@ -25,7 +25,7 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 		for _, h := range s.homes() {
 			for _, d := range lists.Filter(h.Faulty, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
 				stray.Data, nodes = lists.AppendNew(stray.Data, h.ID), lists.AppendNew(nodes, d.Node)
-				baselines = append(baselines, baseline{h.ID, c.Baseline(h.ID, c.Node(d.Node))})
+				baselines = append(baselines, baseline{h.ID, c.History.BaselineCopy(h.ID, c.Membership.Node(d.Node))})
 			}
 		}
 		if len(nodes) == 0 {
@@ -98,7 +98,7 @@ func restoreRemedy(baselines []baseline) string {
 // isMovedByHand reports whether a service that is away has a current copy of all its data.
 func (r *Result) isMovedByHand() bool {
 	isCopied := func(id string) bool {
-		return r.service.world.cluster.IsCopiedByHand(id, r.Homes[0].Declared, r.Strays[0].Declared)
+		return r.service.world.cluster.History.IsCopiedByHand(id, r.Homes[0].Declared, r.Strays[0].Declared)
 	}
 	isAway := slices.ContainsFunc(r.service.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
 	return len(r.Homes) == 1 && len(r.Strays) == 1 && !r.Homes[0].isLost && isAway && lists.Count(r.Data, isCopied) == len(r.Data)

@@ -136,12 +136,12 @@ func (w *World) restoredEnding(s *service, p *document.Plan, definitionIn Defini
 // living swarm has lost them all.
 func (w *World) unseenNodes(e *ending) (areUnseen, areLost bool) {
 	isKnown := func(n *Node) bool {
-		entry := w.cluster.EntryOf(n.ID)
+		entry := w.cluster.Membership.EntryByID(n.ID)
 		return n.Declared != nil || entry != nil && !entry.Down()
 	}
 	s := &service{Application: &e.service, world: w, own: e.service.Constraints}
 	areUnseen = !slices.ContainsFunc(lists.Filter(w.nodes, s.isWantedOn), isKnown) && !slices.ContainsFunc(e.nodes, isKnown)
-	return areUnseen, areUnseen && w.cluster.Usable()
+	return areUnseen, areUnseen && w.cluster.Quorum.IsSwarmUsable()
 }
 
 // isHeldByBackup reports whether a recovered service waits for a node that only the backup has as drained.
@@ -170,7 +170,7 @@ type stray struct {
 // straysAfter returns the services that lack their data afterwards, by name. isLucky places each task at a home where
 // the swarm may choose one, and ignores the copies that were not measured. Otherwise it assumes the worst.
 func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []state.DataHome, isLucky bool) map[string]stray {
-	swarm := *cmp.Or(w.cluster.Observed.Swarm, &state.Swarm{ID: cmp.Or(p.SwarmID, w.cluster.Identity.ID, "expected")})
+	swarm := *cmp.Or(w.cluster.Observed.Swarm, &state.Swarm{ID: cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID, "expected")})
 	swarm.Homes, swarm.Nodes, swarm.Owed = homes, nil, &state.Owed{GivenUp: p.GivenUp}
 	newIDs := map[string]string{}
 	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isGone }) {
@@ -199,7 +199,7 @@ func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []s
 		if isLucky {
 			continue
 		}
-		for _, h := range after.Homes().OfService(name) {
+		for _, h := range after.Homes.All().OfService(name) {
 			if hosts := w.unmeasuredCopies(s, h.ID, homes); len(hosts) > 0 && !h.IsShare() {
 				text := fmt.Sprintf("lacks some of %s, since the copy on %s may differ from the backup.", h.ID, words.Some(hosts))
 				strays[name] = stray{text, append(strays[name].data, h.ID)}

@@ -24,21 +24,21 @@ func Expected(c *cluster.Cluster) health.Expected {
 		expected.ActiveRun = swarm.Lock.Run
 	}
 	expected.Joining = map[string]string{}
-	for _, n := range lists.Filter(c.Nodes, (*cluster.Node).Fresh) {
-		for _, old := range c.OldEntries(n) {
+	for _, n := range lists.Filter(c.Membership.Nodes, (*cluster.Node).Fresh) {
+		for _, old := range c.Membership.OldEntries(n) {
 			expected.Joining[old.ID] = n.Declared.Name
 		}
 	}
-	for _, n := range c.Nodes {
+	for _, n := range c.Membership.Nodes {
 		if n.Entry != nil {
 			expected.Nodes[n.Entry.ID] = health.Node{Name: n.Declared.Name, Availability: n.Declared.Availability,
 				Replaces: n.Declared.Replaces}
 		}
 	}
-	for _, h := range c.Homes() {
+	for _, h := range c.Homes.All() {
 		expected.Data[h.Service] = append(expected.Data[h.Service], h.ID)
 		for _, host := range h.Hosts {
-			if entry := c.EntryOf(host.NodeID); entry != nil && !entry.Down() {
+			if entry := c.Membership.EntryByID(host.NodeID); entry != nil && !entry.Down() {
 				expected.Homes[h.Service] = lists.AppendNew(expected.Homes[h.Service], entry)
 			}
 		}

@@ -32,7 +32,7 @@ func (s *service) homes() cluster.Homes {
 	if s.world.isSpared != nil {
 		return nil
 	}
-	return s.world.cluster.Homes().OfService(s.Name)
+	return s.world.cluster.Homes.All().OfService(s.Name)
 }
 
 // homeBeforeRestore returns the one node that has a service's data in the living swarm which a restore replaces, or
@@ -41,12 +41,12 @@ func (s *service) homeBeforeRestore() (home *Node) {
 	if s.world.isSpared == nil || len(s.tasks) != 1 {
 		return nil
 	}
-	for _, h := range s.world.cluster.Homes().OfService(s.Name) {
+	for _, h := range s.world.cluster.Homes.All().OfService(s.Name) {
 		if len(h.Hosts) != 1 || len(h.Away) > 0 {
 			return nil
 		}
 		// The restored swarm does not know the ID of a host that has joined since the backup.
-		declared := s.world.cluster.NodeAt(h.Hosts[0])
+		declared := s.world.cluster.Membership.NodeOfHost(h.Hosts[0])
 		isHost := func(n *Node) bool { return declared != nil && n.Declared == declared && !n.isLost }
 		n := cmp.Or(s.world.byID[h.Hosts[0].NodeID], lists.Find(s.world.nodes, isHost))
 		if n == nil || n.isLost || home != nil && home != n {
@@ -202,7 +202,7 @@ func (r *Result) choices() (ways []string) {
 	home, here := r.Homes[0], words.Some(names(r.Strays))
 	mayBeThere := func(id string) bool { return home.Declared == nil || !home.Declared.HasNoCopy(id) }
 	canBeBrought := !slices.ContainsFunc(r.Data, func(id string) bool {
-		return c.AwayOn(id) == nil || !slices.ContainsFunc(c.Sources, func(d *cluster.Source) bool { return d.Found && d.ID() == id })
+		return c.Homes.MisplacedOn(id) == nil || !slices.ContainsFunc(c.Sources.All, func(d *cluster.Source) bool { return d.Found && d.ID() == id })
 	})
 	hasOneHome := len(lists.Set(lists.Map(s.homeVolumes(), func(v state.NodeVolume) string { return v.Node }))) == 1 || len(s.tasks) == 1 && len(r.Homes) == 1
 	isAtHomeToo := slices.ContainsFunc(s.nodesBefore(), func(n *Node) bool { return n == home })
@@ -266,7 +266,7 @@ func (r *Result) idle() {
 	s := r.service
 	for _, h := range s.homes() {
 		for _, n := range s.world.nodesAt(h.Hosts) {
-			didFit := !n.isLost && len(placement.Unfulfilled(s.world.cluster.EntryOf(n.ID), s.own)) == 0
+			didFit := !n.isLost && len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.own)) == 0
 			if isLeft := !n.isLost && n.isGone && !s.world.hasRejoined(n) || didFit && !n.isGone && len(s.unfulfilled(n)) > 0; isLeft {
 				r.about([]*task{{data: &taskData{n, []place{placeNamed(h.ID)}}}})
 			}

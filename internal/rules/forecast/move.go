@@ -21,7 +21,7 @@ func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []docu
 		if len(m.Applications) > 0 {
 			f.After = m.Targets()
 		}
-		for _, d := range c.Sources {
+		for _, d := range c.Sources.All {
 			if d.Image == nil && isUser(d) && slices.Contains(m.StoredSources(), d.ID()) {
 				f.Data = lists.AppendNew(f.Data, d.ID())
 			}
@@ -40,7 +40,7 @@ func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []docu
 		}
 	}
 	for _, o := range lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.Running }) {
-		f := document.Forecast{Name: o.Name, Application: c.ApplicationOf(o.Name), Container: true, Before: []string{o.Node}}
+		f := document.Forecast{Name: o.Name, Application: c.Workloads.ApplicationOf(o.Name), Container: true, Before: []string{o.Node}}
 		if o.IsHeld {
 			add(f, func(d *cluster.Source) bool { return d.Node == o.Node && slices.Contains(d.Containers, o.Name) })
 			continue
@@ -68,7 +68,7 @@ func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
 		host := lists.Find(arriving, func(h state.Host) bool { return h.Name == m.To })
 		n := w.addJoined(m.To, cmp.Or(host.Hostname, m.To), declared.Role, host.Engine.Description)
 		if n.Labels, n.Availability = old.Labels, cmp.Or(declared.Availability, m.Availability); declared.Labels != nil {
-			n.Labels = w.cluster.WithNeededLabels(&cluster.Node{Declared: *declared}, old.Labels, w.cluster.Observed.Swarm.Applications)
+			n.Labels = w.cluster.Drift.WithNeededLabels(&cluster.Node{Declared: *declared}, old.Labels, w.cluster.Observed.Swarm.Applications)
 		}
 		arrived, leaving = append(arrived, n), append(leaving, old)
 		adaptation.Successors = append(adaptation.Successors, document.Successor{Node: m.To, FormerID: m.ID, FormerHostname: m.Hostname})

@@ -171,7 +171,7 @@ func (r *Result) leavesForGood() bool {
 		if n.isLost {
 			return false
 		}
-		didFit := len(placement.Unfulfilled(s.world.cluster.EntryOf(n.ID), s.own)) == 0
+		didFit := len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.own)) == 0
 		return n.isGone && !s.world.hasRejoined(n) || didFit && len(s.unfulfilled(n)) > 0 || r.IsVolatile && r.IsChanged
 	})
 }
@@ -210,8 +210,8 @@ func (r *Result) about(tasks []*task) {
 // whereData returns a clause on the data that a result is about: "volume.pg, which is on w1".
 func (r *Result) whereData() string {
 	verb := words.Plural(len(r.Data), "is", "are")
-	hasLostName := func(n *Node) bool { return n.Declared == nil && r.service.world.cluster.Node(n.Name) != nil }
-	isAway := func(n *Node) bool { return n.isLost && r.service.world.cluster.RejoinedAs(n.ID) == nil }
+	hasLostName := func(n *Node) bool { return n.Declared == nil && r.service.world.cluster.Membership.Node(n.Name) != nil }
+	isAway := func(n *Node) bool { return n.isLost && r.service.world.cluster.Membership.RejoinedAs(n.ID) == nil }
 	switch {
 	case r.IsVolatile:
 		return words.Some(r.Data) + ", which " + words.Plural(len(r.Data), "ends", "end") + " with its container"
@@ -374,7 +374,7 @@ func sourceIDs(list []restored) []string {
 
 // LostContainers returns the containers that ran on lost nodes at the newest backup, as long as the swarm lists those nodes.
 func (w *World) LostContainers() (list []Result) {
-	b := cmp.Or(w.cluster.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() }), &state.Backup{})
+	b := cmp.Or(w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() }), &state.Backup{})
 	for _, c := range b.Containers {
 		home := w.byID[c.NodeID]
 		if home == nil || !home.isLost || home.isGone && home.Status == "" || !c.Running {

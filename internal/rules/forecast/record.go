@@ -21,11 +21,11 @@ func (w *World) RecordProblem(p *document.Plan) *cluster.Unmet {
 
 // recordedHomes returns the homes with which the swarm starts.
 func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
-	if !w.cluster.Usable() {
+	if !w.cluster.Quorum.IsSwarmUsable() {
 		homes, _ := w.recoveredRecord(p)
 		return homes
 	}
-	return w.cluster.Homes().Record()
+	return w.cluster.Homes.All().Record()
 }
 
 // DataAtHome returns the IDs of the data that a home may still have when a recovery begins. w may be nil.
@@ -44,12 +44,12 @@ func (w *World) DataAtHome(p *document.Plan) []string {
 			}
 		}
 	}
-	return lists.Map(lists.Filter(homes, w.cluster.MayHaveHome), func(h state.DataHome) string { return h.ID })
+	return lists.Map(lists.Filter(homes, w.cluster.Homes.MayHaveCurrentCopy), func(h state.DataHome) string { return h.ID })
 }
 
 func (w *World) recoveredRecord(p *document.Plan) ([]state.DataHome, state.RecordInfo) {
 	st := w.cluster.Observed
-	return statemgr.AfterRecovery(st.Hosts, cmp.Or(p.SwarmID, w.cluster.Identity.ID), restoredLabels(st, p.Recovery))
+	return statemgr.AfterRecovery(st.Hosts, cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID), restoredLabels(st, p.Recovery))
 }
 
 // restoredLabels returns the record's labels in the backup that a recovery restores, or nil if none was decrypted.
@@ -64,7 +64,7 @@ func restoredLabels(st *state.State, r *document.Recovery) map[string]string {
 // unmeasuredCopies returns the hosts whose copies of some data decide the check after a recovery, and can't be measured
 // before it. A copy that a step replaces is none.
 func (w *World) unmeasuredCopies(s *service, id string, homes []state.DataHome) (hosts []string) {
-	if w.cluster.Usable() {
+	if w.cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
 	restores := s.restoresOf(id)
@@ -74,12 +74,12 @@ func (w *World) unmeasuredCopies(s *service, id string, homes []state.DataHome) 
 		if len(restores) > 0 {
 			backup = restores[0].step.DataRestore.Backup
 		}
-		home = w.cluster.HomeInBackup(s.Name, id, backup)
+		home = w.cluster.History.HomeInBackup(s.Name, id, backup)
 	}
 	if len(home.Hosts) == 0 {
 		return nil
 	}
-	for _, n := range w.cluster.UnrecordedCopies(home) {
+	for _, n := range w.cluster.Homes.NodesWithUnrecordedCopies(home) {
 		replacesCopy := func(r restored) bool { return r.node == n.Declared.Name && !r.mayKeepPlace() }
 		if !slices.ContainsFunc(restores, replacesCopy) {
 			hosts = append(hosts, n.Declared.Name)

@@ -25,10 +25,10 @@ func (w *World) withMissingShare(f document.Forecast) document.Forecast {
 	takers := lists.Filter(s.nodes(), func(n *Node) bool { return s.lack(n) == "" || s.mayPull(n) })
 	isRestored := f.Outcome == document.Restored
 	for _, h := range s.homes() {
-		filled := lists.Map(s.restoresOf(h.ID), func(r restored) *cluster.Node { return w.cluster.Node(r.node) })
+		filled := lists.Map(s.restoresOf(h.ID), func(r restored) *cluster.Node { return w.cluster.Membership.Node(r.node) })
 		for _, n := range takers {
 			startsThere := isRestored || !slices.Contains(f.Before, n.Name)
-			if startsThere && w.cluster.WouldLackShare(h, n.Declared, filled) {
+			if startsThere && w.cluster.Homes.WouldLackShare(h, n.Declared, filled) {
 				data, lacking = lists.AppendNew(data, h.ID), lists.AppendNew(lacking, n)
 			}
 		}

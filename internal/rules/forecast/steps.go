@@ -69,7 +69,7 @@ func (w *World) join(s document.Step, n *Node) *Node {
 		n.Status = "ready"
 		return n
 	}
-	d := w.cluster.Node(s.Node)
+	d := w.cluster.Membership.Node(s.Node)
 	n = w.addJoined(s.Node, d.Host.Hostname, d.Declared.Role, d.Host.Engine.Description)
 	if s.Join != nil && !s.OfRecovery() {
 		n.Availability = s.Join.Availability
@@ -79,7 +79,7 @@ func (w *World) join(s document.Step, n *Node) *Node {
 
 // addJoined adds a node with a new ID.
 func (w *World) addJoined(name, hostname, role string, described *state.NodeDescription) *Node {
-	w.joined[name] = w.add(&Node{Name: name, Declared: w.cluster.Node(name), isNew: true, comingHome: w.cluster.Observed.ComingHome(name, hostname),
+	w.joined[name] = w.add(&Node{Name: name, Declared: w.cluster.Membership.Node(name), isNew: true, comingHome: w.cluster.Observed.ComingHome(name, hostname),
 		SwarmNode: state.SwarmNode{ID: "(new ID of " + name + ")", Hostname: hostname, Role: role, Status: "ready", Description: described}})
 	return w.joined[name]
 }
@@ -105,7 +105,7 @@ func (w *World) leave(s document.Step, n *Node) {
 		return
 	}
 	w.nameAsBackedUp(n)
-	b := w.cluster.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Containers) > 0 })
+	b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Containers) > 0 })
 	for _, c := range cmp.Or(b, &state.Backup{}).Containers {
 		if c.NodeID == n.ID && c.Running {
 			w.addContainer(document.Forecast{Name: c.Name, Application: c.Application, Outcome: document.Unmanaged, Before: []string{n.Name}, After: []string{n.Name},
@@ -222,7 +222,7 @@ func (w *World) followRestore(s document.Step) {
 func (s *service) followData() {
 	files := lists.Filter(s.restores(), func(r restored) bool { return r.step.DataRestore.Dump == nil })
 	isDurable := func(r restored) bool {
-		return !s.world.cluster.IsDisposable(r.step.DataRestore.Kind + "." + r.step.DataRestore.Name)
+		return !s.world.cluster.Durability.IsDisposable(r.step.DataRestore.Kind + "." + r.step.DataRestore.Name)
 	}
 	if slices.ContainsFunc(files, isDurable) {
 		files = lists.Filter(files, isDurable)
@@ -281,7 +281,7 @@ func (s *service) mountsRestoredFiles(d *document.DataRestore) bool {
 
 // followContainers follows a step on containers outside the swarm.
 func (w *World) followContainers(s document.Step) {
-	d := w.cluster.Node(s.Node)
+	d := w.cluster.Membership.Node(s.Node)
 	for _, c := range s.Containers {
 		f := document.Forecast{Name: c.Name, Application: c.Name, Outcome: document.Restored, After: []string{s.Node}}
 		var mounts []state.DataMount
@@ -290,7 +290,7 @@ func (w *World) followContainers(s document.Step) {
 				f.Before = []string{s.Node}
 			}
 		}
-		if b := w.cluster.NewestBackup(func(b *state.Backup) bool { return b.ID == c.Backup && b.Container(c.Source) != nil }); b != nil {
+		if b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return b.ID == c.Backup && b.Container(c.Source) != nil }); b != nil {
 			f.Application, mounts = b.Container(c.Source).Application, b.Container(c.Source).Mounts
 		}
 		switch {

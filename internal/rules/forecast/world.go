@@ -77,13 +77,13 @@ func (n *Node) storage() *state.Storage {
 // Observed returns the world of the swarm that answers. It has no services where none does.
 func Observed(c *cluster.Cluster) *World {
 	w := newWorld(c)
-	if !c.Usable() {
+	if !c.Quorum.IsSwarmUsable() {
 		return w
 	}
 	swarm := c.Observed.Swarm
 	w.isOlderObservation = !slices.ContainsFunc(swarm.Nodes, func(n state.SwarmNode) bool { return n.Description != nil })
 	for _, entry := range swarm.Nodes {
-		n := &Node{SwarmNode: entry, Declared: c.DeclaredAs(entry.ID), isLost: entry.Down()}
+		n := &Node{SwarmNode: entry, Declared: c.Membership.NodeByEntryID(entry.ID), isLost: entry.Down()}
 		if n.Name = cmp.Or(entry.Hostname, entry.ID); n.Declared != nil {
 			n.Name = n.Declared.Declared.Name
 		}
@@ -167,7 +167,7 @@ func (w *World) named(name string) *Node {
 	if n := w.joined[name]; n != nil {
 		return n
 	}
-	if d := w.cluster.Node(name); d != nil && d.Entry != nil {
+	if d := w.cluster.Membership.Node(name); d != nil && d.Entry != nil {
 		return w.byID[d.Entry.ID]
 	}
 	return nil

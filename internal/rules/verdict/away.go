@@ -14,8 +14,8 @@ import (
 
 // away finds the services that are without their data. A recovery would bring those back, without the newer writes.
 func (j *judge) away() {
-	for _, h := range j.Cluster.Homes() {
-		a := j.Cluster.Application(h.Service)
+	for _, h := range j.Cluster.Homes.All() {
+		a := j.Cluster.Workloads.Application(h.Service)
 		if a == nil {
 			continue
 		}
@@ -41,7 +41,7 @@ func (j *judge) otherCopyCause(a *state.Application, h cluster.Home) string {
 	}
 	switch {
 	case !a.Ran():
-	case len(h.Away) == 1 && len(h.Hosts) > 0 && j.Cluster.IsCopiedByHand(h.ID, j.Cluster.NodeAt(h.Hosts[0]), j.Cluster.NodeAt(h.Away[0])):
+	case len(h.Away) == 1 && len(h.Hosts) > 0 && j.Cluster.History.IsCopiedByHand(h.ID, j.Cluster.Membership.NodeOfHost(h.Hosts[0]), j.Cluster.Membership.NodeOfHost(h.Away[0])):
 		return fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
 	case len(h.Away) > 0:
 		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))

@@ -23,7 +23,7 @@ func (j *judge) acrossRecoveries(n *cluster.Need) *cluster.Need {
 		return n
 	}
 	across := *n
-	across.Newest = j.Cluster.NewestWith(n, j.Now, func(*state.Backup) bool { return true })
+	across.Newest = j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(*state.Backup) bool { return true })
 	return &across
 }
 
@@ -55,7 +55,7 @@ func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
 
 // unmatched finds the patterns in include that name no application, as after a stack was renamed.
 func (j *judge) unmatched(n *cluster.Need) {
-	if patterns := j.Cluster.UnmatchedPatterns(n.Block.Included(), nil); len(patterns) > 0 {
+	if patterns := j.Cluster.Sources.UnmatchedPatterns(n.Block.Included(), nil); len(patterns) > 0 {
 		j.flaws = append(j.flaws, Flaw{Kind: Unmatched, Block: n.Block.Name, Code: diag.IncludeUnmatched, remedy: diag.Remedy(diag.IncludeUnmatched),
 			cause: fmt.Sprintf("backup %q includes %s, but there is no such application", n.Block.Name, words.List(patterns))})
 	}
@@ -69,7 +69,7 @@ func (j *judge) overdue(n *cluster.Need, names []string) {
 	f := Flaw{Kind: Overdue, State: NotProtected, Applications: names, Block: n.Block.Name, remedy: backUpNow}
 	switch {
 	case n.Repo == nil:
-		u := j.Cluster.UnusableRepository(n)
+		u := cluster.UnmetForUnusableRepository(j.Cluster.Observed, n)
 		f.State, f.Code, f.Because, f.remedy = AtRisk, u.Code, u.Because, u.Remedy
 		f.cause = fmt.Sprintf("repository %q can't be read", n.Block.Repository)
 	case n.Unsure != nil:
@@ -135,7 +135,7 @@ func (j *judge) isNew(name string, b *state.Backup) bool {
 		isOfOthers := hasKnownUsers && c.Source != name && !slices.Contains(applicationsOf(held), name)
 		return c.BackupID != "" && !isOfOthers
 	})
-	if hasData || !j.Cluster.Usable() || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return c.Application == name }) {
+	if hasData || !j.Cluster.Quorum.IsSwarmUsable() || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return c.Application == name }) {
 		return false
 	}
 	return !slices.ContainsFunc(j.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
@@ -163,7 +163,7 @@ func (j *judge) containers(n *cluster.Need) {
 	for _, c := range n.Newest.Containers {
 		if c.Missing {
 			j.missing(n, source{id: c.ID(), node: c.Node, applications: []string{c.Application}})
-		} else if !j.Cluster.Usable() {
+		} else if !j.Cluster.Quorum.IsSwarmUsable() {
 			j.application(c.Application)
 		}
 	}
@@ -171,13 +171,13 @@ func (j *judge) containers(n *cluster.Need) {
 
 // homeless finds the databases whose files no backup can take.
 func (j *judge) homeless(n *cluster.Need) {
-	for _, db := range j.Cluster.Homeless() {
+	for _, db := range j.Cluster.Sources.UnprotectedDatabases() {
 		isContainer := j.Cluster.Observed.Swarm.Application(db.Name) == nil
 		if isContainer && !applications.TakesContainer(n.Block.Applications, db.Name, "") {
 			continue
 		}
-		names := []string{j.Cluster.ApplicationOf(db.Name)}
-		last := j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool {
+		names := []string{j.Cluster.Workloads.ApplicationOf(db.Name)}
+		last := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool {
 			return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 				return !d.IsSuspect() && slices.ContainsFunc(d.Databases, func(o state.Database) bool { return o.Kind == db.Kind && o.Name == db.Name })
 			})
@@ -199,7 +199,7 @@ func (j *judge) untaken(protections []cluster.Protection) {
 		if !p.IsUnprotected() || takesAll {
 			continue
 		}
-		names := j.Cluster.ApplicationsOf(p.Source)
+		names := j.Cluster.Workloads.ApplicationsOf(p.Source)
 		j.holds(names, "", nil)
 		j.flaws = append(j.flaws, Flaw{Kind: Untaken, State: NotProtected, Applications: names, Code: diag.DataUnprotected, Sources: []string{p.ID()}, IsNotice: true,
 			cause: "no backup block takes " + sourcesMark, remedy: "To back up all data, add this line to a backup block: applications {}"})
@@ -212,7 +212,7 @@ func (j *judge) leftOut(protections []cluster.Protection) {
 		if !p.LeftOut || p.Kind == state.DataImage {
 			continue
 		}
-		for _, name := range j.Cluster.ApplicationsOf(p.Source) {
+		for _, name := range j.Cluster.Workloads.ApplicationsOf(p.Source) {
 			j.application(name).LeftOut = append(j.application(name).LeftOut, p.ID())
 		}
 	}

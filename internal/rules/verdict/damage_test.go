@@ -20,7 +20,7 @@ func TestDamageCostsOnlyItsApplication(t *testing.T) {
 	if shop, blog := s.stateOf("shop"), s.stateOf("blog"); shop != verdict.AtRisk || blog != verdict.Protected {
 		t.Errorf("shop is %s, and blog is %s", shop, blog)
 	}
-	if _, c := s.verdict(); !c.Needs(s.now, nil)[0].Due {
+	if _, c := s.verdict(); !c.DueBackups.Needs(s.now, nil)[0].Due {
 		t.Error("no backup is due")
 	}
 	m := cluster.Measure{Cluster: newest.Cluster, Block: newest.Backup, SwarmID: newest.SwarmID, Now: s.now}

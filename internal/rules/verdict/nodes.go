@@ -14,8 +14,8 @@ import (
 
 // nodes finds the applications on nodes whose data nobody has seen.
 func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
-	for _, name := range j.Cluster.Inventory().Unchecked {
-		node := j.Cluster.Node(name)
+	for _, name := range j.Cluster.Sources.Inventory().Unchecked {
+		node := j.Cluster.Membership.Node(name)
 		f := Flaw{Kind: Undeclared, Block: n.Block.Name, Code: diag.NodeNotChecked, Node: name,
 			cause: name + " is in the swarm, but not in the configuration", remedy: "To add it: requeen node add"}
 		switch {
@@ -32,7 +32,7 @@ func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
 		for _, p := range protections {
 			if p.Node == name && p.Unconnected && p.IsUnprotected() {
 				lacks := f
-				lacks.State, lacks.Applications, lacks.Sources = NotProtected, j.Cluster.ApplicationsOf(p.Source), []string{p.ID()}
+				lacks.State, lacks.Applications, lacks.Sources = NotProtected, j.Cluster.Workloads.ApplicationsOf(p.Source), []string{p.ID()}
 				j.holds(lacks.Applications, p.ID(), j.lastGoodOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.Node, Found: true}))
 				j.flaws, lacking = append(j.flaws, lacks), append(lacking, lacks.Applications...)
 			}
@@ -69,11 +69,11 @@ func (j *judge) applicationsOn(n *cluster.Need, node string) (names []string) {
 
 // nameOf returns the name by which the inventory calls a node of the swarm.
 func (j *judge) nameOf(id string) string {
-	if n := j.Cluster.DeclaredAs(id); n != nil {
+	if n := j.Cluster.Membership.NodeByEntryID(id); n != nil {
 		return n.Declared.Name
 	}
-	if entry := j.Cluster.EntryOf(id); entry != nil {
-		return j.Cluster.Called(entry, nil)
+	if entry := j.Cluster.Membership.EntryByID(id); entry != nil {
+		return j.Cluster.Membership.DescribeEntry(entry, nil)
 	}
 	return ""
 }
@@ -106,8 +106,8 @@ func reachRemedy(n *cluster.Node) string {
 }
 
 // Unreached returns the flaw of a block's run that could not begin because no manager's host was observed.
-func (r Report) Unreached(c *cluster.Cluster, block string) (f Flaw, found bool) {
-	managers := lists.Filter(c.Nodes, func(n *cluster.Node) bool { return n.IsManager() && !n.Declared.Connection.None })
+func (r Report) Unreached(membership *cluster.Membership, block string) (f Flaw, found bool) {
+	managers := lists.Filter(membership.Nodes, func(n *cluster.Node) bool { return n.IsManager() && !n.Declared.Connection.None })
 	if len(managers) == 0 || slices.ContainsFunc(managers, func(n *cluster.Node) bool { return n.Host.Looked == state.Present || n.Host.Problem == nil }) {
 		return Flaw{}, false
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
 
 // shortestDrill is the time with less of which no drill begins.
@@ -31,8 +31,8 @@ type Turn struct {
 // NextTurn returns the application that a block's schedule drills now, if now's calendar day has budget left. The next
 // days pay for a drill that takes more. Each is tried once a day at most, and any result ends its turn.
 // hasChanged reports whether an application differs from the fingerprint of its last drill.
-func (r Report) NextTurn(c *cluster.Cluster, block string, now, end time.Time, hasChanged func(last state.Proof) bool) (_ Turn, found bool) {
-	all, budget := proofsIn(c.Observed, now), c.Declared.Backup(block).DrillBudget
+func (r Report) NextTurn(cfg *schema.Config, st *state.State, block string, now, end time.Time, hasChanged func(last state.Proof) bool) (_ Turn, found bool) {
+	all, budget := proofsIn(st, now), cfg.Backup(block).DrillBudget
 	midnight := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
 	dayBytes := budget.Gigabytes * 1e9
 	timeLeft, bytesLeft, isFirst := budget.Time, dayBytes, true
@@ -50,7 +50,7 @@ func (r Report) NextTurn(c *cluster.Cluster, block string, now, end time.Time, h
 		record := recordOf(all, a.Name)
 		isSettled := record.last.Result == state.Proved || record.isRepeated && record.alarm() == ""
 		isDue := !isSettled || record.last.At.Add(budget.Interval()).Before(midnight.Add(proofDay)) || hasChanged(record.last)
-		return isInBackup && !isDrillExcluded(c, a.Name) && a.Drills.At.Before(midnight) && isDue
+		return isInBackup && !isDrillExcluded(cfg, a.Name) && a.Drills.At.Before(midnight) && isDue
 	})
 	limit := min(budgetDays*budget.Time, end.Sub(now))
 	if len(waiting) == 0 || min(timeLeft, limit) < shortestDrill {

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
 
 // Drills is what the drills of an application have shown.
@@ -107,8 +107,8 @@ func (r drillRecord) alarm() string {
 	return ""
 }
 
-func isDrillExcluded(c *cluster.Cluster, name string) bool {
-	for _, b := range c.Declared.Backups {
+func isDrillExcluded(cfg *schema.Config, name string) bool {
+	for _, b := range cfg.Backups {
 		if slices.Contains(b.DrillExclude, name) || slices.Contains(b.DrillExclude, "application."+name) {
 			return true
 		}
@@ -126,8 +126,8 @@ func (j *judge) drills() {
 				continue
 			}
 			a.Drills = Drills{Result: r.last.Result, At: r.last.At, Reason: r.last.Reason, ProvedAt: r.proved.At, ProvedBackup: r.proved.Backup, BackSeconds: r.proved.Took.Seconds(), Checked: r.proved.Checked}
-			a.Drills.HasFailed = r.last.Result == state.ProofFailed && !isDrillExcluded(j.Cluster, name)
-			if cause := r.alarm(); cause != "" && !isDrillExcluded(j.Cluster, name) {
+			a.Drills.HasFailed = r.last.Result == state.ProofFailed && !isDrillExcluded(j.Cluster.Declared, name)
+			if cause := r.alarm(); cause != "" && !isDrillExcluded(j.Cluster.Declared, name) {
 				j.flaws = append(j.flaws, Flaw{Kind: Drill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name}, Block: n.Block.Name, Code: diag.DrillFailed,
 					cause: cause, remedy: "If it can't run in isolation, name it in drill { exclude }. To see its log, or to prove it after a fix and a new backup: requeen backup drill -only=" + words.Argument("application."+name)})
 			}

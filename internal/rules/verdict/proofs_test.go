@@ -15,7 +15,7 @@ func (s *server) withProofs(proofs []state.Proof) (verdict.Report, *cluster.Clus
 	st := s.observe()
 	st.Repositories[0].Proofs = proofs
 	c := cluster.Join(s.cfg, st)
-	return verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(s.now, nil), Now: s.now}), c
+	return verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(s.now, nil), Now: s.now}), c
 }
 
 func TestWhichDrillsAreAlarms(t *testing.T) {
@@ -73,7 +73,7 @@ func TestNoApplicationHoldsUpTheDrillsOfOthers(t *testing.T) {
 			for run := range runsPerDay {
 				for now := s.now.Add(time.Duration(run) * time.Hour); ; now = now.Add(time.Second) {
 					r, c := s.withProofs(proofs)
-					turn, found := r.NextTurn(c, block.Name, now, now.Add(time.Hour), func(state.Proof) bool { return false })
+					turn, found := r.NextTurn(c.Declared, c.Observed, block.Name, now, now.Add(time.Hour), func(state.Proof) bool { return false })
 					if !found {
 						break
 					}
@@ -115,7 +115,7 @@ func TestWhenAnApplicationIsDrilledAgain(t *testing.T) {
 				proofs = append(proofs, state.Proof{Application: "shop", At: s.now.AddDate(0, 0, i+1-len(c.history)-age), Result: results[result], Bytes: 1, Fingerprint: "a"})
 			}
 			r, joined := s.withProofs(proofs)
-			turn, found := r.NextTurn(joined, block.Name, s.now, s.now.Add(time.Hour), func(state.Proof) bool { return c.hasChanged })
+			turn, found := r.NextTurn(joined.Declared, joined.Observed, block.Name, s.now, s.now.Add(time.Hour), func(state.Proof) bool { return c.hasChanged })
 			if found != (age == c.days) || (turn.Proved == "a") != (found && c.history == "p") {
 				t.Errorf("%+v after %d days: %+v, %v", c, age, turn, found)
 			}

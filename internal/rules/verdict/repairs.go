@@ -25,7 +25,7 @@ func (j *judge) openChanges(n *cluster.Need) []state.DataChange {
 		isRepeated := c.Kind == state.SourceAbandoned && slices.ContainsFunc(n.Newest.Changes, func(o state.DataChange) bool {
 			return o.Kind == c.Kind && o.Source == c.Source && o.At.After(c.At)
 		})
-		return c.Before != "" && !isRepeated && !j.Cluster.IsDisposable(c.Source) && !j.isRepaired(n, c, h)
+		return c.Before != "" && !isRepeated && !j.Cluster.Durability.IsDisposable(c.Source) && !j.isRepaired(n, c, h)
 	})
 }
 
@@ -45,13 +45,13 @@ func (j *judge) historyUntil(newest *state.Backup) history {
 func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h history) bool {
 	l := dataLoss{c, j.copyIn(c.Before, c.Source)}
 	showsRepair := func(b *state.Backup) bool { return l.isRepairedIn(b, h) }
-	if !c.RepairedAt.IsZero() || j.Cluster.BackupSince(c.At, j.Now, showsRepair) != nil {
+	if !c.RepairedAt.IsZero() || j.Cluster.History.NewestSince(c.At, j.Now, showsRepair) != nil {
 		return true
 	}
 	if c.Kind == state.SourceAbandoned {
 		return j.isUsedAgain(n, c)
 	}
-	return slices.ContainsFunc(j.Cluster.Reverted(j.Now), func(part state.RevertedPart) bool {
+	return slices.ContainsFunc(j.Cluster.Sources.RevertedParts(j.Now), func(part state.RevertedPart) bool {
 		restored := j.copyIn(part.From, c.Source)
 		return part.ID == c.Source && restored.BackupData != nil && restored.backup.TakenAt.Before(c.At) && l.isBackIn(restored.BackupData)
 	})
@@ -61,14 +61,14 @@ func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h history) bool 
 func (j *judge) isUsedAgain(n *cluster.Need, c state.DataChange) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
 		isSame := state.SourceSubject(s.ID()) == state.SourceSubject(c.Source)
-		return isSame && slices.Contains(s.Applications, c.Application) && !j.Cluster.IsUnused(s)
+		return isSame && slices.Contains(s.Applications, c.Application) && !j.Cluster.Workloads.IsSourceUnused(s)
 	})
 }
 
 // hasGoodCopySince reports whether a later backup, which may be a quick one, has found a suspect source good again.
 // Another block may never have seen the lost data, so its copy counts only if that has followed a restore.
 func (j *judge) hasGoodCopySince(suspect *state.Backup, source string) bool {
-	later := j.Cluster.BackupSince(suspect.TakenAt, j.Now, func(b *state.Backup) bool {
+	later := j.Cluster.History.NewestSince(suspect.TakenAt, j.Now, func(b *state.Backup) bool {
 		return b.Holds(source) && (b.Backup == suspect.Backup || isFirstAfterRestore(*b.Source(source)))
 	})
 	return later != nil && later.Grade(source).IsGood()

@@ -258,14 +258,14 @@ func (s *server) backUpIn(block string, quick ...string) bool {
 	verdict.NoteApplications(&b, s.observe().Swarm.Applications, true, earlier)
 	verdict.MarkRepairs(&b, b.Data, earlier)
 	b.Omitted = &state.BackupOmissions{NotChecked: p.NotChecked}
-	s.homes, s.givenUp = cluster.Join(s.cfg, s.observe()).Homes().Record(), nil
+	s.homes, s.givenUp = cluster.Join(s.cfg, s.observe()).Homes.All().Record(), nil
 	s.backups, s.accepted = append([]state.Backup{b}, s.backups...), nil
 	return true
 }
 
 func (s *server) verdict() (verdict.Report, *cluster.Cluster) {
 	c := cluster.Join(s.cfg, s.observe())
-	return verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(s.now, nil), Now: s.now}), c
+	return verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(s.now, nil), Now: s.now}), c
 }
 
 // night passes the time to the next scheduled run, and returns what that has to say.
@@ -278,7 +278,7 @@ func (s *server) runAfter(wait time.Duration) verdict.News {
 	r, c := s.verdict()
 	night := verdict.Night{Cluster: "prod", Block: block, Report: r, Flaws: r.Alarms(block), Warnings: r.Changes(block), Unjudged: !isMade, Now: s.now}
 	if !isMade {
-		f, isUnreached := r.Unreached(c, block)
+		f, isUnreached := r.Unreached(c.Membership, block)
 		if !isUnreached {
 			s.t.Fatalf("no backup is planned: %+v", s.plan(plan.Input{Backup: true}).Unmet)
 		}

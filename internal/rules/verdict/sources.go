@@ -30,7 +30,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		s := source{id: d.ID(), node: d.Node, applications: slices.Clone(d.Applications), live: d}
 		for _, p := range protections {
 			if p.As == s.id && !d.Found {
-				s.applications = lists.AppendNew(s.applications, j.Cluster.ApplicationsOf(p.Source)...)
+				s.applications = lists.AppendNew(s.applications, j.Cluster.Workloads.ApplicationsOf(p.Source)...)
 			}
 		}
 		if n.Coverage != nil {
@@ -38,9 +38,9 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		}
 		list = append(list, s)
 	}
-	if n.Newest != nil && !j.Cluster.Usable() {
+	if n.Newest != nil && !j.Cluster.Quorum.IsSwarmUsable() {
 		for _, d := range lists.Filter(n.Newest.Data, func(d state.BackupData) bool { return d.Found }) {
-			list = append(list, source{id: d.ID(), node: d.Node, applications: applicationsOf(&d), newest: j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool { return b.Holds(d.ID()) })})
+			list = append(list, source{id: d.ID(), node: d.Node, applications: applicationsOf(&d), newest: j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.Holds(d.ID()) })})
 		}
 	}
 	for i := range list {
@@ -48,7 +48,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		if len(s.applications) == 0 && s.newest != nil { // as of a stopped service on a node that is off
 			s.applications = applicationsOf(s.newest.Source(s.id))
 		}
-		if s.live != nil && j.Cluster.IsUnused(s.live) { // an application that is gone is not protected by its volume
+		if s.live != nil && j.Cluster.Workloads.IsSourceUnused(s.live) { // an application that is gone is not protected by its volume
 			s.applications = lists.Filter(s.applications, func(name string) bool { return j.applications[name] != nil })
 		}
 		if len(s.applications) == 0 {
@@ -56,7 +56,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		}
 		isGood := func(b *state.Backup) bool { return b.Grade(s.id).IsGood() }
 		if s.good = s.newest; s.newest != nil && !isGood(s.newest) {
-			s.good = j.Cluster.NewestWith(n, j.Now, isGood)
+			s.good = j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, isGood)
 		}
 		if s.live != nil && s.good != n.Newest {
 			if last := j.lastGoodOf(n, s.live); last != nil && !last.Holds(s.id) {
@@ -69,7 +69,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 
 // lastGoodOf returns the newest backup with a good copy of a source, also under an earlier name, or nil.
 func (j *judge) lastGoodOf(n *cluster.Need, s *cluster.Source) *state.Backup {
-	return j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool {
+	return j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool {
 		held := s.CopyIn(b)
 		return held != nil && b.Grade(held.ID()).IsGood()
 	})
@@ -113,7 +113,7 @@ func (j *judge) source(n *cluster.Need, s source) {
 
 // hasNewData reports whether all copies of a source are of data that an approval or a new deployment has given up.
 func (j *judge) hasNewData(s source) bool {
-	return s.live != nil && (j.Cluster.IsNewlyAccepted(s.live) || j.Cluster.IsRenewed(s.live))
+	return s.live != nil && (j.Cluster.Homes.IsNewlyAccepted(s.live) || j.Cluster.Homes.WasRedeployedWithNewData(s.live))
 }
 
 // isDisposable reports whether the flaws of a source don't matter. Those of its repository always do.
@@ -121,7 +121,7 @@ func (j *judge) isDisposable(n *cluster.Need, s source) bool {
 	if n.Newest != nil && (n.Newest.IsDamaged(s.id) || cmp.Or(n.Newest.Source(s.id), &state.BackupData{}).NoRoomIn != "") {
 		return false
 	}
-	return j.Cluster.IsDisposable(s.id)
+	return j.Cluster.Durability.IsDisposable(s.id)
 }
 
 func copyFor(d *state.BackupData, application string) *state.BackupData {
@@ -139,16 +139,16 @@ func (s source) goodFor(application string) *state.Backup {
 
 // isNewSource reports whether a found source has appeared since the newest backup, and the next one can take it.
 func (j *judge) isNewSource(n *cluster.Need, s source) bool {
-	return s.live != nil && j.Cluster.IsNew(s.live, n.Newest)
+	return s.live != nil && j.Cluster.Sources.IsNewSince(s.live, n.Newest)
 }
 
 // missing is the flaw of a source that the newest backup lacks.
 func (j *judge) missing(n *cluster.Need, s source) {
 	f := Flaw{Kind: Missing, State: NotProtected, Applications: s.applications, Block: n.Block.Name, Code: diag.DataNotFresh, Node: s.node, Sources: []string{s.id},
 		cause: "the newest backup was made without " + sourcesMark + " on " + s.node, remedy: "The output of that run says why. Fix it, then: requeen apply -backup"}
-	reason, node := j.Unread[s.id], j.Cluster.Node(s.node)
+	reason, node := j.Unread[s.id], j.Cluster.Membership.Node(s.node)
 	if s.live != nil {
-		o := j.Cluster.DataObstacle(s.live)
+		o := j.Cluster.Sources.ReadObstacle(s.live)
 		reason, f.Because = cmp.Or(o.Text, reason), o.Because
 	}
 	switch {
@@ -168,7 +168,7 @@ func (j *judge) missing(n *cluster.Need, s source) {
 	case reason != "":
 		f.cause = sourcesMark + " on " + s.node + " can't be read: " + words.Clause(reason)
 		f.remedy = "Fix that, or leave the source out of the configuration. Then: requeen apply -backup"
-		if j.Cluster.AwayOn(s.id) != nil || s.live != nil && j.Cluster.DirectoryFault(s.live) != "" {
+		if j.Cluster.Homes.MisplacedOn(s.id) != nil || s.live != nil && j.Cluster.Homes.DirectoryFault(s.live) != "" {
 			f.remedy = "Its service lacks these data (" + diag.DataLeftBehind + "). To see the choices: requeen status"
 		} else if s.good != nil && j.isGone(s) {
 			f.remedy = "To do without the source, leave it out of the configuration. To restore its last good copy: " +
@@ -183,12 +183,12 @@ func (j *judge) missing(n *cluster.Need, s source) {
 // isGone reports whether a source is known to be no longer where its backups have read it.
 func (j *judge) isGone(s source) bool {
 	if held := cmp.Or(s.good, &state.Backup{}).Source(s.id); held != nil && held.Image != nil {
-		return j.Cluster.Presence(s.good, *held) == state.Absent
+		return j.Cluster.Locator.Presence(s.good, *held) == state.Absent
 	}
 	if s.live == nil || s.live.Kind != state.DataVolume && s.live.Kind != state.DataDirectory {
 		return false
 	}
-	node := j.Cluster.Successor(s.node, "")
+	node := j.Cluster.Membership.Successor(s.node, "")
 	return node != nil && node.Content(s.live).IsVacant()
 }
 
@@ -198,9 +198,9 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		f.State, f.Block, f.Node = AtRisk, n.Block.Name, d.Node
 		j.flaws = append(j.flaws, f)
 	}
-	hasDirectoryAgain := d.IsOtherDirectory && s.live != nil && j.Cluster.Usable() && j.Cluster.DirectoryFault(s.live) == ""
-	isAccepted := hasDirectoryAgain && j.Cluster.IsNewlyAccepted(s.live)
-	isRestored := len(j.Cluster.Node(d.Node).RestoresSince(d.ID(), d.TakenAt)) > 0
+	hasDirectoryAgain := d.IsOtherDirectory && s.live != nil && j.Cluster.Quorum.IsSwarmUsable() && j.Cluster.Homes.DirectoryFault(s.live) == ""
+	isAccepted := hasDirectoryAgain && j.Cluster.Homes.IsNewlyAccepted(s.live)
+	isRestored := len(j.Cluster.Membership.Node(d.Node).RestoresSince(d.ID(), d.TakenAt)) > 0
 	isRepaired := d.IsSuspect() && j.hasGoodCopySince(s.newest, s.id)
 	for loss := d; loss.IsSuspect() && !isAccepted && !isRepaired; {
 		before := j.copyIn(cmp.Or(loss.LostSince, j.lastGoodBackup(s)), s.id)
@@ -233,7 +233,7 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	for _, db := range d.Databases {
 		// The flaw of a database is that of its own application, where that is one of the source's.
 		own := s.applications
-		if name := j.Cluster.ApplicationOf(db.Name); slices.Contains(own, name) {
+		if name := j.Cluster.Workloads.ApplicationOf(db.Name); slices.Contains(own, name) {
 			own = []string{name}
 		}
 		started, failed, _ := DrillsOf(j.Cluster.Observed, n.Block.Name, db)
@@ -258,7 +258,7 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 // database that can't start.
 func (j *judge) lastGoodBackup(s source) string {
 	cannotStart := len(s.newest.Source(s.id).Crashing) > 0
-	found := j.Cluster.BackupSince(time.Time{}, j.Now, func(b *state.Backup) bool {
+	found := j.Cluster.History.NewestSince(time.Time{}, j.Now, func(b *state.Backup) bool {
 		isComparable := b.Backup == s.newest.Backup || cannotStart
 		return isComparable && b.TakenAt.Before(s.newest.TakenAt) && b.Grade(s.id).IsGood()
 	})
@@ -275,7 +275,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	part := cmp.Or(shrunkParts(d), d.ID())
 	if before := j.copyIn(from, d.ID()); before.BackupData != nil && d.Application != "" {
 		was, _ := before.backup.ImageChange(*before.BackupData, func(name string) string {
-			return cmp.Or(j.Cluster.Application(name), &state.Application{Image: n.Newest.ImageOf(name)}).Image
+			return cmp.Or(j.Cluster.Workloads.Application(name), &state.Application{Image: n.Newest.ImageOf(name)}).Image
 		})
 		if was != "" { // the files need their own image
 			part = "application." + d.Application
@@ -288,7 +288,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 		restore = "The log of " + d.Crashing[0] + " says why. " + restore
 	}
 	if d.Replaces != "" && d.Replaces != d.ID() {
-		good := j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
+		good := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
 		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " + j.restoreCommand(cmp.Or(good, &state.Backup{ID: "latest"}).ID, d.Replaces)
 	}
 	if advice := state.DisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications)+len(d.Instances) == 0 {

@@ -94,7 +94,7 @@ func Judge(in Input) Report {
 			j.backupsByID[b.ID] = cmp.Or(j.backupsByID[b.ID], &r.Backups[i])
 		}
 	}
-	protections := in.Cluster.Protections(in.Needs)
+	protections := in.Cluster.Sources.Protections(in.Needs)
 	j.Needs = lists.Map(in.Needs, j.acrossRecoveries)
 	j.listApplications()
 	j.leftOut(protections)
@@ -124,7 +124,7 @@ func (j *judge) application(name string) *Application {
 
 // listApplications enters the services and containers that run. Without a swarm that answers, only backups name applications.
 func (j *judge) listApplications() {
-	if !j.Cluster.Usable() {
+	if !j.Cluster.Quorum.IsSwarmUsable() {
 		return
 	}
 	for _, a := range j.Cluster.Observed.Swarm.Applications {
@@ -134,7 +134,7 @@ func (j *judge) listApplications() {
 			out.LeftOut = append(out.LeftOut, "service."+a.Name)
 		}
 	}
-	for _, n := range j.Cluster.Nodes {
+	for _, n := range j.Cluster.Membership.Nodes {
 		if n.Host.Storage == nil {
 			continue
 		}

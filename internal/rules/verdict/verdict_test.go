@@ -315,7 +315,7 @@ func TestBackupsFromBeforeARecoveryStillHoldTheData(t *testing.T) {
 	st := s.observe()
 	st.Swarm.Epoch = s.now.Format(state.IDTime) + "-000001"
 	c := cluster.Join(s.cfg, st)
-	r := verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(s.now, nil), Now: s.now})
+	r := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(s.now, nil), Now: s.now})
 	if a := r.Applications[0]; a.State != verdict.AtRisk || !a.AsOf.Equal(s.backups[0].TakenAt) || !strings.Contains(a.Reason, "since the recovery") {
 		t.Errorf("%+v", a)
 	}

@@ -46,10 +46,10 @@ func (p *Planner) backupSteps(n *cluster.Need, c choice) {
 		s := document.Step{Kind: kind, Backup: n.Block.Name, Repository: n.Block.Repository, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Live: live}
 		if kind == document.Verify {
 			s.Only, s.Quick, s.AfterRestore = n.Only(), len(n.Quick) > 0, p.In.AfterRestore
-			if s.StoredContainers = includedContainers(p.Cluster.ContainersOf(n.Block), n.Quick); len(s.StoredContainers) > 0 {
+			if s.StoredContainers = includedContainers(p.Cluster.Sources.StandaloneContainersOf(n.Block), n.Quick); len(s.StoredContainers) > 0 {
 				reason += ". Adds " + words.Count(len(s.StoredContainers), "container", "containers") + " outside the swarm"
 			}
-			s.Excluded, s.TaskImages = p.Cluster.ExcludedOf(n.Block), p.Cluster.TaskImages()
+			s.Excluded, s.TaskImages = p.Cluster.Sources.ExcludedPathsOf(n.Block), p.Cluster.Workloads.TaskImages()
 			if n.Block.Applications != nil {
 				s.Homeless = p.includedHomeless(s.Only)
 			}
@@ -72,7 +72,7 @@ func (p *Planner) backupSteps(n *cluster.Need, c choice) {
 	step(document.Archive, document.Safe, downMax(node), fmt.Sprintf("Copies the swarm state (%s) on %s's own disk. The upload waits until the engine runs again",
 		words.DecimalSize(node.Host.SwarmDir.Bytes), name))
 	back := fmt.Sprintf("Starts %s's engine again. If requeen loses the connection, %s starts it by itself after %s", name, name, words.Span(downMax(node)))
-	if p.Cluster.Autolocked(node) {
+	if cluster.NeedsUnlockKey(p.Cluster.Observed, node) {
 		step(document.Start, document.Safe, hosts.StartTimeout, back+". It then waits for the unlock key")
 		step(document.Unlock, document.Safe, hosts.UnlockTimeout, p.hosts.UnlockReason(name))
 	} else {
@@ -136,7 +136,7 @@ func (p *Planner) Backup(n *cluster.Need) {
 	if u == nil {
 		u = p.Data.BackupUnmet(n)
 	}
-	if u == nil && p.Cluster.Autolocked(c.voter.Node) && !p.Cluster.KeyKnown() {
+	if u == nil && cluster.NeedsUnlockKey(p.Cluster.Observed, c.voter.Node) && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
 		u = p.hosts.NoKey(n.Goal(), c.voter.Node)
 		if isLive(n) {
 			u.Reason = fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, and cluster.unlock_key is %s. Without the key, a copy of %s can't be checked.",
@@ -259,7 +259,7 @@ func (p *Planner) LeftSteps(needs []*cluster.Need) string {
 		}
 		switch {
 		case part:
-		case s.Kind == document.Resume && s.Data != nil && len(p.Cluster.AtRest()) == 0:
+		case s.Kind == document.Resume && s.Data != nil && len(cluster.ServicesLeftStopped(p.Cluster.Observed)) == 0:
 			parts = append(parts, "tidy up "+words.Few(s.Data.Services, 5))
 		case s.Data != nil:
 			left = append(left, s.Data.Words(s.Kind))
@@ -285,7 +285,7 @@ func (p *Planner) lateSource(n *cluster.Need, s cluster.Coverage) cluster.Unmet 
 		u.Remedy = fmt.Sprintf("To back it up, declare %s on the node where the service runs now. To go back to the data on %s, move the service there again and keep it there with a placement constraint.", s.ID(), s.Node)
 		return u
 	}
-	if o := p.Cluster.DataObstacle(s.Source); o.Code != "" {
+	if o := p.Cluster.Sources.ReadObstacle(s.Source); o.Code != "" {
 		u.Reason, u.Because = u.Reason+" It can't be read now: "+words.Sentence(o.Text), o.Because
 		if s.Found {
 			u.Remedy = lateFoundRemedy(s)
@@ -349,8 +349,8 @@ func lateFoundRemedy(s cluster.Coverage) string {
 
 // lateForRestic adds one unmet goal for each machine whose lack of restic keeps sources from being backed up.
 func (p *Planner) lateForRestic(n *cluster.Need, late []cluster.Coverage) {
-	for _, group := range words.Alike(late, func(s cluster.Coverage) string { return p.Cluster.ResticLack(s.Source).Node }) {
-		lack, ids := p.Cluster.ResticLack(group[0].Source), lists.Map(group, func(s cluster.Coverage) string { return s.ID() })
+	for _, group := range words.Alike(late, func(s cluster.Coverage) string { return p.Cluster.Sources.ResticLack(s.Source).Node }) {
+		lack, ids := p.Cluster.Sources.ResticLack(group[0].Source), lists.Map(group, func(s cluster.Coverage) string { return s.ID() })
 		goal := SourceGoal(n, group[0])
 		if len(group) > 1 {
 			goal.Subject = words.Count(len(group), "source", "sources")
@@ -361,9 +361,9 @@ func (p *Planner) lateForRestic(n *cluster.Need, late []cluster.Coverage) {
 }
 
 // BlockView returns a backup block with all its sources as Data, also the found ones.
-func BlockView(c *cluster.Cluster, b schema.Backup) schema.Backup {
+func BlockView(sources *cluster.Sources, b schema.Backup) schema.Backup {
 	b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
-	for i, s := range c.SourcesOf(b.Name) {
+	for i, s := range sources.OfBlock(b.Name) {
 		if s.Found {
 			b.Data = append(b.Data, schema.Data{Kind: s.Kind, Name: s.Name, Volume: s.Volume, Path: s.Path, Exclude: s.Exclude, Timeout: s.Timeout,
 				OnError: schema.OnErrorContinue, Found: true, Range: b.Applications.Range})
@@ -382,8 +382,8 @@ func lockNeeded(n *cluster.Need) cluster.Unmet {
 
 func (p *Planner) makeQuick(n *cluster.Need) {
 	n.MakeQuick(p.In.Quick)
-	if unmatched := p.Cluster.UnmatchedPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {
-		names := lists.Filter(p.Cluster.ApplicationNames(), func(name string) bool { return state.Includes(n.Block.Included(), name) })
+	if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {
+		names := lists.Filter(p.Cluster.Sources.ApplicationNames(), func(name string) bool { return state.Includes(n.Block.Included(), name) })
 		p.UnmetNeed(n, cluster.Unmet{Code: diag.BackupPartial, About: n.Goal(), Reason: fmt.Sprintf("Backup %q takes no %s.", n.Block.Name, words.List(unmatched)),
 			Remedy: words.DidYouMean(unmatched[0], state.ApplicationParts(names), "Name one of its applications: "+words.Few(names, 20)+".")})
 	}
@@ -394,5 +394,5 @@ func includedContainers(list []state.BackupContainer, only []string) []state.Bac
 }
 
 func (p *Planner) includedHomeless(only []string) []state.Database {
-	return lists.Filter(p.Cluster.Homeless(), func(db state.Database) bool { return state.Includes(only, p.Cluster.ApplicationOf(db.Name)) })
+	return lists.Filter(p.Cluster.Sources.UnprotectedDatabases(), func(db state.Database) bool { return state.Includes(only, p.Cluster.Workloads.ApplicationOf(db.Name)) })
 }

@@ -38,10 +38,10 @@ func (p *Planner) choose(n *cluster.Need) (choice, *cluster.Unmet) {
 	}
 	var fit []*cluster.Voter
 	var others, codes []string
-	for _, v := range p.Cluster.ByLabel() {
+	for _, v := range p.Cluster.Quorum.VotersByLabel() {
 		o := p.obstacle(v, live)
 		switch {
-		case v.Leader && len(p.Cluster.Voters) > 1 && !live:
+		case v.Leader && len(p.Cluster.Quorum.Voters) > 1 && !live:
 
 		case o.Code != "":
 			others = append(others, v.Label()+" "+o.Text)
@@ -76,7 +76,7 @@ func (p *Planner) choose(n *cluster.Need) (choice, *cluster.Unmet) {
 		others = append(others, fit[len(fit)-1].Label()+" was skipped, because a recent backup of it failed")
 		fit = fit[:len(fit)-1]
 	}
-	return choice{fit[0], whyThis(fit, others, len(p.Cluster.Voters))}, nil
+	return choice{fit[0], whyThis(fit, others, len(p.Cluster.Quorum.Voters))}, nil
 }
 
 // copyLiveIfNeeded leaves the chosen manager running where its stop could part a service from its data, or end a task for good.
@@ -135,11 +135,11 @@ func tasks(n int) string {
 
 // quorumLost refuses a stop that the others would not outlive.
 func (p *Planner) quorumLost(n *cluster.Need) *cluster.Unmet {
-	tally := p.Cluster.Tally()
+	tally := p.Cluster.Quorum.Tally()
 	if tally.Managers <= 1 || tally.Spare() >= 1 {
 		return nil
 	}
-	down := lists.Filter(p.Cluster.Voters, func(v *cluster.Voter) bool { return !v.Up })
+	down := lists.Filter(p.Cluster.Quorum.Voters, func(v *cluster.Voter) bool { return !v.Up })
 	way := "Bring " + words.List(cluster.Labels(down)) + " back first, then plan again."
 	if len(down) == 0 {
 		way = fmt.Sprintf("With %d managers, none can be stopped. Promote one more, or demote one.", tally.Managers)
@@ -153,7 +153,7 @@ func (p *Planner) quorumLost(n *cluster.Need) *cluster.Unmet {
 // named takes the manager that the configuration names, or refuses.
 func (p *Planner) named(n *cluster.Need) (choice, *cluster.Unmet) {
 	name := n.Block.From
-	declared := p.Cluster.Node(name)
+	declared := p.Cluster.Membership.Node(name)
 	refuse := func(code, text, fix string, because cluster.Cause) (choice, *cluster.Unmet) {
 		code = refusal(code)
 		return choice{}, &cluster.Unmet{Code: code, About: n.Goal(), Node: name, Because: because, Reason: words.Sentence(text), Remedy: cmp.Or(fix, diag.Remedy(code))}
@@ -164,15 +164,15 @@ func (p *Planner) named(n *cluster.Need) (choice, *cluster.Unmet) {
 	if declared.Doubt != nil {
 		return refuse(declared.Doubt.Code, fmt.Sprintf("swarm { from } names %s, which can't be identified for sure: %s", name, declared.Doubt.Reason), declared.Doubt.Remedy, declared.Doubt.Because)
 	}
-	v := p.Cluster.VoterOf(declared)
+	v := p.Cluster.Quorum.VoterOf(declared)
 	if v == nil {
 		return refuse(diag.NoCandidate, fmt.Sprintf("swarm { from } names %s, which is not a manager of the swarm: it is %s (%s)",
 			name, declared.State.State, declared.State.Reason), "", declared.State.Because)
 	}
 	live := isLive(n)
-	if v.Leader && len(p.Cluster.Voters) > 1 && !live {
+	if v.Leader && len(p.Cluster.Quorum.Voters) > 1 && !live {
 		return refuse(diag.LeaderNamed, fmt.Sprintf("swarm { from } names %s, which is the leader now. Others can be stopped without an election: %s",
-			name, words.List(cluster.Labels(without(p.Cluster.Voters, v)))), "", cluster.Cause{})
+			name, words.List(cluster.Labels(without(p.Cluster.Quorum.Voters, v)))), "", cluster.Cause{})
 	}
 	if o := p.obstacle(v, live); o.Code != "" {
 		fix := ""
@@ -184,7 +184,7 @@ func (p *Planner) named(n *cluster.Need) (choice, *cluster.Unmet) {
 	if u := p.quorumLost(n); u != nil && !live {
 		return choice{}, u
 	}
-	if len(p.Cluster.Voters) == 1 {
+	if len(p.Cluster.Quorum.Voters) == 1 {
 		return choice{v, name + " is the only manager"}, nil
 	}
 	if v.Leader {
@@ -213,8 +213,8 @@ func (p *Planner) nobody(n *cluster.Need, why, codes []string) *cluster.Unmet {
 	if len(codes) > 0 && len(slices.Compact(codes)) == 1 {
 		code = refusal(codes[0])
 	}
-	for _, m := range p.Cluster.Managers() {
-		if p.Cluster.VoterOf(m) == nil {
+	for _, m := range p.Cluster.Membership.Managers() {
+		if p.Cluster.Quorum.VoterOf(m) == nil {
 			why = append(why, fmt.Sprintf("%s is not a manager of the swarm: it is %s (%s)", m.Declared.Name, m.State.State, m.State.Reason))
 		}
 	}
@@ -318,7 +318,7 @@ func notWhole(v *cluster.Voter) cluster.Obstacle {
 // noHelper asks for a helper of the host's system where one is needed: for the
 // API of a host that is reached with become, and to hand over the unlock key.
 func (p *Planner) noHelper(v *cluster.Voter) cluster.Obstacle {
-	if !p.hosts.LacksHelper(v.Node) || v.Node.Declared.Connection.Become == "" && !p.Cluster.Autolocked(v.Node) {
+	if !p.hosts.LacksHelper(v.Node) || v.Node.Declared.Connection.Become == "" && !cluster.NeedsUnlockKey(p.Cluster.Observed, v.Node) {
 		return cluster.Obstacle{}
 	}
 	return cluster.Obstacle{Code: diag.HelperMissing, Text: p.hosts.HelperNeed(v.Node)}

@@ -89,7 +89,7 @@ func (p *Repositories) copyRefused(n *cluster.Need, to *state.Repository, c docu
 	}
 	for i := range to.Backups {
 		if b := &to.Backups[i]; c.ID != "" && b.ID == c.ID {
-			fault, _ := p.Cluster.Measure(n.Block.Name, p.In.Now).Fault(b)
+			fault, _ := p.Cluster.DueBackups.MeasureFor(n.Block.Name, p.In.Now).Fault(b)
 			return &cluster.Unmet{Code: diag.BackupNotCopied, About: goal,
 				Reason: words.Sentence(fmt.Sprintf("Repository %q already has backup %s, but it can't be used, because %s. It is not overwritten", to.Name, b.ID, cmp.Or(fault, "it is a different one"))),
 				Remedy: diag.Remedy(diag.BackupNotCopied)}
@@ -176,7 +176,7 @@ func (p *Repositories) copyOld(n *cluster.Need, b *state.Backup, in *state.Repos
 	if b == nil || b.ID == n.Newest.ID {
 		return
 	}
-	m := p.Cluster.Measure(n.Block.Name, p.In.Now)
+	m := p.Cluster.DueBackups.MeasureFor(n.Block.Name, p.In.Now)
 	for _, to := range n.Places {
 		there := slices.ContainsFunc(to.Backups, func(o state.Backup) bool { return o.ID == b.ID && (m.Sound(&o) || cluster.Unread(&o)) })
 		coming := slices.ContainsFunc(p.Plan.Steps, func(o document.Step) bool {

@@ -93,13 +93,13 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Image: d.Image,
 		Found: d.Found, Anonymous: d.IsAnonymous, File: d.File, Shared: d.Shared, Bytes: d.Bytes, Layout: d.Layout,
 		Consistency: d.Consistency, PauseSeconds: draft.Seconds(d.Pause), Quiesce: slices.Clone(d.Quiesce),
-		MayShrink: d.Shrinking.IsWhole, MayShrinkFiles: slices.Clone(d.Shrinking.Files), Crashing: p.Cluster.CrashingUsers(d), Unused: p.Cluster.IsUnused(d),
+		MayShrink: d.Shrinking.IsWhole, MayShrinkFiles: slices.Clone(d.Shrinking.Files), Crashing: p.Cluster.Workloads.CrashingUsers(d), Unused: p.Cluster.Workloads.IsSourceUnused(d),
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: draft.Seconds(d.Timeout), Continue: d.IsOptional}
-	s.IsLeftBehind, s.IsAccepted = d.IsLeftBehind(), p.Cluster.IsNewlyAccepted(d)
-	s.IsOtherDirectory, s.IsRenewed = p.Cluster.DirectoryFault(d).IsOtherDirectory(), p.Cluster.IsRenewed(d)
-	s.RestoredFrom = p.Cluster.RestoredFrom(d, p.In.Now)
+	s.IsLeftBehind, s.IsAccepted = d.IsLeftBehind(), p.Cluster.Homes.IsNewlyAccepted(d)
+	s.IsOtherDirectory, s.IsRenewed = p.Cluster.Homes.DirectoryFault(d).IsOtherDirectory(), p.Cluster.Homes.WasRedeployedWithNewData(d)
+	s.RestoredFrom = p.Cluster.History.RestoredFrom(d, p.In.Now)
 	s.Durability = d.Durability
-	if away := p.Cluster.AwayOn(d.ID()); away != nil {
+	if away := p.Cluster.Homes.MisplacedOn(d.ID()); away != nil {
 		s.AwayOn = away.Declared.Name
 	}
 	if len(d.Applications) > 0 {
@@ -120,15 +120,15 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 	}
 	if d.Dump != nil {
 		s.Dump = data.DumpOf(d.Dump)
-		s.Dump.Mounts = p.Cluster.DataMounts(d.Dump.Service)
-		for _, home := range p.Cluster.Homes().OfService(d.Dump.Service) {
-			if away := p.Cluster.AwayOn(home.ID); away != nil {
+		s.Dump.Mounts = p.Cluster.Sources.PossibleDatabaseMounts(d.Dump.Service)
+		for _, home := range p.Cluster.Homes.All().OfService(d.Dump.Service) {
+			if away := p.Cluster.Homes.MisplacedOn(home.ID); away != nil {
 				s.AwayOn = away.Declared.Name
 			}
 		}
 	}
 	if d.IsOptional {
-		if o := p.Cluster.DataObstacle(d); o.Code != "" {
+		if o := p.Cluster.Sources.ReadObstacle(d); o.Code != "" {
 			s.LeftOut = words.Sentence(o.Text)
 		}
 	}
@@ -147,7 +147,8 @@ func (p *Data) BackupSteps(n *cluster.Need, fallback *cluster.Node) {
 
 func (p *Data) dataGroupSteps(n *cluster.Need, g dataGroup, fallback *cluster.Node) {
 	at, with := p.dataNodes(g, fallback)
-	g.services = slices.DeleteFunc(g.services, p.Cluster.WaitsForHome) // the end of a stop would untie them
+	waitsForHome := func(name string) bool { return cluster.WaitsForHome(p.Cluster.Observed, name) }
+	g.services = slices.DeleteFunc(g.services, waitsForHome) // the end of a stop would untie them
 	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, work document.DataWork, reason string) {
 		p.Add(at, document.Step{Kind: kind, With: with, Backup: n.Block.Name, Repository: n.Block.Repository, Data: &work, Risk: risk,
 			TimeoutSeconds: draft.Seconds(timeout), Reason: words.Sentence(reason)})
@@ -170,7 +171,7 @@ func (p *Data) dataNodes(g dataGroup, fallback *cluster.Node) (at *cluster.Node,
 		switch {
 		case s.LeftOut != "":
 		case at == nil:
-			at = p.Cluster.Node(s.Node)
+			at = p.Cluster.Membership.Node(s.Node)
 		case s.Node != at.Declared.Name && !slices.Contains(with, s.Node):
 			with = append(with, s.Node)
 		}
@@ -294,7 +295,7 @@ func (p *Data) BackupUnmet(n *cluster.Need) *cluster.Unmet {
 		if d.IsOptional {
 			continue
 		}
-		if o := p.Cluster.DataObstacle(d); o.Code != "" {
+		if o := p.Cluster.Sources.ReadObstacle(d); o.Code != "" {
 			return &cluster.Unmet{Code: o.Code, About: n.Goal(), Node: d.Node, Because: o.Because,
 				Reason: fmt.Sprintf("%s. A new one needs %s, which can't be read: %s.", words.Capital(n.Reason), d.ID(), o.Text), Remedy: p.wayBack(d) + diag.Remedy(o.Code)}
 		}
@@ -305,7 +306,7 @@ func (p *Data) BackupUnmet(n *cluster.Need) *cluster.Unmet {
 // wayBack is how a volume that is gone comes back out of a backup, "" where it is there, or no backup
 // holds any of it.
 func (p *Data) wayBack(d *cluster.Source) string {
-	n, held := p.Cluster.Node(d.Node), func(b *state.Backup) bool { return b.HoldsAny(d.ID()) }
+	n, held := p.Cluster.Membership.Node(d.Node), func(b *state.Backup) bool { return b.HoldsAny(d.ID()) }
 	if n == nil || d.Kind != schema.DataVolume {
 		return ""
 	}
@@ -317,7 +318,7 @@ func (p *Data) wayBack(d *cluster.Source) string {
 
 // ResumeHazard tells of services that get back what a cut run took from them.
 func (p *Data) ResumeHazard(s document.Step) {
-	if names := p.Cluster.AtRest(); s.GivesScaleBack() && len(names) > 0 {
+	if names := cluster.ServicesLeftStopped(p.Cluster.Observed); s.GivesScaleBack() && len(names) > 0 {
 		p.Hazard(diag.ServicesAtRest, s.ID, "", "%s %s had no tasks since a run was interrupted", words.List(names), words.Plural(len(names), "has", "have"))
 	}
 }

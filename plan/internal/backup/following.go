@@ -39,7 +39,7 @@ func (p *Planner) mayLackData(n *cluster.Need) bool {
 		return n.Block.Applications != nil || slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return !p.WantsPart(s.ID()) })
 	}
 	hasOnlyEarlierEpochs := n.Newest == nil && len(n.Repo.Backups) > 0
-	return hasOnlyEarlierEpochs || len(p.Cluster.PendingRestores()) > 0
+	return hasOnlyEarlierEpochs || len(cluster.PendingRestores(p.Cluster.Observed)) > 0
 }
 
 // AnnounceFollowing adds the backups that keep a recovery from undoing the plan's restores, and names the services that
@@ -51,7 +51,7 @@ func (p *Planner) AnnounceFollowing() {
 	}
 	for _, n := range p.Needs {
 		parts := lists.Filter(reverted, func(part state.RevertedPart) bool {
-			return p.Cluster.RecoveryBackupOf(part.ID, p.In.Now).Backup == n.Block.Name && p.existsAfterSteps(part.ID)
+			return p.Cluster.History.RecoveryBackupOf(part.ID, p.In.Now).Backup == n.Block.Name && p.existsAfterSteps(part.ID)
 		})
 		switch isInSteps := n.Met && n.Adopted == ""; {
 		case slices.Contains(p.Plan.FirstBackups, n.Block.Name):
@@ -66,7 +66,7 @@ func (p *Planner) AnnounceFollowing() {
 // existsAfterSteps reports whether a backup can find a restored part. It does not find data that no application uses.
 func (p *Planner) existsAfterSteps(part string) bool {
 	createsUsers := func(s document.Step) bool { return s.BringsObjects() || s.Kind == document.RestoreContainers }
-	return p.Cluster.Has(part) || slices.ContainsFunc(p.Plan.Steps, createsUsers)
+	return p.Cluster.Sources.HasPart(part) || slices.ContainsFunc(p.Plan.Steps, createsUsers)
 }
 
 // followRestore announces the backup of some restored parts, or says why it is left to the operator.
@@ -125,7 +125,7 @@ func (p *Planner) ownersOf(n *cluster.Need, part string) []string {
 	if name, isApplication := strings.CutPrefix(part, selection.ApplicationPrefix); isApplication {
 		return []string{name}
 	}
-	held := p.Cluster.RecoveryBackupOf(part, p.In.Now).Source(part)
+	held := p.Cluster.History.RecoveryBackupOf(part, p.In.Now).Source(part)
 	live := lists.Find(n.Sources, func(s *cluster.Source) bool { return s.ID() == part })
 	if live != nil && live.Layout != nil && held != nil && !slices.Equal(live.Layout.Nested, held.NestedPaths()) {
 		return nil // a recovery can't combine copies that divide the directory differently

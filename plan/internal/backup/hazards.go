@@ -21,8 +21,8 @@ import (
 
 // RunHazards tells what earlier runs left.
 func (p *Planner) RunHazards() {
-	for _, n := range p.Cluster.Nodes {
-		for _, r := range p.Cluster.CutRuns(n) {
+	for _, n := range p.Cluster.Membership.Nodes {
+		for _, r := range cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n) {
 			p.Hazard(diag.UnfinishedRun, 0, n.Declared.Name, "Run %s for backup %q was interrupted on %s in phase %s", r.ID, r.Backup, n.Declared.Name, r.Phase)
 		}
 	}
@@ -35,8 +35,8 @@ func (p *Planner) stopHazard(code string, s document.Step, format string, args .
 }
 
 func (p *Planner) StopHazards(s document.Step) {
-	n := p.Cluster.Node(s.Node)
-	v := p.Cluster.VoterOf(n)
+	n := p.Cluster.Membership.Node(s.Node)
+	v := p.Cluster.Quorum.VoterOf(n)
 	if v == nil || v.Entry == nil {
 		v = &cluster.Voter{Node: n, Entry: &state.SwarmNode{}} // it joins before it is stopped
 	}
@@ -55,14 +55,14 @@ func (p *Planner) StopHazards(s document.Step) {
 	} else {
 		p.hosts.OutsidersEnd(s.ID, n, v.Entry.RunningTasks)
 	}
-	if p.Cluster.Autolocked(n) {
+	if cluster.NeedsUnlockKey(p.Cluster.Observed, n) {
 		p.Hazard(diag.RebootWhileLocked, s.ID, s.Node, "The swarm is auto-locked. If %s reboots before this plan has unlocked it, it stays locked until someone unlocks it", s.Node)
 	}
 }
 
 // StoreHazards tells what is to be known of a backup once it is stored.
 func (p *Planner) StoreHazards(s document.Step) {
-	if p.Cluster.Autolocked(p.Cluster.Node(s.Node)) && !p.escrows(s) {
+	if cluster.NeedsUnlockKey(p.Cluster.Observed, p.Cluster.Membership.Node(s.Node)) && !p.escrows(s) {
 		p.Hazard(diag.UnlockKeyElsewhere, s.ID, s.Node, "The swarm is auto-locked. Backup %q can be restored only with %s, which is not in the backup", s.Backup, p.keyWhen())
 	}
 	p.Repositories.PlaintextHazard(s)
@@ -80,7 +80,7 @@ func (p *Planner) BackupHazards(n *cluster.Need) {
 }
 
 func (p *Planner) doubtedIn(n *cluster.Need, r *state.Repository) {
-	m := p.Cluster.Measure(n.Block.Name, p.In.Now)
+	m := p.Cluster.DueBackups.MeasureFor(n.Block.Name, p.In.Now)
 	for i := range r.Backups {
 		b := &r.Backups[i]
 		if _, concerns := m.Fault(b); !concerns || b.Problem != nil || n.Newest != nil && !b.TakenAt.After(n.Newest.TakenAt) {
@@ -115,13 +115,13 @@ func (p *Planner) escrows(s document.Step) bool {
 // protectionHazards name what the applications use and no block takes, and the nodes of which that
 // is not known.
 func (p *Data) ProtectionHazards() {
-	wasAsked := slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
+	wasAsked := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
 	hasEndedEarly := len(p.Needs) < len(p.Cluster.Declared.Backups) // so it is not known what the blocks take
 	if !wasAsked || hasEndedEarly || p.In.Restore != "" || p.In.Prune {
 		return
 	}
 	var names []string
-	for _, s := range p.Cluster.Protections(p.Needs) {
+	for _, s := range p.Cluster.Sources.Protections(p.Needs) {
 		if s.IsUnprotected() && s.Unreadable == "" {
 			p.Plan.Unprotected = append(p.Plan.Unprotected, document.UnprotectedSource{Source: s.ID(), Node: s.Node, Bytes: s.Bytes, Services: s.Services, Containers: s.Containers})
 			names = append(names, s.Words())
@@ -130,18 +130,18 @@ func (p *Data) ProtectionHazards() {
 	if len(names) > 0 {
 		p.Hazard(diag.DataUnprotected, 0, "", "No backup holds %s", words.Few(names, 8))
 	}
-	if ids := p.Cluster.UncoveredVolumes(); len(ids) > 0 {
+	if ids := p.Cluster.Sources.UncoveredVolumes(); len(ids) > 0 {
 		text, remedy := applications.UncoveredWords(ids)
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataUnprotected, Text: text, Remedy: remedy})
 	}
 	p.homelessHazard()
 	p.projectHazards()
 	if isFirst := len(applications.NewestBackups(p.Cluster.Declared.Cluster.Name, p.Cluster.Observed.Repositories)) == 0; isFirst {
-		for _, w := range p.Cluster.StartFirstWarnings() {
+		for _, w := range p.Cluster.Sources.StartFirstWarnings() {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: w.Code, Text: w.Text, Remedy: w.Remedy})
 		}
 	}
-	if nodes := p.Cluster.Inventory().Unchecked; len(nodes) > 0 {
+	if nodes := p.Cluster.Sources.Inventory().Unchecked; len(nodes) > 0 {
 		p.Plan.NotChecked = slices.Clone(nodes)
 		p.Hazard(diag.NodeNotChecked, 0, "", "The volumes, files and images of %s were not checked", words.Few(nodes, 8))
 	}
@@ -204,13 +204,13 @@ func (p *Data) pauseHazard(s document.Step) {
 // unsupportedHazards names the stores whose files are read while they run, though their manuals forbid that.
 func (p *Data) unsupportedHazards(s document.Step) {
 	for _, d := range s.Data.Sources {
-		isKeptAtRest := slices.ContainsFunc(p.Cluster.Sources, func(o *cluster.Source) bool {
+		isKeptAtRest := slices.ContainsFunc(p.Cluster.Sources.All, func(o *cluster.Source) bool {
 			return o.ID() == d.ID() && (len(o.Quiesce) > 0 || o.Before != nil)
 		})
 		if d.LeftOut != "" || d.File {
 			continue
 		}
-		for _, c := range p.Cluster.WritersOf(d.Node, d.Volume, d.Path) {
+		for _, c := range cluster.WritersOf(p.Cluster.Observed, d.Node, d.Volume, d.Path) {
 			store, found := database.UnsupportedOf(state.ImageRepository(c.Image))
 			if found && !isKeptAtRest {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.StoreUnsupported, Step: s.ID, Node: d.Node, Remedy: store.Remedy,
@@ -223,7 +223,7 @@ func (p *Data) unsupportedHazards(s document.Step) {
 
 // homelessHazard names the databases that no backup can take.
 func (p *Data) homelessHazard() {
-	if list := p.Cluster.Homeless(); len(list) > 0 {
+	if list := p.Cluster.Sources.UnprotectedDatabases(); len(list) > 0 {
 		p.Hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount", data.DatabaseNames(list))
 	}
 }
@@ -274,7 +274,7 @@ func (p *Data) bytesOfFormat3(n *cluster.Need, sources []document.DataSource) (b
 
 // hasHealthCheck reports whether a container outside the swarm has a health check.
 func (p *Data) hasHealthCheck(node, name string) bool {
-	n := p.Cluster.Node(node)
+	n := p.Cluster.Membership.Node(node)
 	if n == nil || n.Host.Storage == nil {
 		return false
 	}
@@ -324,7 +324,7 @@ func (p *Data) leftOutHazards(s document.Step) {
 
 // projectHazards name the files of Compose projects whose paths are not known, unless a backup has the project's directory.
 func (p *Data) projectHazards() {
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Host.Storage == nil {
 			continue
 		}
@@ -349,7 +349,7 @@ func (p *Data) isStored(n *cluster.Node, c state.LocalContainer) bool {
 }
 
 func (p *Data) storesDirectory(n *cluster.Node, dir string) bool {
-	return slices.ContainsFunc(p.Cluster.Sources, func(s *cluster.Source) bool {
+	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
 		return s.Kind == state.DataDirectory && s.Node == n.Declared.Name && state.Within(dir, s.Path)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/schema"
 )
 
 // askedAdoption is how old the copy of a cut run may be to stand in for a
@@ -31,8 +32,8 @@ func (p *Planner) FinishInterruptedRuns() {
 	p.inProgress()
 	p.adopt()
 	var left []leftover
-	for _, n := range p.Cluster.Nodes {
-		if runs := p.Cluster.CutRuns(n); len(runs) > 0 && p.bringBack(n, runs) {
+	for _, n := range p.Cluster.Membership.Nodes {
+		if runs := cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n); len(runs) > 0 && p.bringBack(n, runs) {
 			for _, run := range runs {
 				left = append(left, leftover{n, run, findNeed(p.Needs, run)})
 			}
@@ -65,9 +66,9 @@ func (l leftover) adopted() bool { return l.need != nil && l.need.Adopted == l.r
 
 // inProgress says which runs go on: while one does, no manager is stopped.
 func (p *Planner) inProgress() {
-	for _, n := range p.Cluster.Nodes {
-		for _, r := range p.Cluster.RunsOn(n) {
-			if !r.UnitActive && p.Cluster.AtWork() == nil {
+	for _, n := range p.Cluster.Membership.Nodes {
+		for _, r := range cluster.RunsOnHost(p.Cluster.Declared, n) {
+			if !r.UnitActive && cluster.ActiveLock(p.Cluster.Observed) == nil {
 				continue
 			}
 			p.Busy = lists.AppendNew(p.Busy, n.Declared.Name)
@@ -90,8 +91,8 @@ func findNeed(needs []*cluster.Need, r state.HostRun) *cluster.Need {
 
 // adopt gives each due backup the newest copy that serves it.
 func (p *Planner) adopt() {
-	for _, n := range p.Cluster.Nodes {
-		for _, r := range p.Cluster.CutRuns(n) {
+	for _, n := range p.Cluster.Membership.Nodes {
+		for _, r := range cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n) {
 			need := findNeed(p.Needs, r)
 			if need == nil || need.Unmet || len(need.Sources)+len(need.Only()) > 0 || !p.serves(n, r, need) {
 				continue
@@ -112,7 +113,7 @@ func (p *Planner) serves(n *cluster.Node, r state.HostRun, need *cluster.Need) b
 	if !need.Due || need.Repo == nil || !r.CopyIntact || r.TakenAt().IsZero() {
 		return false
 	}
-	if r.Live && p.Cluster.Usable() {
+	if r.Live && p.Cluster.Quorum.IsSwarmUsable() {
 		return false // how far it has to reach only its run knew, and a new copy stops nobody
 	}
 	switch r.Phase {
@@ -120,10 +121,10 @@ func (p *Planner) serves(n *cluster.Node, r state.HostRun, need *cluster.Need) b
 	default:
 		return false
 	}
-	if r.SwarmID != p.Cluster.Identity.ID || r.SwarmID == "" || r.NodeID == "" || r.NodeID != n.NodeID() {
+	if r.SwarmID != p.Cluster.Membership.Identity.ID || r.SwarmID == "" || r.NodeID == "" || r.NodeID != n.NodeID() {
 		return false
 	}
-	if p.Cluster.Autolocked(n) && !p.Cluster.KeyKnown() || holds(need, r.ID) || n.State.State == cluster.NodeUnknown {
+	if cluster.NeedsUnlockKey(p.Cluster.Observed, n) && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) || holds(need, r.ID) || n.State.State == cluster.NodeUnknown {
 		return false
 	}
 	at, oldest := stoppedAt(n, r), need.Block.MaxAge
@@ -149,8 +150,8 @@ func (p *Planner) bringBack(n *cluster.Node, runs []state.HostRun) bool {
 	case cluster.NodeLocked:
 		p.unlockLeft(n, last)
 	case cluster.NodeStopped, cluster.NodeDamaged:
-		run, down := p.Cluster.StoppedBy(n, runs)
-		if !down || n.Host.Service.Runs() || p.Cluster.RecoveredWithout(n) || n.FencedBy() != "" || p.recovery.HoldsOneOfTwo() {
+		run, down := p.Cluster.Membership.RunThatStoppedEngine(n, runs)
+		if !down || n.Host.Service.Runs() || p.Cluster.Quorum.WasRecoveredWithout(n) || n.FencedBy() != "" || p.recovery.HoldsOneOfTwo() {
 			return true // a host that a recovery holds is started by that alone, and one of two versions by a person
 		}
 		if n.State.State == cluster.NodeDamaged {
@@ -159,10 +160,10 @@ func (p *Planner) bringBack(n *cluster.Node, runs []state.HostRun) bool {
 		}
 		p.Add(n, p.left(document.Start, run, hosts.StartTimeout, fmt.Sprintf("Starts %s's engine again: backup run %s stopped it (%s) and was then interrupted",
 			n.Declared.Name, run.ID, words.Time(run.StoppedAt))))
-		if p.Cluster.Autolocked(n) {
+		if cluster.NeedsUnlockKey(p.Cluster.Observed, n) {
 			p.unlockLeft(n, run)
 		} else {
-			p.Cluster.BringBack(n)
+			p.Cluster.Quorum.MarkBroughtBack(n)
 		}
 	}
 	return true
@@ -170,7 +171,7 @@ func (p *Planner) bringBack(n *cluster.Node, runs []state.HostRun) bool {
 
 func (p *Planner) left(kind document.Kind, r state.HostRun, timeout time.Duration, reason string) document.Step {
 	s := document.Step{Kind: kind, Backup: r.Backup, Run: r.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(timeout), Reason: words.Sentence(reason)}
-	if !p.In.NoLock && lockable(p.Cluster, r.Repository) {
+	if !p.In.NoLock && lockable(p.Cluster.Declared, p.Cluster.Observed, r.Repository) {
 		s.Repository = r.Repository
 	}
 	return s
@@ -179,20 +180,20 @@ func (p *Planner) left(kind document.Kind, r state.HostRun, timeout time.Duratio
 // lockable tells whether what a cut run has left on its host is tended to under the lock of the
 // repository that it was for, beside the cluster's. Where that is away it is not: no engine stays
 // down for that, and no other backup waits.
-func lockable(c *cluster.Cluster, name string) bool {
-	r := c.Observed.Repository(name)
-	return c.Declared.Repository(name) != nil && r != nil && r.Looked == state.Present
+func lockable(cfg *schema.Config, st *state.State, name string) bool {
+	r := st.Repository(name)
+	return cfg.Repository(name) != nil && r != nil && r.Looked == state.Present
 }
 
 // unlockLeft unlocks a manager that a cut run left locked, where the key can be
 // had and a quorum will answer: an unlock without one hangs the engine.
 func (p *Planner) unlockLeft(n *cluster.Node, r state.HostRun) {
 	goal := cluster.Goal{Value: "unlock the manager " + n.Declared.Name}
-	if !p.Cluster.KeyKnown() {
+	if !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
 		p.Unmet(*p.hosts.NoKey(goal, n))
 		return
 	}
-	v, unlocked := p.Cluster.VoterOf(n), p.Cluster.Tally()
+	v, unlocked := p.Cluster.Quorum.VoterOf(n), p.Cluster.Quorum.Tally()
 	if v != nil && !v.Up {
 		unlocked.Up++
 	}
@@ -203,7 +204,7 @@ func (p *Planner) unlockLeft(n *cluster.Node, r state.HostRun) {
 		return
 	}
 	p.Add(n, p.left(document.Unlock, r, hosts.UnlockTimeout, p.hosts.UnlockReason(n.Declared.Name)))
-	p.Cluster.BringBack(n)
+	p.Cluster.Quorum.MarkBroughtBack(n)
 }
 
 func (p *Planner) stuck(n *cluster.Node, r state.HostRun, why string, because cluster.Cause) {
@@ -233,7 +234,7 @@ func (p *Planner) cleanUp(l leftover) {
 	if l.run.CopyIntact && l.need != nil && l.need.Due && p.CannotSign(l.run.Repository) != "" {
 		return // it serves once it can be signed
 	}
-	if !l.Host.SwarmDir.Complete() && !p.Cluster.Usable() {
+	if !l.Host.SwarmDir.Complete() && !p.Cluster.Quorum.IsSwarmUsable() {
 		p.stuck(l.Node, l.run, "its copy may be the last one of the swarm's state, because no manager answers and the host's own swarm directory is incomplete", cluster.Cause{})
 		return
 	}
@@ -248,7 +249,7 @@ func (p *Planner) whyNot(l leftover) string {
 		return fmt.Sprintf("its backup %q is no longer declared with repository %q", l.run.Backup, l.run.Repository)
 	case holds(l.need, l.run.ID):
 		return "its backup is already stored"
-	case l.run.SwarmID != p.Cluster.Identity.ID || l.run.NodeID != l.NodeID():
+	case l.run.SwarmID != p.Cluster.Membership.Identity.ID || l.run.NodeID != l.NodeID():
 		return "its copy is of another node or swarm"
 	case !l.run.CopyIntact:
 		return "its copy is incomplete"
@@ -269,14 +270,14 @@ func (p *Planner) whyNot(l leftover) string {
 // is. A run that is at work gives them back itself. Services whose data is still to be
 // restored wait for that.
 func (p *Planner) ResumeServices() {
-	names, traces := p.Cluster.AtRest(), p.Cluster.RestTraces()
-	if len(names)+len(traces) == 0 || p.In.Restore != "" || len(names) == 0 && p.Cluster.AtWork() != nil ||
+	names, traces := cluster.ServicesLeftStopped(p.Cluster.Observed), p.Cluster.Workloads.ServicesWithStopTraces()
+	if len(names)+len(traces) == 0 || p.In.Restore != "" || len(names) == 0 && cluster.ActiveLock(p.Cluster.Observed) != nil ||
 		len(names) > 0 && p.UpToRun(cluster.Goal{Value: "scale " + words.List(names) + " back up"}) {
 		return
 	}
-	via := p.Cluster.Node(p.Cluster.Observed.Swarm.SeenFrom)
+	via := p.Cluster.Membership.Node(p.Cluster.Observed.Swarm.SeenFrom)
 	if via == nil || via.Doubt != nil || via.Host.Looked != state.Present {
-		via = p.Cluster.Through()
+		via = p.Cluster.Quorum.PreferredManager()
 	}
 	if via == nil && len(names) == 0 {
 		return
@@ -318,7 +319,7 @@ func (p *Planner) ResumeServices() {
 func (p *Planner) dataRepository() string {
 	var names, others []string
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
-		if len(p.Cluster.SourcesOf(b.Name)) > 0 {
+		if len(p.Cluster.Sources.OfBlock(b.Name)) > 0 {
 			names = append(names, b.Places()...)
 		} else {
 			others = append(others, b.Places()...)

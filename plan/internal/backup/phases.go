@@ -60,7 +60,7 @@ const NeededByMove = "the move needs it"
 // FindNeeds finds out which backups are due or asked for. move is the one whose backup is copied ahead, or nil.
 func (p *Planner) FindNeeds(move *cluster.Move) {
 	isForMove := func(block string) bool { return move != nil && move.Block == block }
-	p.Needs = p.Cluster.Needs(p.In.Now, func(block string) bool {
+	p.Needs = p.Cluster.DueBackups.Needs(p.In.Now, func(block string) bool {
 		return p.In.Backup && !slices.Contains(p.In.Made, block) || isForMove(block)
 	})
 	for _, n := range p.Needs {
@@ -78,7 +78,7 @@ func (p *Planner) FindNeeds(move *cluster.Move) {
 func (p *Planner) JudgeNeeds() {
 	for _, n := range p.Wanted() {
 		if n.Repo == nil {
-			p.UnmetNeed(n, p.Cluster.UnusableRepository(n))
+			p.UnmetNeed(n, cluster.UnmetForUnusableRepository(p.Cluster.Observed, n))
 			continue
 		}
 		p.Repositories.unlookedCopies(n)
@@ -106,13 +106,13 @@ func (p *Planner) PlanDue() {
 
 // PruneOnly plans that backups are deleted, in a plan that does nothing else.
 func (p *Planner) PruneOnly() {
-	p.Needs = p.Cluster.Needs(p.In.Now, nil)
+	p.Needs = p.Cluster.DueBackups.Needs(p.In.Now, nil)
 	p.Repositories.pruneAlone()
 }
 
 // ReportWaiting reports the backups that wait for a leader, or for nodes that come back.
 func (p *Planner) ReportWaiting() {
-	if p.Cluster.Usable() {
+	if p.Cluster.Quorum.IsSwarmUsable() {
 		p.afterRecovery(p.Wanted())
 		return
 	}
@@ -121,7 +121,7 @@ func (p *Planner) ReportWaiting() {
 			continue
 		}
 		u := cluster.Unmet{Code: diag.NotHealthy, About: n.Goal(), Remedy: "Bring the swarm back first, then plan again.",
-			Reason: fmt.Sprintf("%s. The cluster is %s, and a new backup needs a leader that answers.", words.Capital(n.Reason), p.Cluster.Condition.Name)}
+			Reason: fmt.Sprintf("%s. The cluster is %s, and a new backup needs a leader that answers.", words.Capital(n.Reason), p.Cluster.Quorum.Condition.Name)}
 		if p.Plan.Recovery.MakesCluster() && n.Repo != nil && !p.In.NoLock {
 			u.Reason = words.Capital(n.Reason) + ". The next plan makes it."
 		}
@@ -143,11 +143,11 @@ func (p *Planner) PlanAfterRecovery() {
 	var from *cluster.Node
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.Join && s.Join.Keep && s.Join.Role == schema.RoleManager {
-			from = p.Cluster.Node(s.Node)
+			from = p.Cluster.Membership.Node(s.Node)
 		}
 	}
 	spare := p.Sim.Margin().Spare > 0 // with none to spare nobody is stopped
-	if from != nil && p.Sim.NeedsKey(cmp.Or(from.NodeID(), from.State.NodeID)) && !p.Cluster.Autolocked(from) {
+	if from != nil && p.Sim.NeedsKey(cmp.Or(from.NodeID(), from.State.NodeID)) && !cluster.NeedsUnlockKey(p.Cluster.Observed, from) {
 		from = nil // some managers were sealed and some not: whether it needs the key is seen once it is back
 	}
 	for _, n := range p.Needs {
@@ -188,7 +188,7 @@ func (p *Planner) RecheckData() {
 		if n.Newest == nil || n.Due || n.Unmet {
 			continue
 		}
-		if p.Cluster.DataDue(n, p.In.Now); n.Due {
+		if p.Cluster.DueBackups.MarkDueForData(n, p.In.Now); n.Due {
 			p.MayStore(n)
 		}
 	}
@@ -197,7 +197,7 @@ func (p *Planner) RecheckData() {
 // ReportLateData are the unmet goals of data of which no young backup is there, and which this
 // plan does not read.
 func (p *Planner) ReportLateData() {
-	if !p.Cluster.Usable() || p.Plan.Recovery != nil || p.IsBusy() {
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.Plan.Recovery != nil || p.IsBusy() {
 		return
 	}
 	for _, n := range p.Wanted() {
@@ -211,7 +211,7 @@ func (p *Planner) ReportLateData() {
 		for _, s := range n.Coverage {
 			isUnread := s.Late && !s.Durability.IsDisposable() && !p.Data.reads(n.Block.Name, s.ID())
 			switch {
-			case isUnread && p.Cluster.ResticLack(s.Source).Exists():
+			case isUnread && p.Cluster.Sources.ResticLack(s.Source).Exists():
 				withoutRestic = append(withoutRestic, s)
 			case isUnread || s.Elsewhere != "":
 				p.Unmet(p.lateSource(n, s))
@@ -226,7 +226,7 @@ func (p *Planner) limitToApplications() {
 	for _, n := range p.Wanted() {
 		if n.Asked && len(p.In.Quick) > 0 {
 			p.makeQuick(n)
-		} else if unmatched := p.Cluster.UnmatchedPatterns(n.Block.Included(), nil); len(unmatched) > 0 {
+		} else if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Block.Included(), nil); len(unmatched) > 0 {
 			p.Hazard(diag.IncludeUnmatched, 0, "", "Backup %q includes %s, but there is no such application", n.Block.Name, words.List(unmatched))
 		}
 	}

@@ -26,7 +26,7 @@ const recentBackup = 48 * time.Hour
 func (p *Protection) ProtectionChanges() {
 	in := p.In
 	isLimited := p.Partial() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
-	if isLimited || p.Cluster.Identity.Problem != nil {
+	if isLimited || p.Cluster.Membership.Identity.Problem != nil {
 		return
 	}
 	var changes []document.ProtectionChange
@@ -44,7 +44,7 @@ func (p *Protection) ProtectionChanges() {
 // installedSchedules returns the cluster's schedules by block, with their nodes. Of several, the declared one wins.
 func (p *Protection) installedSchedules() (schedules map[string]state.HostSchedule, nodes map[string]string) {
 	schedules, nodes = map[string]state.HostSchedule{}, map[string]string{}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		for _, s := range n.Host.Schedules {
 			b := p.In.Config.Backup(s.Backup)
 			isDeclaredHere := b != nil && b.Schedule != nil && b.Schedule.On == n.Declared.Name
@@ -73,7 +73,9 @@ func (p *Protection) removedBlocks() []string {
 }
 
 // comparesManifests reports whether backups may stand in for a record. A recovery's configuration is often a makeshift.
-func (p *Protection) comparesManifests() bool { return p.Plan.Recovery == nil && p.Cluster.Usable() }
+func (p *Protection) comparesManifests() bool {
+	return p.Plan.Recovery == nil && p.Cluster.Quorum.IsSwarmUsable()
+}
 
 // newestBackups returns the newest backup of each block in a repository, or in all of them for "".
 func (p *Protection) newestBackups(repository string) map[string]*state.Backup {
@@ -149,7 +151,7 @@ func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Nee
 	var counts []string
 	for _, r := range n.Places {
 		made := p.repositories.added(n, r)
-		verdicts, err := keeping.Judge(p.Cluster.Measure(n.Block.Name, later), keepRules(n, r.Backups, later), r.Backups, made...)
+		verdicts, err := keeping.Judge(p.Cluster.DueBackups.MeasureFor(n.Block.Name, later), keepRules(n, r.Backups, later), r.Backups, made...)
 		if err != nil {
 			return 0 // the loader refuses such rules
 		}
@@ -171,14 +173,14 @@ func (p *Protection) leavingSources(b *schema.Backup, isOfManifests bool) []docu
 		return nil
 	}
 	isDropped := map[string]bool{}
-	for _, s := range p.Cluster.Protections([]*cluster.Need{{Block: *b, Sources: p.Cluster.SourcesOf(b.Name)}}) {
-		hasOtherCause := s.Labelled || s.Unconnected || isOfManifests && p.Cluster.Inventory().IsLeftOut(s.Source, nil)
+	for _, s := range p.Cluster.Sources.Protections([]*cluster.Need{{Block: *b, Sources: p.Cluster.Sources.OfBlock(b.Name)}}) {
+		hasOtherCause := s.Labelled || s.Unconnected || isOfManifests && p.Cluster.Sources.Inventory().IsLeftOut(s.Source, nil)
 		isDropped[s.ID()] = s.Block == "" && !hasOtherCause
 	}
 	var ids []string
 	for _, d := range newest.Data {
 		isDeclared := slices.ContainsFunc(b.Data, func(o schema.Data) bool { return o.ID() == d.ID() })
-		isTaken := slices.ContainsFunc(p.Cluster.SourcesOf(b.Name), func(s *cluster.Source) bool { return s.ID() == d.ID() })
+		isTaken := slices.ContainsFunc(p.Cluster.Sources.OfBlock(b.Name), func(s *cluster.Source) bool { return s.ID() == d.ID() })
 		if !isDeclared && !isTaken && (!d.Found || b.Applications == nil || isDropped[d.ID()]) {
 			ids = append(ids, d.ID())
 		}
@@ -198,8 +200,8 @@ func (p *Protection) leavingSources(b *schema.Backup, isOfManifests bool) []docu
 func (p *Protection) sourcesOfUndeclared(b *schema.Backup) []document.ProtectionChange {
 	var ids, nodes []string
 	isUndeclared := func(nodeID string) bool {
-		entry := p.Cluster.EntryOf(nodeID)
-		return entry != nil && !entry.Down() && p.Cluster.DeclaredAs(nodeID) == nil && len(p.Cluster.Unmatched()) == 0
+		entry := p.Cluster.Membership.EntryByID(nodeID)
+		return entry != nil && !entry.Down() && p.Cluster.Membership.NodeByEntryID(nodeID) == nil && len(p.Cluster.Membership.UnmatchedNodes()) == 0
 	}
 	if newest := p.newestBackups("")[b.Name]; newest != nil {
 		for _, d := range newest.Data {

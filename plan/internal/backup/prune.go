@@ -36,7 +36,7 @@ func (p *Repositories) PlanPrune() {
 	kept := lists.Filter(p.Wanted(), func(n *cluster.Need) bool { return n.Block.Keep != nil })
 	for _, n := range kept {
 		if p.In.Prune && n.Repo == nil {
-			p.Unmet(p.Cluster.UnlookedRepository(n, pruneGoal(n), "no backup is deleted there"))
+			p.Unmet(cluster.UnmetForUnobservedRepository(p.Cluster.Observed, n, pruneGoal(n), "no backup is deleted there"))
 		}
 	}
 	if wait := p.pruneWaits(); wait != "" {
@@ -68,14 +68,14 @@ func (p *Repositories) pruneWaits() string {
 			return wait
 		}
 	}
-	if pending := p.Cluster.PendingRestores(); len(pending) > 0 {
+	if pending := cluster.PendingRestores(p.Cluster.Observed); len(pending) > 0 {
 		return "A data restore" + outOf(pending[0].Backup) + " was interrupted. No backup is deleted until it is finished or given up"
 	}
 	switch {
 	case p.Plan.Recovery != nil || p.In.Restore != "":
 		return "The swarm is being recovered. No backup is deleted until that is done"
-	case !p.Cluster.Usable():
-		return fmt.Sprintf("The swarm is %s: %s No backup is deleted while it is in trouble", p.Cluster.Condition.Name, words.Sentence(p.Cluster.Condition.Reason))
+	case !p.Cluster.Quorum.IsSwarmUsable():
+		return fmt.Sprintf("The swarm is %s: %s No backup is deleted while it is in trouble", p.Cluster.Quorum.Condition.Name, words.Sentence(p.Cluster.Quorum.Condition.Reason))
 	case p.IsBusy():
 		return "Another run is at work on " + words.List(p.Busy) + ". No backup is deleted until it ends"
 	case p.In.NoLock:
@@ -85,7 +85,7 @@ func (p *Repositories) pruneWaits() string {
 }
 
 func (p *Repositories) recoveryUnlifted() string {
-	id, name := p.Cluster.Unlifted()
+	id, name := p.Cluster.Recoveries.UnfinishedOnAnyHost()
 	if id == "" {
 		return ""
 	}
@@ -102,7 +102,7 @@ func (p *Repositories) added(n *cluster.Need, r *state.Repository) []keeping.Com
 			continue
 		}
 		if b := p.copied(s); b != nil {
-			list = append(list, keeping.Coming{Item: keeping.Item(p.Cluster.Measure(n.Block.Name, p.In.Now), b, forget), Data: b.Data, Stored: keeping.StoredAt(b)})
+			list = append(list, keeping.Coming{Item: keeping.Item(p.Cluster.DueBackups.MeasureFor(n.Block.Name, p.In.Now), b, forget), Data: b.Data, Stored: keeping.StoredAt(b)})
 		} else {
 			made = true
 		}
@@ -120,7 +120,7 @@ func (p *Repositories) added(n *cluster.Need, r *state.Repository) []keeping.Com
 func (p *Repositories) readNow(n *cluster.Need) (list []state.BackupData) {
 	for _, s := range n.Sources {
 		d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node}
-		if on := p.Cluster.Node(s.Node); on != nil {
+		if on := p.Cluster.Membership.Node(s.Node); on != nil {
 			d.Machine, d.NodeID = state.MachineMark(on.Host.MachineID), on.NodeID()
 		}
 		list = append(list, d)
@@ -142,7 +142,7 @@ func (p *Repositories) willHold(n *cluster.Need, forget []string) []string {
 
 func (p *Repositories) pruneOne(n *cluster.Need, r *state.Repository) {
 	rules := keepRules(n, r.Backups, p.In.Now)
-	m, made := p.Cluster.Measure(n.Block.Name, p.In.Now), p.added(n, r)
+	m, made := p.Cluster.DueBackups.MeasureFor(n.Block.Name, p.In.Now), p.added(n, r)
 	m.Restoring = p.In.Here.Restoring
 	if best, _, _ := m.Newest(r.Backups); best == nil {
 		return
@@ -212,7 +212,7 @@ func ofBlock(n int, block string) string {
 func (p *Repositories) pruneAlone() {
 	for _, n := range p.Needs {
 		if n.Block.Keep != nil && n.Repo == nil {
-			p.UnmetNeed(n, p.Cluster.UnusableRepository(n))
+			p.UnmetNeed(n, cluster.UnmetForUnusableRepository(p.Cluster.Observed, n))
 		} else if n.Block.Keep != nil {
 			p.unlookedCopies(n)
 		}

@@ -59,14 +59,14 @@ func mounts(list []state.DataMount, place *cluster.Source) bool {
 func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (lacks []state.Fault, u *cluster.Unmet) {
 	b := r.From.Backup
 	for _, held := range b.Containers {
-		c := Container{Held: held, Node: p.Cluster.Successor(held.Node, held.NodeID)}
+		c := Container{Held: held, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID)}
 		isSettled := func() bool { return r.Purpose != Recovery && c.IsThere() && (c.namesake().Running || !held.Running) }
-		isOwed := slices.ContainsFunc(p.Cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
+		isOwed := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(o *cluster.PendingRestore) bool {
 			isTaken := slices.Contains(r.InPlaceOf, o.ID) || slices.Contains(r.TakesOver[o.ID], held.ID())
 			return isTaken && slices.Contains(o.Sources, held.ID())
 		})
 		leaveOut := func(text string) { lacks = append(lacks, state.NotRestored(text, held.ID())) }
-		isContinued := r.Purpose == Continuation && p.Cluster.IsPending(held.ID())
+		isContinued := r.Purpose == Continuation && cluster.IsRestorePending(p.Cluster.Observed, held.ID())
 		isAskedFor := p.NamesPart(held.ID()) || r.Purpose == Recovery && p.WantsPart(held.ID())
 		switch {
 		case state.NamedBy(p.In.Exclude, held.ID()):
@@ -125,7 +125,7 @@ func (p *Containers) CoversContainer(b *state.Backup, c state.BackupContainer) b
 // AwayNodes returns the names of the declared nodes that can't be reached, of those on which some containers of a backup belong.
 func (p *Containers) AwayNodes(b *state.Backup, ids []string) (names []string) {
 	for _, held := range b.Containers {
-		if n := p.Cluster.Successor(held.Node, held.NodeID); n != nil && !isInReach(n) && slices.Contains(ids, held.ID()) {
+		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && !isInReach(n) && slices.Contains(ids, held.ID()) {
 			names = lists.AppendNew(names, n.Declared.Name)
 		}
 	}
@@ -135,18 +135,18 @@ func (p *Containers) AwayNodes(b *state.Backup, ids []string) (names []string) {
 // awaitsData reports whether a container uses data that an interrupted restore has to bring, and this one does not.
 func (p *Containers) awaitsData(r *Restore, c Container) bool {
 	return slices.ContainsFunc(r.From.Backup.Data, func(held state.BackupData) bool {
-		if !p.Cluster.IsPending(held.ID()) || brings(r.List, held.ID()) || state.NamedBy(p.In.Exclude, held.ID()) {
+		if !cluster.IsRestorePending(p.Cluster.Observed, held.ID()) || brings(r.List, held.ID()) || state.NamedBy(p.In.Exclude, held.ID()) {
 			return false
 		}
-		place, _ := p.Cluster.PlaceOf(r.From.Backup, held)
-		isBack := slices.ContainsFunc(p.Cluster.PendingRestores(), func(o *cluster.PendingRestore) bool { return p.places.IsBack(o.ID, held.ID()) })
+		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
+		isBack := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(o *cluster.PendingRestore) bool { return p.places.IsBack(o.ID, held.ID()) })
 		return !isBack && c.uses(held, place)
 	})
 }
 
 // IsBack reports whether a restore has put a source in its place.
 func (p *Places) IsBack(restore, source string) bool {
-	was := p.Cluster.Remembered(restore, source)
+	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, restore, source)
 	return was != nil && was.Phase == state.RestoreDone
 }
 
@@ -155,10 +155,10 @@ func (p *Containers) addNeeds(r *Restore) *cluster.Unmet {
 	b := r.From.Backup
 	gone, u := p.places.Restorable(r.From, func(id string) bool {
 		held := *b.Source(id)
-		place, _ := p.Cluster.PlaceOf(b, held)
+		place, _ := p.Cluster.Locator.PlaceOf(b, held)
 		// A path that its host was not asked for counts, since nothing that is there is replaced.
 		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.uses(held, place) && c.Node.Has(place, held) != state.Present })
-		isOnOtherNodes := held.Shared && p.Cluster.Presence(b, held) == state.Present
+		isOnOtherNodes := held.Shared && p.Cluster.Locator.Presence(b, held) == state.Present
 		return isNeeded && !isOnOtherNodes && !brings(r.List, id) && !state.NamedBy(p.In.Exclude, id)
 	})
 	for i := range gone {
@@ -177,7 +177,7 @@ func (p *Containers) addNeeds(r *Restore) *cluster.Unmet {
 // containerNodes returns the nodes in reach on which a backup's containers with an image belong.
 func (p *Images) containerNodes(b *state.Backup, reference string) (list []*cluster.Node) {
 	for _, held := range b.Containers {
-		if n := p.Cluster.Successor(held.Node, held.NodeID); held.Image == reference && isInReach(n) {
+		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); held.Image == reference && isInReach(n) {
 			list = lists.AppendNew(list, n)
 		}
 	}
@@ -187,7 +187,7 @@ func (p *Images) containerNodes(b *state.Backup, reference string) (list []*clus
 // containersInTheWay returns the running containers outside the swarm that use a place of the restore, by node.
 func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.ContainerWork {
 	byNode := map[*cluster.Node][]document.ContainerWork{}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		isInTheWay := func(list []state.DataMount) bool {
 			return slices.ContainsFunc(r.List, func(d Restored) bool {
 				return !p.Places.IsBack(r.ID, d.Held.ID()) && !d.IsDump() && (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
@@ -220,7 +220,7 @@ func (p *Planner) stopContainersSteps(r Restore, byNode map[*cluster.Node][]docu
 	if r.Purpose == Rollback {
 		which = "the applications' containers outside the swarm"
 	}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if list := byNode[n]; len(list) > 0 {
 			id := p.Step(n, document.StopContainers, document.Interrupts, withholdTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
 				"Stops %s (%s). They start again once the data are back", which, words.List(namesOf(list)))
@@ -303,7 +303,7 @@ func (r Restore) loadsImageOf(c Container) bool {
 func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
 	b, storage, names := r.From.Backup, c.Node.Host.Storage, map[string]string{}
 	for _, held := range lists.Filter(b.Data, func(d state.BackupData) bool { return d.Anonymous != "" }) {
-		if place, _ := p.Cluster.PlaceOf(b, held); c.uses(held, place) {
+		if place, _ := p.Cluster.Locator.PlaceOf(b, held); c.uses(held, place) {
 			names[held.Anonymous] = place.Volume
 			owner, target, _ := strings.Cut(state.SourceSubject(held.Name), ":")
 			mounts := lists.Find(b.Containers, func(o state.BackupContainer) bool { return o.Name == owner && o.Node == c.Held.Node }).Mounts
@@ -329,7 +329,7 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 		}
 	}
 	stopped := p.containersInTheWay(r)
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		var earlier []string // their health before the stop is not known
 		for _, id := range p.stoppedBefore(r) {
 			if name, node := state.SplitContainerID(id); node == n.Declared.Name {

@@ -28,10 +28,10 @@ func (d Restored) IsDump() bool { return d.Place.Dump != nil }
 // dumpNode returns the node that keeps the record of a dump's restore, and what that sets aside: the one that
 // has begun with it, else that of its service, else any that can be reached.
 func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
-	candidates := slices.Concat([]*cluster.Node{p.Cluster.Node(cfg.Node), p.Cluster.Successor(held.Node, held.NodeID)}, p.Cluster.Managers())
-	for _, r := range p.Cluster.PendingRestores() {
-		if at := slices.IndexFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }); at >= 0 {
-			return p.Cluster.Nodes[at].Declared.Name
+	candidates := slices.Concat([]*cluster.Node{p.Cluster.Membership.Node(cfg.Node), p.Cluster.Membership.Successor(held.Node, held.NodeID)}, p.Cluster.Membership.Managers())
+	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
+		if at := slices.IndexFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }); at >= 0 {
+			return p.Cluster.Membership.Nodes[at].Declared.Name
 		}
 	}
 	for _, n := range candidates {
@@ -45,7 +45,7 @@ func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 // IsRedundant reports whether a source is the dump of a server whose own files come back too, the host's own
 // directory, an old copy or one whose place a share has taken, and is not named.
 func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
-	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || p.Cluster.IsPending(held.ID()) {
+	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 		isUnwanted := isOnlyTheHosts(b, held) || p.wouldReplaceShare(b, held)
 		return !p.IsSelectable(b, held) || isUnwanted && !slices.Contains(p.In.Only, held.ID())
 	}
@@ -58,7 +58,7 @@ func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func
 
 // supersedes reports whether b has a good dump from a newer backup that has no whole copy of the server's files.
 func (p *Places) supersedes(b *state.Backup, dump, files state.BackupData) bool {
-	return IsNewer(b, dump, files) && !dump.IsDoubtful() && slices.ContainsFunc(p.Cluster.Manifests(), func(o state.Backup) bool {
+	return IsNewer(b, dump, files) && !dump.IsDoubtful() && slices.ContainsFunc(p.Cluster.History.Manifests(), func(o state.Backup) bool {
 		isBroken := o.Grade(files.ID()) == state.GradeTorn || o.Grade(files.ID()) == state.GradeDamaged
 		return o.ID == dump.Earlier && o.CopyOf(files) == nil || o.ID == holderOf(b, dump).ID && isBroken
 	})
@@ -91,16 +91,16 @@ func clientsOf(d *schema.Dump, services []state.Application) (names []string) {
 
 // dumpRefusal says why the service of a dump can't be fed, "" where it can.
 func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy string) {
-	a := p.Cluster.Application(d.Service)
+	a := p.Cluster.Workloads.Application(d.Service)
 	comesBack := p.In.Restore != "" && p.WantsPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.IsObject)
-	unknown := slices.DeleteFunc(slices.Clone(d.Clients), func(name string) bool { return p.Cluster.Application(name) != nil })
+	unknown := slices.DeleteFunc(slices.Clone(d.Clients), func(name string) bool { return p.Cluster.Workloads.Application(name) != nil })
 	switch {
-	case comesBack || !p.Cluster.Usable():
+	case comesBack || !p.Cluster.Quorum.IsSwarmUsable():
 	case a == nil:
 		return "The swarm has no service " + d.Service + " to feed the dump to", fmt.Sprintf("Deploy it, or restore it too: requeen plan -restore=%s -only=service.%s.", b.ID, d.Service)
 	case len(unknown) > 0:
 		return "The swarm has no service " + words.List(unknown) + ", which clients names", "Correct clients in the database block. To list the names: docker service ls."
-	case len(a.Tasks) > 1 || len(a.Tasks) == 0 && len(p.Cluster.PendingRestores()) == 0:
+	case len(a.Tasks) > 1 || len(a.Tasks) == 0 && len(cluster.PendingRestores(p.Cluster.Observed)) == 0:
 		return fmt.Sprintf("%s has %d tasks, and a dump is fed to one", d.Service, len(a.Tasks)), "Scale it to 1 first: docker service scale " + d.Service + "=1."
 	}
 	return "", ""
@@ -108,11 +108,11 @@ func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy st
 
 func (p *Planner) restoreDumpStep(r Restore, d Restored) {
 	b, dump := holderOf(r.From.Backup, d.Held), DumpOf(d.Place.Dump)
-	isLost := r.Purpose == Recovery && p.Cluster.DumpedFiles(d.Held) == state.Absent
+	isLost := r.Purpose == Recovery && p.Cluster.Locator.DumpedFilesPresence(d.Held) == state.Absent
 	isNew := !r.Replace || d.Fills || isLost
 	risk, current := document.Destructive, "The current data are dumped to a file on "+d.Place.Node+" first"
 	remedy := "To keep them, plan with -exclude=" + d.Held.ID() + "."
-	switch was := p.Cluster.Remembered(r.ID, d.Held.ID()); {
+	switch was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Held.ID()); {
 	case was != nil && was.Phase == state.RestoreDone:
 		isNew, risk, current = true, document.Safe, "This was done before the interruption, and is not done again"
 	case isNew:
@@ -150,7 +150,7 @@ func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
 	for _, held := range b.Data {
 		switch isUnfed := held.Dump != nil && !isBrought(held.ID()); {
 		case !isUnfed || !p.WantsPart(held.ID()) || p.Places.IsRedundant(b, held, isBrought):
-		case p.Cluster.DumpedFiles(held) == state.Present:
+		case p.Cluster.Locator.DumpedFilesPresence(held) == state.Present:
 			p.KeptDumpHazard(b, held)
 		default:
 			text := fmt.Sprintf("%s is not restored, and %s may start without its data. If it does: requeen plan -restore=latest -only=%[1]s", held.ID(), held.Dump.Service)
@@ -163,12 +163,12 @@ func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
 // DumpedVolumes returns the volumes on which the service of a dump that is not fed has to run again.
 func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
 	for _, held := range r.From.Backup.Data {
-		if held.Dump == nil || brings(r.List, held.ID()) || p.Cluster.DumpedFiles(held) != state.Present {
+		if held.Dump == nil || brings(r.List, held.ID()) || p.Cluster.Locator.DumpedFilesPresence(held) != state.Present {
 			continue
 		}
 		for _, m := range held.Dump.Mounts {
 			if m.Type == state.MountVolume && !m.Shared && !state.IsTemplate(m.Source) {
-				list = append(list, document.VolumeAt{Volume: m.Source, Node: p.Cluster.Successor(held.Node, held.NodeID).Declared.Name})
+				list = append(list, document.VolumeAt{Volume: m.Source, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID).Declared.Name})
 			}
 		}
 	}

@@ -48,7 +48,7 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 		return f.refuse(diag.FilesUnfit, "Name one of them in -only.", "-files needs one volume or directory, and -only means %s", words.Few(lists.Map(wanted, state.BackupData.ID), selection.MostParts))
 	}
 	f.held, f.backup = wanted[0], holderOf(c.Backup, wanted[0])
-	place, placed := p.Cluster.PlaceOf(c.Backup, f.held)
+	place, placed := p.Cluster.Locator.PlaceOf(c.Backup, f.held)
 	object := lists.Pointer(c.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == f.held.Object })
 	if f.held.Missing || object == nil {
 		return f.refuse(diag.DataUnfit, f.findCommand(paths[0]), "Backup %s was made without %s", c.Backup.ID, f.held.ID())
@@ -65,7 +65,7 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	if u := f.chosenRefusal(chosen); u != nil {
 		return u
 	}
-	n, age := p.Cluster.Node(place.Node), words.Span(p.In.Now.Sub(f.backup.TakenAt))
+	n, age := p.Cluster.Membership.Node(place.Node), words.Span(p.In.Now.Sub(f.backup.TakenAt))
 	id := p.Step(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, document.DataRestore{ID: p.restoreID(c, "files"), Backup: f.backup.ID,
 		Kind: place.Kind, Name: place.Name, Volume: place.Volume, Path: place.Path, ObjectSHA256: object.SHA256, Paths: paths, Files: chosen.Files, Bytes: chosen.Bytes},
 		"Puts %s back into %s on %s, from backup %s (%s old%s). Nothing is stopped, and files that the backup lacks stay", quoted(paths), f.held.ID(), place.Node, f.backup.ID, age, size)
@@ -132,7 +132,7 @@ func DatabaseAt(held state.BackupData, name string) string {
 }
 
 func (f filesBack) placeRefusal(place *cluster.Source, placed bool) *cluster.Unmet {
-	id, n := f.held.ID(), f.Cluster.Node(place.Node)
+	id, n := f.held.ID(), f.Cluster.Membership.Node(place.Node)
 	export := f.exportCommand()
 	isPending := func(r *cluster.PendingRestore) bool { return slices.Contains(r.Sources, id) }
 	switch {
@@ -140,7 +140,7 @@ func (f filesBack) placeRefusal(place *cluster.Source, placed bool) *cluster.Unm
 		return f.refuse(diag.FilesUnfit, "Get the files onto this machine: "+export, "The configuration has no place for %s of %s", id, f.held.Node)
 	case !isInReach(n):
 		return f.refuse(diag.FilesUnfit, "Bring "+place.Node+" back. Or get the files onto this machine: "+export, "%s is on %s, which can't be reached", id, place.Node)
-	case slices.ContainsFunc(f.Cluster.PendingRestores(), isPending):
+	case slices.ContainsFunc(cluster.PendingRestores(f.Cluster.Observed), isPending):
 		return f.refuse(diag.FilesUnfit, "Finish that first: requeen apply", "A restore of all of %s was interrupted", id)
 	case n.Content(place) == cluster.ContentMissing:
 		return f.refuse(diag.FilesUnfit, "Restore all of it: "+f.wholeCommand(), "%s is gone from %s", id, place.Node)

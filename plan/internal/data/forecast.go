@@ -38,12 +38,12 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 		result := lists.Find(results, func(o forecast.Result) bool { return o.Name == a.Name })
 		f := p.serviceForecast(r, a, result)
 		p.Plan.Services = append(p.Plan.Services, f)
-		if p.Cluster.HasOnlyDisposableVolumes(a) {
+		if p.Cluster.Durability.HasOnlyDisposableVolumes(a) {
 			p.Plan.Recovery.Untied = lists.AppendNew(p.Plan.Recovery.Untied, a.Name)
 		}
 		if result.Outcome == document.WithoutData && result.IsGivenUp() && f.Ran { // a crashing task may have been anywhere
 			isHeld := func(d *state.BackupData) bool { return !d.IsLeftBehind }
-			p.Plan.GivenUp = append(p.Plan.GivenUp, lists.Filter(result.Data, func(id string) bool { return p.Cluster.NewestCopy(id, isHeld) == nil })...)
+			p.Plan.GivenUp = append(p.Plan.GivenUp, lists.Filter(result.Data, func(id string) bool { return p.Cluster.History.NewestCopy(id, isHeld) == nil })...)
 		}
 		isOfLostManager := p.Plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.Homes, r.isLostManager)
 		switch {
@@ -187,7 +187,7 @@ func (p *Planner) isSpared(r Restore, m state.DataMount) bool {
 	if r.From == nil || isRestored {
 		return false
 	}
-	isThere := slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.Fresh() && hasSource(n.Host.Storage, m) })
+	isThere := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Fresh() && hasSource(n.Host.Storage, m) })
 	isDismissed := m.Directory() == "" && p.isDismissed(r.From.Backup, m.Source)
 	return p.isMadeEmpty(r, m.Directory()) || p.Plan.Recovery.Rung == document.RungRestore && (isThere || isDismissed)
 }

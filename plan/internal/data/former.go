@@ -27,7 +27,7 @@ func (p *Places) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
 		return c
 	}
 	var suspect *lineage.Candidate
-	for _, r := range append([]*state.Repository{p.Cluster.Observed.Repository(c.Repository)}, p.Cluster.PlacesFirst()...) {
+	for _, r := range append([]*state.Repository{p.Cluster.Observed.Repository(c.Repository)}, p.Cluster.History.ObservedRepositories()...) {
 		switch b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && b.Problem == nil }); {
 		case b == nil:
 		case lineage.Fault(b, p.In.Now) == "":
@@ -86,7 +86,7 @@ func madeWithout(b *state.Backup, id string) bool {
 // without their data in silence. An older backup that holds it is named.
 func (p *Places) LackingData(c *lineage.Candidate, target *cluster.Node) {
 	var list []string
-	for _, d := range p.Cluster.Sources {
+	for _, d := range p.Cluster.Sources.All {
 		id := d.ID()
 		if d.Found || c.Backup.Holds(id) || !p.WantsPart(id) || slices.Contains(list, id) {
 			continue
@@ -138,9 +138,9 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	var own []string
 	for _, d := range r.List {
 		own = append(own, p.applicationsNeeding(r.From.Backup, d.Held)...)
-		own = append(own, lists.Map(d.Place.Quiesce, p.Cluster.ApplicationOf)...)
+		own = append(own, lists.Map(d.Place.Quiesce, p.Cluster.Workloads.ApplicationOf)...)
 	}
-	for _, former := range p.Cluster.PendingRestores() {
+	for _, former := range cluster.PendingRestores(p.Cluster.Observed) {
 		if !slices.ContainsFunc(slices.Concat(former.Waiting, former.Again), isStopped) && !slices.ContainsFunc(former.Sources, isBrought) {
 			continue
 		}
@@ -166,7 +166,7 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 			r.TakesOver = map[string][]string{}
 		}
 		r.TakesOver[former.ID] = lists.AppendNew([]string{}, slices.Concat(parts, lists.Filter(former.Sources, isBrought))...)
-		r.Withheld = append(r.Withheld, lists.Filter(former.Waiting, func(service string) bool { return slices.Contains(own, p.Cluster.ApplicationOf(service)) })...)
+		r.Withheld = append(r.Withheld, lists.Filter(former.Waiting, func(service string) bool { return slices.Contains(own, p.Cluster.Workloads.ApplicationOf(service)) })...)
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func (p *Places) partsOfApplications(former *cluster.PendingRestore, application
 	})
 	return append(parts, lists.Filter(former.Stopped, func(id string) bool {
 		name, _ := state.SplitContainerID(id)
-		return isOwn(p.Cluster.ApplicationOf(name))
+		return isOwn(p.Cluster.Workloads.ApplicationOf(name))
 	})...)
 }
 
@@ -215,7 +215,7 @@ func (p *Places) backupListing(part, preferred string) (found *state.Backup) {
 
 // applicationsNeeding returns the applications that use a source now, or did when the backup was made.
 func (p *Places) applicationsNeeding(b *state.Backup, held state.BackupData) []string {
-	place, _ := p.Cluster.PlaceOf(b, held)
+	place, _ := p.Cluster.Locator.PlaceOf(b, held)
 	services := p.Cluster.Observed.Swarm.Applications
 	users := slices.Concat(place.Quiesce, held.Containers)
 	if place.Dump != nil {
@@ -226,7 +226,7 @@ func (p *Places) applicationsNeeding(b *state.Backup, held state.BackupData) []s
 			users = append(users, a.Name)
 		}
 	}
-	names := append(lists.Map(users, p.Cluster.ApplicationOf), held.Application)
+	names := append(lists.Map(users, p.Cluster.Workloads.ApplicationOf), held.Application)
 	for _, c := range b.Containers {
 		if slices.Contains(held.Containers, c.Name) || mounts(c.Mounts, place) {
 			names = append(names, c.Application)
@@ -237,7 +237,7 @@ func (p *Places) applicationsNeeding(b *state.Backup, held state.BackupData) []s
 
 // takesOverStopped reports whether a restore has to start a container that a former one has stopped.
 func (p *Places) takesOverStopped(r Restore, container string) bool {
-	return len(r.TakesOver) > 0 && slices.ContainsFunc(p.Cluster.PendingRestores(), func(former *cluster.PendingRestore) bool {
+	return len(r.TakesOver) > 0 && slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(former *cluster.PendingRestore) bool {
 		return slices.Contains(r.TakesOver[former.ID], container) && slices.Contains(former.Stopped, container)
 	})
 }

@@ -12,7 +12,7 @@ import (
 // formerNodes returns the nodes of a backup's time, and the earlier IDs and hostnames of hosts that a service still names.
 // A hostname that two hosts have had is left out.
 func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
-	list, earlier := p.Cluster.FormerNodes(b, b.Opening.Content()), p.Cluster.FormerNames()
+	list, earlier := p.Cluster.Membership.FormerNodes(b, b.Opening.Content()), p.Cluster.Membership.FormerNames()
 	all := slices.Concat(list, earlier)
 	for _, f := range earlier {
 		isListed := slices.ContainsFunc(list, func(o cluster.Former) bool { return o.NodeID == f.NodeID && o.Hostname == f.Hostname })
@@ -21,7 +21,7 @@ func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
 		}
 	}
 	return lists.Map(list, func(f cluster.Former) cluster.Former {
-		if p.Cluster.HasNamesake(f, all) {
+		if p.Cluster.Membership.IsHostnameAmbiguous(f, all) {
 			f.Hostname = ""
 		}
 		return f

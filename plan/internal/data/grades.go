@@ -87,7 +87,7 @@ func (p *Planner) otherVersionHazard(r Restore, holder *state.Backup, held state
 		if r.To != nil && state.FindApplication(r.To.Services, name) != nil {
 			return state.FindApplication(r.To.Services, name).Image
 		}
-		if a := p.Cluster.Application(name); a != nil {
+		if a := p.Cluster.Workloads.Application(name); a != nil {
 			return a.Image
 		}
 		return r.From.Backup.ImageOf(name)

@@ -22,7 +22,7 @@ func (p *Planner) Restores(r Restore, held state.BackupData) bool {
 func (p *Planner) HomeVolumes(r Restore, held state.BackupData, place *cluster.Source) []document.VolumeAt {
 	nodes := []string{place.Node}
 	if !p.Restores(r, held) && p.Plan.Move == nil {
-		nodes = p.Cluster.HomeNodes(r.From.Backup, held, place)
+		nodes = p.Cluster.Homes.LiveNodeNames(r.From.Backup, held, place)
 	}
 	return lists.Map(nodes, func(node string) document.VolumeAt { return document.VolumeAt{Volume: place.Volume, Node: node} })
 }
@@ -60,11 +60,11 @@ func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []d
 // homesOfService returns the names of the nodes whose own disks have the data that a service used at a backup.
 func (p *Planner) homesOfService(b *state.Backup, a *state.Application) (homes []string) {
 	for _, held := range b.Data {
-		place, isPlaced := p.Cluster.PlaceOf(b, held)
+		place, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
 		isOnlyCopyOfOtherBackup := held.Earlier != "" && !held.IsLeftBehind && !b.HoldsPerNode(held) // which had other tasks
 		isOwn := WorkedWith(a, place, held) || isOnlyCopyOfOtherBackup && Uses(a, place)
-		if isPlaced && !held.Shared && isOwn && !p.Cluster.IsDisposableCopy(held) {
-			homes = lists.AppendNew(homes, p.Cluster.HomeNodes(b, held, place)...)
+		if isPlaced && !held.Shared && isOwn && !p.Cluster.Durability.IsDisposableCopy(held) {
+			homes = lists.AppendNew(homes, p.Cluster.Homes.LiveNodeNames(b, held, place)...)
 		}
 	}
 	return homes

@@ -46,7 +46,7 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 			takers = inReach(to.Nodes)
 		}
 		if len(takers) == 0 { // its services fit no node, but later backups need the image
-			takers = lists.Filter(imageTakers(to, nil), func(n *cluster.Node) bool { return n == p.Cluster.Successor(d.Node, d.NodeID) })
+			takers = lists.Filter(imageTakers(to, nil), func(n *cluster.Node) bool { return n == p.Cluster.Membership.Successor(d.Node, d.NodeID) })
 		}
 		if len(users) == 0 && len(all)+len(forContainers) > 0 {
 			takers = nil
@@ -133,7 +133,7 @@ func hasImage(n *cluster.Node, image *state.BackupImage, users []*state.Applicat
 // runsOn reports whether a service has tasks, and all of them are on hosts that still have their IDs and are fit.
 func (p *Images) runsOn(a *state.Application, fit func(*cluster.Node) bool) bool {
 	return a.Ran() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		return !slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) && fit(n) })
+		return !slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) && fit(n) })
 	})
 }
 
@@ -143,7 +143,7 @@ func (p *Images) variantFor(n *cluster.Node, held []state.BackupData, reference 
 	variants := slices.DeleteFunc(slices.Clone(held), func(d state.BackupData) bool { return d.Image.Reference != reference })
 	for _, is := range []func(state.BackupData) bool{
 		func(d state.BackupData) bool {
-			return runsThere(d.Image, n) && p.Cluster.Successor(d.Node, d.NodeID) == n
+			return runsThere(d.Image, n) && p.Cluster.Membership.Successor(d.Node, d.NodeID) == n
 		},
 		func(d state.BackupData) bool { return runsThere(d.Image, n) },
 	} {

@@ -59,9 +59,9 @@ func (p *Planner) isMoveStage() bool { return p.Plan.Move != nil && p.Plan.Move.
 
 // begunSources returns the sources that an interrupted restore has brought back, and whose services have not started since.
 func (p *Planner) begunSources() (list []returning) {
-	for _, r := range p.Cluster.PendingRestores() {
+	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		isContinued := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.DataRestore != nil && s.DataRestore.ID == r.ID })
-		for _, n := range lists.Filter(p.Cluster.Nodes, func(*cluster.Node) bool { return isContinued }) {
+		for _, n := range lists.Filter(p.Cluster.Membership.Nodes, func(*cluster.Node) bool { return isContinued }) {
 			for _, id := range r.Sources {
 				b, h := p.listedBackup(cmp.Or(r.Borrowed[id], r.Backup)), n.Host.Restore(r.ID, id)
 				if b != nil && h != nil && h.Phase == state.RestoreDone {
@@ -78,7 +78,7 @@ func (p *Planner) returningSources() (list []returning) {
 	list = p.begunSources()
 	for _, s := range lists.Filter(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume && s.DataRestore.Dump == nil }) {
 		r := s.DataRestore
-		isKept := !r.Replace && !r.Gone && p.Cluster.Node(s.Node).Content(&cluster.Source{Kind: r.Kind, Volume: r.Volume, Path: r.Path}) == cluster.ContentData
+		isKept := !r.Replace && !r.Gone && p.Cluster.Membership.Node(s.Node).Content(&cluster.Source{Kind: r.Kind, Volume: r.Volume, Path: r.Path}) == cluster.ContentData
 		isListed := slices.ContainsFunc(list, func(o returning) bool { return o.id == r.Kind+"."+r.Name })
 		if b := p.listedBackup(r.Backup); b != nil && !isKept && !isListed {
 			list = append(list, returning{backup: b, id: r.Kind + "." + r.Name, node: s.Node})
@@ -94,7 +94,7 @@ func (p *Planner) returningSources() (list []returning) {
 	staysEmpty := func(d state.BackupData) bool {
 		return d.AsMember() != nil && !d.Missing && !d.IsLeftBehind && state.NamedBy(given, d.ID()) && !p.keepsData(&d)
 	}
-	if b := p.Cluster.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, staysEmpty) }); b != nil {
+	if b := p.Cluster.History.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, staysEmpty) }); b != nil {
 		for _, d := range lists.Filter(b.Data, staysEmpty) {
 			list = append(list, returning{backup: b, id: d.ID(), node: d.Node, isEmpty: true})
 		}
@@ -118,7 +118,7 @@ func (p *Planner) storesOf(r returning) []state.ReplicatedStore {
 		return nil
 	}
 	stores := r.backup.ReplicatedStoresOf(r.id)
-	newer := p.Cluster.NewestBackup(func(b *state.Backup) bool { return b.ID > r.backup.ID && b.ReplicatedStoreOf(r.id) != nil })
+	newer := p.Cluster.History.NewestBackup(func(b *state.Backup) bool { return b.ID > r.backup.ID && b.ReplicatedStoreOf(r.id) != nil })
 	for _, later := range cmp.Or(newer, &state.Backup{}).ReplicatedStoresOf(r.id) {
 		at := slices.IndexFunc(stores, func(s state.ReplicatedStore) bool { return s.Kind() == later.Kind() })
 		if at < 0 && own.AsMember().Kind != later.Kind() {
@@ -134,14 +134,14 @@ func (p *Planner) storesOf(r returning) []state.ReplicatedStore {
 // hasMember reports whether a store has a member of another backup, whose node may have been replaced since.
 func (p *Planner) hasMember(store state.ReplicatedStore, d *state.BackupData) bool {
 	return slices.ContainsFunc(store, func(o *state.BackupData) bool {
-		isOnSameNode := p.Cluster.Successor(o.Node, o.NodeID) == p.Cluster.Successor(d.Node, d.NodeID)
+		isOnSameNode := p.Cluster.Membership.Successor(o.Node, o.NodeID) == p.Cluster.Membership.Successor(d.Node, d.NodeID)
 		return o.ID() == d.ID() || o.AsMember().Service == d.AsMember().Service && isOnSameNode
 	})
 }
 
 // keepsData reports whether the node of a member still has data of it, whether or not the member runs now.
 func (p *Planner) keepsData(d *state.BackupData) bool {
-	n := p.Cluster.Successor(d.Node, d.NodeID)
+	n := p.Cluster.Membership.Successor(d.Node, d.NodeID)
 	if n == nil || n.Host.Storage == nil {
 		return n != nil && n.Entry != nil && n.Entry.ID == d.NodeID && !n.Entry.Down()
 	}
@@ -168,13 +168,13 @@ func (p *Planner) storeReturn(store state.ReplicatedStore, back []returning) doc
 			s.Returning = append(s.Returning, m)
 		} else if p.isMoveStage() || !p.keepsData(d) {
 			continue
-		} else if m.Node = p.Cluster.Successor(d.Node, d.NodeID).Declared.Name; mayAffect(d) {
+		} else if m.Node = p.Cluster.Membership.Successor(d.Node, d.NodeID).Declared.Name; mayAffect(d) {
 			s.Living = append(s.Living, m)
 		} else {
 			s.Unaffected = append(s.Unaffected, m)
 		}
 	}
-	if block := p.Cluster.Declared.Backup(b.Backup); len(s.Living) > 0 && block != nil && p.Cluster.Usable() && !p.In.SkipBackup {
+	if block := p.Cluster.Declared.Backup(b.Backup); len(s.Living) > 0 && block != nil && p.Cluster.Quorum.IsSwarmUsable() && !p.In.SkipBackup {
 		s.BackupBlock = block.Name
 	}
 	return s
@@ -234,7 +234,7 @@ func (p *Planner) forecastMembers(s document.StoreReturn, from *state.Backup) {
 		if slices.ContainsFunc(p.Plan.Applications, func(f document.Forecast) bool { return f.Name == m.Member.Service }) {
 			continue
 		}
-		if p.Cluster.Application(m.Member.Service) != nil {
+		if p.Cluster.Workloads.Application(m.Member.Service) != nil {
 			p.Plan.Untouched = max(p.Plan.Untouched-1, 0)
 		}
 		p.Plan.Applications = append(p.Plan.Applications, document.Forecast{Name: m.Member.Service, Application: cmp.Or(m.Application, m.Member.Service),

@@ -27,7 +27,7 @@ type excluded struct {
 // excludedOf returns those of a restore's backup whose nodes can be reached.
 func (p *Planner) excludedOf(r Restore) (list []excluded) {
 	for _, e := range r.From.Backup.Excluded {
-		n := p.Cluster.Successor(e.Node, e.NodeID)
+		n := p.Cluster.Membership.Successor(e.Node, e.NodeID)
 		if isInReach(n) && !state.NamedBy(p.In.Exclude, state.DataDirectory+"."+state.SourceName(e.Path, e.Node)) {
 			list = append(list, excluded{e, n})
 		}
@@ -134,7 +134,7 @@ func (p *Places) newSharers(held state.BackupData) (nodes []*cluster.Node) {
 		return nil
 	}
 	for _, name := range held.Layout.Nodes {
-		if n := p.Cluster.Successor(name, ""); isInReach(n) && n.Fresh() {
+		if n := p.Cluster.Membership.Successor(name, ""); isInReach(n) && n.Fresh() {
 			nodes = lists.AppendNew(nodes, n)
 		}
 	}
@@ -226,12 +226,12 @@ func shareUnder(n *cluster.Node, path string) string {
 // wouldReplaceShare reports whether a copy from a host's own disk would land on a share that the backup has a copy of, too.
 func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool {
 	return slices.ContainsFunc(sharesAt(b, held), func(share state.BackupData) bool {
-		wasNamedAlone := p.Cluster.IsPending(held.ID()) && !p.Cluster.IsPending(share.ID())
+		wasNamedAlone := cluster.IsRestorePending(p.Cluster.Observed, held.ID()) && !cluster.IsRestorePending(p.Cluster.Observed, share.ID())
 		if wasNamedAlone || !p.IsSelectable(b, share) {
 			return false
 		}
-		place, _ := p.Cluster.PlaceOf(b, held)
-		server := shareUnder(p.Cluster.Node(place.Node), held.RealPath())
+		place, _ := p.Cluster.Locator.PlaceOf(b, held)
+		server := shareUnder(p.Cluster.Membership.Node(place.Node), held.RealPath())
 		return server != "" && (share.Layout == nil || share.Layout.Server == server)
 	})
 }

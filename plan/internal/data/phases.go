@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
@@ -134,7 +135,7 @@ func (p *Planner) fillArriving(r Restore) {
 	}
 	p.excludedSteps(r, func(e excluded) bool { return slices.Contains(r.To.Arriving, e.node) && e.mayBeMissing() })
 	for _, held := range r.From.Backup.Data {
-		if place, _ := p.Cluster.PlaceOf(r.From.Backup, held); !r.WithoutImages && !held.Missing && p.WantsPart(held.ID()) {
+		if place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held); !r.WithoutImages && !held.Missing && p.WantsPart(held.ID()) {
 			p.makeSharedVolume(r, held, place, p.Places.sharersAmong(held, r.To.Arriving))
 		}
 	}
@@ -216,7 +217,7 @@ func (p *Planner) Await(r Restore) {
 	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
 		return
 	}
-	limit := cmp.Or(p.Cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
+	limit := cmp.Or(cluster.RecoveryRules(p.Cluster.Declared).ServiceTimeout, schema.DefaultServiceTimeout)
 	named := slices.Concat(wait.Services, lists.Map(wait.Containers, func(c document.ContainerAt) string { return c.Name }))
 	if wait.All {
 		named = nil
@@ -241,7 +242,7 @@ func (p *Planner) Await(r Restore) {
 // warnOfEarlyRuns names the restarted services whose restart delay serves as a timer.
 func (p *Planner) warnOfEarlyRuns(r Restore, services []string) {
 	periodic := lists.Filter(services, func(name string) bool {
-		live, restored := p.Cluster.Application(name), state.FindApplication(cmp.Or(r.To, &Target{}).Services, name)
+		live, restored := p.Cluster.Workloads.Application(name), state.FindApplication(cmp.Or(r.To, &Target{}).Services, name)
 		return live != nil && live.IsBetweenRuns() || restored != nil && restored.IsBetweenRuns()
 	})
 	if len(periodic) > 0 {
@@ -258,10 +259,10 @@ func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []docume
 	}
 	b := r.From.Backup
 	for _, held := range b.Data {
-		if p.Cluster.IsDisposableCopy(held) || held.IsLeftBehind {
+		if p.Cluster.Durability.IsDisposableCopy(held) || held.IsLeftBehind {
 			continue
 		}
-		d, isPlaced := p.Cluster.PlaceOf(b, held)
+		d, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
 		isOfReplica := func(a state.Application) bool {
 			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 				return state.IsTemplate(m.Source) && state.SourceMatches(m.Source, d.Volume)
@@ -290,7 +291,7 @@ func (p *Planner) awaitedServices(r Restore) (names []string) {
 		})...)
 	}
 	return lists.Filter(names, func(name string) bool {
-		a := p.Cluster.Application(name)
+		a := p.Cluster.Workloads.Application(name)
 		return a == nil || a.IsToRun() || slices.Contains(r.Withheld, name) && !slices.Contains(a.Constraints, state.StoppedConstraint)
 	})
 }

@@ -64,7 +64,7 @@ func (p *Places) Recoverable(c *lineage.Candidate, wanted func(id string) bool) 
 
 // WithSwarm returns the data that are restored with the swarm. A working swarm is not stopped for data that don't fit.
 func (p *Places) WithSwarm(c *lineage.Candidate) ([]Restored, *cluster.Unmet) {
-	isWorking := p.Cluster.Usable() && p.Cluster.Identity.Replaces == ""
+	isWorking := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Membership.Identity.Replaces == ""
 	return p.restorable(c, p.ComesAlong(c), isWorking || p.Plan.Move != nil)
 }
 
@@ -84,7 +84,7 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 		}
 		if d, refusal := p.restorableData(c.Backup, held, list); refusal != nil {
 			// The engine creates a missing volume, but no missing directory.
-			mayStartEmpty := held.Kind == state.DataVolume && !held.Mounted && p.Cluster.IsDisposableCopy(held)
+			mayStartEmpty := held.Kind == state.DataVolume && !held.Mounted && p.Cluster.Durability.IsDisposableCopy(held)
 			if !mayStartEmpty || state.NamedBy(p.In.Only, held.ID()) {
 				refusals = append(refusals, *refusal)
 			}
@@ -155,7 +155,7 @@ func (p *Places) innerRefusals(b *state.Backup, list []Restored) (refusals []dat
 			continue
 		}
 		for _, held := range b.Data {
-			inner, placed := p.Cluster.PlaceOf(b, held)
+			inner, placed := p.Cluster.Locator.PlaceOf(b, held)
 			isInside := outer.holds(inner) || held.IsNestedIn(outer.Held)
 			staysInPlace := outer.Held.Omits(held) || outer.leavesMounted(inner)
 			if placed && isInside && !staysInPlace && !brings(list, held.ID()) {
@@ -213,7 +213,7 @@ func (p *Places) restorableData(b *state.Backup, held state.BackupData, others [
 	if held.Missing {
 		return refuse(diag.DataUnfit, "", p.useAnother(id, b), "%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
 	}
-	cfg, placed := p.Cluster.PlaceOf(b, held)
+	cfg, placed := p.Cluster.Locator.PlaceOf(b, held)
 	if cfg.Dump != nil {
 		cfg.Node = p.dumpNode(held, cfg)
 		if reason, remedy := p.dumpRefusal(b, cfg.Dump); reason != "" {
@@ -221,7 +221,7 @@ func (p *Places) restorableData(b *state.Backup, held state.BackupData, others [
 		}
 	}
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == held.Object })
-	n := p.Cluster.Node(cfg.Node)
+	n := p.Cluster.Membership.Node(cfg.Node)
 	switch {
 	case !placed && held.Found:
 		return refuse(diag.DataUnfit, "", fmt.Sprintf("Write replaces = [%q] into the node that takes its place.", held.Node), "%s was on %s, which is not in the configuration", id, held.Node)
@@ -371,10 +371,10 @@ func (d Restored) IsGone() bool {
 // replaces nothing leaves it and its services alone.
 func (p *Places) isInPlace(b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
-		return p.Cluster.DumpedFiles(held) != state.Absent
+		return p.Cluster.Locator.DumpedFilesPresence(held) != state.Absent
 	}
-	d, placed := p.Cluster.PlaceOf(b, held)
-	n := p.Cluster.Node(d.Node)
+	d, placed := p.Cluster.Locator.PlaceOf(b, held)
+	n := p.Cluster.Membership.Node(d.Node)
 	isSameMachine := n != nil && held.Machine == state.MachineMark(n.Host.MachineID)
 	if d.Replaces != nil { // the restart of a manager's engine ends the task, and the next one gets an empty volume
 		return isSameMachine && !n.IsManager() && n.AnonymousVolume(*d.Replaces) == held.Anonymous

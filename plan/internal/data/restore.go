@@ -31,7 +31,7 @@ const (
 
 // stoppedBefore returns the IDs of the containers that an interrupted run has stopped for a restore, or for one that it ends.
 func (p *Planner) stoppedBefore(r Restore) (ids []string) {
-	for _, o := range p.Cluster.PendingRestores() {
+	for _, o := range cluster.PendingRestores(p.Cluster.Observed) {
 		if o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID) {
 			ids = append(ids, o.Stopped...)
 		}
@@ -49,7 +49,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	isOverwritten := d.isOverwrittenBy(r)
 	gone := d.IsGone() && !isOverwritten
 	r.Replace = r.Replace && !d.Fills || isOverwritten
-	was := p.Cluster.Remembered(r.ID, d.Held.ID())
+	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Held.ID())
 	back := was != nil && was.Phase == state.RestoreDone
 	displaced := p.displacedWords(r, d)
 	risk, what := document.Safe, "There are no data in that place now"
@@ -176,7 +176,7 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 	if swarm != nil && swarm.Move.HasCarried(id, there, here) {
 		return
 	}
-	switch n := p.Cluster.Node(here); {
+	switch n := p.Cluster.Membership.Node(here); {
 	case here != there:
 	case n != nil && copied.Machine == state.MachineMark(n.Host.MachineID):
 		here = "another machine called " + here
@@ -192,12 +192,12 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 // continuesRestore reports whether a good copy was read on the successor of an earlier backup's host, after that
 // successor had got the data by a restore. If the successor is lost with its record of that restore, the manifests decide.
 func (p *Planner) continuesRestore(from *state.Backup, held state.BackupData, earlier *state.Backup) bool {
-	n := p.Cluster.Successor(held.Node, held.NodeID)
+	n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
 	if n == nil || held.IsSuspect() {
 		return false
 	}
 	former := earlier.Source(held.ID())
-	isSuccessor := p.Cluster.Successor(former.Node, former.NodeID) == n
+	isSuccessor := p.Cluster.Membership.Successor(former.Node, former.NodeID) == n
 	if held.Machine != state.MachineMark(n.Host.MachineID) {
 		return isSuccessor && earlier.Epoch == from.Epoch && earlier.TakenAt.Before(from.TakenAt) && hasDataOf(&held, former)
 	}
@@ -223,7 +223,7 @@ func (p *Planner) placementHazards(step int, r Restore, d Restored) {
 		start := p.LetStart(d.Node, away, s.Name, len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "")
 		switch {
 		case elsewhere:
-			on := p.Cluster.Names(s.RunsOn)
+			on := p.Cluster.Membership.DescribeEntries(s.RunsOn)
 			p.Plan.Steps[step-1].Risk = document.Destructive
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: step, Node: d.Place.Node,
 				Text: fmt.Sprintf("%s works on %s, on a volume of its own there. What it has written since the backup stays on %[2]s. After the restore it starts on %[3]s, with the restored data.", s.Name, on, d.Place.Node),
@@ -236,7 +236,7 @@ func (p *Planner) placementHazards(step int, r Restore, d Restored) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: start,
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data: %s %s it away.", s.Name, d.Place.Node, words.List(away), words.Plural(len(away), "keeps", "keep"))})
 		case !to.TakesTasks() && !to.Down():
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + p.Cluster.Entry(to),
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + p.Cluster.Membership.NodeArgument(to),
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name, d.Place.Node)})
 		case r.redefines(s.Name): // it gets the backup's scale
 		case len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "" && placement.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
@@ -271,7 +271,7 @@ func (r Restore) redefines(service string) bool {
 func (p *Planner) LetStart(n *cluster.Node, away []string, service string, scaled bool) string {
 	on, text := n.Entry, "After the apply, let it start on "+n.Declared.Name+": "
 	if !on.TakesTasks() && !on.Down() {
-		text += "docker node update --availability active " + p.Cluster.Entry(on) + ", then "
+		text += "docker node update --availability active " + p.Cluster.Membership.NodeArgument(on) + ", then "
 	}
 	text += "docker service update"
 	for _, c := range away {
@@ -348,7 +348,7 @@ func (p *Places) ReplacedServices(c *lineage.Candidate) (names []string) {
 // It returns "" for any other source, and for a cache. The volume on the host is newer than any backup.
 func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster.Node) string {
 	v, isOfService := held.ServiceVolume()
-	if !isOfService || !n.IsManager() || held.Empty() || p.Cluster.IsDisposableCopy(held) {
+	if !isOfService || !n.IsManager() || held.Empty() || p.Cluster.Durability.IsDisposableCopy(held) {
 		return ""
 	}
 	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, because the engine of %s is restarted. Its files stay there in the volume %s. "+
@@ -362,7 +362,7 @@ func (p *Planner) displacedWords(r Restore, d Restored) string {
 	if v == nil {
 		return ""
 	}
-	a := p.Cluster.Application(v.Service)
+	a := p.Cluster.Workloads.Application(v.Service)
 	isOwnHost := !d.Node.Fresh() && d.Held.Machine == state.MachineMark(d.Node.Host.MachineID)
 	switch {
 	case r.Purpose != Recovery && p.hasAnonymousNow(d):
@@ -376,18 +376,18 @@ func (p *Planner) displacedWords(r Restore, d Restored) string {
 // hasAnonymousNow reports whether a task works with the anonymous volume that a restore replaces by a named one.
 func (p *Planner) hasAnonymousNow(d Restored) bool {
 	v := d.Place.Replaces
-	return v != nil && slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool { return n.AnonymousVolume(*v) != "" })
+	return v != nil && slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.AnonymousVolume(*v) != "" })
 }
 
 // hasFinished reports whether a service of the swarm that answers has ended.
 func (p *Places) hasFinished(service string) bool {
-	a := p.Cluster.Application(service)
+	a := p.Cluster.Workloads.Application(service)
 	return a != nil && a.HasEnded()
 }
 
 // finishedWords returns a sentence on the finished services that use the data, "" for none.
 func (p *Planner) finishedWords(d Restored) string {
-	if !p.Cluster.Usable() {
+	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return ""
 	}
 	var names []string

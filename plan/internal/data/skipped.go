@@ -15,7 +15,7 @@ import (
 func (p *Planner) WarnOfSkipped(r Restore, isLost func(state.BackupData) bool) {
 	b := r.From.Backup
 	for _, held := range b.Data {
-		isGuessed := p.Cluster.DurabilityOf(held.ID()) == state.LogOrCache && p.Cluster.IsDisposableCopy(held)
+		isGuessed := p.Cluster.Durability.Of(held.ID()) == state.LogOrCache && p.Cluster.Durability.IsDisposableCopy(held)
 		hasOwnFiles := !held.Missing && !held.Empty() && !held.Shared
 		if !isGuessed || !hasOwnFiles || !p.WantsPart(held.ID()) || p.Restores(r, held) || !isLost(held) {
 			continue
@@ -29,6 +29,6 @@ func (p *Planner) WarnOfSkipped(r Restore, isLost func(state.BackupData) bool) {
 
 // HasLostHost reports whether the host on which a source was read is gone, out of reach, or installed anew.
 func (p *Planner) HasLostHost(held state.BackupData) bool {
-	n := p.Cluster.Node(held.Node)
+	n := p.Cluster.Membership.Node(held.Node)
 	return n == nil || n.Host.Looked != state.Present || held.Machine != state.MachineMark(n.Host.MachineID)
 }

@@ -23,7 +23,7 @@ import (
 // Owners are compared with each source, since it may come from another backup.
 func (p *Places) CompareSuccessors(b *state.Backup, services []state.Application, hosts []*cluster.Node) (refusals []cluster.Unmet) {
 	containers := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return p.WantsPart(c.ID()) })
-	for _, f := range p.Cluster.FormerNodes(b, nil) {
+	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
 		if f.Successor.Fresh() && slices.Contains(hosts, f.Successor) {
 			refusals = lists.AppendNew(refusals, p.CompareHost(newhost.Succession{Cluster: p.Cluster.Declared.Cluster,
 				Old: p.recordedNode(b, f.Name, f.NodeID), Host: &f.Successor.Host, Services: services, Containers: containers})...)
@@ -110,7 +110,7 @@ func (p *Places) LiveTarget(b *state.Backup) *Target {
 	swarm := p.Cluster.Observed.Swarm
 	d := &Target{Services: swarm.Applications, Known: true}
 	for _, n := range swarm.Nodes {
-		node := TargetNode{SwarmNode: n, Declared: p.Cluster.DeclaredAs(n.ID), LabelsKnown: true}
+		node := TargetNode{SwarmNode: n, Declared: p.Cluster.Membership.NodeByEntryID(n.ID), LabelsKnown: true}
 		if n.TakesTasks() {
 			d.Nodes = append(d.Nodes, node)
 		} else if n.Ready() {
@@ -118,7 +118,7 @@ func (p *Places) LiveTarget(b *state.Backup) *Target {
 		}
 	}
 	for _, f := range p.formerNodes(b) {
-		old, now := p.Cluster.EntryOf(f.NodeID), f.Successor.Entry
+		old, now := p.Cluster.Membership.EntryByID(f.NodeID), f.Successor.Entry
 		if isLost := old == nil || old.Lost() || old == now; isLost && now != nil && now.Ready() {
 			d.AddSuccessor(p.Cluster.Observed, f, now.ID, now.Hostname)
 		}
@@ -196,7 +196,7 @@ func Uses(a *state.Application, d *cluster.Source) bool {
 // its node, or with none anywhere. A job, or a service that has ended, would run again if it were
 // stopped and started.
 func (p *Places) usersNow(d Restored) (names []string) {
-	if !p.Cluster.Usable() {
+	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
 	device, storage := "", cmp.Or(d.Node.Host.Storage, &state.Storage{})
@@ -221,7 +221,7 @@ func (p *Places) usersNow(d Restored) (names []string) {
 // IsAdrift reports whether a replicated service has no task that runs: its next one may start anywhere.
 func (p *Places) IsAdrift(a *state.Application) bool {
 	return a.Mode == state.ModeReplicated && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		n := p.Cluster.EntryOf(t.NodeID)
+		n := p.Cluster.Membership.EntryByID(t.NodeID)
 		return t.Running && n != nil && !n.Down()
 	})
 }
@@ -335,7 +335,7 @@ func (p *Planner) DropUnfulfilledConstraints(r Restore) {
 // that keep the service from the node with its data, or else the fewest. It returns all that the service has lost.
 func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	ran := r.Purpose == Recovery && r.ran(a) || r.Purpose == Continuation && p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
-	if !ran || len(r.To.Takers(a))+len(r.To.inactiveTakers(a)) > 0 || slices.ContainsFunc(p.Cluster.Nodes, r.To.lacks) {
+	if !ran || len(r.To.Takers(a))+len(r.To.inactiveTakers(a)) > 0 || slices.ContainsFunc(p.Cluster.Membership.Nodes, r.To.lacks) {
 		return r.To.dropped[a.Name]
 	}
 	nodes := lists.Filter(r.To.Nodes, func(n TargetNode) bool { return n.Declared != nil })

@@ -14,7 +14,7 @@ func (p *Places) Undeclared(b *state.Backup) *cluster.Unmet {
 		if !isNeeded || held.Kind == state.DataImage {
 			continue
 		}
-		if _, isPlaced := p.Cluster.PlaceOf(b, held); held.Missing || !isPlaced {
+		if _, isPlaced := p.Cluster.Locator.PlaceOf(b, held); held.Missing || !isPlaced {
 			_, refusal := p.restorableData(b, held, nil)
 			refusals = append(refusals, *refusal)
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/internal/selection"
 )
@@ -14,9 +15,9 @@ import (
 // this plan or for the interrupted restore that the plan continues.
 // Such a copy is restored instead of the home's if both would go to the same place.
 func (p *Draft) IsSelectable(b *state.Backup, held state.BackupData) bool {
-	if p.Cluster.IsOldCopy(b, held) || p.yieldsToNamedCopy(b, held) {
+	if p.Cluster.Homes.IsOldCopy(b, held) || p.yieldsToNamedCopy(b, held) {
 		isFullName := func(part string) bool { return part == held.ID() || selection.StoredName(part) == held.ID() }
-		return slices.ContainsFunc(p.typedOnly, isFullName) || p.Cluster.IsPending(held.ID())
+		return slices.ContainsFunc(p.typedOnly, isFullName) || cluster.IsRestorePending(p.Cluster.Observed, held.ID())
 	}
 	return true
 }
@@ -27,8 +28,8 @@ func (p *Draft) yieldsToNamedCopy(b *state.Backup, home state.BackupData) bool {
 		if !strings.HasPrefix(part, home.ID()+"@") || !b.Holds(part) || !b.Source(part).IsLeftBehind {
 			return false
 		}
-		own, _ := p.Cluster.PlaceOf(b, home)
-		other, _ := p.Cluster.PlaceOf(b, *b.Source(part))
+		own, _ := p.Cluster.Locator.PlaceOf(b, home)
+		other, _ := p.Cluster.Locator.PlaceOf(b, *b.Source(part))
 		return own.Node == other.Node && own.Volume == other.Volume && own.Path == other.Path
 	})
 }

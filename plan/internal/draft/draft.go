@@ -44,7 +44,7 @@ func New(in Input) *Draft {
 	id := cluster.Identify(in.Config, in.State)
 	if in.Restore != "" && p.WantsPart(selection.PartSwarm) {
 		p.Cluster = cluster.JoinAs(in.Config, in.State, id.ReplaceBegun())
-		p.Cluster.ReplaceActing()
+		p.Cluster.Quorum.MarkVotersAsManagers()
 	} else {
 		p.Cluster = cluster.JoinAs(in.Config, in.State, id)
 	}
@@ -52,8 +52,8 @@ func New(in Input) *Draft {
 	p.Was = p.Sim.Margin()
 	p.Plan = &document.Plan{
 		FormatVersion: document.FormatVersion, ToolVersion: in.ToolVersion,
-		Cluster: in.Config.Cluster.Name, SwarmID: p.Cluster.Identity.ID, ConfigSHA256: in.Config.SHA256,
-		PlannedAt: in.Now.UTC().Round(0), Condition: p.Cluster.Condition, Targets: in.Targets, AsOf: in.AsOf,
+		Cluster: in.Config.Cluster.Name, SwarmID: p.Cluster.Membership.Identity.ID, ConfigSHA256: in.Config.SHA256,
+		PlannedAt: in.Now.UTC().Round(0), Condition: p.Cluster.Quorum.Condition, Targets: in.Targets, AsOf: in.AsOf,
 		Steps: make([]document.Step, 0, 16), Unmet: []cluster.Unmet{}, Hazards: []document.Hazard{},
 	}
 	if swarm := p.Cluster.Observed.Swarm; swarm != nil {
@@ -105,13 +105,13 @@ func (p *Draft) CannotSign(repository string) string {
 
 // Mended tells whether the steps so far bring a quorum back.
 func (p *Draft) Mended() bool {
-	return len(p.Plan.Steps) > 0 && p.Cluster.Observed.Swarm == nil && p.Cluster.Tally().Spare() >= 0
+	return len(p.Plan.Steps) > 0 && p.Cluster.Observed.Swarm == nil && p.Cluster.Quorum.Tally().Spare() >= 0
 }
 
 // UpToRun leaves a goal to the run that is at work, where one is: what it has begun looks like
 // what a cut one has left. A backup's run does not bring a manager back.
 func (p *Draft) UpToRun(goal cluster.Goal) bool {
-	l := p.Cluster.AtWork()
+	l := cluster.ActiveLock(p.Cluster.Observed)
 	if l == nil {
 		return false
 	}

@@ -8,7 +8,7 @@ import (
 
 // Findings returns the judgement on the services and containers before the first step.
 func (p *Draft) Findings() []health.Finding {
-	if p.findings == nil && p.Cluster.Usable() {
+	if p.findings == nil && p.Cluster.Quorum.IsSwarmUsable() {
 		p.findings = health.Judge(p.Cluster.Observed, forecast.Expected(p.Cluster))
 	}
 	return p.findings

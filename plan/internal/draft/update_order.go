@@ -5,7 +5,7 @@ import "github.com/requeen/requeen/internal/application/applications"
 // StopFirstNotice returns what a step that replaces the tasks of a service says about the order, with a leading
 // space. startsFirst reports whether the update's own settings could start a task beside its predecessor.
 func (p *Draft) StopFirstNotice(service string, startsFirst bool) string {
-	a := p.Cluster.Application(service)
+	a := p.Cluster.Workloads.Application(service)
 	if a == nil || a.IsJob() || !startsFirst || !applications.HasWritableMounts(a) {
 		return ""
 	}
@@ -15,6 +15,6 @@ func (p *Draft) StopFirstNotice(service string, startsFirst bool) string {
 
 // StartsFirst reports whether a live service has the update order start-first.
 func (p *Draft) StartsFirst(service string) bool {
-	a := p.Cluster.Application(service)
+	a := p.Cluster.Workloads.Application(service)
 	return a != nil && a.StartsFirst
 }

@@ -41,7 +41,7 @@ type Checks struct {
 func NewChecks(d *draft.Draft, finder *latest.Finder) *Checks { return &Checks{d, finder} }
 
 // CanJoin reports whether a host can join the swarm as it is.
-func (p *Checks) CanJoin(n *cluster.Node) bool { return Unjoinable(p.Cluster, n) == nil }
+func (p *Checks) CanJoin(n *cluster.Node) bool { return Unjoinable(p.Cluster.Membership, n) == nil }
 
 // HelperLack says why there is no requeen program for a node, or returns nil.
 func (p *Checks) HelperLack(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
@@ -165,7 +165,7 @@ func (p *Checks) Joins(name string) bool {
 
 // EmptyHosts returns the declared hosts that are in no swarm, managers first.
 func (p *Checks) EmptyHosts() (hosts []*cluster.Node) {
-	for _, n := range slices.Concat(p.Cluster.Managers(), p.Cluster.Workers()) {
+	for _, n := range slices.Concat(p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()) {
 		isUnknown := n.Entry == nil && n.Doubt == nil && len(n.Rivals) == 0
 		if isUnknown && n.Fresh() && p.WantsNode(n.Declared.Name) {
 			hosts = append(hosts, n)
@@ -175,7 +175,7 @@ func (p *Checks) EmptyHosts() (hosts []*cluster.Node) {
 }
 
 // Unjoinable says why a host does not join as it is, nil if it can.
-func Unjoinable(c *cluster.Cluster, n *cluster.Node) *cluster.Unmet {
+func Unjoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet {
 	name := n.Declared.Name
 	if skew := n.Host.ClockSkew.Abs(); skew > cluster.MaxSkew {
 		return &cluster.Unmet{Code: diag.ClockSkew, Remedy: diag.Remedy(diag.ClockSkew),
@@ -185,10 +185,10 @@ func Unjoinable(c *cluster.Cluster, n *cluster.Node) *cluster.Unmet {
 		return &cluster.Unmet{Code: diag.LiveRestore, Remedy: diag.Remedy(diag.LiveRestore),
 			Reason: fmt.Sprintf("%s's engine has live-restore turned on, and then it can't join a swarm.", name)}
 	}
-	if m := newhost.LackedAddress(c.Declared.Cluster, &n.Host); m != nil {
+	if m := newhost.LackedAddress(membership.Declared.Cluster, &n.Host); m != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, Reason: m.Reason, Remedy: m.Remedy}
 	}
-	for _, m := range c.Index.ByPlace[cluster.Canonical(n.Declared.Address)] {
+	for _, m := range membership.UnmatchedEntriesAt(n.Declared.Address) {
 		if !m.Lost() {
 			return &cluster.Unmet{Code: diag.NodeDiffers, Remedy: "Correct the wrong address. If the node left a moment ago, wait until docker node ls shows it as down, then plan again.",
 				Reason: fmt.Sprintf("%s's engine is in no swarm, but the swarm sees another node, %s (%s), at its address %s.", name, cmp.Or(m.Hostname, "?"), m.ID, n.Declared.Address)}
@@ -209,7 +209,7 @@ func KeyGoes(to *document.KeyTo) string {
 // place. In clear it is written nowhere, so a file needs a repository with
 // recipients: the one that the recovery uses, else another.
 func (p *Checks) KeyTo() (to *document.KeyTo, lacking string) {
-	declared := p.Cluster.Rules().UnlockKeyTo
+	declared := cluster.RecoveryRules(p.Cluster.Declared).UnlockKeyTo
 	switch {
 	case declared.Command != "":
 		return &document.KeyTo{Command: declared.Command}, ""

@@ -17,9 +17,9 @@ import (
 
 // GradeIn returns the grade of a source of b, which may be borrowed, in the best of the repositories: a run reads a
 // damaged part from another one.
-func GradeIn(c *cluster.Cluster, b *state.Backup, held state.BackupData) state.Grade {
+func GradeIn(st *state.State, b *state.Backup, held state.BackupData) state.Grade {
 	var grades []state.Grade
-	for _, r := range c.Observed.Repositories {
+	for _, r := range st.Repositories {
 		o := lists.Pointer(r.Backups, func(o *state.Backup) bool { return o.ID == cmp.Or(held.Earlier, b.ID) })
 		if o != nil && o.Holds(held.ID()) {
 			grades = append(grades, o.Grade(held.ID()))
@@ -34,7 +34,7 @@ func GradeIn(c *cluster.Cluster, b *state.Backup, held state.BackupData) state.G
 // Serves reports whether requeen may choose a copy by itself. A recovery needs one that can start: a loss may
 // have been on purpose. Whoever asks for parts of a working swarm wants the copy from before the loss.
 func (p *Finder) Serves(b *state.Backup, d state.BackupData) bool {
-	grade := GradeIn(p.Cluster, b, d)
+	grade := GradeIn(p.Cluster.Observed, b, d)
 	if p.WantsPart(selection.PartSwarm) {
 		isShared := d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 // one torn store must not take all its users back
 		return grade.CanStart() || isShared && grade == state.GradeTorn

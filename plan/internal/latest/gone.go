@@ -221,7 +221,7 @@ const recentLoss = 7 * 24 * time.Hour
 // loss becomes a task. Without -only=missing, only the services of the named stacks count.
 func (p *Search) PartsWithMissing(goal cluster.Goal, newest *state.Parts) (*state.Parts, *cluster.Unmet) {
 	used, known := newest, p.goneParts(newest, true)
-	isChosen := len(known) > 0 || !slices.Equal(p.In.Only, []string{selection.PartMissing}) || len(p.Cluster.PendingRestores()) > 0
+	isChosen := len(known) > 0 || !slices.Equal(p.In.Only, []string{selection.PartMissing}) || len(cluster.PendingRestores(p.Cluster.Observed)) > 0
 	all, _ := p.pastBackups()
 	recent := lists.Filter(all, func(b *pastBackup) bool {
 		return b.Backup.ID < newest.Backup && b.precedesChange() && p.In.Now.Sub(cmp.Or(b.next, b).Backup.TakenAt) <= recentLoss
@@ -274,18 +274,18 @@ func (p *Search) goneParts(parts *state.Parts, isNewest bool) []string {
 		}
 	}
 	for _, held := range b.Containers {
-		isReplaced := slices.ContainsFunc(selection.LiveContainers(p.Cluster), func(c selection.LiveContainer) bool {
+		isReplaced := slices.ContainsFunc(selection.LiveContainers(p.Cluster.Membership), func(c selection.LiveContainer) bool {
 			return c.Application() == held.Application && b.Container(c.Id()) == nil
 		})
-		hasNode := p.Cluster.Successor(held.Node, held.NodeID) != nil
-		if hasNode && !held.Missing && (isNewest || !isReplaced) && p.Cluster.ContainerPresence(held) == state.Absent {
+		hasNode := p.Cluster.Membership.Successor(held.Node, held.NodeID) != nil
+		if hasNode && !held.Missing && (isNewest || !isReplaced) && p.Cluster.Locator.ContainerPresence(held) == state.Absent {
 			add(held.ID(), held.Application)
 		}
 	}
 	for _, held := range b.Data {
-		_, isPlaced := p.Cluster.PlaceOf(b, held)
+		_, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
 		counts := isNewest || isPlaced && held.Image == nil && !held.IsLeftBehind
-		if !held.Missing && held.Dump == nil && counts && p.Cluster.Presence(b, held) == state.Absent {
+		if !held.Missing && held.Dump == nil && counts && p.Cluster.Locator.Presence(b, held) == state.Absent {
 			add(held.ID(), held.Application)
 		}
 	}
@@ -301,7 +301,7 @@ func (p *Search) DeletedEarlier(b *state.Backup) {
 	deleted := func(o *state.Backup) []state.BackupData {
 		return slices.DeleteFunc(slices.Clone(o.Data), func(d state.BackupData) bool {
 			isData := d.Found && !d.Missing && d.Kind != state.DataImage
-			return !isData || lists(d) || p.Cluster.IsDisposableCopy(d) || p.Cluster.Presence(o, d) != state.Absent
+			return !isData || lists(d) || p.Cluster.Durability.IsDisposableCopy(d) || p.Cluster.Locator.Presence(o, d) != state.Absent
 		})
 	}
 	older := p.finder.newestBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })

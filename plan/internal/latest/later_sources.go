@@ -60,7 +60,7 @@ func (p *Finder) reportLaterBackups() {
 
 // staysLost reports whether a source has durable data that are asked for, and that neither a host nor a step provides.
 func (p *Finder) staysLost(b *state.Backup, d state.BackupData) bool {
-	if d.Kind == state.DataImage || d.IsLeftBehind || !b.HoldsAny(d.ID()) || p.Cluster.IsDisposableCopy(d) {
+	if d.Kind == state.DataImage || d.IsLeftBehind || !b.HoldsAny(d.ID()) || p.Cluster.Durability.IsDisposableCopy(d) {
 		return false
 	}
 	if state.NamedBy(p.In.Exclude, d.ID()) || state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+d.Application) {
@@ -72,9 +72,9 @@ func (p *Finder) staysLost(b *state.Backup, d state.BackupData) bool {
 		return false
 	}
 	if p.Plan.Recovery == nil {
-		return p.Cluster.Presence(b, d) == state.Absent
+		return p.Cluster.Locator.Presence(b, d) == state.Absent
 	}
-	return p.WantsPart(d.ID()) && p.Cluster.Presence(b, d) != state.Present
+	return p.WantsPart(d.ID()) && p.Cluster.Locator.Presence(b, d) != state.Present
 }
 
 func (p *Finder) laterSourcesHazard(base, later *state.Backup, lost []state.BackupData) document.Hazard {

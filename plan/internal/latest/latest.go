@@ -37,7 +37,7 @@ type Finder struct {
 // NewFinder returns the Finder of a draft. In the draft's input it puts a backup's ID in place of a time, and sources
 // in place of databases.
 func NewFinder(d *draft.Draft) *Finder {
-	p := &Finder{Draft: d, selector: d.Cluster.Selector(d.Cluster.PlacesFirst(), d.In.Now)}
+	p := &Finder{Draft: d, selector: d.Cluster.History.Selector(d.Cluster.History.ObservedRepositories(), d.In.Now)}
 	p.sources = p.selector.ForSources()
 	p.limitToTime()
 	p.resolveHomeNames()
@@ -80,7 +80,7 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 		best, refusal = p.latest(s, opens)
 	}
 	why := "no repository that could be read has a backup of it"
-	for _, r := range p.Cluster.PlacesFirst() {
+	for _, r := range p.Cluster.History.ObservedRepositories() {
 		if r.Looked != state.Present {
 			why = "repository " + r.Name + " can't be read now"
 		}
@@ -157,7 +157,7 @@ func (p *Finder) AskedBackup() (*lineage.Candidate, string) {
 // wholeID is the ID of the backup that begins or ends as was typed, or why none is meant.
 func (p *Finder) wholeID(typed string) (id, why string) {
 	var fit []string
-	for _, r := range p.Cluster.PlacesFirst() {
+	for _, r := range p.Cluster.History.ObservedRepositories() {
 		for _, b := range r.Backups {
 			if b.ID == typed {
 				return typed, ""
@@ -188,14 +188,14 @@ func (p *Finder) BackupByID(typed string) (*lineage.Candidate, string) {
 
 func (p *Finder) BackupNamed(id string) (*lineage.Candidate, string) {
 	why := "no repository that could be read has backup " + id
-	for _, r := range p.Cluster.PlacesFirst() {
+	for _, r := range p.Cluster.History.ObservedRepositories() {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			switch {
 			case b.ID != id:
 			case b.Problem != nil:
 				why = "backup " + id + " can't be used: " + b.Problem.Text
-			case b.Cluster != p.Cluster.Declared.Cluster.Name || p.Cluster.Identity.ID != "" && b.SwarmID != p.Cluster.Identity.ID:
+			case b.Cluster != p.Cluster.Declared.Cluster.Name || p.Cluster.Membership.Identity.ID != "" && b.SwarmID != p.Cluster.Membership.Identity.ID:
 				return nil, "backup " + id + " belongs to another cluster"
 			default:
 				return p.Completed(p.UsableCopy(&lineage.Candidate{Backup: b, Repository: r.Name}), p.timed.typed != ""), ""
@@ -215,7 +215,7 @@ func (p *Finder) FirstCopy(c *lineage.Candidate) *lineage.Candidate {
 }
 
 func (p *Finder) UsableCopy(c *lineage.Candidate) *lineage.Candidate {
-	for _, r := range p.Cluster.PlacesFirst() {
+	for _, r := range p.Cluster.History.ObservedRepositories() {
 		if b := p.CopyIn(r, c.Backup); b != nil && p.CopyFault(r, b) == "" {
 			return &lineage.Candidate{Backup: b, Repository: r.Name}
 		}
@@ -251,11 +251,11 @@ func (p *Finder) CopyFault(r *state.Repository, b *state.Backup) string {
 // RefusesClock says so where the clocks of all hosts are ahead of the one here, and tells whether that
 // is so and backups seem to be of the future for it: an older one would be taken for the latest.
 func (p *Finder) RefusesClock(goal cluster.Goal) bool {
-	if !slices.ContainsFunc(p.Cluster.Manifests(), func(b state.Backup) bool { return b.TakenAt.After(p.In.Now.Add(cluster.MaxSkew)) }) {
+	if !slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool { return b.TakenAt.After(p.In.Now.Add(cluster.MaxSkew)) }) {
 		return false
 	}
 	var least time.Duration
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		skew := n.Host.ClockSkew
 		switch {
 		case n.Host.Looked != state.Present:

@@ -77,7 +77,7 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 		}
 		work := s.DataRestore
 		part := work.Kind + "." + work.Name
-		isContinued := slices.ContainsFunc(p.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
+		isContinued := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(r *cluster.PendingRestore) bool {
 			return r.ID == work.ID && slices.Contains(r.Sources, part)
 		})
 		id, _ := state.SplitRenamed(part)
@@ -103,7 +103,7 @@ func (p *Finder) holderOf(backup, source string) *state.Backup {
 
 // laterBackups returns the backups that were made after one, the newest first.
 func (p *Finder) laterBackups(than *state.Backup) (later []*state.Backup) {
-	misdated := state.Misdated(p.Cluster.Manifests(), p.In.Now)
+	misdated := state.Misdated(p.Cluster.History.Manifests(), p.In.Now)
 	for _, o := range p.selector.Later(than) {
 		b := p.UsableCopy(&o).Backup
 		wasMadeEarlier := slices.Contains(misdated, b.ID) && !b.TakenAt.After(p.In.Now)
@@ -148,7 +148,7 @@ func (p *Finder) wasUndone(c restoredCopy, b *state.Backup) bool {
 	if swarm == nil || p.In.Restore != "" {
 		return false
 	}
-	isRecovering := slices.ContainsFunc(p.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool { return r.ID == swarm.Epoch })
+	isRecovering := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(r *cluster.PendingRestore) bool { return r.ID == swarm.Epoch })
 	if isRecovering {
 		return b.Epoch != swarm.Epoch
 	}
@@ -159,7 +159,7 @@ func (p *Finder) wasUndone(c restoredCopy, b *state.Backup) bool {
 
 // codeFor returns the code under which a newer copy is reported. Only OlderCopyUsed adds an approval.
 func (p *Finder) codeFor(c restoredCopy, newer *state.Backup) string {
-	hasLaterWork := (c.hasFilesIn(newer) || c.hasFailedIn(newer)) && !p.Cluster.IsDisposableCopy(c.held)
+	hasLaterWork := (c.hasFilesIn(newer) || c.hasFailedIn(newer)) && !p.Cluster.Durability.IsDisposableCopy(c.held)
 	restoresWhatIsLost := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing)
 	isDoubtedAsBackup := lineage.Fault(newer, p.In.Now) != "" || newer.IsSuspectOnlyForSources()
 	switch {

@@ -149,7 +149,7 @@ func (p *Finder) WithHolder(u cluster.Unmet, b *state.Backup) cluster.Unmet {
 // storedID returns the ID of the found directory that holds a path, unless a backup has a source of that very ID.
 func (p *Finder) storedID(id string) string {
 	stored := id
-	for _, b := range p.Cluster.Manifests() {
+	for _, b := range p.Cluster.History.Manifests() {
 		if b.Holds(id) {
 			return id
 		}
@@ -209,7 +209,7 @@ func (p *Finder) flawedCopies(b *state.Backup) (ids []string) {
 		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.NamedBy(p.In.Exclude, held.ID()) {
 			continue
 		}
-		place, _ := p.Cluster.PlaceOf(b, held) // a manifest names no application of a declared source
+		place, _ := p.Cluster.Locator.PlaceOf(b, held) // a manifest names no application of a declared source
 		if slices.ContainsFunc(slices.Concat([]string{held.Application}, held.OtherApplications, place.Applications), p.WantsApplication) {
 			ids = append(ids, held.ID())
 		}

@@ -79,20 +79,20 @@ func isStoppedWorker(n *cluster.Node) bool {
 func (p *Planner) bringIn(n *cluster.Node) {
 	goal, name := goalBack(n), n.Declared.Name
 	starts := n.State.State != cluster.NodeLocked || hasDamagedFile(n)
-	sealed := n.Host.SwarmDir.HasRaft && p.Cluster.Autolocked(n)
+	sealed := n.Host.SwarmDir.HasRaft && cluster.NeedsUnlockKey(p.Cluster.Observed, n)
 	if u := p.staysAway(n); u != nil {
 		u.About, u.Node = goal, name
 		p.Unmet(*u)
 		return
 	}
 	switch {
-	case starts && !p.Cluster.Allowed(schema.AllowStart):
+	case starts && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowStart):
 		p.Unmet(notAllowedBack(n, schema.AllowStart, name+"'s engine is "+string(n.State.State)+". Starting it would bring "+name+" back", "systemctl restart "+n.Unit()+" there"))
 		return
-	case sealed && !p.Cluster.Allowed(schema.AllowUnlock):
+	case sealed && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowUnlock):
 		p.Unmet(notAllowedBack(n, schema.AllowUnlock, name+" needs the unlock key to come back", "docker swarm unlock there"))
 		return
-	case sealed && !p.Cluster.KeyKnown():
+	case sealed && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed):
 		p.Unmet(*p.hosts.NoKey(goal, n))
 		return
 	}
@@ -102,7 +102,7 @@ func (p *Planner) bringIn(n *cluster.Node) {
 	if sealed {
 		p.Add(n, document.Step{Kind: document.Unlock, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.UnlockTimeout), Reason: words.Sentence(p.hosts.UnlockReason(name))})
 	}
-	p.Cluster.BringBack(n)
+	p.Cluster.Quorum.MarkBroughtBack(n)
 	n.Back = true
 }
 
@@ -130,9 +130,9 @@ func (p *Planner) startAgain(n *cluster.Node) {
 // state that the swarm knows nothing of is never started: it could be a second swarm with
 // one ID.
 func (p *Planner) staysAway(n *cluster.Node) *cluster.Unmet {
-	name, d, v := n.Declared.Name, n.Host.SwarmDir, p.Cluster.VoterOf(n)
+	name, d, v := n.Declared.Name, n.Host.SwarmDir, p.Cluster.Quorum.VoterOf(n)
 	aside := func(format string, args ...any) *cluster.Unmet {
-		return &cluster.Unmet{Code: diag.NodeDiffers, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: p.Cluster.MoveAside(n)}
+		return &cluster.Unmet{Code: diag.NodeDiffers, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: cluster.MoveAsideRemedy(n)}
 	}
 	switch {
 	case n.State.State == cluster.NodeUnknown:
@@ -145,8 +145,8 @@ func (p *Planner) staysAway(n *cluster.Node) *cluster.Unmet {
 	case !n.Fenceable():
 		return &cluster.Unmet{Code: diag.NodeDiffers, Reason: fmt.Sprintf("%s's engine takes no part in the swarm, and no systemd unit is known that runs it.", name),
 			Remedy: "Restart it there by hand, or set engine { service } for this node. Then plan again."}
-	case p.Cluster.Expired(n, 0):
-		return aside("%s is %s, and its node certificate %s. Its engine can't take part in the swarm with that", name, n.State.State, p.Cluster.CertificateFault(n))
+	case cluster.IsCertificateInvalid(p.Cluster.Observed, n, 0):
+		return aside("%s is %s, and its node certificate %s. Its engine can't take part in the swarm with that", name, n.State.State, cluster.DescribeCertificateFault(p.Cluster.Observed, n))
 	case useless(n) != "" && v != nil && p.full(v):
 		return &cluster.Unmet{Code: diag.NoRoom, Reason: fmt.Sprintf("%s takes no part in the swarm: %s. Its disk has only %s free, which is too little.", name, strings.TrimSuffix(useless(n), "."), words.DecimalSize(d.FreeBytes)),
 			Remedy: fmt.Sprintf("Free space there, restart the engine (systemctl restart %s), then plan again.", n.Unit())}
@@ -160,7 +160,7 @@ func (p *Planner) staysAway(n *cluster.Node) *cluster.Unmet {
 		return aside("%s is %s and has the state of a manager that the swarm does not know. It is not started with that", name, n.State.State)
 	case needsHand(n):
 		u := crashes(n)
-		u.Remedy += ". If the cause is in its swarm directory: " + p.Cluster.MoveAside(n)
+		u.Remedy += ". If the cause is in its swarm directory: " + cluster.MoveAsideRemedy(n)
 		return u
 	case !d.HasRaft && (v != nil || n.Entry != nil && n.Entry.Role == schema.RoleManager):
 		return &cluster.Unmet{Code: diag.NodeDiffers, Reason: fmt.Sprintf("%s is %s. The swarm counts it as a manager, but it has no manager's state yet: its promotion was not finished.", name, n.State.State),

@@ -53,11 +53,11 @@ func (p *containers) endings(store *state.Store, replaced []string) []document.E
 	}
 	stopped := map[string]bool{} // whose engine the plan stops
 	for _, s := range p.Plan.Steps {
-		n := p.Cluster.Node(s.Node)
+		n := p.Cluster.Membership.Node(s.Node)
 		stopped[s.Node] = stopped[s.Node] || s.Kind.HoldsEngine() && n != nil && !n.Fresh()
 	}
 	var list []document.Ending
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		for _, c := range n.Host.Containers {
 			e := document.Ending{Node: n.Declared.Name, Container: c.ID, Name: c.Name, Service: c.ServiceName, Task: c.TaskID, Running: hosts.IsUp(c), Restarts: services[c.ServiceID]}
 			t, known := tasks[c.TaskID]
@@ -143,7 +143,7 @@ func over(t state.Task) bool {
 // that says how they did, and of updates.
 func (p *containers) repeatHazards(step int, store *state.Store) {
 	seen := map[string]bool{}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		for _, c := range n.Host.Containers {
 			seen[c.TaskID] = true
 		}
@@ -237,8 +237,8 @@ func (p *containers) sharedHazards(step int, store *state.Store) {
 			tasks[t.NodeID] = append(tasks[t.NodeID], t)
 		}
 	}
-	for _, n := range p.Cluster.Nodes {
-		if !p.Cluster.MayRun(n) || n.InTouch() {
+	for _, n := range p.Cluster.Membership.Nodes {
+		if !cluster.MayStillRun(p.Cluster.Declared, n) || n.InTouch() {
 			continue
 		}
 		var places []string
@@ -287,7 +287,7 @@ func (l logNodes) of(n *cluster.Node) []string {
 // unknownContainers says what could not be compared.
 func (p *containers) unknownContainers(step int, store *state.Store) {
 	var hosts []string
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Host.ContainersLooked != state.Present && !n.Host.Service.Stopped() && n.Host.SwarmDir.Presence != state.Absent {
 			hosts = append(hosts, n.Declared.Name)
 		}

@@ -25,7 +25,7 @@ import (
 // configuration does not allow it or the backup does not fit there, which it says.
 // why is what the restore would serve.
 func (p *restoring) restorable(c *lineage.Candidate, why string) *cluster.Node {
-	if !p.Cluster.Allowed(schema.AllowRestore) {
+	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowRestore) {
 		p.forbidden(schema.AllowRestore, why)
 		return nil
 	}
@@ -42,7 +42,7 @@ func (p *restoring) restorable(c *lineage.Candidate, why string) *cluster.Node {
 			lacks = append(lacks, *u)
 		}
 		if p.Plan.Move == nil { // a move has compared the hosts before its stop
-			lacks = append(lacks, p.data.Places.CompareSuccessors(c.Backup, c.Backup.Opening.Applications(), p.Cluster.Nodes)...)
+			lacks = append(lacks, p.data.Places.CompareSuccessors(c.Backup, c.Backup.Opening.Applications(), p.Cluster.Membership.Nodes)...)
 		}
 	}
 	for _, lack := range lacks {
@@ -78,7 +78,7 @@ func (p *restoring) keyLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
 // programLacks returns the stored images that no host can run, and the hosts whose engines can't be reached for
 // want of requeen's program.
 func (p *restoring) programLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Doubt == nil && n.Fresh() && p.hosts.IsUnrelayed(n) { // the planner finds the others by their steps
 			lacks = append(lacks, p.hosts.HelperUnmet(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
 		}
@@ -94,7 +94,7 @@ func (p *restoring) programLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	}
 	ids := lists.Set(lists.Map(foreign, state.BackupData.ID))
 	platforms := lists.Set(lists.Map(foreign, func(d state.BackupData) string { return d.Image.Platform }))
-	systems := lists.Set(lists.Map(p.Cluster.Nodes, func(n *cluster.Node) string { return n.Host.System }))
+	systems := lists.Set(lists.Map(p.Cluster.Membership.Nodes, func(n *cluster.Node) string { return n.Host.System }))
 	return append(lacks, cluster.Unmet{Code: diag.OtherArchitecture, About: cluster.Goal{Value: "run the images of backup " + c.Backup.ID},
 		Reason: fmt.Sprintf("%s %s for %s, but the hosts are %s.", words.Few(ids, 8), words.Plural(len(ids), "is", "are"), words.List(platforms), words.List(systems)),
 		Remedy: "Use hosts of the old architecture. Or leave the stored images out, and build those that no registry has on the new hosts: requeen apply" + selection.Flags("exclude", ids)})
@@ -106,7 +106,7 @@ var olderSystems = map[string]string{"linux/amd64": "linux/386", "linux/arm64": 
 // canRun reports whether a declared host may run an image of a platform. What is not known may, and so may
 // a host that is not new: it may have run the image in an emulator.
 func (p *restoring) canRun(platform string) bool {
-	return platform == "" || slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool {
+	return platform == "" || slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		system := n.Host.System
 		return system == "" || !n.Fresh() || strings.HasPrefix(platform+"/", system+"/") || strings.HasPrefix(platform+"/", olderSystems[system]+"/")
 	})
@@ -116,8 +116,8 @@ func (p *restoring) canRun(platform string) bool {
 // was taken on or that replaces it.
 func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster.Unmet) {
 	goal := cluster.RestoreGoal(c.Backup.ID)
-	if name := cmp.Or(p.In.Onto, p.Cluster.Rules().RestoreOnto); name != "" {
-		if n := p.Cluster.Node(name); n != nil && n.IsManager() && n.Fenceable() {
+	if name := cmp.Or(p.In.Onto, cluster.RecoveryRules(p.Cluster.Declared).RestoreOnto); name != "" {
+		if n := p.Cluster.Membership.Node(name); n != nil && n.IsManager() && n.Fenceable() {
 			return n, nil
 		}
 		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: name, Reason: fmt.Sprintf("It can't be restored onto %s, because that is not a declared manager that can be reached.", name),
@@ -129,7 +129,7 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 		func(n *cluster.Node) bool { return cluster.SameHost(c.Backup.Address, n.Declared.Address) },
 		func(n *cluster.Node) bool { return n.Declared.Name == c.Backup.Node },
 	} {
-		for _, n := range p.Cluster.Managers() {
+		for _, n := range p.Cluster.Membership.Managers() {
 			if n.Fenceable() && is(n) {
 				return n, nil
 			}
@@ -149,10 +149,10 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 // undeclaredHolders returns the nodes without a successor on which a backup with found data was read.
 func (p *restoring) undeclaredHolders(b *state.Backup) (names []string) {
 	for _, held := range b.Data {
-		if held.Found && p.Cluster.Successor(b.Node, b.NodeID) == nil {
+		if held.Found && p.Cluster.Membership.Successor(b.Node, b.NodeID) == nil {
 			names = lists.AppendNew(names, b.Node)
 		}
-		if held.Found && held.Kind != state.DataImage && p.Cluster.Successor(held.Node, held.NodeID) == nil {
+		if held.Found && held.Kind != state.DataImage && p.Cluster.Membership.Successor(held.Node, held.NodeID) == nil {
 			names = lists.AppendNew(names, held.Node)
 		}
 	}
@@ -162,7 +162,7 @@ func (p *restoring) undeclaredHolders(b *state.Backup) (names []string) {
 // otherManager says how a backup is restored on a manager that can be reached, "" where none can.
 func (p *restoring) otherManager(c *lineage.Candidate) string {
 	var names []string
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Fenceable() {
 			names = append(names, n.Declared.Name)
 		}
@@ -228,7 +228,7 @@ func (p *restoring) unfit(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet 
 // later one can do anything there, and nothing lets it go.
 func (p *restoring) heldFor(n *cluster.Node, goal cluster.Goal) *cluster.Unmet {
 	id := n.FencedBy()
-	if id == "" || p.Cluster.Cut()[id] {
+	if id == "" || p.Cluster.Recoveries.Interrupted()[id] {
 		return nil
 	}
 	aside := ""

@@ -22,11 +22,11 @@ func (p *forcing) rungForce(list []*cluster.Node) {
 	if p.heldSurvivor(best) {
 		return
 	}
-	if !p.Cluster.Allowed(schema.AllowForceNewCluster) && !p.Cluster.Swapped(best) {
+	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowForceNewCluster) && !p.Cluster.Recoveries.HasSwappedDirectory(best) {
 		p.forbidden(schema.AllowForceNewCluster, fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s", p.gone(), best.Declared.Name))
 		return
 	}
-	if best.Host.SwarmDir.Locked && !p.Cluster.KeyKnown() {
+	if best.Host.SwarmDir.Locked && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
 		p.Unmet(*p.hosts.NoKey(p.GoalLeader(), best))
 		return
 	}
@@ -107,8 +107,8 @@ func (p *forcing) startAndInit() {
 // endSwap ends the exchange of two directories in which a recovery was cut, and tells whether there is one.
 // Until then it can't be seen what the manager holds, so that the next plan goes on.
 func (p *forcing) endSwap() bool {
-	for _, n := range p.Cluster.Managers() {
-		if n.Doubt != nil || !n.CutInSwap() || !p.Cluster.Cut()[n.FencedBy()] {
+	for _, n := range p.Cluster.Membership.Managers() {
+		if n.Doubt != nil || !n.CutInSwap() || !p.Cluster.Recoveries.Interrupted()[n.FencedBy()] {
 			continue
 		}
 		r, name := p.begin(document.RungForce, n.Declared.Name), n.Declared.Name
@@ -129,7 +129,7 @@ func (p *forcing) endSwap() bool {
 // only copy.
 func (p *forcing) safetyRepository() string {
 	first := ""
-	for _, r := range p.Cluster.UsedRepositories() {
+	for _, r := range p.Cluster.History.UsedRepositories() {
 		if p.CannotSign(r.Name) == "" {
 			return r.Name
 		}
@@ -161,8 +161,8 @@ func (p *forcing) prepareWords(n *cluster.Node) string {
 	}
 	if e := n.Host.SwarmDir.CertificateExpiry; !e.IsZero() && e.Before(p.In.Now) {
 		parts = append(parts, "renews its expired certificate")
-	} else if p.Cluster.Expired(n, 0) {
-		parts = append(parts, "renews its certificate, which "+p.Cluster.CertificateFault(n))
+	} else if cluster.IsCertificateInvalid(p.Cluster.Observed, n, 0) {
+		parts = append(parts, "renews its certificate, which "+cluster.DescribeCertificateFault(p.Cluster.Observed, n))
 	}
 	if len(parts) == 0 {
 		return ""
@@ -189,7 +189,7 @@ func position(r *state.RaftReport) string {
 // cluster of its epoch.
 func (p *forcing) heldSurvivor(n *cluster.Node) bool {
 	id := n.FencedBy()
-	if id == "" || p.Cluster.Cut()[id] && (n.Phase(id) != state.RecoveryFenced || p.Cluster.SeenCut(id)) {
+	if id == "" || p.Cluster.Recoveries.Interrupted()[id] && (n.Phase(id) != state.RecoveryFenced || p.Cluster.Recoveries.HasEvidenceOfInterruption(id)) {
 		return false
 	}
 	remedy := fmt.Sprintf("Let its engine start again, then plan again. On %s: rm %s", n.Declared.Name, strings.Join(n.Host.Service.Holds, " "))
@@ -233,7 +233,7 @@ func (p *forcing) compared(list []*cluster.Node) {
 // stopped, nil where nothing has (safety rule 25): what shows only then costs the
 // containers that run there.
 func (p *forcing) notReadyToForce(n *cluster.Node) *cluster.Unmet {
-	if u := cantStart(n, diag.NotHealthy, p.GoalLeader(), cluster.OfDirectory); u != nil && !p.Cluster.Swapped(n) {
+	if u := cantStart(n, diag.NotHealthy, p.GoalLeader(), cluster.OfDirectory); u != nil && !p.Cluster.Recoveries.HasSwappedDirectory(n) {
 		return u
 	}
 	looks := []func(*cluster.Voter) cluster.Obstacle{hosts.NoClock, hosts.NoSwarmMode}
@@ -244,7 +244,7 @@ func (p *forcing) notReadyToForce(n *cluster.Node) *cluster.Unmet {
 		looks = append(looks, func(v *cluster.Voter) cluster.Obstacle { return v.Node.LacksRootRoom() })
 	}
 	for _, look := range looks {
-		if o := look(&cluster.Voter{Node: n}); o.Code != "" && !p.Cluster.Swapped(n) {
+		if o := look(&cluster.Voter{Node: n}); o.Code != "" && !p.Cluster.Recoveries.HasSwappedDirectory(n) {
 			return &cluster.Unmet{Code: o.Code, About: p.GoalLeader(), Node: n.Declared.Name, Remedy: remedyThere(o.Code),
 				Reason: words.Sentence(fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s, but that host %s. Its engine is not stopped until this is fixed", p.gone(), n.Declared.Name, o.Text))}
 		}

@@ -20,7 +20,7 @@ import (
 func (p *growing) withoutCrashed(list []*cluster.Node) []*cluster.Node {
 	return slices.DeleteFunc(list, func(n *cluster.Node) bool {
 		u := cantStart(n, diag.NodeDiffers, goalBack(n), cluster.OfDirectory, cluster.OfObjects)
-		if u != nil && !p.Cluster.StaysAway(n) { // of which StartAwayNodes says it
+		if u != nil && !cluster.IsUnexpectedlyInactive(p.Cluster.Declared, n) { // of which StartAwayNodes says it
 			p.Unmet(*u)
 		}
 		return u != nil
@@ -32,18 +32,18 @@ func (p *growing) withoutCrashed(list []*cluster.Node) []*cluster.Node {
 // swarm, and nodes that a recovered swarm refuses. Nodes that were never in it are
 // joined by hand so far.
 func (p *growing) grow() {
-	if !p.Cluster.Usable() || p.IsBusy() {
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.IsBusy() {
 		return
 	}
-	list := lists.Filter(p.Cluster.Managers(), p.returns)
-	for _, n := range p.Cluster.Workers() {
-		if p.stray(n) || p.Cluster.HeldWorker(n) {
+	list := lists.Filter(p.Cluster.Membership.Managers(), p.returns)
+	for _, n := range p.Cluster.Membership.Workers() {
+		if p.stray(n) || cluster.IsHeldWorker(n) {
 			list = append(list, n)
 		}
 	}
 	list = p.withoutCrashed(append(list, p.unjoinedWorkers()...))
 	p.fencedMembers()
-	left := p.withLostEntries(p.Cluster.LeftEntries())
+	left := p.withLostEntries(p.Cluster.Quorum.EntriesLeftByRecovery())
 	if p.Sim.Margin().Spare < 0 {
 		list, left = p.withoutJoins(list), nil
 	}
@@ -58,7 +58,7 @@ func (p *growing) grow() {
 	}
 	p.begin(document.RungGrow, "")
 	list = p.underOne(list)
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		for _, old := range left[n] {
 			p.replaceEntry(n, old)
 		}
@@ -82,20 +82,20 @@ func (p *growing) grow() {
 func (p *growing) withoutJoins(list []*cluster.Node) []*cluster.Node {
 	var missing []string
 	anew := ""
-	for _, v := range p.Cluster.Voters {
+	for _, v := range p.Cluster.Quorum.Voters {
 		if v.Up {
 			continue
 		}
 		missing = append(missing, v.Label())
 		if n := v.Node; !v.Entry.Votes() && n != nil && n.FencedBy() == "" { // an engine demotes only members of its raft
 			anew += fmt.Sprintf(" If %[1]s does not become a manager, let it join again. On %[1]s: %[2]s. %[3]s", n.Declared.Name, n.Aside(),
-				cluster.OnManager("docker node rm --force "+p.Cluster.Entry(v.Entry)))
+				cluster.OnManager("docker node rm --force "+p.Cluster.Membership.NodeArgument(v.Entry)))
 		}
 	}
 	remedy := "Bring " + words.List(missing) + " back first, then plan again." + anew
-	tally := p.Cluster.Tally()
+	tally := p.Cluster.Quorum.Tally()
 	return slices.DeleteFunc(list, func(n *cluster.Node) bool {
-		if n.IsManager() && p.Cluster.VoterOf(n) != nil && !p.joinsAnew(n) {
+		if n.IsManager() && p.Cluster.Quorum.VoterOf(n) != nil && !p.joinsAnew(n) {
 			return false
 		}
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goalBack(n), Node: n.Declared.Name, Remedy: remedy,
@@ -107,7 +107,7 @@ func (p *growing) withoutJoins(list []*cluster.Node) []*cluster.Node {
 
 func (p *growing) growManager(n *cluster.Node) {
 	anew := p.joinsAnew(n)
-	if v := p.Cluster.VoterOf(n); v != nil && !anew {
+	if v := p.Cluster.Quorum.VoterOf(n); v != nil && !anew {
 		why := "Starts %s's engine again: an interrupted recovery had stopped it, and changed nothing of its state"
 		switch {
 		case !p.openAtWork(n):
@@ -146,7 +146,7 @@ func (p *growing) growManager(n *cluster.Node) {
 		p.replaceEntry(n, old)
 	}
 	for _, m := range p.Cluster.Observed.Swarm.Nodes {
-		if p.Cluster.LeftEntry(n, &m) {
+		if p.Cluster.Membership.IsFormerEntry(n, &m) {
 			p.replaceEntry(n, m.ID)
 		}
 	}
@@ -157,14 +157,14 @@ func (p *growing) growManager(n *cluster.Node) {
 // that joined under its old raft ID without its log would break the promise that
 // raft rests on.
 func (p *growing) fencedMembers() {
-	for _, n := range p.Cluster.Managers() {
-		v, id := p.Cluster.VoterOf(n), n.FencedBy()
+	for _, n := range p.Cluster.Membership.Managers() {
+		v, id := p.Cluster.Quorum.VoterOf(n), n.FencedBy()
 		if v == nil || id == "" || v.Up || p.returns(n) {
 			continue
 		}
 		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s is a member of the swarm, but the interrupted recovery %s has moved its state aside. It can't continue as the same member.", n.Declared.Name, id),
-			Remedy: "Remove its entry, and the next plan lets it join again. Type on a manager: docker node demote " + p.Cluster.Entry(v.Entry) + " && docker node rm --force " + p.Cluster.Entry(v.Entry)})
+			Remedy: "Remove its entry, and the next plan lets it join again. Type on a manager: docker node demote " + p.Cluster.Membership.NodeArgument(v.Entry) + " && docker node rm --force " + p.Cluster.Membership.NodeArgument(v.Entry)})
 	}
 }
 
@@ -180,7 +180,7 @@ func (p *growing) returns(n *cluster.Node) bool {
 	if p.joinsAnew(n) {
 		return true
 	}
-	if v := p.Cluster.VoterOf(n); v != nil {
+	if v := p.Cluster.Quorum.VoterOf(n); v != nil {
 		return p.openAtWork(n) || onlyHeld(n) != "" && h.SwarmDir.Complete() && h.SwarmDir.Remembers()
 	}
 	if n.FencedBy() != "" {
@@ -194,9 +194,9 @@ func (p *growing) returns(n *cluster.Node) bool {
 	}
 	switch n.State.State {
 	case cluster.NodeOrphaned, cluster.NodeStopped:
-		return h.SwarmDir.ClusterID == p.Cluster.Identity.ID
+		return h.SwarmDir.ClusterID == p.Cluster.Membership.Identity.ID
 	case cluster.NodeEmpty:
-		if n.Fresh() && slices.ContainsFunc(p.Cluster.OldEntries(n), cluster.IsVoter) {
+		if n.Fresh() && slices.ContainsFunc(p.Cluster.Membership.OldEntries(n), cluster.IsVoter) {
 			return false // what it was counts for the quorum, and goes before it joins: see shape
 		}
 		if n.Fresh() && p.restores.Refill.Refills() {
@@ -234,7 +234,7 @@ func (p *growing) underOne(list []*cluster.Node) []*cluster.Node {
 // its engine was in no swarm and ran on, and somebody has joined it. After a reboot it would not start. Or somebody has
 // let it start by hand, as a plan says where its log can't be read.
 func (p *growing) openAtWork(n *cluster.Node) bool {
-	v := p.Cluster.VoterOf(n)
+	v := p.Cluster.Quorum.VoterOf(n)
 	return v != nil && v.Up && n.Host.Engine.Active() && fencedBy(n) != ""
 }
 
@@ -298,10 +298,10 @@ func otherRoot(n *cluster.Node, root string) bool {
 // split, and nothing is planned.
 func (p *growing) stray(n *cluster.Node) bool {
 	d, swarm := n.Host.SwarmDir, p.Cluster.Observed.Swarm
-	if swarm.Epoch == "" || !n.Fenceable() || len(n.Rivals) > 0 || d.ClusterID == "" || d.ClusterID != p.Cluster.Identity.ID || d.NodeID == "" {
+	if swarm.Epoch == "" || !n.Fenceable() || len(n.Rivals) > 0 || d.ClusterID == "" || d.ClusterID != p.Cluster.Membership.Identity.ID || d.NodeID == "" {
 		return false
 	}
-	if p.Cluster.VoterOf(n) != nil || n.Entry != nil && n.Entry.Ready() {
+	if p.Cluster.Quorum.VoterOf(n) != nil || n.Entry != nil && n.Entry.Ready() {
 		return false
 	}
 	return n.Entry == nil || p.strayEntry(n) != ""
@@ -342,7 +342,7 @@ func (p *growing) unjoinedWorkers() []*cluster.Node {
 	if p.restores.UnfinishedFrom() == nil || p.restores.Refill.Refills() {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.Cluster.Workers()), func(n *cluster.Node) bool { return !isNewWorker(n) })
+	return slices.DeleteFunc(slices.Clone(p.Cluster.Membership.Workers()), func(n *cluster.Node) bool { return !isNewWorker(n) })
 }
 
 // withLostEntries adds the entries of lost workers whose successors are in the swarm, where a
@@ -352,10 +352,10 @@ func (p *growing) withLostEntries(left map[*cluster.Node][]string) map[*cluster.
 	if from == nil || p.restores.Refill.ComesFirst() {
 		return left
 	}
-	for _, f := range p.Cluster.FormerNodes(from.Backup, nil) {
-		old, n := p.Cluster.EntryOf(f.NodeID), f.Successor
+	for _, f := range p.Cluster.Membership.FormerNodes(from.Backup, nil) {
+		old, n := p.Cluster.Membership.EntryByID(f.NodeID), f.Successor
 		isLost := old != nil && old.Lost() && !cluster.IsVoter(old)
-		isSucceeded := n.MatchedBy == cluster.ByNodeID && n.Entry != old && p.Cluster.InSwarm(n)
+		isSucceeded := n.MatchedBy == cluster.ByNodeID && n.Entry != old && p.Cluster.Quorum.IsInSwarm(n)
 		if isLost && isSucceeded && !slices.Contains(left[n], old.ID) {
 			left[n] = append(left[n], old.ID)
 		}
@@ -379,7 +379,7 @@ func useless(n *cluster.Node) string {
 // joinsAnew tells whether a manager of the swarm that answers is down for good on the state
 // that it has, while the others hold all that it held.
 func (p *growing) joinsAnew(n *cluster.Node) bool {
-	v := p.Cluster.VoterOf(n)
+	v := p.Cluster.Quorum.VoterOf(n)
 	return v != nil && !v.Up && (useless(n) != "" && !p.full(v) || n.FencedBy() != "" && onlyHeld(n) == "")
 }
 
@@ -406,7 +406,7 @@ func damagedWords(n *cluster.Node) (why string, risk document.Risk) {
 // made anew once more.
 func (p *growing) deliverKey() {
 	cut := p.Cluster.Observed.Swarm.KeyUndelivered
-	v := p.Cluster.Leader()
+	v := p.Cluster.Quorum.Leader()
 	if cut == "" || v == nil || v.Node == nil {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 // letsGo is the recovery that holds a host and can let it go as it is, "" where there is none: it has changed nothing
 // there, or somebody has joined the host to the cluster that it made.
 func (p *ladder) letsGo(n *cluster.Node) string {
-	if id := onlyHeld(n); id != "" || !joinedWhileHeld(n) || p.Cluster.LeftBehind()(n) || p.ruleOutNewer(n) != "" {
+	if id := onlyHeld(n); id != "" || !joinedWhileHeld(n) || p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) || p.ruleOutNewer(n) != "" {
 		return id
 	}
 	return n.FencedBy()
@@ -49,15 +49,15 @@ func joinedWhileHeld(n *cluster.Node) bool {
 // a held host is in, "" where that is known. The newer one would rest on it that the host stays down.
 func (p *ladder) ruleOutNewer(held *cluster.Node) string {
 	for _, m := range held.Host.SwarmDir.Raft.Members {
-		if p.Cluster.MemberName(m) == m.Addr {
+		if p.Cluster.Membership.RaftMemberName(m) == m.Addr {
 			return "declare the manager at " + m.Addr + " in a node block"
 		}
 	}
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		_, known := n.Epoch()
 		d := n.Host.SwarmDir
 		switch {
-		case known, n.FencedBy() == held.FencedBy(), p.Cluster.SaidDead(n):
+		case known, n.FencedBy() == held.FencedBy(), cluster.IsAssumedDead(p.Cluster.Declared, n):
 		case n.Doubt != nil || n.Host.Looked != state.Present || d.Presence == state.Unknown:
 			return fmt.Sprintf("make %s readable, or name it in recovery { assume_dead } if it is gone for good", n.Declared.Name)
 		case d.HasRaft:
@@ -71,8 +71,8 @@ func (p *ladder) ruleOutNewer(held *cluster.Node) string {
 // newest of several: a plan lets go what one recovery holds, and the quorum may be there.
 func (p *ladder) mostHeld() string {
 	most, held := "", map[string]int{}
-	for _, n := range p.Cluster.Managers() {
-		if id := p.letsGo(n); id != "" && starts(p.Cluster, n) {
+	for _, n := range p.Cluster.Membership.Managers() {
+		if id := p.letsGo(n); id != "" && starts(p.Cluster.Observed, n) {
 			held[id]++
 		}
 	}
@@ -111,7 +111,7 @@ func ofSeveralEpochs(list []*cluster.Node) bool {
 // where each of two managers was made a new cluster while the other one was out of reach. A version that only
 // backups show counts while no swarm answers, unless it has long made none: its hosts may be out of reach, and alive.
 func (p *ladder) HoldsOneOfTwo() bool {
-	l, cut := p.Cluster.Lineage(), p.Cluster.Cut()
+	l, cut := p.Cluster.Recoveries.Lineage(), p.Cluster.Recoveries.Interrupted()
 	var held, others []string
 	for _, epoch := range l.Newest() {
 		switch {
@@ -130,13 +130,13 @@ func (p *ladder) HoldsOneOfTwo() bool {
 
 // hostShowsNewest reports whether a host is in one of the newest epochs. Otherwise only backups have them.
 func (p *ladder) hostShowsNewest() bool {
-	l := p.Cluster.Lineage()
+	l := p.Cluster.Recoveries.Lineage()
 	return slices.ContainsFunc(l.Newest(), func(epoch string) bool { return l[epoch].Shown })
 }
 
 // chooseVersion leaves it to a person which version of the swarm lives on, and tells whether there are several.
 func (p *ladder) chooseVersion() bool {
-	l := p.Cluster.Lineage()
+	l := p.Cluster.Recoveries.Lineage()
 	var seen []string
 	for _, epoch := range l.Newest() {
 		on := "in " + l[epoch].Where
@@ -167,13 +167,13 @@ func (p *ladder) chooseVersion() bool {
 // shows, and says so of the others. It is false where the history was split, so
 // that nobody but a person can choose.
 func (p *ladder) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool) {
-	if isGoneEverywhere := len(list)+len(p.Cluster.UnseenManagers()) == 0; isGoneEverywhere && !p.hostShowsNewest() {
+	if isGoneEverywhere := len(list)+len(p.Cluster.Membership.UnobservedManagers()) == 0; isGoneEverywhere && !p.hostShowsNewest() {
 		return nil, true // no version can be alive, so the choice is that of the latest backup
 	}
 	if p.chooseVersion() {
 		return nil, false
 	}
-	l := p.Cluster.Lineage()
+	l := p.Cluster.Recoveries.Lineage()
 	newest := l.Newest()
 	var kept []*cluster.Node
 	for _, n := range list {

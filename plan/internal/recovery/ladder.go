@@ -64,10 +64,10 @@ func (p *ladder) begin(rung document.Rung, node string) *document.Recovery {
 		string(rung) + "\x00" + node + "\x00" + p.Plan.PlannedAt.Format(time.RFC3339Nano)))
 	r := &document.Recovery{Rung: rung, Node: node,
 		ID: p.Plan.PlannedAt.Format(state.IDTime) + "-" + hex.EncodeToString(sum[:3])}
-	if id := p.Cluster.Unfinished(); rung.MakesCluster() && id != "" && p.Cluster.SeenCut(id) {
+	if id := p.Cluster.Recoveries.NewestInterrupted(); rung.MakesCluster() && id != "" && p.Cluster.Recoveries.HasEvidenceOfInterruption(id) {
 		r.ID = id // what it has done on the hosts is gone on with, not done twice
 	}
-	if n := p.Cluster.Node(node); n != nil && p.Cluster.Cut()[n.FencedBy()] {
+	if n := p.Cluster.Membership.Node(node); n != nil && p.Cluster.Recoveries.Interrupted()[n.FencedBy()] {
 		r.ID = n.FencedBy() // only the one that holds the host can do anything there
 	}
 	p.Plan.Recovery, p.Sim.Rung = r, rung
@@ -93,7 +93,7 @@ func (p *ladder) step(n *cluster.Node, kind document.Kind, risk document.Risk, t
 // is, and to fence it in another place would leave that log to start again.
 func (p *Planner) unplaced(goal cluster.Goal) bool {
 	found := false
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		h := n.Host
 		d := h.SwarmDir
 		if h.Looked != state.Present || h.Engine.Answered == state.Present && n.State.State != cluster.NodeInactive || d.Presence != state.Unknown || d.Problem == nil || d.Problem.Code != diag.DiskUnread {
@@ -109,12 +109,12 @@ func (p *Planner) unplaced(goal cluster.Goal) bool {
 // managedElsewhere says so where the declared managers are workers of a swarm, and tells whether they
 // are. To restore a backup would make a second swarm beside the one that its other managers lead.
 func (p *Planner) managedElsewhere() bool {
-	list := p.Cluster.WorkersAlone()
+	list := p.Cluster.Membership.ManagersSeenAsWorkers()
 	if len(list) == 0 {
 		return false
 	}
 	remedy := `Correct the configuration: the nodes that manage the swarm need role = "manager" and their right addresses.`
-	if away := p.Cluster.UnseenManagers(); len(away) > 0 {
+	if away := p.Cluster.Membership.UnobservedManagers(); len(away) > 0 {
 		remedy += " Or make " + cluster.Names(away) + " reachable."
 	}
 	p.Unmet(cluster.Unmet{Code: diag.UndeclaredManager, About: p.GoalLeader(),
@@ -130,16 +130,16 @@ const patience = 120 * time.Second
 // lostForGood tells whether the quorum can be called lost: at once where that is certain,
 // else after patience. Where it can't yet, it says until when to wait.
 func (p *Planner) lostForGood() bool {
-	if stall := p.Cluster.Observed.Stall; stall != nil && len(stall.Behind) >= p.Cluster.Needed() {
+	if stall := p.Cluster.Observed.Stall; stall != nil && len(stall.Behind) >= p.Cluster.RaftLogs.QuorumSize() {
 		p.Unmet(cluster.Unmet{Code: diag.Stalled, About: p.GoalLeader(), Node: stall.Leader,
 			Reason: fmt.Sprintf("The log of %s does not get to %s. They are a quorum without it, so no new cluster is needed.", stall.Leader, words.List(stall.Behind)),
 			Remedy: fmt.Sprintf("Check the network of %s, such as its MTU. Or stop Docker there, so that the others elect a leader.", stall.Leader)})
 		return false
 	}
-	if p.Cluster.Condition.Name == cluster.Stalled {
+	if p.Cluster.Quorum.Condition.Name == cluster.Stalled {
 		return !p.waits(fmt.Sprintf("So far %s, but it may still be on its way", p.gone()))
 	}
-	return p.Cluster.Lost() || !p.waits(fmt.Sprintf("No leader answers, and electing a new one can take two minutes (%s)", p.gone()))
+	return p.Cluster.Quorum.IsCertainlyLost() || !p.waits(fmt.Sprintf("No leader answers, and electing a new one can take two minutes (%s)", p.gone()))
 }
 
 // waits tells whether it is too early to judge, and says until when.
@@ -161,7 +161,7 @@ func (p *Planner) waits(why string) bool {
 // silent waits for engines that run and give no answer: for some time after a
 // quorum was lost an engine answers nobody.
 func (p *Planner) silent() {
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Host.Looked == state.Present && n.Host.Service.Runs() && n.Host.Engine.Answered != state.Present {
 			p.waits(fmt.Sprintf("An engine does not answer for some time after the quorum is lost (%s)", p.gone()))
 			return
@@ -173,7 +173,7 @@ func (p *Planner) silent() {
 // whether one has: it may reach further than every backup (safety rule 4).
 func (p *Planner) closedLog() bool {
 	found := false
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		if !cluster.HoldsUnread(n) {
 			continue
 		}
@@ -189,14 +189,14 @@ func (p *Planner) closedLog() bool {
 // its cluster is not made yet, or it still holds managers that are to join. The
 // name is that of a manager that waits for it.
 func halfMade(c *cluster.Cluster) (id, name string) {
-	for _, n := range c.Managers() {
+	for _, n := range c.Membership.Managers() {
 		if n.CutInSwap() {
 			return n.FencedBy(), n.Declared.Name
 		}
-		if c.Swapped(n) && !n.Host.SwarmDir.HasStateFile && n.Host.SwarmDir.Presence == state.Present && cluster.Missing(n) == "" {
-			return c.Unfinished(), n.Declared.Name
+		if c.Recoveries.HasSwappedDirectory(n) && !n.Host.SwarmDir.HasStateFile && n.Host.SwarmDir.Presence == state.Present && cluster.Missing(n) == "" {
+			return c.Recoveries.NewestInterrupted(), n.Declared.Name
 		}
-		if held := n.FencedBy(); held != "" && held != c.Unfinished() && (c.Usable() || c.Furthest() != nil) {
+		if held := n.FencedBy(); held != "" && held != c.Recoveries.NewestInterrupted() && (c.Quorum.IsSwarmUsable() || c.RaftLogs.FurthestManager() != nil) {
 			return held, n.Declared.Name // else no cluster is left that it could join
 		}
 	}
@@ -206,13 +206,13 @@ func halfMade(c *cluster.Cluster) (id, name string) {
 // restoreCut says so where a recovery was cut once the raft state of managers was set aside, and
 // no log is left in its place: which backup it was for, only the operator knows.
 func (p *Planner) restoreCut() bool {
-	id := p.Cluster.Unfinished()
-	for _, n := range p.Cluster.Managers() {
-		if id == "" || n.Phase(id) != state.RecoveryFenced || p.Cluster.Furthest() != nil {
+	id := p.Cluster.Recoveries.NewestInterrupted()
+	for _, n := range p.Cluster.Membership.Managers() {
+		if id == "" || n.Phase(id) != state.RecoveryFenced || p.Cluster.RaftLogs.FurthestManager() != nil {
 			continue
 		}
 		u := cluster.Unmet{Code: diag.LeftoverStuck, About: p.GoalLeader(), Node: n.Declared.Name}
-		if away := p.Cluster.UnseenManagers(); len(away) > 0 {
+		if away := p.Cluster.Membership.UnobservedManagers(); len(away) > 0 {
 			u.Reason = words.Sentence(fmt.Sprintf("Recovery %s has moved the swarm state of %s aside. Its new cluster may be running on %s, which can't be checked", id, n.Declared.Name, cluster.Names(away)))
 			u.Remedy = fmt.Sprintf("Don't restore anything until you know. Make %s reachable, or name managers that are gone for good in recovery { assume_dead }. Then plan again.", cluster.Names(away))
 		} else {
@@ -241,7 +241,7 @@ func (p *Planner) LeftHazards() {
 	if slices.ContainsFunc(p.Cluster.Observed.Repositories, func(r state.Repository) bool { return r.Lock != nil }) {
 		return
 	}
-	for _, l := range p.Cluster.Left() {
+	for _, l := range cluster.FindLeftRecoveries(p.Cluster.Membership, p.Cluster.Quorum) {
 		if l.Idle() && len(l.Staged) > 0 {
 			p.Hazard(diag.RecoveryLeft, 0, l.Staged[0], "Recovery %s was interrupted before it replaced anything. The state that it prepared, with all secrets unencrypted, is still on %s", l.ID, strings.Join(l.Staged, ", "))
 		}
@@ -261,20 +261,20 @@ func (p *Planner) checkedFrom() *cluster.Node {
 	}
 	var last *cluster.Node
 	for _, s := range p.Plan.Steps {
-		n := p.Cluster.Node(s.Node)
+		n := p.Cluster.Membership.Node(s.Node)
 		if s.OfRecovery() && (last == nil || n.IsManager()) {
 			last = n
 		}
 	}
 	if last != nil && r.Node != "" {
-		return p.Cluster.Node(r.Node)
+		return p.Cluster.Membership.Node(r.Node)
 	}
 	return last
 }
 
 // OtherSwarmHazard reports a copy of the swarm on other hosts that has made a backup since the swarm's own last one.
 func (p *Planner) OtherSwarmHazard() {
-	if b := p.Cluster.StoredByAnother(); b != nil && p.In.Restore == "" {
+	if b := p.Cluster.NewestBackupBySwarmCopy(); b != nil && p.In.Restore == "" {
 		p.Hazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, as after a trial. It does not count for this one", b.ID, cmp.Or(b.Address, b.Node))
 	}
 }

@@ -34,9 +34,9 @@ func (p *ladder) takeEntry(n *cluster.Node, old string) {
 // if the node's block leaves the labels as they are.
 func (p *ladder) wantedLabels(n *cluster.Node, id string) map[string]string {
 	if store := p.takeover.content; store != nil {
-		return p.Cluster.WithNeededLabels(n, store.NodeLabels[id], store.Applications)
+		return p.Cluster.Drift.WithNeededLabels(n, store.NodeLabels[id], store.Applications)
 	}
-	return p.Cluster.WantedLabels(n, p.Cluster.EntryOf(id))
+	return p.Cluster.Drift.WantedLabels(n, p.Cluster.Membership.EntryByID(id))
 }
 
 // oldEntry is the node ID that a survivor's log has at a host's address, "" where
@@ -71,7 +71,7 @@ func (p *takeover) completeNodes(b *state.Backup, store *state.Store) *data.Targ
 
 // joinNewWorkers plans that the declared workers join that are in no swarm.
 func (p *takeover) joinNewWorkers() {
-	for _, n := range p.Cluster.Workers() {
+	for _, n := range p.Cluster.Membership.Workers() {
 		if isNewWorker(n) && !p.hosts.Joins(n.Declared.Name) {
 			p.joinNewWorker(n)
 		}
@@ -104,9 +104,9 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 	isNew := func(n *cluster.Node) bool {
 		return p.recoveredID(n, b) == data.NewID(n) && !has(document.UpdateNode, func(s document.Step) bool { return s.Node == n.Declared.Name })
 	}
-	for _, f := range p.Cluster.FormerNodesOfSwarm(b, store) {
+	for _, f := range p.Cluster.Locator.FormerNodesOfSwarm(b, store) {
 		n := f.Successor
-		isKept := slices.ContainsFunc(p.Cluster.Nodes, func(o *cluster.Node) bool { return p.recoveredID(o, b) == f.NodeID })
+		isKept := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(o *cluster.Node) bool { return p.recoveredID(o, b) == f.NodeID })
 		switch {
 		case isKept || p.recoveredID(n, b) == "" || !isListed(store, f.NodeID) || has(document.RemoveNode, func(s document.Step) bool { return s.Entry == f.NodeID }):
 		case isNew(n):
@@ -116,7 +116,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 				Reason: fmt.Sprintf("Removes the entry %s of the lost node %s, whose place %s takes.", f.NodeID, f.Name, n.Declared.Name)})
 		}
 	}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		hasInheritedID := p.Plan.Move != nil && p.recoveredID(n, b) == b.NodeID
 		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && (isNew(n) || hasInheritedID) {
 			p.Add(n, document.Step{Kind: document.UpdateNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
@@ -137,8 +137,8 @@ func isListed(store *state.Store, nodeID string) bool {
 
 // recoveredTarget returns the swarm that the steps so far make of a store, which may be nil.
 func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Target {
-	d := &data.Target{Known: store != nil, Formers: p.Cluster.FormerNodesOfSwarm(b, store)}
-	for _, n := range p.Cluster.Nodes {
+	d := &data.Target{Known: store != nil, Formers: p.Cluster.Locator.FormerNodesOfSwarm(b, store)}
+	for _, n := range p.Cluster.Membership.Nodes {
 		id := p.recoveredID(n, b)
 		if id == "" {
 			continue
@@ -192,7 +192,7 @@ func (p *takeover) recoveredLabels(n *cluster.Node, b *state.Backup, store *stat
 		}
 	}
 	if n.Declared.Labels != nil {
-		return p.Cluster.WithNeededLabels(n, store.NodeLabels[id], store.Applications), true
+		return p.Cluster.Drift.WithNeededLabels(n, store.NodeLabels[id], store.Applications), true
 	}
 	_, isListed := store.Nodes[id]
 	return store.NodeLabels[id], isListed && store.NodeLabels != nil

@@ -32,7 +32,7 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, res
 // ClimbLadder takes the lowest rung of the ladder that brings a swarm back that has
 // no leader, and says why the lower ones do not.
 func (p *Planner) ClimbLadder() {
-	if p.Cluster.Usable() || p.Mended() || p.IsBusy() {
+	if p.Cluster.Quorum.IsSwarmUsable() || p.Mended() || p.IsBusy() {
 		return
 	}
 	before := len(p.Plan.Unmet)
@@ -40,23 +40,23 @@ func (p *Planner) ClimbLadder() {
 	if p.forcing.endSwap() {
 		return
 	}
-	switch p.Cluster.Condition.Name {
+	switch p.Cluster.Quorum.Condition.Name {
 	case cluster.Foreign:
-		if p.Cluster.Identity.Problem == nil && p.Cluster.Identity.Replaces == "" && p.Cluster.Observed.Swarm == nil {
+		if p.Cluster.Membership.Identity.Problem == nil && p.Cluster.Membership.Identity.Replaces == "" && p.Cluster.Observed.Swarm == nil {
 			p.starting.rungStart() // the others may be a quorum; who is elsewhere could not be fenced
 		}
 		return
 	case cluster.Forked, cluster.Split:
 		return
 	case cluster.Unknown:
-		if !p.Cluster.OnlyOutOfReach() {
-			if !p.unplaced(p.GoalLeader()) && !p.restoreCut() && (!p.Cluster.LogsLost() || !p.closedLog()) {
+		if !p.Cluster.Quorum.IsBlockedOnlyByUnreachableHosts() {
+			if !p.unplaced(p.GoalLeader()) && !p.restoreCut() && (!p.Cluster.RaftLogs.AreAllLost() || !p.closedLog()) {
 				p.silent()
 			}
 			return
 		}
 	case cluster.AbsentAll:
-		if len(p.Cluster.InState(cluster.NodeDamaged)) > 0 && p.restoreCut() {
+		if len(p.Cluster.Membership.ManagersInState(cluster.NodeDamaged)) > 0 && p.restoreCut() {
 			return
 		}
 	}
@@ -66,15 +66,15 @@ func (p *Planner) ClimbLadder() {
 	if p.unplaced(p.GoalLeader()) || !p.lostForGood() {
 		return
 	}
-	list, one := p.ofNewestEpoch(p.Cluster.Survivors())
+	list, one := p.ofNewestEpoch(p.Cluster.RaftLogs.ManagersWithUsableLogs())
 	if !one {
 		return
 	}
-	if out, by := p.Cluster.LeftOut(); out != nil {
+	if out, by := p.Cluster.RaftLogs.ManagerWithLostCommits(); out != nil {
 		p.Unmet(p.chooseState(out, by))
 		return
 	}
-	if len(list) == 0 || p.Cluster.Allowed(schema.AllowRestore) && list[0].Host.SwarmDir.Raft.Damage != nil && p.backupBeyond(list[0].Host.SwarmDir.Raft) != nil {
+	if len(list) == 0 || cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowRestore) && list[0].Host.SwarmDir.Raft.Damage != nil && p.backupBeyond(list[0].Host.SwarmDir.Raft) != nil {
 		if !p.closedLog() && !p.managedElsewhere() {
 			p.restoring.rungRestore()
 		}
@@ -90,11 +90,11 @@ func (p *Planner) FinishStart() {
 		return
 	}
 	var store *state.Store
-	if n := p.Cluster.Furthest(); n != nil {
+	if n := p.Cluster.RaftLogs.FurthestManager(); n != nil {
 		store = n.Host.SwarmDir.Store
 	}
 	through := p.checkedFrom()
-	for _, n := range p.Cluster.Workers() {
+	for _, n := range p.Cluster.Membership.Workers() {
 		switch {
 		case !n.Declared.Connection.None && (n.State.State == cluster.NodeUnknown || n.State.State == cluster.NodeDamaged):
 			p.Hazard(diag.ServiceWontRun, 0, n.Declared.Name, "%s is not started, so services that need it or its data may not run: %s", n.Declared.Name, n.State.Reason)
@@ -141,7 +141,7 @@ func (p *Planner) RestoreAsked() {
 	if target == nil {
 		return
 	}
-	for _, v := range p.Cluster.Voters {
+	for _, v := range p.Cluster.Quorum.Voters {
 		if v.Up && (v.Node == nil || v.Node != target && !v.Node.Fenceable()) {
 			p.Unmet(cluster.Unmet{Code: diag.UndeclaredManager, About: goal,
 				Reason: fmt.Sprintf("Manager %s is up, and requeen can't stop it. After the restore there would be two swarms with the same ID.", v.Label()),
@@ -156,7 +156,7 @@ func (p *Planner) RestoreAsked() {
 // ReportSwarmMadeAnew says so where the swarm that answers was begun after a backup of it was taken. So does a
 // manager start that has lost its raft log and kept its certificates: with the same ID, and empty.
 func (p *Planner) ReportSwarmMadeAnew() {
-	if !p.Cluster.Usable() {
+	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return
 	}
 	s := p.Cluster.Observed.Swarm
@@ -176,16 +176,16 @@ func (p *Planner) ReportSwarmMadeAnew() {
 // run has stopped, and what a recovery holds, has steps of its own; an engine whose unit
 // is masked is not known to be stopped, and so stays as it is.
 func (p *Planner) StartAwayNodes() {
-	if !p.Cluster.Usable() || p.Sim.Margin().Spare < 0 || p.IsBusy() || p.Plan.Recovery != nil || p.In.Restore != "" {
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.Sim.Margin().Spare < 0 || p.IsBusy() || p.Plan.Recovery != nil || p.In.Restore != "" {
 		return
 	}
 	planned := map[string]bool{}
 	for _, s := range p.Plan.Steps {
 		planned[s.Node] = planned[s.Node] || s.Kind.StartsEngine()
 	}
-	for _, list := range [][]*cluster.Node{p.Cluster.Managers(), p.Cluster.Workers()} {
+	for _, list := range [][]*cluster.Node{p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()} {
 		for _, n := range list {
-			if p.WantsNode(n.Declared.Name) && !planned[n.Declared.Name] && p.Cluster.StaysAway(n) {
+			if p.WantsNode(n.Declared.Name) && !planned[n.Declared.Name] && cluster.IsUnexpectedlyInactive(p.Cluster.Declared, n) {
 				p.bringIn(n)
 			}
 		}
@@ -201,7 +201,7 @@ func (p *Planner) PlanChecks() {
 	if from == nil || p.Sim.Margin().Spare < 0 { // who comes back then is yet to join: that plan has them
 		return
 	}
-	for _, command := range p.Cluster.Rules().Verify {
+	for _, command := range cluster.RecoveryRules(p.Cluster.Declared).Verify {
 		s := p.step(from, document.Check, document.Safe, checkTimeout, "Runs your check on the machine that runs requeen. The recovery is done only if it succeeds: `%s`", command)
 		s.Command = command
 	}
@@ -218,9 +218,9 @@ func (p *Planner) BringsLeader() bool { return p.Mended() || p.Plan.Recovery != 
 
 // ReportNoLeader says that the swarm is in trouble, unless the plan fixes that or the ladder has said why not.
 func (p *Planner) ReportNoLeader() {
-	if p.Cluster.Usable() || p.BringsLeader() || p.judged {
+	if p.Cluster.Quorum.IsSwarmUsable() || p.BringsLeader() || p.judged {
 		return
 	}
-	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Because: cluster.Cause{Of: cluster.ConditionReason}, Remedy: p.Cluster.ByHand(),
-		Reason: fmt.Sprintf("The cluster is %s: %s", p.Cluster.Condition.Name, words.Sentence(p.Cluster.Condition.Reason))})
+	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Because: cluster.Cause{Of: cluster.ConditionReason}, Remedy: p.Cluster.Quorum.ManualRemedy(),
+		Reason: fmt.Sprintf("The cluster is %s: %s", p.Cluster.Quorum.Condition.Name, words.Sentence(p.Cluster.Quorum.Condition.Reason))})
 }

@@ -62,7 +62,7 @@ func bootedWords(b *state.Backup, now time.Time) string {
 // taken: the state that is brought back lists them, and has forgotten that their
 // certificates were revoked (safety rule 14).
 func (p *restoring) readmitted(step int, store *state.Store) {
-	if store == nil || p.Cluster.Observed.Swarm == nil || p.Cluster.Identity.Replaces != "" {
+	if store == nil || p.Cluster.Observed.Swarm == nil || p.Cluster.Membership.Identity.Replaces != "" {
 		return
 	}
 	var names []string
@@ -78,11 +78,11 @@ func (p *restoring) readmitted(step int, store *state.Store) {
 }
 
 func (p *restoring) begunHazard(step int, target *cluster.Node) {
-	if p.Cluster.Identity.Replaces == "" {
+	if p.Cluster.Membership.Identity.Replaces == "" {
 		return
 	}
 	p.Hazard(diag.SwarmEnds, step, target.Declared.Name, "The hosts are now in another swarm, %s%s. That swarm ends, and its state is moved aside. Approve this only if it was started by mistake (docker swarm init) over the one in the backup, and never if these are the hosts of another cluster",
-		p.Cluster.Identity.Replaces, cluster.BegunWords(p.Cluster.Observed))
+		p.Cluster.Membership.Identity.Replaces, cluster.BegunWords(p.Cluster.Observed))
 }
 
 // rungRestore makes a new cluster out of the newest verified backup.
@@ -109,7 +109,7 @@ func (p *restoring) rungRestore() {
 
 // warnOfOtherEpochs names the versions of the swarm whose changes the restored backup lacks.
 func (p *restoring) warnOfOtherEpochs(restored *state.Backup) {
-	epochs := p.Cluster.Lineage().Newest()
+	epochs := p.Cluster.Recoveries.Lineage().Newest()
 	for _, epoch := range epochs {
 		other := p.newestBackupOf(restored.SwarmID, epoch)
 		if len(epochs) < 2 || epoch == restored.Epoch || other == nil {
@@ -124,7 +124,7 @@ func (p *restoring) warnOfOtherEpochs(restored *state.Backup) {
 
 // newestBackupOf returns the newest backup of an epoch, or nil.
 func (p *restoring) newestBackupOf(swarmID, epoch string) (newest *state.Backup) {
-	for _, r := range p.Cluster.PlacesFirst() {
+	for _, r := range p.Cluster.History.ObservedRepositories() {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			isOfEpoch := b.SwarmID == swarmID && b.Epoch == epoch && b.Problem == nil
@@ -145,7 +145,7 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	p.takeover.evidence(r, b.Raft.RaftID)
 	// The old host of a move stays in the old swarm, so it never comes back with that ID (safety rule 3).
 	isSameNode := target.Declared.Name == b.Node || p.Plan.Move != nil && slices.Contains(target.Declared.Replaces, b.Node)
-	r.FreshIdentity = b.NodeID != "" && target.NodeID() != b.NodeID && (!isSameNode || hasNodeID(p.Cluster, b.NodeID))
+	r.FreshIdentity = b.NodeID != "" && target.NodeID() != b.NodeID && (!isSameNode || hasNodeID(p.Cluster.Membership, b.NodeID))
 	if p.Plan.Move == nil { // the old managers of a move answer, and have no tasks
 		r.Unfenced = p.takeover.unfenced(target, b.Raft.Members)
 	}
@@ -159,7 +159,7 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 func (p *restoring) prepareFromBackup() {
 	c, b, target := p.candidate, p.candidate.Backup, p.takeover.target
 	why := "No declared manager has the swarm's state (" + p.gone() + ")"
-	if p.Cluster.Furthest() != nil {
+	if p.Cluster.RaftLogs.FurthestManager() != nil {
 		why = "No declared manager has a state as new as a backup (" + p.gone() + ")"
 	}
 	if p.In.Restore != "" {
@@ -188,7 +188,7 @@ func (p *restoring) holdTarget() {
 
 // saveLeader stores the state of a swarm that answers before a restore replaces it.
 func (p *restoring) saveLeader() {
-	if p.Plan.Recovery.Asked && p.Cluster.Leads(p.takeover.target) {
+	if p.Plan.Recovery.Asked && p.Cluster.Quorum.IsLeader(p.takeover.target) {
 		p.takeover.saveStep(p.takeover.target)
 	}
 }
@@ -203,8 +203,8 @@ func (p *restoring) restoreApplications() {
 }
 
 // hasNodeID tells whether a declared host holds a node ID.
-func hasNodeID(c *cluster.Cluster, id string) bool {
-	return slices.ContainsFunc(c.Nodes, func(n *cluster.Node) bool { return n.NodeID() == id })
+func hasNodeID(membership *cluster.Membership, id string) bool {
+	return slices.ContainsFunc(membership.Nodes, func(n *cluster.Node) bool { return n.NodeID() == id })
 }
 
 // backupMembers stands in for the survivors in the question who keeps its
@@ -221,7 +221,7 @@ func (p *restoring) restoreHazards(b *state.Backup, target *cluster.Node) {
 		}
 	}
 	since := ""
-	if p.Cluster.Observed.Swarm != nil && p.Cluster.Identity.Replaces == "" && p.Cluster.Observed.Swarm.VersionIndex > b.Raft.Index {
+	if p.Cluster.Observed.Swarm != nil && p.Cluster.Membership.Identity.Replaces == "" && p.Cluster.Observed.Swarm.VersionIndex > b.Raft.Index {
 		since = fmt.Sprintf(", at least %d of them", p.Cluster.Observed.Swarm.VersionIndex-b.Raft.Index)
 	}
 	p.begunHazard(step, target)
@@ -235,10 +235,10 @@ func (p *restoring) restoreHazards(b *state.Backup, target *cluster.Node) {
 // time, "" where none has: people move it there whose engine does not start. No plan looks into it.
 // In a swarm that lives a member's place is taken: an older state there would break what raft rests on.
 func (p *restoring) movedByHand(since time.Time) (text string) {
-	if p.Cluster.Observed.Swarm != nil && p.Cluster.Identity.Replaces == "" {
+	if p.Cluster.Observed.Swarm != nil && p.Cluster.Membership.Identity.Replaces == "" {
 		return ""
 	}
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		for _, a := range n.Host.SetAsides {
 			own := a.DataOf != "" || strings.Contains(a.Path, ".requeen-") // a restore's, or a recovery's
 			at := a.ChangedAt.Add(-n.Host.ClockSkew)

@@ -33,8 +33,8 @@ func restartFirst(n *cluster.Node) *cluster.Unmet {
 // with which they must not.
 func (p *starting) mayHaveJoined(lack int) {
 	var list []*cluster.Node
-	for _, n := range p.Cluster.Managers() {
-		if len(n.Host.Service.Holds) > 0 && n.FencedBy() != "" && p.letsGo(n) == "" && starts(p.Cluster, n) && !p.Cluster.LeftBehind()(n) {
+	for _, n := range p.Cluster.Membership.Managers() {
+		if len(n.Host.Service.Holds) > 0 && n.FencedBy() != "" && p.letsGo(n) == "" && starts(p.Cluster.Observed, n) && !p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) {
 			list = append(list, n)
 		}
 	}
@@ -60,15 +60,15 @@ func (p *starting) mayHaveJoined(lack int) {
 // allowed, or only the unlock key is missing.
 func (p *starting) rungStart() bool {
 	var start, locked, up, coming, ill, old []*cluster.Node
-	leftBehind := p.Cluster.LeftBehind()
-	for _, n := range p.Cluster.Managers() {
+	leftBehind := p.Cluster.Recoveries.HoldsSupersededStateFunc()
+	for _, n := range p.Cluster.Membership.Managers() {
 		switch {
 		case n.Doubt != nil:
 		case leftBehind(n):
 			if p.startable(n) || n.State.State == cluster.NodeLocked {
 				old = append(old, n)
 			}
-		case !p.Cluster.Votes(n):
+		case !p.Cluster.RaftLogs.IsMember(n):
 		case p.startable(n) && (needsHand(n) || p.letGoBefore(n)), n.State.State == cluster.NodeLocked && needsHand(n):
 			ill = append(ill, n)
 		case p.startable(n):
@@ -76,7 +76,7 @@ func (p *starting) rungStart() bool {
 			if n.Host.SwarmDir.Locked {
 				locked = append(locked, n)
 			}
-		case n.State.State == cluster.NodeLocked && !p.Cluster.Expired(n, 0):
+		case n.State.State == cluster.NodeLocked && !cluster.IsCertificateInvalid(p.Cluster.Observed, n, 0):
 			locked = append(locked, n)
 		case n.State.State == cluster.NodeActive && cluster.Missing(n) == "":
 			up = append(up, n)
@@ -84,8 +84,8 @@ func (p *starting) rungStart() bool {
 			coming = append(coming, n)
 		}
 	}
-	need := p.Cluster.Needed()
-	later := p.Cluster.WouldLead(need, slices.Concat(up, coming), slices.Concat(start, locked))
+	need := p.Cluster.RaftLogs.QuorumSize()
+	later := p.Cluster.RaftLogs.UnsafeToStart(need, slices.Concat(up, coming), slices.Concat(start, locked))
 	waits := func(n *cluster.Node) bool { return slices.Contains(later, n) }
 	start, locked = slices.DeleteFunc(start, waits), slices.DeleteFunc(locked, waits)
 	have := len(up) + len(start)
@@ -94,7 +94,7 @@ func (p *starting) rungStart() bool {
 			have++
 		}
 	}
-	if have < need && len(old) >= need && !slices.ContainsFunc(p.Cluster.Managers(), func(n *cluster.Node) bool { return p.Cluster.Survives(n) && !leftBehind(n) }) {
+	if have < need && len(old) >= need && !slices.ContainsFunc(p.Cluster.Membership.Managers(), func(n *cluster.Node) bool { return cluster.HasUsableLog(n) && !leftBehind(n) }) {
 		p.leftQuorum(old)
 		return true
 	}
@@ -115,7 +115,7 @@ func (p *starting) rungStart() bool {
 		return true
 	}
 	if have < need && have+len(coming) >= need {
-		p.undecided(fmt.Sprintf("%s still starting. Once that is done, %d of %d managers can be up, which is enough", cluster.Names(coming)+" "+words.Plural(len(coming), "is", "are"), need, p.Cluster.Members()),
+		p.undecided(fmt.Sprintf("%s still starting. Once that is done, %d of %d managers can be up, which is enough", cluster.Names(coming)+" "+words.Plural(len(coming), "is", "are"), need, p.Cluster.RaftLogs.MemberCount()),
 			fmt.Sprintf("Wait for that, then plan again. If an engine does not start, stop it there first: systemctl stop %s", coming[0].Unit()))
 		return true
 	}
@@ -129,18 +129,18 @@ func (p *starting) rungStart() bool {
 		_, one := p.ofNewestEpoch(list)
 		return !one // two swarms would come up
 	}
-	if out, by := p.Cluster.LeftOut(); out != nil {
+	if out, by := p.Cluster.RaftLogs.ManagerWithLostCommits(); out != nil {
 		p.Unmet(p.chooseState(out, by))
 		return true
 	}
 	switch {
-	case len(start) > 0 && !p.Cluster.Allowed(schema.AllowStart):
+	case len(start) > 0 && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowStart):
 		p.forbidden(schema.AllowStart, fmt.Sprintf("Starting the engines of %s would bring the swarm back", cluster.Names(start)))
 		return true
-	case len(locked) > 0 && !p.Cluster.Allowed(schema.AllowUnlock):
+	case len(locked) > 0 && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowUnlock):
 		p.forbidden(schema.AllowUnlock, fmt.Sprintf("Unlocking %s would bring the swarm back", cluster.Names(locked)))
 		return true
-	case len(locked) > 0 && !p.Cluster.KeyKnown():
+	case len(locked) > 0 && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed):
 		p.Unmet(*p.hosts.NoKey(p.GoalLeader(), locked[0]))
 		return true
 	}
@@ -155,12 +155,12 @@ func (p *starting) rungStart() bool {
 			lost = ""
 		}
 		p.together(document.Start, start, fmt.Sprintf("Starts the engines of %s, which still have their state. Then %d of %d managers are up (%d are needed)%s",
-			cluster.Names(start), have, p.Cluster.Members(), need, lost))
+			cluster.Names(start), have, p.Cluster.RaftLogs.MemberCount(), need, lost))
 		p.setAsideFiles(len(p.Plan.Steps), start...)
 	}
 	if len(locked) > 0 {
 		p.together(document.Unlock, locked, fmt.Sprintf("Unlocks %s at the same time, because an unlock without a quorum would hang the engine. Then %d of %d managers are up",
-			cluster.Names(locked), have, p.Cluster.Members()))
+			cluster.Names(locked), have, p.Cluster.RaftLogs.MemberCount()))
 	}
 	p.stillHeld(start)
 	return true
@@ -171,8 +171,8 @@ func (p *starting) rungStart() bool {
 func (p *ladder) chooseState(out, by *cluster.Node) cluster.Unmet {
 	name, other := out.Declared.Name, by.Declared.Name
 	var rest []string
-	for _, n := range p.Cluster.Managers() {
-		if n != out && p.Cluster.Survives(n) {
+	for _, n := range p.Cluster.Membership.Managers() {
+		if n != out && cluster.HasUsableLog(n) {
 			rest = append(rest, "on "+n.Declared.Name+": "+n.Aside())
 		}
 	}
@@ -194,7 +194,7 @@ func (p *starting) startsLater(list []*cluster.Node) {
 // leftQuorum leaves it to a person whether a quorum starts that was left, as backups alone
 // tell: the recovery may have been a trial elsewhere, and its backups may hold what came since.
 func (p *starting) leftQuorum(old []*cluster.Node) {
-	l := p.Cluster.Lineage()
+	l := p.Cluster.Recoveries.Lineage()
 	if p.hostShowsNewest() && p.chooseVersion() {
 		return
 	}
@@ -211,7 +211,7 @@ func (p *starting) leftQuorum(old []*cluster.Node) {
 		remedy += " Then unlock all of them at once, without waiting for one to finish: docker swarm unlock"
 	}
 	var away []*cluster.Node
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Host.Looked != state.Present {
 			away = append(away, n)
 		}
@@ -229,7 +229,7 @@ func (p *starting) leftQuorum(old []*cluster.Node) {
 func (p *starting) readFirst() string {
 	var unread []*cluster.Node
 	mend := ""
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		d := n.Host.SwarmDir
 		if _, known := n.Epoch(); known || !d.HasRaft {
 			continue
@@ -237,7 +237,7 @@ func (p *starting) readFirst() string {
 		unread = append(unread, n)
 		if why := cluster.ProblemText(d.RaftProblem); why != "" {
 			mend = fmt.Sprintf("fix the problem on %s (%s)", n.Declared.Name, words.Clause(why))
-		} else if mend == "" && d.Locked && !p.Cluster.KeyKnown() {
+		} else if mend == "" && d.Locked && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
 			mend = "set cluster.unlock_key"
 		}
 	}
@@ -250,7 +250,7 @@ func (p *starting) readFirst() string {
 // stillHeld says which managers can't be started as they are, since a cut recovery holds them
 // or their state is useless: they join once the swarm answers.
 func (p *starting) stillHeld(started []*cluster.Node) {
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		id := n.FencedBy()
 		switch {
 		case slices.Contains(started, n):
@@ -284,12 +284,12 @@ func (p *ladder) startable(n *cluster.Node) bool {
 	if len(n.Host.Service.Holds) > 0 && (p.letsGo(n) == "" || p.letsGo(n) != p.mostHeld()) {
 		return false
 	}
-	return starts(p.Cluster, n)
+	return starts(p.Cluster.Observed, n)
 }
 
 // starts tells the same of a manager that nothing holds.
-func starts(c *cluster.Cluster, n *cluster.Node) bool {
-	if cluster.Missing(n) != "" || c.Expired(n, 0) || n.Host.SwarmDir.Role != schema.RoleManager || !n.Host.SwarmDir.Remembers() {
+func starts(st *state.State, n *cluster.Node) bool {
+	if cluster.Missing(n) != "" || cluster.IsCertificateInvalid(st, n, 0) || n.Host.SwarmDir.Role != schema.RoleManager || !n.Host.SwarmDir.Remembers() {
 		return false
 	}
 	return n.State.State == cluster.NodeStopped || n.State.State == cluster.NodeOrphaned || n.State.State == cluster.NodeLocked && hasDamagedFile(n)
@@ -308,7 +308,7 @@ func (p *starting) together(kind document.Kind, list []*cluster.Node, reason str
 	p.Add(list[0], s)
 	for _, n := range list {
 		if kind == document.Unlock || !n.Host.SwarmDir.Locked {
-			p.Cluster.BringBack(n)
+			p.Cluster.Quorum.MarkBroughtBack(n)
 		}
 	}
 }
@@ -326,26 +326,26 @@ func (p *ladder) gone() string {
 		}
 		all[i].names = append(all[i].names, n.Declared.Name)
 	}
-	back := p.Cluster.RolledBack()
-	for _, n := range p.Cluster.Managers() {
+	back := p.Cluster.RaftLogs.RolledBackManagers()
+	for _, n := range p.Cluster.Membership.Managers() {
 		is, are := "is "+string(n.State.State), "are "+string(n.State.State)
 		switch {
 		case slices.Contains(back, n) && p.startable(n):
 			text := fmt.Sprintf("went back in time, to entry %d", n.Host.SwarmDir.Raft.Index)
 			add(n, text, text)
-		case p.startable(n) || n.State.State == cluster.NodeLocked && !p.Cluster.Expired(n, 0):
+		case p.startable(n) || n.State.State == cluster.NodeLocked && !cluster.IsCertificateInvalid(p.Cluster.Observed, n, 0):
 		case n.State.State == cluster.NodeActive:
 			add(n, "alone is not enough", "alone are not enough")
 		case n.State.State == cluster.NodeDamaged && cluster.Missing(n) != "":
 			lacks := " " + cluster.Missing(n) + " in the swarm directory"
 			add(n, "lacks"+lacks, "lack"+lacks)
-		case n.State.State == cluster.NodeDamaged && p.Cluster.Survives(n):
+		case n.State.State == cluster.NodeDamaged && cluster.HasUsableLog(n):
 			damaged := fmt.Sprintf(" a raft log that is damaged after entry %d", n.Host.SwarmDir.Raft.Index)
 			add(n, "has"+damaged, "have"+damaged)
 		case n.State.State == cluster.NodeUnknown:
 			add(n, n.Says(1), n.Says(2))
-		case p.Cluster.Expired(n, 0):
-			expired := " with a node certificate that " + p.Cluster.CertificateFault(n)
+		case cluster.IsCertificateInvalid(p.Cluster.Observed, n, 0):
+			expired := " with a node certificate that " + cluster.DescribeCertificateFault(p.Cluster.Observed, n)
 			add(n, is+expired, are+expired)
 		default:
 			add(n, is, are)

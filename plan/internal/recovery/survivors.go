@@ -28,7 +28,7 @@ func (p *takeover) recoveryHazards(step int, target *cluster.Node, survivors []*
 		p.Hazard(diag.StateReplaced, step, target.Declared.Name, "The new cluster is made from the state of %s alone. %s%s", target.Declared.Name, p.comparison(), whole)
 		if !enough {
 			p.Hazard(diag.WritesMayBeLost, step, target.Declared.Name, "Recent changes may be lost. Only %d of %d managers' logs could be read, too few to be sure that %s has everything. Not read: %s",
-				read, p.Cluster.Members(), target.Declared.Name, words.List(unread))
+				read, p.Cluster.RaftLogs.MemberCount(), target.Declared.Name, words.List(unread))
 		}
 		p.behindBackup(step, target)
 	}
@@ -65,7 +65,7 @@ func (p *ladder) backupBeyond(log *state.RaftReport) *lineage.Candidate {
 	for _, r := range p.Cluster.Observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if lineage.Fault(b, p.In.Now) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.Cluster.Identity.ID || b.Epoch != log.Epoch {
+			if lineage.Fault(b, p.In.Now) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.Cluster.Membership.Identity.ID || b.Epoch != log.Epoch {
 				continue
 			}
 			// A swarm that was rolled back has gone on in a new term, and lacks what was committed before.
@@ -111,18 +111,18 @@ func (p *takeover) unreadLogs(list []*cluster.Node) (missing []string, count int
 		if read[m.NodeID] {
 			count++
 		} else {
-			missing = append(missing, p.Cluster.MemberName(m)+damaged[m.NodeID])
+			missing = append(missing, p.Cluster.Membership.RaftMemberName(m)+damaged[m.NodeID])
 		}
 	}
 	if len(members) == 0 {
 		count = whole
-		for _, n := range p.Cluster.Managers() {
+		for _, n := range p.Cluster.Membership.Managers() {
 			if !read[n.NodeID()] || n.NodeID() == "" {
 				missing = append(missing, n.Declared.Name+damaged[n.NodeID()])
 			}
 		}
 	}
-	return missing, count, count >= p.Cluster.LogsNeeded()
+	return missing, count, count >= p.Cluster.RaftLogs.RequiredLogCount()
 }
 
 func (p *takeover) unfencedHazards(step int) {
@@ -136,10 +136,10 @@ func (p *takeover) unfencedHazards(step int) {
 			continue
 		}
 		why := "can't be reached"
-		if n := p.Cluster.Node(u.Node); n != nil && n.Host.Answers {
+		if n := p.Cluster.Membership.Node(u.Node); n != nil && n.Host.Answers {
 			why = "runs, but requeen can't log in there"
 		}
-		if n := p.Cluster.Node(u.Node); n != nil && n.Elsewhere != nil {
+		if n := p.Cluster.Membership.Node(u.Node); n != nil && n.Elsewhere != nil {
 			why = "is blocked by a recovery of cluster " + n.Elsewhere.Cluster
 		}
 		p.Hazard(diag.ManagerUnfenced, step, u.Node, "%s %s, so requeen can't stop it. If it is still running, there will be two swarms", cmp.Or(u.Node, "The manager at "+u.Address), why)
@@ -169,12 +169,12 @@ func (p *takeover) evidence(r *document.Recovery, own string) {
 			}
 		}
 	}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if log := n.Host.SwarmDir.Raft; log != nil {
 			add(log)
 		}
 	}
-	for _, b := range p.Cluster.Manifests() {
+	for _, b := range p.Cluster.History.Manifests() {
 		if max(b.Raft.Term, b.Raft.VotedTerm) > mostTerm {
 			p.Hazard(diag.ImplausibleTerm, 0, "", "Backup %s claims raft term %d, which is impossible. The claim is ignored", b.ID, b.Raft.Term)
 			b.Raft.Term, b.Raft.VotedTerm = 0, 0
@@ -195,11 +195,11 @@ func (p *takeover) unfenced(target *cluster.Node, members []state.Member) []docu
 		}
 	}
 	_, port, _ := net.SplitHostPort(p.Plan.Recovery.Address)
-	for _, n := range p.Cluster.Managers() {
+	for _, n := range p.Cluster.Membership.Managers() {
 		if n == target || n.Fenceable() {
 			continue
 		}
-		add(document.Unfenced{Node: n.Declared.Name, Address: net.JoinHostPort(n.Declared.Address, port), Acknowledged: p.Cluster.SaidDead(n)})
+		add(document.Unfenced{Node: n.Declared.Name, Address: net.JoinHostPort(n.Declared.Address, port), Acknowledged: cluster.IsAssumedDead(p.Cluster.Declared, n)})
 	}
 	if s := p.Cluster.Observed.Swarm; s != nil {
 		for _, m := range s.Nodes {
@@ -208,12 +208,12 @@ func (p *takeover) unfenced(target *cluster.Node, members []state.Member) []docu
 			}
 		}
 	}
-	for _, peer := range p.Cluster.Observed.OutOfSight(p.Cluster.Identity.ID) {
+	for _, peer := range p.Cluster.Observed.OutOfSight(p.Cluster.Membership.Identity.ID) {
 		members = append(slices.Clip(members), state.Member{NodeID: peer.NodeID, Addr: peer.Addr})
 	}
 	for _, m := range members {
 		var unseen *cluster.Node
-		known := slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool {
+		known := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 			switch {
 			case (m.NodeID == "" || n.NodeID() != m.NodeID) && !cluster.SameHost(m.Addr, n.Declared.Address):
 				return false
@@ -226,7 +226,7 @@ func (p *takeover) unfenced(target *cluster.Node, members []state.Member) []docu
 		switch {
 		case known || m.NodeID != "" && m.NodeID == target.NodeID():
 		case unseen != nil:
-			add(document.Unfenced{Node: unseen.Declared.Name, Address: m.Addr, Acknowledged: p.Cluster.SaidDead(unseen)})
+			add(document.Unfenced{Node: unseen.Declared.Name, Address: m.Addr, Acknowledged: cluster.IsAssumedDead(p.Cluster.Declared, unseen)})
 		default:
 			add(document.Unfenced{Address: m.Addr})
 		}

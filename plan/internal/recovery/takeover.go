@@ -51,7 +51,7 @@ func (p *takeover) awaitWorkers() {
 	for _, s := range p.Plan.Steps {
 		joins[s.Node] = joins[s.Node] || s.Kind == document.Join
 	}
-	list := lists.Filter(p.Cluster.Workers(), func(n *cluster.Node) bool {
+	list := lists.Filter(p.Cluster.Membership.Workers(), func(n *cluster.Node) bool {
 		return n.Fenceable() && n.Host.Service.Runs() && n.Host.SwarmDir.NodeID != "" && !joins[n.Declared.Name]
 	})
 	if len(list) == 0 {
@@ -69,7 +69,7 @@ func (p *takeover) awaitWorkers() {
 // for.
 func (p *takeover) rotateTokens() {
 	want := p.Plan.Recovery.Rung == document.RungRestore
-	if asked := p.Cluster.Rules().RotateJoinTokens; asked != nil {
+	if asked := cluster.RecoveryRules(p.Cluster.Declared).RotateJoinTokens; asked != nil {
 		want = *asked
 	}
 	if !want {
@@ -139,7 +139,7 @@ func (p *takeover) retainVolumes() {
 	for _, e := range p.containers.endings(p.content, p.replaced) {
 		volumes[e.Node] += len(e.AnonymousVolumes)
 	}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if count := volumes[n.Declared.Name]; count > 0 {
 			p.step(n, document.Retain, document.Safe, retainTimeout, "Protects %s, which the new cluster would delete together with their containers. Running containers are not touched",
 				words.Count(count, "anonymous volume", "anonymous volumes"))
@@ -176,13 +176,13 @@ func (p *takeover) initWords(target *cluster.Node) string {
 
 // fenceManagers plans the fencing of every other manager that can be reached.
 func (p *takeover) fenceManagers() {
-	list := p.Cluster.Managers()
-	sort.SliceStable(list, func(i, j int) bool { return !p.Cluster.Leads(list[i]) && p.Cluster.Leads(list[j]) })
+	list := p.Cluster.Membership.Managers()
+	sort.SliceStable(list, func(i, j int) bool { return !p.Cluster.Quorum.IsLeader(list[i]) && p.Cluster.Quorum.IsLeader(list[j]) })
 	for _, n := range list {
 		if n == p.target || !n.Fenceable() || p.heldBefore(n) {
 			continue
 		}
-		if p.Plan.Recovery.Asked && p.Cluster.Leads(n) {
+		if p.Plan.Recovery.Asked && p.Cluster.Quorum.IsLeader(n) {
 			p.step(n, document.Hold, document.Interrupts, holdTimeout, "Stops the leader, %s, last of all, so that its state is complete", n.Declared.Name)
 			p.saveStep(n)
 		}
@@ -199,7 +199,7 @@ func (p *takeover) fenceManagers() {
 func (p *takeover) joinManagers() {
 	target, survivors := p.target, p.survivors
 	for _, n := range p.fenced {
-		if p.Cluster.Condition.Name == cluster.Stalled {
+		if p.Cluster.Quorum.Condition.Name == cluster.Stalled {
 			p.staysOut(n, target)
 			continue
 		}
@@ -216,7 +216,7 @@ func (p *takeover) joinManagers() {
 
 func (p *takeover) reportLostManagers() {
 	for _, u := range p.Plan.Recovery.Unfenced {
-		if n := p.Cluster.Node(u.Node); n != nil && n.IsManager() {
+		if n := p.Cluster.Membership.Node(u.Node); n != nil && n.IsManager() {
 			p.managerGone(n)
 		}
 	}
@@ -233,7 +233,7 @@ func (p *takeover) staysOut(n, target *cluster.Node) {
 // certified tells whether a host has certificates that are good still and of a root CA.
 func (p *ladder) certified(n *cluster.Node, root string) bool {
 	d := n.Host.SwarmDir
-	return d.Presence == state.Present && d.NodeID != "" && d.HasKey && d.HasRootCA && !p.Cluster.Expired(n, cluster.MaxSkew) && !otherRoot(n, root)
+	return d.Presence == state.Present && d.NodeID != "" && d.HasKey && d.HasRootCA && !cluster.IsCertificateInvalid(p.Cluster.Observed, n, cluster.MaxSkew) && !otherRoot(n, root)
 }
 
 // keeps tells whether a host joins with its certificates: it has them, they are
@@ -287,7 +287,7 @@ func (p *takeover) managerGone(n *cluster.Node) {
 func (p *takeover) rejoinWorkers() {
 	log, restored := p.survivors[0].Host.SwarmDir.Raft, p.restored
 	stays, areNodesKnown := p.anyAddressStays(log.Members), restored != nil && len(restored.Nodes) > 0
-	for _, n := range p.Cluster.Workers() {
+	for _, n := range p.Cluster.Membership.Workers() {
 		d := n.Host.SwarmDir
 		if !n.Fenceable() || d.Presence != state.Present || d.NodeID == "" || !d.HasKey || !d.HasRootCA {
 			continue
@@ -326,7 +326,7 @@ func (p *takeover) anyAddressStays(members []state.Member) bool {
 	at := []string{p.Plan.Recovery.Address}
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.Join {
-			at = append(at, net.JoinHostPort(p.Cluster.Node(s.Node).Declared.Address, "0"))
+			at = append(at, net.JoinHostPort(p.Cluster.Membership.Node(s.Node).Declared.Address, "0"))
 		}
 	}
 	return len(members) == 0 || slices.ContainsFunc(members, func(m state.Member) bool {
@@ -341,7 +341,7 @@ func (p *takeover) anyAddressStays(members []state.Member) bool {
 func (p *takeover) rotateKey() {
 	r, target := p.Plan.Recovery, p.target
 	want := r.Rung == document.RungRestore
-	if asked := p.Cluster.Rules().RotateUnlockKey; asked != nil {
+	if asked := cluster.RecoveryRules(p.Cluster.Declared).RotateUnlockKey; asked != nil {
 		want = *asked
 	}
 	if !want || !r.Autolock && !autolockedBefore(p.survivors) {

@@ -145,7 +145,7 @@ func TestATrialsCopyMakesNoDataFresh(t *testing.T) {
 			want = newer
 			plantest.Keep(g.State, madeOn(c.host, newer))
 		}
-		sources := cluster.Join(plantest.Given(t, g).Config, g.State).Needs(plantest.ObservedAt, nil)[0].Coverage
+		sources := cluster.Join(plantest.Given(t, g).Config, g.State).DueBackups.Needs(plantest.ObservedAt, nil)[0].Coverage
 		at := slices.IndexFunc(sources, func(s cluster.Coverage) bool { return s.ID() == "volume.pgdata" })
 		if newest := sources[at].Newest; newest == nil || newest.ID != want.ID {
 			t.Errorf("%s: %s, want %s", name, sources[at].Copied(plantest.ObservedAt), want.ID)

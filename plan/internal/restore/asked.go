@@ -17,7 +17,7 @@ import (
 
 // restoresAnonymous reports whether a step restores the volume that holds a database.
 func (p *Planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
-	return slices.ContainsFunc(p.Cluster.Sources, func(s *cluster.Source) bool {
+	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
 		return s.Volume == db.Volume && s.IsAnonymous && p.Data.Restores(data.Restore{}, state.BackupData{Kind: s.Kind, Name: s.Name})
 	})
 }
@@ -44,8 +44,8 @@ func (p *Planner) restoreDataAsked() {
 		p.Unmet(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
 		return
 	}
-	through := p.Cluster.Through()
-	if !p.Cluster.Usable() || through == nil {
+	through := p.Cluster.Quorum.PreferredManager()
+	if !p.Cluster.Quorum.IsSwarmUsable() || through == nil {
 		if u := p.places.Undeclared(c.Backup); u != nil {
 			p.Unmet(*u)
 		}
@@ -139,11 +139,11 @@ func (p *Planner) DataSummary() string {
 
 // refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.
 func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
-	is := p.Cluster.Condition
+	is := p.Cluster.Quorum.Condition
 	if is.Name != cluster.Forked && is.Name != cluster.Split {
 		return false
 	}
-	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.Cluster.ByHand()})
+	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.Cluster.Quorum.ManualRemedy()})
 	return true
 }
 
@@ -158,11 +158,11 @@ func (p *Planner) restorePartsAsked() {
 		return
 	}
 	goal := cluster.Goal{Value: "bring back " + words.Some(p.In.Only) + " from backup " + p.In.Restore}
-	through := p.Cluster.Through()
+	through := p.Cluster.Quorum.PreferredManager()
 	switch {
 	case p.In.Restore == "latest" && p.finder.RefusesClock(goal), p.refusesTwoVersions(goal):
 		return
-	case !p.Cluster.Usable() || through == nil:
+	case !p.Cluster.Quorum.IsSwarmUsable() || through == nil:
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
 			Remedy: "Bring the swarm back first: requeen plan"})
 		return

@@ -60,18 +60,18 @@ func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
 	containers := slices.Clone(r.Containers)
 	for _, held := range r.From.Backup.Containers {
 		isListed := slices.ContainsFunc(containers, func(c data.Container) bool { return c.Held.ID() == held.ID() })
-		if n := p.Cluster.Successor(held.Node, held.NodeID); n != nil && !isListed && p.NamesPart(held.ID()) {
+		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && !isListed && p.NamesPart(held.ID()) {
 			containers = append(containers, data.Container{Held: held, Node: n})
 		}
 	}
 	p.compareContainers(r.From, containers...)
 	p.Data.LostDatabasesHazard(r.From.Backup, func(name string) bool {
-		isMade := selection.Find(objects, "service."+name) != nil && p.Cluster.Application(name) == nil ||
+		isMade := selection.Find(objects, "service."+name) != nil && p.Cluster.Workloads.Application(name) == nil ||
 			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Held.Name == name && !c.IsThere() })
-		return isMade || p.WantsApplication(p.Cluster.ApplicationOf(name))
+		return isMade || p.WantsApplication(p.Cluster.Workloads.ApplicationOf(name))
 	})
 	for _, held := range r.From.Backup.Data {
-		place, _ := p.Cluster.PlaceOf(r.From.Backup, held)
+		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
 		if homes := laterHomes(p.Cluster, r.From.Backup, held); len(homes) == 1 {
 			place.Node = homes[0].Declared.Name
 		}
@@ -91,7 +91,7 @@ func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
 
 // keptMounts returns the mounts whose files are in a source, and which a restore leaves as they are.
 func (p *comparer) keptMounts(r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount) (kept []document.KeptMount) {
-	n := p.Cluster.Node(place.Node)
+	n := p.Cluster.Membership.Node(place.Node)
 	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 	hasData := !held.Missing && mayHaveFiles && !held.MayShrink && !held.Unused && !held.IsLeftBehind
 	isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.ID() == held.ID() })

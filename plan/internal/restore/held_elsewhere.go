@@ -31,7 +31,7 @@ func (p *Planner) heldElsewhere(r data.Restore) (faults []state.Fault) {
 		key := [4]string{b.Backup, held.ID(), held.Node, held.Machine} // most backups repeat the sources of others
 		if _, isKnown := lacks[key]; !isKnown {
 			s := otherSource{common: p.common, own: own, holder: b, held: held}
-			lacks[key] = s.isWanted() && !p.Cluster.IsDisposableCopy(held) && slices.ContainsFunc(users, s.isLackedBy)
+			lacks[key] = s.isWanted() && !p.Cluster.Durability.IsDisposableCopy(held) && slices.ContainsFunc(users, s.isLackedBy)
 		}
 		return lacks[key]
 	}
@@ -87,9 +87,9 @@ func (s otherSource) isWanted() bool {
 	return s.WantsPart(id) && !isForgotten && !s.places.IsNeedless(s.held) && !s.places.IsRedundant(s.own, s.held, s.WantsPart)
 }
 
-// placeOf is Cluster.PlaceOf, also for a source whose block is gone.
+// placeOf is Locator.PlaceOf, also for a source whose block is gone.
 func (p *common) placeOf(b *state.Backup, held state.BackupData) *cluster.Source {
-	place, _ := p.Cluster.PlaceOf(b, held)
+	place, _ := p.Cluster.Locator.PlaceOf(b, held)
 	if place.Kind == "" {
 		place = &cluster.Source{Kind: held.Kind, Path: held.Path}
 		if held.Kind == state.DataVolume {
@@ -117,7 +117,7 @@ func (s otherSource) isLackedBy(a state.Application) bool {
 	}
 	switch {
 	case s.held.Dump != nil:
-		return isMissed() && s.Cluster.DumpedFiles(s.held) != state.Present && !s.survives(a, place)
+		return isMissed() && s.Cluster.Locator.DumpedFilesPresence(s.held) != state.Present && !s.survives(a, place)
 	case place.Replaces != nil && !a.MountsVolume(place.Volume):
 		return s.mayStillBeAnonymous(&a) && isMissed() && !s.survives(a, place)
 	}
@@ -175,7 +175,7 @@ func (s otherSource) survives(a state.Application, place *cluster.Source) bool {
 	if !ranOn(former) {
 		former = cmp.Or(lists.Find(s.own.Nodes, ranOn), former)
 	}
-	n := s.Cluster.Successor(former.Name, former.NodeID)
+	n := s.Cluster.Membership.Successor(former.Name, former.NodeID)
 	switch {
 	case n == nil:
 		return false

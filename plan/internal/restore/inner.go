@@ -41,7 +41,7 @@ func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *l
 	b := *c.Backup
 	for _, outer := range c.Backup.Data {
 		outer = p.copyFor(c, outer, choice)
-		place, isPlaced := p.Cluster.PlaceOf(c.Backup, outer)
+		place, isPlaced := p.Cluster.Locator.PlaceOf(c.Backup, outer)
 		outer.Path = cmp.Or(place.Path, p.sharedVolumeDirectory(outer, place))
 		isVolume := outer.Kind == state.DataVolume && outer.Path != ""
 		isDecided := state.NamedBy(choice.named, outer.ID()) || state.NamedBy(p.In.Exclude, outer.ID())
@@ -70,7 +70,7 @@ func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *l
 		if (!outer.Found || isVolume) && outer.Node != place.Node { // it is on another node now
 			outer.Node, outer.NodeID = place.Node, ""
 		}
-		chosen := p.chosenPaths(&b, outer, p.Cluster.OwnedIn(place), answer.Paths, choice)
+		chosen := p.chosenPaths(&b, outer, p.Cluster.Workloads.OwnedPathsIn(place), answer.Paths, choice)
 		mountsWhole := func(name string) bool {
 			return isVolume && isUsedBy(&outer, name) && !slices.ContainsFunc(answer.Paths, func(o state.OwnedPath) bool { return slices.Contains(o.Applications, name) })
 		}
@@ -83,7 +83,7 @@ func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *l
 
 // sharedVolumeDirectory returns where a node has the files of a plain volume that several applications use, or "".
 func (p *InnerSources) sharedVolumeDirectory(held state.BackupData, place *cluster.Source) string {
-	n := p.Cluster.Node(place.Node)
+	n := p.Cluster.Membership.Node(place.Node)
 	if n == nil || n.Host.Storage == nil || len(held.OtherApplications) == 0 || held.Missing || held.Mounted {
 		return ""
 	}
@@ -101,7 +101,7 @@ func (p *InnerSources) copyFor(c *lineage.Candidate, outer state.BackupData, cho
 		return outer
 	}
 	stored := p.finder.CopyIn(p.Cluster.Observed.Repository(c.Repository), c.Backup)
-	gone := lists.Filter(choice.filled, func(name string) bool { return !slices.Contains(p.Cluster.ApplicationNames(), name) })
+	gone := lists.Filter(choice.filled, func(name string) bool { return !slices.Contains(p.Cluster.Sources.ApplicationNames(), name) })
 	if len(gone) > 0 { // -only=missing chooses all applications
 		names = gone
 	}
@@ -155,7 +155,7 @@ func (p *InnerSources) chosenPaths(b *state.Backup, outer state.BackupData, live
 		case slices.ContainsFunc(choice.replaced, isOwner):
 			return !o.IsFolder || !slices.ContainsFunc(live, isForeign)
 		}
-		return slices.ContainsFunc(choice.filled, isOwner) && outer.IsSeparable(o) && p.Cluster.Presence(b, outer.Inner(o)) == state.Absent
+		return slices.ContainsFunc(choice.filled, isOwner) && outer.IsSeparable(o) && p.Cluster.Locator.Presence(b, outer.Inner(o)) == state.Absent
 	}))
 }
 
@@ -169,7 +169,7 @@ func (p *InnerSources) withGoneInner(c *lineage.Candidate, objects []state.Spec)
 			filled = append(filled, held.Application)
 		}
 	}
-	isGone := func(outer state.BackupData) bool { return p.Cluster.Presence(c.Backup, outer) == state.Absent }
+	isGone := func(outer state.BackupData) bool { return p.Cluster.Locator.Presence(c.Backup, outer) == state.Absent }
 	with, _, u := p.withInner(c, innerChoice{named: p.In.Only, filled: filled, isWhole: isGone})
 	return with, u
 }
@@ -204,10 +204,10 @@ func (b *rollback) divideDirectories() (u *cluster.Unmet) {
 
 // hasOtherUsers reports whether an application that is not rolled back uses a declared directory.
 func (b *rollback) hasOtherUsers(outer state.BackupData) bool {
-	place, _ := b.Cluster.PlaceOf(b.from.Backup, outer)
+	place, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, outer)
 	isOther := func(name string) bool { return !b.WantsApplication(name) }
 	return slices.ContainsFunc(place.Applications, isOther) || slices.ContainsFunc(b.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
-		return usesSource(&a, outer, place) && isOther(b.Cluster.ApplicationOf(a.Name))
+		return usesSource(&a, outer, place) && isOther(b.Cluster.Workloads.ApplicationOf(a.Name))
 	})
 }
 
@@ -232,10 +232,10 @@ func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*linea
 			return c, refuse(fmt.Sprintf("Backup %s does not hold %s; it holds %s", b.ID, old, cmp.Or(words.Few(others, selection.MostParts), "no data")),
 				words.DidYouMean(old, slices.DeleteFunc(others, func(id string) bool { return id == old }), "Name one of those, or another backup. To see what a backup holds: requeen backup show"))
 		}
-		from, _ := p.Cluster.PlaceOf(&b, *held)
+		from, _ := p.Cluster.Locator.PlaceOf(&b, *held)
 		d := held.WithoutPlace()
 		d.Name, d.Found, d.Node, d.NodeID = held.Name+"="+into, true, cmp.Or(from.Node, held.Node), ""
-		to, _ := p.Cluster.PlaceOf(&b, d)
+		to, _ := p.Cluster.Locator.PlaceOf(&b, d)
 		if reason, remedy := p.unfitPlace(d, from, to); reason != "" {
 			return c, refuse(reason, remedy)
 		}
@@ -248,7 +248,7 @@ func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*linea
 // unfitPlace says why a copy can't go from one place into another, or returns "".
 func (p *InnerSources) unfitPlace(held state.BackupData, from, to *cluster.Source) (reason, remedy string) {
 	const another = "Name another place after the equals sign."
-	n, old, into := p.Cluster.Node(to.Node), cmp.Or(from.Volume, from.Path), cmp.Or(to.Volume, to.Path)
+	n, old, into := p.Cluster.Membership.Node(to.Node), cmp.Or(from.Volume, from.Path), cmp.Or(to.Volume, to.Path)
 	if n == nil {
 		return "The configuration has no node " + to.Node, "Name one of its nodes: OLD=NEW@NODE"
 	}

@@ -89,7 +89,7 @@ func (p *Planner) chooseNewer(base *lineage.Candidate, services []state.Applicat
 // ownersOf returns the applications of a backup that use one of its sources. A manifest names only those of a found source.
 func (p *common) ownersOf(b *state.Backup, held state.BackupData, services []state.Application) []string {
 	names := append([]string{held.Application}, held.OtherApplications...)
-	place, _ := p.Cluster.PlaceOf(b, held)
+	place, _ := p.Cluster.Locator.PlaceOf(b, held)
 	for i := range services {
 		if a := &services[i]; (!held.Found || held.Image != nil) && usesSource(a, held, place) {
 			names = append(names, cmp.Or(a.Stack, a.Name))
@@ -238,7 +238,7 @@ func (p *Planner) noteNewer(r *data.Restore) {
 // wasRolledBack reports whether a rollback of an application began after a backup. No repository records the
 // rollback's target, which may be that very backup.
 func (p *Planner) wasRolledBack(name string, since *state.Backup) bool {
-	return slices.ContainsFunc(p.Cluster.Manifests(), func(b state.Backup) bool {
+	return slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
 		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.NamedBy(b.Only, selection.ApplicationPrefix+name)
 	})
 }

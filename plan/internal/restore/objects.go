@@ -163,7 +163,7 @@ func (b *objectsBack) named(s state.Spec) bool {
 
 // waitsForData tells whether a data restore that was cut keeps a service at rest.
 func (b *objectsBack) waitsForData(name string) bool {
-	return slices.ContainsFunc(b.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
+	return slices.ContainsFunc(cluster.PendingRestores(b.Cluster.Observed), func(r *cluster.PendingRestore) bool {
 		_, recorded := r.Services[name] // it may have been removed meanwhile
 		return recorded || slices.Contains(r.Waiting, name)
 	})

@@ -39,8 +39,8 @@ func (b *objectsBack) services() (list []*state.Application) {
 
 // needs reports whether a service mounts a source. Of copies from several nodes it needs those that it worked with.
 func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
-	d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
-	if held.Dump != nil || b.Cluster.IsOldCopy(b.from.Backup, held) {
+	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
+	if held.Dump != nil || b.Cluster.Homes.IsOldCopy(b.from.Backup, held) {
 		return false
 	}
 	if len(a.Tasks) > 0 && b.from.Backup.HoldsPerNode(held) {
@@ -55,8 +55,8 @@ func (b *objectsBack) holdersFor(a *state.Application, held state.BackupData) []
 	if homes := laterHomes(b.Cluster, b.from.Backup, held); len(homes) > 0 {
 		return homes
 	}
-	d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
-	return slices.DeleteFunc(b.Cluster.HoldersOf(b.from.Backup, held), func(n *cluster.Node) bool {
+	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
+	return slices.DeleteFunc(b.Cluster.Locator.NodesHolding(b.from.Backup, held), func(n *cluster.Node) bool {
 		return n.Declared.Name != d.Node && !held.Shared && !b.mayStartOn(a, n)
 	})
 }
@@ -69,14 +69,14 @@ func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
 // asked for is, since nothing that is there is replaced.
 func (b objectData) fillsFor(a *state.Application, held state.BackupData) bool {
 	if v, isOfService := held.ServiceVolume(); isOfService {
-		now := b.Cluster.Application(a.Name) // the spec of the backup lacks the volume that an earlier restore has given it
+		now := b.Cluster.Workloads.Application(a.Name) // the spec of the backup lacks the volume that an earlier restore has given it
 		return b.mayFill(held) && v.Service == a.Name && (now == nil || now.MountsVolume(v.Named()))
 	}
 	if !b.mayFill(held) || !b.needs(a, held) || len(b.holdersFor(a, held)) > 0 {
 		return false
 	}
-	d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
-	n := b.Cluster.Node(d.Node)
+	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
+	n := b.Cluster.Membership.Node(d.Node)
 	return n == nil || n.Has(d, held) == state.Absent || n.Host.Storage != nil
 }
 
@@ -95,9 +95,9 @@ func (b objectData) gone() (ids []string) {
 		case isNeeded || held.Inside != nil:
 			ids = append(ids, held.ID())
 		case !slices.Contains(b.In.Only, selection.PartMissing):
-		case b.Cluster.Presence(b.from.Backup, held) == state.Absent:
+		case b.Cluster.Locator.Presence(b.from.Backup, held) == state.Absent:
 			ids = append(ids, held.ID())
-		case b.Cluster.Presence(b.from.Backup, held) == state.Unknown:
+		case b.Cluster.Locator.Presence(b.from.Backup, held) == state.Unknown:
 			unchecked = append(unchecked, held.ID())
 		}
 	}
@@ -121,7 +121,7 @@ func (b objectData) gone() (ids []string) {
 func (b objectData) uncheckedContainers() (ids []string) {
 	for _, held := range b.from.Backup.Containers {
 		isOpen := slices.Contains(b.In.Only, selection.PartMissing) && !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
-		if isOpen && b.Cluster.ContainerPresence(held) == state.Unknown {
+		if isOpen && b.Cluster.Locator.ContainerPresence(held) == state.Unknown {
 			ids = append(ids, held.ID())
 		}
 	}
@@ -163,7 +163,7 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	b.refuseInactiveHomes(r)
 	b.refuseLostHomes(r)
 	b.lacks, u = b.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
-		isMissing := slices.Contains(b.In.Only, selection.PartMissing) && b.Cluster.ContainerPresence(c.Held) == state.Absent
+		isMissing := slices.Contains(b.In.Only, selection.PartMissing) && b.Cluster.Locator.ContainerPresence(c.Held) == state.Absent
 		return isMissing || b.WantsPart(c.Held.ID())
 	})
 	b.choice().chooseNetworks(r)
@@ -183,7 +183,7 @@ func (b objectData) missingImages() (list []data.ImageLoad) {
 	services := b.services()
 	for _, load := range b.images.ImageLoads(b.from.Backup, b.to, unnamed, false) {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return a.Image == load.Held.Image.Reference })
-		isGone := len(load.Waiting) > 0 || b.Cluster.Presence(b.from.Backup, load.Held) == state.Absent && !b.isOfExcluded(load.Held.Image)
+		isGone := len(load.Waiting) > 0 || b.Cluster.Locator.Presence(b.from.Backup, load.Held) == state.Absent && !b.isOfExcluded(load.Held.Image)
 		if load.Fills = true; isNeeded || isGone && slices.Contains(b.In.Only, selection.PartMissing) {
 			list = append(list, load)
 		}
@@ -212,11 +212,11 @@ func (b *objectsBack) isAdaptation(path string, now, held state.Spec) bool {
 func (b objectData) lacksDump(held state.BackupData, isBrought func(id string) bool) bool {
 	isService := func(s state.Spec) bool { return s.Kind == "service" && s.Name == held.Dump.Service }
 	at := slices.IndexFunc(b.made, func(o objectMade) bool { return isService(o.Spec) })
-	switch files := b.Cluster.DumpedFiles(held); {
-	case b.Cluster.IsPending(held.ID()):
+	switch files := b.Cluster.Locator.DumpedFilesPresence(held); {
+	case cluster.IsRestorePending(b.Cluster.Observed, held.ID()):
 		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.In.Only, selection.PartMissing)
 	case at < 0 || b.places.IsRedundant(b.from.Backup, held, isBrought):
-	case files == state.Present && b.mayStartOn(applicationOf(b.made[at].Spec), b.Cluster.Successor(held.Node, held.NodeID)):
+	case files == state.Present && b.mayStartOn(applicationOf(b.made[at].Spec), b.Cluster.Membership.Successor(held.Node, held.NodeID)):
 		b.Data.KeptDumpHazard(b.from.Backup, held)
 	case files != state.Absent:
 		b.refuse(b.made[at].Spec, fmt.Sprintf("To feed it with the dump, add %s to -only. To start it on what is there: -exclude=%[1]s", held.ID()),
@@ -235,7 +235,7 @@ func (b objectData) chooseImages() *cluster.Unmet {
 	var names, required []string
 	for _, s := range specs {
 		names = append(names, s.Name)
-		stopsOthers := b.WantsApplication(selection.OwnerOf(s)) && slices.Contains(b.Cluster.ApplicationNames(), selection.OwnerOf(s))
+		stopsOthers := b.WantsApplication(selection.OwnerOf(s)) && slices.Contains(b.Cluster.Sources.ApplicationNames(), selection.OwnerOf(s))
 		if applicationOf(s).Ran() && (stopsOthers || selection.Find(b.parts.Live, s.Part()) != nil) {
 			required = append(required, s.Name)
 		}

@@ -22,7 +22,7 @@ import (
 // dataNodes returns the nodes whose own disks have the data of a service after the plan. It returns none for a
 // service that runs away from its data and gets none: a person has to choose between the copies.
 func (b *objectsBack) dataNodes(o objectMade, restored []data.Restored) []*cluster.Node {
-	return b.sourceNodes(o, restored, func(held state.BackupData) bool { return !b.Cluster.IsDisposableCopy(held) })
+	return b.sourceNodes(o, restored, func(held state.BackupData) bool { return !b.Cluster.Durability.IsDisposableCopy(held) })
 }
 
 // sourceNodes is dataNodes for those sources of the backup that count.
@@ -32,10 +32,10 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 	}
 	a, exists := applicationOf(o.Spec), o.now.ID != ""
 	for _, held := range b.from.Backup.Data {
-		if !exists && held.Dump != nil && held.Dump.Service == o.Name && b.Cluster.DumpedFiles(held) == state.Present {
-			nodes = lists.AppendNew(nodes, b.Cluster.Successor(held.Node, held.NodeID))
+		if !exists && held.Dump != nil && held.Dump.Service == o.Name && b.Cluster.Locator.DumpedFilesPresence(held) == state.Present {
+			nodes = lists.AppendNew(nodes, b.Cluster.Membership.Successor(held.Node, held.NodeID))
 		}
-		d, _ := b.Cluster.PlaceOf(b.from.Backup, held)
+		d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 		isShared := held.Shared || slices.Contains(o.Shared, d.Volume)
 		if isShared || !b.needs(a, held) || !data.UsesAsData(a, d) || !counts(held) {
 			continue
@@ -49,7 +49,7 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 	if len(nodes) > 0 {
 		return nodes
 	}
-	for _, h := range b.Cluster.Homes().OfService(o.Name) {
+	for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
 		isGivenUp := !exists && state.NamedBy(b.In.Exclude, h.ID)
 		if h.IsShare() || isGivenUp || !data.Uses(a, cluster.PlaceNamed(h.ID)) {
 			continue
@@ -57,16 +57,16 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 		if h.StartsAway {
 			return nil
 		}
-		nodes = lists.AppendNew(nodes, lists.Map(h.StartOn, b.Cluster.NodeAt)...)
+		nodes = lists.AppendNew(nodes, lists.Map(h.StartOn, b.Cluster.Membership.NodeOfHost)...)
 	}
 	return nodes
 }
 
 // lastNodesAway returns the nodes on which a service that is on no node has last run in place of its home.
 func (b *objectsBack) lastNodesAway(service string) (nodes []*cluster.Node) {
-	for _, h := range b.Cluster.Homes().OfService(service) {
+	for _, h := range b.Cluster.Homes.All().OfService(service) {
 		if h.StartsAway && len(h.Away) == 0 {
-			nodes = lists.AppendNew(nodes, lists.Map(h.StartOn, b.Cluster.NodeAt)...)
+			nodes = lists.AppendNew(nodes, lists.Map(h.StartOn, b.Cluster.Membership.NodeOfHost)...)
 		}
 	}
 	return nodes
@@ -82,7 +82,7 @@ func (b *objectsBack) isGivenUp(a *state.Application, held state.BackupData) boo
 // them. It is "" where the swarm may choose. A service that is not expected to run is not tied, since it would stay so.
 func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 	a := applicationOf(o.Spec)
-	live := b.Cluster.Application(o.Name)
+	live := b.Cluster.Workloads.Application(o.Name)
 	runsNow := live != nil && live.Ran()
 	waitedForNode := taskNodeCount(o.Spec) == 1 && o.Tasks[0].NodeID == ""
 	wantsTasks := !o.Finished && tasksOf(o.Spec, 1) > 0
@@ -95,7 +95,7 @@ func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 		homes = b.lastNodesAway(o.Name)
 	}
 	if len(homes) == 0 { // disposable data are worth a tie, but no wait
-		homes = lists.Filter(b.sourceNodes(o, restored, b.Cluster.IsDisposableCopy), func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
+		homes = lists.Filter(b.sourceNodes(o, restored, b.Cluster.Durability.IsDisposableCopy), func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
 	}
 	if len(homes) != 1 || !isMember(homes[0]) {
 		return ""
@@ -144,7 +144,7 @@ func (b objectData) tiedCacheNodes(o objectMade, restored []data.Restored) []*cl
 	isRestored := func(held state.BackupData) bool {
 		return slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
 	}
-	if len(o.now.Constraints) == 0 || len(b.Cluster.Homes().OfService(o.Name)) > 0 {
+	if len(o.now.Constraints) == 0 || len(b.Cluster.Homes.All().OfService(o.Name)) > 0 {
 		return nil
 	}
 	nodes := b.sourceNodes(o, restored, isRestored)
@@ -178,7 +178,7 @@ func (b objectData) constraintsFor(o objectMade, homes []*cluster.Node) []string
 // nodesFulfilling returns the sorted IDs of the nodes that fulfil constraints, without the old entries of hosts.
 func (b objectData) nodesFulfilling(constraints []string) (ids []string) {
 	for _, n := range b.Cluster.Observed.Swarm.Nodes {
-		isCurrent := !n.Down() || slices.ContainsFunc(b.Cluster.Nodes, func(o *cluster.Node) bool { return isMember(o) && o.Entry.ID == n.ID })
+		isCurrent := !n.Down() || slices.ContainsFunc(b.Cluster.Membership.Nodes, func(o *cluster.Node) bool { return isMember(o) && o.Entry.ID == n.ID })
 		if isCurrent && len(placement.Unfulfilled(&n, constraints)) == 0 {
 			ids = append(ids, n.ID)
 		}
@@ -206,7 +206,7 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 		if o.Kind != "service" {
 			continue
 		}
-		for _, h := range b.Cluster.Homes().OfService(o.Name) {
+		for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
 			if slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == h.ID }) {
 				continue
 			}
@@ -214,7 +214,7 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 				b.warnOfOpenChoice(h)
 			}
 			for _, host := range h.StartOn {
-				entry := b.Cluster.EntryOf(host.NodeID)
+				entry := b.Cluster.Membership.EntryByID(host.NodeID)
 				if h.StartsAway && entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0 {
 					b.warnOfLeftCopy(h, host,
 						"That copy is not deleted. If the service needs those writes, see the choices first: requeen status")
@@ -227,8 +227,8 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 // warnOfOpenChoice says where the newer writes of a removed service are, for which nobody has chosen a copy.
 func (b objectData) warnOfOpenChoice(h cluster.Home) {
 	for _, host := range h.LeftHosts() {
-		n, id := b.Cluster.NodeAt(host), h.ID+"@"+host.Name
-		holder := b.Cluster.NewestBackup(func(backup *state.Backup) bool { return backup.Holds(id) })
+		n, id := b.Cluster.Membership.NodeOfHost(host), h.ID+"@"+host.Name
+		holder := b.Cluster.History.NewestBackup(func(backup *state.Backup) bool { return backup.Holds(id) })
 		if n != nil && !n.HasNoCopy(h.ID) {
 			b.warnOfLeftCopy(h, host, "That copy is not deleted. apply starts the service, and then exits 1 ("+
 				diag.DataLeftBehind+") until you choose a copy.")
@@ -248,7 +248,7 @@ func (b objectData) warnOfLeftCopy(h cluster.Home, host state.HomeHost, remedy s
 func (b objectData) refuseInactiveHomes(r data.Restore) {
 	mayRestart := len(r.List)+len(r.Images) > 0 // a loaded image may get another reference
 	for _, o := range slices.Concat(b.made, b.updated) {
-		home := b.Cluster.EntryOf(b.homeOf(o, r.List))
+		home := b.Cluster.Membership.EntryByID(b.homeOf(o, r.List))
 		if home == nil || home.TakesTasks() || b.refused {
 			continue
 		}
@@ -263,14 +263,14 @@ func (b objectData) refuseInactiveHomes(r data.Restore) {
 // refuseLostHomes refuses to start a service that has no replicas now, if its data were on a lost host and are not restored.
 func (b objectData) refuseLostHomes(r data.Restore) {
 	isLost := func(host state.HomeHost) bool {
-		return b.Cluster.NodeAt(host) == nil && b.Cluster.EntryOf(host.NodeID) == nil
+		return b.Cluster.Membership.NodeOfHost(host) == nil && b.Cluster.Membership.EntryByID(host.NodeID) == nil
 	}
 	for _, o := range b.updated {
-		live := b.Cluster.Application(o.Name)
+		live := b.Cluster.Workloads.Application(o.Name)
 		if o.Kind != "service" || live == nil || live.Mode != state.ModeReplicated || live.Replicas > 0 || tasksOf(o.Spec, 1) == 0 {
 			continue
 		}
-		for _, h := range b.Cluster.Homes().OfService(o.Name) {
+		for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
 			place := cluster.PlaceNamed(h.ID)
 			isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 				return place.Volume != "" && d.Place.Volume == place.Volume ||
@@ -297,17 +297,17 @@ func (b objectData) keepsTasks(o objectMade) bool {
 	hasOtherImage := o.now.Fields["image"] != o.Fields["image"] // o.changes omits a local tag
 	isReplaced := slices.ContainsFunc(o.changes, affectsTasks) || hasOtherImage
 	isStopped := b.WantsApplication(selection.OwnerOf(o.Spec))
-	live := b.Cluster.Application(o.Name)
+	live := b.Cluster.Workloads.Application(o.Name)
 	return live != nil && live.Ran() && !isReplaced && !isStopped
 }
 
 // laterHomes returns the nodes to which a source has moved since a backup, and which may still have it.
 func laterHomes(c *cluster.Cluster, b *state.Backup, held state.BackupData) []*cluster.Node {
-	place, _ := c.PlaceOf(b, held)
+	place, _ := c.Locator.PlaceOf(b, held)
 	if !place.Found || held.Shared || b.HoldsPerNode(held) {
 		return nil
 	}
-	return lists.Filter(lists.Map(c.HomeNodes(b, held, place), c.Node), func(n *cluster.Node) bool {
+	return lists.Filter(lists.Map(c.Homes.LiveNodeNames(b, held, place), c.Membership.Node), func(n *cluster.Node) bool {
 		return n != nil && n.Declared.Name != place.Node && n.Has(place, held) != state.Absent
 	})
 }

@@ -77,10 +77,10 @@ func (b objectChoice) ownsNetwork(own state.Attachment, members []state.Attachme
 // liveCounterpart returns an attachment of the backup on today's node, and whether its service or container exists.
 func (b objectChoice) liveCounterpart(a state.Attachment) (_ state.Attachment, exists bool) {
 	if a.Node == "" {
-		service := b.Cluster.Application(a.Name)
+		service := b.Cluster.Workloads.Application(a.Name)
 		return a, service != nil && !service.IsJob() && !service.HasEnded() // an update would run those again
 	}
-	n := b.Cluster.Successor(a.Node, lists.Find(b.from.Backup.Containers, func(c state.BackupContainer) bool { return c.Node == a.Node }).NodeID)
+	n := b.Cluster.Membership.Successor(a.Node, lists.Find(b.from.Backup.Containers, func(c state.BackupContainer) bool { return c.Node == a.Node }).NodeID)
 	if n == nil {
 		return a, false
 	}
@@ -97,7 +97,7 @@ func (b objectWriter) connect(r *data.Restore) {
 	risk, pairs, note := document.Safe, []string{}, ""
 	for _, c := range b.connections {
 		a := c.Attachment
-		if pairs = append(pairs, a.Name+" to the network "+a.Network); a.Node == "" && b.Cluster.Application(a.Name).Ran() {
+		if pairs = append(pairs, a.Name+" to the network "+a.Network); a.Node == "" && b.Cluster.Workloads.Application(a.Name).Ran() {
 			risk, note, r.Wait.Services = document.Interrupts, " A service gets new tasks for that.", lists.AppendNew(r.Wait.Services, a.Name)
 			notices = lists.AppendNew(notices, b.StopFirstNotice(a.Name, b.StartsFirst(a.Name)))
 		}

@@ -19,10 +19,10 @@ import (
 // volumesOf returns the volumes of a service that blocks declare or the backup lists. Those that several nodes
 // have a copy of are left out.
 func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
-	list = lists.Filter(b.Cluster.Sources, func(d *cluster.Source) bool { return !d.Found })
+	list = lists.Filter(b.Cluster.Sources.All, func(d *cluster.Source) bool { return !d.Found })
 	a := applicationOf(s)
 	for _, held := range b.from.Backup.Data {
-		d, placed := b.Cluster.PlaceOf(b.from.Backup, held)
+		d, placed := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 		if !placed || !d.Found || held.Shared || held.IsLeftBehind || b.from.Backup.HoldsPerNode(held) {
 			continue
 		}
@@ -42,7 +42,7 @@ func (b objectChoice) refuseEmptyStart(s state.Spec) {
 		if other == nil || state.NamedBy(b.In.Exclude, d.ID()) {
 			continue
 		}
-		n := b.Cluster.Node(d.Node)
+		n := b.Cluster.Membership.Node(d.Node)
 		if why, remedy := b.volumeOutOfReach(s, d); why != "" {
 			b.refuse(s, remedy+". To bring back the rest: -exclude="+s.Part(),
 				"Service %s could start with an empty volume on another node: %s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
@@ -57,7 +57,7 @@ func (b objectChoice) refuseEmptyStart(s state.Spec) {
 // its data and its constraints let another node start it on an empty one; "" where that is not so. Only where the
 // node is lost is a backup the way: what is on one that stands is newer.
 func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, remedy string) {
-	n := b.Cluster.Node(d.Node)
+	n := b.Cluster.Membership.Node(d.Node)
 	switch {
 	case !b.startsElsewhere(s, d):
 		return "", ""
@@ -70,7 +70,7 @@ func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, re
 	case n.Entry.Down():
 		return "is down", "Start Docker on " + d.Node + " first"
 	case !n.Entry.TakesTasks():
-		return "takes no tasks now", "Let it take tasks first: docker node update --availability active " + b.Cluster.Entry(n.Entry)
+		return "takes no tasks now", "Let it take tasks first: docker node update --availability active " + b.Cluster.Membership.NodeArgument(n.Entry)
 	}
 	return "", ""
 }
@@ -78,9 +78,9 @@ func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, re
 // startsElsewhere tells whether a service may run on another node than the one that has its volume, and would find
 // an empty one there.
 func (b *objectsBack) startsElsewhere(s state.Spec, d *cluster.Source) bool {
-	n := b.Cluster.Node(d.Node)
+	n := b.Cluster.Membership.Node(d.Node)
 	return n != nil && !state.AnySourceMatches(s.Shared, d.Volume) && s.Fields["mode"].Value != state.ModeGlobal && slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
-		return o.Kind == "node" && b.Cluster.DeclaredAs(o.ID) != n && len(placement.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
+		return o.Kind == "node" && b.Cluster.Membership.NodeByEntryID(o.ID) != n && len(placement.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
 	})
 }
 
@@ -96,7 +96,7 @@ func (b objectWriter) untied(o objectMade) {
 	s := o.Spec
 	volumes := b.volumesOf(s)
 	for _, d := range volumes {
-		n := b.Cluster.Node(d.Node)
+		n := b.Cluster.Membership.Node(d.Node)
 		if o.home != "" || n == nil || n.Entry == nil || state.AnySourceMatches(s.Shared, d.Volume) {
 			continue
 		}
@@ -202,7 +202,7 @@ func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
 // nodeOf is a node of the living swarm by its own spec.
 func (b *objectsBack) nodeOf(s state.Spec) *state.SwarmNode {
 	n := state.SwarmNode{ID: s.ID, Hostname: s.Name, Role: s.Fields["role"].Value, Availability: s.Fields["availability"].Value, Labels: map[string]string{}}
-	entry := b.Cluster.EntryOf(s.ID)
+	entry := b.Cluster.Membership.EntryByID(s.ID)
 	for key, f := range s.Fields {
 		label, ok := strings.CutPrefix(key, "labels.")
 		if !ok {

@@ -150,7 +150,7 @@ func (b objectWriter) update(o objectMade) data.Definition {
 	if notice != "" && rollsBackUnsafely {
 		notice += " If the update fails, Swarm pauses it instead of rolling it back."
 	}
-	if n := b.Cluster.DeclaredAs(o.home); o.home != "" && n != nil {
+	if n := b.Cluster.Membership.NodeByEntryID(o.home); o.home != "" && n != nil {
 		d.Step.Reason += " They start on " + n.Declared.Name + ", which has its data."
 	}
 	d.Step.Reason += notice
@@ -172,7 +172,7 @@ func (b objectWriter) create(kind string, list []objectMade) data.Definition {
 		if o.as != "" {
 			text += " as " + o.as
 		}
-		if n := b.Cluster.DeclaredAs(o.home); o.home != "" && n != nil {
+		if n := b.Cluster.Membership.NodeByEntryID(o.home); o.home != "" && n != nil {
 			text += " (on " + n.Declared.Name + ", which has its data)"
 		}
 		named = append(named, text)

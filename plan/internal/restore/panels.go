@@ -25,7 +25,7 @@ func (b objectWriter) noteDependencies(r data.Restore, held map[string][]string,
 	var owners []string
 	for _, d := range lists.Filter(r.List, func(d data.Restored) bool { return !d.Fills }) { // an empty place has no state to protect
 		if owners = slices.Concat(owners, d.Place.Applications, []string{d.Held.Application}); d.IsDump() {
-			owners = append(owners, b.Cluster.ApplicationOf(d.Place.Dump.Service))
+			owners = append(owners, b.Cluster.Workloads.ApplicationOf(d.Place.Dump.Service))
 		}
 	}
 	dependencies := map[string][]string{}
@@ -92,7 +92,7 @@ func serviceWorkload(s state.Spec) panels.Workload {
 
 func (b objectWriter) liveWorkloads() []panels.Workload {
 	list := lists.Map(lists.Filter(b.parts.Live, selection.IsService), serviceWorkload)
-	for _, c := range selection.LiveContainers(b.Cluster) {
+	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
 		list = append(list, panels.Workload{Name: c.Name, Application: c.Application(), Image: c.Image, ProjectDirectory: c.ProjectDirectory})
 	}
 	return list

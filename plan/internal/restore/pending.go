@@ -29,7 +29,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	stuck := func(code, reason, remedy string) {
 		p.Unmet(cluster.Unmet{Code: code, About: goal, Reason: words.Capital(words.Sentence(reason)), Remedy: remedy})
 	}
-	through := p.Cluster.Through()
+	through := p.Cluster.Quorum.PreferredManager()
 	switch {
 	case through == nil:
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and no manager can be reached to continue it", "Make the host of a manager reachable, then plan again.")
@@ -56,7 +56,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
 		p.Unmet(*data.UnfinishedRollback(goal, r, selection.PartFlags(nil, p.In.Exclude)...))
 		return
-	case r.Ending || p.Cluster.IsOver(r) && !r.NewerSpecs:
+	case r.Ending || cluster.IsRestoreComplete(p.Cluster.Membership.Nodes, r) && !r.NewerSpecs:
 		end("All its data are in place. Scales the services that waited for them back up")
 		return
 	case r.Declined:
@@ -146,7 +146,7 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 	names, its := words.List(r.Again), words.Plural(len(r.Again), "its", "their")
 	since := fmt.Sprintf("Someone started %s again (perhaps with docker stack deploy) before %s data from backup %s were restored", names, its, r.Backup)
 	keep := KeepPlaces(wanted)
-	if !p.Cluster.CameWith(r) {
+	if !cluster.HasNoEarlierData(p.Cluster.Membership.Nodes, r) {
 		p.Unmet(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.Who(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
 			Remedy: fmt.Sprintf("Choose. To keep the current data: %[3]s. To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s", r.Backup, selection.Flags("only", wanted), keep)})
 		return

@@ -77,7 +77,7 @@ func (p *Planner) PlanParts() {
 	}
 	slices.Sort(stopped)
 	for _, service := range slices.Compact(stopped) {
-		if db := p.Cluster.DatabaseLostByStop(service); db != nil && !p.restoresAnonymous(db) {
+		if db := p.Cluster.Workloads.DatabaseLostByStop(service); db != nil && !p.restoresAnonymous(db) {
 			p.Plan.Steps, p.Plan.Rollback, p.Plan.Comparisons = p.Plan.Steps[:before], nil, nil
 			p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.In.Restore},
 				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
@@ -98,13 +98,13 @@ func (p *Planner) PlanFiles() {
 		p.Unmet(p.finder.NoBackup(goal, why))
 	case p.finder.Unreadable(c) != "":
 		p.Unmet(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: p.finder.Unreadable(c), Remedy: diag.Remedy(diag.BackupUnfit)})
-	case !p.Cluster.Usable():
+	case !p.Cluster.Quorum.IsSwarmUsable():
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm.",
 			Remedy: "Bring the swarm back first: requeen plan. Or get the files onto this machine: requeen backup files"})
 	default:
 		if u := p.Data.FilesStep(goal, c, p.In.Files); u != nil {
 			p.Unmet(*u)
-		} else if u := p.hosts.HelperLack(goal, p.Cluster.Node(p.Plan.Steps[len(p.Plan.Steps)-1].Node)); u != nil {
+		} else if u := p.hosts.HelperLack(goal, p.Cluster.Membership.Node(p.Plan.Steps[len(p.Plan.Steps)-1].Node)); u != nil {
 			p.Plan.Steps = p.Plan.Steps[:0]
 			p.Unmet(*u)
 		}
@@ -113,10 +113,10 @@ func (p *Planner) PlanFiles() {
 
 // ContinueRestores plans what is left of restores of data that were cut.
 func (p *Planner) ContinueRestores() {
-	if !p.Cluster.Usable() || p.IsBusy() {
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.IsBusy() {
 		return
 	}
-	for _, r := range p.Cluster.PendingRestores() {
+	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		if p.Plan.Recovery == nil && !p.Refill.ComesFirst() {
 			p.goOnRestore(r)
 			continue
@@ -148,7 +148,7 @@ func (p *Planner) postponeApplicationBackups() {
 // FinishRecovery plans the end of an interrupted recovery, once its nodes are back: services name the
 // successors of lost nodes, and the run waits for them.
 func (p *Planner) FinishRecovery() {
-	from, through := p.UnfinishedFrom(), p.Cluster.Through()
+	from, through := p.UnfinishedFrom(), p.Cluster.Quorum.PreferredManager()
 	if from == nil || through == nil || p.Plan.Recovery != nil || p.IsBusy() {
 		return
 	}
@@ -158,7 +158,7 @@ func (p *Planner) FinishRecovery() {
 	swarm := p.Cluster.Observed.Swarm
 	r := data.Restore{ID: swarm.Epoch, From: from, Through: through, To: p.places.LiveTarget(from.Backup)}
 	continues := slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
-	if !continues && len(p.Cluster.PendingRestores()) > 0 {
+	if !continues && len(cluster.PendingRestores(p.Cluster.Observed)) > 0 {
 		return // an unmet goal says why it can't continue
 	}
 	if !slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt }) {

@@ -36,14 +36,14 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 	var lost []string
 	var lacks []state.Fault
 	for _, held := range c.Backup.Data {
-		d, _ := p.Cluster.PlaceOf(c.Backup, held)
+		d, _ := p.Cluster.Locator.PlaceOf(c.Backup, held)
 		leaveOut := func(text string) { lacks = append(lacks, state.NotRestored(text, held.ID())) }
-		switch n := p.Cluster.Node(d.Node); {
+		switch n := p.Cluster.Membership.Node(d.Node); {
 		case held.Kind == state.DataImage || !p.places.ComesAlong(c)(held.ID()):
 		case held.Dump != nil:
 			lost = append(lost, held.ID())
 		case n != nil && n.Host.Looked == state.Present:
-			if u := p.places.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.Cluster.Nodes); u != nil { // the other data do not wait for that
+			if u := p.places.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.Cluster.Membership.Nodes); u != nil { // the other data do not wait for that
 				leaveOut(fmt.Sprintf("%s Mount the share there, then start its services again. If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
 					u.Reason, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
@@ -51,13 +51,13 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 			} else if text := p.places.EmptiedWords(c.Backup, held, n); text != "" {
 				leaveOut(text)
 			}
-		case p.Cluster.IsDisposableCopy(held):
+		case p.Cluster.Durability.IsDisposableCopy(held):
 		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // else the forecast names its service
 			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. To restore it on another node, remove the block of %[2]s, "+
 				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
-	for _, u := range p.places.CompareSuccessors(c.Backup, to.Services, p.Cluster.Nodes) { // the swarm does not wait for that
+	for _, u := range p.places.CompareSuccessors(c.Backup, to.Services, p.Cluster.Membership.Nodes) { // the swarm does not wait for that
 		lacks = append(lacks, state.NotRestored(u.Reason+" "+u.Remedy))
 	}
 	r := data.Restore{From: c, Through: survivor, To: to}
@@ -167,10 +167,10 @@ func (p *Planner) warnOfOneShots(r data.Restore) {
 // lackingFound says which found data the backup was made without, and that no surviving host has.
 func (p *Planner) lackingFound(r data.Restore) (faults []state.Fault) {
 	for _, held := range r.From.Backup.Data {
-		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.WantsPart(held.ID()) || p.Cluster.IsDisposableCopy(held) {
+		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
 			continue
 		}
-		if n := p.Cluster.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
+		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
 			continue
 		}
 		b := p.places.Holder(r.From, held.Earlier).Backup
@@ -189,8 +189,8 @@ func (p *Planner) lackingFound(r data.Restore) (faults []state.Fault) {
 func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
 	b := r.From.Backup
 	for _, held := range b.Data {
-		d, placed := p.Cluster.PlaceOf(b, held)
-		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.WantsPart(held.ID()) || p.Cluster.IsDisposableCopy(held) {
+		d, placed := p.Cluster.Locator.PlaceOf(b, held)
+		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
 			continue
 		}
 		isRestored := p.Data.Restores(r, held)
@@ -204,7 +204,7 @@ func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
 // UnfinishedFrom returns the backup with the applications of a recovery that is not known to have ended, nil
 // where there is none. A recovery ends with the first backup of its cluster, and not before its data are back.
 func (p *Planner) UnfinishedFrom() *lineage.Candidate {
-	if !p.Cluster.Usable() || p.Cluster.Observed.Swarm.Epoch == "" {
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.Cluster.Observed.Swarm.Epoch == "" {
 		return nil
 	}
 	if r := p.recoveryRestore(); r != nil {
@@ -220,7 +220,7 @@ func (p *Planner) UnfinishedFrom() *lineage.Candidate {
 
 // recoveryRestore returns the restore of data that the swarm's recovery has not ended, nil where there is none.
 func (p *Planner) recoveryRestore() *cluster.PendingRestore {
-	for _, r := range p.Cluster.PendingRestores() {
+	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		if r.ID == p.Cluster.Observed.Swarm.Epoch {
 			return r
 		}

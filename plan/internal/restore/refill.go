@@ -41,11 +41,11 @@ type refill struct {
 // because backups go on while a node is lost. A backup that is due waits until the data are back.
 func (p *Refill) PlanRefill() {
 	hosts := p.refillHosts()
-	mayJoin := p.Cluster.Usable() && p.Cluster.Through() != nil
+	mayJoin := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Quorum.PreferredManager() != nil
 	if !mayJoin || !p.Refills() {
 		return
 	}
-	if len(p.Cluster.PendingRestores()) == 0 || p.ComesFirst() {
+	if len(cluster.PendingRestores(p.Cluster.Observed)) == 0 || p.ComesFirst() {
 		heirs, awaited := p.heirs()
 		hosts, p.refill.awaited = append(hosts, heirs...), awaited
 	}
@@ -77,7 +77,7 @@ func (p *Refill) Refills() bool {
 
 func (p *Refill) isEnabled() bool {
 	hasApplications := slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil })
-	return hasApplications && p.Cluster.Usable()
+	return hasApplications && p.Cluster.Quorum.IsSwarmUsable()
 }
 
 // unreadRepository says that the applications' backups can't be seen, nil where they can.
@@ -136,11 +136,11 @@ func (p *Refill) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target
 	d := p.places.LiveTarget(b)
 	d.Arriving = hosts
 	for _, n := range lists.Filter(hosts, (*cluster.Node).Fresh) {
-		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: p.Cluster.WantedLabels(n)}
+		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: p.Cluster.Drift.WantedLabels(n)}
 		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
 	}
-	for _, f := range p.Cluster.FormerNodes(b, nil) {
-		if old := p.Cluster.EntryOf(f.NodeID); slices.Contains(hosts, f.Successor) && f.Successor.Fresh() && (old == nil || old.Lost()) {
+	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
+		if old := p.Cluster.Membership.EntryByID(f.NodeID); slices.Contains(hosts, f.Successor) && f.Successor.Fresh() && (old == nil || old.Lost()) {
 			d.AddSuccessor(p.Cluster.Observed, f, data.NewID(f.Successor), f.Successor.Host.Hostname)
 		}
 	}
@@ -183,7 +183,7 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		return &unfit[0]
 	}
 	unreadable := func(held state.BackupData) string { return p.finder.Unreadable(p.places.Holder(c, held.Earlier)) }
-	before := data.Restore{ID: p.Data.NewRestoreID(c), From: c, To: to, Through: p.Cluster.Through(), WithoutImages: p.finder.Unreadable(c) != ""}
+	before := data.Restore{ID: p.Data.NewRestoreID(c), From: c, To: to, Through: p.Cluster.Quorum.PreferredManager(), WithoutImages: p.finder.Unreadable(c) != ""}
 	// No step of the recovery's restore may run while one of its services is scaled up again.
 	if r := p.planner.recoveryRestore(); r != nil && len(r.Again) == 0 {
 		before.ID = r.ID // so that its continuation finds these files done
@@ -208,7 +208,7 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 			before.Images = append(before.Images, load)
 		}
 	}
-	for _, r := range lists.Filter(p.Cluster.PendingRestores(), p.awaitsRefill) {
+	for _, r := range lists.Filter(cluster.PendingRestores(p.Cluster.Observed), p.awaitsRefill) {
 		after.InPlaceOf, after.Withheld = append(after.InPlaceOf, r.ID), append(after.Withheld, r.Waiting...)
 	}
 	lost, _ := p.Data.Containers.ChooseContainers(&after, func(c data.Container) bool {
@@ -218,11 +218,11 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 	after.Wait.Faults = append(f.after.Wait.Faults, lost...)
 	for _, d := range after.List { // so that a continuation finds the dump
 		if d.Held.Earlier != "" {
-			after.NoteNewer(p.Cluster.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
+			after.NoteNewer(p.Cluster.Workloads.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
 		}
 	}
 	p.Data.WarnOfSkipped(before, func(held state.BackupData) bool {
-		return p.Data.HasLostHost(held) && slices.Contains(to.Arriving, p.Cluster.Successor(held.Node, held.NodeID))
+		return p.Data.HasLostHost(held) && slices.Contains(to.Arriving, p.Cluster.Membership.Successor(held.Node, held.NodeID))
 	})
 	f.before, f.after = before, after
 	return nil
@@ -233,15 +233,15 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
 	waitsThere := func(t state.PlannedTask) bool { // no other node gets the task, and its image, before the delay is over
 		former := lists.Find(b.Nodes, func(o state.BackupNode) bool { return o.NodeID == t.NodeID })
-		return t.IsBetweenRuns && p.Cluster.Successor(former.Name, t.NodeID) == n
+		return t.IsBetweenRuns && p.Cluster.Membership.Successor(former.Name, t.NodeID) == n
 	}
 	isBound := func(a *state.Application) bool {
 		takers := to.Takers(a)
 		hasOther := slices.ContainsFunc(takers, func(o data.TargetNode) bool { return !slices.Contains(to.Arriving, o.Declared) })
 		return a.Mode == state.ModeGlobal || !hasOther || slices.ContainsFunc(a.Tasks, waitsThere)
 	}
-	hadIt := p.Cluster.Successor(held.Node, held.NodeID) == n || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
-		return c.Image == held.Image.Reference && p.Cluster.Successor(c.Node, c.NodeID) == n
+	hadIt := p.Cluster.Membership.Successor(held.Node, held.NodeID) == n || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
+		return c.Image == held.Image.Reference && p.Cluster.Membership.Successor(c.Node, c.NodeID) == n
 	})
 	return slices.Contains(to.Arriving, n) && (hadIt || slices.ContainsFunc(data.UsersOfImage(to, held.Image.Reference), isBound))
 }
@@ -252,16 +252,16 @@ func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.
 	if held.Dump != nil || !p.isLost(held.NodeID) {
 		return false
 	}
-	d, placed := p.Cluster.PlaceOf(b, held)
+	d, placed := p.Cluster.Locator.PlaceOf(b, held)
 	if !placed || held.Shared || held.Kind == state.DataImage {
 		return false
 	}
-	n := p.Cluster.Node(d.Node)
+	n := p.Cluster.Membership.Node(d.Node)
 	belongs := slices.Contains(hosts, n)
 	if isHeir := belongs && !n.Fresh(); isHeir { // it has data of its own, and services that may use that place
 		return slices.Contains(p.refill.awaited, held.ID()) && n.Content(d).IsVacant()
 	}
-	if !belongs && !p.Cluster.IsDisposableCopy(held) && slices.Contains(hosts, p.Cluster.Successor(held.Node, held.NodeID)) {
+	if !belongs && !p.Cluster.Durability.IsDisposableCopy(held) && slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID)) {
 		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
 			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))}
@@ -273,7 +273,7 @@ func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.
 
 // isLost reports whether the node of an ID is down, or out of the swarm.
 func (p *Refill) isLost(nodeID string) bool {
-	entry := p.Cluster.EntryOf(nodeID)
+	entry := p.Cluster.Membership.EntryByID(nodeID)
 	return entry == nil || entry.Down()
 }
 
@@ -361,12 +361,12 @@ func serves(r data.Restore, a *state.Application) bool {
 // servers may have other data by now, or get newer files.
 func (p *Refill) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
 	for _, held := range c.Backup.Data {
-		wasThere := held.Dump != nil && p.isLost(held.NodeID) && slices.Contains(hosts, p.Cluster.Successor(held.Node, held.NodeID))
+		wasThere := held.Dump != nil && p.isLost(held.NodeID) && slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
 		if !wasThere || !p.wantsAfterJoin(held.ID()) || p.places.IsRedundant(c.Backup, held, p.WantsPart) {
 			continue
 		}
-		from, server := p.places.Holder(c, held.Earlier), p.Cluster.Application(held.Dump.Service)
-		isEmpty := server != nil && p.planner.lacksTask(*server) && (p.Cluster.DumpedFiles(held) == state.Absent || p.Cluster.IsPending(held.ID()))
+		from, server := p.places.Holder(c, held.Earlier), p.Cluster.Workloads.Application(held.Dump.Service)
+		isEmpty := server != nil && p.planner.lacksTask(*server) && (p.Cluster.Locator.DumpedFilesPresence(held) == state.Absent || cluster.IsRestorePending(p.Cluster.Observed, held.ID()))
 		isEmpty = isEmpty && !slices.ContainsFunc(files, func(d data.Restored) bool { return data.Uses(server, &d.Place) && data.IsNewer(c.Backup, d.Held, held) })
 		if own, u := p.places.Restorable(c, func(id string) bool { return id == held.ID() }); isEmpty && u == nil && p.finder.Unreadable(from) == "" {
 			list = append(list, own...)
@@ -393,11 +393,11 @@ func (p *Refill) awaitsRefill(r *cluster.PendingRestore) bool {
 	hosts, awaits := p.refillHosts(), false
 	for _, id := range r.Sources {
 		held, d := c.Backup.Container(id), c.Backup.Source(id)
-		isLostDump := d != nil && d.Dump != nil && !r.Replace && slices.Contains(hosts, p.Cluster.Successor(d.Node, d.NodeID))
+		isLostDump := d != nil && d.Dump != nil && !r.Replace && slices.Contains(hosts, p.Cluster.Membership.Successor(d.Node, d.NodeID))
 		if held == nil && !isLostDump {
 			return false
 		}
-		awaits = awaits || isLostDump || slices.Contains(hosts, p.Cluster.Successor(held.Node, held.NodeID))
+		awaits = awaits || isLostDump || slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
 	}
 	return awaits
 }

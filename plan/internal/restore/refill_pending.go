@@ -29,7 +29,7 @@ func (p *Refill) ComesFirst() bool {
 	}
 	b := p.withBestCopies(newest).Backup
 	return slices.ContainsFunc(b.Data, func(held state.BackupData) bool {
-		n := p.Cluster.Successor(held.Node, held.NodeID)
+		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
 		isLocalData := held.Kind != state.DataImage && !held.Shared && !held.Missing
 		if !isLocalData || !p.isLost(held.NodeID) || !slices.Contains(hosts, n) || p.isWithheldFor(held.ID()) {
 			return false
@@ -51,14 +51,14 @@ func (p *Refill) isContinued(d data.Restored) bool {
 // isWithheldFor reports whether an interrupted restore keeps its services stopped until a source is back.
 // Its continuation also stops those that were scaled up meanwhile, which a refill does not.
 func (p *Refill) isWithheldFor(id string) bool {
-	return slices.ContainsFunc(p.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
+	return slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(r *cluster.PendingRestore) bool {
 		return slices.Contains(r.Sources, id) && !r.Ending
 	})
 }
 
 // wantsAfterJoin reports whether a refill may restore a dump or a container. An interrupted recovery restores its own.
 func (p *Refill) wantsAfterJoin(id string) bool {
-	return p.WantsPart(id) && (p.planner.recoveryRestore() == nil || !p.Cluster.IsPending(id))
+	return p.WantsPart(id) && (p.planner.recoveryRestore() == nil || !cluster.IsRestorePending(p.Cluster.Observed, id))
 }
 
 // recoveredBackup returns the backup that the interrupted recovery restores, or nil.

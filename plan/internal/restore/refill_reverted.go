@@ -69,7 +69,7 @@ func (p *Refill) dumpsIn(b *state.Backup, files data.Restored) (ids []string) {
 		if held.Dump == nil || slices.ContainsFunc(p.refill.after.List, isFed) {
 			continue
 		}
-		if server := p.Cluster.Application(held.Dump.Service); server != nil && data.Uses(server, &files.Place) {
+		if server := p.Cluster.Workloads.Application(held.Dump.Service); server != nil && data.Uses(server, &files.Place) {
 			ids = append(ids, held.ID())
 		}
 	}

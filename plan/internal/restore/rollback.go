@@ -97,8 +97,8 @@ func (b *rollback) reloadImages(r *data.Restore) {
 
 // takeOver ends an interrupted rollback of the applications with this one. Any other restore of them has to end first.
 func (b *rollback) takeOver(r *data.Restore) {
-	isOwn := func(user string) bool { return b.WantsApplication(b.Cluster.ApplicationOf(user)) }
-	for _, pending := range b.Cluster.PendingRestores() {
+	isOwn := func(user string) bool { return b.WantsApplication(b.Cluster.Workloads.ApplicationOf(user)) }
+	for _, pending := range cluster.PendingRestores(b.Cluster.Observed) {
 		users := slices.Concat(pending.Waiting, pending.Again)
 		for _, id := range pending.Stopped {
 			name, _ := state.SplitContainerID(id)
@@ -125,7 +125,7 @@ func (b *rollback) describe(r data.Restore) {
 	d := &document.Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.names, Parts: selection.PartFlags(b.only, b.exclude)}
 	b.Plan.Rollback = d
 	live := lists.Map(lists.Filter(b.parts.Live, selection.IsService), selection.OwnerOf)
-	for _, c := range selection.LiveContainers(b.Cluster) {
+	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
 		live = append(live, c.Application())
 	}
 	var undone []string
@@ -218,12 +218,12 @@ func (b *rollback) runningServices() (names []string) {
 
 // isUp reports whether a container runs, or an interrupted restore is to start it again.
 func (b *rollback) isUp(c selection.LiveContainer) bool {
-	return c.Running || c.Restarting || slices.ContainsFunc(b.Cluster.PendingRestores(), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.Id()) })
+	return c.Running || c.Restarting || slices.ContainsFunc(cluster.PendingRestores(b.Cluster.Observed), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.Id()) })
 }
 
 // runningContainers returns the IDs of the applications' containers that are up.
 func (b *rollback) runningContainers() (ids []string) {
-	for _, c := range selection.LiveContainers(b.Cluster) {
+	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
 		if b.WantsApplication(c.Application()) && b.isUp(c) {
 			ids = append(ids, c.Id())
 		}
@@ -233,9 +233,9 @@ func (b *rollback) runningContainers() (ids []string) {
 
 // addedContainers returns the applications' containers that are up, and did not run when the backup was made.
 func (b *rollback) addedContainers() []selection.LiveContainer {
-	return lists.Filter(selection.LiveContainers(b.Cluster), func(c selection.LiveContainer) bool {
+	return lists.Filter(selection.LiveContainers(b.Cluster.Membership), func(c selection.LiveContainer) bool {
 		ran := slices.ContainsFunc(b.from.Backup.Containers, func(held state.BackupContainer) bool {
-			return held.Running && held.Name == c.Name && b.Cluster.Successor(held.Node, held.NodeID) == c.Node
+			return held.Running && held.Name == c.Name && b.Cluster.Membership.Successor(held.Node, held.NodeID) == c.Node
 		})
 		isKept := c.Excluded || state.NamedBy(b.In.Exclude, c.Id()) || !b.takesContainer(c)
 		return b.WantsApplication(c.Application()) && b.isUp(c) && !ran && !isKept
@@ -248,7 +248,7 @@ func (b *rollback) takesContainer(c selection.LiveContainer) bool {
 	if isStoppedByRestore := !c.Running && !c.Restarting; block == nil || isStoppedByRestore {
 		return true
 	}
-	return slices.ContainsFunc(b.Cluster.ContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.Id() })
+	return slices.ContainsFunc(b.Cluster.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.Id() })
 }
 
 // stopAdded returns the steps that keep added services and containers stopped. Until then a rollback that is given up
@@ -287,7 +287,7 @@ func (p *Planner) RollbackSummary() string {
 // limitToHeld keeps a pattern from the applications that the backup does not hold, and returns those that it names.
 func (b *objectsBack) limitToHeld() []string {
 	held := latest.HeldApplications(b.parts, b.from.Backup)
-	for _, name := range slices.Concat(b.Cluster.ApplicationNames(), lists.Map(b.parts.Held, selection.OwnerOf)) {
+	for _, name := range slices.Concat(b.Cluster.Sources.ApplicationNames(), lists.Map(b.parts.Held, selection.OwnerOf)) {
 		if b.WantsApplication(name) && !slices.Contains(held, name) {
 			b.In.Exclude = append(slices.Clone(b.In.Exclude), selection.ApplicationPrefix+name)
 		}
@@ -316,7 +316,7 @@ func (b *objectsBack) isOfApplications(held state.BackupData, users []*state.App
 	if held.Found && held.Image == nil {
 		return b.WantsApplication(held.Application) || slices.ContainsFunc(held.OtherApplications, b.WantsApplication)
 	}
-	place, _ := b.Cluster.PlaceOf(b.from.Backup, held)
+	place, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 	return slices.ContainsFunc(users, func(a *state.Application) bool { return usesSource(a, held, place) })
 }
 
@@ -366,7 +366,7 @@ func (b *objectsBack) addedServices(isOf func(application string) bool) (names [
 		if !selection.IsService(s) || !isOf(selection.OwnerOf(s)) || selection.Find(b.parts.Held, s.Part()) != nil || selection.Excluded(b.In.Exclude, s) {
 			continue
 		}
-		a := b.Cluster.Application(s.Name)
+		a := b.Cluster.Workloads.Application(s.Name)
 		isStopped := s.Fields["replicas"].Value == "0" || slices.Contains(s.Constraints, state.StoppedConstraint)
 		if a != nil && !a.IsJob() && !a.HasEnded() && !isStopped {
 			names = append(names, s.Name)
@@ -379,11 +379,11 @@ func (b *objectsBack) addedServices(isOf func(application string) bool) (names [
 // another image.
 func (b *objectsBack) nodesOnOtherImage(reference string, isOf func(application string) bool) []*cluster.Node {
 	runsOther := func(c state.LocalContainer) bool {
-		a := b.Cluster.Application(c.Service)
+		a := b.Cluster.Workloads.Application(c.Service)
 		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
 		return a != nil && a.Image == reference && c.Running && !isHeld && isOf(cmp.Or(a.Stack, a.Name))
 	}
-	return lists.Filter(b.Cluster.Nodes, func(n *cluster.Node) bool {
+	return lists.Filter(b.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		return !state.IsPinned(reference) && n.Host.Storage != nil && slices.ContainsFunc(n.Host.Storage.Containers, runsOther)
 	})
 }

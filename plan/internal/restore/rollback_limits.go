@@ -45,7 +45,7 @@ func (b *rollback) usersOfSource(d data.Restored) (names []string) {
 	if d.Held.Inside != nil {
 		names = append([]string{d.Held.Application}, d.Held.OtherApplications...)
 	} else if d.Held.Kind == state.DataDirectory {
-		live := b.Cluster.ApplicationNames()
+		live := b.Cluster.Sources.ApplicationNames()
 		names = slices.DeleteFunc(append([]string{d.Held.Application}, d.Held.OtherApplications...), func(name string) bool { return name == "" || slices.Contains(live, name) })
 	}
 	services := d.Place.Quiesce
@@ -53,11 +53,11 @@ func (b *rollback) usersOfSource(d data.Restored) (names []string) {
 		services = d.Place.Dump.Clients
 	}
 	for _, name := range services {
-		if a := b.Cluster.Application(name); a != nil && !d.IsOnlySeenBy(a) {
-			names = append(names, b.Cluster.ApplicationOf(name))
+		if a := b.Cluster.Workloads.Application(name); a != nil && !d.IsOnlySeenBy(a) {
+			names = append(names, b.Cluster.Workloads.ApplicationOf(name))
 		}
 	}
-	for _, c := range selection.LiveContainers(b.Cluster) {
+	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
 		if (c.Node == d.Node || d.Held.Shared) && data.UsesAsData(&state.Application{Mounts: c.Mounts}, &d.Place) {
 			names = append(names, c.Application())
 		}
@@ -73,7 +73,7 @@ func (b *rollback) usersOfTag(load data.ImageLoad) (names []string) {
 			names = append(names, cmp.Or(a.Stack, a.Name))
 		}
 	}
-	for _, c := range selection.LiveContainers(b.Cluster) {
+	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
 		if slices.Contains(load.Nodes, c.Node) && state.LocalTag(c.Image) == tag {
 			names = append(names, c.Application())
 		}
@@ -88,7 +88,7 @@ func (b *rollback) refuseLacking() {
 	}
 	var ids []string
 	users := b.heldUsers()
-	for _, d := range b.Cluster.Sources {
+	for _, d := range b.Cluster.Sources.All {
 		isMounted := slices.ContainsFunc(d.Applications, b.WantsApplication) && slices.ContainsFunc(users, func(a *state.Application) bool { return data.UsesAsData(a, d) })
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
 			if now := (state.BackupData{Name: d.Name, Layout: d.Layout}); now.IsNestedIn(held) && !held.Omits(now) && b.WantsPart(held.ID()) {
@@ -109,16 +109,16 @@ func (b *rollback) refuseLacking() {
 // keptData returns the IDs of the volumes and directories of some applications that a restore does not bring.
 // Further copies of restored data do not count, because the applications do not use them afterwards.
 func (b *objectsBack) keptData(r data.Restore, isOf func(application string) bool) (ids []string) {
-	for _, s := range b.Cluster.Inventory().Sources {
+	for _, s := range b.Cluster.Sources.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
 			isDivided := d.Held.Inside != nil && s.Kind == state.DataVolume && d.Held.Inside.OuterID() == s.ID()
-			isWhereUsed := d.Place.Node == s.Node || s.Shared && d.Held.Shared || s.IsLeftBehind || d.Node == b.Cluster.AwayOn(s.ID())
+			isWhereUsed := d.Place.Node == s.Node || s.Shared && d.Held.Shared || s.IsLeftBehind || d.Node == b.Cluster.Homes.MisplacedOn(s.ID())
 			return isWhereUsed && (isInside || isDivided || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		held := b.from.Backup.Source(s.ID())
 		startsEmpty := held != nil && b.places.IsNeedless(*held) && r.Brings() && !b.In.SkipBackup // else no backup gets its later files
-		if s.Kind != state.DataImage && !isBrought && !startsEmpty && slices.ContainsFunc(b.Cluster.ApplicationsOf(s), isOf) {
+		if s.Kind != state.DataImage && !isBrought && !startsEmpty && slices.ContainsFunc(b.Cluster.Workloads.ApplicationsOf(s), isOf) {
 			ids = append(ids, s.ID())
 		}
 	}

@@ -20,8 +20,8 @@ func (b *rollback) keepRenewedFiles() {
 		if !held.File || !isUnnamed || !b.isOfApplications(held, users) {
 			continue
 		}
-		place, isPlaced := b.Cluster.PlaceOf(backup, held)
-		n := b.Cluster.Node(place.Node)
+		place, isPlaced := b.Cluster.Locator.PlaceOf(backup, held)
+		n := b.Cluster.Membership.Node(place.Node)
 		if !isPlaced || n == nil || !onlyRead(users, place.Path) {
 			continue
 		}

@@ -44,7 +44,7 @@ func (p *Planner) needsLogin(b *schema.Backup, n *cluster.Node) bool {
 	if b == nil {
 		return false
 	}
-	placed := backup.BlockView(p.Cluster, *b)
+	placed := backup.BlockView(p.Cluster.Sources, *b)
 	return cluster.NeedsLogin(&placed, n.Declared)
 }
 
@@ -57,7 +57,7 @@ func (p *Planner) authorize(b schema.Backup, on *cluster.Node) {
 		p.addAccess(on, document.Authorize, b.Name, document.Access{On: on.Declared.Name},
 			fmt.Sprintf("Makes an ssh key for the schedule of backup %q. It stays on %s, for root only.", b.Name, on.Declared.Name))
 	}
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Doubt == nil && p.needsLogin(&b, n) {
 			p.authorizeOn(n, b.Name, on)
 		}
@@ -137,7 +137,7 @@ func (p *Planner) routedFrom(b *schema.Backup, node string) string {
 	if b == nil || b.Schedule == nil || !b.Schedule.Authorize {
 		return ""
 	}
-	on := p.Cluster.Node(b.Schedule.On)
+	on := p.Cluster.Membership.Node(b.Schedule.On)
 	if b.Schedule.On == node || !isObserved(on) || on.Host.Access.Key(p.Cluster.Declared.Cluster.Name, b.Name).Route(node) == nil {
 		return ""
 	}

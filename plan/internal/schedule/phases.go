@@ -77,7 +77,7 @@ func (p *Planner) ReportLacks() {
 		if b.Schedule == nil || p.In.NoLock {
 			continue
 		}
-		on := p.Cluster.Node(b.Schedule.On)
+		on := p.Cluster.Membership.Node(b.Schedule.On)
 		if on.Host.Schedule(p.Cluster.Declared.Cluster.Name, b.Name) != nil {
 			continue // it has its values
 		}
@@ -151,7 +151,7 @@ func (p *Planner) announceSchedules() {
 
 // leavesDataOut reports whether data of a block are still to come back after the steps.
 func (p *Planner) leavesDataOut(b schema.Backup) bool {
-	if p.Plan.Recovery.MakesCluster() && slices.ContainsFunc(p.Cluster.SourcesOf(b.Name), func(d *cluster.Source) bool { return !p.WantsPart(d.ID()) }) {
+	if p.Plan.Recovery.MakesCluster() && slices.ContainsFunc(p.Cluster.Sources.OfBlock(b.Name), func(d *cluster.Source) bool { return !p.WantsPart(d.ID()) }) {
 		return true
 	}
 	if b.Applications == nil {
@@ -167,7 +167,7 @@ func (p *Planner) leavesDataOut(b schema.Backup) bool {
 
 // PlanAnnounced plans the schedules that an earlier plan has announced, and nothing else.
 func (p *Planner) PlanAnnounced() {
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Doubt != nil && slices.ContainsFunc(p.In.Schedules, func(l document.LaterSchedule) bool { return l.Node == n.Declared.Name }) {
 			p.Unmet(*n.Doubt)
 		}

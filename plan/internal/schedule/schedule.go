@@ -24,7 +24,7 @@ import (
 // carriedHelpers are the other systems whose programs a schedule on the node takes along: those of the declared
 // nodes. While the system of one is not known, what the schedule has already goes along again.
 func (p *Planner) carriedHelpers(on *cluster.Node, backup string) []string {
-	systems := lists.Map(p.Cluster.Nodes, func(n *cluster.Node) string { return n.Host.System })
+	systems := lists.Map(p.Cluster.Membership.Nodes, func(n *cluster.Node) string { return n.Host.System })
 	if have := on.Host.Schedule(p.Cluster.Declared.Cluster.Name, backup); have != nil && slices.Contains(systems, "") {
 		systems = append(systems, have.Helpers...)
 	}
@@ -86,14 +86,14 @@ func (p *Planner) scheduleOf(b schema.Backup) document.Schedule {
 
 // declaredSchedules plans the steps that make the hosts' schedules what is declared.
 func (p *Planner) declaredSchedules() {
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		for _, have := range n.Host.Schedules {
 			if have.Cluster == p.Cluster.Declared.Cluster.Name && n.Doubt == nil && n.Host.Looked == state.Present {
 				p.unschedule(n, have)
 			}
 		}
 	}
-	for _, n := range p.Cluster.Nodes { // once no run of a schedule that goes is at work
+	for _, n := range p.Cluster.Membership.Nodes { // once no run of a schedule that goes is at work
 		p.revoke(n)
 	}
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
@@ -105,7 +105,7 @@ func (p *Planner) declaredSchedules() {
 
 // awaitsDocker reports whether a node needs Docker before a recovery can be planned.
 func (p *Planner) awaitsDocker(node string) bool {
-	n := p.Cluster.Node(node)
+	n := p.Cluster.Membership.Node(node)
 	return p.Cluster.Observed.Swarm == nil && n != nil && cluster.LacksDocker(&n.Host)
 }
 
@@ -141,7 +141,7 @@ func (p *Planner) unschedule(n *cluster.Node, have state.HostSchedule) {
 
 // schedule puts one where it is declared, unless it is there as it would be put now.
 func (p *Planner) schedule(b schema.Backup) {
-	n := p.Cluster.Node(b.Schedule.On)
+	n := p.Cluster.Membership.Node(b.Schedule.On)
 	if n.Doubt != nil {
 		return // which is told
 	}
@@ -277,8 +277,8 @@ func (p *Planner) wantsSchedule(backup string) bool {
 func (p *Planner) scheduleWaits(goal cluster.Goal, backup string, n *cluster.Node) bool {
 	u := cluster.Unmet{Code: diag.ScheduleWaits, About: goal, Node: n.Declared.Name, Remedy: diag.Remedy(diag.ScheduleWaits)}
 	id, host := n.Unlifted(), n.Declared.Name
-	if !p.Cluster.Usable() {
-		id, host = p.Cluster.Unlifted()
+	if !p.Cluster.Quorum.IsSwarmUsable() {
+		id, host = p.Cluster.Recoveries.UnfinishedOnAnyHost()
 	}
 	switch {
 	case id != "":

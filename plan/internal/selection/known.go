@@ -32,7 +32,7 @@ func KnownIn(c *cluster.Cluster) Known {
 	for _, answer := range c.Observed.Owned {
 		k.addPaths(answer.Outer, answer.Paths)
 	}
-	for _, r := range c.PendingRestores() {
+	for _, r := range cluster.PendingRestores(c.Observed) {
 		k.add(r.Sources...)
 	}
 	k.addLive(c)
@@ -126,25 +126,25 @@ func (k Known) addObjects(opened state.Parts) {
 }
 
 func (k Known) addLive(c *cluster.Cluster) {
-	for _, s := range c.Sources {
+	for _, s := range c.Sources.All {
 		k.add(s.ID())
 		k.addDirectory(s.Path)
 	}
-	for _, s := range c.Inventory().Sources {
+	for _, s := range c.Sources.Inventory().Sources {
 		k.add(s.ID())
 	}
-	k.addDatabases(c.Inventory().Homeless)
-	for _, name := range c.ApplicationNames() {
+	k.addDatabases(c.Sources.Inventory().Homeless)
+	for _, name := range c.Sources.ApplicationNames() {
 		k.add(ApplicationPrefix + name)
 	}
-	for _, o := range LiveContainers(c) {
+	for _, o := range LiveContainers(c.Membership) {
 		k.add(o.Id())
 		k.addUser(o.Image, o.Mounts)
 	}
 	if c.Observed.Swarm != nil {
 		k.addServices(c.Observed.Swarm.Applications)
 	}
-	for _, n := range c.Nodes {
+	for _, n := range c.Membership.Nodes {
 		if store := n.Host.SwarmDir.Store; store != nil {
 			k.addServices(store.Applications)
 		}

@@ -208,8 +208,8 @@ type LiveContainer struct {
 func (c LiveContainer) Id() string { return state.ContainerID(c.Name, c.Node.Declared.Name) }
 
 // LiveContainers returns the containers outside the swarm, of the nodes that were observed.
-func LiveContainers(of *cluster.Cluster) (list []LiveContainer) {
-	for _, n := range of.Nodes {
+func LiveContainers(membership *cluster.Membership) (list []LiveContainer) {
+	for _, n := range membership.Nodes {
 		if n.Host.Storage == nil {
 			continue
 		}

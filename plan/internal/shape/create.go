@@ -35,10 +35,10 @@ func (p *Planner) ReportUnfitForCreation() {
 			report("", notNew(why, "To start from nothing, give the cluster block another name. To recover the swarm, leave out -create."))
 		}
 	}
-	for _, n := range slices.Concat(p.Cluster.Managers(), p.Cluster.Workers()) {
-		report(n.Declared.Name, cmp.Or(whyNotEmpty(n), hosts.Unjoinable(p.Cluster, n)))
+	for _, n := range slices.Concat(p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()) {
+		report(n.Declared.Name, cmp.Or(whyNotEmpty(n), hosts.Unjoinable(p.Cluster.Membership, n)))
 	}
-	declared, first := p.Cluster.Declared.Cluster, p.Cluster.Managers()[0]
+	declared, first := p.Cluster.Declared.Cluster, p.Cluster.Membership.Managers()[0]
 	if d := newhost.AmbiguousAddress(declared, &first.Host); d != nil {
 		report(first.Declared.Name, &cluster.Unmet{Code: diag.HostUnfit, Reason: d.Reason, Remedy: d.Remedy})
 	}
@@ -49,7 +49,7 @@ func (p *Planner) ReportUnfitForCreation() {
 		report("", notNew("Auto-lock is declared, but the new unlock key would be saved nowhere, because "+lacking+".",
 			"Add recovery { unlock_key_to } with a command, or with a file if a repository has recipients. Then plan again."))
 	}
-	report("", tooFewTicks(p.asCreated()))
+	report("", tooFewTicks(p.Cluster.Declared, stateAfterInit()))
 }
 
 func notNew(reason, remedy string) *cluster.Unmet {
@@ -76,23 +76,23 @@ func whyNotEmpty(n *cluster.Node) *cluster.Unmet {
 	return notNew(words.Sentence(n.Briefly())+" So it is not known to be empty.", "Every declared host must answer, with Docker running. Fix that, then plan again.")
 }
 
-// asCreated returns the cluster with the settings that its swarm has right after the init.
-func (p *Planner) asCreated() *cluster.Cluster {
-	return &cluster.Cluster{Declared: p.Cluster.Declared, Observed: &state.State{Swarm: &state.Swarm{Settings: state.DefaultSwarmSettings()}}}
+// stateAfterInit returns an observation with the settings that a swarm has right after docker swarm init.
+func stateAfterInit() *state.State {
+	return &state.State{Swarm: &state.Swarm{Settings: state.DefaultSwarmSettings()}}
 }
 
 // PlanCreation plans a new swarm on the first manager. The other steps are those that shape any swarm, so an
 // ordinary plan can continue after each of them.
 func (p *Planner) PlanCreation() {
-	s, first, declared := p.newShaping(), p.Cluster.Managers()[0], p.Cluster.Declared.Cluster
+	s, first, declared := p.newShaping(), p.Cluster.Membership.Managers()[0], p.Cluster.Declared.Cluster
 	pool := "Docker's default address pool"
 	if len(declared.DefaultAddrPool) > 0 {
 		pool = "the address pool " + words.List(declared.DefaultAddrPool)
 	}
 	s.on(first, document.Step{Kind: document.Init, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout)},
 		"All hosts are empty, and no repository has a backup of this cluster. Creates a new swarm on %s, at %s, with %s", first.Declared.Name, first.Declared.Address, pool)
-	s.updateSwarm(p.asCreated(), first)
-	s.updateNewEntry(first, inherited(s.Cluster, first, nil))
+	s.updateSwarm(p.Cluster.Declared, stateAfterInit(), first)
+	s.updateNewEntry(first, inherited(s.Cluster.Drift, first, nil))
 	for _, n := range p.hosts.EmptyHosts() {
 		if n != first {
 			s.join(n, n.Declared.Name+" is not in the swarm yet", nil)
@@ -105,5 +105,5 @@ func (p *Planner) CreationSummary() string {
 	if !p.Plan.Creates() {
 		return ""
 	}
-	return fmt.Sprintf("a new swarm of %s and %s", words.Count(len(p.Cluster.Managers()), "manager", "managers"), words.Count(len(p.Cluster.Workers()), "worker", "workers"))
+	return fmt.Sprintf("a new swarm of %s and %s", words.Count(len(p.Cluster.Membership.Managers()), "manager", "managers"), words.Count(len(p.Cluster.Membership.Workers()), "worker", "workers"))
 }

@@ -109,7 +109,7 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	case r.Outcome == document.NoNode:
 		text := fmt.Sprintf("Give %s, which takes the place of %s, the labels and the role that the service needs. ",
 			heir.Declared.Name, home.Name)
-		return strings.TrimSpace(text + p.Cluster.NeededLabelAdvice(heir, r.Service.Constraints))
+		return strings.TrimSpace(text + p.Cluster.Drift.NeededLabelAdvice(heir, r.Service.Constraints))
 	case r.Backup == "":
 		return "To start it empty: " + withoutData(r)
 	}
@@ -141,7 +141,7 @@ func (p *Planner) staysDown(r forecast.Result) {
 	}
 	u := cluster.Unmet{Code: diag.ServiceWaits, About: cluster.Goal{Subject: r.Name, Value: "run " + r.Name}, Reason: r.Name + " " + r.Text, Remedy: p.otherWay(r), Fails: fails}
 	if r.Keeper != nil && !r.Keeper.Down() {
-		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s", r.Keeper.Name, p.Cluster.Entry(&r.Keeper.SwarmNode))
+		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s", r.Keeper.Name, p.Cluster.Membership.NodeArgument(&r.Keeper.SwarmNode))
 		if r.Keeper.Declared != nil {
 			u.Remedy = health.Activation(r.Keeper.Name)
 		}
@@ -229,7 +229,7 @@ func (p *Planner) judgesPlacement() bool {
 // isInOtherHands reports whether a run at work or an interrupted restore decides where a service starts.
 func (p *Planner) isInOtherHands(r forecast.Result) bool {
 	s := p.Cluster.Observed.Swarm.Service(r.Name)
-	return !r.IsChanged && (p.Cluster.AtWork() != nil || s != nil && (s.Waits != "" || s.Scale != "" && !s.ScaledBack))
+	return !r.IsChanged && (cluster.ActiveLock(p.Cluster.Observed) != nil || s != nil && (s.Waits != "" || s.Scale != "" && !s.ScaledBack))
 }
 
 // isWaived reports whether a service has nothing to lose, or -exclude names all its data.
@@ -251,7 +251,7 @@ func (p *Planner) isTaken(r forecast.Result) bool {
 	if !isMovable(r) || r.Homes[0].Declared == nil || slices.Contains(p.restraints.postponed, r.Homes[0].Name) {
 		return false
 	}
-	return slices.ContainsFunc(p.Cluster.Nodes, func(n *cluster.Node) bool {
+	return slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		takes := slices.Contains(n.Declared.Takes, r.Name) || slices.Contains(n.Declared.Takes, r.Application)
 		return takes && n != r.Homes[0].Declared && (n.Entry == nil || !n.Entry.Down())
 	})
@@ -271,7 +271,7 @@ func (r Restraints) WithPostponed(cfg *schema.Config, st *state.State) *schema.C
 	}
 	now, next := cluster.Join(cfg, st), *cfg
 	next.Nodes = lists.Map(cfg.Nodes, func(d schema.Node) schema.Node {
-		if n := now.Node(d.Name); slices.Contains(r.postponed, d.Name) {
+		if n := now.Membership.Node(d.Name); slices.Contains(r.postponed, d.Name) {
 			d.Role, d.Availability, d.Address = n.Entry.Role, "", cmp.Or(n.OtherAddress(), d.Address)
 			if d.Labels = maps.Clone(d.Labels); d.Labels != nil {
 				maps.Copy(d.Labels, cluster.Unmarked(n.Entry.Labels))
@@ -298,7 +298,7 @@ func (p *Planner) AnnouncePostponed() {
 // tieServices plans the ties, before any node changes.
 func (s *shaping) tieServices() {
 	for _, name := range slices.Sorted(maps.Keys(s.restraints.ties)) {
-		if t, via := s.restraints.ties[name], s.Cluster.Through(); via != nil {
+		if t, via := s.restraints.ties[name], s.Cluster.Quorum.PreferredManager(); via != nil {
 			s.on(via, document.Step{Kind: document.TieService, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Tie: &document.Tie{Service: name, Home: t.home}}, "%s", t.reason)
 		}
 	}
@@ -323,7 +323,7 @@ func (s *shaping) awaitServices() {
 			names = append(names, r.Name)
 		}
 	}
-	if limit := cmp.Or(s.Cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout); len(names) > 0 {
+	if limit := cmp.Or(cluster.RecoveryRules(s.Cluster.Declared).ServiceTimeout, schema.DefaultServiceTimeout); len(names) > 0 {
 		s.on(via, document.Step{Kind: document.AwaitServices, Risk: document.Safe, TimeoutSeconds: draft.Seconds(limit), Await: &document.ServiceWait{Services: names}},
 			"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), words.Some(names))
 	}

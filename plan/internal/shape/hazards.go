@@ -20,7 +20,7 @@ import (
 )
 
 func (p *Planner) LeaveHazard(s document.Step) {
-	if entry := p.Cluster.EntryOf(s.Entry); entry != nil && entry.RunningTasks > 0 {
+	if entry := p.Cluster.Membership.EntryByID(s.Entry); entry != nil && entry.RunningTasks > 0 {
 		p.Hazard(diag.TasksOnManager, s.ID, s.Node, "%s on %s and %s when it leaves", words.Capital(words.Count(entry.RunningTasks, "task runs", "tasks run")), s.Where(), words.Plural(entry.RunningTasks, "ends", "end"))
 	}
 }
@@ -43,7 +43,7 @@ func (p *Planner) SpareHazard(s document.Step) {
 	}
 	switch {
 	case m == before || m.Spare > 0:
-	case p.Plan.Creates() && m.Managers < len(p.Cluster.Managers()): // nothing runs yet
+	case p.Plan.Creates() && m.Managers < len(p.Cluster.Membership.Managers()): // nothing runs yet
 	case m.Managers == 1:
 		p.Hazard(diag.SingleManager, s.ID, s.Node, "After this step the swarm has only one manager. If its host dies, only the backups are left")
 	case before.Spare == 0 && m.Managers < before.Managers: // one that was down goes: it was so before
@@ -55,7 +55,7 @@ func (p *Planner) SpareHazard(s document.Step) {
 // VersionHazard names the nodes that join with another release of the engine than a manager has.
 func (p *Planner) VersionHazard() {
 	var managers, others []string
-	for _, v := range p.Cluster.Voters {
+	for _, v := range p.Cluster.Quorum.Voters {
 		if v.Entry != nil && v.Up && v.Entry.EngineVersion != "" {
 			managers = lists.AppendNew(managers, state.EngineRelease(v.Entry.EngineVersion))
 		}
@@ -64,7 +64,7 @@ func (p *Planner) VersionHazard() {
 		if s.Kind != document.Init && s.Kind != document.Join {
 			continue
 		}
-		switch release := state.EngineRelease(p.Cluster.Node(s.Node).Host.Engine.Version); {
+		switch release := state.EngineRelease(p.Cluster.Membership.Node(s.Node).Host.Engine.Version); {
 		case release == "":
 		case s.Kind == document.Init:
 			managers = []string{release}
@@ -78,7 +78,7 @@ func (p *Planner) VersionHazard() {
 }
 
 func (p *Planner) RemovalHazard(s document.Step) {
-	entry := p.Cluster.EntryOf(s.Entry)
+	entry := p.Cluster.Membership.EntryByID(s.Entry)
 	if !s.Shapes() || entry == nil || s.Risk == document.Safe {
 		return
 	}
@@ -105,11 +105,11 @@ func (p *Planner) autolockHazard(s document.Step) {
 // among them are told one by one, since they count for the quorum. Where no worker is
 // declared the configuration is about the managers, and workers are no news.
 func (p *Planner) StrangerHazard() {
-	if p.Cluster.Declared.Cluster.PruneNodes || len(p.Cluster.Workers()) == 0 {
+	if p.Cluster.Declared.Cluster.PruneNodes || len(p.Cluster.Membership.Workers()) == 0 {
 		return
 	}
 	var list []string
-	for _, m := range p.Cluster.Strangers() {
+	for _, m := range p.Cluster.Drift.UndeclaredEntries() {
 		if !cluster.IsVoter(m) {
 			list = append(list, cmp.Or(m.Hostname, m.ID))
 		}
@@ -126,9 +126,9 @@ const zoneLabel = "zone"
 // managers. Where no manager declares its zone nothing is said, and of one or two
 // managers neither, which bear no loss wherever they stand.
 func (p *Planner) ZoneHazard() {
-	managers := p.Cluster.Managers()
+	managers := p.Cluster.Membership.Managers()
 	in := map[string]int{} // managers by zone, zones without one among them
-	for _, n := range p.Cluster.Nodes {
+	for _, n := range p.Cluster.Membership.Nodes {
 		if zone := n.Declared.Labels[zoneLabel]; zone != "" {
 			in[zone] += 0
 		}
@@ -211,15 +211,15 @@ func transferTime(version string) time.Duration {
 // SnapshotHazard asks for approval where the quorum depends on a new manager that may not get the snapshot in time.
 func (p *Planner) SnapshotHazard(s document.Step) {
 	addsManager := s.Kind == document.Promote || s.Kind == document.Join && s.Join != nil && s.Join.Role == schema.RoleManager
-	if !addsManager || s.Margin.Spare > 0 || !p.Cluster.Usable() || p.In.Restore != "" {
+	if !addsManager || s.Margin.Spare > 0 || !p.Cluster.Quorum.IsSwarmUsable() || p.In.Restore != "" {
 		return
 	}
-	leader := p.Cluster.Leader()
+	leader := p.Cluster.Quorum.Leader()
 	if leader == nil {
 		return
 	}
 	var size int64 // the leader's host may be out of reach, and all snapshots hold about the same
-	for _, v := range p.Cluster.Voters {
+	for _, v := range p.Cluster.Quorum.Voters {
 		if v.Node != nil && v.Up {
 			size = max(size, v.Node.Host.SwarmDir.SnapshotBytes)
 		}

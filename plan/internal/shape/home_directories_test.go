@@ -25,14 +25,14 @@ func TestThePrintedWayBackCoversOnlyTheWritesThatWereShown(t *testing.T) {
 	}
 	spec := w.redeploy("keys", "w1")
 	spec.TaskTemplate.Placement.Constraints = []string{"node.hostname==w1"}
-	if !w.cluster().Homes()[0].IsUndecided {
+	if !w.cluster().Homes.All()[0].IsUndecided {
 		t.Error("a constraint alone ends the alarm")
 	}
 	spec.Labels = map[string]string{label[1]: label[2]}
-	if w.record(); w.cluster().Homes()[0].IsUndecided {
+	if w.record(); w.cluster().Homes.All()[0].IsUndecided {
 		t.Error("the printed command does not end the alarm")
 	}
-	if writeOn("w2", time.Second); !w.cluster().Homes()[0].IsUndecided {
+	if writeOn("w2", time.Second); !w.cluster().Homes.All()[0].IsUndecided {
 		t.Error("the label hides later writes")
 	}
 }
@@ -61,7 +61,7 @@ func TestRedeploymentWithoutBirthTimes(t *testing.T) {
 			w.services[0].CreatedAt = deployedAt
 			in := w.input()
 
-			h := cluster.Join(in.Config, in.State).Homes()[0]
+			h := cluster.Join(in.Config, in.State).Homes.All()[0]
 			if !h.RenewedAt.IsZero() || h.Directories[0].Fault != c.fault {
 				t.Errorf("the home is %+v", h)
 			}
@@ -95,7 +95,7 @@ func TestRecreatedVolumeWhoseBackupHasNoFiles(t *testing.T) {
 			w.st.Host("w1").Storage.Directories = []state.LocalDirectory{{ID: "volume.keys", Identity: present, Files: &c.files}}
 			in := w.input()
 
-			if got := cluster.Join(in.Config, in.State).Homes()[0].Directories[0].Fault; got != c.fault {
+			if got := cluster.Join(in.Config, in.State).Homes.All()[0].Directories[0].Fault; got != c.fault {
 				t.Errorf("the fault is %q, want %q", got, c.fault)
 			}
 		})

@@ -25,7 +25,7 @@ func (w *team) cluster() *cluster.Cluster {
 
 // record writes the homes into the swarm's label, as the end of a run does.
 func (w *team) record() {
-	w.st.Swarm.Homes = w.cluster().Homes().Record()
+	w.st.Swarm.Homes = w.cluster().Homes.All().Record()
 }
 
 // redeploy starts the only service on other nodes. Its former copies stay.
@@ -134,7 +134,7 @@ func TestOnlyARestoreOrAnApprovalChangesAHome(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := recordedOnW1(t)
 			c.change(w)
-			homes := w.cluster().Homes()
+			homes := w.cluster().Homes.All()
 			if len(homes) != 1 || hostNames(homes[0].Hosts) != c.home || hostNames(homes[0].Away) != c.away {
 				t.Fatalf("want the home %q and the service away on %q: %+v", c.home, c.away, homes)
 			}
@@ -168,7 +168,7 @@ func TestTheHomesCopyKeepsItsNameInBackups(t *testing.T) {
 	if got := strings.Join(plannedSources(w.plan()), "; "); got != "volume.keys on w2 accepted; volume.keys@w1 on w1 left" {
 		t.Errorf("once that is accepted: %s", got)
 	}
-	if old := w.cluster().OldCopies(); len(old) != 1 || old[0].Node.Declared.Name != "w1" {
+	if old := w.cluster().Locator.OldCopies(); len(old) != 1 || old[0].Node.Declared.Name != "w1" {
 		t.Errorf("the old copies are %+v", old)
 	}
 }
@@ -192,10 +192,10 @@ func TestAMoveSetsNoCopyAsideThatMayStillCount(t *testing.T) {
 		w.record()
 		move := &state.Move{Phase: state.MoveRetiring, Nodes: []state.MovedNode{{Name: "w1", To: "w2"}}, OldCopies: []state.MovedCopy{old}}
 		w.st.Swarm.Move = move
-		if why := w.cluster().WhyCopyStays(move, old); why != "" {
+		if why := w.cluster().Moves.ReasonToKeepOldCopy(move, old); why != "" {
 			t.Fatalf("the moved copy stays, because %s", why)
 		}
-		if change(w); w.cluster().WhyCopyStays(move, old) == "" {
+		if change(w); w.cluster().Moves.ReasonToKeepOldCopy(move, old) == "" {
 			t.Errorf("%s: the copy is set aside", name)
 		}
 	}
@@ -215,8 +215,8 @@ func TestGoingBackLeavesTheOtherCopyAlone(t *testing.T) {
 	}
 	w.record()
 	spec.TaskTemplate.Placement.Constraints = nil
-	if p := w.plan(); len(p.Troubles) > 0 || len(w.cluster().OldCopies()) != 1 {
-		t.Errorf("without the tie the troubles are %+v, and the other copies %+v", p.Troubles, w.cluster().OldCopies())
+	if p := w.plan(); len(p.Troubles) > 0 || len(w.cluster().Locator.OldCopies()) != 1 {
+		t.Errorf("without the tie the troubles are %+v, and the other copies %+v", p.Troubles, w.cluster().Locator.OldCopies())
 	}
 	w.remove("w2")
 	if p := w.plan(); shapeSteps(p) == "" || len(p.Unmet) > 0 {

@@ -49,7 +49,7 @@ const moveTimeout = 12 * time.Hour
 // FindAhead returns the move for which the plan makes a backup, or nil.
 func (p *Mover) FindAhead() *cluster.Move {
 	if p.In.Move.Ahead && !p.Partial() && p.In.Restore == "" && !p.In.NoLock {
-		p.ahead = p.Cluster.DeclaredMove()
+		p.ahead = p.Cluster.Moves.DeclaredMove()
 	}
 	return p.ahead
 }
@@ -119,12 +119,12 @@ func (p *Mover) CutOver() {
 		p.continueCutOver(swarm.Move)
 		return
 	}
-	m := p.Cluster.DeclaredMove()
-	switch inTheWay := p.Cluster.MoveInTheWay(); {
+	m := p.Cluster.Moves.DeclaredMove()
+	switch inTheWay := cluster.UnmetForBlockingMove(p.Cluster.Observed); {
 	case inTheWay != nil:
 		p.Unmet(*inTheWay)
-	case !p.Cluster.Usable() && p.Cluster.Declared.DeclaresMove():
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "A move needs the old swarm. " + p.Cluster.Condition.Reason,
+	case !p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Declared.DeclaresMove():
+		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "A move needs the old swarm. " + p.Cluster.Quorum.Condition.Reason,
 			Remedy: "Bring it back first. If the old hosts are lost, remove their blocks and recover: requeen apply"})
 	case m == nil:
 		p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: goal, Reason: "Nothing is to move: no node replaces one that still runs, and every application is on the node that takes it." + p.unknownTaken(),
@@ -140,9 +140,11 @@ func (p *Mover) CutOver() {
 
 // unknownTaken returns a sentence about the names in takes that no application has, or "".
 func (p *Mover) unknownTaken() string {
-	known := p.Cluster.ApplicationNames()
+	known := p.Cluster.Sources.ApplicationNames()
 	for _, n := range p.Cluster.Declared.Nodes {
-		if unknown := lists.Filter(n.Takes, func(name string) bool { return !slices.Contains(known, name) && p.Cluster.Application(name) == nil }); len(unknown) > 0 {
+		if unknown := lists.Filter(n.Takes, func(name string) bool {
+			return !slices.Contains(known, name) && p.Cluster.Workloads.Application(name) == nil
+		}); len(unknown) > 0 {
 			return fmt.Sprintf(" There is no application %s, only %s.", words.List(unknown), words.Few(known, selection.MostApplications))
 		}
 	}
@@ -257,7 +259,7 @@ func (p *Mover) checkMove(m *cluster.Move) {
 		p.refuseMove(m, noMoveBlock, addMoveBlock)
 		return
 	}
-	if resting := p.Cluster.AtRest(); len(resting)+len(p.Cluster.PendingRestores()) > 0 {
+	if resting := cluster.ServicesLeftStopped(p.Cluster.Observed); len(resting)+len(cluster.PendingRestores(p.Cluster.Observed)) > 0 {
 		p.refuseMove(m, "A backup or a restore is at work, or was interrupted.", "Wait for it, or finish it: requeen apply")
 	}
 	p.refuseWithoutIdentity(m)
@@ -266,17 +268,17 @@ func (p *Mover) checkMove(m *cluster.Move) {
 		p.compareTargets(m)
 	}
 	for _, s := range m.Stopped() {
-		if db := p.Cluster.DatabaseLostByStop(s.Name); db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
+		if db := p.Cluster.Workloads.DatabaseLostByStop(s.Name); db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
 			p.refuseMove(m, "The service "+db.Reason(), db.Remedy()+".")
 		}
 	}
-	for _, db := range p.Cluster.DatabasesInNoSource() {
-		if slices.Contains(m.Users, p.Cluster.ApplicationOf(db.Name)) {
+	for _, db := range p.Cluster.Sources.DatabasesInNoSource() {
+		if slices.Contains(m.Users, p.Cluster.Workloads.ApplicationOf(db.Name)) {
 			p.refuseMove(m, fmt.Sprintf("The database of %s lies in no volume, and would be lost with its container", db.Name), "Dump the database, mount a named volume for its files, and load the dump.")
 		}
 	}
 	for _, id := range m.StoredSources() {
-		if p.Cluster.HasLogInContainer(m.Block, id) {
+		if p.Cluster.History.HadSQLiteLogInContainer(m.Block, id) {
 			p.refuseMove(m, "The SQLite file "+id+" is mounted alone, so its latest writes are in a container that does not move", state.LoneSQLiteRemedy+".")
 		}
 	}
@@ -292,14 +294,14 @@ func (p *Mover) checkMove(m *cluster.Move) {
 
 func (p *Mover) checkOrigins(m *cluster.Move) {
 	for _, name := range m.Origins() {
-		n := p.Cluster.Node(name)
+		n := p.Cluster.Membership.Node(name)
 		if n.Doubt != nil || n.Entry == nil || n.Host.Storage == nil {
 			p.refuseMove(m, name+" can't be checked, or is not in the swarm", fmt.Sprintf("Bring it back. If it is lost, remove its block. To see what is wrong with %s: requeen status", name))
 			continue
 		}
 		for _, o := range n.Host.Storage.Containers {
 			isStopped := m.Stops(o.Service) || slices.ContainsFunc(m.Containers, func(c state.MovedContainer) bool { return c.Name == o.Name && c.Node == name })
-			if o.Running && !isStopped && p.Cluster.WritesToMoved(m, name, o) {
+			if o.Running && !isStopped && p.Cluster.Moves.WritesToMovedData(m, name, o) {
 				p.refuseMove(m, fmt.Sprintf("%s on %s writes to data that move, and the move would not stop it", cmp.Or(o.Service, o.Name), name),
 					"Wait until it ends, or stop it. If it belongs to another application, move that one too.")
 			}
@@ -308,7 +310,7 @@ func (p *Mover) checkOrigins(m *cluster.Move) {
 	if !m.Whole {
 		return
 	}
-	for _, e := range p.Cluster.Strangers() {
+	for _, e := range p.Cluster.Drift.UndeclaredEntries() {
 		if !e.Down() {
 			p.refuseMove(m, fmt.Sprintf("The node %s is not in the configuration, so its data would stay behind", e.Hostname), "Declare it, and name it in replaces of a new node.")
 		}
@@ -317,7 +319,7 @@ func (p *Mover) checkOrigins(m *cluster.Move) {
 
 func (p *Mover) checkTargets(m *cluster.Move) {
 	for _, name := range m.Targets() {
-		if n := p.Cluster.Node(name); n != nil {
+		if n := p.Cluster.Membership.Node(name); n != nil {
 			if n.Doubt != nil || n.Entry == nil || !n.Entry.TakesTasks() || n.Host.Storage == nil {
 				p.refuseMove(m, name+" is not in the swarm, takes no tasks, or can't be checked", "Let it join first: requeen apply")
 			}
@@ -336,19 +338,19 @@ func (p *Mover) checkTargets(m *cluster.Move) {
 
 // compareTargets compares each new host with the one whose applications it gets.
 func (p *Mover) compareTargets(m *cluster.Move) {
-	containers := p.Cluster.ContainersOf(*p.Cluster.Declared.Backup(m.Block))
+	containers := p.Cluster.Sources.StandaloneContainersOf(*p.Cluster.Declared.Backup(m.Block))
 	for _, moved := range m.Nodes {
 		h := lists.Pointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == moved.To })
-		if n := p.Cluster.Node(moved.To); n != nil {
+		if n := p.Cluster.Membership.Node(moved.To); n != nil {
 			h = &n.Host
 		}
 		s := newhost.Succession{Cluster: p.Cluster.Declared.Cluster, Host: h,
-			Old:      state.BackupNode{Name: moved.Name, NodeID: moved.ID, Setup: p.Cluster.Node(moved.Name).Host.Setup()},
+			Old:      state.BackupNode{Name: moved.Name, NodeID: moved.ID, Setup: p.Cluster.Membership.Node(moved.Name).Host.Setup()},
 			Services: lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool { return m.ReplacesNodes() || m.Whole || m.Stops(a.Name) }),
 			Containers: lists.Filter(containers, func(c state.BackupContainer) bool {
 				return slices.ContainsFunc(m.Containers, func(o state.MovedContainer) bool { return o.Name == c.Name && o.Node == c.Node })
 			})}
-		for _, d := range p.Cluster.MovableSources(m) {
+		for _, d := range p.Cluster.Moves.MovableSources(m) {
 			if d.Node != moved.Name || !slices.Contains(m.Sources, d.ID()) {
 				continue
 			}
@@ -366,7 +368,7 @@ func (p *Mover) compareTargets(m *cluster.Move) {
 
 // checkTaken refuses applications that would not find their place on the node that takes them.
 func (p *Mover) checkTaken(m *cluster.Move) {
-	target := p.Cluster.Node(m.Targets()[0])
+	target := p.Cluster.Membership.Node(m.Targets()[0])
 	if target.Entry == nil {
 		return
 	}
@@ -382,9 +384,9 @@ func (p *Mover) checkTaken(m *cluster.Move) {
 			p.refuseMove(m, fmt.Sprintf("%s has a container %s already", name, c.Name), "Remove or rename it.")
 		}
 	}
-	for _, d := range p.Cluster.MovableSources(m) {
+	for _, d := range p.Cluster.Moves.MovableSources(m) {
 		others := lists.Filter(d.Applications, func(application string) bool {
-			users := lists.Filter(d.Services, func(name string) bool { return p.Cluster.ApplicationOf(name) == application })
+			users := lists.Filter(d.Services, func(name string) bool { return p.Cluster.Workloads.ApplicationOf(name) == application })
 			areAllTaken := len(users) > 0 && !slices.ContainsFunc(users, func(name string) bool { return !slices.Contains(m.Applications, name) })
 			return !slices.Contains(m.Applications, application) && !areAllTaken
 		})
@@ -394,7 +396,7 @@ func (p *Mover) checkTaken(m *cluster.Move) {
 			p.refuseMove(m, fmt.Sprintf("%s also belongs to %s", d.ID(), words.List(others)), "Name them in takes too.")
 		case !d.Found:
 			p.refuseMove(m, fmt.Sprintf("The block of %s names the node %s, where later backups would read old data", d.ID(), d.Node), "Remove that block for the move, and declare it again with the new node.")
-		case len(p.Cluster.WritersOf(name, d.Volume, d.Path)) > 0:
+		case len(cluster.WritersOf(p.Cluster.Observed, name, d.Volume, d.Path)) > 0:
 			p.refuseMove(m, fmt.Sprintf("%s has other data in the place of %s, which are in use", name, d.ID()), "Stop the containers that use them, or choose another node.")
 		}
 	}
@@ -423,8 +425,8 @@ func (p *Mover) warnOfAdaptations(m *cluster.Move) {
 	}
 	for _, n := range m.Nodes {
 		verb := "does not get"
-		if m.Whole && p.Cluster.Node(n.Name).IsManager() {
-			if verb = "may not get"; len(p.Cluster.Managers()) == 1 {
+		if m.Whole && p.Cluster.Membership.Node(n.Name).IsManager() {
+			if verb = "may not get"; len(p.Cluster.Membership.Managers()) == 1 {
 				continue
 			}
 		}

@@ -36,8 +36,8 @@ func (p *Mover) MoveStage() {
 		s.recoverSwarm()
 		return
 	}
-	if !p.Cluster.Usable() || p.Cluster.Through() == nil {
-		s.refuse(diag.NotHealthy, p.Cluster.Condition.Reason, "To see what is wrong: requeen status")
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.Cluster.Quorum.PreferredManager() == nil {
+		s.refuse(diag.NotHealthy, p.Cluster.Quorum.Condition.Reason, "To see what is wrong: requeen status")
 		return
 	}
 	switch stage {
@@ -52,7 +52,7 @@ func (p *Mover) MoveStage() {
 	case document.StageStart:
 		s.start()
 	case document.StageReturn:
-		s.data.Await(data.Restore{ID: s.move.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}}, Through: p.Cluster.Through(), Wait: s.wait(nil)})
+		s.data.Await(data.Restore{ID: s.move.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}}, Through: p.Cluster.Quorum.PreferredManager(), Wait: s.wait(nil)})
 	case document.StageRetire:
 		s.expel(s.move.Origins())
 	case document.StageExpel:
@@ -67,14 +67,14 @@ func (s staging) refuse(code, reason, remedy string) {
 // backUp makes a backup that stops no manager. The last one copies the swarm before the applications are stopped, so
 // that a recovery sees them run.
 func (s staging) backUp(isLast bool) {
-	n := lists.Find(s.Cluster.Needs(s.In.Now, func(string) bool { return true }), func(n *cluster.Need) bool { return n.Block.Name == s.move.Block })
-	m := s.Cluster.DeclaredMove()
+	n := lists.Find(s.Cluster.DueBackups.Needs(s.In.Now, func(string) bool { return true }), func(n *cluster.Need) bool { return n.Block.Name == s.move.Block })
+	m := s.Cluster.Moves.DeclaredMove()
 	switch {
 	case n == nil || m == nil || isLast && !isSameMove(&m.Move, s.move):
 		s.refuse(diag.MoveUnfit, "The configuration or the applications have changed", "Plan again: requeen plan -cut-over")
 		return
 	case n.Repo == nil:
-		s.Unmet(s.Cluster.UnusableRepository(n))
+		s.Unmet(cluster.UnmetForUnusableRepository(s.Cluster.Observed, n))
 		return
 	}
 	n.Block.Consistency, n.Block.Drill, n.Reason = schema.ConsistencyLive, nil, backup.NeededByMove
@@ -110,7 +110,7 @@ func (s staging) limitToLast(n *cluster.Need, m *cluster.Move) {
 		n.MakeQuick(lists.Map(m.Users, func(name string) string { return selection.ApplicationPrefix + name }))
 	}
 	var sources []*cluster.Source
-	for _, d := range s.Cluster.SourcesOf(m.Block) {
+	for _, d := range s.Cluster.Sources.OfBlock(m.Block) {
 		own := *d
 		isMoved := slices.Contains(s.move.StoredSources(), d.ID())
 		hasCommands := d.Before != nil || d.After != nil || len(d.Quiesce) > 0
@@ -156,7 +156,7 @@ func (s staging) redirected() data.Restore {
 			return data.Restore{}
 		}
 	}
-	s.Cluster.Redirect(s.move.Successors())
+	s.Cluster.Membership.RedirectSuccessors(s.move.Successors())
 	c, unread := s.restores.Inner.WithInner(c, s.move.Inner)
 	if lacking := slices.DeleteFunc(slices.Clone(s.move.Inner), c.Backup.Holds); unread == nil && len(lacking) > 0 && s.move.Backup != "" {
 		s.refuse(diag.MoveUnfit, words.Some(lacking)+" can't be restored apart from "+words.Some(s.move.Divided), "Move all applications that use that directory.")
@@ -170,7 +170,7 @@ func (s staging) redirected() data.Restore {
 		s.Unmet(*u)
 		return data.Restore{}
 	}
-	r := data.Restore{ID: s.data.NewRestoreID(c), From: c, List: list, To: s.destination(), Replace: true, Through: s.Cluster.Through()}
+	r := data.Restore{ID: s.data.NewRestoreID(c), From: c, List: list, To: s.destination(), Replace: true, Through: s.Cluster.Quorum.PreferredManager()}
 	s.chooseImages(c, r.To)
 	if u := s.data.Images.GoneImages(cluster.Goal{}); u != nil {
 		s.refuse(u.Code, u.Reason, u.Remedy)
@@ -207,7 +207,9 @@ func (s staging) refuseTarget(n *cluster.Node) {
 	}
 }
 
-func (s staging) targets() []*cluster.Node { return lists.Map(s.move.Targets(), s.Cluster.Node) }
+func (s staging) targets() []*cluster.Node {
+	return lists.Map(s.move.Targets(), s.Cluster.Membership.Node)
+}
 
 func (s staging) moves(held state.BackupContainer) bool {
 	return slices.ContainsFunc(s.move.Containers, func(c state.MovedContainer) bool { return c.Name == held.Name && c.Node == held.Node })
@@ -216,7 +218,7 @@ func (s staging) moves(held state.BackupContainer) bool {
 // predecessors returns the entries of the nodes that a new one replaces.
 func (s staging) predecessors(n *cluster.Node) (entries []*state.SwarmNode) {
 	for _, old := range s.move.Nodes {
-		if e := s.Cluster.EntryOf(old.ID); e != nil && old.To == n.Declared.Name {
+		if e := s.Cluster.Membership.EntryByID(old.ID); e != nil && old.To == n.Declared.Name {
 			entries = append(entries, e)
 		}
 	}
@@ -226,9 +228,9 @@ func (s staging) predecessors(n *cluster.Node) (entries []*state.SwarmNode) {
 // destination returns the swarm as it is after the move, with the services that leave the old nodes.
 func (s staging) destination() *data.Target {
 	d, entries := &data.Target{Known: true, Arriving: s.targets()}, map[string]state.SwarmNode{}
-	for _, n := range s.Cluster.Nodes {
+	for _, n := range s.Cluster.Membership.Nodes {
 		isTarget := slices.Contains(s.move.Targets(), n.Declared.Name)
-		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: inherited(s.Cluster, n, s.predecessors(n)).Labels}
+		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: inherited(s.Cluster.Drift, n, s.predecessors(n)).Labels}
 		if n.Entry != nil {
 			entry = *n.Entry
 		}
@@ -273,7 +275,7 @@ func (s staging) copyAhead() {
 // pulls returns the digests of the images that run on a node's predecessors, and that only registries have.
 func (s staging) pulls(n *cluster.Node, b *state.Backup) (digests []string) {
 	for _, old := range s.move.Nodes {
-		from := s.Cluster.Node(old.Name)
+		from := s.Cluster.Membership.Node(old.Name)
 		if old.To != n.Declared.Name || from == nil || from.Host.Storage == nil {
 			continue
 		}
@@ -294,7 +296,7 @@ func (s staging) join() {
 	for _, n := range s.targets() {
 		if n == nil || !n.Fresh() {
 			s.refuseTarget(n)
-		} else if u := hosts.Unjoinable(s.Cluster, n); u != nil {
+		} else if u := hosts.Unjoinable(s.Cluster.Membership, n); u != nil {
 			s.refuse(u.Code, u.Reason, u.Remedy)
 		} else {
 			n.Declared.Availability = schema.AvailabilityPause
@@ -334,11 +336,11 @@ func (s staging) start() {
 		return
 	}
 	s.chooseImages(c, s.data.Places.LiveTarget(c.Backup))
-	r := data.Restore{ID: s.data.ContainersRestoreID(c), From: c, Through: s.Cluster.Through()}
+	r := data.Restore{ID: s.data.ContainersRestoreID(c), From: c, Through: s.Cluster.Quorum.PreferredManager()}
 	if !s.move.Whole {
-		s.Cluster.Redirect(s.move.Successors())
+		s.Cluster.Membership.RedirectSuccessors(s.move.Successors())
 		for _, held := range lists.Filter(c.Backup.Containers, s.moves) {
-			if n := s.Cluster.Successor(held.Node, held.NodeID); n != nil {
+			if n := s.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil {
 				r.Containers = append(r.Containers, data.Container{Held: held, Node: n})
 			}
 		}
@@ -371,12 +373,12 @@ func (s staging) expel(names []string) {
 	shape := &shaping{Planner: s.shape, left: map[string]bool{}}
 	var list []*cluster.Node
 	for _, name := range names {
-		n := s.Cluster.Node(name)
+		n := s.Cluster.Membership.Node(name)
 		if n == nil {
 			continue
 		}
 		if old := lists.Find(s.move.Nodes, func(o state.MovedNode) bool { return o.Name == name }); n.Entry == nil && n.Fresh() {
-			n.Entry = s.Cluster.EntryOf(old.ID) // it has left already
+			n.Entry = s.Cluster.Membership.EntryByID(old.ID) // it has left already
 		}
 		if n.Entry != nil && n.Entry.Leader {
 			list = append(list, n)

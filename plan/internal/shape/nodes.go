@@ -22,19 +22,19 @@ import (
 // joinHosts plans that the empty hosts join, once they have their data.
 func (s *shaping) joinHosts() {
 	for _, n := range s.hosts.EmptyHosts() {
-		if u := cmp.Or(hosts.Unjoinable(s.Cluster, n), s.restores.Refill.RefillRefusal(n)); u != nil {
+		if u := cmp.Or(hosts.Unjoinable(s.Cluster.Membership, n), s.restores.Refill.RefillRefusal(n)); u != nil {
 			s.refuse(cluster.GoalJoined(n.Declared.Name), n.Declared.Name, *u)
 			continue
 		}
 		s.reached[cluster.GoalJoined(n.Declared.Name)] = true
-		s.join(n, n.Declared.Name+" is not in the swarm yet", s.Cluster.OldEntries(n))
+		s.join(n, n.Declared.Name+" is not in the swarm yet", s.Cluster.Membership.OldEntries(n))
 	}
 }
 
 // join plans that a host joins in its role, at its declared address, and gets the
 // labels and the availability that are declared, else those of its entry from before.
 func (s *shaping) join(n *cluster.Node, why string, old []*state.SwarmNode) {
-	change := inherited(s.Cluster, n, old)
+	change := inherited(s.Cluster.Drift, n, old)
 	name := n.Declared.Name
 	end := "as a worker"
 	if n.IsManager() {
@@ -57,8 +57,8 @@ func (s *shaping) updateNewEntry(n *cluster.Node, change document.NodeChange) {
 }
 
 // inherited is what a host's new entry is to have.
-func inherited(observed *cluster.Cluster, n *cluster.Node, old []*state.SwarmNode) document.NodeChange {
-	c := document.NodeChange{Availability: n.Declared.Availability, Labels: observed.WantedLabels(n, old...)}
+func inherited(drift *cluster.Drift, n *cluster.Node, old []*state.SwarmNode) document.NodeChange {
+	c := document.NodeChange{Availability: n.Declared.Availability, Labels: drift.WantedLabels(n, old...)}
 	if len(old) > 0 {
 		last := old[len(old)-1]
 		if c.Availability == "" {
@@ -135,9 +135,9 @@ func oldValues(m *state.SwarmNode, c *document.NodeChange) *document.NodeChange 
 // stay, and takes the tasks off workers that go.
 func (s *shaping) updateNodes() {
 	isPaused := func(n *cluster.Node) bool { return n.Declared.Availability == schema.AvailabilityPause }
-	others := slices.DeleteFunc(slices.Clone(s.Cluster.Nodes), isPaused)
-	for _, n := range append(lists.Filter(s.Cluster.Nodes, isPaused), others...) { // a paused node is to get none of the tasks that end
-		if !s.WantsNode(n.Declared.Name) || n.Entry == nil || n.Doubt != nil || s.Cluster.Dead(n) || s.moving(n) {
+	others := slices.DeleteFunc(slices.Clone(s.Cluster.Membership.Nodes), isPaused)
+	for _, n := range append(lists.Filter(s.Cluster.Membership.Nodes, isPaused), others...) { // a paused node is to get none of the tasks that end
+		if !s.WantsNode(n.Declared.Name) || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || s.moving(n) {
 			continue
 		}
 		change, goals := nodeChange(s.Cluster, n)
@@ -192,12 +192,12 @@ func nodeChange(c *cluster.Cluster, n *cluster.Node) (change document.NodeChange
 		change.Availability = want
 		goals = append(goals, cluster.GoalAvailability(n))
 	}
-	want, have := c.Labels(n)
+	want, have := c.Drift.WantedAndActualLabels(n)
 	if want != nil && !maps.Equal(want, have) {
 		change.Labels = maps.Clone(want)
 		goals = append(goals, cluster.GoalLabels(n))
 	}
-	old := c.OldEntries(n)
+	old := c.Membership.OldEntries(n)
 	if len(old) == 0 || !n.IsReady() {
 		return change, goals
 	}
@@ -220,8 +220,8 @@ func nodeChange(c *cluster.Cluster, n *cluster.Node) (change document.NodeChange
 // again, under a new node ID. One that a cut plan has marked and demoted is a worker
 // by now, and moves on.
 func (s *shaping) findMoves() {
-	for _, n := range s.Cluster.Nodes {
-		if !s.WantsNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Dead(n) || n.OtherAddress() == "" || cluster.RoleDifference(n) != "" && !isMarked(n) {
+	for _, n := range s.Cluster.Membership.Nodes {
+		if !s.WantsNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || n.OtherAddress() == "" || cluster.RoleDifference(n) != "" && !isMarked(n) {
 			continue
 		}
 		if u := s.immovable(n); u != nil {
@@ -245,13 +245,13 @@ func (s *shaping) moving(n *cluster.Node) bool {
 // immovable says why a manager keeps its address whatever the others do.
 func (s *shaping) immovable(n *cluster.Node) *cluster.Unmet {
 	reason := fmt.Sprintf("%s has the address %s in the swarm, but is declared with %s.", n.Declared.Name, n.OtherAddress(), n.Declared.Address)
-	v := s.Cluster.VoterOf(n)
+	v := s.Cluster.Quorum.VoterOf(n)
 	switch {
 	case v == nil && isMarked(n):
 	case v == nil || !v.Up:
 		return &cluster.Unmet{Code: diag.NodeDiffers,
 			Reason: reason + " To change that, it must leave and join again, but the other managers can't reach it.",
-			Remedy: fmt.Sprintf("If the configuration is wrong, correct the address there. Otherwise type on another manager: docker node demote %s; then on %s: docker swarm leave --force. The next plan joins it at %s.", s.Cluster.Entry(n.Entry), n.Declared.Name, n.Declared.Address)}
+			Remedy: fmt.Sprintf("If the configuration is wrong, correct the address there. Otherwise type on another manager: docker node demote %s; then on %s: docker swarm leave --force. The next plan joins it at %s.", s.Cluster.Membership.NodeArgument(n.Entry), n.Declared.Name, n.Declared.Address)}
 	}
 	switch {
 	case n.Back: // and its engine answers then
@@ -260,7 +260,7 @@ func (s *shaping) immovable(n *cluster.Node) *cluster.Unmet {
 			Reason: reason + " To change that, it must leave and join again, but its host can't be reached or its engine takes no part in the swarm.",
 			Remedy: fmt.Sprintf("If the configuration is wrong, correct the address there. Otherwise make the host of %s reachable, then plan again.", n.Declared.Name)}
 	}
-	if u := hosts.Unjoinable(s.Cluster, n); u != nil {
+	if u := hosts.Unjoinable(s.Cluster.Membership, n); u != nil {
 		u.Reason = reason + " " + u.Reason
 		return u
 	}
@@ -358,7 +358,7 @@ func (s *shaping) drain(d *drop) {
 		return
 	}
 	s.at(d.entry, d.node, document.Step{Kind: document.UpdateNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(drainTimeout), Change: &document.NodeChange{Availability: schema.AvailabilityDrain}},
-		"Ends all tasks of %s before it is removed", s.Cluster.Called(d.entry, d.node))
+		"Ends all tasks of %s before it is removed", s.Cluster.Membership.DescribeEntry(d.entry, d.node))
 }
 
 // removeEntries takes entries out of the swarm's list that are no managers any more.

@@ -86,15 +86,15 @@ func (p *Planner) PlanShape() {
 		}
 		return
 	}
-	if wait.Reason == "" && p.Cluster.Usable() {
+	if wait.Reason == "" && p.Cluster.Quorum.IsSwarmUsable() {
 		s.steps()
 	}
-	for _, u := range p.Cluster.KeptLabels() {
+	for _, u := range p.Cluster.Drift.KeptLabelDifferences() {
 		if p.WantsNode(u.Node) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy})
 		}
 	}
-	for _, u := range p.Cluster.Differences() {
+	for _, u := range p.Cluster.Drift.Differences() {
 		if !p.WantsNode(u.Node) {
 			continue
 		}
@@ -118,7 +118,7 @@ func (p *Planner) PlanShape() {
 func (s *shaping) steps() {
 	s.findDrops()
 	s.findMoves()
-	s.updateSwarm(s.Cluster, s.Cluster.Through())
+	s.updateSwarm(s.Cluster.Declared, s.Cluster.Observed, s.Cluster.Quorum.PreferredManager())
 	s.demoteDead()
 	s.restores.Refill.FillSteps()
 	s.tieServices()
@@ -164,7 +164,7 @@ func (p *Planner) byRecovery(u cluster.Unmet) bool {
 		return true
 	}
 	for _, s := range p.Plan.Steps {
-		if m := p.Cluster.EntryOf(s.Entry); m != nil && s.Kind == document.RemoveNode && u.About == cluster.GoalRemoved(p.Cluster, m) {
+		if m := p.Cluster.Membership.EntryByID(s.Entry); m != nil && s.Kind == document.RemoveNode && u.About == cluster.GoalRemoved(p.Cluster.Membership, m) {
 			return true
 		}
 	}
@@ -216,13 +216,13 @@ func (p *Planner) Summary() string {
 			continue
 		}
 		name := s.Where()
-		switch m := p.Cluster.EntryOf(s.Entry); {
+		switch m := p.Cluster.Membership.EntryByID(s.Entry); {
 		case s.Tie != nil:
 			name = s.Tie.Service
 		case s.Service != "":
 			name = s.Service
 		case s.Node == "" && m != nil:
-			name = p.Cluster.Called(m, nil)
+			name = p.Cluster.Membership.DescribeEntry(m, nil)
 		}
 		if next := draft.Verb(s); next != does {
 			flush()

@@ -82,7 +82,7 @@ func waysWithoutData(results ...forecast.Result) string {
 
 // joining returns the new hosts that the plan lets join.
 func (p *Planner) joining() []*cluster.Node {
-	return lists.Filter(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return hosts.Unjoinable(p.Cluster, n) == nil })
+	return lists.Filter(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return hosts.Unjoinable(p.Cluster.Membership, n) == nil })
 }
 
 // joiningHeir returns a new host that can run a service of a lost node, nil for none. One with that node's role comes first.
@@ -165,8 +165,8 @@ func (e *blockEdits) succeed(r forecast.Result, home *forecast.Node) bool {
 		b := e.block(heir.Declared)
 		b.Replaces = append(b.Replaces, home.Name)
 	}
-	e.addLabels(r, e.Cluster.Node(lists.Find(e.blocks, func(b *schema.Node) bool { return slices.Contains(b.Replaces, home.Name) }).Name))
-	if e.Cluster.Node(home.Name) != nil {
+	e.addLabels(r, e.Cluster.Membership.Node(lists.Find(e.blocks, func(b *schema.Node) bool { return slices.Contains(b.Replaces, home.Name) }).Name))
+	if e.Cluster.Membership.Node(home.Name) != nil {
 		e.also = lists.AppendNew(e.also, fmt.Sprintf("Remove the block of %s, unless it comes back.", home.Name))
 	}
 	return true
@@ -204,7 +204,7 @@ func (e *blockEdits) move(r forecast.Result, home *forecast.Node) bool {
 
 // newHostFor returns a host that joins in this plan and can replace a node, or nil.
 func (e *blockEdits) newHostFor(r forecast.Result, old *forecast.Node) *cluster.Node {
-	role := e.Cluster.EntryOf(old.ID).Role
+	role := e.Cluster.Membership.EntryByID(old.ID).Role
 	return lists.Find(e.joining(), func(n *cluster.Node) bool {
 		_, fits := missingLabels(r, n)
 		isFree := !slices.Contains(slices.Collect(maps.Values(e.targets)), n)
@@ -219,7 +219,7 @@ func (e *blockEdits) replace(old *forecast.Node, n *cluster.Node) {
 	}
 	next := n.Declared
 	if next.Name == old.Name { // two blocks need two names
-		if next.Name = n.Host.Hostname; next.Name == old.Name || e.Cluster.Node(next.Name) != nil || !schema.IsName(next.Name) {
+		if next.Name = n.Host.Hostname; next.Name == old.Name || e.Cluster.Membership.Node(next.Name) != nil || !schema.IsName(next.Name) {
 			next.Name = old.Name + "-new"
 		}
 	}
@@ -234,7 +234,7 @@ func (e *blockEdits) replace(old *forecast.Node, n *cluster.Node) {
 
 // formerBlock returns the block of a node that has none any more. It is reached as another node is.
 func (e *blockEdits) formerBlock(old *forecast.Node, like *cluster.Node) schema.Node {
-	entry := e.Cluster.EntryOf(old.ID)
+	entry := e.Cluster.Membership.EntryByID(old.ID)
 	b := schema.Node{Name: old.Name, Address: addressOf(old), Role: entry.Role, Connection: like.Declared.Connection, Engine: schema.Engine{DownMax: schema.DefaultDownMax}}
 	if b.Connection.Local || b.Connection.None {
 		b.Connection = schema.Connection{}
@@ -258,7 +258,7 @@ func (e *blockEdits) takerOf(r forecast.Result, home *forecast.Node) (best *clus
 		if !slices.ContainsFunc(e.blocks, func(b *schema.Node) bool { return b.Name == n.Name && len(b.Takes) > 0 }) {
 			cost += 2
 		}
-		if n.Role != e.Cluster.EntryOf(home.ID).Role {
+		if n.Role != e.Cluster.Membership.EntryByID(home.ID).Role {
 			cost++
 		}
 		if hasOtherRole := n.Declared.Entry != nil && n.Declared.Entry.Role != n.Role; hasOtherRole { // its change may wait for a move, too

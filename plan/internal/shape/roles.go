@@ -18,8 +18,8 @@ import (
 
 // promote plans that workers become managers, one after the other.
 func (s *shaping) promote() {
-	for _, n := range s.Cluster.Nodes {
-		if !s.WantsNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Dead(n) || s.moving(n) || cluster.RoleDifference(n) == "" {
+	for _, n := range s.Cluster.Membership.Nodes {
+		if !s.WantsNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || s.moving(n) || cluster.RoleDifference(n) == "" {
 			continue
 		}
 		if n.AwaitsVote() {
@@ -69,34 +69,34 @@ type drop struct {
 func (s *shaping) findDrops() {
 	// What is not declared is removed before what is dead: with its entry gone a dead
 	// node could not be told apart from the rest any more.
-	for _, m := range s.Cluster.Undeclared() {
+	for _, m := range s.Cluster.Drift.EntriesToPrune() {
 		if !s.WantsNode("") {
 			break
 		}
-		s.drops = append(s.drops, &drop{entry: m, goal: cluster.GoalRemoved(s.Cluster, m), remove: true,
-			why: fmt.Sprintf("%s %s is not in the configuration, and cluster.prune_nodes is set. The swarm sees it as %s.", words.Capital(m.Role), s.Cluster.Called(m, nil), cmp.Or(m.Status, "unknown"))})
+		s.drops = append(s.drops, &drop{entry: m, goal: cluster.GoalRemoved(s.Cluster.Membership, m), remove: true,
+			why: fmt.Sprintf("%s %s is not in the configuration, and cluster.prune_nodes is set. The swarm sees it as %s.", words.Capital(m.Role), s.Cluster.Membership.DescribeEntry(m, nil), cmp.Or(m.Status, "unknown"))})
 	}
-	for _, n := range s.Cluster.Nodes {
+	for _, n := range s.Cluster.Membership.Nodes {
 		if !s.WantsNode(n.Declared.Name) {
 			continue
 		}
 		switch {
 		case n.Doubt != nil || len(n.Rivals) > 0 || n.AwaitsVote():
-		case s.Cluster.Dead(n):
-			u := s.Cluster.DeadDifference(n)
+		case s.Cluster.Drift.IsConsideredDead(n):
+			u := s.Cluster.Drift.DeadNodeDifference(n)
 			s.drops = append(s.drops, &drop{entry: n.Entry, node: n, goal: u.About, why: u.Reason, remove: true})
 		case n.Entry != nil && n.Declared.Role == schema.RoleWorker && cluster.RoleDifference(n) != "":
 			s.drops = append(s.drops, &drop{entry: n.Entry, node: n, goal: cluster.GoalRole(n), why: cluster.RoleDifference(n)})
 		}
-		for _, m := range s.Cluster.OldEntries(n) {
+		for _, m := range s.Cluster.Membership.OldEntries(n) {
 			listed := func(d *drop) bool { return d.entry.ID == m.ID } // as another host's, whose address it has
-			joins := n.Fresh() && hosts.Unjoinable(s.Cluster, n) == nil && s.restores.Refill.RefillRefusal(n) == nil
+			joins := n.Fresh() && hosts.Unjoinable(s.Cluster.Membership, n) == nil && s.restores.Refill.RefillRefusal(n) == nil
 			if !slices.ContainsFunc(s.drops, listed) && (n.Entry != nil || joins) {
 				why := fmt.Sprintf("%s no longer uses its old node entry %s.", n.Declared.Name, m.ID)
 				if len(n.Declared.Replaces) > 0 && m.Hostname != n.Host.Hostname {
 					why = fmt.Sprintf("%s takes the place of the lost host %s, whose node entry is %s.", n.Declared.Name, m.Hostname, m.ID)
 				}
-				s.drops = append(s.drops, &drop{entry: m, node: n, goal: cluster.GoalRemoved(s.Cluster, m), remove: true, why: why})
+				s.drops = append(s.drops, &drop{entry: m, node: n, goal: cluster.GoalRemoved(s.Cluster.Membership, m), remove: true, why: why})
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func (s *shaping) findDrops() {
 		if d.done && !d.remove {
 			s.refuse(d.goal, d.node.Declared.Name, cluster.Unmet{Code: diag.NodeDiffers,
 				Reason: d.why + " It has no vote, and the swarm demotes only a manager that has one.",
-				Remedy: cluster.OnManager("docker node rm --force "+s.Cluster.Entry(d.entry)) + " (then plan again)"})
+				Remedy: cluster.OnManager("docker node rm --force "+s.Cluster.Membership.NodeArgument(d.entry)) + " (then plan again)"})
 		}
 	}
 }
@@ -152,7 +152,7 @@ func (s *shaping) demoted(m *state.SwarmNode) string {
 // undemotable says why a manager stays one, nil where it need not. Only for a while,
 // as in a move, there may be fewer managers than are declared.
 func (s *shaping) undemotable(m *state.SwarmNode, n *cluster.Node, forGood bool) *cluster.Unmet {
-	rest, name := s.Sim.Tally().Without(s.Sim.Up(m.ID)), s.Cluster.Called(m, n)
+	rest, name := s.Sim.Tally().Without(s.Sim.Up(m.ID)), s.Cluster.Membership.DescribeEntry(m, n)
 	switch {
 	case rest.Up == 0:
 		return &cluster.Unmet{Code: diag.QuorumWouldBeLost, Remedy: "Declare another manager and let it join first.",
@@ -161,10 +161,10 @@ func (s *shaping) undemotable(m *state.SwarmNode, n *cluster.Node, forGood bool)
 		return &cluster.Unmet{Code: diag.QuorumWouldBeLost, Remedy: s.missing(),
 			Reason: fmt.Sprintf("%s can't be demoted now, because the quorum would be lost: %d of %d managers would be up, and %d are needed.",
 				name, rest.Up, rest.Managers, rest.Needed())}
-	case forGood && s.Sim.Up(m.ID) && rest.Up < len(s.Cluster.Managers()):
+	case forGood && s.Sim.Up(m.ID) && rest.Up < len(s.Cluster.Membership.Managers()):
 		return &cluster.Unmet{Code: diag.ManagersFirst, Remedy: s.missing(),
 			Reason: fmt.Sprintf("%s is demoted only when the new managers are up: %d would be left, and %d are declared.",
-				name, rest.Up, len(s.Cluster.Managers()))}
+				name, rest.Up, len(s.Cluster.Membership.Managers()))}
 	}
 	return nil
 }
@@ -173,12 +173,12 @@ func (s *shaping) undemotable(m *state.SwarmNode, n *cluster.Node, forGood bool)
 // plan comes here.
 func (s *shaping) missing() string {
 	var list []string
-	for _, n := range s.Cluster.Managers() {
+	for _, n := range s.Cluster.Membership.Managers() {
 		if id := s.Sim.ID(n.Declared.Name); !s.Sim.Up(id) {
 			list = append(list, fmt.Sprintf("%s is %s (%s)", n.Declared.Name, n.State.State, strings.TrimSuffix(n.State.Reason, ".")))
 		}
 	}
-	for _, v := range s.Cluster.Voters {
+	for _, v := range s.Cluster.Quorum.Voters {
 		if v.Node == nil && s.Sim.Votes(v.ID) && !s.Sim.Up(v.ID) {
 			list = append(list, v.Label()+" is unreachable")
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/schema"
 )
 
 // newcomer is a node over which services are to be spread, with the labels that it has
@@ -38,7 +39,7 @@ func (s *shaping) markNew(n *cluster.Node, change *document.NodeChange) (until s
 // findNew finds a node that an earlier plan has marked. The mark stays when its labels
 // change, and until its engine takes part.
 func (s *shaping) findNew(n *cluster.Node, change *document.NodeChange) {
-	if !s.Cluster.Spreads(n) {
+	if !cluster.AwaitsRebalance(s.Cluster.Declared, n) {
 		return
 	}
 	labels := cluster.Unmarked(n.Entry.Labels)
@@ -57,10 +58,10 @@ func (s *shaping) throughAtEnd() *cluster.Node {
 		id := s.Sim.ID(n.Declared.Name)
 		return s.Sim.Votes(id) && s.Sim.Up(id)
 	}
-	if n := s.Cluster.Through(); n != nil && stays(n) {
+	if n := s.Cluster.Quorum.PreferredManager(); n != nil && stays(n) {
 		return n
 	}
-	return lists.Find(s.Cluster.Managers(), func(n *cluster.Node) bool { return n.Doubt == nil && n.Host.Looked == state.Present && stays(n) })
+	return lists.Find(s.Cluster.Membership.Managers(), func(n *cluster.Node) bool { return n.Doubt == nil && n.Host.Looked == state.Present && stays(n) })
 }
 
 // pending are labels with the mark of a node over which services are to be spread.
@@ -104,9 +105,9 @@ func (s *shaping) rebalance() {
 
 // updateSwarm plans the swarm's settings and auto-lock in one step, first of all: a
 // manager that joins later is sealed from its first start.
-func (s *shaping) updateSwarm(now *cluster.Cluster, via *cluster.Node) {
-	c, parts, goals := swarmChange(now)
-	if u := tooFewTicks(now); u != nil {
+func (s *shaping) updateSwarm(cfg *schema.Config, st *state.State, via *cluster.Node) {
+	c, parts, goals := swarmChange(cfg, st)
+	if u := tooFewTicks(cfg, st); u != nil {
 		s.refuse(cluster.GoalSettings, "", *u)
 		c, parts, goals = document.SwarmChange{Autolock: c.Autolock}, nil, nil
 		if on := c.Autolock; on != nil {
@@ -125,7 +126,7 @@ func (s *shaping) updateSwarm(now *cluster.Cluster, via *cluster.Node) {
 		return
 	}
 	step := document.Step{Kind: document.UpdateSwarm, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Settings: &c}
-	step.OldSettings = oldSettings(*now.Observed.Swarm)
+	step.OldSettings = oldSettings(*st.Swarm)
 	end := ""
 	if c.Autolock != nil {
 		step.Risk = document.Interrupts
@@ -158,10 +159,10 @@ func oldSettings(swarm state.Swarm) *document.SwarmChange {
 
 // swarmChange is what the swarm's spec is to have, in words too, and the goals of the
 // differences that it reaches.
-func swarmChange(c *cluster.Cluster) (change document.SwarmChange, parts []string, goals []cluster.Goal) {
-	if c.Observed.Swarm.Settings != nil {
+func swarmChange(cfg *schema.Config, st *state.State) (change document.SwarmChange, parts []string, goals []cluster.Goal) {
+	if st.Swarm.Settings != nil {
 		var list []cluster.Setting
-		list, change = c.Settings()
+		list, change = cluster.SettingDifferences(cfg, st)
 		for _, d := range list {
 			parts = append(parts, fmt.Sprintf("%s %s (now %s)", d.Name, d.Want, d.Have))
 		}
@@ -169,7 +170,7 @@ func swarmChange(c *cluster.Cluster) (change document.SwarmChange, parts []strin
 			goals = append(goals, cluster.GoalSettings)
 		}
 	}
-	if on := c.Declared.Cluster.Autolock; on != nil && *on != c.Observed.Swarm.Autolock {
+	if on := cfg.Cluster.Autolock; on != nil && *on != st.Swarm.Autolock {
 		change.Autolock = on
 		parts = slices.Insert(parts, 0, "auto-lock "+words.OnOff(*on))
 		goals = slices.Insert(goals, 0, cluster.GoalAutolock(*on))
@@ -179,8 +180,8 @@ func swarmChange(c *cluster.Cluster) (change document.SwarmChange, parts []strin
 
 // tooFewTicks refuses settings with which managers would elect a new leader before the
 // old one could be heard; where both are declared, the configuration is refused before.
-func tooFewTicks(c *cluster.Cluster) *cluster.Unmet {
-	want, have := c.Declared.Cluster.Settings, c.Observed.Swarm.Settings
+func tooFewTicks(cfg *schema.Config, st *state.State) *cluster.Unmet {
+	want, have := cfg.Cluster.Settings, st.Swarm.Settings
 	if have == nil || want.HeartbeatTick == nil && want.ElectionTick == nil {
 		return nil
 	}

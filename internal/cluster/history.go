@@ -1,0 +1,190 @@
+package cluster
+
+import (
+	"slices"
+	"sort"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// BackupHistory finds the cluster's backups, and the copies of data in them, in the observed repositories.
+type BackupHistory struct {
+	Declared *schema.Config
+	Observed *state.State
+
+	swarmID string
+	// newestSelector returns the selector of NewestBackup, which is built on first use.
+	newestSelector func() lineage.Selector
+}
+
+func newBackupHistory(cfg *schema.Config, st *state.State, swarmID string) *BackupHistory {
+	bh := &BackupHistory{Declared: cfg, Observed: st, swarmID: swarmID}
+	bh.newestSelector = sync.OnceValue(func() lineage.Selector {
+		return bh.Selector(bh.UsedRepositories(), st.ObservedAt).WithPartial()
+	})
+	return bh
+}
+
+// NewestSince returns the newest usable backup on the swarm's branch that was taken after a time and fits, or nil. It
+// may be of any block, and may be a quick one.
+func (bh *BackupHistory) NewestSince(since, now time.Time, fits func(*state.Backup) bool) *state.Backup {
+	selector := bh.Selector(bh.ObservedRepositories(), now).WithPartial()
+	if found := selector.Likeliest(func(b *state.Backup) bool { return b.TakenAt.After(since) && fits(b) }); found != nil {
+		return found.Backup
+	}
+	return nil
+}
+
+// newestOfBlock returns the newest backup of a block, or nil.
+func (bh *BackupHistory) newestOfBlock(block string) *state.Backup {
+	return applications.NewestBackups(bh.Declared.Cluster.Name, bh.Observed.OwnRepositories())[block]
+}
+
+// HadSQLiteLogInContainer reports whether a source of a block's newest backup has a SQLite file whose latest writes
+// were in a container.
+func (bh *BackupHistory) HadSQLiteLogInContainer(block, source string) bool {
+	b := bh.newestOfBlock(block)
+	return b != nil && b.Holds(source) && b.Source(source).HasLoneSQLite()
+}
+
+// ObservedRepositories returns all repositories of the observation. Those of backup blocks with copies come first, in
+// the order in which each block names them.
+func (bh *BackupHistory) ObservedRepositories() []*state.Repository {
+	var list []*state.Repository
+	add := func(name string) {
+		if r := bh.Observed.Repository(name); r != nil && !slices.Contains(list, r) {
+			list = append(list, r)
+		}
+	}
+	for _, b := range SortedBackups(bh.Declared) {
+		for _, name := range b.Places() {
+			if len(b.Copies) > 0 {
+				add(name)
+			}
+		}
+	}
+	for i := range bh.Observed.Repositories {
+		add(bh.Observed.Repositories[i].Name)
+	}
+	return list
+}
+
+// UsedRepositories returns the observed repositories that a backup block names, sorted by name.
+func (bh *BackupHistory) UsedRepositories() []*state.Repository {
+	var list []*state.Repository
+	var names []string
+	for _, b := range SortedBackups(bh.Declared) {
+		for _, place := range b.Places() {
+			r := bh.Observed.Repository(place)
+			if r != nil && r.Looked == state.Present && !slices.Contains(names, r.Name) {
+				names = append(names, r.Name)
+				list = append(list, r)
+			}
+		}
+	}
+	sort.SliceStable(list, func(i, j int) bool { return list[i].Name < list[j].Name })
+	return list
+}
+
+// Selector returns the selector of "latest" among the backups in some repositories. A swarm that was begun after a
+// backup of it is not the live one: a manager started without its log, and what the swarm was is in the backups alone.
+func (bh *BackupHistory) Selector(repositories []*state.Repository, now time.Time) lineage.Selector {
+	live := bh.Observed.Swarm
+	isBefore := func(b state.Backup) bool {
+		return b.Problem == nil && b.Kind == state.KindRegular && live.CreatedAt.After(b.TakenAt.Add(MaxSkew))
+	}
+	if live != nil && (live.ID != bh.swarmID || slices.ContainsFunc(bh.Manifests(), isBefore)) {
+		live = nil
+	}
+	return lineage.NewSelector(LineageInput(bh.Declared, bh.swarmID, repositories, now), live)
+}
+
+// Manifests returns the readable manifests of this swarm in all repositories. It leaves out those of another swarm with
+// the same cluster name.
+func (bh *BackupHistory) Manifests() []state.Backup {
+	var list []state.Backup
+	for _, r := range bh.Observed.Repositories {
+		list = slices.Grow(list, len(r.Backups))
+		for _, b := range r.Backups {
+			if b.SwarmID != "" && b.SwarmID == bh.swarmID && b.Cluster == bh.Declared.Cluster.Name {
+				list = append(list, b)
+			}
+		}
+	}
+	return list
+}
+
+// NewestBackup returns the newest backup of the swarm's branch that has something, nil for none.
+func (bh *BackupHistory) NewestBackup(has func(*state.Backup) bool) *state.Backup {
+	if found := bh.newestSelector().Likeliest(has); found != nil {
+		return found.Backup
+	}
+	return nil
+}
+
+// NewestCopy returns the newest copy that counts of some data, or of a directory around them. It is nil for none.
+func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bool) *BackupCopy {
+	place := PlaceNamed(id)
+	find := func(b *state.Backup) *state.BackupData {
+		return lists.Pointer(b.Data, func(d *state.BackupData) bool {
+			isOmitted := slices.ContainsFunc(d.NestedPaths(), place.liesIn)
+			return d.Kind == place.Kind && !d.Missing && place.liesIn(volumeOrPathOf(bh.Declared, d)) && !isOmitted && counts(d)
+		})
+	}
+	if b := bh.NewestBackup(func(b *state.Backup) bool { return find(b) != nil }); b != nil {
+		return &BackupCopy{b, find(b)}
+	}
+	return nil
+}
+
+// hasSuspectCopy reports whether the newest copy of some data is suspect.
+func (bh *BackupHistory) hasSuspectCopy(id string) bool {
+	newest := bh.NewestCopy(id, func(held *state.BackupData) bool { return !held.IsLeftBehind })
+	return newest != nil && newest.Held.IsSuspect()
+}
+
+// isBackedUpBefore reports whether the newest good copy of a source is from before a time, which may be zero.
+func (bh *BackupHistory) isBackedUpBefore(d *Source, at time.Time) bool {
+	if at.IsZero() {
+		return false
+	}
+	newest := bh.newestGoodBackup(d)
+	return newest != nil && newest.TakenAt.Before(at)
+}
+
+func (bh *BackupHistory) newestGoodBackup(d *Source) *state.Backup {
+	return bh.NewestBackup(func(b *state.Backup) bool {
+		return b.Backup == d.Block && b.Kind != state.KindQuick && b.Holds(d.ID()) && !b.Source(d.ID()).IsSuspect()
+	})
+}
+
+// unlistedRepository returns the repository of a backup block with data whose backups could not be listed, neither
+// there nor in a copy. It returns "" if there is none.
+func (bh *BackupHistory) unlistedRepository() string {
+	isListed := func(name string) bool {
+		r := bh.Observed.Repository(name)
+		return r != nil && r.Looked == state.Present
+	}
+	for _, b := range bh.Declared.Backups {
+		if (b.Applications != nil || len(b.Data) > 0) && !slices.ContainsFunc(b.Places(), isListed) {
+			return b.Repository
+		}
+	}
+	return ""
+}
+
+// lastCopy returns a source as the newest backups list it. It is empty where they do not.
+func (bh *BackupHistory) lastCopy(id, node string) state.BackupData {
+	for _, held := range applications.NewestData(bh.Declared.Cluster.Name, bh.Observed.OwnRepositories()) {
+		if held.ID() == id && held.Node == node {
+			return held
+		}
+	}
+	return state.BackupData{}
+}

@@ -1,0 +1,29 @@
+package cluster
+
+import "github.com/requeen/requeen/internal/state"
+
+// Workloads looks up the observed services and containers, and the applications that they belong to.
+type Workloads struct {
+	Observed *state.State
+
+	membership *Membership
+	history    *BackupHistory
+	durability *DurabilityRules
+	quorum     *Quorum
+}
+
+// Application returns a service of the swarm that answers, nil where there is none.
+func (w *Workloads) Application(name string) *state.Application {
+	if !w.quorum.IsSwarmUsable() {
+		return nil
+	}
+	return w.Observed.Swarm.Application(name)
+}
+
+// nodeOfOnlyTask returns the declared node that runs the only task of a service, nil where there is none.
+func (w *Workloads) nodeOfOnlyTask(service string) *Node {
+	if id := w.Application(service).OnlyNode(); id != "" {
+		return w.membership.NodeByEntryID(id)
+	}
+	return nil
+}
