@@ -19,7 +19,6 @@ FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(P
 
 .PHONY: build helpers package man install demo recording bench fmt clean go-version tools lab-tools chromium
 .PHONY: test unit simulate scripts enumerations race lint lint-tools browser-test test-lab torture
-.PHONY: $(addprefix torture-,parts programs alone quick scripts browser enumerations labs rest)
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -71,7 +70,7 @@ ALL_TAGS := slow,lab,torture
 
 # Tests, the programs that they build and the linter compile with the same flags, so each package is compiled
 # once, also for another clone.
-NO_LAB := test simulate scripts enumerations race lint lint-tools browser-test $(addprefix torture-,quick scripts browser enumerations)
+NO_LAB := test simulate scripts enumerations race lint lint-tools browser-test torture-1 torture-2
 $(NO_LAB) test-lab torture-%: export CGO_ENABLED = 0
 $(NO_LAB) test-lab torture-%: export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 # Collecting memory less often saves a fifth of the work. Not in labs, which measure the program's memory.
@@ -127,8 +126,9 @@ scripts: go-version tools
 
 # Of the largest enumerations a sample. All, as in make torture: make enumerations RQ_SAMPLE=
 RQ_SAMPLE ?= 1
+ENUMERATION_TESTS = $(IN_MEMORY) $(TEST) $(ONLY_SLOW) -timeout 2h $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
 enumerations: go-version tools
-	@RQ_SAMPLE=$(RQ_SAMPLE) $(IN_MEMORY) $(TEST) $(ONLY_SLOW) -timeout 60m $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
+	@RQ_SAMPLE=$(RQ_SAMPLE) $(ENUMERATION_TESTS)
 
 # The quick tests of the packages that start goroutines, with the race detector. It is no part of make
 # test: everything is compiled a second time for it.
@@ -165,53 +165,43 @@ test-lab: go-version lab-tools
 	@set -o pipefail; $(TEST) -tags lab -p 2 -parallel 4 -timeout 75m -v $(LAB_PACKAGES) 2>&1 | tee bin/lab.log || \
 	  { internal/lab/failures.sh bin/lab.log; exit 1; }
 
-# Every test, with the kill points and engines that RQ_SEED draws: see internal/lab/torture.sh.
-# A lab mostly waits, so it takes about four to keep two processors busy.
-LABS   ?= 4
-REPORT := $(CURDIR)/bin/torture.report
-torture: go-version lab-tools
-	@MAKE='$(MAKE_COMMAND)' internal/lab/torture.sh $(REPORT) $(LABS)
-torture-parts: torture-programs torture-alone torture-enumerations torture-labs
+# Every test, with the cases, kill points and engines that RQ_SEED draws. Each test belongs to one part, and a part
+# takes less than an hour on two cores. To run one: make torture PART=3
+SCENARIO_PARTS := 3 4 5 6 7 8
+PARTS := 1 2 $(SCENARIO_PARTS)
+torture: go-version
+	$(if $(filter-out $(PARTS),$(PART)),$(error PART must be one of $(PARTS)))
+	@$(MAKE) --no-print-directory -j1 -k $(addprefix torture-,$(or $(PART),$(PARTS)))
+torture-%: export RQ_SEED ?= 1
 
-PART = @internal/lab/torture-part.sh $(REPORT) $@
-
-# Linked once for all scenarios.
-PROGRAMS := $(CURDIR)/bin/torture
-torture-programs:
-	@command -v qemu-aarch64-static >/dev/null || $(call apt_install,qemu-user-static)
-	$(GO) build -tags lab -ldflags '-s -w' -o $(PROGRAMS)/requeen ./cmd/requeen
-	$(GO) test -vet=off -c -tags $(ALL_TAGS) -ldflags '-s -w' -o $(PROGRAMS)/scenario.test ./internal/lab/scenario
-
-# These have deadlines and start thousands of processes, so they do not run beside the labs.
-torture-alone: torture-quick torture-scripts torture-browser
-torture-quick:
-	$(PART) $(QUICK_TESTS)
-torture-scripts:
-	$(PART) RQ_TORTURE=1 $(SCRIPT_TESTS)
-torture-browser: chromium
-	$(PART) $(BROWSER_TEST)
-
-# These only compute, with the processor time that the labs leave.
-torture-enumerations:
-	$(PART) $(IN_MEMORY) internal/lab/beside.sh $(TEST) $(ONLY_SLOW) -timeout 150m $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
-
-# Each scenario is a part, such as torture-TestRollback, so a new test needs no entry here.
-# TestEveryTestHasATarget checks that. Some need micromamba, for programs of conda-forge.
-SCENARIOS := $(filter-out TestMain,$(shell grep -Eho '^func Test\w*' internal/lab/scenario/*_test.go | cut -c6-))
-# The longest begin first, so that none runs alone at the end.
-LONGEST := TestRecoveryOn28 TestRealPrograms TestRecoveryOn20 TestThreeManagers TestRoundTrip TestMonth TestScheduleProves
-torture-labs: $(addprefix torture-,$(filter $(SCENARIOS),$(LONGEST)) rest $(SCENARIOS))
-torture-Test%: $(if $(RQ_TORTURE_BUILT),,torture-programs)
-	$(PART) -C internal/lab/scenario RQ_TORTURE=1 RQ_LAB_PROGRAM=$(PROGRAMS)/requeen $(PROGRAMS)/scenario.test -test.v -test.timeout 4h -test.run '^Test$*$$'
-# The tests with the tag lab or torture in all other packages.
+# The quick tests, the scripts, and the tests that need a lab or a browser but are no scenarios.
 LAB_FILES = $(shell grep -rlE --include='*_test.go' --exclude-dir=scenario '^//go:build .*(lab|torture)' .)
-torture-rest:
-	$(PART) RQ_TORTURE=1 $(TEST) -v -timeout 2h -tags $(ALL_TAGS) -p 1 -run '$(call tests_in,$(LAB_FILES))' -skip TestPageInChromium $(sort $(dir $(LAB_FILES)))
+torture-1: tools lab-tools chromium
+	$(QUICK_TESTS)
+	@RQ_TORTURE=1 $(SCRIPT_TESTS)
+	@RQ_TORTURE=1 $(TEST) -tags $(ALL_TAGS) -p 1 -timeout 1h -run '$(call tests_in,$(LAB_FILES))' $(sort $(dir $(LAB_FILES)))
+
+torture-2: tools
+	@$(ENUMERATION_TESTS)
+
+# The scenarios are dealt out to the other parts in turn, so a new one needs no entry here. The longest come first, so
+# that they spread evenly and none runs alone at the end. Some need micromamba, for programs of conda-forge.
+LONGEST := TestRecoveryOn28 TestRealPrograms TestRecoveryOn20 TestThreeManagers TestRoundTrip TestMonth TestScheduleProves
+SCENARIO_TESTS = $(sort $(shell grep -Eho '^func Test\w*' internal/lab/scenario/*_test.go | cut -c6-))
+SCENARIOS = $(filter $(SCENARIO_TESTS),$(LONGEST)) $(filter-out TestMain $(LONGEST),$(SCENARIO_TESTS))
+scenarios_of = $(shell printf '%s\n' $(SCENARIOS) | \
+  sed -n '$(shell expr $(1) - $(firstword $(SCENARIO_PARTS)) + 1)~$(words $(SCENARIO_PARTS))p' | paste -sd,)
+# A lab mostly waits, so it takes about four to keep two processors busy.
+LABS ?= 4
+$(SCENARIO_PARTS:%=torture-%): torture-%: lab-tools
+	@command -v qemu-aarch64-static >/dev/null || $(call apt_install,qemu-user-static)
+	@mkdir -p bin
+	@set -o pipefail; RQ_TORTURE=1 $(TEST) -tags $(ALL_TAGS) -timeout 3h -v ./internal/lab/scenario \
+	  -labs $(LABS) -scenarios $(call scenarios_of,$*) 2>&1 | tee bin/$@.log || { internal/lab/failures.sh bin/$@.log; exit 1; }
 
 # The page of requeen ui in Debian's Chromium.
-BROWSER_TEST = $(TEST) -tags torture -run 'TestPageInChromium' ./internal/command/backup
 browser-test: go-version tools chromium
-	$(BROWSER_TEST)
+	$(TEST) -tags torture -run TestPageInChromium ./internal/command/backup
 chromium:
 	@command -v chromedriver >/dev/null || $(call apt_install,chromium chromium-driver)
 

@@ -123,9 +123,9 @@ func TestAFenceThatFailsIsTriedAgain(t *testing.T) {
 	}
 }
 
-// TestAHostThatSomebodyJoinedIsLetGo: a host that was in no swarm runs on while it is held, and somebody joins it
+// TestRecoveryReleasesAHostThatSomebodyJoined: a host that was in no swarm runs on while it is held, and somebody joins it
 // before the recovery does. Held for ever, its engine would not start after a reboot.
-func TestAHostThatSomebodyJoinedIsLetGo(t *testing.T) {
+func TestRecoveryReleasesAHostThatSomebodyJoined(t *testing.T) {
 	w := lossOf(t, "restore").Make()
 	q := runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())
 	var joined string

@@ -21,7 +21,7 @@ var valkeyClients = map[string]string{
 
 // TestUsualDatabases backs up databases as panels and people set them up, for two nights, and restores them.
 func TestUsualDatabases(t *testing.T) {
-	reported(t, "two nights", func(t *testing.T) {
+	t.Run("two nights", func(t *testing.T) {
 		s := databases{&shop{swarm: newSwarm(t, lab.Options{Name: "usual", Suite: "sid", Managers: 1}), manager: "m1", worker: "m1"}}
 		must(t, s.lab.DeployUsualDatabases(s.ctx, func(line string) { t.Log(line) }))
 		s.addsWhatBaseBackupSkips()

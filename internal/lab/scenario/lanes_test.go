@@ -27,7 +27,6 @@ const programVariable = "RQ_LAB_PROGRAM"
 
 // selectsTests reports whether the command line chooses among the tests, or only lists them.
 func selectsTests() bool {
-	flag.Parse()
 	return slices.ContainsFunc([]string{"test.run", "test.skip", "test.list"}, func(name string) bool { return flag.Lookup(name).Value.String() != "" })
 }
 
@@ -41,9 +40,7 @@ func runLanes() (status int) {
 	var reporting sync.Mutex
 	for _, selection := range selections {
 		running.Go(func() {
-			cmd := exec.Command(os.Args[0], slices.Concat(os.Args[1:], []string{selection, "-test.testlogfile="})...)
-			cmd.Env = append(os.Environ(), programVariable+"="+program)
-			log, err := outputOf(cmd)
+			log, err := runSelection(selection)
 			reporting.Lock()
 			defer reporting.Unlock()
 			fmt.Printf("%s", log)
@@ -57,8 +54,11 @@ func runLanes() (status int) {
 	return status
 }
 
-// outputOf runs a lane with its log in a file beside the program, where it can be followed.
-func outputOf(cmd *exec.Cmd) ([]byte, error) {
+// runSelection runs the tests that a flag selects in a new process, with additions to the environment, and returns
+// their log. While they run, the log can be followed in a file beside the program.
+func runSelection(selection string, environ ...string) ([]byte, error) {
+	cmd := exec.Command(os.Args[0], slices.Concat(os.Args[1:], []string{selection, "-test.testlogfile="})...)
+	cmd.Env = slices.Concat(os.Environ(), environ, []string{programVariable + "=" + program})
 	file, err := os.CreateTemp(filepath.Dir(program), "lane-*.log")
 	if err != nil {
 		return nil, err

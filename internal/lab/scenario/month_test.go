@@ -40,7 +40,7 @@ func (b *labBackend) replayAll(scripts ...string) {
 	parent, isUsed := b.t, false
 	must(parent, b.lab.Snapshot(b.ctx, lab.DefaultSnapshot))
 	for _, name := range scripts {
-		reported(parent, name, func(t *testing.T) {
+		parent.Run(name, func(t *testing.T) {
 			if isUsed {
 				must(t, b.lab.Reset(b.ctx, lab.DefaultSnapshot))
 			}

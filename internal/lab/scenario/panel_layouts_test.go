@@ -74,7 +74,7 @@ func TestPanelDokploy(t *testing.T) {
 
 // TestPanelCapRover recovers services that are tied to the IDs of lost nodes, and one whose registry is in the swarm.
 func TestPanelCapRover(t *testing.T) {
-	reported(t, "from 28 to 28", func(t *testing.T) {
+	t.Run("from 28 to 28", func(t *testing.T) {
 		s := newLayout(t, "captain", "sid", (*lab.Lab).DeployCapRover, "/shop")
 		s.followsCapRoverAdvice()
 		s.namesDependencyOfContainer()

@@ -28,7 +28,7 @@ func newStories(t *testing.T, o lab.Options) *stories {
 
 // tell tells a story; a torture that goes on does not tell again what passed.
 func (r *stories) tell(name string, story func(*swarm)) {
-	reported(r.t, name, func(t *testing.T) { r.begin(t, story) })
+	r.t.Run(name, func(t *testing.T) { r.begin(t, story) })
 }
 
 func (r *stories) begin(t *testing.T, story func(*swarm)) {

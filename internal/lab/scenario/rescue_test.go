@@ -18,7 +18,7 @@ import (
 func TestRescue(t *testing.T) {
 	seed.Report(t)
 	run := func(name string, o lab.Options, scenarios ...func(*swarm)) {
-		reported(t, name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			s := newSwarm(t, o)
 			s.allBack()
 			for _, scenario := range scenarios {

@@ -11,7 +11,7 @@ import (
 
 func TestPlainOn20(t *testing.T) {
 	s := newSwarm(t, lab.Options{Name: "p20", Suite: "bookworm", Managers: 3, Workers: 1})
-	reported(t, "opens with age, zstd and tar, and is restored by the documented procedure", func(t *testing.T) {
+	t.Run("opens with age, zstd and tar, and is restored by the documented procedure", func(t *testing.T) {
 		b := s.fresh(t).backsUp()
 		node, out, err := s.restoredByHand(s.opensByHand(b))
 		if err != nil {
@@ -23,7 +23,7 @@ func TestPlainOn20(t *testing.T) {
 			}
 		}
 	})
-	reported(t, "the README's first example", func(t *testing.T) { s.fresh(t).firstExample() })
+	t.Run("the README's first example", func(t *testing.T) { s.fresh(t).firstExample() })
 	s.runsDrawnBackups(t, plainOn20)
 }
 
@@ -34,7 +34,7 @@ func TestRecoveryOfLiveCopies(t *testing.T) {
 	swarms := []lab.Options{{Suite: "sid"}, {Suite: "bookworm", Autolock: true}, {Suite: "trixie"}, {Suite: "moby", Autolock: true}}
 	const rounds = 7
 	o := drawFrom("live copies", swarms...)
-	reported(t, o.Suite, func(t *testing.T) {
+	t.Run(o.Suite, func(t *testing.T) {
 		o.Name, o.Managers, o.Workers = "l"+o.Suite[:2], 3, 1
 		s := newSwarm(t, o)
 		began, load := s.enginesBegan(), s.writes(t)

@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -48,7 +49,11 @@ func TestMain(m *testing.M) {
 			return 1
 		}
 		_ = os.Unsetenv("GOGC") // it is meant for the compiler
-		if selectsTests() {
+		flag.Parse()
+		switch {
+		case *scenarios != "":
+			return runScenarios(strings.Split(*scenarios, ","), *labs)
+		case selectsTests():
 			return m.Run()
 		}
 		return runLanes()
@@ -85,7 +90,6 @@ func newSwarm(t *testing.T, o lab.Options) *swarm {
 	o.Name = o.Name[:min(len(o.Name), longestName-len(suffix))] + suffix
 	_, err := lab.Down(ctx, o.Name, func(string) {}) // of a run that was killed
 	must(t, err)
-	noteLab(t, o.Name)
 	begin := time.Now()
 	l, err := lab.Up(ctx, o, func(line string) {})
 	if err != nil {
@@ -107,16 +111,6 @@ func newSwarm(t *testing.T, o lab.Options) *swarm {
 	}
 	s.fresh(t)
 	return s
-}
-
-// noteLab notes a lab of make torture until the test ends. After an interruption torture.sh takes it down.
-func noteLab(t *testing.T, name string) {
-	t.Helper()
-	if report := os.Getenv("RQ_TORTURE_REPORT"); report != "" {
-		dir := filepath.Join(strings.TrimSuffix(report, filepath.Ext(report)), "labs")
-		must(t, errors.Join(os.MkdirAll(dir, 0o750), os.WriteFile(filepath.Join(dir, name), nil, 0o600)))
-		t.Cleanup(func() { must(t, os.RemoveAll(filepath.Join(dir, name))) })
-	}
 }
 
 const engineWords = `

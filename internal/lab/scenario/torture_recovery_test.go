@@ -112,7 +112,7 @@ func TestRecoveryShapes(t *testing.T) {
 		if o.Suite == "" {
 			o.Suite = drawFrom(name, on28, on20)
 		}
-		reported(t, name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			s := ofShape(t, o)
 			for _, scenario := range scenarios {
 				scenario(s)

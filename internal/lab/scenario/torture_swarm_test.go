@@ -34,10 +34,10 @@ var drawnBackups = []struct {
 
 // runsDrawnBackups kills a backup, and runs the scenarios that are drawn for this lab.
 func (s *swarm) runsDrawnBackups(t *testing.T, here backupLab) {
-	reported(t, "killed after a journal write", func(t *testing.T) { s.fresh(t).killedAtADrawnWrite() })
+	t.Run("killed after a journal write", func(t *testing.T) { s.fresh(t).killedAtADrawnWrite() })
 	for _, scenario := range drawnBackups {
 		if drawFrom(scenario.name, scenario.labs...) == here {
-			reported(t, scenario.name, func(t *testing.T) { scenario.run(s.fresh(t)) })
+			t.Run(scenario.name, func(t *testing.T) { scenario.run(s.fresh(t)) })
 		}
 	}
 }
@@ -45,20 +45,20 @@ func (s *swarm) runsDrawnBackups(t *testing.T, here backupLab) {
 func TestPlainOn28(t *testing.T) {
 	s := newSwarm(t, lab.Options{Name: "p28", Suite: "sid", Managers: 3, Workers: 1})
 	s.runsDrawnBackups(t, plainOn28)
-	reported(t, "status", func(t *testing.T) { testStatus(t, s) })
-	reported(t, "data of a backup is judged", func(t *testing.T) { s.fresh(t).drillsData() })
-	reported(t, "the copy of a running manager fails, and it notices nothing", func(t *testing.T) { s.fresh(t).liveCopyFails() })
-	reported(t, "the repository's disk is full", func(t *testing.T) { s.fresh(t).repositoryFull() })
-	reported(t, "systemd's start limit is used up", func(t *testing.T) { s.fresh(t).startLimit() })
-	reported(t, "with sudo", func(t *testing.T) { s.fresh(t).withSudo() })
-	reported(t, "interrupted", func(t *testing.T) { s.fresh(t).interrupted() })
-	reported(t, "the leader changed after the plan", func(t *testing.T) { s.fresh(t).leaderChanged() })
-	reported(t, "on the manager itself", func(t *testing.T) { s.fresh(t).locally() })
-	reported(t, "a hardened host, on which more than the swarm needs the engine", func(t *testing.T) { s.fresh(t).goesAlong() })
-	reported(t, "planned by one host key, applied by another", func(t *testing.T) { s.fresh(t).anotherHostKey() })
-	reported(t, "two nodes are one machine", func(t *testing.T) { s.fresh(t).oneMachineTwice() })
-	reported(t, "two runs at once", func(t *testing.T) { s.fresh(t).twoRunsAtOnce() })
-	reported(t, "a host key changed", func(t *testing.T) { s.fresh(t).hostKeyChanged() })
+	t.Run("status", func(t *testing.T) { testStatus(t, s) })
+	t.Run("data of a backup is judged", func(t *testing.T) { s.fresh(t).drillsData() })
+	t.Run("the copy of a running manager fails, and it notices nothing", func(t *testing.T) { s.fresh(t).liveCopyFails() })
+	t.Run("the repository's disk is full", func(t *testing.T) { s.fresh(t).repositoryFull() })
+	t.Run("systemd's start limit is used up", func(t *testing.T) { s.fresh(t).startLimit() })
+	t.Run("with sudo", func(t *testing.T) { s.fresh(t).withSudo() })
+	t.Run("interrupted", func(t *testing.T) { s.fresh(t).interrupted() })
+	t.Run("the leader changed after the plan", func(t *testing.T) { s.fresh(t).leaderChanged() })
+	t.Run("on the manager itself", func(t *testing.T) { s.fresh(t).locally() })
+	t.Run("a hardened host, on which more than the swarm needs the engine", func(t *testing.T) { s.fresh(t).goesAlong() })
+	t.Run("planned by one host key, applied by another", func(t *testing.T) { s.fresh(t).anotherHostKey() })
+	t.Run("two nodes are one machine", func(t *testing.T) { s.fresh(t).oneMachineTwice() })
+	t.Run("two runs at once", func(t *testing.T) { s.fresh(t).twoRunsAtOnce() })
+	t.Run("a host key changed", func(t *testing.T) { s.fresh(t).hostKeyChanged() })
 }
 
 func TestAutolocked(t *testing.T) {

@@ -36,7 +36,7 @@ func TestApplicationsOn29(t *testing.T) {
 
 // TestDatabaseKinds backs up and restores every kind of database, also where something goes wrong.
 func TestDatabaseKinds(t *testing.T) {
-	reported(t, "all kinds", func(t *testing.T) {
+	t.Run("all kinds", func(t *testing.T) {
 		s := databases{&shop{swarm: newSwarm(t, lab.Options{Name: "kinds", Suite: "sid", Managers: 1, Workers: 2}), manager: "m1", worker: "w1"}}
 		say := func(line string) { t.Log(line) }
 		_, err := s.lab.DeployDatabases(s.ctx, say)

@@ -18,10 +18,10 @@ import (
 var containerActors = []string{"nobody", "changes his mind", "plans anew elsewhere", "asks for a backup elsewhere", "gives the run up elsewhere",
 	"goes home until tomorrow", "edits the configuration", "m1 dies and comes back", "w1 dies and comes back", "offsite is away for a while", momentary}
 
-// TestContainersInterruptedAnywhere interrupts each kind of run at every point. It is then continued, planned anew on
+// TestContainersAfterEveryInterruption interrupts each kind of run at every point. It is then continued, planned anew on
 // another machine, or abandoned. The containers end as after a run that nothing has disturbed. A seed draws the way to go on,
 // and a share of the worlds in which somebody else acts, and RQ_TORTURE=1 tries all.
-func TestContainersInterruptedAnywhere(t *testing.T) {
+func TestContainersAfterEveryInterruption(t *testing.T) {
 	const share = 113
 	seed.Report(t)
 	root, torture := journalRoot(t), os.Getenv("RQ_TORTURE") != ""

@@ -49,69 +49,100 @@ func (c testCommand) pattern(flag string) *regexp.Regexp {
 
 // selects reports whether the command runs a test. A pattern for subtests neither selects nor skips the test.
 func (c testCommand) selects(test string) bool {
+	if scenarios := c.flag("-scenarios"); scenarios != "" {
+		return slices.Contains(strings.Split(scenarios, ","), test)
+	}
 	isSkipped := c.flag("-skip") != "" && c.pattern("-skip").MatchString(test)
 	return !isSkipped && c.pattern("-run").MatchString(test)
 }
 
-// make torture runs every test, and .ci/run every test without the tag torture.
-func TestEveryTestHasATarget(t *testing.T) {
-	checkTargets(t, []string{"torture-parts"}, func(string) bool { return true })
+// declaredTest is a test function and the file that declares it.
+type declaredTest struct{ name, file string }
 
-	script, err := os.ReadFile(path.Join(moduleRoot, ".ci/run"))
-	parts := regexp.MustCompile(`(?m)^parts=\((.*)\)$`).FindSubmatch(script)
-	if parts == nil {
-		t.Fatalf(".ci/run lists no parts: %v", err)
+func TestEveryTestBelongsToOnePartOfTorture(t *testing.T) {
+	workflow := readModuleFile(t, ".github/workflows/torture.yml")
+	matrix := regexp.MustCompile(`(?m)^ +part: \[(.*)\]$`).FindStringSubmatch(workflow)
+	if matrix == nil {
+		t.Fatal("the workflow lists no parts")
 	}
-	checkTargets(t, strings.Fields(string(parts[1])), testCommand{"-tags", "slow,lab", "./..."}.compiles)
-}
-
-// testCommands returns the test runs in a script. The run of a test binary has the arguments that it was built with.
-func testCommands(script string) (commands []testCommand) {
-	binaries := map[string]testCommand{}
-	for line := range strings.Lines(script) {
-		_, args, isGoTest := strings.Cut(line, "go test ")
-		command := testCommand(strings.Fields(args))
-		switch {
-		case isGoTest && slices.Contains(command, "-c"):
-			binaries[command.flag("-o")] = command
-		case isGoTest:
-			commands = append(commands, command)
-		default:
-			for binary, built := range binaries {
-				if _, args, found := strings.Cut(line, binary+" "); found {
-					commands = append(commands, slices.Concat(built, strings.Fields(strings.ReplaceAll(args, "-test.", "-"))))
-				}
+	commandsByPart := map[string][]testCommand{}
+	for part := range strings.SplitSeq(matrix[1], ", ") {
+		commandsByPart[part] = commandsOf(t, "torture", "PART="+part)
+	}
+	for _, test := range declaredTests(t) {
+		var parts []string
+		for part, commands := range commandsByPart {
+			if test.isRunBy(commands) {
+				parts = append(parts, part)
 			}
 		}
+		if len(parts) != 1 {
+			t.Errorf("%s of %s belongs to the parts %v, want exactly one", test.name, test.file, parts)
+		}
 	}
-	return commands
 }
 
-// checkTargets fails for each test in a wanted file that none of the targets runs.
-func checkTargets(t *testing.T, targets []string, isWanted func(file string) bool) {
+func TestCIRunsEveryTestWithoutTheTagTorture(t *testing.T) {
+	targets := regexp.MustCompile(`(?m)^parts=\((.*)\)$`).FindStringSubmatch(readModuleFile(t, ".ci/run"))
+	if targets == nil {
+		t.Fatal(".ci/run lists no parts")
+	}
+	commands := commandsOf(t, strings.Fields(targets[1])...)
+	withoutTorture := testCommand{"-tags", "slow,lab", "./..."}
+	for _, test := range declaredTests(t) {
+		if withoutTorture.compiles(test.file) && !test.isRunBy(commands) {
+			t.Errorf("make %s does not run %s of %s", targets[1], test.name, test.file)
+		}
+	}
+}
+
+func (d declaredTest) isRunBy(commands []testCommand) bool {
+	return slices.ContainsFunc(commands, func(c testCommand) bool { return c.selects(d.name) && c.compiles(d.file) })
+}
+
+// commandsOf returns the runs of go test that make would start with these arguments.
+func commandsOf(t *testing.T, arguments ...string) (commands []testCommand) {
 	t.Helper()
-	dryRun := exec.Command("make", append([]string{"-n", "-C", moduleRoot, "GO=go"}, targets...)...)
+	dryRun := exec.Command("make", append([]string{"-n", "-C", moduleRoot, "GO=go"}, arguments...)...)
 	dryRun.Env = append(os.Environ(), "MAKEFLAGS=")
 	out, err := dryRun.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	commands := testCommands(string(out))
-	declaration, count := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`), 0
-	err = fs.WalkDir(os.DirFS(moduleRoot), ".", func(file string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(file, "_test.go") || !isWanted(file) {
+	for line := range strings.Lines(strings.ReplaceAll(string(out), "\\\n", " ")) {
+		if _, args, isGoTest := strings.Cut(line, "go test "); isGoTest {
+			commands = append(commands, strings.Fields(args))
+		}
+	}
+	return commands
+}
+
+// declaredTests returns all tests of the module, whatever their build tags.
+func declaredTests(t *testing.T) (tests []declaredTest) {
+	t.Helper()
+	declaration := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`)
+	err := fs.WalkDir(os.DirFS(moduleRoot), ".", func(file string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(file, "_test.go") {
 			return err
 		}
-		text, err := os.ReadFile(path.Join(moduleRoot, file))
-		compiling := slices.DeleteFunc(slices.Clone(commands), func(c testCommand) bool { return !c.compiles(file) })
-		for _, found := range declaration.FindAllStringSubmatch(string(text), -1) {
-			if count++; found[1] != "TestMain" && !slices.ContainsFunc(compiling, func(c testCommand) bool { return c.selects(found[1]) }) {
-				t.Errorf("make %s does not run %s of %s", strings.Join(targets, " "), found[1], file)
+		for _, found := range declaration.FindAllStringSubmatch(readModuleFile(t, file), -1) {
+			if found[1] != "TestMain" {
+				tests = append(tests, declaredTest{found[1], file})
 			}
 		}
-		return err
+		return nil
 	})
-	if err != nil || count == 0 {
-		t.Fatalf("%d tests were found: %v", count, err)
+	if err != nil || len(tests) == 0 {
+		t.Fatalf("%d tests were found: %v", len(tests), err)
 	}
+	return tests
+}
+
+func readModuleFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(path.Join(moduleRoot, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
