@@ -17,38 +17,45 @@ import (
 )
 
 const (
-	// listingLife is how long a listing is used again. A lock's heartbeat notices changes no sooner.
+	// listingLife is how long a cached listing is reused. A lock's heartbeat would not notice changes any sooner.
 	listingLife = 10 * time.Second
-	// largestCopy is the size above which an object is uploaded in parts, and so is listed without its MD5.
+	// largestCopy is the size of the largest object that is cached on disk. Larger objects are uploaded in parts, so
+	// listings don't show their MD5.
 	largestCopy = 5 << 20
 )
 
-// cached spares one operation on a bucket the requests whose answers it has. A recent listing answers for the prefixes
-// below it. A small object is read from a local copy if this operation has seen its MD5 in the bucket. A write ends
-// both for its key, so every read-back reaches the bucket.
+// cached is a Store that avoids repeated requests to a bucket during one operation. A recent listing also serves the
+// prefixes below it. A small object is read from a local copy if this operation has seen the copy's MD5 in the bucket.
+// A write invalidates both for its key, so every read-back reaches the bucket.
 type cached struct {
 	Store
-	dir string // of the copies, which are named by their MD5
+	dir string // holds the local copies, which are named by their MD5
 
-	mu              sync.Mutex
-	listings, names map[string]listing // by prefix
-	objects         map[string]Object  // as they were last listed or read
-	changes         []string           // the keys and prefixes that were written or forgotten
+	mu       sync.Mutex
+	listings map[string]listing // the results of List, by prefix
+	names    map[string]listing // the results of Names, by prefix
+	objects  map[string]Object  // the objects as they were last listed or read, by key
+	changes  []string           // the keys and prefixes that were written or invalidated, in order
 }
 
+// listing is the cached result of a call of List or Names.
 type listing struct {
 	objects []Object
 	names   []string
-	began   time.Time // by the wall clock, which runs on while a machine sleeps
-	changes int       // how many there were then
+	began   time.Time // when the request began, by the wall clock, which advances while the machine sleeps
+	changes int       // the number of invalidations that the cache had recorded when the request began
 }
 
-// Cached returns a bucket's store with copies in dir. For "", and for other storages, it returns s itself.
+// Cached wraps a bucket's store in a cache that keeps copies of small objects in dir. It returns s itself if dir is ""
+// or if s is a Directory.
 func Cached(s Store, dir string) Store {
 	if _, isDirectory := As[Directory](s); isDirectory || dir == "" {
 		return s
 	}
-	return &cached{Store: s, dir: dir, listings: map[string]listing{}, names: map[string]listing{}, objects: map[string]Object{}}
+	return &cached{
+		Store: s, dir: dir,
+		listings: map[string]listing{}, names: map[string]listing{}, objects: map[string]Object{},
+	}
 }
 
 func uncached(s Store) Store {
@@ -58,7 +65,8 @@ func uncached(s Store) Store {
 	return s
 }
 
-// Forget makes the next calls for a key or a prefix reach the storage.
+// Forget invalidates what s has cached for a key or a prefix, so that the next calls reach the storage. It does nothing
+// if s has no cache.
 func Forget(s Store, prefix string) {
 	c, ok := s.(*cached)
 	if !ok {
@@ -78,7 +86,8 @@ func (c *cached) dropObjects(prefix string) {
 	}
 }
 
-// Refresh has a cached store list a prefix anew, ahead of several calls below it. Those calls report any failure.
+// Refresh reloads the cached listing of a prefix, to serve several later calls below that prefix. It ignores a failure,
+// which those calls will report. It does nothing if s has no cache.
 func Refresh(ctx context.Context, s Store, prefix string) {
 	if c, ok := s.(*cached); ok {
 		Forget(c, prefix)
@@ -86,22 +95,27 @@ func Refresh(ctx context.Context, s Store, prefix string) {
 	}
 }
 
-// hasChanged reports whether a key or a prefix was written or forgotten after a number of changes. The caller has mu.
+// hasChanged reports whether anything that overlaps prefix was written or invalidated, ignoring the given number of
+// earliest invalidations. The caller must hold c.mu.
 func (c *cached) hasChanged(prefix string, after int) bool {
-	return slices.ContainsFunc(c.changes[after:], func(key string) bool { return strings.HasPrefix(key, prefix) || strings.HasPrefix(prefix, key) })
+	return slices.ContainsFunc(c.changes[after:], func(key string) bool {
+		return strings.HasPrefix(key, prefix) || strings.HasPrefix(prefix, key)
+	})
 }
 
 func (c *cached) isValid(l listing, prefix string) bool {
 	return time.Since(l.began).Abs() < listingLife && !c.hasChanged(prefix, l.changes)
 }
 
-// recent returns a listing of a prefix that is still valid, or else the beginning of a new one.
+// recent returns the objects below prefix from a cached listing that is still valid. If there is none, it returns false
+// and an empty listing that is stamped with the present time, for the caller to fill.
 func (c *cached) recent(prefix string) (_ listing, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for above, l := range c.listings {
 		if strings.HasPrefix(prefix, above) && c.isValid(l, prefix) {
-			return listing{objects: lists.Filter(l.objects, func(o Object) bool { return strings.HasPrefix(o.Key, prefix) })}, true
+			objects := lists.Filter(l.objects, func(o Object) bool { return strings.HasPrefix(o.Key, prefix) })
+			return listing{objects: objects}, true
 		}
 	}
 	return listing{began: time.Now().Round(0), changes: len(c.changes)}, false
@@ -130,12 +144,14 @@ func (c *cached) List(ctx context.Context, prefix string) (_ []Object, err error
 func (c *cached) Names(ctx context.Context, prefix string) (_ []string, err error) {
 	l, found := c.recent(prefix)
 	if found {
-		return lists.Set(lists.Map(l.objects, func(o Object) string { return strings.Split(o.Key[len(prefix):], "/")[0] })), ctx.Err()
+		firstSegment := func(o Object) string { return strings.Split(o.Key[len(prefix):], "/")[0] }
+		return lists.Set(lists.Map(l.objects, firstSegment)), ctx.Err()
 	}
 	c.mu.Lock()
 	last := c.names[prefix]
 	found = c.isValid(last, prefix)
-	if c.mu.Unlock(); found {
+	c.mu.Unlock()
+	if found {
 		return slices.Clone(last.names), ctx.Err()
 	}
 	if l.names, err = c.Store.Names(ctx, prefix); err != nil {
@@ -149,13 +165,14 @@ func (c *cached) Names(ctx context.Context, prefix string) (_ []string, err erro
 
 func md5Of(content []byte) string { return fmt.Sprintf("%x", md5.Sum(content)) }
 
-// readCopy returns an object's bytes, if there is a copy that is no older than the object. It marks the copy as used.
+// readCopy returns an object's content from its local copy, if that copy is intact and no older than the object. It
+// updates the copy's modification time to mark the copy as used.
 func (c *cached) readCopy(o Object) (_ []byte, found bool) {
 	file := filepath.Join(c.dir, o.MD5)
 	if info, err := os.Stat(file); err != nil || info.Size() != o.Size || info.ModTime().Before(o.Modified) {
 		return nil, false
 	}
-	content, _ := os.ReadFile(file) // the digest shows a failure
+	content, _ := os.ReadFile(file) // a failed read shows as a wrong digest
 	return content, md5Of(content) == o.MD5 && os.Chtimes(file, time.Time{}, time.Now()) == nil
 }
 
@@ -173,10 +190,11 @@ func (c *cached) OpenRange(ctx context.Context, key string, offset, length int64
 	}
 	in, size, err := c.Store.OpenRange(ctx, key, offset, length)
 	if err != nil {
-		Forget(c, key) // it may have gone since its listing
+		Forget(c, key) // the object may have been deleted since it was listed
 		return nil, 0, err
 	}
-	isWhole, isArchive := offset == 0 && length < 0, strings.Contains(filepath.Base(key), ".tar") // an archive may hold secrets in clear
+	isWhole := offset == 0 && length < 0
+	isArchive := strings.Contains(filepath.Base(key), ".tar") // an archive may hold unencrypted secrets
 	if !isWhole || isArchive || size > largestCopy {
 		return in, size, nil
 	}
@@ -186,7 +204,7 @@ func (c *cached) OpenRange(ctx context.Context, key string, offset, length int64
 		return nil, 0, err
 	}
 	o = Object{Size: size, MD5: md5Of(content)}
-	_ = os.WriteFile(filepath.Join(c.dir, o.MD5), content, 0o600) // without the copy the object is read again
+	_ = os.WriteFile(filepath.Join(c.dir, o.MD5), content, 0o600) // if this fails, the object is downloaded again
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.hasChanged(key, changes) {
@@ -195,7 +213,7 @@ func (c *cached) OpenRange(ctx context.Context, key string, offset, length int64
 	return BytesRange(content, 0, -1)
 }
 
-// BytesRange is OpenRange of an object in memory.
+// BytesRange implements Store.OpenRange for an object that is held in memory.
 func BytesRange(content []byte, offset, length int64) (io.ReadCloser, int64, error) {
 	if length < 0 {
 		length = int64(len(content)) - offset

@@ -11,37 +11,41 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Directory is a Store on a file system, this machine's or a server's, where CreateOnce is always exclusive.
+// Directory is implemented by stores on a local or remote file system. Their CreateOnce is always exclusive.
 type Directory interface {
-	// FirstUse returns where the repository would begin, nil where it was used before.
+	// FirstUse describes the directory and disk in which a new repository would be created. It returns nil if the
+	// repository has been used before.
 	FirstUse() (*state.FirstUse, error)
-	// MakeRoot makes the directory of a new repository, and reports whether it did.
+	// MakeRoot creates the directory of a new repository, and reports whether it had to.
 	MakeRoot(ctx context.Context) (bool, error)
-	// TryStore writes where a cluster's backups would go, and leaves nothing behind.
+	// TryStore checks that a file can be written where a cluster's backups would go. It leaves nothing behind.
 	TryStore(ctx context.Context, cluster string) error
-	// Room returns the size and the free space of the file system, nil where they are unknown.
+	// Room returns the size and the free space of the file system, or nil if they are unknown.
 	Room(ctx context.Context) *state.Room
 }
 
-// Remote is a Store behind a network link that may be away for a moment.
+// Remote is implemented by stores behind a network link, which may fail temporarily.
 type Remote interface {
-	// MaxOutage returns for how long a transfer waits for the link.
+	// MaxOutage returns how long a transfer waits for a failed link to recover.
 	MaxOutage() time.Duration
 }
 
-// TopLister is a Store that does not see by itself whether its root lies within a repository.
+// TopLister is implemented by stores that can't detect by themselves whether their root lies inside another repository.
+// They list their root so that CheckRoot can decide.
 type TopLister interface {
-	// NamesAround returns enough of the names at the root for layout.CheckTop.
+	// NamesAround returns enough of the names in the store's root for layout.CheckTop to recognise a directory inside a
+	// repository.
 	NamesAround(ctx context.Context) ([]string, error)
 }
 
-// PartSweeper is a Store whose interrupted uploads take room and are not listed.
+// PartSweeper is implemented by stores in which interrupted multipart uploads take up space without being listed.
 type PartSweeper interface {
-	// SweepParts ends the uploads below prefix that left selects, and returns their keys.
-	SweepParts(ctx context.Context, prefix string, left func(key string, begun time.Time) bool) ([]string, error)
+	// SweepParts aborts the unfinished uploads below prefix that isAbandoned selects, and returns their keys.
+	SweepParts(ctx context.Context, prefix string, isAbandoned func(key string, begun time.Time) bool) ([]string, error)
 }
 
-// As returns s as one of the optional interfaces, also where it is cached, is logged or waits.
+// As returns s as the optional interface T, and reports whether the backend implements T. It looks through the wrappers
+// for caching, logging and outages.
 func As[T any](s Store) (T, bool) {
 	s = unwrapped(s)
 	if l, ok := s.(logged); ok {
@@ -51,7 +55,7 @@ func As[T any](s Store) (T, bool) {
 	return optional, ok
 }
 
-// unwrapped returns a store without its cache and its waiting.
+// unwrapped returns s without the wrappers for caching and outages. The logging wrapper stays.
 func unwrapped(s Store) Store {
 	s = uncached(s)
 	if w, ok := s.(waiting); ok {
@@ -60,8 +64,9 @@ func unwrapped(s Store) Store {
 	return s
 }
 
-// CheckRoot returns an error where a store, in which a cluster has nothing yet, lies within a repository.
-// Credentials may be good for the cluster's part alone: what lies around it is not known then.
+// CheckRoot returns an error if the root of s lies inside another repository. It is meant for a store in which the
+// cluster has no objects yet. A root that can't be listed passes, because the credentials may be limited to the
+// cluster's prefix.
 func CheckRoot(ctx context.Context, s Store, shown string) error {
 	top, ok := As[TopLister](s)
 	if !ok {
@@ -74,26 +79,28 @@ func CheckRoot(ctx context.Context, s Store, shown string) error {
 	return layout.CheckTop(shown, names)
 }
 
-// ProbeKey returns a key to try a storage with. It is among the cluster's own: credentials may be good for these alone.
+// ProbeKey returns the key of the temporary object with which a storage is tested. The key lies below the cluster's
+// prefix, because the credentials may be limited to that prefix.
 func ProbeKey(cluster string) string { return cluster + "/" + layout.ProbeName }
 
-// DropProbe removes that object, also when ctx has ended.
+// DropProbe removes the test object at ProbeKey, even if ctx is cancelled. It ignores errors.
 func DropProbe(ctx context.Context, s Store, cluster string) {
 	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
 	_ = s.Remove(ctx, ProbeKey(cluster))
 }
 
-// Checker is a Store whose server may compare an upload with its checksum.
+// Checker is implemented by stores whose server may verify uploads against a checksum.
 type Checker interface {
-	// ChecksUploads reports whether the server has rejected a wrong checksum since the store was opened.
-	// The first call tries that with an object at probeKey.
+	// ChecksUploads reports whether the server has rejected a wrong checksum since the store was opened. The first call
+	// tests this by uploading an object to probeKey.
 	ChecksUploads(ctx context.Context, probeKey string) bool
-	// PutChecked stores an object with that kind of checksum. It tries once.
+	// PutChecked stores an object together with the kind of checksum that the server verifies. It does not retry.
 	PutChecked(ctx context.Context, key string, content []byte, sum [sha256.Size]byte) error
 }
 
-// PutChecked stores an object in a store that ChecksUploads. After a success the server has exactly these bytes.
+// PutChecked stores an object with a checksum in a store whose ChecksUploads has returned true. If it succeeds, the
+// server holds exactly these bytes.
 func PutChecked(ctx context.Context, s Store, key string, content []byte, sum [sha256.Size]byte) error {
 	defer Forget(s, key)
 	c, _ := As[Checker](s)
@@ -104,10 +111,12 @@ func PutChecked(ctx context.Context, s Store, key string, content []byte, sum [s
 	return err
 }
 
-// Signer is a Store that can let others read single objects for a while, without its credentials.
+// Signer is implemented by stores that can issue signed URLs, which give temporary read access to one object without
+// the store's credentials.
 type Signer interface {
-	// SignedLink returns the address at which an object can be fetched until life has passed, or errors.ErrUnsupported.
+	// SignedLink returns a URL from which an object can be downloaded until life has passed, or errors.ErrUnsupported.
 	SignedLink(ctx context.Context, key string, life time.Duration) (string, error)
-	// LinkAuthorities returns the PEM file of further certificate authorities that the store trusts, or nil.
+	// LinkAuthorities returns the additional CA certificates that the store trusts, in PEM format, or nil if there are
+	// none.
 	LinkAuthorities(ctx context.Context) ([]byte, error)
 }

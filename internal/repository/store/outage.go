@@ -15,27 +15,30 @@ import (
 )
 
 const (
-	// MaxOutage is how long a run waits for a storage: a NAS or a router has restarted by then.
+	// MaxOutage is how long a run waits for an unreachable storage. It is long enough for a NAS or a router to restart.
 	MaxOutage = 5 * time.Minute
-	// outageSilence is how long no call may end until the storage counts as away. A lock's heartbeat asks more often.
+	// outageSilence is how long a call may hang, while no other call succeeds, before the storage counts as
+	// unreachable. A lock's heartbeat makes calls more often than that.
 	outageSilence = 15 * time.Second
 	outagePause   = 2 * time.Second
 )
 
-// Outage lets the calls of one run wait for a storage that has answered before. So a wrong URL still fails at once.
+// Outage tracks whether a storage is reachable, and makes the calls of one run wait while it is not. Only a storage
+// that has responded before is waited for, so a wrong URL still fails at once.
 type Outage struct {
-	// Report gets the rest of a sentence about the storage, when that goes away and when it is back.
+	// Report is called when an outage begins and when it ends. Its argument continues a sentence whose subject is the
+	// storage, such as "is back after 5s".
 	Report func(news string)
-	// Interrupt ends the waiting once it is closed.
+	// Interrupt stops the waiting when it is closed.
 	Interrupt <-chan struct{}
 
 	mu       sync.Mutex
-	answered time.Time // last; zero before the first answer
-	since    time.Time
-	cause    error // nil unless the storage is away
+	answered time.Time // when the storage last responded; zero before its first response
+	since    time.Time // when the current outage began
+	cause    error     // the reason for the current outage; nil while there is none
 }
 
-// Around returns a store whose calls wait. For a nil Outage that is s itself.
+// Around wraps s in a store that retries its calls during an outage. It returns s itself if o is nil.
 func (o *Outage) Around(s Store) Store {
 	if o == nil {
 		return s
@@ -43,13 +46,14 @@ func (o *Outage) Around(s Store) Store {
 	return waiting{s, o}
 }
 
-// OutageOf returns the Outage around a store, or nil.
+// OutageOf returns the Outage that wraps s, or nil if there is none.
 func OutageOf(s Store) *Outage {
 	w, _ := uncached(s).(waiting)
 	return w.outage
 }
 
-// Status returns why the storage is away, nil if it is not, and whether it is still waited for.
+// Status reports whether calls are still waiting for an outage to end, and returns the outage's cause. The cause is nil
+// if there is no outage.
 func (o *Outage) Status() (isAwaited bool, cause error) {
 	if o == nil {
 		return false, nil
@@ -64,7 +68,9 @@ func (o *Outage) Status() (isAwaited bool, cause error) {
 	}
 }
 
-// noteAway begins an outage, unless the storage has answered another call since this one began.
+// noteAway records and reports the start of an outage, for a call that started at began and has failed or hangs. It
+// does nothing if an outage is already recorded, if the storage has never responded, or if another call has succeeded
+// since began.
 func (o *Outage) noteAway(began time.Time, cause error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -87,7 +93,7 @@ func (o *Outage) noteAnswer() {
 	o.answered, o.cause = time.Now(), nil
 }
 
-// mayReturn reports whether a call that has failed is to be repeated.
+// mayReturn reports whether a call that could not reach the storage should be retried.
 func (o *Outage) mayReturn() bool {
 	isAwaited, cause := o.Status()
 	o.mu.Lock()
@@ -95,20 +101,25 @@ func (o *Outage) mayReturn() bool {
 	return isAwaited || cause == nil && !o.answered.IsZero()
 }
 
-// isAway reports whether an error is of the way to the storage, and no answer about an object.
+// isAway reports whether err means that the storage could not be reached, as opposed to a response about an object.
 func isAway(err error) bool {
-	kinds := []error{repoerr.ErrAway, repoerr.ErrNotMounted, syscall.EHOSTDOWN, syscall.EHOSTUNREACH, syscall.ENOTCONN, syscall.ETIMEDOUT}
+	kinds := []error{
+		repoerr.ErrAway, repoerr.ErrNotMounted,
+		syscall.EHOSTDOWN, syscall.EHOSTUNREACH, syscall.ENOTCONN, syscall.ETIMEDOUT,
+	}
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// repeat calls f until the storage answers, or is no longer waited for. A call that hangs is only reported: the loss
-// of the run's lock ends it. Success counts as an answer only with isProof, since some calls contact nobody.
+// repeat calls f until the storage responds or the wait is over. A call that hangs is only reported, and ends when the
+// run loses its lock. A success counts as a response only if contactsStorage is set, because some calls make no
+// request.
 func (o *Outage) repeat(ctx context.Context, isProof bool, f func() error) error {
 	for first := time.Now(); ; {
 		began := time.Now()
 		silent := time.AfterFunc(outageSilence, func() { o.noteAway(began, errors.New("it does not answer")) })
 		err := f()
-		if silent.Stop(); err == nil && isProof {
+		silent.Stop()
+		if err == nil && isProof {
 			o.noteAnswer()
 		}
 		if !isAway(err) {
@@ -121,7 +132,8 @@ func (o *Outage) repeat(ctx context.Context, isProof bool, f func() error) error
 	}
 }
 
-// waiting repeats the calls that can be repeated. A remote storage continues its transfers by itself.
+// waiting is a Store that retries repeatable calls during an outage. It does not resume reads and writes that are in
+// progress, because remote backends do that themselves.
 type waiting struct {
 	Store
 	outage *Outage
@@ -137,8 +149,13 @@ func (w waiting) Open(ctx context.Context, key string) (in io.ReadCloser, err er
 	return in, err
 }
 
-func (w waiting) OpenRange(ctx context.Context, key string, offset, length int64) (in io.ReadCloser, size int64, err error) {
-	err = w.outage.repeat(ctx, true, func() error { in, size, err = w.Store.OpenRange(ctx, key, offset, length); return err })
+func (w waiting) OpenRange(
+	ctx context.Context, key string, offset, length int64,
+) (in io.ReadCloser, size int64, err error) {
+	err = w.outage.repeat(ctx, true, func() error {
+		in, size, err = w.Store.OpenRange(ctx, key, offset, length)
+		return err
+	})
 	return in, size, err
 }
 

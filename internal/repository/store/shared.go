@@ -6,20 +6,21 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
-// Shared is a Store to which a host's restic can write by itself.
+// Shared is implemented by stores to which restic on a host can write directly, without going through requeen.
 type Shared interface {
-	// ResticSettings returns the environment with which restic has its repository in a directory of the store:
-	// ResticRepository, the credentials, and perhaps ResticOption.
+	// ResticSettings returns the environment variables with which restic uses dir in the store as its repository:
+	// ResticRepository, the credentials, and optionally ResticOption.
 	ResticSettings(ctx context.Context, dir string) (map[string]string, error)
 }
 
-// These are names of ResticSettings.
+// These are keys in the map that ResticSettings returns.
 const (
 	ResticRepository = "RESTIC_REPOSITORY"
-	ResticOption     = "RQ_RESTIC_OPTION" // what restic takes only by --option; no secret
+	ResticOption     = "RQ_RESTIC_OPTION" // a value for restic's --option flag, which must not be secret
 )
 
-// NotShared returns the error of a storage to which hosts can't write by themselves.
+// NotShared returns the error that explains why hosts can't write to a storage directly.
 func NotShared(reason string) error {
-	return repoerr.Plain("the hosts can't write to it themselves: "+reason, "remove direct = true from the backup block", nil)
+	return repoerr.Plain("the hosts can't write to it themselves: "+reason,
+		"remove direct = true from the backup block", nil)
 }

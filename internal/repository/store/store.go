@@ -1,5 +1,6 @@
-// Package store says what a repository needs of a storage: Store, which each has, and a few optional
-// interfaces. Each storage is a package below this one, which knows none of them.
+// Package store defines the interface between a backup repository and its storage backend. Every backend implements
+// Store, and may implement a few optional interfaces. Each backend is a subpackage, and this package imports none of
+// them.
 package store
 
 import (
@@ -14,91 +15,98 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
-// Store is what a repository needs of a URL's scheme. Keys have
-// slashes and no leading one. The contract is storetest.Run.
+// Store is a storage backend that holds objects under keys. There is one implementation for each URL scheme. Keys are
+// separated by slashes and have no leading slash. storetest.Run tests the contract.
 //
-// Any change may reach the storage twice, or late: client libraries, net/http and proxies all repeat
-// requests. So a caller must not remove or replace a key that another run may come to rely on.
+// Any change may reach the storage twice, or late: client libraries, net/http and proxies all repeat requests. So a
+// caller must not remove or replace a key that another run may come to rely on.
 type Store interface {
-	// Create starts an object that nobody sees before Commit.
+	// Create starts writing an object, which stays invisible until the Writer is committed.
 	Create(ctx context.Context, key string) (Writer, error)
-	// Open reads an object; an absent one is fs.ErrNotExist.
+	// Open opens an object for reading. It returns fs.ErrNotExist if the object does not exist.
 	Open(ctx context.Context, key string) (io.ReadCloser, error)
-	// OpenRange reads length bytes from offset on, or all of them for a negative length. It also returns
-	// the size of the whole object. A range that the object does not hold may be an error, or end early.
+	// OpenRange opens length bytes of an object from offset on, or the rest of the object if length is negative. It
+	// also returns the size of the whole object. A range beyond the object's end may cause an error, or end early.
 	OpenRange(ctx context.Context, key string, offset, length int64) (_ io.ReadCloser, size int64, _ error)
-	// List tells the objects whose key begins with prefix, which ends in "/",
-	// sorted by key. A place that is not there has none; one that can't be
-	// read, or only in part, is an error.
+	// List returns the objects whose keys begin with prefix, sorted by key. The prefix must end in "/". A prefix that
+	// does not exist has no objects. A prefix that can't be read completely causes an error.
 	List(ctx context.Context, prefix string) ([]Object, error)
-	// Names tells the names right below a prefix, or below the root for "".
+	// Names returns the names of the objects and directories directly below prefix, or below the root for "".
 	Names(ctx context.Context, prefix string) ([]string, error)
-	// Remove deletes an object; an absent one is no error. A storage that refuses this, or to
-	// replace an object, for good returns ErrDeclined.
+	// Remove deletes an object, and succeeds if the object does not exist. A storage that permanently refuses to delete
+	// or replace objects returns ErrDeclined.
 	Remove(ctx context.Context, key string) error
-	// Settle makes the names below prefix, and prefix itself, durable.
+	// Settle makes prefix and the directory entries below it durable, as fsync does for a directory.
 	Settle(ctx context.Context, prefix string) error
-	// Tidy removes prefix where nothing is left in it.
+	// Tidy removes the directory at prefix if the directory is empty.
 	Tidy(ctx context.Context, prefix string) error
-	// CreateOnce makes a small object in one effect, durable, or gives
-	// fs.ErrExist when there is one: also between processes and machines. One
-	// that holds the very same bytes counts as made by this call, whose
-	// answer was lost: bytes that tell who wins are nobody else's.
+	// CreateOnce atomically and durably creates a small object, or returns fs.ErrExist if the key exists. It is
+	// exclusive across processes and machines. An existing object with identical content counts as created by this
+	// call, whose reply may have been lost. So callers that compete for a key must each write unique content.
 	CreateOnce(ctx context.Context, key string, data []byte) error
 	Close() error
 }
 
-// Opener opens a storage.
+// Opener returns the Store for the given options. Each backend provides one.
 type Opener func(Options) Store
 
-// Options are what a storage is opened with. Opening contacts and creates nothing.
+// Options are the parameters for opening a Store. Opening neither contacts the storage nor creates anything.
 type Options struct {
-	URL   *url.URL // as repourl has checked it
-	Shown string   // the URL for messages, without credentials
-	// These are the fields of the same names in repository.Options.
-	Seen                  string
-	NoNewBackups, Patient bool
+	// URL is the repository's URL, which package repourl has validated.
+	URL *url.URL
+	// Shown is the URL without credentials, for use in messages.
+	Shown string
+	// Seen is the directory in which this machine records the file:// repositories that it has used, so that an
+	// unmounted disk is not mistaken for a new repository. Nothing is recorded if it is "".
+	Seen string
+	// NoNewBackups is set if no backup will be stored. The only remedy for an unmounted disk is then to mount it.
+	NoNewBackups bool
+	// Patient makes listings retry for half a minute while the server is busy.
+	Patient bool
 }
 
-// ErrDeclined marks a change that a storage refuses for good, as where the credentials may only add objects.
+// ErrDeclined marks a change that a storage refuses permanently, for example because the credentials may only add
+// objects.
 var ErrDeclined = errors.New("the storage declines the change")
 
-// ErrProtected is an ErrDeclined of an object that a retention policy or a hold keeps.
+// ErrProtected is the ErrDeclined for an object that is under a retention policy or a legal hold.
 var ErrProtected = fmt.Errorf("%w: the object is protected", ErrDeclined)
 
-// RequestsAtOnce is how many small objects are read side by side: each takes a server's answer,
-// and a repository may hold thousands.
+// RequestsAtOnce is the number of small objects that are read concurrently. Each read takes a round trip, and a
+// repository may hold thousands of them.
 const RequestsAtOnce = 8
 
-// RecordLimit is the most that is read of a lock, a note, a pin or the marker.
+// RecordLimit is the maximum number of bytes that are read from a small metadata object: a lock, a note, a pin or the
+// repository's marker.
 const RecordLimit = 64 << 10
 
-// Writer is an object in the making. Exactly one of Commit and Cancel
-// ends it. A commit that failed may have taken effect where its answer was
-// lost; who made a new object then removes it.
+// Writer writes a new object. The caller must finish with exactly one call of Commit or Cancel. A failed Commit may
+// still have taken effect if only its reply was lost, so a caller that was creating a new key must then remove it.
 type Writer interface {
 	io.Writer
 	Commit() error
 	Cancel()
 }
 
-// Object is an entry of a listing.
+// Object describes one stored object in a listing.
 type Object struct {
 	Key      string
 	Size     int64
 	Modified time.Time
-	Kept     time.Time // until when its storage lets nobody remove it; zero where that is not told
-	MD5      string    // of its bytes, in hex; "" where the listing has none
+	// Kept is the time until which the storage forbids removing the object. It is zero if the listing omits it.
+	Kept time.Time
+	// MD5 is the hexadecimal digest of the object's content, or "" if the listing omits it.
+	MD5 string
 }
 
-// File is an open object of a storage that can seek.
+// File is an open object that supports random access.
 type File interface {
 	io.ReaderAt
 	io.Closer
 	Stat() (fs.FileInfo, error)
 }
 
-// Range is OpenRange of an open file, which it closes after an error.
+// Range implements Store.OpenRange for an open file. It closes the file if it returns an error.
 func Range(f File, offset, length int64) (io.ReadCloser, int64, error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -113,7 +121,7 @@ func Range(f File, offset, length int64) (io.ReadCloser, int64, error) {
 	}{io.NewSectionReader(f, offset, max(length, 0)), f}, info.Size(), nil
 }
 
-// ReadAll reads a small object whole.
+// ReadAll returns the content of a small object, or repoerr.ErrTooLong if the object has more than limit bytes.
 func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, error) {
 	r, err := s.Open(ctx, key)
 	if err != nil {
@@ -130,7 +138,7 @@ func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, err
 	return data, nil
 }
 
-// WriteAll writes a small object whole, over an older one.
+// WriteAll stores data as a small object, and replaces any existing object with that key.
 func WriteAll(ctx context.Context, s Store, key string, data []byte) error {
 	w, err := s.Create(ctx, key)
 	if err != nil {
@@ -143,12 +151,13 @@ func WriteAll(ctx context.Context, s Store, key string, data []byte) error {
 	return w.Commit()
 }
 
-// Estimate returns the size that an object is expected to have, 0 where it is unknown. It may take long.
+// Estimate returns the expected size of an object in bytes, or 0 if the size is unknown. It may be slow.
 type Estimate func(context.Context) int64
 
 type estimateKey struct{}
 
-// WithEstimate returns a context for the creation of one object. An estimate that ctx has already stays.
+// WithEstimate returns a context that carries the size estimate for one object that is about to be created. If ctx
+// already has an estimate, that estimate is kept.
 func WithEstimate(ctx context.Context, e Estimate) context.Context {
 	if ctx.Value(estimateKey{}) != nil {
 		return ctx
@@ -156,12 +165,13 @@ func WithEstimate(ctx context.Context, e Estimate) context.Context {
 	return context.WithValue(ctx, estimateKey{}, e)
 }
 
-// WithSize is WithEstimate for a size that is known.
+// WithSize returns a context that carries the exact size of an object that is about to be created. If ctx already has
+// an estimate, that estimate is kept.
 func WithSize(ctx context.Context, size int64) context.Context {
 	return WithEstimate(ctx, func(context.Context) int64 { return size })
 }
 
-// ExpectedSize returns the estimate for the object that ctx was made for, 0 where there is none. It may take long.
+// ExpectedSize evaluates the size estimate that ctx carries, or returns 0 if ctx has none. It may be slow.
 func ExpectedSize(ctx context.Context) int64 {
 	if e, known := ctx.Value(estimateKey{}).(Estimate); known {
 		return e(ctx)
@@ -169,5 +179,6 @@ func ExpectedSize(ctx context.Context) int64 {
 	return 0
 }
 
-// LockRemedy is what helps where a store can't hold a lock.
-const LockRemedy = "once a manager answers, the cluster's lock does instead; else move the repository to storage with conditional writes"
+// LockRemedy is the advice for the user when a storage can't hold a lock because it lacks conditional writes.
+const LockRemedy = "once a manager answers, the cluster's lock does instead; " +
+	"else move the repository to storage with conditional writes"

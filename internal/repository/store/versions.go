@@ -2,19 +2,20 @@ package store
 
 import "context"
 
-// Version is one state of an object in a bucket. Its Modified is when that state began.
+// Version is one version or delete marker of an object in a versioned bucket. Its Modified field is the time at which
+// the version was created.
 type Version struct {
 	Object
 	ID         string
 	IsDeletion bool
 }
 
-// Unversioned is the ID of an object that was stored while its bucket kept no versions.
+// Unversioned is the version ID of an object that was stored while versioning was off in its bucket.
 const Unversioned = "null"
 
-// Versioned is a Store that may keep what was deleted or overwritten.
+// Versioned is implemented by stores that may keep old versions of deleted or overwritten objects.
 type Versioned interface {
-	// Versions returns the versions of each key below a prefix, the newest first, or errors.ErrUnsupported.
+	// Versions returns the versions of each key below prefix, newest first, or errors.ErrUnsupported.
 	Versions(ctx context.Context, prefix string) (map[string][]Version, error)
 }
 
@@ -25,7 +26,7 @@ func WithVersion(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, versionKey{}, id)
 }
 
-// VersionIn returns the ID of WithVersion, or "".
+// VersionIn returns the version ID that WithVersion put into ctx, or "" if there is none.
 func VersionIn(ctx context.Context) string {
 	id, _ := ctx.Value(versionKey{}).(string)
 	return id

@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/store/object"
 )
 
-// resticSettings returns those of a directory in a container.
+// resticSettings returns the environment variables with which restic uses dir in an Azure container as its repository.
 func resticSettings(p object.Place, dir string) (map[string]string, error) {
 	key, signature := os.Getenv("AZURE_STORAGE_KEY"), os.Getenv("AZURE_STORAGE_SAS_TOKEN")
 	if key+signature == "" {
@@ -30,7 +30,10 @@ func resticSettings(p object.Place, dir string) (map[string]string, error) {
 	if !isUsual {
 		return nil, store.NotShared("restic 0.14 knows only blob.core.windows.net")
 	}
-	settings := map[string]string{store.ResticRepository: "azure:" + p.Name + ":/" + dir, "AZURE_ACCOUNT_NAME": account}
+	settings := map[string]string{
+		store.ResticRepository: "azure:" + p.Name + ":/" + dir,
+		"AZURE_ACCOUNT_NAME":   account,
+	}
 	if key != "" {
 		settings["AZURE_ACCOUNT_KEY"] = key
 	} else {

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// IsLostWithContainer reports whether requeen runs in its image, which sets RQ_CONTAINER, and the
-// path is on nothing that was mounted from outside.
+// IsLostWithContainer reports whether files at path would vanish with requeen's container: requeen runs in its Docker
+// image, which sets RQ_CONTAINER, and path is not on a volume or bind mount.
 func IsLostWithContainer(path string) bool {
 	if os.Getenv("RQ_CONTAINER") == "" {
 		return false

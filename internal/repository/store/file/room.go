@@ -7,7 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Room returns that of the file system on which the directory is, or would be.
+// Room returns the size and the free space of the file system that holds, or would hold, the repository's directory. It
+// returns nil if they are unknown.
 func (s *fileStore) Room(ctx context.Context) *state.Room {
 	room, _ := wait.UnlessHung(ctx, func() (*state.Room, error) { return roomAt(existing(resolved(s.root))), nil }, nil)
 	return room

@@ -1,4 +1,4 @@
-// Package gcs keeps a repository in a bucket of Google Cloud Storage.
+// Package gcs stores a backup repository in a Google Cloud Storage bucket.
 package gcs
 
 import (
@@ -22,11 +22,12 @@ import (
 )
 
 const (
-	gsLogin = "GOOGLE_APPLICATION_CREDENTIALS names the key's file, or gcloud auth application-default login, or the machine's service account"
+	gsLogin = "GOOGLE_APPLICATION_CREDENTIALS names the key's file, or gcloud auth application-default login, " +
+		"or the machine's service account"
 	gsScope = "https://www.googleapis.com/auth/cloud-platform"
 )
 
-// Open returns the store of a gs:// URL.
+// Open returns the store for a gs:// URL.
 func Open(o store.Options) store.Store {
 	p := object.PlaceAt(o)
 	dial := func(ctx context.Context) (*blob.Bucket, error) {
@@ -39,21 +40,26 @@ func Open(o store.Options) store.Store {
 	restic := func(ctx context.Context, dir string) (map[string]string, error) {
 		return resticSettings(ctx, p.Name, dir)
 	}
-	return &object.Store{Service: object.Service{Bucket: "bucket " + p.Name, Login: gsLogin, Answered: googleAnswer}, Place: p, Dial: dial, Restic: restic}
+	return &object.Store{
+		Service: object.Service{Bucket: "bucket " + p.Name, Login: gsLogin, Answered: googleAnswer},
+		Place:   p, Dial: dial, Restic: restic,
+	}
 }
 
 func dialGoogle(ctx context.Context, name string) (*googleBucket, error) {
 	b := &googleBucket{Driver: object.Driver{Answered: googleAnswer}, name: name, client: &http.Client{
-		Transport:     object.NewTransport(),
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // a token goes to no other server
+		Transport: object.NewTransport(),
+		// Redirects are not followed, so that the token reaches no other server.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	if emulator := os.Getenv("STORAGE_EMULATOR_HOST"); emulator != "" {
-		if b.server = strings.TrimSuffix(emulator, "/"); !strings.Contains(emulator, "://") {
+		b.server = strings.TrimSuffix(emulator, "/")
+		if !strings.Contains(emulator, "://") {
 			b.server = "http://" + b.server
 		}
 		return b, nil
 	}
-	// The library would fetch tokens with Go's default client, which waits for ever.
+	// The library would fetch tokens with Go's default HTTP client, which has no timeout.
 	ctx = context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: object.NewTransport()})
 	found, err := google.FindDefaultCredentials(ctx, gsScope)
 	if err != nil {
@@ -64,7 +70,8 @@ func dialGoogle(ctx context.Context, name string) (*googleBucket, error) {
 	return b, nil
 }
 
-// googleAnswer also returns the remedy for a 403: Google has several causes, and only its message tells them apart.
+// googleAnswer extracts the server's response from err, and reports whether err contains one. It adds a remedy if the
+// machine's access scopes are too narrow: a 403 has several causes, and only its message distinguishes them.
 func googleAnswer(err error) (object.Answer, bool) {
 	var said *googleRefusal
 	if !errors.As(err, &said) {
@@ -72,19 +79,20 @@ func googleAnswer(err error) (object.Answer, bool) {
 	}
 	a := said.Answer
 	if a.Code == "insufficientPermissions" || strings.Contains(a.Message, " scope") {
-		a.Remedy = "the machine's access scopes limit its account, whatever its roles: stop the machine and give it the scope storage-rw, with gcloud compute instances set-service-account"
+		a.Remedy = "the machine's access scopes limit its account, whatever its roles: " +
+			"stop the machine and give it the scope storage-rw, with gcloud compute instances set-service-account"
 	}
 	return a, true
 }
 
-// googleLogin adds a token to each request. The library's own transport would wait for the token after the
-// request's context has ended.
+// googleLogin is an http.RoundTripper that adds an OAuth token to each request. The library's own transport would keep
+// waiting for a token after the request's context is cancelled.
 type googleLogin struct {
 	base   http.RoundTripper
 	tokens oauth2.TokenSource
 }
 
-// RoundTrip sends a request with a token.
+// RoundTrip fetches an OAuth token and sends the request with it.
 func (l googleLogin) RoundTrip(q *http.Request) (*http.Response, error) {
 	token, err := wait.UntilDone(q.Context(), l.tokens.Token)
 	if err != nil {
@@ -98,10 +106,12 @@ func (l googleLogin) RoundTrip(q *http.Request) (*http.Response, error) {
 	return l.base.RoundTrip(q)
 }
 
-// exchangeAnswer is how the library words a refusal of a federated or an impersonated identity. Its error has no type.
+// exchangeAnswer matches the status and error code in the oauth2 library's message for a refused federated or
+// impersonated identity. The library has no error type for that case.
 var exchangeAnswer = regexp.MustCompile(`status code (\d{3}): (?s:.*?"(?:error|status)":\s*"(\w+)")?`)
 
-// tokenError returns a token server's refusal of the credentials as the storage would word it.
+// tokenError converts a token server's rejection of the credentials into a 401 response of the storage, so that both
+// are explained alike. It only wraps other and temporary errors.
 func tokenError(err error) error {
 	var said object.Answer
 	var typed *oauth2.RetrieveError

@@ -7,7 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/wait"
 )
 
-// resticSettings returns those of a directory in a bucket. restic takes a key only from a file, so it gets a new token.
+// resticSettings returns the environment variables with which restic uses dir in a bucket as its repository. They
+// contain an access token, because restic can read a service account's key only from a file.
 func resticSettings(ctx context.Context, name, dir string) (map[string]string, error) {
 	bucket, err := dialGoogle(ctx, name)
 	if err != nil {
@@ -21,5 +22,8 @@ func resticSettings(ctx context.Context, name, dir string) (map[string]string, e
 	if err != nil {
 		return nil, tokenError(err)
 	}
-	return map[string]string{store.ResticRepository: "gs:" + name + ":/" + dir, "GOOGLE_ACCESS_TOKEN": token.AccessToken}, nil
+	return map[string]string{
+		store.ResticRepository: "gs:" + name + ":/" + dir,
+		"GOOGLE_ACCESS_TOKEN":  token.AccessToken,
+	}, nil
 }

@@ -10,22 +10,24 @@ import (
 	"gocloud.dev/gcerrors"
 )
 
-// Driver is the common part of the blob library's drivers that are written here.
+// Driver implements the methods that requeen's own gocloud.dev/blob drivers have in common.
 type Driver struct {
-	driver.Bucket // of what a store never asks for there is nothing
-	Answered      func(error) (Answer, bool)
+	// The embedded Bucket is nil. It only supplies the methods that a Store never calls.
+	driver.Bucket
+	// Answered extracts the server's response from an error. It returns false if the error contains none.
+	Answered func(error) (Answer, bool)
 }
 
-// Close has nothing to do.
+// Close implements driver.Bucket, and does nothing.
 func (Driver) Close() error { return nil }
 
-// As has nothing to give.
+// As implements driver.Bucket. It returns false, because the driver exposes no provider-specific types.
 func (Driver) As(any) bool { return false }
 
-// ErrorAs has nothing to give: errors.As finds what is in an error.
+// ErrorAs implements driver.Bucket. It returns false, because errors.As already works on the driver's errors.
 func (Driver) ErrorAs(error, any) bool { return false }
 
-// ErrorCode is how the blob library knows what an error is.
+// ErrorCode classifies an error for the blob library as NotFound, FailedPrecondition or Unknown.
 func (d Driver) ErrorCode(err error) gcerrors.ErrorCode {
 	switch said, _ := d.Answered(err); {
 	case said.Status == http.StatusNotFound:
@@ -36,44 +38,45 @@ func (d Driver) ErrorCode(err error) gcerrors.ErrorCode {
 	return gcerrors.Unknown
 }
 
-// Reader is what the blob library reads of an object.
+// Reader implements driver.Reader, through which the blob library reads an object.
 type Reader struct {
 	io.ReadCloser
 	About driver.ReaderAttributes
 }
 
-// Attributes tell the whole object's size, wherever the reading began.
+// Attributes returns the attributes of the whole object, even if only a range of it is being read.
 func (r *Reader) Attributes() *driver.ReaderAttributes { return &r.About }
 
-// As has nothing to give.
+// As implements driver.Reader. It returns false, because the reader exposes no provider-specific types.
 func (r *Reader) As(any) bool { return false }
 
-// Upload makes an object of all that a source gives.
+// Upload implements the blob library's driver.Writer and driver.Uploader with one function that stores a whole stream
+// as an object.
 type Upload struct {
 	All func(source io.Reader) error
 	err error
 }
 
-// Upload is how a store hands over everything.
+// Upload stores everything from source as the object. It always returns nil, and leaves the error for Close.
 func (u *Upload) Upload(source io.Reader) error {
 	u.err = u.All(source)
 	return nil
 }
 
-// Close tells how it went: the blob library looks only here for what an error is.
+// Close returns the error of the upload. The blob library classifies only errors that Close returns.
 func (u *Upload) Close() error { return u.err }
 
-// Write is for callers without a source, which a store always has.
+// Write always returns errors.ErrUnsupported, because a Store passes its data to Upload instead.
 func (u *Upload) Write([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
-// Google's and Azure's servers lose a "../" in a name, so backups lie there under another one.
+// Google's and Azure's servers drop "../" from object names, so keys are stored there with that sequence escaped.
 const (
 	lostInNames   = "../"
 	storedInNames = "..__0x2f__"
 )
 
-// StoredKey returns a key as such a server gets it.
+// StoredKey escapes each "../" in a key, which Google's and Azure's servers would otherwise drop.
 func StoredKey(key string) string { return strings.ReplaceAll(key, lostInNames, storedInNames) }
 
-// PlainKey undoes StoredKey.
+// PlainKey restores each "../" that EscapeKey has escaped in an object's name.
 func PlainKey(stored string) string { return strings.ReplaceAll(stored, storedInNames, lostInNames) }

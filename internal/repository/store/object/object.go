@@ -1,5 +1,5 @@
-// Package object is what the object storages share: a store on a bucket of gocloud.dev, its retries,
-// and plain words for a server's errors. The packages s3, gcs and azure fill in what differs.
+// Package object implements store.Store for object storage, on top of a gocloud.dev bucket. It adds retries and
+// readable messages for a server's errors. The packages s3, gcs and azure supply the provider-specific parts.
 package object
 
 import (
@@ -29,41 +29,51 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Store keeps objects in a bucket of an object storage. What it holds
-// appears whole or not at all, and is durable as soon as it appears.
+// Store keeps objects in a bucket. An object appears atomically, and is durable as soon as it appears. The function
+// fields supply the provider-specific behaviour.
 type Store struct {
 	Service Service
 	Place
-	// MaxParts returns how many parts an object may have; nil for any number.
+	// MaxParts returns the maximum number of parts in a multipart upload. It is nil if there is no limit.
 	MaxParts func(ctx context.Context, b *blob.Bucket, key string) int64
-	// Dial gives the bucket; it may read the credentials' usual places, and
-	// contacts nothing that it can put off.
+	// Dial opens the bucket. It may read credentials from their usual locations, but defers all network requests that
+	// can wait.
 	Dial func(context.Context) (*blob.Bucket, error)
-	// Probe is ProbeSafety with the bucket's own keys; nil where the service has no probe.
+	// Probe implements ProbeSafety, and receives keys that include the store's prefix. It is nil if the provider has no
+	// such test.
 	Probe func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety
-	// Before is called by listings, to see what the server answered.
+	// Before is passed to every listing as blob.ListOptions.BeforeList, so that the provider can validate the server's
+	// response.
 	Before func(as func(any) bool) error
-	// Writing gives what sets up the library's upload; nil where nothing has to be.
+	// Writing returns the blob.WriterOptions.BeforeWrite hook for an upload with the given part size. It is nil if
+	// uploads need no setup.
 	Writing func(b *blob.Bucket, part int64) func(as func(any) bool) error
-	// Patient gives an upload's context what makes the library try for longer; nil where writing
-	// sees to that, or the library does.
+	// Patient returns a context that makes the provider's library retry an upload for longer. It is nil if
+	// NewBeforeWrite or the library itself takes care of that.
 	Patient func(context.Context) context.Context
-	// Parts ends the uploads below a prefix that left calls left over; nil
-	// where the service lets them expire by itself.
-	Parts func(ctx context.Context, b *blob.Bucket, prefix string, left func(key string, begun time.Time) bool) ([]string, error)
-	// Delete removes an object with one request; nil where the library does. The library repeats a removal that fails.
+	// Parts aborts the unfinished uploads below prefix that isAbandoned selects, and returns their keys. It is nil if
+	// the provider expires such uploads by itself.
+	Parts func(
+		ctx context.Context, b *blob.Bucket, prefix string, isAbandoned func(key string, begun time.Time) bool,
+	) ([]string, error)
+	// Delete tries to remove an object with a single request. If it is nil or returns false, the blob library removes
+	// the object.
 	Delete func(ctx context.Context, b *blob.Bucket, key string) (isDeleted bool)
-	// Put stores an object with one request that carries checksums; nil where the service gets none.
+	// Put stores an object with a single request that carries checksums. It is nil if the provider is sent no
+	// checksums.
 	Put func(ctx context.Context, b *blob.Bucket, key string, content []byte, sums Checksums) error
-	// GivesAll reports whether a ranged read got the object from its beginning; nil where that is an error.
+	// GivesAll reports whether the server ignored a range request and is sending the object from its start. It is nil
+	// if the provider's driver treats that as an error.
 	GivesAll func(*blob.Reader) bool
-	// ListVersions returns the versions below a prefix, the newest of each key first; nil where none can be read.
+	// ListVersions returns the object versions below prefix, newest first for each key. It is nil if versions can't be
+	// read from the provider.
 	ListVersions func(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([]store.Version, error)
-	// SignsLinks reports that the bucket's SignedURL works.
+	// SignsLinks is set if the bucket's SignedURL method works.
 	SignsLinks bool
-	// Authorities is LinkAuthorities; nil where only those of the system count.
+	// Authorities returns the additional trusted CA certificates in PEM format. It is nil if only the system's
+	// certificates are trusted.
 	Authorities func(context.Context) ([]byte, error)
-	// Restic is ResticSettings for a directory of the bucket.
+	// Restic implements ResticSettings, and receives a directory that includes the store's prefix.
 	Restic func(ctx context.Context, dir string) (map[string]string, error)
 
 	checking checking
@@ -71,7 +81,8 @@ type Store struct {
 	bucket   atomic.Pointer[blob.Bucket]
 }
 
-// opened gives the bucket. A failure is not kept: credentials may come.
+// opened returns the bucket, and opens it on first use. A failure is not cached, because credentials may become
+// available later.
 func (s *Store) opened(ctx context.Context) (*blob.Bucket, error) {
 	if b := s.bucket.Load(); b != nil {
 		return b, nil
@@ -82,7 +93,7 @@ func (s *Store) opened(ctx context.Context) (*blob.Bucket, error) {
 		if b := s.bucket.Load(); b != nil {
 			return b, nil
 		}
-		// What is opened outlives this call: tokens are refreshed much later.
+		// The bucket must outlive this call's context, because it refreshes its tokens much later.
 		b, err := s.Dial(context.WithoutCancel(ctx))
 		if err != nil {
 			return nil, s.Service.Explain(err)
@@ -92,13 +103,14 @@ func (s *Store) opened(ctx context.Context) (*blob.Bucket, error) {
 	})
 }
 
-// Open reads an object, and continues where a connection breaks.
+// Open opens an object for reading. The reader resumes if its connection breaks.
 func (s *Store) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	r, _, err := s.OpenRange(ctx, key, 0, -1)
 	return r, err
 }
 
-// OpenRange is Open for a part of an object.
+// OpenRange opens a byte range of an object, and returns the size of the whole object. The reader resumes if its
+// connection breaks.
 func (s *Store) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
 	bucket, err := s.opened(ctx)
 	if err != nil {
@@ -112,7 +124,10 @@ func (s *Store) OpenRange(ctx context.Context, key string, offset, length int64)
 	if err != nil {
 		return nil, 0, err
 	}
-	r := &resuming{ctx: ctx, store: s, key: key, in: in, size: in.Size(), modified: in.ModTime(), at: offset, until: in.Size()}
+	r := &resuming{
+		ctx: ctx, store: s, key: key, in: in,
+		size: in.Size(), modified: in.ModTime(), at: offset, until: in.Size(),
+	}
 	if length >= 0 {
 		r.until = min(r.size, offset+length)
 	}
@@ -122,11 +137,9 @@ func (s *Store) OpenRange(ctx context.Context, key string, offset, length int64)
 	return r, r.size, nil
 }
 
-// there does something with an object, and gives fs.ErrNotExist only when a
-// listing shows that the object is not there. The libraries also say "not
-// found" of a bucket that is not there, of one that may not be read, of a host
-// without an address (safety rule 4). An object that is listed all the same was
-// made in between, or is about to go, and is tried again.
+// there calls do for an object, and returns fs.ErrNotExist only if a listing confirms that the object is missing. The
+// libraries also report "not found" for a missing bucket, a forbidden bucket and a host name that does not resolve
+// (safety rule 4). If the object is listed after all, it was just created or is being deleted, and do is retried.
 func (s *Store) there(ctx context.Context, bucket *blob.Bucket, key string, do func() error) error {
 	for attempt := 0; ; attempt++ {
 		err := do()
@@ -153,17 +166,19 @@ func (s *Store) listed(ctx context.Context, bucket *blob.Bucket, key string) (bo
 	return slices.ContainsFunc(found, func(o *blob.ListObject) bool { return o.Key == s.Prefix+key }), err
 }
 
-// busyFor is for how long a listing is tried again that a run needs. It is far less than an upload has
-// (Patience): a recovery that can do without the repository waits for it, too.
+// busyFor is how long a listing that a run needs is retried while the server is busy. It is much shorter than the limit
+// for transfers (Patience), because it also delays a recovery that could do without the repository.
 const busyFor = 30 * time.Second
 
-// each collects a listing.
+// each returns all entries of a listing. If the store was opened to retry listings, it retries for up to busyFor while
+// the server is busy.
 func (s *Store) each(ctx context.Context, bucket *blob.Bucket, o *blob.ListOptions) ([]*blob.ListObject, error) {
 	for began, try := time.Now(), 1; ; try++ {
 		list, err := s.eachOnce(ctx, bucket, o)
 		said, _ := s.Service.Answered(err)
 		busy := said.Status >= http.StatusInternalServerError || said.Status == http.StatusTooManyRequests
-		if err == nil || !s.insists || !busy || time.Since(began) > busyFor {
+		mayRetry := err != nil && s.insists && busy
+		if !mayRetry || time.Since(began) > busyFor {
 			return list, s.Service.Explain(err)
 		}
 		if err := wait.Sleep(ctx, PauseBefore(try)); err != nil {
@@ -187,7 +202,7 @@ func (s *Store) eachOnce(ctx context.Context, bucket *blob.Bucket, o *blob.ListO
 	}
 }
 
-// List returns the objects below a prefix.
+// List returns the objects below prefix, sorted by key.
 func (s *Store) List(ctx context.Context, prefix string) ([]store.Object, error) {
 	bucket, err := s.opened(ctx)
 	if err != nil {
@@ -201,17 +216,19 @@ func (s *Store) List(ctx context.Context, prefix string) ([]store.Object, error)
 	for _, o := range all {
 		key := strings.TrimPrefix(o.Key, s.Prefix)
 		if strings.HasSuffix(key, "/") {
-			continue // a "folder" that a console made
+			continue // a placeholder for a folder, as web consoles create them
 		}
 		var kept time.Time
-		o.As(&kept) // where the service tells that in its listings
-		found = append(found, store.Object{Key: key, Size: o.Size, Modified: o.ModTime, Kept: kept, MD5: hex.EncodeToString(o.MD5)})
+		o.As(&kept) // only some providers list the end of the retention period
+		found = append(found, store.Object{
+			Key: key, Size: o.Size, Modified: o.ModTime, Kept: kept, MD5: hex.EncodeToString(o.MD5),
+		})
 	}
 	sort.Slice(found, func(i, j int) bool { return found[i].Key < found[j].Key })
 	return found, nil
 }
 
-// Names returns the names right below a prefix.
+// Names returns the sorted names of the objects and directories directly below prefix.
 func (s *Store) Names(ctx context.Context, prefix string) ([]string, error) {
 	bucket, err := s.opened(ctx)
 	if err != nil {
@@ -231,11 +248,14 @@ func (s *Store) Names(ctx context.Context, prefix string) ([]string, error) {
 	return list, nil
 }
 
-// Remove deletes an object.
+// Remove deletes an object, and succeeds if the object does not exist.
 func (s *Store) Remove(ctx context.Context, key string) error {
 	bucket, err := s.opened(ctx)
-	if err != nil || s.Delete != nil && s.Delete(ctx, bucket, s.Prefix+key) {
+	if err != nil {
 		return err
+	}
+	if s.Delete != nil && s.Delete(ctx, bucket, s.Prefix+key) {
+		return nil
 	}
 	err = s.there(ctx, bucket, key, func() error { return bucket.Delete(ctx, s.Prefix+key) })
 	if errors.Is(err, fs.ErrNotExist) {
@@ -244,16 +264,18 @@ func (s *Store) Remove(ctx context.Context, key string) error {
 	return err
 }
 
-// Settle has nothing to do: an object that was acknowledged is durable.
+// Settle does nothing, because an object is durable once the server has acknowledged it.
 func (s *Store) Settle(context.Context, string) error { return nil }
 
-// Tidy has nothing to do: a prefix is there only while an object has it.
+// Tidy does nothing, because a bucket has no empty directories.
 func (s *Store) Tidy(context.Context, string) error { return nil }
 
-// SweepParts ends uploads that a killed process left open. It gives the keys
-// that they were to become. Where that may not be done, as few grant it, a
-// lifecycle rule of the bucket's does it.
-func (s *Store) SweepParts(ctx context.Context, prefix string, left func(key string, begun time.Time) bool) ([]string, error) {
+// SweepParts aborts the unfinished uploads below prefix that isAbandoned selects, such as those of a killed process,
+// and returns their keys. It is no error if the server does not support or permit this, since few credentials grant the
+// right. A lifecycle rule of the bucket then has to remove the uploads.
+func (s *Store) SweepParts(
+	ctx context.Context, prefix string, left func(key string, begun time.Time) bool,
+) ([]string, error) {
 	if s.Parts == nil {
 		return nil, nil
 	}
@@ -281,20 +303,22 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// Place is what a URL of an object storage says.
+// Place is the parsed URL of a repository in object storage: its bucket, key prefix and parameters.
 type Place struct {
-	url       string // for messages
-	Name      string // of the bucket
-	insists   bool   // a listing tries for longer than the library does
-	leastPart int64  // in bytes, as the parameter part_size asks for it
-	Prefix    string // "" or "some/path/"
-	Query     url.Values
+	url       string     // the URL without credentials, for messages
+	Name      string     // the name of the bucket
+	insists   bool       // whether listings are retried for longer than the library retries them
+	leastPart int64      // the minimum size of an upload's parts in bytes, from the parameter part_size
+	Prefix    string     // the start of every key: "" or "some/path/"
+	Query     url.Values // the URL's parameters that have not been consumed yet
 }
 
-// PlaceAt reads the options of a store.
+// PlaceAt extracts the bucket, the key prefix and the parameters from the URL in a store's options.
 func PlaceAt(o store.Options) Place {
-	p := Place{url: o.Shown, Name: o.URL.Host, Prefix: strings.Trim(o.URL.Path, "/"), Query: o.URL.Query(), insists: o.Patient}
-	mebibytes, _ := strconv.ParseInt(p.Take("part_size"), 10, 64) // repourl has checked it
+	p := Place{
+		url: o.Shown, Name: o.URL.Host, Prefix: strings.Trim(o.URL.Path, "/"), Query: o.URL.Query(), insists: o.Patient,
+	}
+	mebibytes, _ := strconv.ParseInt(p.Take("part_size"), 10, 64) // repourl has validated the value
 	p.leastPart = mebibytes << 20
 	if p.Prefix != "" {
 		p.Prefix += "/"
@@ -302,14 +326,15 @@ func PlaceAt(o store.Options) Place {
 	return p
 }
 
-// Take reads a parameter that is seen to here, and takes it out.
+// Take returns the value of a URL parameter and removes the parameter from Query, to mark it as handled.
 func (p Place) Take(name string) string {
 	value := p.Query.Get(name)
 	p.Query.Del(name)
 	return value
 }
 
-// Yes takes a parameter that is true or false.
+// Yes returns the value of a boolean URL parameter and removes the parameter from Query. It returns fallback if the
+// parameter is not set.
 func (p Place) Yes(name string, unset bool) bool {
 	if value := p.Take(name); value != "" {
 		return value == "true"
@@ -317,13 +342,13 @@ func (p Place) Yes(name string, unset bool) bool {
 	return unset
 }
 
-// LookAround is how long a new repository waits for the names beside it. They are there to name a
-// mistake: a slow storage keeps no backup from being stored.
+// LookAround limits how long the root of a new repository is listed. That listing only helps to detect a wrong URL, so
+// a slow storage must not keep a backup from being stored.
 var LookAround = 10 * time.Second
 
-// NamesAround are names at the top of the path by which layout.CheckTop knows a directory within a repository: that
-// of a manifest, or those of backups, which begin with their year. Hardly anything else is in such a
-// directory, so that the first of them are enough: a bucket may have millions of other objects there.
+// NamesAround returns the names in the store's root by which layout.CheckTop recognises a directory inside a
+// repository: a manifest's name, or backup IDs, which begin with their year. It returns only the first page. Such a
+// directory holds hardly anything else, whereas an unrelated one may hold millions of objects.
 func (s *Store) NamesAround(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, LookAround)
 	defer cancel()
@@ -336,9 +361,10 @@ func (s *Store) NamesAround(ctx context.Context) ([]string, error) {
 		begin = layout.ManifestName
 	}
 	var names []string
-	for page := blob.FirstPageToken; len(page) > 0 && len(names) == 0; { // a page may be empty, and not the last
+	for page := blob.FirstPageToken; len(page) > 0 && len(names) == 0; { // an empty page need not be the last one
 		var list []*blob.ListObject
-		list, page, err = bucket.ListPage(ctx, page, 1000, &blob.ListOptions{Prefix: s.Prefix + begin, Delimiter: "/", BeforeList: s.Before})
+		list, page, err = bucket.ListPage(ctx, page, 1000,
+			&blob.ListOptions{Prefix: s.Prefix + begin, Delimiter: "/", BeforeList: s.Before})
 		if err != nil {
 			return nil, err
 		}

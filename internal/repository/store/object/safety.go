@@ -7,7 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ProbeSafety tries, on the object key, whether files in dirs can be destroyed.
+// ProbeSafety tests whether the store's credentials, or the bucket's lifecycle rules, could irreversibly destroy the
+// objects in dirs. It experiments only on a test object at key.
 func (s *Store) ProbeSafety(ctx context.Context, key string, dirs ...string) state.Safety {
 	bucket, err := s.opened(ctx)
 	if err != nil || s.Probe == nil {

@@ -8,7 +8,8 @@ import (
 	"gocloud.dev/blob"
 )
 
-// ResticSettings makes a Store a store.Shared.
+// ResticSettings returns the environment variables with which restic on a host uses dir in the bucket as its
+// repository.
 func (s *Store) ResticSettings(ctx context.Context, dir string) (map[string]string, error) {
 	settings, err := s.Restic(ctx, s.Prefix+dir)
 	if err != nil {
@@ -17,7 +18,8 @@ func (s *Store) ResticSettings(ctx context.Context, dir string) (map[string]stri
 	return settings, nil
 }
 
-// LinkAuthorities is part of store.Signer.
+// LinkAuthorities returns the additional CA certificates that the store trusts, in PEM format, or nil if there are
+// none.
 func (s *Store) LinkAuthorities(ctx context.Context) ([]byte, error) {
 	if s.Authorities == nil {
 		return nil, nil
@@ -25,7 +27,8 @@ func (s *Store) LinkAuthorities(ctx context.Context) ([]byte, error) {
 	return s.Authorities(ctx)
 }
 
-// SignedLink makes a Store a store.Signer.
+// SignedLink returns a signed URL from which an object can be downloaded until life has passed. It returns
+// errors.ErrUnsupported if the provider can't sign URLs.
 func (s *Store) SignedLink(ctx context.Context, key string, life time.Duration) (string, error) {
 	if !s.SignsLinks {
 		return "", errors.ErrUnsupported

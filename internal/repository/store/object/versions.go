@@ -8,7 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Versions makes a Store a store.Versioned.
+// Versions returns the versions of each key below prefix, newest first. It returns errors.ErrUnsupported if requeen
+// can't list versions for the provider.
 func (s *Store) Versions(ctx context.Context, prefix string) (map[string][]store.Version, error) {
 	if s.ListVersions == nil {
 		return nil, errors.ErrUnsupported
@@ -19,7 +20,7 @@ func (s *Store) Versions(ctx context.Context, prefix string) (map[string][]store
 	}
 	all, err := s.ListVersions(ctx, bucket, s.Name, s.Prefix+prefix)
 	if said, _ := s.Service.Answered(err); said.notBuilt() {
-		return nil, nil // as a bucket without versions
+		return nil, nil // the server is treated like a bucket without versioning
 	}
 	byKey := map[string][]store.Version{}
 	for _, v := range all {

@@ -25,42 +25,41 @@ import (
 	"github.com/requeen/requeen/internal/repository/wait"
 )
 
-// PartsAtOnce is how many parts of an upload are under way. Each is held in memory, and so is the one that
-// is being filled.
+// PartsAtOnce is the number of parts that an upload sends concurrently. Each is held in memory, in addition to the part
+// that is being filled.
 const PartsAtOnce = 1
 
-// smallObject is the size up to which an object is stored without an estimate of its size.
+// smallObject is the size in bytes below which an object is uploaded without asking for an estimate of its size.
 const smallObject = 1 << 20
 
-// UploadTries is how often a part of an upload is sent, for five minutes: see Patience. Left alone the
-// libraries give up after seconds, and with the part all that went before it.
+// UploadTries is the maximum number of attempts to send one part of an upload. They span five minutes, like Patience.
+// By default the libraries give up after seconds, which also loses all earlier parts.
 const UploadTries = 24
 
-// ContentType is the type of every object.
+// ContentType is the MIME type with which every object is stored.
 const ContentType = "application/octet-stream"
 
-// AbortGrace is how long an upload that is given up may take to take its parts
-// back.
+// AbortGrace is how long a cancelled upload may take to delete the parts that it has sent.
 const AbortGrace = 20 * time.Second
 
 var errCancelled = errors.New("the upload was given up")
 
-// blobWriter feeds an upload. The upload's own context outlives the caller's,
-// so that an upload which is given up can still take back its parts; nothing of
-// it is ever seen, since the last request is what makes the object.
+// blobWriter is a store.Writer that feeds an upload through a pipe. The upload's context outlives the caller's, so that
+// a cancelled upload can still delete its parts. A cancelled upload never becomes visible, because only its last
+// request creates the object.
 type blobWriter struct {
 	service Service
-	ctx     context.Context // the caller's
+	ctx     context.Context // the caller's context
 	pipe    *io.PipeWriter
-	ended   chan struct{}
-	err     error // of the upload, once ended
-	abort   context.CancelFunc
-	gentle  bool
-	unwatch func() bool
+	ended   chan struct{}      // closed when the upload has ended
+	err     error              // the result of the upload, valid once the upload has ended
+	abort   context.CancelFunc // cancels the upload's context
+	gentle  bool               // whether the upload cleans up and leaves no object if its source fails
+	unwatch func() bool        // stops the caller's context from cancelling the upload
 	once    sync.Once
 }
 
-// Create starts an upload.
+// Create starts an upload. The object stays invisible until the returned Writer is committed.
 func (s *Store) Create(ctx context.Context, key string) (store.Writer, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -74,7 +73,9 @@ func (s *Store) Create(ctx context.Context, key string) (store.Writer, error) {
 		own = s.Patient(own)
 	}
 	out, in := io.Pipe()
-	w := &blobWriter{service: s.Service, ctx: ctx, pipe: in, ended: make(chan struct{}), abort: abort, gentle: s.Service.Gentle}
+	w := &blobWriter{
+		service: s.Service, ctx: ctx, pipe: in, ended: make(chan struct{}), abort: abort, gentle: s.Service.Gentle,
+	}
 	go func() {
 		defer close(w.ended)
 		w.err = s.upload(own, bucket, key, out, func() int64 { return s.partFor(ctx, bucket, key) })
@@ -84,8 +85,11 @@ func (s *Store) Create(ctx context.Context, key string) (store.Writer, error) {
 	return w, nil
 }
 
-// upload makes an object of a source. It calls choosePart only for one that is not small.
-func (s *Store) upload(ctx context.Context, bucket *blob.Bucket, key string, source io.Reader, choosePart func() int64) error {
+// upload stores everything from source as an object. It calls choosePartSize only if the object has at least
+// smallObject bytes.
+func (s *Store) upload(
+	ctx context.Context, bucket *blob.Bucket, key string, source io.Reader, choosePart func() int64,
+) error {
 	head, err := io.ReadAll(io.LimitReader(source, smallObject))
 	if err != nil {
 		return err
@@ -105,9 +109,9 @@ func (s *Store) upload(ctx context.Context, bucket *blob.Bucket, key string, sou
 	return bucket.Upload(ctx, s.Prefix+key, io.MultiReader(bytes.NewReader(head), source), options)
 }
 
-// giveUp ends an upload so that no object comes of it. Where the service takes
-// back the parts of an upload whose source failed, the source fails; elsewhere
-// that would make an object of what was written so far, and the context ends.
+// giveUp ends the upload without creating an object. If the provider deletes the parts of an upload whose source fails,
+// the source is made to fail. Other providers would store the data written so far, so the upload's context is cancelled
+// first.
 func (w *blobWriter) giveUp(cause error) {
 	w.once.Do(func() {
 		if w.gentle {
@@ -125,7 +129,7 @@ func (w *blobWriter) Write(p []byte) (int, error) {
 		if ended := w.ctx.Err(); ended != nil {
 			return n, ended
 		}
-		<-w.ended // the upload ended before its source did, and says why
+		<-w.ended // the upload ended before its source did, so its error is the cause
 		if w.err != nil {
 			err = w.service.Explain(w.err)
 		}
@@ -133,8 +137,8 @@ func (w *blobWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Commit ends the source and waits for the object. Once all is handed over, a
-// context that ends cuts the upload at once.
+// Commit closes the upload's source and waits until the object is stored. Once all data is handed over, cancelling the
+// caller's context aborts the upload immediately.
 func (w *blobWriter) Commit() error {
 	defer w.abort()
 	if err := w.ctx.Err(); err != nil {
@@ -159,9 +163,8 @@ func (w *blobWriter) Cancel() {
 	w.abort()
 }
 
-// CreateOnce is a conditional write: the server refuses it when the object is
-// there. A refusal may be of this call's own object, when the answer to an
-// earlier attempt was lost on the way; the bytes tell.
+// CreateOnce creates an object with a conditional write, which the server refuses if the key exists. If the reply to an
+// earlier attempt was lost, the existing object may be this call's own, so the contents are compared.
 func (s *Store) CreateOnce(ctx context.Context, key string, data []byte) error {
 	bucket, err := s.opened(ctx)
 	if err != nil {
@@ -188,28 +191,29 @@ func (s *Store) CreateOnce(ctx context.Context, key string, data []byte) error {
 	}
 }
 
-// putNew hands the object over whole: a writer of Azure's library crashes when the
-// server refuses what was written to it.
+// putNew uploads data on the condition that the key does not exist. It passes the data in one piece, because a writer
+// of Azure's library crashes if the server refuses what was written to it.
 func putNew(ctx context.Context, bucket *blob.Bucket, key string, data []byte) error {
 	return bucket.Upload(ctx, key, bytes.NewReader(data), &blob.WriterOptions{
 		IfNotExist: true, ContentType: ContentType, DisableContentTypeDetection: true,
 	})
 }
 
-// whose tells of an object that is in the way whether this call made it.
+// whose returns nil if the existing object at key contains exactly data, and so was created by this caller. It returns
+// fs.ErrExist if the object differs or has been removed in the meantime.
 func (s *Store) whose(ctx context.Context, key string, data []byte) error {
 	got, err := store.ReadAll(ctx, s, key, int64(len(data)))
 	switch {
 	case err == nil && bytes.Equal(got, data):
 		return nil
-	case err == nil, errors.Is(err, repoerr.ErrTooLong), errors.Is(err, fs.ErrNotExist): // the last was removed meanwhile
+	case err == nil, errors.Is(err, repoerr.ErrTooLong), errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%s: %w", key, fs.ErrExist)
 	}
 	return err
 }
 
-// untrusted is for a server that does not know conditional writes and says so;
-// one that silently ignores them is found out by the lock's self-test.
+// untrusted returns the error for a server that rejects conditional writes as unsupported. A server that silently
+// ignores the condition is detected by the lock's self-test.
 func (s *Store) untrusted(cause error) error {
 	return &repoerr.Error{
 		Kind: repoerr.ErrNoConditionalWrites, Code: diag.RepositoryUnusable, URL: s.url,
@@ -219,17 +223,17 @@ func (s *Store) untrusted(cause error) error {
 	}
 }
 
-// The parts of one upload are of one size, as Cloudflare R2 requires. So that size is chosen when the
-// upload begins, from an estimate of the archive's.
+// All parts of an upload have the same size, as Cloudflare R2 requires. So the size is chosen when the upload begins,
+// from an estimate of the object's size.
 const (
-	PartSize    = 5 << 20    // the smallest that S3 takes
-	largestPart = 4000 << 20 // that Azure takes; S3 takes more
+	PartSize    = 5 << 20    // the smallest part that S3 accepts
+	largestPart = 4000 << 20 // the largest part that Azure accepts; S3 accepts larger ones
 
-	FewestMaxParts = 1_000 // as at Scaleway
+	FewestMaxParts = 1_000 // the lowest known limit on the number of parts, which is Scaleway's
 )
 
-// partFor returns the size of the parts in which the object of ctx fits, also if it is a quarter larger than
-// its estimate.
+// partFor returns a part size with which an object stays within the provider's limit on parts, even if it is a quarter
+// larger than the estimate in ctx.
 func (s *Store) partFor(ctx context.Context, bucket *blob.Bucket, key string) int64 {
 	least := max(PartSize, s.leastPart)
 	if s.MaxParts == nil {
@@ -243,23 +247,25 @@ func (s *Store) partFor(ctx context.Context, bucket *blob.Bucket, key string) in
 	return min(max(mebibytes<<20, least), largestPart)
 }
 
-// leanBytes is what the runtime may take while an upload is under way before it
-// collects garbage whatever the rest of the process is used to: the parts of an upload
-// are most of what lives, and with Go's usual pace as much garbage lies beside them.
+// leanBytes is the Go runtime's soft memory limit during an upload. The upload's parts are most of the live heap, and
+// at the collector's default pace as much garbage again would pile up.
 const leanBytes = 28 << 20
 
-// partsHeld is how many parts an upload to S3 holds: its first, one under way, and one that is being filled.
+// partsHeld is the number of parts that an upload to S3 holds in memory: the first part, the one being sent, and the
+// one being filled.
 const partsHeld = 3
 
+// lean tracks the running uploads, which together determine the runtime's soft memory limit.
 var lean struct {
 	sync.Mutex
 	uploads int
-	before  int64 // what was set before the first of them
-	more    int64 // what their parts take beyond the smallest
+	before  int64 // the memory limit before the first of the uploads began
+	more    int64 // the bytes that the uploads need in addition because their parts exceed the minimum size
 }
 
-// leanly keeps memory small until what it gives is called. Larger parts, and more than two uploads, raise the limit:
-// below what lives, the collector would run all the time.
+// leanly lowers the runtime's soft memory limit for an upload with the given part size, until done is called. Larger
+// parts, and more than two uploads, raise the limit: with a limit below the live heap, the collector would run
+// constantly.
 func leanly(part int64) (done func()) {
 	lean.Lock()
 	defer lean.Unlock()
@@ -279,24 +285,26 @@ func leanly(part int64) (done func()) {
 	}
 }
 
-// Checksums are sent with an upload.
+// Checksums are the digests that are sent with an upload for the server to verify.
 type Checksums struct {
 	SHA256 [sha256.Size]byte
-	MD5    *[md5.Size]byte // nil where the server compares the SHA-256, which callers have anyway
+	MD5    *[md5.Size]byte // nil if the server verifies the SHA-256, which callers have already computed
 }
 
-// checking is the result of the probe. It is never stored, so every run has its own.
+// checking holds the result of testing whether the server verifies checksums. It is never stored, so every run repeats
+// the test.
 type checking struct {
 	probe    sync.Once
-	isShown  atomic.Bool
-	needsMD5 bool
+	isShown  atomic.Bool // whether the server has rejected a wrong checksum, and has refused no checked upload since
+	needsMD5 bool        // whether the server verifies only the MD5
 }
 
-// mismatchCodes are the answers to an upload that differs from its checksum.
+// mismatchCodes are the error codes with which servers reject an upload that does not match its checksum.
 var mismatchCodes = []string{"XAmzContentSHA256Mismatch", "XAmzContentChecksumMismatch", "BadDigest", "InvalidDigest"}
 
-// ChecksUploads sends a few bytes with a wrong SHA-256, and then with a wrong MD5. A server that rejects the first gets
-// one request and stores nothing. Each PutChecked shows the other half: that the server accepts a right checksum.
+// ChecksUploads reports whether the server verifies checksums. The first call sends a few bytes with a wrong SHA-256,
+// and then with a wrong MD5. A server that rejects the wrong SHA-256 gets only one request and stores nothing. Each
+// PutChecked then proves that the server also accepts a correct checksum.
 func (s *Store) ChecksUploads(ctx context.Context, probeKey string) bool {
 	bucket, err := s.opened(ctx)
 	if err != nil || s.Put == nil {
@@ -305,10 +313,13 @@ func (s *Store) ChecksUploads(ctx context.Context, probeKey string) bool {
 	s.checking.probe.Do(func() {
 		content, other := []byte("sent"), []byte("meant")
 		wrongMD5 := md5.Sum(other)
-		for _, wrong := range []Checksums{{SHA256: sha256.Sum256(other)}, {SHA256: sha256.Sum256(content), MD5: &wrongMD5}} {
+		for _, wrong := range []Checksums{
+			{SHA256: sha256.Sum256(other)},
+			{SHA256: sha256.Sum256(content), MD5: &wrongMD5},
+		} {
 			err := s.Put(ctx, bucket, s.Prefix+probeKey, content, wrong)
 			if err == nil {
-				_ = s.Remove(ctx, probeKey) // if it stays, the next probe has the same key
+				_ = s.Remove(ctx, probeKey) // if this fails, the next test overwrites the object
 			} else if said, _ := s.Service.Answered(err); slices.Contains(mismatchCodes, said.Code) {
 				s.checking.needsMD5 = wrong.MD5 != nil
 				s.checking.isShown.Store(true)
@@ -319,8 +330,8 @@ func (s *Store) ChecksUploads(ctx context.Context, probeKey string) bool {
 	return s.checking.isShown.Load()
 }
 
-// PutChecked stores an object with one request. After a refusal ChecksUploads is false: the server, or a proxy
-// before it, may refuse all such requests.
+// PutChecked stores an object with a single request that carries its checksum. If the request is refused, ChecksUploads
+// returns false from then on, because the server or a proxy may refuse all such requests.
 func (s *Store) PutChecked(ctx context.Context, key string, content []byte, sum [sha256.Size]byte) error {
 	bucket, err := s.opened(ctx)
 	if err != nil {

@@ -20,11 +20,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// probe tries to destroy the versions of one object of its own. It changes no setting of the bucket.
+// probe tests whether the credentials can destroy old versions, by trying that on a test object. It changes no setting
+// of the bucket.
 type probe struct {
 	client      *s3.Client
 	bucket, key *string
-	// The IDs of the object's versions.
+	// These are the version IDs of the test object's first upload, second upload and delete marker.
 	first, second, marker *string
 }
 
@@ -32,14 +33,16 @@ const firstContent = "1"
 
 var errVersionGone = errors.New("the version is gone")
 
-// probeSafety writes the object that put names, and judges the expiry rules for the directories dirs.
+// probeSafety determines whether backups in the bucket survive a misuse of the credentials. It tries to destroy the
+// versions of the test object that put names, and then checks the lifecycle rules that apply to dirs.
 func probeSafety(ctx context.Context, b *blob.Bucket, put s3.PutObjectInput, dirs []string) state.Safety {
 	p := probe{bucket: put.Bucket, key: put.Key}
 	b.As(&p.client)
 	if err := p.write(ctx, put); err != nil {
 		return notKnown("a test file could not be written, overwritten and deleted", err)
 	}
-	if err := p.readFirst(ctx); errors.Is(err, errVersionGone) || hasCode(err, "NotImplemented") { // R2 returns IDs, and reads by none
+	// R2 returns version IDs, but does not implement reading by them.
+	if err := p.readFirst(ctx); errors.Is(err, errVersionGone) || hasCode(err, "NotImplemented") {
 		return deletable("the bucket keeps no versions")
 	} else if err != nil {
 		return notKnown("old versions could not be read", err)
@@ -59,7 +62,7 @@ func probeSafety(ctx context.Context, b *blob.Bucket, put s3.PutObjectInput, dir
 	return judgeRules(rules.Rules, dirs)
 }
 
-// write writes, overwrites and deletes the object.
+// write uploads, overwrites and deletes the test object, and records the version IDs of both uploads.
 func (p *probe) write(ctx context.Context, put s3.PutObjectInput) (failure error) {
 	version := func(content string) *string {
 		put.Body = strings.NewReader(content)
@@ -76,6 +79,8 @@ func (p *probe) write(ctx context.Context, put s3.PutObjectInput) (failure error
 	return cmp.Or(failure, p.deleteOne(ctx, nil))
 }
 
+// readFirst checks that the test object's first version can still be read. It returns errVersionGone if the bucket does
+// not have that version.
 func (p *probe) readFirst(ctx context.Context) error {
 	if id := aws.ToString(p.first); id == "" || id == "null" {
 		return errVersionGone
@@ -94,35 +99,45 @@ func (p *probe) readFirst(ctx context.Context) error {
 	return err
 }
 
-// findMarker reports whether the probe's delete marker is listed; the first call takes the newest marker for it.
-// A listing without the first version is an error. The newest versions come first, so one page is enough.
+// findMarker reports whether the test object's delete marker is listed. The first call records the newest marker as the
+// probe's own. A listing without the first version is an error. Newer versions are listed first, so one page is enough.
 func (p *probe) findMarker(ctx context.Context) (bool, error) {
-	out, err := p.client.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{Bucket: p.bucket, Prefix: p.key, MaxKeys: aws.Int32(100)})
+	out, err := p.client.ListObjectVersions(ctx,
+		&s3.ListObjectVersionsInput{Bucket: p.bucket, Prefix: p.key, MaxKeys: aws.Int32(100)})
 	if err != nil {
 		return false, err
 	}
-	if !slices.ContainsFunc(out.Versions, func(v types.ObjectVersion) bool { return aws.ToString(v.VersionId) == *p.first }) {
+	isFirstVersion := func(v types.ObjectVersion) bool { return aws.ToString(v.VersionId) == *p.first }
+	if !slices.ContainsFunc(out.Versions, isFirstVersion) {
 		return false, errVersionGone
 	}
 	if p.marker == nil && len(out.DeleteMarkers) > 0 {
 		p.marker = out.DeleteMarkers[0].VersionId
 	}
-	return slices.ContainsFunc(out.DeleteMarkers, func(m types.DeleteMarkerEntry) bool { return aws.ToString(m.VersionId) == aws.ToString(p.marker) }), nil
+	isOwnMarker := func(m types.DeleteMarkerEntry) bool { return aws.ToString(m.VersionId) == aws.ToString(p.marker) }
+	return slices.ContainsFunc(out.DeleteMarkers, isOwnMarker), nil
 }
 
-// destroy tries each way to delete a version, and judges by what is left. It also tries the delete marker, which no
-// Object Lock protects: a lock counts from the upload, so it saves the probe's new version, but no old chunk.
+// destroy tries every method of deleting a version of the test object, and judges the bucket by what remains. It also
+// tries to delete the delete marker, which Object Lock never protects. A lock's period starts at the upload, so it
+// would protect the probe's new version although it no longer protects old backup data.
 func (p *probe) destroy(ctx context.Context) state.Safety {
 	bypass := p.deleteOne(ctx, p.first, withHeader("X-Amz-Bypass-Governance-Retention"))
-	answers := []error{p.deleteOne(ctx, p.first), p.deleteBatch(ctx, p.first), p.deleteOne(ctx, p.marker), p.deleteBatch(ctx, p.marker)}
-	if !hasCode(bypass, "InvalidArgument", "InvalidRequest") { // Amazon refuses the header in a bucket without Object Lock
+	answers := []error{
+		p.deleteOne(ctx, p.first), p.deleteBatch(ctx, p.first),
+		p.deleteOne(ctx, p.marker), p.deleteBatch(ctx, p.marker),
+	}
+	// Amazon rejects the bypass header as invalid in a bucket without Object Lock.
+	if !hasCode(bypass, "InvalidArgument", "InvalidRequest") {
 		answers = append(answers, bypass)
 	}
 	hasMarker, listErr := p.findMarker(ctx)
 	readErr := p.readFirst(ctx)
-	if isGone := errors.Is(readErr, errVersionGone); isGone || listErr == nil && !hasMarker {
+	isGone := errors.Is(readErr, errVersionGone)
+	isMarkerGone := listErr == nil && !hasMarker
+	if isGone || isMarkerGone {
 		if p.deleteOne(ctx, p.second) != nil {
-			_ = p.deleteOne(ctx, nil) // else the next probe deletes the object
+			_ = p.deleteOne(ctx, nil) // if this fails too, the next probe deletes the object
 		}
 		if isGone {
 			return deletable("the key may delete versions")
@@ -140,7 +155,8 @@ func (p *probe) destroy(ctx context.Context) state.Safety {
 	return p.purge(ctx)
 }
 
-// purge tries MinIO's forced deletion, which takes all versions with it. Other servers only add a delete marker.
+// purge tries MinIO's forced deletion, which removes all versions of an object, and returns Safe if the first version
+// survives. Other servers only add a delete marker.
 func (p *probe) purge(ctx context.Context) state.Safety {
 	err := p.deleteOne(ctx, nil, withHeader("X-Minio-Force-Delete"))
 	if err == nil || hasCode(err, "AccessDenied", "InvalidArgument", "InvalidRequest", "XMinioAdminInvalidArgument") {
@@ -159,12 +175,16 @@ func withHeader(name string) func(*s3.Options) {
 }
 
 func (p *probe) deleteOne(ctx context.Context, version *string, options ...func(*s3.Options)) error {
-	_, err := p.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: p.bucket, Key: p.key, VersionId: version}, options...)
+	_, err := p.client.DeleteObject(ctx,
+		&s3.DeleteObjectInput{Bucket: p.bucket, Key: p.key, VersionId: version}, options...)
 	return err
 }
 
 func (p *probe) deleteBatch(ctx context.Context, version *string) error {
-	in := &s3.DeleteObjectsInput{Bucket: p.bucket, Delete: &types.Delete{Objects: []types.ObjectIdentifier{{Key: p.key, VersionId: version}}}}
+	in := &s3.DeleteObjectsInput{
+		Bucket: p.bucket,
+		Delete: &types.Delete{Objects: []types.ObjectIdentifier{{Key: p.key, VersionId: version}}},
+	}
 	out, err := p.client.DeleteObjects(ctx, in, s3.WithAPIOptions(onlyMD5))
 	if err == nil && len(out.Errors) > 0 {
 		return &smithy.GenericAPIError{Code: aws.ToString(out.Errors[0].Code)}
@@ -172,26 +192,32 @@ func (p *probe) deleteBatch(ctx context.Context, version *string) error {
 	return err
 }
 
-// onlyMD5 replaces the library's CRC, which some servers reject, by the Content-MD5 that they demand.
+// onlyMD5 replaces the SDK's CRC checksum, which some servers reject, with the Content-MD5 header that they require.
 func onlyMD5(stack *middleware.Stack) error {
 	_, err := stack.Initialize.Remove("AWSChecksum:SetupInputContext")
 	return cmp.Or(err, smithyhttp.AddContentChecksumMiddleware(stack))
 }
 
-// judgeRules returns the shortest time for which a rule keeps old versions of any file in dirs. A rule for some
-// sizes counts like one for all. So does a rule for the old versions with a tag, since the key may be able to set tags.
+// judgeRules rates a bucket's lifecycle rules for the objects in dirs. A Safe result includes the fewest days for which
+// any rule keeps old versions. A rule that filters by size counts as applying to all objects. So does a rule for old
+// versions that filters by tag, because the credentials may be able to set tags.
 func judgeRules(rules []types.LifecycleRule, dirs []string) state.Safety {
-	s, expiresCurrent := state.Safety{Result: state.Safe}, false
+	s := state.Safety{Result: state.Safe}
+	expiresCurrent := false
 	for _, rule := range rules {
 		filter := cmp.Or(rule.Filter, &types.LifecycleRuleFilter{})
 		and := cmp.Or(filter.And, &types.LifecycleRuleAndOperator{})
-		prefix := aws.ToString(cmp.Or(and.Prefix, filter.Prefix, rule.Prefix)) //nolint:staticcheck // servers still return the old form
+		//nolint:staticcheck // servers still return the deprecated rule.Prefix
+		prefix := aws.ToString(cmp.Or(and.Prefix, filter.Prefix, rule.Prefix))
 		overlaps := func(dir string) bool { return strings.HasPrefix(dir, prefix) || strings.HasPrefix(prefix, dir) }
 		if rule.Status == types.ExpirationStatusDisabled || !slices.ContainsFunc(dirs, overlaps) {
 			continue
 		}
-		if e := rule.Expiration; e != nil && filter.Tag == nil && len(and.Tags) == 0 {
-			expiresCurrent = expiresCurrent || e.Date != nil || aws.ToInt32(e.Days) > 0
+		filtersByTag := filter.Tag != nil || len(and.Tags) > 0
+		if e := rule.Expiration; e != nil && !filtersByTag {
+			if e.Date != nil || aws.ToInt32(e.Days) > 0 {
+				expiresCurrent = true
+			}
 		}
 		if e := rule.NoncurrentVersionExpiration; e != nil {
 			days := int(aws.ToInt32(e.NoncurrentDays))
@@ -216,7 +242,8 @@ func deletable(reason string) state.Safety {
 	return state.Safety{Result: state.Deletable, Reason: reason}
 }
 
-// notKnown is the result of a step that has failed. Only a refusal is expected to last.
+// notKnown returns the result SafetyUnknown for a step of the probe that failed with err. The result is transient
+// unless the server denied the request or does not implement it.
 func notKnown(step string, err error) state.Safety {
 	answer, _ := s3Answer(err)
 	if answer.IsLimit() {

@@ -11,7 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// resticSettings returns those of a directory in a bucket. The credentials of a profile or a role are resolved here.
+// resticSettings returns the environment variables with which restic uses dir in a bucket as its repository. The
+// credentials of a profile or a role are resolved to access keys on this machine.
 func resticSettings(ctx context.Context, o s3.Options, bucket, dir string) (map[string]string, error) {
 	if o.EndpointOptions.UseFIPSEndpoint == aws.FIPSEndpointStateEnabled {
 		return nil, store.NotShared("restic would not use the FIPS endpoint")

@@ -1,4 +1,4 @@
-// Package s3 keeps a repository in a bucket of Amazon S3, or of a server like it.
+// Package s3 stores a backup repository in a bucket of Amazon S3 or of an S3-compatible server.
 package s3
 
 import (
@@ -36,14 +36,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-const s3Login = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile (AWS_PROFILE or ?profile=…), or the machine's role"
+const s3Login = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile (AWS_PROFILE or ?profile=…), " +
+	"or the machine's role"
 
-// Open returns the store of an s3:// URL. It takes the parameters that are seen to here. The others are part of the library's configuration.
+// Open returns the store for an s3:// URL. It handles some of the URL's parameters itself, and passes the others to the
+// AWS SDK's configuration.
 func Open(o store.Options) store.Store {
 	p := object.PlaceAt(o)
-	endpoint, role := strings.TrimSuffix(p.Take("endpoint"), "/"), p.Take("role")
-	pathStyle, accelerate := p.Yes("use_path_style", endpoint != ""), p.Yes("accelerate", false)
-	options := s3blob.Options{EncryptionType: types.ServerSideEncryption(p.Take("ssetype")), KMSEncryptionID: p.Take("kmskeyid")}
+	endpoint := strings.TrimSuffix(p.Take("endpoint"), "/")
+	role := p.Take("role")
+	pathStyle := p.Yes("use_path_style", endpoint != "")
+	accelerate := p.Yes("accelerate", false)
+	options := s3blob.Options{
+		EncryptionType:  types.ServerSideEncryption(p.Take("ssetype")),
+		KMSEncryptionID: p.Take("kmskeyid"),
+	}
 	connect := func(ctx context.Context) (*s3.Client, error) {
 		cfg, err := s3Config(ctx, p.Query, endpoint, role)
 		if err != nil {
@@ -73,8 +80,16 @@ func Open(o store.Options) store.Store {
 		return put
 	}
 	return &object.Store{
-		Service: object.Service{Bucket: "bucket " + p.Name, Login: s3Login, Gentle: true, Answered: s3Answer, IsOutOfParts: s3OutOfParts},
-		Place:   p, Dial: dial, Before: s3Listing, Writing: s3Upload, GivesAll: givesAll, ListVersions: listVersions, SignsLinks: true,
+		Service: object.Service{
+			Bucket: "bucket " + p.Name, Login: s3Login, Gentle: true, Answered: s3Answer, IsOutOfParts: s3OutOfParts,
+		},
+		Place:        p,
+		Dial:         dial,
+		Before:       s3Listing,
+		Writing:      s3Upload,
+		GivesAll:     givesAll,
+		ListVersions: listVersions,
+		SignsLinks:   true,
 		Authorities: func(ctx context.Context) ([]byte, error) {
 			cfg, err := s3Config(ctx, p.Query, endpoint, role)
 			if err != nil {
@@ -95,7 +110,8 @@ func Open(o store.Options) store.Store {
 		Put: func(ctx context.Context, b *blob.Bucket, key string, content []byte, sums object.Checksums) error {
 			return putWithChecksums(ctx, b, putInput(key), content, sums)
 		},
-		Delete: func(ctx context.Context, b *blob.Bucket, key string) bool { // the library asks first whether the object exists
+		// The blob library would first spend a request on checking that the object exists.
+		Delete: func(ctx context.Context, b *blob.Bucket, key string) bool {
 			var client *s3.Client
 			if !b.As(&client) {
 				return false
@@ -113,13 +129,16 @@ func Open(o store.Options) store.Store {
 			}
 			return resticSettings(ctx, client.Options(), p.Name, dir)
 		},
-		Parts: func(ctx context.Context, b *blob.Bucket, prefix string, left func(string, time.Time) bool) ([]string, error) {
+		Parts: func(
+			ctx context.Context, b *blob.Bucket, prefix string, left func(string, time.Time) bool,
+		) ([]string, error) {
 			return s3Parts(ctx, b, p.Name, prefix, left)
 		},
 	}
 }
 
-// caBundle returns the file that AWS_CA_BUNDLE or the profile's ca_bundle names, or nil.
+// caBundle returns the content of the file that AWS_CA_BUNDLE or the profile's ca_bundle names, or nil if neither is
+// set.
 func caBundle(cfg aws.Config) ([]byte, error) {
 	var file string
 	for _, source := range cfg.ConfigSources {
@@ -136,19 +155,22 @@ func caBundle(cfg aws.Config) ([]byte, error) {
 	return os.ReadFile(file)
 }
 
-// s3Config reads the usual places. A server that is not Amazon's may know no
-// region and none of the newer checksums: with an endpoint both default to what
-// every server takes.
+// s3Config loads the AWS configuration from its usual sources, and applies the URL's parameters. A server other than
+// Amazon's may support neither regions nor the newer checksums, so with a custom endpoint both default to values that
+// every server accepts.
 func s3Config(ctx context.Context, parameters url.Values, endpoint, role string) (aws.Config, error) {
-	// The client's own time-out would forget that a request is being sent.
+	// The SDK's read timeout is disabled, because it would not count the sending of a request as activity.
 	client := awshttp.NewBuildableClient().WithTransportOptions(object.Tune).WithReadTimeout(0)
 	load := []func(*config.LoadOptions) error{
-		config.WithHTTPClient(client), // also for the servers that give credentials
+		config.WithHTTPClient(client), // also used for the servers that issue credentials
 		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client }),
-		config.WithDefaultsMode(aws.DefaultsModeLegacy), // any other replaces the client's connections by its own
-		config.WithLogger(logging.Nop{}),                // what matters is in the errors, and the screen is not the library's
+		config.WithDefaultsMode(aws.DefaultsModeLegacy), // any other mode replaces the client's dialer
+		config.WithLogger(logging.Nop{}),                // the SDK must not print; its errors carry what matters
 		config.WithRetryer(func() aws.Retryer {
-			return retry.NewStandard(retryRateLimit, func(o *retry.StandardOptions) { o.RateLimiter, o.MaxBackoff = ratelimit.None, 20*object.Pause })
+			return retry.NewStandard(retryRateLimit, func(o *retry.StandardOptions) {
+				o.RateLimiter = ratelimit.None
+				o.MaxBackoff = 20 * object.Pause
+			})
 		}),
 	}
 	if region := parameters.Get("region"); region != "" {
@@ -183,13 +205,14 @@ func s3Config(ctx context.Context, parameters url.Values, endpoint, role string)
 		cfg.Region = "us-east-1"
 	}
 	if role != "" {
-		// The library would make another configuration of the role, without what else is set.
+		// The library's own support for roles would load a separate configuration, without the settings above.
 		cfg.Credentials = aws.NewCredentialsCache(stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), role))
 	}
 	return cfg, nil
 }
 
-// retryRateLimit repeats a request after a 429, which Amazon never sends. R2 takes one write a second for each name.
+// retryRateLimit makes the SDK retry a request after HTTP status 429. Amazon never sends that status, but R2 accepts
+// only one write per second to each key.
 func retryRateLimit(o *retry.StandardOptions) {
 	o.Retryables = append(o.Retryables, retry.RetryableHTTPStatusCode{Codes: map[int]struct{}{http.StatusTooManyRequests: {}}})
 	o.Backoff = retry.BackoffDelayerFunc(func(try int, err error) (time.Duration, error) {
@@ -202,6 +225,7 @@ func retryRateLimit(o *retry.StandardOptions) {
 
 const s3MaxParts = 10_000
 
+// s3Answer extracts the server's response from an error of the SDK, and reports whether the error contains one.
 func s3Answer(err error) (a object.Answer, ok bool) {
 	var status *smithyhttp.ResponseError
 	if errors.As(err, &status) {
@@ -215,6 +239,7 @@ func s3Answer(err error) (a object.Answer, ok bool) {
 	return a, ok
 }
 
+// s3OutOfParts reports whether err means that an upload has more parts than the server accepts.
 func s3OutOfParts(err error) bool {
 	if strings.Contains(err.Error(), "MaxUploadParts") {
 		return true
@@ -225,21 +250,27 @@ func s3OutOfParts(err error) bool {
 		return false
 	}
 	number, _ := strconv.Atoi(refused.Response.Request.URL.Query().Get("partNumber"))
-	return number == object.FewestMaxParts+1 || (number > 1 && strings.Contains(strings.ToLower(a.Message), "part number"))
+	if number == object.FewestMaxParts+1 {
+		return true
+	}
+	return number > 1 && strings.Contains(strings.ToLower(a.Message), "part number")
 }
 
-var errNoListing = repoerr.Plain("the server's answer is no listing", "look whether an S3 server answers at the repository's url, and no proxy or portal in between", nil)
+var errNoListing = repoerr.Plain("the server's answer is no listing",
+	"look whether an S3 server answers at the repository's url, and no proxy or portal in between", nil)
 
-// s3Listing looks at what a listing was decoded from: the library takes an
-// answer without content for a bucket without objects (safety rule 4).
+// s3Listing is a BeforeList hook that makes a listing fail unless the response really is an S3 listing. The SDK would
+// take an empty response for an empty bucket (safety rule 4).
 func s3Listing(as func(any) bool) error {
 	var options *[]func(*s3.Options)
 	if !as(&options) {
 		return nil
 	}
-	look := middleware.InitializeMiddlewareFunc("requeen: is it a listing", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+	look := middleware.InitializeMiddlewareFunc("requeen: is it a listing", func(
+		ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,
+	) (middleware.InitializeOutput, middleware.Metadata, error) {
 		out, metadata, err := next.HandleInitialize(ctx, in)
-		if listing, ok := out.Result.(*s3.ListObjectsV2Output); err == nil && (!ok || (listing.Name == nil && listing.KeyCount == nil && listing.IsTruncated == nil)) {
+		if err == nil && !isListing(out) {
 			err = errNoListing
 		}
 		return out, metadata, err
@@ -252,18 +283,29 @@ func s3Listing(as func(any) bool) error {
 	return nil
 }
 
-// s3Upload makes the first part as large as the others. Left alone the library reads
-// 16 MB before it decides for parts, into a buffer that it grows: twice as much memory
-// as the whole rest of an upload takes.
+// isListing reports whether a response has any of the fields that even the listing of an empty bucket has.
+func isListing(out middleware.InitializeOutput) bool {
+	listing, ok := out.Result.(*s3.ListObjectsV2Output)
+	if !ok {
+		return false
+	}
+	return listing.Name != nil || listing.KeyCount != nil || listing.IsTruncated != nil
+}
+
+// s3Upload returns a BeforeWrite hook that sets an upload's retries and part size, and makes the first part as large as
+// the others. By default the SDK reads 16 MB into a growing buffer before it switches to multipart, which takes twice
+// as much memory as the rest of the upload.
 func s3Upload(b *blob.Bucket, part int64) func(as func(any) bool) error {
 	var client *s3.Client
 	known := b.As(&client)
 	if known {
 		client = s3.New(client.Options(), func(o *s3.Options) {
-			o.RetryMaxAttempts = 0 // what is set there is for all other requests
+			o.RetryMaxAttempts = 0 // the inherited limit is meant for all other requests
 			o.Retryer = retry.NewStandard(retryRateLimit, func(o *retry.StandardOptions) {
 				o.MaxAttempts = object.UploadTries
-				o.Backoff = retry.BackoffDelayerFunc(func(try int, _ error) (time.Duration, error) { return object.PauseBefore(try), nil })
+				o.Backoff = retry.BackoffDelayerFunc(func(try int, _ error) (time.Duration, error) {
+					return object.PauseBefore(try), nil
+				})
 			})
 		})
 	}
@@ -280,8 +322,9 @@ func s3Upload(b *blob.Bucket, part int64) func(as func(any) bool) error {
 	}
 }
 
-// s3PartLimit returns how many parts the server takes. No request asks for that, so it sends a part with the
-// highest number of each known limit, in an upload that it aborts. Without an answer it returns Amazon's limit.
+// s3PartLimit returns the maximum number of parts that the server accepts in one upload. S3 has no request for that, so
+// the function starts an upload, sends a part with the highest number of each known limit, and aborts the upload. It
+// returns Amazon's limit if the test fails.
 func s3PartLimit(ctx context.Context, b *blob.Bucket, begin *s3.CreateMultipartUploadInput) int64 {
 	var client *s3.Client
 	if !b.As(&client) {
@@ -294,10 +337,15 @@ func s3PartLimit(ctx context.Context, b *blob.Bucket, begin *s3.CreateMultipartU
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), object.AbortGrace)
 		defer cancel()
-		_, _ = client.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: begin.Bucket, Key: begin.Key, UploadId: begun.UploadId}) // else it is swept
+		// If this fails, a later sweep aborts the upload.
+		_, _ = client.AbortMultipartUpload(ctx,
+			&s3.AbortMultipartUploadInput{Bucket: begin.Bucket, Key: begin.Key, UploadId: begun.UploadId})
 	}()
 	for _, number := range []int32{s3MaxParts, object.FewestMaxParts} {
-		_, err := client.UploadPart(ctx, &s3.UploadPartInput{Bucket: begin.Bucket, Key: begin.Key, UploadId: begun.UploadId, PartNumber: &number, Body: strings.NewReader("?")})
+		_, err := client.UploadPart(ctx, &s3.UploadPartInput{
+			Bucket: begin.Bucket, Key: begin.Key, UploadId: begun.UploadId,
+			PartNumber: &number, Body: strings.NewReader("?"),
+		})
 		if err == nil {
 			return int64(number)
 		}
@@ -305,9 +353,11 @@ func s3PartLimit(ctx context.Context, b *blob.Bucket, begin *s3.CreateMultipartU
 	return s3MaxParts
 }
 
-// s3Parts ends the uploads below prefix that are left over: their parts have no
-// name and take room.
-func s3Parts(ctx context.Context, b *blob.Bucket, bucket, prefix string, left func(key string, begun time.Time) bool) ([]string, error) {
+// s3Parts aborts the unfinished multipart uploads below prefix that isAbandoned selects, and returns their keys. The
+// parts of such uploads take up space, but appear in no listing of objects.
+func s3Parts(
+	ctx context.Context, b *blob.Bucket, bucket, prefix string, left func(key string, begun time.Time) bool,
+) ([]string, error) {
 	var client *s3.Client
 	if !b.As(&client) {
 		return nil, nil
@@ -320,10 +370,12 @@ func s3Parts(ctx context.Context, b *blob.Bucket, bucket, prefix string, left fu
 			return ended, err
 		}
 		for _, u := range page.Uploads {
-			if u.Key == nil || u.UploadId == nil || u.Initiated == nil || !left(*u.Key, *u.Initiated) {
+			hasAllFields := u.Key != nil && u.UploadId != nil && u.Initiated != nil
+			if !hasAllFields || !left(*u.Key, *u.Initiated) {
 				continue
 			}
-			_, err := client.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: aws.String(bucket), Key: u.Key, UploadId: u.UploadId})
+			_, err := client.AbortMultipartUpload(ctx,
+				&s3.AbortMultipartUploadInput{Bucket: aws.String(bucket), Key: u.Key, UploadId: u.UploadId})
 			if err != nil {
 				return ended, err
 			}
@@ -333,7 +385,8 @@ func s3Parts(ctx context.Context, b *blob.Bucket, bucket, prefix string, left fu
 	return ended, nil
 }
 
-// givesAll reports whether a server, or a proxy before it, knows no parts of an object and gives it from its beginning.
+// givesAll reports whether the server, or a proxy in front of it, ignored a range request and is sending the object
+// from its start.
 func givesAll(in *blob.Reader) bool {
 	var answer s3.GetObjectOutput
 	return in.As(&answer) && aws.ToString(answer.ContentRange) == ""

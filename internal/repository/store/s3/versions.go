@@ -15,25 +15,31 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// listVersions returns all versions below a prefix, those of each key with the newest first. The library loses the
-// order between versions and delete markers. Where neither times nor IsLatest settle it, the version counts as the
-// newer one: a surplus object harms no restore.
+// listVersions returns all versions and delete markers below prefix, newest first for each key. The SDK loses the order
+// between versions and delete markers. If neither their times nor IsLatest decide it, the version counts as the newer
+// one, because a surplus object does not harm a restore.
 func listVersions(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([]store.Version, error) {
 	var client *s3.Client
 	b.As(&client)
 	var current, older, deletions []store.Version
 	hasTimeInID := map[string]bool{}
 	add := func(list *[]store.Version, key, id *string, modified *time.Time, size *int64, isLatest *bool) {
-		v := store.Version{Object: store.Object{Key: aws.ToString(key), Size: aws.ToInt64(size), Modified: aws.ToTime(modified)}, ID: aws.ToString(id), IsDeletion: list == &deletions}
+		v := store.Version{
+			Object:     store.Object{Key: aws.ToString(key), Size: aws.ToInt64(size), Modified: aws.ToTime(modified)},
+			ID:         aws.ToString(id),
+			IsDeletion: list == &deletions,
+		}
 		if isULID(v.ID) {
-			v.Modified, hasTimeInID[v.Key] = ulidTime(v.ID), true
+			v.Modified = ulidTime(v.ID)
+			hasTimeInID[v.Key] = true
 		}
 		if aws.ToBool(isLatest) {
 			list = &current
 		}
 		*list = append(*list, v)
 	}
-	for pages := s3.NewListObjectVersionsPaginator(client, &s3.ListObjectVersionsInput{Bucket: &bucket, Prefix: &prefix}); pages.HasMorePages(); {
+	in := &s3.ListObjectVersionsInput{Bucket: &bucket, Prefix: &prefix}
+	for pages := s3.NewListObjectVersionsPaginator(client, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
 			return nil, err
@@ -50,7 +56,7 @@ func listVersions(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([
 	}
 	for i, v := range older {
 		if v.ID == store.Unversioned && hasTimeInID[v.Key] {
-			older[i].Modified = time.Time{} // it was there before the others, and its time is lost
+			older[i].Modified = time.Time{} // this version predates the others, and its true time is lost
 		}
 	}
 	older = append(older, deletions...)
@@ -58,8 +64,9 @@ func listVersions(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([
 	return append(current, older...), nil
 }
 
-// versitygw dates an old version by its end, and a delete marker by the upload before it. Its version IDs are ULIDs,
-// which begin with the true time.
+// ulidDigits is the base-32 alphabet of ULIDs. The server versitygw reports wrong times: for an old version the time of
+// its replacement, and for a delete marker the time of the previous upload. Its version IDs are ULIDs, which begin with
+// the true time.
 const ulidDigits = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 
 var isULID = regexp.MustCompile(`^0[12][` + ulidDigits + `]{24}$`).MatchString
@@ -72,9 +79,12 @@ func ulidTime(id string) time.Time {
 	return time.UnixMilli(milliseconds)
 }
 
-// readByVersion makes downloads follow store.WithVersion, also those that continue an interrupted one.
+// readByVersion adds a middleware that makes each download request the version that store.WithVersion put into its
+// context. That includes the requests that resume an interrupted download.
 func readByVersion(stack *middleware.Stack) error {
-	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("requeen: version", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("requeen: version", func(
+		ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,
+	) (middleware.InitializeOutput, middleware.Metadata, error) {
 		if get, ok := in.Parameters.(*s3.GetObjectInput); ok && store.VersionIn(ctx) != "" {
 			get.VersionId = aws.String(store.VersionIn(ctx))
 		}

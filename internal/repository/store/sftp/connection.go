@@ -13,28 +13,32 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// limits are how long a server is waited for. Tests shorten them.
+// limits are the time limits for waiting for a server. Tests shorten them.
 type limits struct {
-	outage  time.Duration // for a server that was connected to before
-	silence time.Duration // for a login, or for any answer; a connection that is idle for as long is closed
-	pause   time.Duration // between two attempts to connect
+	// outage is how long to keep reconnecting to a server that was reachable before.
+	outage time.Duration
+	// silence is how long to wait for a login or for any response. A connection that is idle for as long is closed.
+	silence time.Duration
+	// pause is the delay between two attempts to connect.
+	pause time.Duration
 }
 
 var defaultLimits = limits{outage: store.MaxOutage, silence: 2 * time.Minute, pause: 3 * time.Second}
 
 const connectTimeout = 15 * time.Second
 
-// connection is one ssh process with its SFTP session.
+// connection is one ssh process and the SFTP session that runs over it.
 type connection struct {
 	*sftp.Client
 	process *ssh.Subsystem
 	silence time.Duration
-	quiet   *time.Timer // ends the connection; each answer puts it off
+	quiet   *time.Timer // closes the connection when it fires; each response resets it
 	isLost  atomic.Bool
-	isMute  atomic.Bool // quiet has ended it
+	isMute  atomic.Bool // whether the connection was closed because the server was silent
 }
 
-// connect logs in and begins a session.
+// connect logs in to a server with ssh and starts an SFTP session. The connection is closed once the server has sent
+// nothing for idleTimeout.
 func connect(a address, silence time.Duration) (*connection, error) {
 	process, err := ssh.StartSubsystem(a.target, ssh.Options{SSHConfig: a.config, ConnectTimeout: connectTimeout}, "sftp")
 	if err != nil {
@@ -63,16 +67,16 @@ func (c *connection) close() {
 	c.process.Close()
 }
 
-// offers reports whether the server has one of OpenSSH's extensions.
+// offers reports whether the server supports the OpenSSH extension with the given name.
 func (c *connection) offers(name string) bool {
 	_, ok := c.HasExtension(name + "@openssh.com")
 	return ok
 }
 
-// isLoss reports whether err is the end of a connection, and no answer of the server's.
+// isLoss reports whether err means that the connection was lost, as opposed to an error that the server sent.
 func isLoss(err error) bool { return errors.Is(err, sftp.ErrSSHFxConnectionLost) }
 
-// pipes are those of a connection's process.
+// pipes reads from and writes to the ssh process of a connection. Each read resets the connection's idle timer.
 type pipes struct{ c *connection }
 
 var _ io.ReadWriteCloser = pipes{}

@@ -21,7 +21,7 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// The protocol's statuses. Those above 8 are of later versions, and some servers send them all the same.
+// These are SFTP status codes. The codes above 8 belong to later protocol versions, but some servers send them anyway.
 const (
 	statusFailure     = 4
 	statusUnsupported = 8
@@ -30,7 +30,7 @@ const (
 	statusQuota       = 15
 )
 
-// errUnreachable marks a failure to connect that may pass by itself.
+// errUnreachable marks a failure to connect that may be temporary.
 var errUnreachable = repoerr.ErrAway
 
 func hasStatus(err error, codes ...uint32) bool {
@@ -38,7 +38,7 @@ func hasStatus(err error, codes ...uint32) bool {
 	return errors.As(err, &status) && slices.Contains(codes, status.Code)
 }
 
-// command returns what the user types to connect as requeen does.
+// command returns the sftp command line with which the user can connect in the same way as requeen.
 func (a address) command() string {
 	command := "sftp "
 	if a.config != "" {
@@ -60,48 +60,62 @@ func notStarted(err error) error {
 	return repoerr.Plain(err.Error(), "install the OpenSSH client", nil)
 }
 
-// notConnected returns why a closed connection gave no session.
+// notConnected returns an error that explains why the closed connection c failed to start an SFTP session, with a
+// remedy.
 func (a address) notConnected(c *connection, cause error) error {
 	failure, message := c.process.Failure()
-	key, try := cmp.Or(failure.HostKey, "its key"), "try: "+a.command()
+	key := cmp.Or(failure.HostKey, "its key")
+	try := "try: " + a.command()
 	switch {
 	case errors.Is(failure, ssh.ErrJump):
 		return repoerr.Plain(failure.Diagnostic.Detail, failure.Diagnostic.Remedy, errUnreachable)
 	case errors.Is(failure, ssh.ErrHostKeyUnknown):
 		return repoerr.Plain("ssh has no key on record for "+a.target.Host+", and requeen never accepts one unseen",
-			"compare "+key+" with the fingerprint that the server's owner publishes, then connect once: "+failure.Accept, nil)
+			"compare "+key+" with the fingerprint that the server's owner publishes, then connect once: "+
+				failure.Accept, nil)
 	case errors.Is(failure, ssh.ErrHostKeyChanged):
 		return repoerr.Plain(failure.Diagnostic.Detail,
-			"find out why, and compare "+key+" with the fingerprint that the server's owner publishes. Only then: "+cmp.Or(failure.Accept, a.command()), nil)
+			"find out why, and compare "+key+" with the fingerprint that the server's owner publishes. Only then: "+
+				cmp.Or(failure.Accept, a.command()), nil)
 	case errors.Is(failure, ssh.ErrAuth):
 		return repoerr.Plain("the server refused the login: "+strings.TrimSuffix(message, "."),
-			"requeen types no password. Put your public key on the server, and load the key with ssh-add or name it as IdentityFile in the ssh configuration; "+try, nil)
+			"requeen types no password. Put your public key on the server, "+
+				"and load the key with ssh-add or name it as IdentityFile in the ssh configuration; "+try, nil)
 	case strings.Contains(message, "subsystem request failed"):
-		return repoerr.Plain("the server offers no SFTP", "turn SFTP on there for this user, or name its port in the URL; "+try, nil)
+		return repoerr.Plain("the server offers no SFTP",
+			"turn SFTP on there for this user, or name its port in the URL; "+try, nil)
 	case c.isMute.Load():
 		return a.lost(c)
 	case !errors.Is(cause, io.ErrUnexpectedEOF) && !isLoss(cause):
-		return repoerr.Plain("the server answers with something else than SFTP", "see to it that the user's login shell prints nothing there; "+try, nil)
+		return repoerr.Plain("the server answers with something else than SFTP",
+			"see to it that the user's login shell prints nothing there; "+try, nil)
 	}
-	return repoerr.Plain("there is no connection: "+strings.TrimSuffix(cmp.Or(message, "the server ended the session"), "."), "check the host, the port and the network; "+try, errUnreachable)
+	return repoerr.Plain(
+		"there is no connection: "+strings.TrimSuffix(cmp.Or(message, "the server ended the session"), "."),
+		"check the host, the port and the network; "+try, errUnreachable)
 }
 
-// lost returns why a closed connection ended.
+// lost returns an error that explains why the closed connection c ended, with a remedy.
 func (a address) lost(c *connection) error {
 	_, message := c.process.Failure()
 	if c.isMute.Load() {
 		message = "the server was silent for " + c.silence.String()
 	}
-	return repoerr.Plain("the connection was lost: "+strings.TrimSuffix(cmp.Or(message, "the server ended the session"), "."), "check the server and the network; try: "+a.command(), errUnreachable)
+	return repoerr.Plain(
+		"the connection was lost: "+strings.TrimSuffix(cmp.Or(message, "the server ended the session"), "."),
+		"check the server and the network; try: "+a.command(), errUnreachable)
 }
 
-// nasVolume matches how a path begins in the shell of a Synology, whose SFTP has the shares at the top.
+// nasVolume matches the volume at the start of a path in a Synology's shell. Synology's SFTP server omits the volume,
+// and shows the shares at the top level.
 var nasVolume = regexp.MustCompile(`^/volume[0-9]+/`)
 
 func (s *sftpStore) noRoot() error {
-	remedy := "mount its disk there. For a new repository make it: echo " + words.Argument("mkdir "+words.Argument(s.root)) + " | " + s.server.command()
+	remedy := "mount its disk there. For a new repository make it: echo " +
+		words.Argument("mkdir "+words.Argument(s.root)) + " | " + s.server.command()
 	if volume := nasVolume.FindString(s.root); volume != "" {
-		remedy = "a Synology shows its shares without the volume: write /" + strings.TrimPrefix(s.root, volume) + " in the URL. If it was there before, " + remedy
+		remedy = "a Synology shows its shares without the volume: write /" + strings.TrimPrefix(s.root, volume) +
+			" in the URL. If it was there before, " + remedy
 	} else if path.IsAbs(s.root) {
 		remedy = "if it is in the home directory, write /~" + s.root + " in the URL. If it was there before, " + remedy
 	} else {
@@ -110,8 +124,8 @@ func (s *sftpStore) noRoot() error {
 	return repoerr.Plain("the server has no directory "+s.root, remedy, nil)
 }
 
-// explain puts the server's answer about a file into plain words. It never returns fs.ErrNotExist:
-// callers to whom that is an answer check for it first.
+// explain converts the server's error about a file into a readable error with a remedy. The result never matches
+// fs.ErrNotExist, so callers that expect a missing file must check for that first.
 func (s *sftpStore) explain(name string, err error) error {
 	var plain *repoerr.Trouble
 	isEnded := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
@@ -119,36 +133,48 @@ func (s *sftpStore) explain(name string, err error) error {
 	case err == nil, isEnded, isLoss(err), errors.As(err, &plain):
 		return err
 	case errors.Is(err, fs.ErrPermission):
-		return repoerr.Plain("the server denies access to "+name, "give this user the right to read and write below "+s.root+" there", fs.ErrPermission)
+		return repoerr.Plain("the server denies access to "+name,
+			"give this user the right to read and write below "+s.root+" there", fs.ErrPermission)
 	case errors.Is(err, fs.ErrNotExist):
-		return repoerr.Plain(name+" is missing on the server, or is no directory", "check what is there: "+s.server.command(), nil)
+		return repoerr.Plain(name+" is missing on the server, or is no directory",
+			"check what is there: "+s.server.command(), nil)
 	}
 	return fmt.Errorf("%s: %w", name, err)
 }
 
-// minRoom is the free space below which a disk counts as full.
+// minRoom is the number of free bytes below which a disk counts as full.
 const minRoom = 4 << 20
 
 var errFull = repoerr.Plain("the server's disk or quota is full", "", syscall.ENOSPC)
 
-// noRoom returns errFull where that is why a change failed, else err. OpenSSH answers only "Failure" then.
+// noRoom returns errFull if a change failed because the server's disk or quota is full, and otherwise err. OpenSSH
+// reports a full disk only as "Failure", so the free space is then queried.
 func (s *sftpStore) noRoom(c *connection, err error) error {
 	if hasStatus(err, statusNoSpace, statusQuota) {
 		return errFull
 	}
 	if hasStatus(err, statusFailure) && c.offers("statvfs") {
-		if disk, err := c.StatVFS(s.root); err == nil && (disk.Bavail*disk.Frsize < minRoom || disk.Files > 0 && disk.Favail == 0) {
+		if disk, err := c.StatVFS(s.root); err == nil && isFull(disk) {
 			return errFull
 		}
 	}
 	return err
 }
 
-// notWritten is noRoom for a write to an open file, which has few other reasons to fail. A user's
-// quota does not show in the disk's free space.
+// isFull reports whether a file system has run out of space or of inodes.
+func isFull(disk *sftp.StatVFS) bool {
+	isOutOfSpace := disk.Bavail*disk.Frsize < minRoom
+	isOutOfInodes := disk.Files > 0 && disk.Favail == 0
+	return isOutOfSpace || isOutOfInodes
+}
+
+// notWritten explains the error of a write to an open file. Such a write has few reasons to fail, so a generic failure
+// on a disk with free space is blamed on the user's quota, which the free space does not reflect.
 func (s *sftpStore) notWritten(c *connection, err error) error {
 	if err = s.noRoom(c, err); hasStatus(err, statusFailure) {
-		return repoerr.Plain("the server takes no more data ("+err.Error()+"): its quota is probably used up, or its disk fails", "", syscall.EDQUOT)
+		return repoerr.Plain(
+			"the server takes no more data ("+err.Error()+"): its quota is probably used up, or its disk fails",
+			"", syscall.EDQUOT)
 	}
 	return err
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/pkg/sftp"
 )
 
-// handle is an open file that outlives its connection: it is opened again on the next one.
+// handle is an open remote file that survives a lost connection, because it is reopened on the next connection.
 type handle struct {
-	open func(*connection) (*sftp.File, error) // called by one at a time
+	open func(*connection) (*sftp.File, error) // opens the file; never called concurrently
 
 	mu       sync.Mutex
 	conn     *connection
@@ -17,7 +17,7 @@ type handle struct {
 	isClosed bool
 }
 
-// on returns the file as it is open on c.
+// on returns the open file for the connection c, and opens the file first if c is a new connection.
 func (h *handle) on(c *connection) (*sftp.File, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -34,7 +34,7 @@ func (h *handle) on(c *connection) (*sftp.File, error) {
 	return h.file, nil
 }
 
-// release closes the file, and does not wait for the server.
+// release closes the file in the background, without waiting for the server.
 func (h *handle) release() {
 	go func() {
 		h.mu.Lock()

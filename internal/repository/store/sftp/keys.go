@@ -17,13 +17,15 @@ import (
 
 var _ store.Server = (*sftpStore)(nil)
 
-// keyFiles are where a login sees its authorized_keys: where it begins, or at the top of a chroot to its home.
+// keyFiles are the paths at which an SFTP user may see authorized_keys: relative to the initial directory, or at the
+// root if the user is chrooted to the home directory.
 var keyFiles = []string{".ssh/authorized_keys", "/.ssh/authorized_keys"}
 
-// maxKeysSize bounds what is read of authorized_keys.
+// maxKeysSize is the maximum number of bytes that are read from authorized_keys.
 const maxKeysSize = 4 << 20
 
-// ed25519Key is the type and the text of a public key. All have the same length.
+// ed25519Key is the regular expression for an ed25519 public key in the form "type base64". All such keys have the same
+// length.
 const ed25519Key = `ssh-ed25519 [A-Za-z0-9+/]{68}`
 
 var isEd25519Key = regexp.MustCompile(`^` + ed25519Key + `$`).MatchString
@@ -33,7 +35,9 @@ var errNoKeyFile = errors.New("the login sees no .ssh/authorized_keys, so the se
 func (s *sftpStore) Login(ctx context.Context) (store.Login, error) {
 	return ask(ctx, s.server, func(c *connection) (store.Login, error) {
 		a, err := c.process.Accepted()
-		return store.Login{Alias: s.server.target.Host, Host: a.Host, User: a.User, Port: a.Port, HostKey: a.HostKey, IsCA: a.IsCA}, err
+		return store.Login{
+			Alias: s.server.target.Host, Host: a.Host, User: a.User, Port: a.Port, HostKey: a.HostKey, IsCA: a.IsCA,
+		}, err
 	})
 }
 
@@ -51,8 +55,9 @@ func (s *sftpStore) HasKey(ctx context.Context, public string) (bool, error) {
 	})
 }
 
-// AddKey writes no byte outside its own line, and neither makes, truncates nor replaces the file. So the other keys
-// stay valid wherever it is interrupted, and the file keeps the owner and the mode that sshd demands.
+// AddKey adds a public key to authorized_keys, or overwrites the owner's earlier key. It writes only its own line, and
+// never creates, truncates or replaces the file. So an interruption leaves the other keys valid, and the file keeps the
+// owner and the mode that sshd requires.
 func (s *sftpStore) AddKey(ctx context.Context, owner, public string) error {
 	if !isEd25519Key(public) {
 		return fmt.Errorf("%q is no ed25519 key", public)
@@ -78,7 +83,8 @@ func (s *sftpStore) AddKey(ctx context.Context, owner, public string) error {
 	})
 }
 
-// keyEdit returns what to write where: the key over that of the line with the comment, or else a new last line.
+// keyEdit returns the text to write into authorized_keys, and its offset. The edit overwrites the key on the line that
+// has the given comment, or appends a line if there is none.
 func keyEdit(text, public, comment string) (offset int, written string) {
 	own := regexp.MustCompile(`(?m)^(?:[^#\s].* )?(` + ed25519Key + `) ` + regexp.QuoteMeta(comment) + `\r?$`)
 	if at := own.FindStringSubmatchIndex(text); at != nil {
@@ -97,7 +103,7 @@ func hasKey(text, public string) bool {
 	})
 }
 
-// readKeys returns the name and the text of the login's authorized_keys.
+// readKeys returns the path and the content of the SFTP user's authorized_keys file.
 func readKeys(c *connection) (name, text string, err error) {
 	for _, name := range keyFiles {
 		file, err := c.Open(name)

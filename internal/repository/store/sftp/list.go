@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// directoriesAtOnce is how many directories are read side by side: each takes four round trips.
+// directoriesAtOnce is the number of directories that are read concurrently. Each takes four round trips.
 const directoriesAtOnce = 32
 
 func (s *sftpStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
@@ -38,7 +38,7 @@ func (s *sftpStore) List(ctx context.Context, prefix string) ([]store.Object, er
 	return found, nil
 }
 
-// readDirectories returns the entries of each directory, or the first failure.
+// readDirectories concurrently reads the entries of each directory. It stops at the first error.
 func (s *sftpStore) readDirectories(ctx context.Context, keys []string) ([][]fs.FileInfo, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -52,7 +52,8 @@ func (s *sftpStore) readDirectories(ctx context.Context, keys []string) ([][]fs.
 	return listings, context.Cause(ctx)
 }
 
-// readDirectory returns the entries below a key, with links followed. A directory that is not there has none.
+// readDirectory returns the entries of the directory at key, and follows symbolic links. A missing directory has no
+// entries, but a missing repository root is an error.
 func (s *sftpStore) readDirectory(ctx context.Context, key string) ([]fs.FileInfo, error) {
 	dir := s.path(key)
 	entries, err := ask(ctx, s.server, func(c *connection) ([]fs.FileInfo, error) {
@@ -60,7 +61,7 @@ func (s *sftpStore) readDirectory(ctx context.Context, key string) ([]fs.FileInf
 		if err != nil {
 			return nil, err
 		}
-		// A server may list a directory twice: it reads on after the end, where some file systems begin again.
+		// A server may list entries twice: it keeps reading after the end, where some file systems start over.
 		slices.SortFunc(all, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
 		all = slices.CompactFunc(all, func(a, b fs.FileInfo) bool { return a.Name() == b.Name() })
 		var entries []fs.FileInfo
@@ -82,8 +83,8 @@ func (s *sftpStore) readDirectory(ctx context.Context, key string) ([]fs.FileInf
 	return entries, s.explain(dir, err)
 }
 
-// isServersOwn reports whether an entry is a directory that a NAS or a file system keeps for itself, such
-// as @eaDir, #recycle or .zfs. Often nobody else may read it.
+// isServersOwn reports whether an entry is a directory that a NAS or a file system keeps for itself, such as @eaDir,
+// #recycle or .zfs. Ordinary users often may not read such directories.
 func isServersOwn(e fs.FileInfo) bool {
 	return e.IsDir() && (strings.IndexAny(e.Name(), "@#.") == 0 || e.Name() == "lost+found")
 }
@@ -100,5 +101,5 @@ func (s *sftpStore) Names(ctx context.Context, prefix string) ([]string, error) 
 	return names, err
 }
 
-// NamesAround returns the names at the root.
+// NamesAround returns the names in the repository's root directory.
 func (s *sftpStore) NamesAround(ctx context.Context) ([]string, error) { return s.Names(ctx, "") }

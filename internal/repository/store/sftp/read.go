@@ -10,18 +10,18 @@ import (
 	"github.com/pkg/sftp"
 )
 
-// reader reads a part of an object, and asks for chunks ahead of its caller.
+// reader reads a byte range of an object, and prefetches chunks ahead of its caller.
 type reader struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	store  *sftpStore
 	path   string
 	handle handle
-	info   fs.FileInfo // as it was opened first
+	info   fs.FileInfo // the file's attributes when it was first opened
 
-	next, end int64   // the part that is still to be asked for
-	ahead     []chunk // asked for, in order
-	rest      []byte  // of the chunk that is being read
+	next, end int64   // the byte range that has not been requested yet
+	ahead     []chunk // the chunks that were requested but not yet consumed, in order
+	rest      []byte  // the unread bytes of the current chunk
 	err       error
 }
 
@@ -50,7 +50,8 @@ func (s *sftpStore) OpenRange(ctx context.Context, key string, offset, length in
 		}
 		return nil, 0, s.explain(r.path, err)
 	}
-	if r.end = r.info.Size(); length >= 0 && length < r.end-offset {
+	r.end = r.info.Size()
+	if length >= 0 && length < r.end-offset {
 		r.end = offset + length
 	}
 	return r, r.info.Size(), nil
@@ -97,10 +98,13 @@ func (r *reader) Read(p []byte) (int, error) {
 
 func (r *reader) nextChunk() ([]byte, error) {
 	for r.next < r.end && len(r.ahead) < maxWindow {
-		data, offset := make([]byte, min(chunkSize, r.end-r.next)), r.next
-		r.ahead = append(r.ahead, chunk{data, r.store.server.window.start(r.ctx, func() error { return r.fetch(data, offset) })})
+		data := make([]byte, min(chunkSize, r.end-r.next))
+		offset := r.next
+		result := r.store.server.window.start(r.ctx, func() error { return r.fetch(data, offset) })
+		r.ahead = append(r.ahead, chunk{data, result})
 		r.next += int64(len(data))
-		if len(r.ahead[0].result) > 0 && len(r.store.server.window.free) == 0 { // the link is full, and the caller can go on
+		// Stop prefetching if the caller's next chunk has arrived and the link is saturated.
+		if len(r.ahead[0].result) > 0 && len(r.store.server.window.free) == 0 {
 			break
 		}
 	}

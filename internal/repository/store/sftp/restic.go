@@ -10,11 +10,13 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// ResticSettings hands over no key: a host logs in with root's own ssh and its configuration.
+// ResticSettings returns the environment variables with which restic uses dir on the server as its repository. They
+// contain no key, because a host logs in with root's own ssh configuration.
 func (s *sftpStore) ResticSettings(_ context.Context, dir string) (map[string]string, error) {
 	target := s.server.target
-	u := url.URL{Scheme: "sftp", Path: "/" + s.path(dir)} // to restic two slashes begin an absolute path
-	if u.Host = strings.TrimSuffix(net.JoinHostPort(target.Host, strconv.Itoa(target.Port)), ":0"); target.User != "" {
+	u := url.URL{Scheme: "sftp", Path: "/" + s.path(dir)} // restic expects two slashes before an absolute path
+	u.Host = strings.TrimSuffix(net.JoinHostPort(target.Host, strconv.Itoa(target.Port)), ":0")
+	if target.User != "" {
 		u.User = url.User(target.User)
 	}
 	return map[string]string{store.ResticRepository: u.String()}, nil

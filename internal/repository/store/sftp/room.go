@@ -6,7 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Room returns that of the server's file system, if the server has OpenSSH's extension for it.
+// Room returns the size and the free space of the server's file system. It returns nil if the server lacks OpenSSH's
+// statvfs extension, or if the request fails.
 func (s *sftpStore) Room(ctx context.Context) *state.Room {
 	room, _ := ask(ctx, s.server, func(c *connection) (*state.Room, error) {
 		if !c.offers("statvfs") {

@@ -10,14 +10,14 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// address is how a server is reached.
+// address identifies an SFTP server and the ssh configuration with which it is reached.
 type address struct {
 	target ssh.Target
-	config string // for ssh -F
+	config string // the path of the ssh configuration file for ssh -F, or ""
 }
 
-// server holds the one connection that all stores at an address share: servers allow few, and a run
-// opens a repository many times.
+// server holds the single connection that all stores with the same address share. Servers allow few connections, and a
+// run opens a repository many times.
 type server struct {
 	address
 	limits limits
@@ -26,10 +26,10 @@ type server struct {
 	mu        sync.Mutex
 	latest    *attempt
 	wasUp     bool
-	downSince time.Time // zero while the latest attempt has not failed
+	downSince time.Time // when the current series of failed attempts to connect began; zero if there is none
 }
 
-// attempt is one try to connect. Its fields are set when done is closed.
+// attempt is one attempt to connect to a server. Its other fields are valid once done is closed.
 type attempt struct {
 	done  chan struct{}
 	conn  *connection
@@ -37,15 +37,15 @@ type attempt struct {
 	ended time.Time
 }
 
-var servers sync.Map // of address to *server
+var servers sync.Map // maps each address to its *server
 
 func serverAt(a address) *server {
 	s, _ := servers.LoadOrStore(a, &server{address: a, limits: defaultLimits, window: newWindow()})
 	return s.(*server)
 }
 
-// attempt returns the attempt whose result holds, and begins one where none does. A failure holds
-// for a moment, because servers ban a client that fails to log in many times.
+// attempt returns the latest attempt to connect, and starts a new one if that attempt is outdated. A failed attempt
+// stays current for a short time, because servers ban clients that fail to log in repeatedly.
 func (s *server) attempt() *attempt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -76,14 +76,18 @@ func (a *attempt) isOutdated(pause time.Duration) bool {
 	return a.conn != nil && a.conn.isLost.Load()
 }
 
-// mayReturn reports whether a server that can't be connected to is still waited for.
+// mayReturn reports whether to try again after an attempt to connect has failed with err. That requires a temporary
+// failure of a server that was reachable before, and an outage that has not reached its time limit.
 func (s *server) mayReturn(err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return errors.Is(err, errUnreachable) && s.wasUp && (s.downSince.IsZero() || time.Since(s.downSince) < s.limits.outage)
+	if !errors.Is(err, errUnreachable) || !s.wasUp {
+		return false
+	}
+	return s.downSince.IsZero() || time.Since(s.downSince) < s.limits.outage
 }
 
-// connection returns the shared connection, or a new one.
+// connection returns the shared connection, and connects first if there is none. It keeps retrying during an outage.
 func (s *server) connection(ctx context.Context) (*connection, error) {
 	for ctx.Err() == nil {
 		a := s.attempt()
@@ -100,8 +104,9 @@ func (s *server) connection(ctx context.Context) (*connection, error) {
 	return nil, ctx.Err()
 }
 
-// ask returns what f does, and calls it again on a new connection when one is lost: f has to be repeatable.
-// It returns as soon as ctx ends. f runs on then, until the server answers or the connection is given up.
+// ask calls f with the server's connection and returns the result. If the connection is lost, f is called again with a
+// new one, so f must be safe to repeat. If ctx is cancelled, the function returns at once, while f keeps running until
+// the server responds or the connection is closed.
 func ask[T any](ctx context.Context, s *server, f func(*connection) (T, error)) (T, error) {
 	var none T
 	var firstLoss time.Time
@@ -126,7 +131,7 @@ func ask[T any](ctx context.Context, s *server, f func(*connection) (T, error)) 
 	}
 }
 
-// do is ask without a result.
+// do calls f with the server's connection, and calls f again with a new connection if that one is lost.
 func (s *server) do(ctx context.Context, f func(*connection) error) error {
 	_, err := ask(ctx, s, func(c *connection) (struct{}, error) { return struct{}{}, f(c) })
 	return err

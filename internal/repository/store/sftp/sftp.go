@@ -1,5 +1,5 @@
-// Package sftp keeps a repository on an SFTP server, which it reaches with the user's own ssh program and
-// configuration. It needs no shell there.
+// Package sftp stores a backup repository on an SFTP server. It connects with the user's own ssh program and
+// configuration, and needs no shell on the server.
 package sftp
 
 import (
@@ -25,16 +25,16 @@ const (
 	dirMode  = 0o700
 )
 
-// sftpStore keeps objects in a directory of a server. Only MakeRoot makes that directory: one that is missing is
-// mistyped, or its disk is not mounted, and must not pass for a repository without backups.
+// sftpStore keeps objects in a directory on an SFTP server. Only MakeRoot creates that directory. A missing directory
+// means a mistyped URL or an unmounted disk, and must not look like an empty repository.
 type sftpStore struct {
 	server *server
-	root   string // absolute, or relative to the home directory
+	root   string // the repository's directory: absolute, or relative to the home directory
 }
 
-// Open returns the store of an sftp:// URL. A path that begins with /~ is relative to the home directory.
+// Open returns the store for an sftp:// URL. A path that begins with /~ is relative to the home directory.
 func Open(o store.Options) store.Store {
-	port, _ := strconv.Atoi(o.URL.Port()) // 0 leaves it to ssh
+	port, _ := strconv.Atoi(o.URL.Port()) // with 0, ssh chooses the port
 	target := ssh.Target{Name: o.URL.Hostname(), User: o.URL.User.Username(), Host: o.URL.Hostname(), Port: port}
 	root := o.URL.Path
 	if inHome, ok := strings.CutPrefix(root, "/~"); ok {
@@ -45,21 +45,24 @@ func Open(o store.Options) store.Store {
 
 func (s *sftpStore) path(key string) string { return path.Join(s.root, key) }
 
-// checkRoot returns an error unless the repository's directory is there.
+// checkRoot returns an error unless the repository's directory exists.
 func (s *sftpStore) checkRoot(c *connection) error {
 	info, err := c.Stat(s.root)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
+	isNoDirectory := err == nil && !info.IsDir()
+	if errors.Is(err, fs.ErrNotExist) || isNoDirectory {
 		return s.noRoot()
 	}
 	return s.explain(s.root, err)
 }
 
-// absent returns the error of an object that is not there, or of a repository that is not.
+// absent returns the error for an object that was not found: fs.ErrNotExist if the repository's directory exists, and
+// otherwise the error about that directory.
 func (s *sftpStore) absent(ctx context.Context, key string) error {
 	return cmp.Or(s.server.do(ctx, s.checkRoot), fmt.Errorf("%s: %w", key, fs.ErrNotExist))
 }
 
-// makeDirectory makes a directory below the root, and those between.
+// makeDirectory creates a directory and its missing parents below the repository's root. It never creates the root
+// itself.
 func (s *sftpStore) makeDirectory(c *connection, dir string) error {
 	if dir == s.root {
 		return s.checkRoot(c)
@@ -72,12 +75,12 @@ func (s *sftpStore) makeDirectory(c *connection, dir string) error {
 		err = c.Mkdir(dir)
 	}
 	if err != nil {
-		if _, missing := c.Stat(dir); missing == nil || isLoss(missing) { // another upload was first
+		if _, missing := c.Stat(dir); missing == nil || isLoss(missing) { // another upload may have created it
 			return missing
 		}
 		return err
 	}
-	if err := c.Chmod(dir, dirMode); isLoss(err) { // not every server has modes
+	if err := c.Chmod(dir, dirMode); isLoss(err) { // some servers don't support modes
 		return err
 	}
 	return nil
@@ -93,8 +96,8 @@ func (s *sftpStore) Remove(ctx context.Context, key string) error {
 	}))
 }
 
-// Settle syncs the directory and those above it, up to the root. OpenSSH can do that; other servers
-// open no directory as a file, and nothing more can be done there.
+// Settle calls fsync on the directory at prefix and on its parents up to the repository's root. OpenSSH supports that.
+// Other servers can't open a directory as a file, so they are left as they are.
 func (s *sftpStore) Settle(ctx context.Context, prefix string) error {
 	return s.server.do(ctx, func(c *connection) error {
 		for dir := s.path(prefix); c.offers("fsync"); dir = path.Dir(dir) {
@@ -120,23 +123,25 @@ func (s *sftpStore) Tidy(ctx context.Context, prefix string) error {
 		if err == nil && len(entries) == 0 && dir != s.root {
 			err = c.RemoveDirectory(dir)
 		}
-		if errors.Is(err, fs.ErrNotExist) || hasStatus(err, statusFailure) { // it is gone, or no longer empty
+		if errors.Is(err, fs.ErrNotExist) || hasStatus(err, statusFailure) { // the directory is gone or no longer empty
 			return nil
 		}
 		return err
 	}))
 }
 
-// Close leaves the connection to the next store. It ends when it is idle, or with this process.
+// Close does nothing, because other stores share the connection. The connection ends when it is idle, or when the
+// process exits.
 func (s *sftpStore) Close() error { return nil }
 
-// MaxOutage returns for how long a transfer waits for the link.
+// MaxOutage returns how long a transfer waits for an unreachable server to come back.
 func (s *sftpStore) MaxOutage() time.Duration { return s.server.limits.outage }
 
-// FirstUse returns nil: the directory was made by its user, and is on none of this machine's disks.
+// FirstUse always returns nil, because the directory was created by the user and is not on this machine's disks.
 func (s *sftpStore) FirstUse() (*state.FirstUse, error) { return nil, nil }
 
-// MakeRoot makes the directory, but none above it: such a path is mistyped, or its disk is not mounted.
+// MakeRoot creates the repository's directory, and reports whether it had to. It creates no parents, because a missing
+// parent means a mistyped path or an unmounted disk.
 func (s *sftpStore) MakeRoot(ctx context.Context) (isMade bool, err error) {
 	err = s.server.do(ctx, func(c *connection) error {
 		if _, err := c.Stat(s.root); !errors.Is(err, fs.ErrNotExist) {
@@ -146,7 +151,7 @@ func (s *sftpStore) MakeRoot(ctx context.Context) (isMade bool, err error) {
 			return err
 		}
 		isMade = true
-		if err := c.Chmod(s.root, dirMode); isLoss(err) { // not every server has modes
+		if err := c.Chmod(s.root, dirMode); isLoss(err) { // some servers don't support modes
 			return err
 		}
 		return nil
@@ -154,7 +159,8 @@ func (s *sftpStore) MakeRoot(ctx context.Context) (isMade bool, err error) {
 	return isMade, s.explain(s.root, err)
 }
 
-// TryStore writes a file where a cluster's backups go, or would go, and removes it.
+// TryStore checks write access by writing and removing a temporary file in the cluster's directory, or in the root if
+// that directory does not exist yet.
 func (s *sftpStore) TryStore(ctx context.Context, cluster string) error {
 	key := store.ProbeKey(cluster)
 	err := s.server.do(ctx, func(c *connection) error {
@@ -171,6 +177,6 @@ func (s *sftpStore) TryStore(ctx context.Context, cluster string) error {
 		return err
 	}
 	defer w.Cancel()
-	_, _ = w.Write(make([]byte, 2*chunkSize)) // finish returns its error
+	_, _ = w.Write(make([]byte, 2*chunkSize)) // the next call returns any error
 	return w.finish()
 }

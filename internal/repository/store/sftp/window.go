@@ -7,20 +7,20 @@ import (
 )
 
 const (
-	chunkSize = 32 << 10 // the most that every server takes in one request
+	chunkSize = 32 << 10 // the largest payload that every server accepts in one request
 	minWindow = 2
-	maxWindow = 64 // chunks; OpenSSH's channel holds no more
+	maxWindow = 64 // in chunks; OpenSSH's channel holds no more
 	maxQueued = 300 * time.Millisecond
 )
 
-// window limits the chunks that are under way to and from a server. It grows until the link is
-// full and no further, because the lock's heartbeat queues behind them with each of its requests.
+// window limits the number of chunks in flight to and from a server. It grows only until the link is saturated, because
+// each request of the lock's heartbeat has to queue behind those chunks.
 type window struct {
-	free chan struct{}
+	free chan struct{} // holds one token for each free slot
 
 	mu      sync.Mutex
 	size    int
-	fastest time.Duration // of all round trips
+	fastest time.Duration // the shortest round trip so far
 }
 
 func newWindow() *window {
@@ -31,7 +31,8 @@ func newWindow() *window {
 	return w
 }
 
-// start waits for room, then runs transfer beside its caller.
+// start waits for a free slot in the window, and then runs transfer in a goroutine. The returned channel receives the
+// transfer's error.
 func (w *window) start(ctx context.Context, transfer func() error) (result <-chan error) {
 	done := make(chan error, 1)
 	select {
@@ -53,7 +54,8 @@ func (w *window) start(ctx context.Context, transfer func() error) (result <-cha
 	return done
 }
 
-// adapt frees the room of a chunk that took so long, and one more or one less.
+// adapt frees the slot of a chunk whose round trip took the given time. It shrinks the window by one slot if the chunk
+// was delayed by queueing, and otherwise grows it by one.
 func (w *window) adapt(took time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

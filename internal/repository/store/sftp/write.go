@@ -19,23 +19,23 @@ import (
 	"github.com/requeen/requeen/internal/repository/wait"
 )
 
-// writer writes a temporary file, many chunks at once. Each chunk is kept until the server has
-// confirmed it, so that an upload goes on after a lost connection.
+// writer uploads an object to a temporary file, with many chunks in flight. It keeps each chunk until the server has
+// confirmed it, so that the upload can resume after a lost connection.
 type writer struct {
 	ctx        context.Context
 	cancel     context.CancelFunc
 	store      *sftpStore
 	path, temp string
 	handle     handle
-	isMade     bool // the temporary file
+	isMade     bool // whether the temporary file has been created
 
-	buffer  []byte // of the next chunk
-	offset  int64  // of the next chunk
+	buffer  []byte // the data of the next chunk
+	offset  int64  // the position of the next chunk in the file
 	pending []<-chan error
 	err     error
 
 	mu        sync.Mutex
-	confirmed int64 // the least size that the file has
+	confirmed int64 // the end of the furthest confirmed chunk, and so the file's minimum size
 }
 
 func (s *sftpStore) Create(ctx context.Context, key string) (store.Writer, error) {
@@ -48,13 +48,14 @@ func (s *sftpStore) Create(ctx context.Context, key string) (store.Writer, error
 
 func (s *sftpStore) create(ctx context.Context, key string) (*writer, error) {
 	var suffix [8]byte
-	_, _ = rand.Read(suffix[:]) // which never fails
+	_, _ = rand.Read(suffix[:]) // rand.Read never fails
 	w := &writer{store: s, path: s.path(key), temp: s.path(key) + "." + hex.EncodeToString(suffix[:]) + ".tmp"}
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	w.handle.open = w.open
 	err := s.server.do(ctx, func(c *connection) error {
 		_, err := w.handle.on(c)
-		for try := 0; try < 3 && errors.Is(err, fs.ErrNotExist); try++ { // another run may tidy the directory away
+		// Another run may remove the new directory while it is still empty.
+		for try := 0; try < 3 && errors.Is(err, fs.ErrNotExist); try++ {
 			if err = s.makeDirectory(c, path.Dir(w.path)); err == nil {
 				_, err = w.handle.on(c)
 			}
@@ -81,7 +82,8 @@ func (w *writer) open(c *connection) (*sftp.File, error) {
 	w.mu.Lock()
 	confirmed := w.confirmed
 	w.mu.Unlock()
-	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() < confirmed {
+	isTruncated := err == nil && info.Size() < confirmed
+	if errors.Is(err, fs.ErrNotExist) || isTruncated {
 		return nil, errDropped
 	}
 	if err != nil {
@@ -90,7 +92,7 @@ func (w *writer) open(c *connection) (*sftp.File, error) {
 	return c.OpenFile(w.temp, os.O_WRONLY)
 }
 
-// createFile makes a file for its owner alone, where the server has modes.
+// createFile creates a file and restricts access to its owner, if the server supports modes.
 func createFile(c *connection, name string, flag int) (*sftp.File, error) {
 	file, err := c.OpenFile(name, os.O_WRONLY|os.O_CREATE|flag)
 	if err != nil {
@@ -102,7 +104,7 @@ func createFile(c *connection, name string, flag int) (*sftp.File, error) {
 	return file, nil
 }
 
-// closeFile makes a file durable, where the server can, and closes it.
+// closeFile syncs a file to disk, if the server supports that, and closes the file.
 func closeFile(file *sftp.File) error {
 	err := file.Sync()
 	if hasStatus(err, statusUnsupported) {
@@ -116,7 +118,8 @@ func (w *writer) Write(p []byte) (int, error) {
 	for written < len(p) && w.err == nil {
 		n := min(len(p)-written, chunkSize-len(w.buffer))
 		w.buffer = append(w.buffer, p[written:written+n]...)
-		if written += n; len(w.buffer) == chunkSize {
+		written += n
+		if len(w.buffer) == chunkSize {
 			w.send()
 			w.await(maxWindow)
 		}
@@ -124,7 +127,7 @@ func (w *writer) Write(p []byte) (int, error) {
 	return written, w.err
 }
 
-// send starts the upload of the buffer.
+// send starts uploading the buffered chunk in the background, and empties the buffer.
 func (w *writer) send() {
 	data, offset := w.buffer, w.offset
 	w.buffer, w.offset = nil, offset+int64(len(data))
@@ -141,13 +144,15 @@ func (w *writer) send() {
 	}))
 }
 
-// await takes the results that are there, and waits until no more than limit chunks are under way.
+// await collects the results of finished chunks, and waits until at most limit chunks are in flight. It stops at the
+// first error, which it stores in w.err.
 func (w *writer) await(limit int) {
 	for w.err == nil && len(w.pending) > 0 {
 		if len(w.pending) <= limit && len(w.pending[0]) == 0 {
 			return
 		}
-		w.err, w.pending = w.store.explain(w.path, <-w.pending[0]), w.pending[1:]
+		w.err = w.store.explain(w.path, <-w.pending[0])
+		w.pending = w.pending[1:]
 	}
 }
 
@@ -161,12 +166,13 @@ func (w *writer) withFile(f func(*sftp.File) error) error {
 	})
 }
 
-// finish completes the temporary file.
+// finish uploads the remaining data, waits for all chunks, and then syncs and closes the temporary file.
 func (w *writer) finish() error {
 	if w.err == nil && len(w.buffer) > 0 {
 		w.send()
 	}
-	if w.await(0); w.err != nil {
+	w.await(0)
+	if w.err != nil {
 		return w.err
 	}
 	return w.store.explain(w.path, w.withFile(closeFile))
@@ -187,7 +193,7 @@ func (w *writer) Commit() error {
 func (w *writer) rename() error {
 	isRepeated := false
 	return w.store.server.do(w.ctx, func(c *connection) error {
-		if isRepeated { // only the answer may have been lost
+		if isRepeated { // the earlier attempt may have succeeded, and lost only its reply
 			if _, err := c.Stat(w.temp); errors.Is(err, fs.ErrNotExist) {
 				return w.checkRenamed(c)
 			}
@@ -199,14 +205,15 @@ func (w *writer) rename() error {
 
 func (w *writer) checkRenamed(c *connection) error {
 	info, err := c.Stat(w.path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() != w.offset {
+	hasWrongSize := err == nil && info.Size() != w.offset
+	if errors.Is(err, fs.ErrNotExist) || hasWrongSize {
 		return errDropped
 	}
 	return err
 }
 
-// replace renames a file over another. The protocol's own rename refuses that, so without the
-// extension the name is missing for a moment.
+// replace renames a file over an existing one. Plain SFTP refuses that, so without OpenSSH's posix-rename extension the
+// target is removed first, and is missing for a moment.
 func replace(c *connection, from, to string) error {
 	if c.offers("posix-rename") {
 		return c.PosixRename(from, to)
@@ -229,20 +236,21 @@ func (w *writer) Cancel() {
 	_ = w.store.server.do(ctx, func(c *connection) error { return c.Remove(w.temp) })
 }
 
-// CreateOnce links a complete file to the key, which fails where the key exists. Where the server or its file
-// system has no links, an exclusive open decides. The protocol's rename can't: some servers let it replace.
+// CreateOnce writes a temporary file and hard-links it to the key, which fails if the key exists. If the server or its
+// file system has no hard links, an exclusive open is used instead. SFTP's rename is unsuitable, because some servers
+// let it replace a file.
 func (s *sftpStore) CreateOnce(ctx context.Context, key string, data []byte) error {
 	w, err := s.create(ctx, key)
 	if err != nil {
 		return err
 	}
 	defer w.Cancel()
-	_, _ = w.Write(data) // finish returns its error
+	_, _ = w.Write(data) // the next call returns any error
 	if err := w.finish(); err != nil {
 		return err
 	}
 	var refusal error
-	for range 3 { // who was first may have removed it again
+	for range 3 { // the run that created the file first may have removed it again
 		refusal = s.server.do(ctx, func(c *connection) error {
 			if c.offers("hardlink") && c.Link(w.temp, w.path) == nil {
 				return nil
@@ -252,7 +260,7 @@ func (s *sftpStore) CreateOnce(ctx context.Context, key string, data []byte) err
 		if refusal == nil {
 			return s.Settle(ctx, path.Dir(key))
 		}
-		// The protocol has no status for a file that exists.
+		// SFTP has no status code for an existing file, so the file is read to find out.
 		switch there, err := store.ReadAll(ctx, s, key, int64(len(data))); {
 		case err == nil && bytes.Equal(there, data):
 			return s.Settle(ctx, path.Dir(key))

@@ -18,13 +18,13 @@ import (
 	"github.com/requeen/requeen/internal/repository/wait"
 )
 
-// FakeTime is a clock that goes on only when somebody sleeps; asleep runs then.
+// FakeTime is a fake clock that advances only when its Sleep function is called.
 type FakeTime struct {
-	At     time.Time
-	Asleep func()
+	At     time.Time // the current time
+	Asleep func()    // called after each sleep, unless it is nil
 }
 
-// Clock returns it as a clock.
+// Clock returns a wait.Clock that reads and advances the fake time.
 func (f *FakeTime) Clock() wait.Clock {
 	return wait.Clock{
 		Now: func() time.Time { return f.At },
@@ -38,22 +38,24 @@ func (f *FakeTime) Clock() wait.Clock {
 	}
 }
 
-// Retaining is a storage with a retention policy: new objects are taken, and none is written
-// over or removed before it is old enough.
+// Retaining wraps a Store to simulate a retention policy. It accepts new objects, but refuses to overwrite or remove
+// them for a day.
 type Retaining struct {
 	store.Store
 	Clock wait.Clock
-	Until map[string]time.Time
+	Until map[string]time.Time // the end of each object's retention period, by key
 }
 
 func (k *Retaining) refusal(ctx context.Context, key string) error {
-	if _, err := store.ReadAll(ctx, k.Store, key, 1<<20); errors.Is(err, fs.ErrNotExist) || !k.Clock.Now().Before(k.Until[key]) {
+	_, err := store.ReadAll(ctx, k.Store, key, 1<<20)
+	if errors.Is(err, fs.ErrNotExist) || !k.Clock.Now().Before(k.Until[key]) {
 		return nil
 	}
 	return fmt.Errorf("a retention policy keeps %s: %w", key, store.ErrProtected)
 }
 
-// Create refuses to replace an object that is kept.
+// Create starts an object that is retained for a day. It returns store.ErrProtected if the key holds an object that is
+// still retained.
 func (k *Retaining) Create(ctx context.Context, key string) (store.Writer, error) {
 	if err := k.refusal(ctx, key); err != nil {
 		return nil, err
@@ -62,7 +64,7 @@ func (k *Retaining) Create(ctx context.Context, key string) (store.Writer, error
 	return k.Store.Create(ctx, key)
 }
 
-// CreateOnce keeps the new object for a day.
+// CreateOnce creates an object if its key is free, and retains the new object for a day.
 func (k *Retaining) CreateOnce(ctx context.Context, key string, data []byte) error {
 	err := k.Store.CreateOnce(ctx, key, data)
 	if err == nil {
@@ -71,7 +73,7 @@ func (k *Retaining) CreateOnce(ctx context.Context, key string, data []byte) err
 	return err
 }
 
-// Remove refuses an object that is kept.
+// Remove deletes an object, or returns store.ErrProtected if the object is still retained.
 func (k *Retaining) Remove(ctx context.Context, key string) error {
 	if err := k.refusal(ctx, key); err != nil {
 		return err
@@ -79,7 +81,7 @@ func (k *Retaining) Remove(ctx context.Context, key string) error {
 	return k.Store.Remove(ctx, key)
 }
 
-// S3Objects is a server that keeps what it is given; before is called first.
+// S3Objects is a fake S3 server that keeps its objects in memory.
 type S3Objects struct {
 	Mu      sync.Mutex
 	Objects map[string][]byte
@@ -87,14 +89,14 @@ type S3Objects struct {
 	before  func(*http.Request)
 }
 
-// First replaces Before while the server runs.
+// First sets the function that is called before each request is handled. It is safe to call while the server runs.
 func (s *S3Objects) First(before func(*http.Request)) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
 	s.before = before
 }
 
-// ServeHTTP answers as S3 does.
+// ServeHTTP handles S3's requests for listing, reading, writing and deleting objects, and for multipart uploads.
 func (s *S3Objects) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	body, err := io.ReadAll(q.Body)
 	s.Mu.Lock()
@@ -156,7 +158,8 @@ func (s *S3Objects) list(w http.ResponseWriter, prefix, delimiter string) {
 		switch {
 		case !below:
 		case delimiter == "" || !deeper:
-			fmt.Fprintf(w, "<Contents><Key>%s</Key><Size>%d</Size><LastModified>%s</LastModified></Contents>", key, len(data), time.Now().UTC().Format(time.RFC3339))
+			fmt.Fprintf(w, "<Contents><Key>%s</Key><Size>%d</Size><LastModified>%s</LastModified></Contents>",
+				key, len(data), time.Now().UTC().Format(time.RFC3339))
 		case !told[dir]:
 			told[dir] = true
 			fmt.Fprintf(w, "<CommonPrefixes><Prefix>%s/</Prefix></CommonPrefixes>", prefix+dir)
@@ -165,17 +168,18 @@ func (s *S3Objects) list(w http.ResponseWriter, prefix, delimiter string) {
 	fmt.Fprint(w, "</ListBucketResult>")
 }
 
-// S3Credentials sets credentials for a test's own server, and hides the machine's.
+// S3Credentials sets dummy AWS credentials in the test's environment, and hides the machine's real AWS configuration.
 func S3Credentials(t *testing.T) {
 	for name, value := range map[string]string{
 		"AWS_ACCESS_KEY_ID": "AKIAEXAMPLE", "AWS_SECRET_ACCESS_KEY": "hush", "AWS_EC2_METADATA_DISABLED": "true",
-		"AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null", "AWS_PROFILE": "", "AWS_REGION": "", "AWS_CA_BUNDLE": "",
+		"AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null",
+		"AWS_PROFILE": "", "AWS_REGION": "", "AWS_CA_BUNDLE": "",
 	} {
 		t.Setenv(name, value)
 	}
 }
 
-// S3Refusal returns a server that answers every request with an error of S3.
+// S3Refusal returns a handler that answers every request with the given HTTP status and S3 error code.
 func S3Refusal(status int, code string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/xml")
@@ -186,13 +190,13 @@ func S3Refusal(status int, code string) http.HandlerFunc {
 	}
 }
 
-// BreakingWriter breaks the connection after some bytes.
+// BreakingWriter is an http.ResponseWriter that breaks the connection after a given number of bytes.
 type BreakingWriter struct {
 	http.ResponseWriter
 	Left int
 }
 
-// Write aborts the handler once Left bytes are written.
+// Write passes on the bytes that are still allowed, and aborts the handler if p holds more.
 func (c *BreakingWriter) Write(p []byte) (int, error) {
 	if len(p) <= c.Left {
 		c.Left -= len(p)
@@ -203,7 +207,8 @@ func (c *BreakingWriter) Write(p []byte) (int, error) {
 	panic(http.ErrAbortHandler)
 }
 
-// Away makes a server drop so many requests, from the second of a kind on.
+// Away returns a request hook that simulates an outage. Starting with the second request for which matches returns
+// true, the hook drops the given number of requests of any kind.
 func Away(requests int, kind func(*http.Request) bool) func(*http.Request) {
 	var mu sync.Mutex
 	seen := 0

@@ -12,20 +12,21 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// ReplyLoss selects one request that takes effect, but whose reply does not arrive. The zero value selects none.
+// ReplyLoss simulates one request that takes effect on the server, but whose reply never arrives. The zero value loses
+// no reply.
 type ReplyLoss struct{ countdown atomic.Int64 }
 
-// Hits counts a reply, and reports whether it is the one to lose.
+// Hits counts one reply, and reports whether that reply is to be dropped.
 func (l *ReplyLoss) Hits() bool { return l.countdown.Add(-1) == 0 }
 
-// During loses the nth reply while f runs. It reports whether there were that many.
+// During calls f and drops the nth reply that is sent meanwhile. It reports whether f caused that many replies.
 func (l *ReplyLoss) During(nth int, f func()) bool {
 	l.countdown.Store(int64(nth))
 	f()
 	return l.countdown.Swap(0) <= 0
 }
 
-// Around returns a server that closes the connection in place of the selected reply.
+// Around wraps a handler so that the connection is closed instead of sending the reply that is to be dropped.
 func (l *ReplyLoss) Around(server http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if !l.Hits() {
@@ -37,10 +38,10 @@ func (l *ReplyLoss) Around(server http.Handler) http.Handler {
 	})
 }
 
-// change is a call that must have the same result however often it reaches the storage.
+// change is a test case for a write that must have the same result however often it reaches the storage.
 type change struct {
 	name          string
-	before, after string // the object's content, "" if it is absent
+	before, after string // the object's content before and after the call, or "" if the object is absent
 	call          func(t *testing.T, s store.Store, key string) error
 	err           error
 }
@@ -62,7 +63,8 @@ var changes = []change{
 	{name: "removing", before: "old", call: remove},
 }
 
-// check makes the change below a new prefix. deliver decides how the call reaches the storage.
+// check runs the test case on a key below prefix, which must be unused, and checks the error and the resulting objects.
+// The function deliver decides how the call reaches the storage.
 func (c change) check(t *testing.T, s store.Store, prefix string, deliver func(call func())) {
 	t.Helper()
 	key := prefix + "x"
@@ -85,7 +87,7 @@ func (c change) check(t *testing.T, s store.Store, prefix string, deliver func(c
 	}
 }
 
-// contractRepeat checks what a caller gets that has lost a reply, and calls again.
+// contractRepeat checks that each write gives the same result if it is repeated, as a caller does after a lost reply.
 func contractRepeat(t *testing.T, s store.Store) {
 	for i, c := range changes {
 		c.check(t, s, fmt.Sprintf("prod/%d/", i), func(call func()) {
@@ -95,10 +97,10 @@ func contractRepeat(t *testing.T, s store.Store) {
 	}
 }
 
-// RunLostReplies is the part of the contract for a store with a server: a change has its usual result, whichever of
-// its requests loses its reply. The link to the server must obey loss.
+// RunLostReplies tests that each write to a remote store has its usual result, whichever of its requests loses its
+// reply. The connection to the server must drop the replies that loss selects.
 func RunLostReplies(t *testing.T, s store.Store, loss *ReplyLoss) {
-	Keys(t, s, "prod/") // the replies to a login do not count
+	Keys(t, s, "prod/") // logs in first, so that the login's replies are not counted
 	for i, c := range changes {
 		for nth, isHit := 1, true; isHit; nth++ {
 			c.check(t, s, fmt.Sprintf("prod/%d-reply-%d/", i, nth), func(call func()) { isHit = loss.During(nth, call) })
