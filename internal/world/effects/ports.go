@@ -11,7 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/scaling"
 )
 
-// Some released ports span several rooms. TestTheWorldHasEveryOptionalPort checks that these lack no method.
+// These types combine the effects of several subpackages, because some released ports span more than one.
+// TestTheWorldHasEveryOptionalPort checks that they lack no method.
 type (
 	hosts struct {
 		*backup.Effects
@@ -38,10 +39,21 @@ type (
 	}
 )
 
-// Ports returns the ports that act. The caller adds the observer, the clock and the sink.
+// Ports returns the implementations of the ports that make changes. The caller adds the observer, the clock and the
+// event sink.
 func (w *World) Ports() ports.Ports {
 	restores := restorer{w.Restores, w.Scaling}
-	return ports.Ports{Hosts: hosts{w.Backups, w.Restores}, Archive: archive{w.Backups, w.Locks, w.Contents}, Locker: w.Locks,
-		Recoverer: recoverer{Effects: w.Recoveries, restorer: restores}, Shaper: w.Shapes, Scheduler: w.Schedules, Objects: w.Restores,
-		Data: data{Effects: w.Backups, Scaler: w.Scaling}, ImageHolders: w.Scaling, Applications: w.Restores, Containers: restores}
+	return ports.Ports{
+		Hosts:        hosts{w.Backups, w.Restores},
+		Archive:      archive{w.Backups, w.Locks, w.Contents},
+		Locker:       w.Locks,
+		Recoverer:    recoverer{Effects: w.Recoveries, restorer: restores},
+		Shaper:       w.Shapes,
+		Scheduler:    w.Schedules,
+		Objects:      w.Restores,
+		Data:         data{Effects: w.Backups, Scaler: w.Scaling},
+		ImageHolders: w.Scaling,
+		Applications: w.Restores,
+		Containers:   restores,
+	}
 }

@@ -1,6 +1,8 @@
-// Package effects implements the ports through which package apply runs plans. It has the rooms of plan and apply,
-// so a step has the same address where it is planned, run and done: backup, recovery, shape, restore and schedule.
-// The room drill does the drills. The rooms share these packages:
+// Package effects makes the changes to hosts, Docker and repositories that a plan's steps ask for. It implements the
+// ports through which package apply runs plans.
+//
+// The subpackages backup, recovery, shape, restore and schedule have the same names as the packages that plan and run
+// their steps. The subpackage drill performs restore drills. All of them share these packages:
 //
 //   - reach connects to hosts, engines, managers and repositories.
 //   - keyring finds the unlock key.
@@ -8,7 +10,7 @@
 //   - locks takes the locks of the cluster and of repositories.
 //   - scaling stops and starts services and containers.
 //
-// No room decides which step comes next, writes a journal, or prints. The unlock key is never in a result,
+// No subpackage decides which step comes next, writes a journal, or prints. The unlock key is never in a result,
 // and the plaintext of a swarm directory is only in memory-backed private storage.
 package effects
 
@@ -29,7 +31,7 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/shape"
 )
 
-// World has the rooms of one run. Their methods may be called side by side.
+// World bundles the effects of all subpackages for one run. Their methods may be called concurrently.
 type World struct {
 	Contents   *contents.Reader
 	Locks      *locks.Locker

@@ -16,20 +16,22 @@ import (
 
 const (
 	crashWatchInterval = time.Second
-	// mostFailedQueries is how often an engine may fail to answer before a watch ends without a verdict.
+	// mostFailedQueries is the number of failed engine queries after which watching for a crash loop ends without a
+	// verdict.
 	mostFailedQueries = 3
 )
 
-// markCrashing returns a request's data, with Crashing set to the database servers that are in a crash loop. It watches
-// each server that did not answer while its source was read. Where that decides nothing, as for a service that was
-// scaled to 0 meanwhile, the plan's observation stands.
+// markCrashing returns the request's data with each Crashing field set to the database servers that are in a crash
+// loop. It watches each server that did not respond while its data was read. If that is inconclusive, for example
+// because the service was scaled to 0 in the meantime, the plan's observation stands.
 func (room *Effects) markCrashing(ctx context.Context, req ports.StoreRequest, earlier []state.Backup,
 	progress func(ports.StoreProgress),
 ) []ports.StoredData {
 	reportWait := func() { progress(ports.StoreProgress{Stage: "wait for a database to start"}) }
 	return parallel.Map(req.Data, reach.NodesAtOnce, func(stored ports.StoredData) ports.StoredData {
 		d := &stored.Data
-		planned, silent := d.Crashing, verdict.SilentServers(*d, req.Services, earlier)
+		planned := d.Crashing
+		silent := verdict.SilentServers(*d, req.Services, earlier)
 		d.Crashing = nil
 		for _, server := range silent {
 			d.Silent = append(d.Silent, server.Name)
@@ -46,8 +48,8 @@ func (room *Effects) markCrashing(ctx context.Context, req ports.StoreRequest, e
 	})
 }
 
-// isCrashing reports whether a server that was not seen to stay up counts as crashing. One failure proves too little
-// against a program that may be no server.
+// isCrashing reports whether a server that was not seen to stay up counts as crashing. A program that is only presumed
+// to be a server counts only if it is in a crash loop, because a single failure proves too little.
 func isCrashing(server verdict.SilentServer, result health.CrashVerdict, wasCrashing bool) bool {
 	if server.IsPresumed {
 		return result == health.CrashLoop
@@ -55,7 +57,8 @@ func isCrashing(server verdict.SilentServer, result health.CrashVerdict, wasCras
 	return result != health.CrashUndecided || wasCrashing
 }
 
-// starts returns the starts of a service or container on the node of a source.
+// starts returns the start history of each replica of a service, or of a standalone container, on the node that holds
+// the data d.
 func (room *Effects) starts(ctx context.Context, req ports.StoreRequest, d state.BackupData, name string) (
 	starts map[int]state.Starts, err error,
 ) {
@@ -78,8 +81,9 @@ func (room *Effects) starts(ctx context.Context, req ports.StoreRequest, d state
 	return starts, err
 }
 
-// watchStarts repeats a query until one replica is in a crash loop, all stay up, or the time is over. hasFailed
-// reports a failure that the plan has seen. Swarm may have forgotten that one, as after a quiesce.
+// watchStarts polls query until one replica is in a crash loop, all replicas stay up, or the time limit is reached. The
+// caller sets hasFailed if the plan has already seen a failure, which Swarm may have forgotten since, for example after
+// a quiesce.
 func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error), hasFailed bool,
 	reportWait func(),
 ) health.CrashVerdict {
@@ -108,8 +112,10 @@ func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error)
 	return health.CrashUndecided
 }
 
-// judgeStarts adds an observation to the watch of each replica, and returns the worst verdict.
-func judgeStarts(watches map[int]*health.CrashWatch, starts map[int]state.Starts, hasFailed, isLast bool) health.CrashVerdict {
+// judgeStarts adds one observation to the watch of each replica, and returns the worst of their verdicts.
+func judgeStarts(
+	watches map[int]*health.CrashWatch, starts map[int]state.Starts, hasFailed, isLast bool,
+) health.CrashVerdict {
 	worst := health.StaysUp
 	for slot, s := range starts {
 		if watches[slot] == nil {

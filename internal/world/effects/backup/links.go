@@ -9,8 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/reach"
 )
 
-// withResolvedPaths adds to the declared sources of one node where their paths lead. A source gets no record if its
-// host does not answer. Reading it reports that failure.
+// withResolvedPaths returns a copy of one node's requests in which each explicitly configured source records where its
+// path leads after symbolic links. Nothing is recorded if the host does not respond; reading the source reports that
+// failure.
 func (room *Effects) withResolvedPaths(ctx context.Context, list []ports.DataRequest) []ports.DataRequest {
 	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
 	defer cancel()
@@ -38,7 +39,8 @@ func (room *Effects) withResolvedPaths(ctx context.Context, list []ports.DataReq
 	return list
 }
 
-// declaredPath returns the path of a directory block or the device of a volume block, and "" for any other source.
+// declaredPath returns the host path that the configuration names for a source: the path of a directory block, or the
+// bind device of a volume block's volume. It returns "" for any other source.
 func (room *Effects) declaredPath(ctx context.Context, d state.BackupData) string {
 	switch {
 	case d.Found:

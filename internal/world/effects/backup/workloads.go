@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// putContainers stores the definitions of the manifest's containers. Those of an engine that does not answer become
-// Missing, and those that are gone leave the manifest.
+// putContainers stores the definitions of the manifest's standalone containers in the backup. It marks the containers
+// of an unresponsive engine as Missing, and removes containers that no longer exist from the manifest.
 func (room *Effects) putContainers(ctx context.Context, writer *repository.Writer, manifest *state.Backup) error {
 	if len(manifest.Containers) == 0 {
 		return nil
@@ -34,7 +34,10 @@ func (room *Effects) putContainers(ctx context.Context, writer *repository.Write
 	for i, list := range byNode {
 		for _, c := range list {
 			d, isThere := read[i][c.Name]
-			if c.Missing = c.Missing || read[i] == nil; !c.Missing && isThere {
+			if read[i] == nil {
+				c.Missing = true
+			}
+			if !c.Missing && isThere {
 				definitions[c.ID()] = d
 			}
 			if c.Missing || isThere {
@@ -46,10 +49,12 @@ func (room *Effects) putContainers(ctx context.Context, writer *repository.Write
 	if err != nil {
 		return err
 	}
-	return reach.PutFiles(ctx, writer, manifest, state.ContainersObject, archive.File{Name: state.ContainersFile, Data: append(text, '\n'), Mode: 0o600})
+	file := archive.File{Name: state.ContainersFile, Data: append(text, '\n'), Mode: 0o600}
+	return reach.PutFiles(ctx, writer, manifest, state.ContainersObject, file)
 }
 
-// askListening asks the nodes whose data were read, side by side. result waits for those that answer soon.
+// askListening starts to query, in the background, on which ports the workloads listen on each node whose data was
+// read. The returned function waits for the answers and merges them. It omits nodes that fail or time out.
 func (room *Effects) askListening(ctx context.Context, data []ports.StoredData) (result func() state.Listening) {
 	read := lists.Filter(data, func(d ports.StoredData) bool { return !d.Data.Missing })
 	nodes := lists.Set(lists.Map(read, func(d ports.StoredData) string { return d.Data.Node }))
@@ -59,7 +64,7 @@ func (room *Effects) askListening(ctx context.Context, data []ports.StoredData) 
 		asking.Go(func() {
 			call, cancel := context.WithTimeout(ctx, 10*time.Second)
 			defer cancel()
-			answers[i], _ = room.Drills.Listening(call, node) // a drill then checks no ports
+			answers[i], _ = room.Drills.Listening(call, node) // after a failure, a drill checks no ports
 		})
 	}
 	return func() state.Listening {
@@ -70,7 +75,8 @@ func (room *Effects) askListening(ctx context.Context, data []ports.StoredData) 
 				drill.AddPorts(all, name, list)
 			}
 		}
-		if maps.DeleteFunc(all, func(_ string, list []int) bool { return len(list) == 0 }); len(all) == 0 {
+		maps.DeleteFunc(all, func(_ string, list []int) bool { return len(list) == 0 })
+		if len(all) == 0 {
 			return nil
 		}
 		return all

@@ -15,8 +15,11 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// heldDefinitions returns the containers of a backup by their IDs. It reads each backup once.
-func (reader *Reader) heldDefinitions(ctx context.Context, repository, backup string) (map[string]engine.Definition, error) {
+// heldDefinitions returns the definitions of the standalone containers in a backup, by container ID. It caches the
+// result for each backup.
+func (reader *Reader) heldDefinitions(
+	ctx context.Context, repository, backup string,
+) (map[string]engine.Definition, error) {
 	stored := reader.Opened.containers.Get(backup)
 	if stored != nil {
 		return stored, nil
@@ -26,16 +29,20 @@ func (reader *Reader) heldDefinitions(ctx context.Context, repository, backup st
 		return nil, err
 	}
 	defer func() { _ = repo.Close() }()
-	if stored, err = StoredJSON[map[string]engine.Definition](ctx, repo, backup, state.ContainersObject, state.ContainersFile); err != nil {
+	stored, err = StoredJSON[map[string]engine.Definition](ctx, repo, backup,
+		state.ContainersObject, state.ContainersFile)
+	if err != nil {
 		return nil, err
 	}
 	reader.Opened.containers.Set(backup, stored)
 	return stored, nil
 }
 
-// ComparedContainers returns the specs of some containers of a backup, and of their namesakes on a node, in the order
-// of ids. A container that is gone has an empty spec.
-func (reader *Reader) ComparedContainers(ctx context.Context, repository, backup, node string, ids []string) (held, live []state.Spec, err error) {
+// ComparedContainers returns the specs that the given containers have in a backup, and the specs of the live containers
+// with the same names on a node. Both lists are in the order of ids. A container that does not exist has an empty spec.
+func (reader *Reader) ComparedContainers(
+	ctx context.Context, repository, backup, node string, ids []string,
+) (held, live []state.Spec, err error) {
 	stored, err := reader.heldDefinitions(ctx, repository, backup)
 	if err != nil {
 		return nil, nil, err
@@ -44,28 +51,34 @@ func (reader *Reader) ComparedContainers(ctx context.Context, repository, backup
 	err = reader.Reach.OnEngineFor(ctx, node, specsTimeout, func(ctx context.Context, c *engine.Client) error {
 		now, err := c.Definitions(ctx, names)
 		for i, name := range names {
-			held, live = append(held, stored[ids[i]].Spec(name)), append(live, now[name].Spec(name))
+			held = append(held, stored[ids[i]].Spec(name))
+			live = append(live, now[name].Spec(name))
 		}
 		return err
 	})
 	return held, live, err
 }
 
-// DetachedNeighbours returns the containers of other applications, such as a proxy, that were on the own networks of some
-// containers' projects, and exist on the node without that network.
-func (reader *Reader) DetachedNeighbours(ctx context.Context, repository, backup, node string, ids []string) (away []state.Attachment, err error) {
+// DetachedNeighbours returns the network attachments that other applications' containers, such as a proxy, have lost.
+// In the backup they were attached to a Compose project network of one of the containers in ids, and they now exist on
+// the node without that network.
+func (reader *Reader) DetachedNeighbours(
+	ctx context.Context, repository, backup, node string, ids []string,
+) (away []state.Attachment, err error) {
 	stored, err := reader.heldDefinitions(ctx, repository, backup)
 	all := engine.Attachments(&swarmobjects.Objects{}, stored)
 	neighbours := lists.Filter(all, func(a state.Attachment) bool {
 		return !slices.Contains(ids, a.Part()) && slices.ContainsFunc(all, func(own state.Attachment) bool {
 			isOwnNetwork := slices.Contains(ids, own.Part()) && strings.HasPrefix(own.Network+"_", own.Application+"_")
-			return isOwnNetwork && a.Network == own.Network && a.Node == own.Node && a.Application != own.Application
+			isSameNetwork := a.Network == own.Network && a.Node == own.Node
+			return isOwnNetwork && isSameNetwork && a.Application != own.Application
 		})
 	})
 	if len(neighbours) == 0 {
 		return nil, err
 	}
-	_, live, err := reader.ComparedContainers(ctx, repository, backup, node, lists.Map(neighbours, state.Attachment.Part))
+	neighbourIDs := lists.Map(neighbours, state.Attachment.Part)
+	_, live, err := reader.ComparedContainers(ctx, repository, backup, node, neighbourIDs)
 	for i, now := range live {
 		if _, isConnected := now.Fields[engine.NetworkField+neighbours[i].Network]; now.Name != "" && !isConnected {
 			neighbours[i].Node = node
@@ -75,33 +88,38 @@ func (reader *Reader) DetachedNeighbours(ctx context.Context, repository, backup
 	return away, err
 }
 
-// VolumeCreated returns when a node's volume was created.
+// VolumeCreated returns the time at which a volume on a node was created.
 func (reader *Reader) VolumeCreated(ctx context.Context, node, name string) (at time.Time, err error) {
-	return reach.FromEngine(ctx, reader.Reach, node, reach.CallTimeout, func(c *engine.Client, ctx context.Context) (time.Time, error) { return c.VolumeCreated(ctx, name) })
+	return reach.FromEngine(ctx, reader.Reach, node, reach.CallTimeout,
+		func(c *engine.Client, ctx context.Context) (time.Time, error) { return c.VolumeCreated(ctx, name) })
 }
 
-// Definitions returns those of one node's containers, nil where its engine does not answer.
-func (reader *Reader) Definitions(ctx context.Context, list []state.BackupContainer) (read map[string]engine.Definition) {
+// Definitions returns the current definitions of the listed containers, by name. All containers must be on one node,
+// and those marked Missing are skipped. It returns nil if that node's engine does not respond.
+func (reader *Reader) Definitions(
+	ctx context.Context, list []state.BackupContainer,
+) (read map[string]engine.Definition) {
 	list = lists.Filter(list, func(c state.BackupContainer) bool { return !c.Missing })
 	if len(list) == 0 {
 		return nil
 	}
-	_ = reader.Reach.OnEngineFor(ctx, list[0].Node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		read, err = c.Definitions(ctx, lists.Map(list, func(c state.BackupContainer) string { return c.Name }))
-		return err
-	})
+	_ = reader.Reach.OnEngineFor(ctx, list[0].Node, reach.ForceTimeout,
+		func(ctx context.Context, c *engine.Client) (err error) {
+			read, err = c.Definitions(ctx, lists.Map(list, func(c state.BackupContainer) string { return c.Name }))
+			return err
+		})
 	return read
 }
 
-// Lacks names what of one inventory is not in the other, "" if all is. More than
-// was wanted is no lack: tasks of the restored services make networks and nodes
-// come back.
+// Lacks describes the swarm objects and node labels that are in want but not in have, or returns "" if nothing is
+// missing. Additional objects are ignored, because the tasks of restored services bring networks and nodes back.
 func Lacks(have, want state.Inventory) string {
 	var parts []string
 	add := func(what string, have, want []string) {
 		gone := lists.Filter(want, func(id string) bool { return !slices.Contains(have, id) })
 		if len(gone) > 0 {
-			parts = append(parts, fmt.Sprintf("%d of %d %s are not in the swarm (%s)", len(gone), len(want), what, strings.Join(first(gone, 5), ", ")))
+			parts = append(parts, fmt.Sprintf("%d of %d %s are not in the swarm (%s)",
+				len(gone), len(want), what, strings.Join(first(gone, 5), ", ")))
 		}
 	}
 	add("services", have.Services, want.Services)

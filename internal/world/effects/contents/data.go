@@ -15,8 +15,11 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// HeldData is the function of this name. In a drill every volume is a plain one.
-func (reader *Reader) HeldData(ctx context.Context, repo dataReader, d ports.DataRestore) (state.BackupData, state.StoredObject, error) {
+// HeldData returns a backup's record of the source that d restores, and the stored object that contains the source's
+// data. In a drill's sandbox, every volume is returned as a plain local volume.
+func (reader *Reader) HeldData(
+	ctx context.Context, repo dataReader, d ports.DataRestore,
+) (state.BackupData, state.StoredObject, error) {
 	held, stored, err := heldData(ctx, repo, d)
 	if reader.Reach.Isolated {
 		held = PlainData(held)
@@ -24,6 +27,8 @@ func (reader *Reader) HeldData(ctx context.Context, repo dataReader, d ports.Dat
 	return held, stored, err
 }
 
+// PlainData returns a source without its volume driver, driver options and shared storage, so that a drill restores it
+// to plain local storage.
 func PlainData(d state.BackupData) state.BackupData {
 	d.Driver, d.Options, d.Mounted, d.Shared = "", nil, false, false
 	if d.Kind == state.DataVolume {
@@ -34,25 +39,32 @@ func PlainData(d state.BackupData) state.BackupData {
 	return d
 }
 
-// innerData is heldData of an inner source. Its object has no snapshot, since a host's restic restores only whole sources.
-func innerData(ctx context.Context, repo dataReader, d ports.DataRestore) (state.BackupData, state.StoredObject, error) {
+// innerData returns a backup's record of a source that is a folder inside another source, and the outer source's stored
+// object. The object is returned without its snapshot, because restic on a host restores only whole sources.
+func innerData(
+	ctx context.Context, repo dataReader, d ports.DataRestore,
+) (state.BackupData, state.StoredObject, error) {
 	name, in := d.Name, *d.Inside
 	d.Kind, d.Name, d.Inside = in.OuterKind(), in.Source, nil
 	outer, stored, err := heldData(ctx, repo, d)
 	held := outer.Narrowed(name, in)
-	held.Exclude, held.Stream = host.PatternsBelow(outer.Exclude, in.Path), !IsTree(stored)
+	held.Exclude = host.PatternsBelow(outer.Exclude, in.Path)
+	held.Stream = !IsTree(stored)
 	stored.Snapshot = state.Snapshot{}
 	return held, stored, err
 }
 
-// dataReader is what of a repository a restore of data reads.
+// dataReader is the part of a repository that is needed to read a backup's manifest and objects.
 type dataReader interface {
 	Get(ctx context.Context, id string) (state.Backup, error)
 	OpenObject(ctx context.Context, id, name string) (io.ReadCloser, error)
 }
 
-// heldData is what the backup holds of the source, with all its fields.
-func heldData(ctx context.Context, repo dataReader, d ports.DataRestore) (held state.BackupData, stored state.StoredObject, err error) {
+// heldData returns a backup's record of the source that d restores, including the fields that are stored encrypted, and
+// the stored object that contains the source's data. It fails if that object is not the one that the plan was made for.
+func heldData(
+	ctx context.Context, repo dataReader, d ports.DataRestore,
+) (held state.BackupData, stored state.StoredObject, err error) {
 	if old, into := state.SplitRenamed(d.Name); into != "" {
 		d.Name = old
 		held, stored, err = heldData(ctx, repo, d)
@@ -75,8 +87,10 @@ func heldData(ctx context.Context, repo dataReader, d ports.DataRestore) (held s
 	}
 	held = b.Data[at]
 	in := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == held.Object })
-	if in < 0 || d.ObjectSHA256 != "" && b.Stored[in].SHA256 != d.ObjectSHA256 {
-		return held, stored, Damaged(d.Backup, "the archive of "+d.Kind+"."+d.Name+" is not the one that the plan was made for")
+	isUnplanned := in >= 0 && d.ObjectSHA256 != "" && b.Stored[in].SHA256 != d.ObjectSHA256
+	if in < 0 || isUnplanned {
+		return held, stored, Damaged(d.Backup,
+			"the archive of "+d.Kind+"."+d.Name+" is not the one that the plan was made for")
 	}
 	all, err := DataFile(ctx, repo, d.Backup)
 	if err != nil {
@@ -91,15 +105,16 @@ func heldData(ctx context.Context, repo dataReader, d ports.DataRestore) (held s
 	return held, stored, nil
 }
 
-// mostDataFile bounds the list of a backup's data or containers, in bytes.
+// mostDataFile is the maximum number of bytes that are read from a backup's JSON list of sources or containers.
 const mostDataFile = 64 << 20
 
-// DataFile reads the list of a backup's data that is encrypted beside it.
+// DataFile reads a backup's encrypted list of sources, which includes the fields that the public manifest omits.
 func DataFile(ctx context.Context, repo dataReader, backup string) ([]state.BackupData, error) {
 	return StoredJSON[[]state.BackupData](ctx, repo, backup, state.DataObject, state.DataFile)
 }
 
-// StoredJSON decodes a file in an archive of a backup.
+// StoredJSON decodes a JSON file inside the tar archive that a backup stores under the given name. It returns the zero
+// value if the archive has no such file.
 func StoredJSON[T any](ctx context.Context, repo dataReader, backup, name, file string) (value T, err error) {
 	object, err := repo.OpenObject(ctx, backup, name)
 	if err != nil {
@@ -118,15 +133,16 @@ func StoredJSON[T any](ctx context.Context, repo dataReader, backup, name, file 
 			return value, Damaged(backup, "the list of its data can't be read: "+err.Error())
 		}
 	}
-	_, err = io.Copy(io.Discard, object) // its digest is compared at its end
+	_, err = io.Copy(io.Discard, object) // the digest is only verified at the object's end
 	return value, err
 }
 
-// IsTree reports whether an object stands for a snapshot of files, which the host's restic restores.
+// IsTree reports whether a stored object is a restic snapshot of individual files, as opposed to an archive or a single
+// stream. Restic on the host restores such snapshots.
 func IsTree(o state.StoredObject) bool { return o.InRestic() && !o.Snapshot.Stream }
 
-// WithTableNames returns a backup whose contents have all tables, with their names. That needs the identity. After an
-// error the backup is returned as it was.
+// WithTableNames returns a copy of b whose database contents list all tables with their names. The names are encrypted,
+// so the repository needs its identity. After an error, b is returned unchanged.
 func WithTableNames(ctx context.Context, repo *repository.Repository, b state.Backup) (state.Backup, error) {
 	if !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Contents != nil }) {
 		return b, nil
@@ -144,7 +160,10 @@ func WithTableNames(ctx context.Context, repo *repository.Repository, b state.Ba
 	return b, nil
 }
 
-// VolumeAsHeld is the volume that a restore makes where there is none.
+// VolumeAsHeld returns the volume that a restore creates if the target volume does not exist. It has the target's name,
+// and the driver, labels and options from the backup.
 func VolumeAsHeld(d ports.DataRestore, held state.BackupData) state.Volume {
-	return state.Volume{Name: d.Volume, Driver: cmp.Or(held.Driver, "local"), Labels: held.Labels, Options: held.Options}
+	return state.Volume{
+		Name: d.Volume, Driver: cmp.Or(held.Driver, "local"), Labels: held.Labels, Options: held.Options,
+	}
 }

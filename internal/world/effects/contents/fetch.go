@@ -20,7 +20,8 @@ import (
 	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
-// Find looks for a manifest.
+// Find returns the manifest of the backup id in the repository with the given name. It returns false if the manifest is
+// missing, invalid or has a problem.
 func (reader *Reader) Find(ctx context.Context, name, id string) (state.Backup, bool, error) {
 	repo, err := reader.Reach.Repository(ctx, name)
 	if err != nil {
@@ -37,9 +38,11 @@ func (reader *Reader) Find(ctx context.Context, name, id string) (state.Backup, 
 	return b, b.Problem == nil, nil
 }
 
-// FetchSwarm brings the swarm directory that the new one is made of into private
-// storage: the backup's, or what the held host holds.
-func (reader *Reader) FetchSwarm(ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress)) (string, error) {
+// FetchSwarm copies the swarm directory that a recovery starts from into private storage, and returns its path. The
+// directory comes from the operation's backup or, if there is none, from the host that the recovery has stopped.
+func (reader *Reader) FetchSwarm(
+	ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress),
+) (string, error) {
 	if op.Backup == "" {
 		copied, err := reader.FetchHeld(ctx, private, op, progress)
 		return filepath.Join(copied.Dir, "swarm"), err
@@ -78,32 +81,43 @@ func (reader *Reader) FetchSwarm(ctx context.Context, private *privatedir.Direct
 	return "", fmt.Errorf("backup %s holds no swarm directory", op.Backup)
 }
 
-// readFirst tells whether an object is read before a restore stops anything. Data are, where a
-// swarm serves until then: it is not to be stopped for data that can't be put back. One that is
-// down waits for none of them, for to read them can take hours; their own steps compare them.
+// readFirst reports whether a stored object must be verified before a restore stops anything. The objects that the
+// swarm needs always are. Application data is verified first only if the swarm is still serving, which must not be
+// stopped for data that can't be restored. A swarm that is down does not wait for that, because it can take hours; the
+// data's own steps verify it.
 func readFirst(b state.Backup, op ports.Operation, object string) bool {
 	isWanted := func(d state.BackupData) bool {
 		return d.Object == object && slices.Contains(op.Withheld.Record.Sources, d.ID())
 	}
-	return isNeededBySwarm(b, object) || op.Serves && slices.ContainsFunc(b.Data, isWanted)
+	if isNeededBySwarm(b, object) {
+		return true
+	}
+	return op.Serves && slices.ContainsFunc(b.Data, isWanted)
 }
 
-// swarmSize is the size of the swarm's stored archive: an application's data are never
-// unpacked where requeen runs.
+// swarmSize returns the stored size of a backup's swarm archive. Application data is not counted, because it is never
+// unpacked on the machine that runs requeen.
 func swarmSize(b state.Backup) int64 {
 	return lists.Find(b.Stored, func(o state.StoredObject) bool { return strings.HasPrefix(o.Name, "swarm.tar") }).Size
 }
 
+// Damaged returns the diagnostic for a backup that can't be restored because it is damaged. why becomes the detail.
 func Damaged(backup, why string) error {
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.BackupDamaged, Summary: "Backup " + backup + " can't be restored", Detail: why,
-		Remedy: "Use another backup: requeen backup list shows what there is, and requeen plan -restore=ID takes the one that you name."}
+	return diag.Diagnostic{
+		Severity: diag.Error, Code: diag.BackupDamaged, Summary: "Backup " + backup + " can't be restored", Detail: why,
+		Remedy: "Use another backup: requeen backup list shows what there is, " +
+			"and requeen plan -restore=ID takes the one that you name.",
+	}
 }
 
-// FetchHeld copies a held host's swarm directory into private storage.
-func (reader *Reader) FetchHeld(ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress)) (swarmcopy.Copy, error) {
+// FetchHeld copies the swarm directory of a host whose engine a recovery keeps stopped into private storage.
+func (reader *Reader) FetchHeld(
+	ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress),
+) (swarmcopy.Copy, error) {
 	h, err := reader.Reach.Host(op.Node)
 	if err != nil {
 		return swarmcopy.Copy{}, err
 	}
-	return swarmcopy.Take(private, op.Node, op.Host.SwarmDir.Bytes, progress, func() (io.ReadCloser, error) { return h.OpenHeld(ctx, reach.Surgery(op)) })
+	open := func() (io.ReadCloser, error) { return h.OpenHeld(ctx, reach.Surgery(op)) }
+	return swarmcopy.Take(private, op.Node, op.Host.SwarmDir.Bytes, progress, open)
 }

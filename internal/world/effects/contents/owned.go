@@ -16,8 +16,12 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// OwnedPaths answers a query, and adds the owned paths to the observed storage of its node, which may be nil.
-func (reader *Reader) OwnedPaths(ctx context.Context, q state.OwnedQuery, storage *state.Storage) ([]state.OwnedPath, error) {
+// OwnedPaths returns, with their sizes, the paths that applications own inside the backed-up directory q.Outer, and
+// that are missing on the node or were selected by the user. It adds what it observes of those paths to storage, which
+// may be nil.
+func (reader *Reader) OwnedPaths(
+	ctx context.Context, q state.OwnedQuery, storage *state.Storage,
+) ([]state.OwnedPath, error) {
 	objects, err := reader.ObjectsOf(ctx, q.Repository, q.Backup)
 	if err != nil {
 		return nil, err
@@ -30,7 +34,8 @@ func (reader *Reader) OwnedPaths(ctx context.Context, q state.OwnedQuery, storag
 	b, err := repo.Get(ctx, q.Backup)
 	var definitions map[string]engine.Definition
 	if err == nil && slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return !c.Missing }) {
-		definitions, err = StoredJSON[map[string]engine.Definition](ctx, repo, b.ID, state.ContainersObject, state.ContainersFile)
+		definitions, err = StoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
+			state.ContainersObject, state.ContainersFile)
 	}
 	if err != nil {
 		return nil, err
@@ -42,7 +47,10 @@ func (reader *Reader) OwnedPaths(ctx context.Context, q state.OwnedQuery, storag
 	owned = lists.Filter(owned, func(o state.OwnedPath) bool {
 		kind := cmp.Or(storage.Path(onHost(o)), &state.LocalPath{}).Kind
 		isThere := kind == state.PathDirectory || kind == state.PathFile
-		return !isThere || o.IsNamedBy(q.Parts) || state.NamedBy(q.Parts, q.Outer.InnerID(o.Path))
+		if !isThere {
+			return true
+		}
+		return o.IsNamedBy(q.Parts) || state.NamedBy(q.Parts, q.Outer.InnerID(o.Path))
 	})
 	if len(owned) == 0 {
 		return nil, nil
@@ -55,7 +63,7 @@ func (reader *Reader) OwnedPaths(ctx context.Context, q state.OwnedQuery, storag
 	return repo.MeasureOwned(ctx, holder, outer, owned)
 }
 
-// observePaths adds the paths that it lacks to the storage of a node.
+// observePaths inspects those of the paths on a node that storage does not know yet, and adds the results to storage.
 func (reader *Reader) observePaths(ctx context.Context, node string, storage *state.Storage, paths []string) {
 	paths = lists.Filter(paths, func(p string) bool { return storage.Path(p) == nil })
 	if h, err := reader.Reach.Host(node); err == nil && len(paths) > 0 {
@@ -66,9 +74,13 @@ func (reader *Reader) observePaths(ctx context.Context, node string, storage *st
 	}
 }
 
-// OwnedIn returns the paths that a backup's applications own in one of its directories, unless another source has them.
-func OwnedIn(b *state.Backup, outer state.BackupData, objects *swarmobjects.Objects, definitions map[string]engine.Definition) []state.OwnedPath {
-	owners := applications.Owners{Hostname: lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == outer.Node }).Hostname}
+// OwnedIn returns the paths inside the backed-up directory or volume outer that belong to individual applications of
+// the backup. It omits paths that the backup holds as separate sources.
+func OwnedIn(
+	b *state.Backup, outer state.BackupData, objects *swarmobjects.Objects, definitions map[string]engine.Definition,
+) []state.OwnedPath {
+	node := lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == outer.Node })
+	owners := applications.Owners{Hostname: node.Hostname}
 	if outer.Kind == state.DataVolume {
 		owners.Volume, owners.VolumeDirectory = outer.Subject(), outer.Path
 	}
@@ -86,10 +98,14 @@ func OwnedIn(b *state.Backup, outer state.BackupData, objects *swarmobjects.Obje
 			owners.Containers = append(owners.Containers, c)
 		}
 	}
-	for _, o := range outer.Owned { // also files that only a Compose file names, and neighbours that a partial backup lacks
+	// The recorded paths add the files that only a Compose file names, and applications that a partial backup omits.
+	for _, o := range outer.Owned {
 		for _, name := range o.Applications {
-			owners.Containers = append(owners.Containers, state.LocalContainer{Project: name, ProjectFiles: []string{path.Join(outer.Path, o.Path)}})
+			owners.Containers = append(owners.Containers,
+				state.LocalContainer{Project: name, ProjectFiles: []string{path.Join(outer.Path, o.Path)}})
 		}
 	}
-	return lists.Filter(owners.OwnedIn(outer.Path), func(o state.OwnedPath) bool { return b.Source(outer.InnerID(o.Path)) == nil })
+	return lists.Filter(owners.OwnedIn(outer.Path), func(o state.OwnedPath) bool {
+		return b.Source(outer.InnerID(o.Path)) == nil
+	})
 }

@@ -18,41 +18,46 @@ import (
 	"github.com/requeen/requeen/internal/world/source"
 )
 
-// databaseDrillLimit is how long it may take to unpack a database and to start it.
+// databaseDrillLimit is the timeout for unpacking and starting one database in a drill.
 const databaseDrillLimit = time.Hour
 
-// CopyFailure is the failure of a database that was started from a backup, or of its tools.
+// CopyFailure is the error of a database server that was started from a backup, or of the tools that were run against
+// it.
 type CopyFailure struct {
-	Said    string // the last words, which may be of the data
-	Untried bool   // its image lacks something, and Said names that
+	Said    string // the end of the error output, which may quote the database's data
+	Untried bool   // whether the database could not be tried at all; the message then names what is lacking
 }
 
 func (f *CopyFailure) Error() string { return f.Said }
 
-// ErrNoImage is the error where no node that was asked has a database's image.
+// ErrNoImage means that none of the candidate nodes could be reached and had the database's image.
 var ErrNoImage = errors.New("does not have its image, or can't be reached")
 
-// DatabaseCopy is a database of a backup, to be started in isolation.
+// DatabaseCopy describes a database in a backup that is to be started in an isolated container.
 type DatabaseCopy struct {
 	Source   state.BackupData
 	Database state.Database
 	Open     func(ctx context.Context, d state.BackupData) (io.ReadCloser, error)
-	Nodes    []string // it runs on the first that has its image
+	Nodes    []string // the candidate nodes; the first that has the database's image is used
 }
 
-// drillDatabases starts each database of a source from the backup. One that does not start casts no doubt on the
-// backup: it may only lack a setting of its service.
-func (room *Effects) drillDatabases(ctx context.Context, q dataDrill, s state.BackupData, node string) (list []state.DrillDatabase) {
+// drillDatabases starts each database in a source from the backup, and returns the results. A database that fails to
+// start does not make the backup suspect, because it may only lack a setting from its service.
+func (room *Effects) drillDatabases(
+	ctx context.Context, q dataDrill, s state.BackupData, node string,
+) (list []state.DrillDatabase) {
 	for _, db := range s.Databases {
 		if db.Image == "" {
 			continue
 		}
 		if db.Method == state.ByNothing {
-			list = append(list, state.DrillDatabase{Kind: db.Kind, Name: db.Name, Untried: "it has no data to start from"})
+			list = append(list,
+				state.DrillDatabase{Kind: db.Kind, Name: db.Name, Untried: "it has no data to start from"})
 			continue
 		}
 		command := database.Named(db.Kind).DrillCommand(db.Program, db.Libraries, trialDirectory)
-		err := room.startDatabase(ctx, DatabaseCopy{Source: s, Database: db, Open: q.open, Nodes: []string{node, s.Node}}, databaseDrillLimit, io.Discard, command)
+		backedUp := DatabaseCopy{Source: s, Database: db, Open: q.open, Nodes: []string{node, s.Node}}
+		err := room.startDatabase(ctx, backedUp, databaseDrillLimit, io.Discard, command)
 		out := state.DrillDatabase{Kind: db.Kind, Name: db.Name, Started: err == nil}
 		var failure *CopyFailure
 		if errors.As(err, &failure) && !failure.Untried {
@@ -65,19 +70,25 @@ func (room *Effects) drillDatabases(ctx context.Context, q dataDrill, s state.Ba
 	return list
 }
 
-// DumpDatabase writes a dump of a server, or of one of its databases, or of one table of that. After an error what
-// was written is incomplete.
+// DumpDatabase starts a backed-up database server and writes a dump of it. A non-empty name limits the dump to one
+// database, and a non-empty table to one table. After an error the output is incomplete.
 func (room *Effects) DumpDatabase(ctx context.Context, c DatabaseCopy, name, table string, to io.Writer) error {
-	const limit = 7 * 24 * time.Hour // whoever waits for it can interrupt it
-	return room.startDatabase(ctx, c, limit, to, database.Named(c.Database.Kind).ExportCommand(c.Database.Program, c.Database.Libraries, trialDirectory, name, table))
+	const limit = 7 * 24 * time.Hour // practically unlimited, because the user can interrupt the dump
+	db := c.Database
+	command := database.Named(db.Kind).ExportCommand(db.Program, db.Libraries, trialDirectory, name, table)
+	return room.startDatabase(ctx, c, limit, to, command)
 }
 
-// trialDirectory is where the container of startDatabase has the database's files.
+// trialDirectory is the path of the database's files inside the temporary container that runs a backed-up database.
 const trialDirectory = engine.TrialVolume + "/data"
 
-// startDatabase runs a command on a copy of the database's files.
-func (room *Effects) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Duration, stdout io.Writer, command []string) error {
-	db, size := c.Database, c.Source.Bytes
+// startDatabase runs a command in a temporary container that has the database's image and a copy of its files from the
+// backup. It returns a *CopyFailure if the command fails or can't be run in that image.
+func (room *Effects) startDatabase(
+	ctx context.Context, c DatabaseCopy, limit time.Duration, stdout io.Writer, command []string,
+) error {
+	db := c.Database
+	size := c.Source.Bytes
 	if database.Named(db.Kind).Name == "" {
 		return &CopyFailure{Said: "this version of requeen does not know the kind " + db.Kind, Untried: true}
 	}
@@ -106,7 +117,7 @@ func (room *Effects) startDatabase(ctx context.Context, c DatabaseCopy, limit ti
 		read <- err
 		_ = sent.CloseWithError(err)
 	}()
-	if db.Kind == state.SQLite && db.Method == state.ByPause { // the rest of its source may be far larger
+	if db.Kind == state.SQLite && db.Method == state.ByPause { // the rest of the source may be far larger
 		size = min(size, source.MostPaused)
 	}
 	said := source.Tail{Max: source.LastWords}
@@ -119,8 +130,9 @@ func (room *Effects) startDatabase(ctx context.Context, c DatabaseCopy, limit ti
 		if err != nil {
 			return err
 		}
-		status, err = client.RunTrial(ctx, engine.Trial{Image: db.Image, User: cmp.Or(db.User, "0:0"), Files: files, Stdout: stdout, Stderr: &said,
-			Command: command})
+		status, err = client.RunTrial(ctx, engine.Trial{
+			Image: db.Image, User: cmp.Or(db.User, "0:0"), Files: files, Stdout: stdout, Stderr: &said, Command: command,
+		})
 		return err
 	})
 	_ = files.Close()
@@ -133,13 +145,16 @@ func (room *Effects) startDatabase(ctx context.Context, c DatabaseCopy, limit ti
 		return err
 	}
 	words := strings.Join(strings.Fields(string(said.Kept)), " ")
-	return &CopyFailure{Said: cmp.Or(words, fmt.Sprintf("its tools ended with status %d", status)), Untried: status == database.StatusUntried}
+	return &CopyFailure{
+		Said:    cmp.Or(words, fmt.Sprintf("its tools ended with status %d", status)),
+		Untried: status == database.StatusUntried,
+	}
 }
 
-// drillRoom is what the node's own applications are to have left on its disk.
+// drillRoom is the disk space in bytes that a drill must leave free for the node's own applications.
 const drillRoom = 1 << 30
 
-// withImage returns the first of the nodes that has an image.
+// withImage returns the first of the nodes that has the image with the given ID, or ErrNoImage.
 func (room *Effects) withImage(ctx context.Context, id string, nodes ...string) (string, error) {
 	for _, node := range nodes {
 		var image engine.Image
@@ -154,9 +169,12 @@ func (room *Effects) withImage(ctx context.Context, id string, nodes ...string) 
 	return "", fmt.Errorf("%s %w", nodes[len(nodes)-1], ErrNoImage)
 }
 
-// databaseFiles writes what an archive has in a directory as an archive of the directory data.
+// databaseFiles copies the entries below dir from a tar archive into a new tar archive, in which they lie below "data".
+// It fails if there are no such entries.
 func databaseFiles(to io.Writer, archive io.Reader, dir string) error {
-	out, top, count := tar.NewWriter(to), path.Join("/", dir), 0
+	out := tar.NewWriter(to)
+	top := path.Join("/", dir)
+	count := 0
 	err := source.CopyEntries(out, archive, func(name string) string {
 		if name = path.Join("/", name); !state.Within(name, top) {
 			return ""
@@ -175,9 +193,11 @@ func databaseFiles(to io.Writer, archive io.Reader, dir string) error {
 
 var errNoFiles = errors.New("the archive has none of its files")
 
-// eachFile calls f with each regular file of an archive, and reads that to its end, where damage shows.
+// eachFile calls f for each regular file in a tar archive. It reads the archive to its very end, because damage is only
+// detected there.
 func eachFile(archive io.Reader, f func(name string, size int64, content *bufio.Reader) error) error {
-	in, content := tar.NewReader(archive), bufio.NewReader(nil)
+	in := tar.NewReader(archive)
+	content := bufio.NewReader(nil)
 	for {
 		header, err := in.Next()
 		if errors.Is(err, io.EOF) {
@@ -194,24 +214,28 @@ func eachFile(archive io.Reader, f func(name string, size int64, content *bufio.
 	}
 }
 
-// headOf returns the beginning by which a file is recognised, and leaves it to be read.
+// headOf returns the first bytes of a file, by which its type is recognised, without consuming them.
 func headOf(content *bufio.Reader) []byte {
 	head, _ := content.Peek(database.HeadSize)
 	return head
 }
 
-// sqliteCopies writes an archive of the directory data, which has each SQLite file as NUMBER.NAME.db, with its logs.
+// sqliteCopies copies the SQLite databases and their log files from a tar archive into a new tar archive, where each
+// database is named data/NUMBER.NAME.db. It fails if there are none.
 func sqliteCopies(to io.Writer, archive io.Reader) error {
-	out, numbers := tar.NewWriter(to), map[string]int{}
+	out := tar.NewWriter(to)
+	numbers := map[string]int{}
 	err := eachFile(archive, func(name string, size int64, content *bufio.Reader) error {
 		suffix, is := database.SQLitePart(name, headOf(content))
 		if !is {
 			return nil
 		}
-		if name = strings.TrimSuffix(name, suffix); numbers[name] == 0 {
+		name = strings.TrimSuffix(name, suffix)
+		if numbers[name] == 0 {
 			numbers[name] = len(numbers) + 1
 		}
-		err := out.WriteHeader(&tar.Header{Name: fmt.Sprintf("data/%d.%.50s.db%s", numbers[name], path.Base(name), suffix), Mode: 0o600, Size: size})
+		newName := fmt.Sprintf("data/%d.%.50s.db%s", numbers[name], path.Base(name), suffix)
+		err := out.WriteHeader(&tar.Header{Name: newName, Mode: 0o600, Size: size})
 		if err == nil {
 			_, err = io.Copy(out, content)
 		}
@@ -226,7 +250,8 @@ func sqliteCopies(to io.Writer, archive io.Reader) error {
 	return out.Close()
 }
 
-// DataFiles returns the names of the files in an archive that hold the data of a database whose kind has IsDataFile.
+// DataFiles returns the names of the files in a tar archive that hold the data of db, and fails if there are none. The
+// database's kind must define IsDataFile.
 func DataFiles(archive io.Reader, db state.Database) (names []string, err error) {
 	isDataFile := database.Named(db.Kind).IsDataFile
 	err = eachFile(archive, func(name string, _ int64, content *bufio.Reader) error {
@@ -241,7 +266,8 @@ func DataFiles(archive io.Reader, db state.Database) (names []string, err error)
 	return names, err
 }
 
-// CopyFile writes the file of an archive that DataFiles has named.
+// CopyFile writes the content of one file in a tar archive to a writer. It writes nothing if the archive has no such
+// file.
 func CopyFile(to io.Writer, archive io.Reader, file string) error {
 	return eachFile(archive, func(name string, _ int64, content *bufio.Reader) (err error) {
 		if name == file {

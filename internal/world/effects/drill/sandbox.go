@@ -19,14 +19,17 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// RunningContainers returns the IDs of a node's running containers, by the name of their service or their own.
+// RunningContainers returns the IDs of a node's running containers, grouped by service name, or by container name for
+// standalone containers.
 func (room *Effects) RunningContainers(ctx context.Context, node string) (ids map[string][]string, err error) {
-	return reach.FromEngine(ctx, room.Reach, node, reach.ForceTimeout, func(c *engine.Client, ctx context.Context) (map[string][]string, error) {
-		return c.WorkloadContainers(ctx, false)
-	})
+	return reach.FromEngine(ctx, room.Reach, node, reach.ForceTimeout,
+		func(c *engine.Client, ctx context.Context) (map[string][]string, error) {
+			return c.WorkloadContainers(ctx, false)
+		})
 }
 
-// LastLines returns the end of the longest log of a service or container, or nil. Its newest task may have only begun.
+// LastLines returns the last lines of a service's or container's log on a node, or nil. Of several containers it uses
+// the longest log, because the newest task may only just have started.
 func (room *Effects) LastLines(ctx context.Context, node, name string) (lines []string) {
 	_ = room.Reach.OnEngineFor(ctx, node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error {
 		ids, err := c.WorkloadContainers(ctx, true)
@@ -40,22 +43,25 @@ func (room *Effects) LastLines(ctx context.Context, node, name string) (lines []
 	return lines
 }
 
-// Clients returns the names of the workloads that wait until the database servers are counted.
+// Clients returns the names of the workloads that must not start until the rows in the restored databases have been
+// counted. It returns nil if there is no database, or if a database depends on another container.
 func (s *DrillSubject) Clients() []string {
 	servers := lists.Filter(s.Workloads, func(w DrillWorkload) bool { return w.IsDatabase })
 	if len(servers) == 0 || slices.ContainsFunc(servers, func(w DrillWorkload) bool { return w.needsContainer }) {
 		return nil
 	}
-	return lists.Map(lists.Filter(s.Workloads, func(w DrillWorkload) bool { return !w.IsDatabase }), func(w DrillWorkload) string { return w.Name })
+	clients := lists.Filter(s.Workloads, func(w DrillWorkload) bool { return !w.IsDatabase })
+	return lists.Map(clients, func(w DrillWorkload) string { return w.Name })
 }
 
-// HoldServices keeps exactly these services of a sandbox from starting.
+// HoldServices keeps the given services from starting in a drill's sandbox, and lets all other services start.
 func (room *Effects) HoldServices(ctx context.Context, sandbox ports.Shape, services []string) error {
 	labels := map[string]string{}
 	for _, name := range services {
 		labels[engine.HoldLabel+name] = "true"
 	}
-	return room.Reach.GuardedEngine(ctx, sandbox.Node, host.Guard{Cluster: sandbox.Cluster, MachineID: sandbox.Host.MachineID}, func(ctx context.Context, c *engine.Client) error {
+	guard := host.Guard{Cluster: sandbox.Cluster, MachineID: sandbox.Host.MachineID}
+	return room.Reach.GuardedEngine(ctx, sandbox.Node, guard, func(ctx context.Context, c *engine.Client) error {
 		info, err := c.Info(ctx)
 		if err == nil {
 			err = c.UpdateNode(ctx, info.NodeID, engine.NodeChange{Labels: labels})
@@ -64,16 +70,20 @@ func (room *Effects) HoldServices(ctx context.Context, sandbox ports.Shape, serv
 	})
 }
 
-// smallFilesScript prints the small files in directories, and in the volumes of a sandbox.
+// smallFilesScript is a shell script that prints the content of the small files below its arguments, which are absolute
+// paths or the names of volumes in a sandbox.
 const smallFilesScript = `cd /var/lib/docker/volumes && for place; do find "$place" -maxdepth 5 -type f -size -128 -exec cat {} + | head -c 1000000; done`
 
-// Upstreams returns the applications that a workload in a sandbox names as hosts: in its mounted files,
-// or by any word of some lines of its log.
-func (room *Effects) Upstreams(ctx context.Context, node string, c *DrillContents, of DrillWorkload, log []string) []string {
+// Upstreams returns the other applications that a workload in a sandbox seems to connect to. It looks for their host
+// names in the workload's mounted files, and among the words of the given log lines.
+func (room *Effects) Upstreams(
+	ctx context.Context, node string, c *DrillContents, of DrillWorkload, log []string,
+) []string {
 	texts := []string{"//" + strings.NewReplacer(" ", " //", `"`, " //", "'", " //").Replace(strings.Join(log, " "))}
 	if h, err := room.Reach.Host(node); err == nil {
 		places := lists.Map(lists.Filter(of.Mounts, isDataMount), func(m state.DataMount) string { return m.Source })
-		files, _ := h.Output(ctx, ssh.Command{Script: smallFilesScript, Args: places}) // the log may be enough
+		// after a failure, the log may suffice
+		files, _ := h.Output(ctx, ssh.Command{Script: smallFilesScript, Args: places})
 		texts = append(texts, files)
 	}
 	return applications.Dependencies(lists.Map(c.peers, func(peer applications.Workload) applications.Workload {
@@ -84,14 +94,18 @@ func (room *Effects) Upstreams(ctx context.Context, node string, c *DrillContent
 	}))[of.Owner]
 }
 
-// Comparison is the result of counting a restored database.
+// Comparison is the result of comparing the row counts of a restored database with those that the backup recorded.
 type Comparison struct {
-	Lack         string // names no table, and is "" where all is there
-	Tables, Keys int    // of the backup's record, that were found
+	Lack   string // describes the missing rows without naming tables; "" if none are missing
+	Tables int    // the number of recorded tables that were found with their rows
+	Keys   int    // the number of keys that were found in an in-memory database
 }
 
-// CheckContents counts a database that runs on a restored source. An error means that this is not possible, or not yet.
-func (room *Effects) CheckContents(ctx context.Context, node string, held state.BackupData, recorded state.Contents) (c Comparison, err error) {
+// CheckContents counts the rows of the database that runs on a restored source, and compares them with the recorded
+// counts. An error means that the database can't be counted, at least not yet.
+func (room *Effects) CheckContents(
+	ctx context.Context, node string, held state.BackupData, recorded state.Contents,
+) (c Comparison, err error) {
 	h, err := room.Reach.Host(node)
 	if err != nil {
 		return c, err
@@ -101,20 +115,23 @@ func (room *Effects) CheckContents(ctx context.Context, node string, held state.
 		return c, err
 	}
 	now := held
-	if now.Node = node; held.Kind == state.DataVolume {
+	now.Node = node
+	if held.Kind == state.DataVolume {
 		now.Volume = cmp.Or(held.Volume, held.Subject())
 	} else {
 		now.Path = cmp.Or(held.Path, held.Subject())
 	}
-	now.Contents, err = room.Reach.Sources.CountRunning(ctx, ports.DataRequest{Source: now, Host: state.Host{MachineID: words.LastLine(machineID)}})
+	request := ports.DataRequest{Source: now, Host: state.Host{MachineID: words.LastLine(machineID)}}
+	now.Contents, err = room.Reach.Sources.CountRunning(ctx, request)
 	if restored := now.ContentsLike(recorded); restored != nil {
 		return compareRows(*restored, recorded), nil
 	}
 	return c, cmp.Or(err, fmt.Errorf("%s does not run on %s", recorded.Words(), held.ID()))
 }
 
-// compareRows allows for the writes between a copy and its count: sessions and queues are not compared, and a few small
-// tables may have lost their rows. Statistics have no part in it, since a restore resets them.
+// compareRows compares the row counts of a restored database with the recorded ones. It tolerates writes between the
+// copy and the count: sessions and queues are not compared, and a few small tables may have lost their rows. Table
+// statistics are not used, because a restore resets them.
 func compareRows(restored, recorded state.Contents) (c Comparison) {
 	const fewRows = 100
 	find := restored.Index()
@@ -130,17 +147,20 @@ func compareRows(restored, recorded state.Contents) (c Comparison) {
 			c.Tables++
 		}
 	}
-	switch isMost := len(lost) > max(1, len(filled)/2); {
+	hasLostMostTables := len(lost) > max(1, len(filled)/2)
+	hasLostLargeTable := len(lost) > 0 && lost[0].Rows > fewRows
+	switch {
 	case restored.Count == 0 && recorded.Count > 0:
 		c.Lack = fmt.Sprintf("%s has no tables, and had %d at the backup", recorded.Words(), recorded.Count)
-	case isMost || len(lost) > 0 && lost[0].Rows > fewRows:
+	case hasLostMostTables || hasLostLargeTable:
 		now, _ := find(lost[0].Mark)
-		c.Lack = fmt.Sprintf("%s lacks most rows of %s: the largest has %d of %d", recorded.Words(), words.Count(len(lost), "table", "tables"), now.Rows, lost[0].Rows)
+		c.Lack = fmt.Sprintf("%s lacks most rows of %s: the largest has %d of %d",
+			recorded.Words(), words.Count(len(lost), "table", "tables"), now.Rows, lost[0].Rows)
 	}
 	return c
 }
 
-// Listening returns the ports of the services and containers that run on a node.
+// Listening returns the ports on which each running service and standalone container on a node listens.
 func (room *Effects) Listening(ctx context.Context, node string) (state.Listening, error) {
 	h, err := room.Reach.Host(node)
 	if err != nil {
@@ -151,8 +171,8 @@ func (room *Effects) Listening(ctx context.Context, node string) (state.Listenin
 		return nil, err
 	}
 	found := state.Listening{}
-	return found, room.Reach.OnEngineFor(ctx, node, reach.CallTimeout, func(ctx context.Context, e *engine.Client) error {
-		running, err := e.Running(ctx)
+	return found, room.Reach.OnEngineFor(ctx, node, reach.CallTimeout, func(ctx context.Context, client *engine.Client) error {
+		running, err := client.Running(ctx)
 		for _, c := range running {
 			if c.ServiceName != "" {
 				AddPorts(found, "service."+c.ServiceName, byID[c.ID])
@@ -164,7 +184,8 @@ func (room *Effects) Listening(ctx context.Context, node string) (state.Listenin
 	})
 }
 
-// AddPorts keeps the ports that all listening containers of one name have.
+// AddPorts records the ports on which one container of the named workload listens. If the workload already has an
+// entry, only the ports in both lists remain. An empty list changes nothing.
 func AddPorts(to state.Listening, name string, list []int) {
 	if others, isKnown := to[name]; len(list) > 0 {
 		to[name] = lists.Filter(list, func(port int) bool { return !isKnown || slices.Contains(others, port) })

@@ -20,44 +20,48 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// DrillWorkload is a service or a container of a backup.
+// DrillWorkload is a service or a standalone container in a backup that a drill may start.
 type DrillWorkload struct {
 	state.Application
 	engine.Restriction
-	Kind, Owner    string // "service" or "container", and the name of its application
+	Kind           string // "service" or "container"
+	Owner          string // the name of the application that the workload belongs to
 	IsDatabase     bool
-	networks       []string // of the swarm, that a container joins
-	definition     string   // for the fingerprint; it may hold secrets
-	needsContainer bool     // it shares the namespaces or volumes of another
+	networks       []string // the swarm networks that a container joins, as "network.NAME"
+	definition     string   // the workload's part of the fingerprint; it may hold secrets
+	needsContainer bool     // whether the workload shares the namespaces or volumes of another container
 }
 
-// ID returns the workload's key in state.Listening.
+// ID returns "service.NAME" or "container.NAME", which is the workload's key in state.Listening.
 func (w DrillWorkload) ID() string { return w.Kind + "." + w.Name }
 
-// DrillContents is all that a backup knows of its applications.
+// DrillContents holds the applications in a backup, with their workloads, data and dependencies. A drill selects what
+// to restore from it.
 type DrillContents struct {
-	backup    state.Backup // its Data have the encrypted fields
-	divided   state.Backup // its Data are the shared directories, with their Owned measured
+	backup    state.Backup // the manifest, with the encrypted volume names and paths filled in
+	divided   state.Backup // holds only the directories that applications share, with the size of each owned path
 	workloads []DrillWorkload
-	uses      map[string][]string
-	peers     []applications.Workload
+	uses      map[string][]string     // the applications that each application depends on
+	peers     []applications.Workload // all workloads, in the form that is used to find dependencies
 }
 
 // DrillSubject is the part of a backup that the drill of one application restores.
 type DrillSubject struct {
 	Backup    state.Backup    // the manifest, without the data and containers of other applications
-	Workloads []DrillWorkload // that are started, and must stay up
-	Parts     []string        // for -only
-	Bytes     int64           // on disk
-	Own       []string        // the application, and those that its definitions name
-	// The rest are clauses. With the first two nothing is started.
-	Missing    []string // parts that the backup should hold
+	Workloads []DrillWorkload // the workloads that are started, and must stay up
+	Parts     []string        // the values for the restore's -only flag
+	Bytes     int64           // the size of the data on disk
+	Own       []string        // the application, and the applications that its definitions depend on
+
+	// The remaining fields hold phrases for messages. If either of the first two is not empty, nothing is started.
+	Missing    []string // parts that the backup should hold, but does not
 	Unstored   []string // images that only a registry has
-	NotStarted []string // workloads that need privileges
+	NotStarted []string // workloads that are skipped, because they need privileges or are not in a partial backup
 	Without    []string // mounts that a workload does not get, or gets empty
 }
 
-// DrillContents decrypts the definitions of a backup.
+// DrillContents decrypts the service and container definitions in a backup, and returns the applications that can be
+// drilled.
 func (room *Effects) DrillContents(ctx context.Context, repository string, b state.Backup) (*DrillContents, error) {
 	objects, err := room.Contents.ObjectsOf(ctx, repository, b.ID)
 	if err != nil {
@@ -71,7 +75,8 @@ func (room *Effects) DrillContents(ctx context.Context, repository string, b sta
 	var definitions map[string]engine.Definition
 	var private state.Backup
 	if len(b.Containers) > 0 {
-		definitions, err = contents.StoredJSON[map[string]engine.Definition](ctx, repo, b.ID, state.ContainersObject, state.ContainersFile)
+		definitions, err = contents.StoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
+			state.ContainersObject, state.ContainersFile)
 	}
 	if err == nil && len(b.Data) > 0 {
 		private.Data, err = contents.DataFile(ctx, repo, b.ID)
@@ -90,24 +95,37 @@ func (room *Effects) DrillContents(ctx context.Context, repository string, b sta
 	return c, err
 }
 
-func newDrillContents(b state.Backup, objects *swarmobjects.Objects, definitions map[string]engine.Definition) *DrillContents {
+func newDrillContents(
+	b state.Backup, objects *swarmobjects.Objects, definitions map[string]engine.Definition,
+) *DrillContents {
 	c := &DrillContents{backup: b, peers: engine.Workloads(objects, definitions)}
 	c.uses = applications.Dependencies(c.peers)
 	_, restrictions := engine.IsolateObjects(objects)
 	specs := map[string]string{}
 	for _, s := range objects.Services {
-		specs[s.Spec.Name] = s.ID + jsonText(s.Spec.TaskTemplate.ContainerSpec) + jsonText(s.Spec.TaskTemplate.Networks) + jsonText(s.Spec.EndpointSpec)
+		specs[s.Spec.Name] = s.ID + jsonText(s.Spec.TaskTemplate.ContainerSpec) +
+			jsonText(s.Spec.TaskTemplate.Networks) + jsonText(s.Spec.EndpointSpec)
 	}
 	for _, a := range swarmobjects.Applications(objects.Services, nil) {
 		a.Tasks, a.Finished = objects.Tasks[a.Name], objects.Finished[a.Name]
 		c.uses[a.Name] = append(c.uses[a.Name], panels.Databases[a.Name]...)
-		c.workloads = append(c.workloads, DrillWorkload{Application: a, Restriction: restrictions[a.Name], Kind: "service", Owner: cmp.Or(a.Stack, a.Name), definition: specs[a.Name]})
+		c.workloads = append(c.workloads, DrillWorkload{
+			Application: a, Restriction: restrictions[a.Name], Kind: "service",
+			Owner: cmp.Or(a.Stack, a.Name), definition: specs[a.Name],
+		})
 	}
 	for _, held := range b.Containers {
 		_, restriction := definitions[held.ID()].Isolated()
-		a := state.Application{Name: held.Name, Image: held.Image, Mounts: held.Mounts, Tasks: []state.PlannedTask{{NodeID: held.NodeID}}, Finished: !held.Running && !held.Restarting}
-		w := DrillWorkload{Application: a, Restriction: restriction, Kind: state.ContainerPart, Owner: held.Application, definition: held.Origin, needsContainer: len(definitions[held.ID()].Owners) > 0}
-		for _, joined := range engine.Workloads(&swarmobjects.Objects{}, map[string]engine.Definition{held.ID(): definitions[held.ID()]}) {
+		a := state.Application{
+			Name: held.Name, Image: held.Image, Mounts: held.Mounts,
+			Tasks: []state.PlannedTask{{NodeID: held.NodeID}}, Finished: !held.Running && !held.Restarting,
+		}
+		w := DrillWorkload{
+			Application: a, Restriction: restriction, Kind: state.ContainerPart, Owner: held.Application,
+			definition: held.Origin, needsContainer: len(definitions[held.ID()].Owners) > 0,
+		}
+		onlyThis := map[string]engine.Definition{held.ID(): definitions[held.ID()]}
+		for _, joined := range engine.Workloads(&swarmobjects.Objects{}, onlyThis) {
 			for _, n := range objects.Networks {
 				if joined.Names[n.Name] != nil {
 					w.networks = append(w.networks, "network."+n.Name)
@@ -125,9 +143,11 @@ func (c *DrillContents) Applications() []string {
 	return lists.Filter(names, func(name string) bool { return state.Includes(c.backup.Only, name) })
 }
 
-// Subject selects an application, its upstreams, and the applications that they depend on.
+// Subject returns the part of the backup that a drill of one application restores: the application, the additional
+// applications in upstreams, and everything that these depend on.
 func (c *DrillContents) Subject(application string, upstreams ...string) *DrillSubject {
-	s := &DrillSubject{Backup: c.backup, Own: append([]string{application}, applications.Required(c.uses, application)...)}
+	own := append([]string{application}, applications.Required(c.uses, application)...)
+	s := &DrillSubject{Backup: c.backup, Own: own}
 	s.Backup.Data, s.Backup.Containers = nil, nil
 	names := slices.Concat(s.Own, upstreams, applications.Required(c.uses, upstreams...))
 	backup := c.backupFor(names)
@@ -142,24 +162,31 @@ func (c *DrillContents) Subject(application string, upstreams ...string) *DrillS
 			s.add(backup, w)
 		}
 	}
-	for i, d := range s.Backup.Data { // a shared directory also has the databases of other applications
+	for i, d := range s.Backup.Data { // a shared directory also holds other applications' databases
 		s.Backup.Data[i].Contents = lists.Filter(d.Contents, func(db state.Contents) bool {
-			return !slices.ContainsFunc(c.workloads, func(w DrillWorkload) bool { return w.Name == db.Name && !slices.Contains(names, w.Owner) })
+			return !slices.ContainsFunc(c.workloads, func(w DrillWorkload) bool {
+				return w.Name == db.Name && !slices.Contains(names, w.Owner)
+			})
 		})
 	}
 	return s
 }
 
+// add adds a workload to the subject, with its image, data and definition from b. It records what b lacks of them.
 func (s *DrillSubject) add(b *state.Backup, w DrillWorkload) {
 	images := lists.Filter(b.Data, func(d state.BackupData) bool {
-		return d.Kind == state.DataImage && (d.Image != nil && d.Image.Reference == w.Image || d.Subject() == w.Image)
+		if d.Kind != state.DataImage {
+			return false
+		}
+		hasReference := d.Image != nil && d.Image.Reference == w.Image
+		return hasReference || d.Subject() == w.Image
 	})
 	stored := lists.Filter(images, func(d state.BackupData) bool { return !d.Missing })
 	switch {
 	case len(stored) > 0:
 	case !w.IsToRun():
 		return
-	case len(images) > 0 || state.IsLocalImage(w.Image) && !w.Excluded:
+	case len(images) > 0, state.IsLocalImage(w.Image) && !w.Excluded:
 		s.Missing = lists.AppendNew(s.Missing, "the image "+w.Image)
 	default:
 		s.Unstored = lists.AppendNew(s.Unstored, w.Image)
@@ -175,19 +202,26 @@ func (s *DrillSubject) add(b *state.Backup, w DrillWorkload) {
 		case slices.ContainsFunc(s.Backup.Data, hasSamePlace):
 			s.Without = lists.AppendNew(s.Without, w.Name+" runs without "+d.ID()+", on the copy of another node")
 		default:
-			d.Application, d.OtherApplications = w.Owner, nil // no directory is left to other applications
-			s.Backup.Data, s.Bytes = append(s.Backup.Data, contents.PlainData(d)), s.Bytes+contents.PlainData(d).SizeOnDisk()
+			d.Application, d.OtherApplications = w.Owner, nil // so that the restore skips no directory as another's
+			plain := contents.PlainData(d)
+			s.Backup.Data = append(s.Backup.Data, plain)
+			s.Bytes += plain.SizeOnDisk()
 		}
 	}
 	s.addDefinition(b, w)
 }
 
+// addDefinition selects a workload's definition for the restore. If the workload is meant to run, it is also added to
+// Workloads, and the data and mounts that it will lack are recorded.
 func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
 	s.Parts = lists.AppendNew(s.Parts, append([]string{"application." + w.Owner}, w.networks...)...)
 	isNamed := func(c state.BackupContainer) bool { return c.Name == w.Name }
 	if w.Kind == state.ContainerPart && !slices.ContainsFunc(s.Backup.Containers, isNamed) {
-		held := lists.Find(b.Containers, func(c state.BackupContainer) bool { return isNamed(c) && c.Application == w.Owner })
-		if held.Running, held.Restarting = w.IsToRun(), false; held.Missing {
+		held := lists.Find(b.Containers, func(c state.BackupContainer) bool {
+			return isNamed(c) && c.Application == w.Owner
+		})
+		held.Running, held.Restarting = w.IsToRun(), false
+		if held.Missing {
 			s.Missing = append(s.Missing, held.ID())
 		}
 		s.Backup.Containers = append(s.Backup.Containers, held)
@@ -197,7 +231,9 @@ func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
 	}
 	w.IsDatabase = slices.ContainsFunc(w.sources(b), w.serves)
 	s.Workloads = append(s.Workloads, w)
-	isDumped := slices.ContainsFunc(s.Backup.Data, func(d state.BackupData) bool { return d.Dump != nil && d.Dump.Service == w.Name })
+	isDumped := slices.ContainsFunc(s.Backup.Data, func(d state.BackupData) bool {
+		return d.Dump != nil && d.Dump.Service == w.Name
+	})
 	for _, db := range b.Homeless {
 		if db.Name == w.Name && !isDumped {
 			s.Missing = append(s.Missing, "the data of "+db.Words())
@@ -206,7 +242,8 @@ func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
 	without := slices.Clone(w.Without)
 	for _, m := range w.Mounts {
 		one := DrillWorkload{Application: state.Application{Mounts: []state.DataMount{m}}}
-		if isDataMount(m) && m.AnonymousAt == "" && !isDumped && !slices.ContainsFunc(s.Backup.Data, one.uses) {
+		needsSource := isDataMount(m) && m.AnonymousAt == "" && !isDumped
+		if needsSource && !slices.ContainsFunc(s.Backup.Data, one.uses) {
 			without = append(without, "the content of "+m.Source)
 		}
 	}
@@ -215,22 +252,34 @@ func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
 	}
 }
 
-// sources returns the volumes, directories and dumps of a workload. Of copies from several nodes it has those of its tasks.
+// sources returns the volumes, directories and dumps in b that the workload uses. If b has a separate copy from each
+// node, only the copies from the nodes of the workload's tasks are returned.
 func (w DrillWorkload) sources(b *state.Backup) []state.BackupData {
 	return lists.Filter(b.Data, func(d state.BackupData) bool {
-		ranThere := slices.ContainsFunc(w.Tasks, func(t state.PlannedTask) bool { return t.NodeID == d.NodeID || t.NodeID == "" || d.NodeID == "" })
-		return w.uses(d) && !d.IsLeftBehind && (ranThere || len(w.Tasks) == 0 || !b.HoldsPerNode(d))
+		if !w.uses(d) || d.IsLeftBehind {
+			return false
+		}
+		ranThere := slices.ContainsFunc(w.Tasks, func(t state.PlannedTask) bool {
+			return t.NodeID == d.NodeID || t.NodeID == "" || d.NodeID == ""
+		})
+		return ranThere || len(w.Tasks) == 0 || !b.HoldsPerNode(d)
 	})
 }
 
-// serves reports whether the workload is the database server of one of its sources. One that crashed left only its files.
+// serves reports whether the workload is the database server for d, which must be one of its sources. A server that had
+// crashed at the time of the backup is recognised by its files.
 func (w DrillWorkload) serves(d state.BackupData) bool {
-	ran := slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Name == w.Name && db.Kind != state.SQLite })
+	ran := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
+		return db.Name == w.Name && db.Kind != state.SQLite
+	})
 	mountsInstance := slices.ContainsFunc(d.Instances, func(i state.Instance) bool {
 		files := state.BackupData{Kind: d.Kind, Path: path.Join(cmp.Or(d.Path, d.Subject()), i.Directory)}
 		return d.Kind != state.DataDirectory || w.uses(files)
 	})
-	return ran || d.Dump != nil || len(d.Databases) == 0 && mountsInstance
+	if ran || d.Dump != nil {
+		return true
+	}
+	return len(d.Databases) == 0 && mountsInstance
 }
 
 func (w DrillWorkload) uses(d state.BackupData) bool {
@@ -254,8 +303,9 @@ func isDataMount(m state.DataMount) bool {
 	return m.Type == state.MountVolume || applications.IsData(m.Source, "")
 }
 
-// Fingerprint changes with the subject's definitions, its images, the places of its data, and the expected page.
-// It is stored in clear. So it is short, and covers random IDs, without which no secret can be guessed from it.
+// Fingerprint returns a short hash of the subject's definitions, images and data locations, and of the path and text of
+// the page that the drill expects. The hash is stored unencrypted. So it is short, and it covers random IDs, which keep
+// anyone from guessing a secret from it.
 func (s *DrillSubject) Fingerprint(path, text string) string {
 	parts := lists.Map(s.Workloads, func(w DrillWorkload) string { return w.definition })
 	for _, d := range s.Backup.Data {
@@ -267,15 +317,20 @@ func (s *DrillSubject) Fingerprint(path, text string) string {
 }
 
 func jsonText[T any](value T) string {
-	text, _ := json.Marshal(value) // of decoded values
+	text, _ := json.Marshal(value) // cannot fail, because the value was decoded before
 	return string(text)
 }
 
-// measureOwned finds the mounted paths in the shared directories among data, which have the encrypted fields.
-// A directory that can't be read is drilled whole, which shows why.
-func (c *DrillContents) measureOwned(ctx context.Context, repo *repository.Repository, data []state.BackupData, objects *swarmobjects.Objects, definitions map[string]engine.Definition) {
+// measureOwned finds the paths that workloads mount inside the shared directories in data, and records them with their
+// sizes in c.sharedDirectories. The sources in data must include their encrypted fields. A directory that can't be read
+// is drilled as a whole, which then reveals the error.
+func (c *DrillContents) measureOwned(
+	ctx context.Context, repo *repository.Repository, data []state.BackupData,
+	objects *swarmobjects.Objects, definitions map[string]engine.Definition,
+) {
+	isMounted := func(o state.OwnedPath) bool { return !o.IsFolder && len(o.Users) > 0 }
 	for _, outer := range lists.Filter(data, applications.MayBeDivided) {
-		mounted := lists.Filter(contents.OwnedIn(&c.backup, outer, objects, definitions), func(o state.OwnedPath) bool { return !o.IsFolder && len(o.Users) > 0 })
+		mounted := lists.Filter(contents.OwnedIn(&c.backup, outer, objects, definitions), isMounted)
 		held := c.backup.Source(outer.ID())
 		if len(mounted) == 0 || held == nil {
 			continue
@@ -287,20 +342,25 @@ func (c *DrillContents) measureOwned(ctx context.Context, repo *repository.Repos
 	}
 }
 
-// backupFor returns the backup with the inner sources of some applications in place of the directories that they
-// share with others.
+// backupFor returns the backup as the named applications need it. Each directory that they share with other
+// applications is replaced by the paths that they own in it, unless one of them mounts the whole directory.
 func (c *DrillContents) backupFor(names []string) *state.Backup {
 	b := c.backup
 	b.Data = nil
 	isDrilled := func(name string) bool { return slices.Contains(names, name) }
 	for _, d := range c.backup.Data {
 		outer := c.divided.Source(d.ID())
-		isMountedWhole := slices.ContainsFunc(c.workloads, func(w DrillWorkload) bool { return isDrilled(w.Owner) && applications.MountsWhole(w.Mounts, d.Path) })
+		isMountedWhole := slices.ContainsFunc(c.workloads, func(w DrillWorkload) bool {
+			return isDrilled(w.Owner) && applications.MountsWhole(w.Mounts, d.Path)
+		})
 		if outer == nil || isMountedWhole {
 			b.Data = append(b.Data, d)
 			continue
 		}
-		for _, o := range state.Outermost(lists.Filter(outer.Owned, func(o state.OwnedPath) bool { return slices.ContainsFunc(o.Applications, isDrilled) })) {
+		owned := lists.Filter(outer.Owned, func(o state.OwnedPath) bool {
+			return slices.ContainsFunc(o.Applications, isDrilled)
+		})
+		for _, o := range state.Outermost(owned) {
 			inner := d.Inner(o)
 			inner.Contents = append(inner.Contents, sqliteContents(outer.Contents, o)...)
 			b.Data = append(b.Data, inner)
@@ -309,7 +369,8 @@ func (c *DrillContents) backupFor(names []string) *state.Backup {
 	return &b
 }
 
-// sqliteContents returns the tables of the SQLite files in an owned path. Their names begin with their files.
+// sqliteContents returns the recorded tables of the SQLite files inside an owned path, or nil if there are none. A
+// table's name begins with the path of its file, which is made relative to the owned path.
 func sqliteContents(all []state.Contents, o state.OwnedPath) []state.Contents {
 	var tables []state.Table
 	for _, t := range lists.Find(all, func(c state.Contents) bool { return c.Kind == state.SQLite }).Tables {

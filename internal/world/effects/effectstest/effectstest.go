@@ -1,4 +1,4 @@
-// Package effectstest has the fixtures that the tests of several rooms share.
+// Package effectstest provides fixtures for the tests of the packages below effects.
 package effectstest
 
 import (
@@ -15,21 +15,27 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/reach"
 )
 
-// SavedImage is an archive with a configuration, one layer and the manifest.
+// SavedImage returns a tar archive in the format of "docker save", with a config file, one layer and the given
+// manifest.
 func SavedImage(t *testing.T, manifest string) []byte {
 	t.Helper()
 	var packed bytes.Buffer
-	if err := archive.WriteTar(&packed, []archive.File{{Name: "config", Data: []byte("{}"), Mode: 0o600},
-		{Name: "layer", Data: make([]byte, 100_000), Mode: 0o600}, {Name: "manifest.json", Data: []byte(manifest), Mode: 0o600}}); err != nil {
+	files := []archive.File{
+		{Name: "config", Data: []byte("{}"), Mode: 0o600},
+		{Name: "layer", Data: make([]byte, 100_000), Mode: 0o600},
+		{Name: "manifest.json", Data: []byte(manifest), Mode: 0o600},
+	}
+	if err := archive.WriteTar(&packed, files); err != nil {
 		t.Fatal(err)
 	}
 	return packed.Bytes()
 }
 
+// WholeImage is an image manifest that refers to exactly the files that ImageArchive writes.
 const WholeImage = `[{"Config":"config","Layers":["layer"]}]`
 
-// Kept returns the options for a repository that holds so many backups, its directory, and their IDs,
-// oldest first.
+// Kept creates a temporary repository with n backups. It returns options that declare the repository, the cluster's
+// directory in the repository, and the backups' IDs, oldest first.
 func Kept(t *testing.T, n int) (reach.Options, string, []string) {
 	t.Helper()
 	root := t.TempDir()
@@ -42,8 +48,10 @@ func Kept(t *testing.T, n int) (reach.Options, string, []string) {
 	var ids []string
 	for i := range n {
 		at := time.Date(2026, 3, 1+i, 4, 0, 0, 0, time.UTC)
-		b := state.Backup{ID: fmt.Sprintf("%s-%06x", at.Format("20060102T150405Z"), i), FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod",
-			Backup: "state", SwarmID: "swarm1", TakenAt: at, UploadedAt: at, Verified: "raft"}
+		b := state.Backup{
+			ID: fmt.Sprintf("%s-%06x", at.Format("20060102T150405Z"), i), FormatVersion: 1, Kind: state.KindRegular,
+			Cluster: "prod", Backup: "state", SwarmID: "swarm1", TakenAt: at, UploadedAt: at, Verified: "raft",
+		}
 		w, err := repo.Create(t.Context(), b.ID)
 		if err != nil {
 			t.Fatal(err)
@@ -58,10 +66,11 @@ func Kept(t *testing.T, n int) (reach.Options, string, []string) {
 		}
 		ids = append(ids, b.ID)
 	}
-	return reach.Options{Repositories: map[string]repository.Options{"local": o}, Now: time.Now}, filepath.Join(root, "prod"), ids
+	options := reach.Options{Repositories: map[string]repository.Options{"local": o}, Now: time.Now}
+	return options, filepath.Join(root, "prod"), ids
 }
 
-// Configured returns the options with an unlock key, or with none for "".
+// Configured returns options whose configuration has the given unlock key, or no key if it is "".
 func Configured(key string) reach.Options {
 	return reach.Options{Now: time.Now, ConfiguredKey: func() (string, bool) { return key, key != "" }}
 }

@@ -12,18 +12,18 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// DataPlace is where data lie on a host.
+// DataPlace is the location of a volume's or directory's files on a host.
 type DataPlace struct {
 	Path    string
-	Mounted host.MountedVolume // set while a holder keeps a volume mounted there
-	Bound   bool               // a volume stands for this directory of the host
+	Mounted host.MountedVolume // set while a temporary container keeps the volume mounted at Path
+	Bound   bool               // whether Path is a host directory to which a volume is bound
 }
 
-// holdLimit is longer than any reading or restore may take.
+// holdLimit is the timeout for keeping a volume mounted. It is longer than any backup or restore may take.
 const holdLimit = 30 * 24 * time.Hour
 
-// InVolume calls use with the place of a volume's files. A volume that is mounted only while a container
-// uses it is kept mounted until use returns.
+// InVolume calls use with the location of a volume's files on a node. A volume that Docker mounts only while a
+// container uses it is kept mounted until use returns.
 func (r *Reach) InVolume(ctx context.Context, node string, v state.Volume, use func(DataPlace) error) error {
 	if directory := v.Directory(); directory != "" {
 		return use(DataPlace{Path: directory, Bound: !v.Plain()})
@@ -36,10 +36,11 @@ func (r *Reach) InVolume(ctx context.Context, node string, v state.Volume, use f
 	if err != nil {
 		return err
 	}
-	var used error // names its node by itself
+	var used error // kept apart from err, because it already names the node
 	err = r.OnEngineFor(ssh.Lasting(ctx), node, holdLimit, func(ctx context.Context, c *engine.Client) error {
 		return c.HoldVolume(ctx, v, cat, func(held engine.HeldVolume) error {
-			used = use(DataPlace{Path: held.Directory, Mounted: host.MountedVolume{Name: v.Name, Witness: held.Witness}})
+			mounted := host.MountedVolume{Name: v.Name, Witness: held.Witness}
+			used = use(DataPlace{Path: held.Directory, Mounted: mounted})
 			return nil
 		})
 	})
@@ -49,14 +50,18 @@ func (r *Reach) InVolume(ctx context.Context, node string, v state.Volume, use f
 	return used
 }
 
-// Volume inspects a volume of a node.
+// Volume inspects a Docker volume on a node. A missing volume is no error, and has Looked set to state.Absent.
 func (r *Reach) Volume(ctx context.Context, node, name string) (v state.Volume, err error) {
-	return FromEngine(ctx, r, node, CallTimeout, func(c *engine.Client, ctx context.Context) (state.Volume, error) { return c.Volume(ctx, name) })
+	return FromEngine(ctx, r, node, CallTimeout, func(c *engine.Client, ctx context.Context) (state.Volume, error) {
+		return c.Volume(ctx, name)
+	})
 }
 
-// InRestoredVolume calls use while the volume is mounted in which a host's record has a restore. Where the
-// record names none, or the volume was removed, nothing is mounted.
-func (r *Reach) InRestoredVolume(ctx context.Context, h host.Machine, node, restore string, use func(host.MountedVolume) error) error {
+// InRestoredVolume calls use while the target volume of a restore is mounted. The host's record of the restore names
+// that volume. If the record names none, or the volume was removed, use is called without mounting anything.
+func (r *Reach) InRestoredVolume(
+	ctx context.Context, h host.Machine, node, restore string, use func(host.MountedVolume) error,
+) error {
 	name, err := h.RestoredVolume(ctx, restore)
 	if err != nil {
 		return err
@@ -74,15 +79,15 @@ func (r *Reach) InRestoredVolume(ctx context.Context, h host.Machine, node, rest
 	return r.InVolume(ctx, node, v, func(p DataPlace) error { return use(p.Mounted) })
 }
 
-// The options of a volume's driver may hold a password, and what StoreData returns is journalled. So it
-// returns their names alone; their values stay in memory until the backup's encrypted list is written.
-
-// WithheldOption stands for the value of an option.
+// WithheldOption is the placeholder for the value of a volume's driver option. Such options may hold a password, and
+// the result of StoreData is written to the journal. So that result has only their names, and their values stay in
+// memory until the backup's encrypted list of data is written.
 const WithheldOption = "(withheld)"
 
 type volumeKey struct{ node, name string }
 
-// withholdOptions remembers the options of a volume, and returns them without their values.
+// withholdOptions keeps a volume's driver options in memory, and returns a copy in which each value is replaced by a
+// placeholder.
 func (r *Reach) withholdOptions(node string, v state.Volume) map[string]string {
 	if len(v.Options) == 0 {
 		return nil
@@ -95,8 +100,9 @@ func (r *Reach) withholdOptions(node string, v state.Volume) map[string]string {
 	return names
 }
 
-// OptionsOf returns the options of a source with their values. A run that continues another asks the engine
-// again. Where that fails the backup is still made, and a restore needs the volume to exist.
+// OptionsOf returns the driver options of a backed-up volume with their real values. A resumed run does not have the
+// values in memory, and asks the engine again. If that fails the placeholders are returned: the backup is still made,
+// but a restore needs the volume to exist.
 func (r *Reach) OptionsOf(ctx context.Context, d state.BackupData) map[string]string {
 	if !OptionsWithheld(d) {
 		return d.Options
@@ -110,6 +116,7 @@ func (r *Reach) OptionsOf(ctx context.Context, d state.BackupData) map[string]st
 	return d.Options
 }
 
+// OptionsWithheld reports whether the driver options of a backed-up volume have placeholders instead of their values.
 func OptionsWithheld(d state.BackupData) bool {
 	return slices.Contains(slices.Collect(maps.Values(d.Options)), WithheldOption)
 }

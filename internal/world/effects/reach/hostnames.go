@@ -13,11 +13,16 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// HostnamesOn returns the search for hostnames in the data on some nodes.
+// HostnamesOn returns the hooks with which an engine client finds out, on the given nodes, under which hostname a
+// program has stored its data. Erlang programs such as RabbitMQ name their data after the host, and start empty if the
+// hostname changes.
 func (r *Reach) HostnamesOn(nodes ...string) engine.Hostnames {
 	search := func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
-		found, errs := parallel.Try(nodes, NodesAtOnce, func(node string) ([]engine.DataName, error) { return r.dataNames(ctx, node, mounts) })
-		if err := errors.Join(errs...); err != nil && slices.ContainsFunc(mounts, NeedsHostname) { // a silent node keeps no other program down
+		found, errs := parallel.Try(nodes, NodesAtOnce, func(node string) ([]engine.DataName, error) {
+			return r.dataNames(ctx, node, mounts)
+		})
+		// An unreachable node must not keep programs down that don't depend on their hostname.
+		if err := errors.Join(errs...); err != nil && slices.ContainsFunc(mounts, NeedsHostname) {
 			return nil, fmt.Errorf("the hostname in the data can't be read: %w", err)
 		}
 		return slices.Concat(found...), ctx.Err()
@@ -29,11 +34,15 @@ func (r *Reach) HostnamesOn(nodes ...string) engine.Hostnames {
 	}}
 }
 
-// NeedsHostname reports whether the user of a mount probably starts empty unless it gets the hostname in its data.
+// NeedsHostname reports whether the program that uses a mount would probably start with empty data, unless its
+// container gets the hostname under which the data was written.
 func NeedsHostname(m engine.WritableMount) bool { return m.IsOfErlang() && !m.HasFixedHostname }
 
-// dataNames searches the mounts on one node. It mounts a volume of a file server only where it expects a name.
-func (r *Reach) dataNames(ctx context.Context, name string, mounts []engine.WritableMount) (list []engine.DataName, _ error) {
+// dataNames returns the Erlang node names under which data is stored in the given mounts on one node. It mounts a
+// volume on a file server only if it expects to find a name in that volume.
+func (r *Reach) dataNames(
+	ctx context.Context, name string, mounts []engine.WritableMount,
+) (list []engine.DataName, _ error) {
 	h, err := r.Host(name)
 	if err != nil {
 		return nil, err
@@ -44,7 +53,9 @@ func (r *Reach) dataNames(ctx context.Context, name string, mounts []engine.Writ
 			found, err := h.ErlangNodes(ctx, slices.Sorted(maps.Keys(byDirectory)))
 			for _, n := range found {
 				for _, m := range byDirectory[n.Directory] {
-					list = append(list, engine.DataName{Mount: m, Name: n.Name, ChangedAt: n.ChangedAt, NodeID: node.ID, NodeHostname: node.Hostname})
+					list = append(list, engine.DataName{
+						Mount: m, Name: n.Name, ChangedAt: n.ChangedAt, NodeID: node.ID, NodeHostname: node.Hostname,
+					})
 				}
 			}
 			return err

@@ -1,4 +1,4 @@
-// Package reach is the way of all rooms to hosts, engines, managers, volumes and repositories.
+// Package reach gives the effects packages access to hosts, Docker engines, swarm managers, volumes and repositories.
 package reach
 
 import (
@@ -21,34 +21,35 @@ import (
 	"github.com/requeen/requeen/internal/world/source"
 )
 
-// Reach has the connections of one run. Its methods may be called side by side.
+// Reach holds one run's connections to hosts, Docker engines and repositories. Its methods may be called concurrently.
 type Reach struct {
 	Options
 	Sources *source.Reader
 	Cache   repository.Cache
-	// volumeOptions are those of the volumes that were read, in memory only.
+	// volumeOptions holds the driver options of the volumes that were read. They may be secret, so they stay in memory.
 	volumeOptions parallel.Table[volumeKey, map[string]string]
 }
 
-// New makes a Reach. Nothing is contacted.
+// New returns a Reach for the given options. It opens no connection.
 func New(o Options) *Reach {
 	r := &Reach{Options: o}
 	r.Sources = source.New(doors{r})
 	return r
 }
 
-// NodesAtOnce is how many engines are asked for definitions side by side.
+// NodesAtOnce is the number of nodes that are queried concurrently.
 const NodesAtOnce = 16
 
+// IsAny reports whether err matches any of the errors in kinds, according to errors.Is.
 func IsAny(err error, kinds []error) bool {
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// ForceTimeout bounds one init or join: an engine takes up to 20 s to say that it
-// goes on in the background.
+// ForceTimeout is the timeout for a slow engine call, such as swarm init or join. An engine takes up to 20 s to report
+// that such a call continues in the background.
 const ForceTimeout = 60 * time.Second
 
-// OnHost calls f with the node's host.
+// OnHost calls f with the connection to a node's host.
 func (r *Reach) OnHost(node string, f func(host.Machine) error) error {
 	h, err := r.Host(node)
 	if err != nil {
@@ -57,7 +58,7 @@ func (r *Reach) OnHost(node string, f func(host.Machine) error) error {
 	return f(h)
 }
 
-// OnNode puts a node's name before an error that does not begin with it.
+// OnNode prefixes err with a node's name, unless its message already begins with that name. err must not be nil.
 func OnNode(node string, err error) error {
 	if strings.HasPrefix(err.Error(), node+": ") {
 		return err
@@ -65,14 +66,17 @@ func OnNode(node string, err error) error {
 	return fmt.Errorf("%s: %w", node, err)
 }
 
+// EngineSilent reports whether err means that a Docker engine gave no answer: it was unreachable, or the outcome of the
+// call is unknown.
 func EngineSilent(err error) bool {
 	return errors.Is(err, engine.ErrUnreachable) || errors.Is(err, engine.ErrUndecided)
 }
 
-// CallTimeout bounds one call to an engine's API: a swarm call without a
-// leader blocks for 20 s, and by then another manager has been asked.
+// CallTimeout is the timeout for an ordinary call to an engine's API. A swarm call blocks for 20 s when there is no
+// leader, so this timeout is shorter, and lets requeen ask another manager.
 const CallTimeout = 8 * time.Second
 
+// Host returns the connection to a node's host, or an error if the configuration has none for the node.
 func (r *Reach) Host(node string) (host.Machine, error) {
 	h, ok := r.Pool.Machine(node)
 	if !ok {
@@ -81,18 +85,22 @@ func (r *Reach) Host(node string) (host.Machine, error) {
 	return h, nil
 }
 
-// OnEngine calls f with a client of the node's engine.
+// OnEngine calls f with a client for a node's Docker engine, and a context that expires after CallTimeout.
 func (r *Reach) OnEngine(ctx context.Context, node string, f func(context.Context, *engine.Client) error) error {
 	return r.OnEngineFor(ctx, node, CallTimeout, f)
 }
 
-// OnEngineFor is OnEngine for calls that take longer than a look.
-func (r *Reach) OnEngineFor(ctx context.Context, node string, limit time.Duration, f func(context.Context, *engine.Client) error) error {
+// OnEngineFor calls f with a client for a node's Docker engine, and a context that expires after limit. It prefixes the
+// error of f with the node's name.
+func (r *Reach) OnEngineFor(
+	ctx context.Context, node string, limit time.Duration, f func(context.Context, *engine.Client) error,
+) error {
 	h, err := r.Host(node)
 	if err != nil {
 		return err
 	}
-	client, err := engine.New(func(ctx context.Context) (net.Conn, error) { // all of it within limit: a login may hang
+	// The connection is made lazily, so that limit also covers an SSH login that hangs.
+	client, err := engine.New(func(ctx context.Context) (net.Conn, error) {
 		socket, err := h.EngineSocket(ctx, r.Nodes[node].Service)
 		if err != nil {
 			return nil, err
@@ -112,8 +120,12 @@ func (r *Reach) OnEngineFor(ctx context.Context, node string, limit time.Duratio
 	return nil
 }
 
-// FromEngine is OnEngineFor for a method of the client that has a result.
-func FromEngine[T any](ctx context.Context, r *Reach, node string, limit time.Duration, method func(*engine.Client, context.Context) (T, error)) (result T, err error) {
+// FromEngine calls one method of the client for a node's Docker engine, with the timeout limit, and returns the
+// method's result.
+func FromEngine[T any](
+	ctx context.Context, r *Reach, node string, limit time.Duration,
+	method func(*engine.Client, context.Context) (T, error),
+) (result T, err error) {
 	err = r.OnEngineFor(ctx, node, limit, func(ctx context.Context, c *engine.Client) (err error) {
 		result, err = method(c, ctx)
 		return err
@@ -121,17 +133,19 @@ func FromEngine[T any](ctx context.Context, r *Reach, node string, limit time.Du
 	return result, err
 }
 
-// Operator is the machine that runs requeen.
+// Operator represents the machine on which requeen runs. It implements ports.Operator.
 type Operator struct{}
 
 const (
-	// baseMemory is set aside for the run itself, and for the restic that checks a snapshot.
+	// baseMemory is the memory that is reserved for requeen itself, and for the restic process that checks a snapshot.
 	baseMemory = 160 << 20
-	// archiveMemory is what one node's full archive takes: a compressor, the parts of an upload, and ssh.
+	// archiveMemory is the memory needed to transfer one node's full archive: a compressor, the parts of an upload, and
+	// ssh.
 	archiveMemory = 48 << 20
 )
 
-// NodesAtOnce lets the transfers take half of the free memory.
+// NodesAtOnce returns how many nodes can transfer data concurrently within half of this machine's free memory. Full
+// archives may need more memory than restic snapshots.
 func (Operator) NodesAtOnce(areArchives bool) int {
 	perNode := restic.MemoryPerHost()
 	if areArchives {
@@ -140,17 +154,22 @@ func (Operator) NodesAtOnce(areArchives bool) int {
 	return int((process.FreeMemory()/2 - baseMemory) / perNode)
 }
 
-// IsOperator reports whether a host has this machine's ID.
+// IsOperator reports whether a host is the machine on which requeen runs, by comparing their machine IDs.
 func (Operator) IsOperator(h state.Host) bool {
 	id, err := os.ReadFile("/etc/machine-id")
 	return err == nil && h.MachineID != "" && strings.TrimSpace(string(id)) == h.MachineID
 }
 
-// WithSwarmID is FromEngine that also returns the ID of the engine's swarm.
-func WithSwarmID[T any](ctx context.Context, r *Reach, node string, limit time.Duration, method func(*engine.Client, context.Context) (T, error)) (swarmID string, result T, err error) {
+// WithSwarmID calls one method of the client for a node's Docker engine, and returns the ID of the engine's swarm
+// together with the method's result.
+func WithSwarmID[T any](
+	ctx context.Context, r *Reach, node string, limit time.Duration,
+	method func(*engine.Client, context.Context) (T, error),
+) (swarmID string, result T, err error) {
 	err = r.OnEngineFor(ctx, node, limit, func(ctx context.Context, c *engine.Client) error {
 		info, err := c.Info(ctx)
-		if swarmID = info.ClusterID; err == nil {
+		swarmID = info.ClusterID
+		if err == nil {
 			result, err = method(c, ctx)
 		}
 		return err
@@ -158,90 +177,92 @@ func WithSwarmID[T any](ctx context.Context, r *Reach, node string, limit time.D
 	return swarmID, result, err
 }
 
-// Schedule is what a schedule takes along to its host.
+// Schedule holds the files, secrets and settings that are installed on a host for scheduled backups.
 type Schedule struct {
-	Config   map[string][]byte // the configuration's files, by their names in its directory
-	Values   map[string][]byte // secret; by the name of the variable or flag
-	Keep     []string          // names of values that are not at hand here, and stay as they are there
-	SignKeys map[string][]byte // by the repository's label
+	Config   map[string][]byte // the configuration's files, by their paths relative to its directory
+	Values   map[string][]byte // secret values, by the name of their variable or flag
+	Keep     []string          // the names of values that are unavailable on this machine, and stay unchanged on the host
+	SignKeys map[string][]byte // the private signing keys, by the repository's label
 
-	Protection *state.Protection // of its backup block
+	Protection *state.Protection // describes what the schedule's backup block protects
 
-	StoresIn     string        // the location of the repository in which its runs make backups
-	Repositories []string      // labels of those that its runs store in
-	Directories  []string      // that its runs read on the host
-	Overview     string        // the file that its runs write on the host, or ""
-	Commands     bool          // whether commands of the backup run on the host
-	Drills       bool          // whether its runs drill applications
-	DataTime     time.Duration // that its data and copies may take
-	Incremental  bool          // its runs need restic
+	StoresIn     string        // the location of the repository in which scheduled runs make backups
+	Repositories []string      // the labels of all repositories to which scheduled runs write
+	Directories  []string      // the host's directories that scheduled runs read
+	Overview     string        // the path of the HTML overview that scheduled runs write on the host, or ""
+	Commands     bool          // whether the backup block has commands that run on the host
+	Drills       bool          // whether scheduled runs perform restore drills of applications
+	DataTime     time.Duration // the time allowed for backing up data and for copying to other repositories
+	Incremental  bool          // whether the backups are incremental, which requires restic
 
-	Logins    []string // nodes that its runs log in to
-	Unreached []string // further such nodes, which this machine can't reach now
-	Servers   []string // labels of the SFTP repositories that are to accept its key
+	Logins    []string // the nodes to which scheduled runs log in
+	Unreached []string // further nodes to which they log in, but which this machine can't reach now
+	Servers   []string // the labels of the SFTP repositories whose servers must accept the schedule's key
 }
 
-// NewSwarm is what only the init can give a swarm. Zero values leave it to the engine.
+// NewSwarm holds the swarm settings that can only be set by "docker swarm init". Zero values select the engine's
+// defaults.
 type NewSwarm struct {
 	DataPathPort, SubnetSize uint32
 	DefaultAddrPool          []string
 }
 
-// Node is what is declared of a node that the effects need.
+// Node holds the parts of a node's configuration that the effects need.
 type Node struct {
 	Address string
 	Manager bool
-	Service string // its engine's unit as declared, "" to find it there
-	DownMax time.Duration
-	// Replaces are the names of the nodes whose place it has taken.
+	Service string        // the systemd unit of the node's Docker engine, or "" to detect it on the host
+	DownMax time.Duration // how long Docker may stay stopped for a backup before the host restarts it
+	// Replaces lists the names of the former nodes that this node has replaced.
 	Replaces []string
 }
 
-// File is a configuration file that goes into a backup.
+// File is one of requeen's configuration files, to be stored in a backup.
 type File struct {
-	Name  string // relative, with slashes
+	Name  string // the path relative to the configuration's directory, with slashes
 	Bytes []byte
 }
 
-// Options are what the effects know of the configuration.
+// Options holds the connections, settings and callbacks that the effects need.
 type Options struct {
 	Pool         host.Machines
 	Nodes        map[string]Node               // by the node's name
 	Repositories map[string]repository.Options // by the repository's name
-	Manifests    *repository.Manifests         // that the run has read, for storing a backup; may be nil
-	Salvage      *repository.Salvage           // for reading damaged backups; may be nil
-	// Direct has the repositories, by name, that hosts reach themselves in every incremental block.
+	Manifests    *repository.Manifests         // caches the manifests that the run has read; may be nil
+	Salvage      *repository.Salvage           // lets reads get past damage in a backup; may be nil
+	// Direct is true for each repository, by name, that hosts access directly in all incremental backup blocks that use
+	// it.
 	Direct map[string]bool
-	// ConfiguredKey is the unlock key of the configuration; ok is false when
-	// there is none.
+	// ConfiguredKey returns the swarm's unlock key from the configuration, and false if none is configured.
 	ConfiguredKey func() (key string, ok bool)
-	// Escrow tells of which backup blocks, by label, the unlock key is stored beside
-	// the backup; "" stands for safety copies.
+	// Escrow is true for each backup block, by label, whose backups include the swarm's unlock key. The label "" stands
+	// for safety copies.
 	Escrow map[string]bool
-	// ListenAddr and DataPathAddr are the cluster's, which a host that joins gets; ""
-	// leaves them to what it had, or to the engine.
+	// ListenAddr and DataPathAddr are the configured addresses for a host that joins the swarm. With "" the host keeps
+	// its former value, or gets the engine's default.
 	ListenAddr   string
 	DataPathAddr string
 	NewSwarm     NewSwarm
 	Files        []File
-	// WithheldKey stands in Files for the unlock key where a schedule put them: backups keep the
-	// files as they were written.
+	// WithheldKey is the placeholder that replaces the unlock key in the Files that a schedule has installed. A backup
+	// puts the real key back, so that it holds the files as the user wrote them.
 	WithheldKey string
-	// Schedule is what is put on a host for the schedule of a backup block, by the
-	// block's label: files, values and keys, and which values stay as they are there.
+	// Schedule returns what must be installed on a host for the schedule of the backup block with the given label.
 	Schedule func(backup string) (Schedule, error)
-	// QuietLock is the cluster's setting quiet_lock.
+	// QuietLock is the setting quiet_lock, which makes the cluster lock write its heartbeat less often.
 	QuietLock bool
-	// ScheduledOn is the node whose schedule this run is, by its name in the
-	// configuration; "" where it is none.
+	// ScheduledOn is the configured name of the node whose schedule started this run, or "" if the run is not a
+	// scheduled one.
 	ScheduledOn string
 	Now         func() time.Time
-	// MaxAges has the max_age of each backup block.
+	// MaxAges holds the max_age setting of each backup block, by the block's label.
 	MaxAges map[string]time.Duration
-	// OnStored is called with each backup that was made in a repository, or copied into it. It may be nil.
+	// OnStored is called with each backup that was made in a repository, or copied into one. It may be nil.
 	OnStored func(repository string, b *state.Backup)
-	// OnHostname is called with each hostname that matters to data, possibly twice or side by side. It may be nil.
+	// OnHostname is called for each service or container whose data depends on its hostname. It may be called
+	// concurrently, and more than once for the same one. It may be nil.
 	OnHostname func(engine.KeptHostname)
-	// Isolated is set where Pool enters a sandbox: all definitions and volumes pass the filter of a drill.
+	// Isolated is set if Pool connects to a drill's sandbox. All definitions and volumes are then stripped of whatever
+	// could affect production.
 	Isolated bool
 }

@@ -14,35 +14,49 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
+// Repository opens the configured repository with the given name. The caller must close it.
 func (r *Reach) Repository(ctx context.Context, name string) (*repository.Repository, error) {
 	return r.RepositoryWith(ctx, name, func(*repository.Options) {})
 }
 
-// RepositoryToRestore reads a backup's manifest, list of data and passwords once in a run.
+// RepositoryToRestore opens a repository for a restore. It shares the run's cache, so that each backup's manifest, list
+// of data and passwords are read only once.
 func (r *Reach) RepositoryToRestore(ctx context.Context, name string) (*repository.Repository, error) {
-	return r.RepositoryWith(ctx, name, func(o *repository.Options) { o.Cache, o.Salvage = &r.Cache, r.Salvage })
+	return r.RepositoryWith(ctx, name, func(o *repository.Options) {
+		o.Cache = &r.Cache
+		o.Salvage = r.Salvage
+	})
 }
 
-// RepositoryToStore does not read the manifests of earlier backups again.
-func (r *Reach) RepositoryToStore(ctx context.Context, name string, set func(*repository.Options)) (*repository.Repository, error) {
+// RepositoryToStore opens a repository for storing a backup, with its options adjusted by set. It reuses the manifests
+// of earlier backups that the run has already read.
+func (r *Reach) RepositoryToStore(
+	ctx context.Context, name string, set func(*repository.Options),
+) (*repository.Repository, error) {
 	return r.RepositoryWith(ctx, name, func(o *repository.Options) {
 		o.Manifests = r.Manifests
 		set(o)
 	})
 }
 
-func (r *Reach) RepositoryWith(ctx context.Context, name string, set func(*repository.Options)) (*repository.Repository, error) {
+// RepositoryWith opens the configured repository with the given name, with its options adjusted by set.
+func (r *Reach) RepositoryWith(
+	ctx context.Context, name string, set func(*repository.Options),
+) (*repository.Repository, error) {
 	o, ok := r.Repositories[name]
 	if !ok {
 		return nil, fmt.Errorf("repository %s is not declared", name)
 	}
-	o.Patient, o.HostPasswords = true, r.HostPasswords
+	o.Patient = true
+	o.HostPasswords = r.HostPasswords
 	set(&o)
 	return repository.Open(ctx, o)
 }
 
-// PutFiles stores files as one archive of a backup, and adds the archive to the manifest.
-func PutFiles(ctx context.Context, writer *repository.Writer, manifest *state.Backup, object string, files ...archive.File) error {
+// PutFiles stores files as one tar archive in a backup, and adds the archive to the backup's manifest.
+func PutFiles(
+	ctx context.Context, writer *repository.Writer, manifest *state.Backup, object string, files ...archive.File,
+) error {
 	var packed bytes.Buffer
 	if err := archive.WriteTar(&packed, files); err != nil {
 		return err
@@ -52,11 +66,11 @@ func PutFiles(ctx context.Context, writer *repository.Writer, manifest *state.Ba
 	return err
 }
 
-// passwordTimeout bounds the question to a host for its passwords, with the login.
+// passwordTimeout is the timeout for fetching the restic passwords from a host, including the SSH login.
 const passwordTimeout = 30 * time.Second
 
-// HostPasswords returns the restic passwords that a node's host keeps under names with a prefix. A host that
-// does not answer has none.
+// HostPasswords returns the restic passwords that a node's host keeps under names that begin with prefix. It returns
+// nil if the host does not respond.
 func (r *Reach) HostPasswords(ctx context.Context, node, prefix string) []string {
 	if r.Pool == nil {
 		return nil
@@ -71,14 +85,15 @@ func (r *Reach) HostPasswords(ctx context.Context, node, prefix string) []string
 	return passwords
 }
 
-// Reporting lets a repository tell how far it has read back what was stored.
+// Reporting returns a repository option that reports to progress how many bytes have been read back for verification.
 func Reporting(progress func(ports.StoreProgress)) func(*repository.Options) {
 	return func(o *repository.Options) {
 		o.Reads = func(n int64) { progress(ports.StoreProgress{Stage: ports.StageCheck, Bytes: n}) }
 	}
 }
 
-// Counting reports how much was read from r.
+// Counting wraps r in a reader that reports the number of bytes read so far to progress.
 func Counting(r io.Reader, stage string, total int64, progress func(ports.StoreProgress)) io.Reader {
-	return &wait.Reader{R: r, Report: func(n int64) { progress(ports.StoreProgress{Stage: stage, Bytes: n, Total: total}) }}
+	report := func(n int64) { progress(ports.StoreProgress{Stage: stage, Bytes: n, Total: total}) }
+	return &wait.Reader{R: r, Report: report}
 }

@@ -18,12 +18,15 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// PullAhead pulls an image by its digest.
+// PullAhead pulls an image by its digest onto a node ahead of a move's cut-over, unless the node has the image.
 func (room *Effects) PullAhead(ctx context.Context, node, digest string) error {
-	return room.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, c *engine.Client) error { return c.PullMissing(ctx, digest, "") })
+	return room.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, c *engine.Client) error {
+		return c.PullMissing(ctx, digest, "")
+	})
 }
 
-// copyKey names the copy of a source by its place.
+// copyKey returns the key under which a host keeps the copy of a source that a move makes ahead of its cut-over. The
+// key derives from the volume's name or the directory's path.
 func copyKey(d ports.DataRestore) string {
 	if d.Kind == state.DataVolume {
 		return state.CopyKey(d.Kind, d.Volume)
@@ -31,14 +34,15 @@ func copyKey(d ports.DataRestore) string {
 	return state.CopyKey(d.Kind, d.Path)
 }
 
-// aheadCopy is a copy on its way to the state of a backup.
+// aheadCopy is a copy of a source that a move keeps on a target node ahead of its cut-over, together with the backup
+// that the copy is being updated to.
 type aheadCopy struct {
 	host.CopyUpdate
 	backup string
 	held   state.BackupData
 }
 
-// copyUpdate brings the copies of one node to the state of their backups.
+// copyUpdate updates the copies that a move keeps on one node, so that they match their backups.
 type copyUpdate struct {
 	host     host.Machine
 	guard    host.Guard
@@ -47,24 +51,33 @@ type copyUpdate struct {
 	copies   []*aheadCopy
 }
 
-// add adds a source, unless no snapshot has it in a folder.
+// add includes a source in the update. It skips sources that can't be copied ahead: those without their own folder in a
+// restic snapshot, dumps, and those without a permanent directory on the host.
 func (u *copyUpdate) add(d ports.DataRestore, r host.DataRestore, held state.BackupData) {
-	if held.Folder != "" && held.Inside == nil && held.Dump == nil && r.Place != "" && r.Mounted.Name == "" {
-		r.File, r.Bytes = held.File, held.SizeOnDisk()
-		u.copies = append(u.copies, &aheadCopy{CopyUpdate: host.CopyUpdate{Copy: r.CopyOrder(copyKey(d))}, backup: d.Backup, held: held})
+	hasOwnFolder := held.Folder != "" && held.Inside == nil && held.Dump == nil
+	hasPermanentPlace := r.Place != "" && r.Mounted.Name == ""
+	if !hasOwnFolder || !hasPermanentPlace {
+		return
 	}
+	r.File, r.Bytes = held.File, held.SizeOnDisk()
+	u.copies = append(u.copies, &aheadCopy{
+		CopyUpdate: host.CopyUpdate{Copy: r.CopyOrder(copyKey(d))}, backup: d.Backup, held: held,
+	})
 }
 
-// run updates the copies. isLast reports that their adoption follows.
+// run transfers the changes to all copies. The caller sets isLast if a restore takes the copies over directly
+// afterwards.
 func (u *copyUpdate) run(ctx context.Context, isLast bool) error {
 	var updates []*host.CopyUpdate
 	for _, some := range words.Alike(u.copies, func(c *aheadCopy) string { return c.backup + "/" + c.held.Object }) {
-		trees, versions, err := u.repo.Trees(ctx, some[0].backup, lists.Map(some, func(c *aheadCopy) state.BackupData { return c.held }))
+		sources := lists.Map(some, func(c *aheadCopy) state.BackupData { return c.held })
+		trees, versions, err := u.repo.Trees(ctx, some[0].backup, sources)
 		if err != nil {
 			return err
 		}
 		for i, c := range some {
-			if c.Source, c.Wanted = trees[i], versions[i]; c.Wanted != nil {
+			c.Source, c.Wanted = trees[i], versions[i]
+			if c.Wanted != nil {
 				updates = append(updates, &c.CopyUpdate)
 			}
 		}
@@ -74,8 +87,11 @@ func (u *copyUpdate) run(ctx context.Context, isLast bool) error {
 	})
 }
 
-// CopyAhead brings the copies that one node keeps for a move to the state of the requests' backup.
-func (room *Effects) CopyAhead(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) (out ports.CopiedAhead, err error) {
+// CopyAhead copies sources from a backup to one target node ahead of a move's cut-over, or updates the existing copies,
+// so that the later restore transfers only what has changed. It removes the node's copies of other sources.
+func (room *Effects) CopyAhead(
+	ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress),
+) (out ports.CopiedAhead, err error) {
 	if len(list) == 0 {
 		return out, nil
 	}
@@ -96,13 +112,16 @@ func (room *Effects) CopyAhead(ctx context.Context, list []ports.DataRestore, pr
 		err = u.host.KeepCopies(ctx, u.guard, lists.Map(u.copies, func(c *aheadCopy) string { return c.Key }))
 	}
 	if err == nil && len(u.copies) > 0 {
-		if _, err = u.host.Restic(ctx); err == nil { // the cut-over needs it for a source without a copy
+		if _, err = u.host.Restic(ctx); err == nil { // the cut-over needs restic for sources without a copy
 			err = u.run(ctx, false)
 		}
 	}
 	for _, d := range list {
-		if c := lists.Find(u.copies, func(c *aheadCopy) bool { return c.IsCurrent && c.Key == copyKey(d) }); c != nil {
-			out.Sources, out.Files, out.Bytes = out.Sources+1, out.Files+c.Transfer.Files, out.Bytes+c.Transfer.Bytes
+		c := lists.Find(u.copies, func(c *aheadCopy) bool { return c.IsCurrent && c.Key == copyKey(d) })
+		if c != nil {
+			out.Sources++
+			out.Files += c.Transfer.Files
+			out.Bytes += c.Transfer.Bytes
 		} else {
 			out.LeftOut = append(out.LeftOut, d.Kind+"."+d.Name)
 		}
@@ -110,7 +129,8 @@ func (room *Effects) CopyAhead(ctx context.Context, list []ports.DataRestore, pr
 	return out, err
 }
 
-// addFuturePlaces adds the sources, each with the place that it has or will have.
+// addFuturePlaces adds each source in list to u, with the host directory that holds its files now, or will hold them
+// once its volume is created.
 func (room *Effects) addFuturePlaces(ctx context.Context, u *copyUpdate, list []ports.DataRestore) error {
 	dataRoot := sync.OnceValues(func() (string, error) {
 		info, err := reach.FromEngine(ctx, room.Reach, list[0].Node, reach.CallTimeout, (*engine.Client).Info)
@@ -132,8 +152,11 @@ func (room *Effects) addFuturePlaces(ctx context.Context, u *copyUpdate, list []
 	return nil
 }
 
-// futureDirectory returns where a volume has or will have its files, "" where it is mounted only while it is used.
-func (room *Effects) futureDirectory(ctx context.Context, d ports.DataRestore, held state.BackupData, dataRoot func() (string, error)) (string, error) {
+// futureDirectory returns the host directory that holds a volume's files, or will hold them once the volume is created.
+// It returns "" for a volume that is mounted only while it is in use.
+func (room *Effects) futureDirectory(
+	ctx context.Context, d ports.DataRestore, held state.BackupData, dataRoot func() (string, error),
+) (string, error) {
 	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
 	if err != nil || v.Looked != state.Absent {
 		return v.Directory(), err
@@ -144,7 +167,7 @@ func (room *Effects) futureDirectory(ctx context.Context, d ports.DataRestore, h
 	return v.Directory(), err
 }
 
-// DropAhead removes all of the cluster's copies from a node.
+// DropAhead removes from a node all copies that this cluster has made ahead of a move's cut-over.
 func (room *Effects) DropAhead(ctx context.Context, d ports.DataRestore) error {
 	h, err := room.Reach.Host(d.Node)
 	if err != nil {
@@ -157,10 +180,12 @@ func (room *Effects) DropAhead(ctx context.Context, d ports.DataRestore) error {
 	return err
 }
 
-// copyKeys returns the keys of a node's copies, none where it can't be asked. A node without any is asked once.
+// copyKeys returns the keys of the copies that a move has made ahead on a node, or nil if the node can't be queried. A
+// node without copies is queried only once.
 func (room *Effects) copyKeys(ctx context.Context, d ports.DataRestore) []string {
 	h, err := room.Reach.Host(d.Node)
-	if _, hasNone := room.withoutCopies.Load(d.Node); hasNone || err != nil || d.Host.MachineID == "" {
+	_, hasNone := room.withoutCopies.Load(d.Node)
+	if hasNone || err != nil || d.Host.MachineID == "" {
 		return nil
 	}
 	keys, err := h.CopyKeys(ctx, d.Cluster)
@@ -170,9 +195,13 @@ func (room *Effects) copyKeys(ctx context.Context, d ports.DataRestore) []string
 	return keys
 }
 
-// adoptCopies makes the copies of some sources of a node the unpacked data of their restores, and returns the IDs of
-// those. It reports no error: a restore transfers whatever is not unpacked.
-func (room *Effects) adoptCopies(ctx context.Context, repo *repository.Repository, list []ports.DataRestore, restores []host.DataRestore, progress func(ports.StoreProgress)) []string {
+// adoptCopies updates the copies that a move has made ahead for the given sources on one node, and turns them into the
+// staged data of their restores. It returns the IDs of those restores. Errors are ignored, because a restore transfers
+// whatever is not staged.
+func (room *Effects) adoptCopies(
+	ctx context.Context, repo *repository.Repository, list []ports.DataRestore, restores []host.DataRestore,
+	progress func(ports.StoreProgress),
+) []string {
 	keys := room.copyKeys(ctx, list[0])
 	u := &copyUpdate{guard: guardOf(list[0]), repo: repo, progress: progress}
 	var useless []host.Copy
@@ -183,15 +212,16 @@ func (room *Effects) adoptCopies(ctx context.Context, repo *repository.Repositor
 		held, stored, err := room.Contents.HeldData(ctx, repo, d)
 		if err == nil && contents.IsTree(stored) {
 			u.add(d, restores[i], held)
-		} else if err == nil { // the files beside a stream are of no one moment
+		} else if err == nil { // the source is stored as a stream, so the copy's files are not from one moment
 			useless = append(useless, host.Copy{Key: copyKey(d)})
 		}
 	}
 	if len(u.copies)+len(useless) == 0 {
 		return nil
 	}
-	u.host, _ = room.Reach.Host(list[0].Node) // it has listed the keys
+	u.host, _ = room.Reach.Host(list[0].Node) // cannot fail, because the host has listed the keys
 	_ = u.run(ctx, true)
-	adopted, _ := u.host.AdoptCopies(ctx, u.guard, append(useless, lists.Map(u.copies, func(c *aheadCopy) host.Copy { return c.Copy })...))
+	updated := lists.Map(u.copies, func(c *aheadCopy) host.Copy { return c.Copy })
+	adopted, _ := u.host.AdoptCopies(ctx, u.guard, append(useless, updated...))
 	return adopted
 }

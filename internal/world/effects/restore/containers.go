@@ -15,14 +15,16 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// ReadyContainers gets the images and networks of containers that are to be made.
+// ReadyContainers pulls the images and prepares the networks of the standalone containers that a restore will create.
+// It returns an error message for each container that could not be prepared, by name.
 func (room *Effects) ReadyContainers(ctx context.Context, r ports.ContainerRestore) (map[string]string, error) {
 	list, err := room.recreations(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	problems := map[string]string{}
-	return problems, room.Reach.OnEngineFor(ctx, r.Node, scaling.ContainersTimeout, func(ctx context.Context, c *engine.Client) error {
+	timeout := scaling.ContainersTimeout
+	return problems, room.Reach.OnEngineFor(ctx, r.Node, timeout, func(ctx context.Context, c *engine.Client) error {
 		for i, one := range list {
 			err := c.StageContainer(ctx, one, r.List[i].LoadsImage)
 			if reach.EngineSilent(err) || ctx.Err() != nil {
@@ -36,7 +38,8 @@ func (room *Effects) ReadyContainers(ctx context.Context, r ports.ContainerResto
 	})
 }
 
-// MakeContainers makes containers of backups, each after those whose namespaces or volumes it shares.
+// MakeContainers creates standalone containers from their definitions in backups, without starting them, and returns
+// the outcome for each. A container is created after those whose namespaces or volumes it shares.
 func (room *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([]ports.ContainerMade, error) {
 	list, err := room.recreations(ctx, r)
 	if err != nil {
@@ -54,7 +57,8 @@ func (room *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestor
 			if reach.EngineSilent(err) || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
-			if made[i].Aside = aside; err != nil {
+			made[i].Aside = aside
+			if err != nil {
 				made[i].Problem = diag.Hide(err.Error())
 			} else if r.List[i].Start {
 				starting = append(starting, list[i])
@@ -64,6 +68,8 @@ func (room *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestor
 	})
 }
 
+// recreations reads from the backups what is needed to recreate each container in r.List, and returns the results in
+// the same order.
 func (room *Effects) recreations(ctx context.Context, r ports.ContainerRestore) ([]engine.Recreation, error) {
 	h, err := room.Reach.Host(r.Node)
 	if err != nil {
@@ -83,7 +89,8 @@ func (room *Effects) recreations(ctx context.Context, r ports.ContainerRestore) 
 		if b.Problem != nil {
 			return nil, contents.Damaged(b.ID, b.Problem.Text)
 		}
-		definitions, err := contents.StoredJSON[map[string]engine.Definition](ctx, repo, b.ID, state.ContainersObject, state.ContainersFile)
+		definitions, err := contents.StoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
+			state.ContainersObject, state.ContainersFile)
 		if err != nil {
 			return nil, err
 		}
@@ -99,9 +106,12 @@ func (room *Effects) recreations(ctx context.Context, r ports.ContainerRestore) 
 			case held == nil:
 				return nil, contents.Damaged(b.ID, "it does not hold "+c.Source)
 			default:
-				list[i] = engine.Recreation{Definition: definitions[c.Source], Name: c.Name, Image: held.Image, RestoreID: r.RestoreID, Volumes: c.Volumes,
-					NodeNetworks: engine.NetworksOf(definitions, held.Node), Login: h.RegistryLogin,
-					NodeHostname: lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == held.Node }).Hostname}
+				node := lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == held.Node })
+				list[i] = engine.Recreation{
+					Definition: definitions[c.Source], Name: c.Name, Image: held.Image, RestoreID: r.RestoreID,
+					Volumes: c.Volumes, NodeNetworks: engine.NetworksOf(definitions, held.Node),
+					Login: h.RegistryLogin, NodeHostname: node.Hostname,
+				}
 			}
 		}
 	}

@@ -16,22 +16,29 @@ import (
 	"github.com/requeen/requeen/internal/world/source"
 )
 
-// youngContainer is the age up to which a command may fail only because its server is still starting.
-// It is less than the time for which a run tries again.
+// youngContainer is the container age up to which a failed command may only mean that the database server is still
+// starting. It is shorter than the time for which a run retries.
 const youngContainer = 150 * time.Second
 
 func dumpRecord(h host.Machine, d ports.DataRestore) host.DumpRecord {
-	return h.DumpRecord(host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}, dataRestoreID(d), state.FileName(d.Name))
+	guard := host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}
+	return h.DumpRecord(guard, dataRestoreID(d), state.FileName(d.Name))
 }
 
-// restoreDump sets the current data of a database aside, and feeds it with an archive's dump.
-func (room *Effects) restoreDump(ctx context.Context, d ports.DataRestore, record host.DumpRecord, bytes int64, open func(context.Context) (io.ReadCloser, error)) (ports.DataRestored, error) {
+// restoreDump saves a dump of a database's current data on the host, and then loads the backup's dump into the
+// database. It returns a *ports.StartingError if the server may still be starting, so that the caller retries.
+func (room *Effects) restoreDump(
+	ctx context.Context, d ports.DataRestore, record host.DumpRecord, bytes int64,
+	open func(context.Context) (io.ReadCloser, error),
+) (ports.DataRestored, error) {
 	out := ports.DataRestored{Place: d.Dump.Service, Bytes: bytes}
 	was, err := record.Progress(ctx)
-	if out.Before, out.Asides = was.Phase == state.RestoreDone, was.Asides; err != nil || out.Before {
+	out.Before = was.Phase == state.RestoreDone
+	out.Asides = was.Asides
+	if err != nil || out.Before {
 		return out, err
 	}
-	isYoung := true // as is a container that has just ended
+	isYoung := true // a container that has just exited counts as young too
 	_ = room.Reach.OnEngine(ctx, d.RunsOn, func(ctx context.Context, c *engine.Client) error {
 		_, created, err := c.ServiceContainer(ctx, d.Dump.Service)
 		isYoung = err != nil || room.Reach.Now().Sub(created) < youngContainer
@@ -43,16 +50,23 @@ func (room *Effects) restoreDump(ctx context.Context, d ports.DataRestore, recor
 		}
 		return out, err
 	}
-	// The dump command also shows whether a young server answers. A command of the user's is fed once only.
-	isSaved, setsAside := false, was.Phase == "" && !d.Dump.SkipsAside // later the database holds a part of the dump
+	// The dump command also shows whether a young server responds. A user-defined restore command is run only once.
+	isSaved := false
+	setsAside := was.Phase == "" && !d.Dump.SkipsAside // in later phases the database holds a part of the dump
 	switch {
 	case setsAside:
-		err = room.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error { return record.Save(ctx, dump, bytes) })
-		if isSaved = err == nil; !isSaved && !d.Gone {
+		err = room.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error {
+			return record.Save(ctx, dump, bytes)
+		})
+		isSaved = err == nil
+		if !isSaved && !d.Gone {
 			return failed(notSetAside(d, err))
 		}
 	case isYoung && d.Dump.Kind == "":
-		err = room.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error { _, err := io.Copy(io.Discard, dump); return err })
+		err = room.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error {
+			_, err := io.Copy(io.Discard, dump)
+			return err
+		})
 	}
 	if isYoung && err != nil {
 		return failed(err)
@@ -76,7 +90,8 @@ func (room *Effects) restoreDump(ctx context.Context, d ports.DataRestore, recor
 		_ = sent.CloseWithError(err)
 		read <- err
 	}()
-	_, fed := room.Reach.Sources.InService(ctx, d.RunsOn, d.Dump.Service, engine.Exec{Args: source.RestoreCommand(d.Dump), Stdin: dump})
+	_, fed := room.Reach.Sources.InService(ctx, d.RunsOn, d.Dump.Service,
+		engine.Exec{Args: source.RestoreCommand(d.Dump), Stdin: dump})
 	_ = dump.Close()
 	if err := <-read; err != nil && !errors.Is(err, io.ErrClosedPipe) {
 		return out, err
@@ -84,10 +99,11 @@ func (room *Effects) restoreDump(ctx context.Context, d ports.DataRestore, recor
 		return failed(err)
 	}
 	done, err := record.Finish(ctx)
-	if out.Asides = done.Asides; err != nil || d.RunsOn == d.Node {
+	out.Asides = done.Asides
+	if err != nil || d.RunsOn == d.Node {
 		return out, err
 	}
-	// The server's host gets a record too, which makes that host the home of the database.
+	// The server's host gets a record too, which marks that host as the one with the database's current data.
 	record.Guard.MachineID = d.RunsOnMachine
 	server, err := room.Reach.Host(d.RunsOn)
 	if err == nil {
@@ -97,7 +113,11 @@ func (room *Effects) restoreDump(ctx context.Context, d ports.DataRestore, recor
 }
 
 func notSetAside(d ports.DataRestore, err error) error {
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataUnfit, Node: d.Node, Summary: "The current data of " + d.Dump.Service + " can't be set aside",
-		Detail: words.Sentence(err.Error()),
-		Remedy: "Fix that, and apply again. If there is nothing to keep, write set_aside = false into database \"" + d.Name + "\", and plan the restore again."}
+	return diag.Diagnostic{
+		Severity: diag.Error, Code: diag.DataUnfit, Node: d.Node,
+		Summary: "The current data of " + d.Dump.Service + " can't be set aside",
+		Detail:  words.Sentence(err.Error()),
+		Remedy: "Fix that, and apply again. If there is nothing to keep, write set_aside = false into database \"" +
+			d.Name + "\", and plan the restore again.",
+	}
 }

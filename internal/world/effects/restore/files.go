@@ -20,13 +20,19 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// RestoreFiles puts single files of a volume or directory back. It makes no volume.
-func (room *Effects) RestoreFiles(ctx context.Context, d ports.DataRestore, paths []string, bytes int64, progress func(ports.StoreProgress)) (out ports.FilesRestored, err error) {
+// RestoreFiles restores individual files of a volume or directory, and sets aside the files that it replaces. It fails
+// if the volume does not exist, instead of creating it.
+func (room *Effects) RestoreFiles(
+	ctx context.Context, d ports.DataRestore, paths []string, bytes int64, progress func(ports.StoreProgress),
+) (out ports.FilesRestored, err error) {
 	if len(d.Routes) > 0 && room.Reach.Isolated { // a drill has no proxy
 		return out, nil
 	}
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
-	repo, err := room.Reach.RepositoryWith(ctx, d.Repository, func(o *repository.Options) { o.Reads, o.Salvage = reads, room.Reach.Salvage })
+	repo, err := room.Reach.RepositoryWith(ctx, d.Repository, func(o *repository.Options) {
+		o.Reads = reads
+		o.Salvage = room.Reach.Salvage
+	})
 	if err != nil {
 		return out, err
 	}
@@ -48,18 +54,24 @@ func (room *Effects) RestoreFiles(ctx context.Context, d ports.DataRestore, path
 		write = func(to io.Writer) error { _, err := to.Write(merged); return err }
 	}
 	whole := "Restore all of it: requeen apply -restore=" + d.Backup + " -only=" + held.ID()
-	d.Replace = len(d.Routes) == 0 // entries are only added to the file of the middlewares
+	d.Replace = len(d.Routes) == 0 // the middlewares file is not replaced; it only gains entries
 	restore := func(place reach.DataPlace) error {
 		if err := room.checkLinks(ctx, h, d, held, place); err != nil {
 			return err
 		}
-		done, err := h.RestoreFiles(ctx, host.FilesRestore{Guard: guardOf(d), ID: dataRestoreID(d) + filesSuffix, Place: place.Path, Mounted: place.Mounted,
-			Paths: paths, Bytes: bytes, Replacing: d.Replacing,
-			Write: write})
-		out = ports.FilesRestored{Added: done.Added, Replaced: done.Replaced, Unchanged: done.Unchanged, Asides: done.Asides}
+		done, err := h.RestoreFiles(ctx, host.FilesRestore{
+			Guard: guardOf(d), ID: dataRestoreID(d) + filesSuffix, Place: place.Path, Mounted: place.Mounted,
+			Paths: paths, Bytes: bytes, Replacing: d.Replacing, Write: write,
+		})
+		out = ports.FilesRestored{
+			Added: done.Added, Replaced: done.Replaced, Unchanged: done.Unchanged, Asides: done.Asides,
+		}
 		if done.Database != "" {
-			return diag.Diagnostic{Severity: diag.Error, Code: diag.DatabaseFiles, Node: d.Node, Summary: fmt.Sprintf("%q is a file of a SQLite database", done.Database),
-				Detail: "Nothing was changed.", Remedy: whole}
+			return diag.Diagnostic{
+				Severity: diag.Error, Code: diag.DatabaseFiles, Node: d.Node,
+				Summary: fmt.Sprintf("%q is a file of a SQLite database", done.Database),
+				Detail:  "Nothing was changed.", Remedy: whole,
+			}
 		}
 		return err
 	}
@@ -69,7 +81,10 @@ func (room *Effects) RestoreFiles(ctx context.Context, d ports.DataRestore, path
 	}
 	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
 	if err == nil && v.Looked == state.Absent {
-		err = diag.Diagnostic{Severity: diag.Error, Code: diag.FilesUnfit, Node: d.Node, Summary: "There is no volume " + d.Volume, Remedy: whole}
+		err = diag.Diagnostic{
+			Severity: diag.Error, Code: diag.FilesUnfit, Node: d.Node,
+			Summary: "There is no volume " + d.Volume, Remedy: whole,
+		}
 	}
 	if err == nil {
 		err = room.Reach.InVolume(ctx, d.Node, v, restore)
@@ -77,12 +92,16 @@ func (room *Effects) RestoreFiles(ctx context.Context, d ports.DataRestore, path
 	return out, err
 }
 
-// filesSuffix keeps a host's record of single files from counting as a restore of all of their source.
+// filesSuffix is appended to the ID of a restore of individual files, so that the host's record of it does not count as
+// a restore of the whole source.
 const filesSuffix = ".single-files"
 
-// mergedMiddlewares returns an archive with the host's panels.MiddlewaresFile and the entries that some route files miss
-// in it, or nil if there are none. writeOld writes an archive with the backup's file.
-func mergedMiddlewares(ctx context.Context, h host.Machine, routes []string, writeOld func(io.Writer) error) ([]byte, error) {
+// mergedMiddlewares returns a tar archive with the host's Traefik middlewares file, extended by the backed-up
+// middlewares that the given route files need and that the host's file lacks. It returns nil if there is nothing to
+// add. The function writeOld must write a tar archive with the backup's version of the file.
+func mergedMiddlewares(
+	ctx context.Context, h host.Machine, routes []string, writeOld func(io.Writer) error,
+) ([]byte, error) {
 	files := h.ReadFiles(ctx, slices.Concat(routes, []string{panels.MiddlewaresFile}))
 	current, hasAnswered := files[panels.MiddlewaresFile]
 	if isTruncated := len(current) >= 1<<20; !hasAnswered || isTruncated {

@@ -15,24 +15,31 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// LoadImage streams an image from the repository into a node's engine, and tags it. The host's guard is
-// checked before the transfer and stands while tags change. It can't stand for the whole transfer, which may
-// outlast it, and which adds only an image without a name.
-func (room *Effects) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
+// LoadImage streams an image from the repository into a node's engine, and tags it. The host's guard against newer runs
+// is checked before the transfer, and is held while tags change. It is not held during the transfer, which may outlast
+// a guard and only adds an untagged image.
+func (room *Effects) LoadImage(
+	ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress),
+) (ports.ImageLoaded, error) {
 	return room.loadImage(ctx, l, progress, func(c *engine.Client) imageEngine { return c })
 }
 
-// StageImage is LoadImage without the tags.
-func (room *Effects) StageImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
+// StageImage streams an image from the repository into a node's engine without changing any tag, so that a later
+// LoadImage only has to tag it.
+func (room *Effects) StageImage(
+	ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress),
+) (ports.ImageLoaded, error) {
 	return room.loadImage(ctx, l, progress, func(c *engine.Client) imageEngine { return withoutTags{c} })
 }
 
-// withoutTags is an engine on which no tag changes.
+// withoutTags wraps an engine so that requests to tag an image do nothing.
 type withoutTags struct{ imageEngine }
 
 func (withoutTags) TagImage(context.Context, string, string) error { return nil }
 
-func (room *Effects) loadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress), tagger func(*engine.Client) imageEngine) (out ports.ImageLoaded, err error) {
+func (room *Effects) loadImage(
+	ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress), tagger func(*engine.Client) imageEngine,
+) (out ports.ImageLoaded, err error) {
 	repo, err := room.Reach.RepositoryToRestore(ctx, l.Repository)
 	if err != nil {
 		return out, err
@@ -79,17 +86,24 @@ func tagGuard(l ports.ImageLoad) host.Guard {
 
 func isOnNode(l ports.ImageLoaded) bool { return l.Present || l.ID != "" }
 
-func (room *Effects) heldImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad) (state.BackupData, error) {
-	held, _, err := room.Contents.HeldData(ctx, repo, ports.DataRestore{Backup: l.Backup, Kind: state.DataImage, Name: l.Name, ObjectSHA256: l.ObjectSHA256})
+func (room *Effects) heldImage(
+	ctx context.Context, repo *repository.Repository, l ports.ImageLoad,
+) (state.BackupData, error) {
+	held, _, err := room.Contents.HeldData(ctx, repo,
+		ports.DataRestore{Backup: l.Backup, Kind: state.DataImage, Name: l.Name, ObjectSHA256: l.ObjectSHA256})
 	if err == nil && held.Image == nil {
 		err = contents.Damaged(l.Backup, "it does not say which image "+held.ID()+" is")
 	}
 	return held, err
 }
 
-// streamImage loads the archive and returns the image's ID, once the digests of all bytes that were read have held.
-// It first leaves out the layers that the node has. If that fails, as after a prune there, it sends the whole archive.
-func (room *Effects) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, sendsAll bool, progress func(ports.StoreProgress)) (id string, err error) {
+// streamImage loads an image's archive into a node's engine, and returns the image's ID once the digests of all bytes
+// read are verified. Unless sendsAll is set, it omits the layers that this run has already sent to the node. If that
+// fails, for example after a prune on the node, it sends the whole archive.
+func (room *Effects) streamImage(
+	ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, sendsAll bool,
+	progress func(ports.StoreProgress),
+) (id string, err error) {
 	report := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: held.Bytes}) }
 	layers := room.layers.of(l.Node)
 	release, err := layers.take(ctx, func() { report(0) })
@@ -125,8 +139,9 @@ func (room *Effects) streamImage(ctx context.Context, repo *repository.Repositor
 	return id, err
 }
 
-// loadWhole passes an archive to load, and reads what that leaves: an engine may answer before the end, where
-// the digest is compared. An error of the archive comes before what the engine makes of it.
+// loadWhole passes an archive to load, and then reads whatever load has left unread: an engine may respond before the
+// archive's end, where the digest is verified. An error in reading the archive takes precedence over the engine's
+// error.
 func loadWhole(archive io.Reader, load func(io.Reader) (string, error)) (string, error) {
 	body, sending := io.Pipe()
 	sent := make(chan error, 1)
@@ -146,21 +161,21 @@ func loadWhole(archive io.Reader, load func(io.Reader) (string, error)) (string,
 	return id, cmp.Or(err, refused)
 }
 
-// imageEngine is what of an engine tags images.
+// imageEngine is the part of an engine client that looks up and tags images.
 type imageEngine interface {
 	Image(ctx context.Context, reference string) (engine.Image, error)
 	TagImage(ctx context.Context, id, tag string) error
 }
 
-// imageTag is the tag that a backup's image is to have on an engine.
+// imageTag gives an image from a backup its tag on an engine.
 type imageTag struct {
 	image   state.BackupImage
 	tag     string
-	aside   string // for the image that has the tag now
-	replace bool
+	aside   string // the tag that is given to the image being replaced
+	replace bool   // whether the tag is taken from another image that has it
 }
 
-// longestTag is how many characters an engine accepts behind a repository's name.
+// longestTag is the maximum length of an image's tag, which is the part after the repository's name and the colon.
 const longestTag = 128
 
 func newImageTag(l ports.ImageLoad, image state.BackupImage) imageTag {
@@ -171,20 +186,23 @@ func newImageTag(l ports.ImageLoad, image state.BackupImage) imageTag {
 	return t
 }
 
-// tagExisting ends a load that needs no transfer. id is the image's ID on the node.
+// tagExisting tags the image if the node already has it, so that no transfer is needed. The argument id is the ID that
+// the image would have on the node. The result is empty if the image must be transferred.
 func (t imageTag) tagExisting(ctx context.Context, c imageEngine, id string) (out ports.ImageLoaded, err error) {
 	if out, err = t.present(ctx, c); err != nil || out.Present {
 		return out, err
 	}
 	staged, err := c.Image(ctx, id)
-	if out.ID = staged.ID; err == nil && out.ID != "" {
+	out.ID = staged.ID
+	if err == nil && out.ID != "" {
 		out.Aside, err = t.give(ctx, c, out.ID)
 	}
 	return out, err
 }
 
-// present reports whether nothing has to be loaded. An image that a pinned reference resolves to gets the
-// tag too: its service may be changed to that tag for the sake of other nodes.
+// present sets Present in its result if the image's reference already resolves to an acceptable image on the node. An
+// image that is found by a pinned digest also gets the tag, because its service may be switched to that tag for the
+// sake of other nodes.
 func (t imageTag) present(ctx context.Context, c imageEngine) (out ports.ImageLoaded, err error) {
 	if state.IsPinned(t.image.Reference) {
 		pinned, err := c.Image(ctx, t.image.Reference)
@@ -198,15 +216,19 @@ func (t imageTag) present(ctx context.Context, c imageEngine) (out ports.ImageLo
 		}
 	}
 	tagged, err := c.Image(ctx, t.tag)
-	if err != nil || tagged.ID == "" || t.replace && tagged.ID != t.image.ID {
+	if err != nil || tagged.ID == "" {
 		return out, err
+	}
+	if t.replace && tagged.ID != t.image.ID {
+		return out, nil
 	}
 	out.Aside, err = t.setAside(ctx, c)
 	out.Present = err == nil
 	return out, err
 }
 
-// give tags the image id. Another image that has the tag keeps it, unless it is to be replaced.
+// give puts the tag on the image with the given ID. If another image has the tag, that image keeps it, unless t.replace
+// is set. It returns the new tag of the replaced image, or "".
 func (t imageTag) give(ctx context.Context, c imageEngine, id string) (aside string, err error) {
 	tagged, err := c.Image(ctx, t.tag)
 	switch {
@@ -224,7 +246,8 @@ func (t imageTag) give(ctx context.Context, c imageEngine, id string) (aside str
 	return t.setAside(ctx, c)
 }
 
-// setAside returns the tag of the image that this restore has replaced, also in an earlier try, or "".
+// setAside returns the new tag of the image that this restore has replaced, in this or an earlier attempt. It returns
+// "" if no image was replaced.
 func (t imageTag) setAside(ctx context.Context, c imageEngine) (string, error) {
 	if !t.replace {
 		return "", nil
@@ -236,18 +259,21 @@ func (t imageTag) setAside(ctx context.Context, c imageEngine) (string, error) {
 	return t.aside, nil
 }
 
-// SendHelper puts the helper on a node's host.
+// SendHelper uploads requeen's helper program to a node's host, unless the host already has it.
 func (room *Effects) SendHelper(ctx context.Context, node string) error {
 	return room.Reach.OnHost(node, func(h host.Machine) error {
-		h.SeparateBulk() // the steps of the recovery run meanwhile
+		h.SeparateBulk() // keeps the upload from delaying the recovery's steps, which run meanwhile
 		_, err := h.EnsureHelper(ctx)
 		return err
 	})
 }
 
-// LoadImages transfers the images that a node lacks, syncs its disks once, and then sets the tags. After a power cut
-// it leaves all images to LoadImage.
-func (room *Effects) LoadImages(ctx context.Context, loads []ports.ImageLoad, progress func(int, ports.StoreProgress)) (done []ports.ImageLoaded, err error) {
+// LoadImages transfers the images that one node lacks, syncs the node's disks once, and then tags the images. It
+// returns the results of the leading loads that it has completed, and leaves the rest to LoadImage. It completes none
+// if a power failure has left incomplete images on the node.
+func (room *Effects) LoadImages(
+	ctx context.Context, loads []ports.ImageLoad, progress func(int, ports.StoreProgress),
+) (done []ports.ImageLoaded, err error) {
 	first := loads[0]
 	defer func() { room.layers.of(first.Node).noteSync(err) }()
 	if torn, err := room.tornImages(ctx, first); err != nil || len(torn) > 0 {
@@ -272,7 +298,8 @@ func (room *Effects) LoadImages(ctx context.Context, loads []ports.ImageLoad, pr
 	}
 	err = room.Reach.GuardedEngine(ctx, first.Node, tagGuard(first), func(ctx context.Context, c *engine.Client) error {
 		for i, l := range loads {
-			out, err := newImageTag(l, *held[i].Image).tagExisting(ctx, c, room.layers.of(l.Node).idOf(held[i].Image.ID))
+			id := room.layers.of(l.Node).idOf(held[i].Image.ID)
+			out, err := newImageTag(l, *held[i].Image).tagExisting(ctx, c, id)
 			if err != nil || !isOnNode(out) {
 				return err
 			}
@@ -280,14 +307,18 @@ func (room *Effects) LoadImages(ctx context.Context, loads []ports.ImageLoad, pr
 		}
 		return nil
 	})
-	if err != nil { // the tags may not be synced
+	if err != nil { // the tags may not have reached the disk
 		return nil, err
 	}
 	return done, nil
 }
 
-// transferImages loads the lacking images without their tags.
-func (room *Effects) transferImages(ctx context.Context, repo *repository.Repository, loads []ports.ImageLoad, held []state.BackupData, progress func(int, ports.StoreProgress)) error {
+// transferImages loads the images that the node lacks, without tagging them. It skips images that would get a different
+// ID on the node.
+func (room *Effects) transferImages(
+	ctx context.Context, repo *repository.Repository, loads []ports.ImageLoad, held []state.BackupData,
+	progress func(int, ports.StoreProgress),
+) error {
 	var lacking []int
 	var ids []string
 	first := loads[0]
@@ -298,8 +329,12 @@ func (room *Effects) transferImages(ctx context.Context, repo *repository.Reposi
 			if err != nil {
 				return err
 			}
-			if !isOnNode(found) && !slices.Contains(ids, image.ID) && keepsID(image, l.Host) {
-				lacking, ids = append(lacking, i), append(ids, image.ID)
+			if isOnNode(found) || slices.Contains(ids, image.ID) {
+				continue
+			}
+			if keepsID(image, l.Host) {
+				lacking = append(lacking, i)
+				ids = append(ids, image.ID)
 			}
 		}
 		return nil
@@ -308,16 +343,19 @@ func (room *Effects) transferImages(ctx context.Context, repo *repository.Reposi
 		return err
 	}
 	layers := room.layers.of(first.Node)
-	var failure error // the images before it are still synced
+	var failure error // kept apart, so that the images loaded before it are still synced
 	_, err = room.loadDurably(ctx, first, ids, nil, func() (id string, _ error) {
 		for _, i := range lacking {
 			stored := held[i].Image.ID
-			if id, failure = room.streamImage(ctx, repo, loads[i], held[i], false, func(p ports.StoreProgress) { progress(i, p) }); failure != nil {
+			report := func(p ports.StoreProgress) { progress(i, p) }
+			id, failure = room.streamImage(ctx, repo, loads[i], held[i], false, report)
+			if failure != nil {
 				layers.failures.Store(stored, failure)
 				break
 			}
-			if layers.ids.Store(stored, id); id != stored {
-				break // see keepsID
+			layers.ids.Store(stored, id)
+			if id != stored {
+				break // after a power failure, an image with an unexpected ID could not be found
 			}
 		}
 		return id, nil
@@ -325,7 +363,8 @@ func (room *Effects) transferImages(ctx context.Context, repo *repository.Reposi
 	return cmp.Or(err, failure)
 }
 
-// keepsID reports whether an image gets its former ID on a host. After a power cut, torn images are found by that ID.
+// keepsID reports whether an image will have the same ID on a host as in the backup, which requires the same kind of
+// image store. After a power failure, incompletely written images are found by that ID.
 func keepsID(image state.BackupImage, on state.Host) bool {
 	return image.Store != "" && (image.Store == state.StoreContainerd) == on.Engine.ContainerdImages
 }

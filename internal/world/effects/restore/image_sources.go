@@ -18,21 +18,25 @@ import (
 	"github.com/requeen/requeen/internal/world/imagetar"
 )
 
-// nodeLayers is what a run has sent to the engine of one node. Images are loaded there one at a time, so that each
-// can leave out the layers of those before it.
+// nodeLayers tracks the images and layers that a run has sent to one node's engine. Images are loaded on a node one at
+// a time, so that each load can omit the layers that earlier loads have sent.
 type nodeLayers struct {
-	turn   chan struct{}
-	loaded map[string]bool // by their names in archives; used by who has the turn
-	moved  atomic.Int64    // changes while any load makes progress
+	turn   chan struct{}   // holds an element while a load is running
+	loaded map[string]bool // the layers sent so far, by their names in archives; only the running load uses it
+	moved  atomic.Int64    // increases while any load makes progress
 	ids    sync.Map        // the IDs of loaded images on the node, by their IDs in the backup
-	// failures are the errors of LoadImages, by the IDs in the backup. The engine may list such an image all the same.
+	// failures holds the errors of LoadImages, by the image's ID in the backup. The engine may list such an image
+	// although its load has failed.
 	failures sync.Map
+	// unsynced holds the error of a failed disk sync, which fails all later loads.
 	unsynced atomic.Pointer[error]
 
-	torn atomic.Pointer[[]string] // the result of tornImages; nil while it is unknown
+	// torn caches the IDs of the images that may be incomplete on disk. It is nil until the host has been asked.
+	torn atomic.Pointer[[]string]
 }
 
-// idOf returns the ID that an image of a backup has on the node, if the node has it.
+// idOf maps an image's ID in the backup to the ID that the image got when this run loaded it on the node. It returns
+// the ID unchanged if the run has not loaded the image.
 func (n *nodeLayers) idOf(stored string) string {
 	if id, isLoaded := n.ids.Load(stored); isLoaded {
 		return id.(string)
@@ -40,7 +44,8 @@ func (n *nodeLayers) idOf(stored string) string {
 	return stored
 }
 
-// noteSync lets a failed sync fail all later loads of the run: they would reuse the layers that may be lost.
+// noteSync remembers err if it is a failed disk sync. All later loads of the run on this node then fail too, because
+// they would reuse layers that may be lost.
 func (n *nodeLayers) noteSync(err error) {
 	if errors.Is(err, host.ErrNotSynced) {
 		n.unsynced.Store(&err)
@@ -57,7 +62,7 @@ func (n *nodeLayers) failure(stored string) error {
 	return nil
 }
 
-// imageLayers has the nodeLayers of each node. The zero value is ready.
+// imageLayers holds the state of the image loads on each node. The zero value is ready to use.
 type imageLayers struct {
 	mu    sync.Mutex
 	nodes map[string]*nodeLayers
@@ -75,7 +80,8 @@ func (l *imageLayers) of(node string) *nodeLayers {
 	return l.nodes[node]
 }
 
-// take waits for the turn. It calls moves while other loads make progress, so that the waiting one does not count as stalled.
+// take waits until no other image is being loaded on the node, and returns the function that lets the next load begin.
+// While the other loads make progress it calls onProgress, so that the waiting load does not count as stalled.
 func (n *nodeLayers) take(ctx context.Context, moves func()) (release func(), _ error) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -94,7 +100,8 @@ func (n *nodeLayers) take(ctx context.Context, moves func()) (release func(), _ 
 	}
 }
 
-// loadLacking is loadWhole of an archive without the layers that the node has got before.
+// loadLacking passes an image archive to load, without the layers that this run has already sent to the node. After a
+// success it records the archive's layers as sent.
 func (n *nodeLayers) loadLacking(archive io.Reader, load func(io.Reader) (string, error)) (string, error) {
 	lacking, sending := io.Pipe()
 	sent := make(chan []string, 1)
@@ -113,7 +120,8 @@ func (n *nodeLayers) loadLacking(archive io.Reader, load func(io.Reader) (string
 	return id, err
 }
 
-// LendImage copies an image from a node's engine into the sandbox on that node. A restore there then only tags it.
+// LendImage copies an image from a node's engine into the drill's sandbox on that node. A restore in the sandbox then
+// only has to tag the image.
 func (room *Effects) LendImage(ctx context.Context, node, id string, sandbox *Effects) error {
 	return room.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, from *engine.Client) error {
 		archive, err := from.SaveImage(ctx, id)
@@ -129,30 +137,34 @@ func (room *Effects) LendImage(ctx context.Context, node, id string, sandbox *Ef
 }
 
 const (
-	// registryTimeout is how long a plan waits for the answers of all registries.
+	// registryTimeout is how long planning waits in total for the responses of image registries.
 	registryTimeout = 10 * time.Second
 	questionsAtOnce = 8
 	pullTimeout     = time.Hour
 )
 
-// AskRegistries asks for images through the engines of their nodes, and returns the answers in the same order.
+// AskRegistries looks up each image in its registry, through the engine of the image's node, and returns the answers in
+// the same order. The answer of a failed lookup is unknown.
 func (room *Effects) AskRegistries(ctx context.Context, images []ports.RegistryImage) []state.RegistryAnswer {
 	logins := lists.Map(images, func(image ports.RegistryImage) string { return room.loginOf(ctx, image) })
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
 	answers := make([]state.RegistryAnswer, len(images))
-	parallel.Indexes(len(images), questionsAtOnce, func(i int) { // after a failure the answer stays unknown
-		_ = room.Reach.OnEngineFor(ctx, images[i].Node, registryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-			answers[i], err = c.AskRegistry(ctx, images[i].Reference, logins[i])
-			return err
-		})
+	parallel.Indexes(len(images), questionsAtOnce, func(i int) {
+		_ = room.Reach.OnEngineFor(ctx, images[i].Node, registryTimeout,
+			func(ctx context.Context, c *engine.Client) (err error) {
+				answers[i], err = c.AskRegistry(ctx, images[i].Reference, logins[i])
+				return err
+			})
 	})
 	return answers
 }
 
-// ContainersWithoutImages returns the containers whose images their nodes and registries are known to lack.
-// A failure leaves the question to the restore.
-func (room *Effects) ContainersWithoutImages(ctx context.Context, restores []ports.ContainerRestore) []ports.ContainerWork {
+// ContainersWithoutImages returns the containers whose image is known to be neither on their node nor in its registry.
+// A container whose check fails is omitted, and the restore itself finds out.
+func (room *Effects) ContainersWithoutImages(
+	ctx context.Context, restores []ports.ContainerRestore,
+) []ports.ContainerWork {
 	type question struct {
 		node       string
 		work       ports.ContainerWork
@@ -169,15 +181,17 @@ func (room *Effects) ContainersWithoutImages(ctx context.Context, restores []por
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
 	parallel.Indexes(len(questions), questionsAtOnce, func(i int) {
-		_ = room.Reach.OnEngineFor(ctx, questions[i].node, registryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-			questions[i].isGone, err = c.IsImageGone(ctx, questions[i].recreation)
-			return err
-		})
+		_ = room.Reach.OnEngineFor(ctx, questions[i].node, registryTimeout,
+			func(ctx context.Context, c *engine.Client) (err error) {
+				questions[i].isGone, err = c.IsImageGone(ctx, questions[i].recreation)
+				return err
+			})
 	})
-	return lists.Map(lists.Filter(questions, func(q question) bool { return q.isGone }), func(q question) ports.ContainerWork { return q.work })
+	gone := lists.Filter(questions, func(q question) bool { return q.isGone })
+	return lists.Map(gone, func(q question) ports.ContainerWork { return q.work })
 }
 
-// PullImage pulls an image unless the node has it.
+// PullImage pulls an image onto a node with the registry credentials from the backup, unless the node has the image.
 func (room *Effects) PullImage(ctx context.Context, image ports.RegistryImage) error {
 	login := room.loginOf(ctx, image)
 	return room.Reach.OnEngineFor(ctx, image.Node, pullTimeout, func(ctx context.Context, c *engine.Client) error {
@@ -185,7 +199,8 @@ func (room *Effects) PullImage(ctx context.Context, image ports.RegistryImage) e
 	})
 }
 
-// loginOf returns the login of a service in a backup, or "". It is only given to the repository that it was for.
+// loginOf returns the registry credentials that the backup holds for the image's service, or "". They are returned only
+// if the service used the same image repository, so that they reach no other registry.
 func (room *Effects) loginOf(ctx context.Context, image ports.RegistryImage) string {
 	held, err := room.Contents.ObjectsOf(ctx, image.Repository, image.Backup)
 	if err != nil {
@@ -193,7 +208,10 @@ func (room *Effects) loginOf(ctx context.Context, image ports.RegistryImage) str
 	}
 	for _, s := range held.Services {
 		c := s.Spec.TaskTemplate.ContainerSpec
-		if s.Spec.Name == image.Service && c != nil && state.ImageRepository(c.Image) == state.ImageRepository(image.Reference) {
+		if s.Spec.Name != image.Service || c == nil {
+			continue
+		}
+		if state.ImageRepository(c.Image) == state.ImageRepository(image.Reference) {
 			return held.RegistryAuth[s.ID]
 		}
 	}

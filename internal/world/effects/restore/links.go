@@ -15,8 +15,11 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// checkLinks refuses to write through a link that leads elsewhere than in the backup, unless the plan names that link.
-func (room *Effects) checkLinks(ctx context.Context, h host.Machine, d ports.DataRestore, held state.BackupData, place reach.DataPlace) error {
+// checkLinks returns an error if the restore would write through a symbolic link whose target has changed since the
+// backup, unless the plan showed that change.
+func (room *Effects) checkLinks(
+	ctx context.Context, h host.Machine, d ports.DataRestore, held state.BackupData, place reach.DataPlace,
+) error {
 	isEnginesOwn := d.Kind == state.DataVolume && !place.Bound
 	fillsNewHost := !d.Replace && held.Machine != state.MachineMark(d.Host.MachineID)
 	if isEnginesOwn || fillsNewHost || room.Reach.Isolated {
@@ -32,12 +35,18 @@ func (room *Effects) checkLinks(ctx context.Context, h host.Machine, d ports.Dat
 		return nil
 	}
 	now := report.Linked[0]
-	unplanned := lists.Filter(held.MovedLinks(now, d.Backup), func(l state.Link) bool { return !slices.Contains(d.MovedLinks, l) })
+	unplanned := lists.Filter(held.MovedLinks(now, d.Backup), func(l state.Link) bool {
+		return !slices.Contains(d.MovedLinks, l)
+	})
 	if len(unplanned) == 0 || !held.NeedsLinkApproval(now, d.Host.MachineID, d.Replace) {
 		return nil
 	}
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.LinkMoved, Node: d.Node,
+	changes := strings.Join(lists.Map(unplanned, held.LinkChange), "; ")
+	return diag.Diagnostic{
+		Severity: diag.Error, Code: diag.LinkMoved, Node: d.Node,
 		Summary: fmt.Sprintf("%s now leads to %s, which the plan does not show", place.Path, now.Real),
-		Detail:  words.Sentence(words.Capital(strings.Join(lists.Map(unplanned, held.LinkChange), "; "))) + " Nothing was written there.",
-		Remedy:  "Point the link back, and continue with requeen apply. Or give this run up, and plan the restore again: requeen abandon"}
+		Detail:  words.Sentence(words.Capital(changes)) + " Nothing was written there.",
+		Remedy: "Point the link back, and continue with requeen apply. " +
+			"Or give this run up, and plan the restore again: requeen abandon",
+	}
 }

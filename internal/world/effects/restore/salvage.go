@@ -19,16 +19,21 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// salvagedSource is the readable part of a source. The run keeps it, since to find it all of the source is read.
+// salvagedSource is the readable part of a damaged source in a backup. The run caches it, because finding it requires
+// reading the whole source.
 type salvagedSource struct {
 	*repository.Salvaged
-	loss    string // names the lost files and their older versions; "" if none is lost
-	refusal error  // set if the part must not be restored
+	loss    string // a message that names the lost files and their older versions; "" if there is none
+	refusal error  // the reason why the readable part must not be restored, or nil
 }
 
-// restoreReadable is Host.RestoreData that gets past the damage of a snapshot of files. A stream does that by itself.
-func (room *Effects) restoreReadable(ctx context.Context, repo *repository.Repository, h host.Machine, d ports.DataRestore, held state.BackupData, r host.DataRestore,
-	progress func(ports.StoreProgress)) (host.DataRestored, error) {
+// restoreReadable restores a source on a host. If its restic snapshot of files turns out to be damaged, it restores the
+// files that are still readable, provided that an incomplete restore is permitted. Sources that are stored as a stream
+// handle damage by themselves.
+func (room *Effects) restoreReadable(
+	ctx context.Context, repo *repository.Repository, h host.Machine, d ports.DataRestore, held state.BackupData,
+	r host.DataRestore, progress func(ports.StoreProgress),
+) (host.DataRestored, error) {
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
 	known, _ := room.salvaged.Load(salvageKey(d))
 	s, isKnown := known.(salvagedSource)
@@ -37,7 +42,7 @@ func (room *Effects) restoreReadable(ctx context.Context, repo *repository.Repos
 		if r.Snapshot == nil || !reach.IsAny(err, []error{host.ErrUnpack, repoerr.ErrDigest, repoerr.ErrUnavailable}) {
 			return done, err
 		}
-		if held.Inside != nil { // its archive is completed from other repositories, or fails
+		if held.Inside != nil { // an inner source's archive is completed from other repositories, or fails
 			r.Snapshot = nil
 			return h.RestoreData(ctx, r, openCounted(repo.OpenSource, d.Backup, held, progress))
 		}
@@ -52,17 +57,22 @@ func (room *Effects) restoreReadable(ctx context.Context, repo *repository.Repos
 	if err != nil {
 		return host.DataRestored{}, err
 	}
-	r.Snapshot.Tree.Source, r.IsIncomplete = s.Tree(held), len(s.Lost) > 0
-	r.Snapshot = &host.ResticSnapshot{ID: s.ID, Tree: r.Snapshot.Tree, Folder: held.Folder, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
+	r.Snapshot.Tree.Source = s.Tree(held)
+	r.IsIncomplete = len(s.Lost) > 0
+	serve := func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
 		return s.Serve(ctx, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
 			return run(ctx, host.ResticLink{Password: password, Conn: conn})
 		})
-	}}
+	}
+	r.Snapshot = &host.ResticSnapshot{ID: s.ID, Tree: r.Snapshot.Tree, Folder: held.Folder, Serve: serve}
 	return h.RestoreData(ctx, r, nil)
 }
 
-// verifyReadable checks a snapshot of files that can't be unpacked yet.
-func (room *Effects) verifyReadable(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData) error {
+// verifyReadable verifies a restic snapshot of files without unpacking it. A damaged snapshot passes if restoring only
+// its readable files is permitted.
+func (room *Effects) verifyReadable(
+	ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData,
+) error {
 	err := repo.VerifySource(ctx, d.Backup, held)
 	if !errors.Is(err, repoerr.ErrDigest) {
 		return err
@@ -78,8 +88,12 @@ func salvageKey(d ports.DataRestore) [4]string {
 	return [4]string{d.Repository, d.Backup, d.Kind, d.Name}
 }
 
-// salvage finds the readable part of a source after a failure. Without damage it returns that failure.
-func (room *Effects) salvage(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData, failure error, reads func(int64)) (s salvagedSource, err error) {
+// salvage finds and caches the readable part of a source after reading it has failed. If the source is not damaged, it
+// returns the original failure.
+func (room *Effects) salvage(
+	ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData,
+	failure error, reads func(int64),
+) (s salvagedSource, err error) {
 	if s.Salvaged, err = repo.SalvageSource(ctx, d.Backup, held, failure, reads); err != nil {
 		return s, err
 	}
@@ -87,8 +101,11 @@ func (room *Effects) salvage(ctx context.Context, repo *repository.Repository, d
 	case s.IsAllLost():
 		s.refusal = s.LossError(ctx, held)
 	case slices.ContainsFunc(s.Lost, func(l repository.Loss) bool { return isDatabasePart(held, l) }):
-		s.refusal = diag.Diagnostic{Severity: diag.Error, Code: diag.BackupDamaged, Summary: "A database in " + held.ID() + " is damaged",
-			Detail: s.LossText(held) + " A database is not restored with a file missing.", Remedy: s.LastWholeCopy(ctx, held)}
+		s.refusal = diag.Diagnostic{
+			Severity: diag.Error, Code: diag.BackupDamaged, Summary: "A database in " + held.ID() + " is damaged",
+			Detail: s.LossText(held) + " A database is not restored with a file missing.",
+			Remedy: s.LastWholeCopy(ctx, held),
+		}
 	case len(s.Lost) > 0:
 		s.loss = s.LossText(held) + " " + s.OlderVersions(ctx, held, putBackCommand)
 	}
@@ -98,7 +115,7 @@ func (room *Effects) salvage(ctx context.Context, repo *repository.Repository, d
 	return s, ctx.Err()
 }
 
-// putBackCommand returns the command that puts files of a backup into their source.
+// putBackCommand returns the requeen command line that restores the given files of a source from a backup.
 func putBackCommand(backup string, d state.BackupData, paths []string) string {
 	command := "requeen apply -restore=" + backup + " -only=" + words.Argument(d.ID())
 	for _, name := range paths {
@@ -107,7 +124,8 @@ func putBackCommand(backup string, d state.BackupData, paths []string) string {
 	return command
 }
 
-// permit returns nil if the readable part may be unpacked.
+// permit returns nil if the readable part of the source may be restored, and otherwise the reason against it. The
+// caller sets isFilled if the target already has data.
 func (s *salvagedSource) permit(d ports.DataRestore, isFilled bool) error {
 	switch {
 	case s.loss == "":
@@ -130,8 +148,19 @@ func isDatabasePart(held state.BackupData, l repository.Loss) bool {
 		}
 		return overlaps(db.Directory)
 	}
+	if isSQLiteFile(l) || slices.ContainsFunc(held.Databases, isOwner) {
+		return true
+	}
+	return slices.ContainsFunc(held.Instances, func(i state.Instance) bool { return overlaps(i.Directory) })
+}
+
+// isSQLiteFile reports whether a lost file may belong to a SQLite database, judging by its name, its first bytes and
+// the log files next to it.
+func isSQLiteFile(l repository.Loss) bool {
 	_, hasSQLiteName := database.MayBeSQLite(l.Path)
 	isThumbnails := strings.EqualFold(path.Base(l.Path), "Thumbs.db")
-	isSQLite := hasSQLiteName && !isThumbnails || database.IsSQLite(l.Head) || slices.ContainsFunc(database.SQLiteLogs, l.HasSibling)
-	return isSQLite || slices.ContainsFunc(held.Databases, isOwner) || slices.ContainsFunc(held.Instances, func(i state.Instance) bool { return overlaps(i.Directory) })
+	if hasSQLiteName && !isThumbnails {
+		return true
+	}
+	return database.IsSQLite(l.Head) || slices.ContainsFunc(database.SQLiteLogs, l.HasSibling)
 }

@@ -13,32 +13,44 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// Connect implements ports.Connector.
+// Connect attaches a service or a standalone container to a network, unless it is attached already. It implements
+// ports.Connector.
 func (room *Effects) Connect(ctx context.Context, s ports.Shape, a state.Attachment) error {
 	if a.Node == "" {
-		return room.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.ConnectService(ctx, a) })
+		return room.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
+			return c.ConnectService(ctx, a)
+		})
 	}
-	return room.Scaling.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.ConnectContainer(ctx, a) })
+	return room.Scaling.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		return c.ConnectContainer(ctx, a)
+	})
 }
 
-// DetachedTasks implements ports.TaskInspector.
+// DetachedTasks returns the names of a node's running task containers that have lost all their networks, by service. It
+// implements ports.TaskInspector.
 func (room *Effects) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
 	return reach.FromEngine(ctx, room.Reach, node, reach.CallTimeout, (*engine.Client).DetachedTasks)
 }
 
-// StopTasks implements ports.TaskInspector.
+// StopTasks kills the named task containers on s.Node. It implements ports.TaskInspector.
 func (room *Effects) StopTasks(ctx context.Context, s ports.Shape, names []string) error {
-	return room.Scaling.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.KillContainers(ctx, names) })
+	return room.Scaling.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		return c.KillContainers(ctx, names)
+	})
 }
 
-// mountsTimeout is for all containers of a node, which may just be starting.
+// mountsTimeout is the timeout for inspecting the mounts of all containers on a node, which may still be starting.
 const mountsTimeout = time.Minute
 
-// LiveMounts implements ports.MountInspector.
-func (room *Effects) LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error) {
-	mounts, err := reach.FromEngine(ctx, room.Reach, node, mountsTimeout, func(c *engine.Client, ctx context.Context) ([]state.LiveMount, error) {
-		return c.LiveMounts(ctx, isWanted)
-	})
+// LiveMounts returns the selected mounts of a node's running containers, as the containers' own processes see them. It
+// implements ports.MountInspector.
+func (room *Effects) LiveMounts(
+	ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool,
+) ([]state.LiveMount, error) {
+	mounts, err := reach.FromEngine(ctx, room.Reach, node, mountsTimeout,
+		func(c *engine.Client, ctx context.Context) ([]state.LiveMount, error) {
+			return c.LiveMounts(ctx, isWanted)
+		})
 	if err != nil || len(mounts) == 0 {
 		return nil, err
 	}
@@ -51,20 +63,24 @@ func (room *Effects) LiveMounts(ctx context.Context, node, machineID string, isW
 	return h.Inside(ctx, machineID, mounts)
 }
 
-// AdaptService changes a service through a manager.
+// AdaptService updates a service's placement constraints, image and volumes for a restore, and returns a description of
+// each change.
 func (room *Effects) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {
 	err = room.Reach.Change(ctx, a.Shape, func(ctx context.Context, c *engine.Client) (err error) {
-		changes, err = c.AdaptService(ctx, a.Service, engine.Adaptation{Successors: a.Successors, FormerImage: a.FormerImage, Image: a.Image, Dropped: a.Dropped, Volumes: a.Volumes, Stop: a.Stop,
-			Tie: a.Tie, Restart: a.Restart})
+		changes, err = c.AdaptService(ctx, a.Service, engine.Adaptation{
+			Successors: a.Successors, FormerImage: a.FormerImage, Image: a.Image, Dropped: a.Dropped,
+			Volumes: a.Volumes, Stop: a.Stop, Tie: a.Tie, Restart: a.Restart,
+		})
 		return err
 	})
 	return changes, reach.NoService(a.Shape, err)
 }
 
-// atATime is how many objects a manager is told of while the host's guard stands.
+// atATime is the number of swarm objects that are restored each time the host's guard is taken.
 const atATime = 100
 
-// BringBack gives the swarm what the backup holds, through a manager.
+// BringBack creates or updates swarm objects, such as services, networks and secrets, from their definitions in a
+// backup. After each batch it calls progress with the number of objects done.
 func (room *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, told func(done int)) error {
 	held, err := room.Contents.ObjectsOf(ctx, o.Repository, o.Backup)
 	if err != nil {
@@ -72,13 +88,18 @@ func (room *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, told fu
 	}
 	var wanted []engine.Wanted
 	for _, object := range o.Objects {
-		wanted = append(wanted, engine.Wanted{ID: object.ID, As: object.As, Version: object.Version, Replaces: object.Replaces, OtherSubnet: object.OtherSubnet, Subnets: object.Subnets,
-			Home: state.Home(object.Home), Constraints: object.Constraints, Image: object.Image})
+		wanted = append(wanted, engine.Wanted{
+			ID: object.ID, As: object.As, Version: object.Version, Replaces: object.Replaces,
+			OtherSubnet: object.OtherSubnet, Subnets: object.Subnets,
+			Home: state.Home(object.Home), Constraints: object.Constraints, Image: object.Image,
+		})
 	}
 	done := 0
 	for list := range slices.Chunk(slices.Concat(engine.OwnFirst(held, o.Kind, wanted)), atATime) {
-		err := room.Reach.Change(ctx, o.Shape, func(ctx context.Context, c *engine.Client) error { return c.BringBack(ctx, held, o.Kind, list) })
-		if errors.Is(err, engine.ErrUpdating) { // a step updates one service
+		err := room.Reach.Change(ctx, o.Shape, func(ctx context.Context, c *engine.Client) error {
+			return c.BringBack(ctx, held, o.Kind, list)
+		})
+		if errors.Is(err, engine.ErrUpdating) { // a step that updates a service has only that one object
 			return &ports.UpdatingError{Service: o.Objects[0].Name}
 		}
 		if errors.Is(err, engine.ErrTaken) {
@@ -93,13 +114,15 @@ func (room *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, told fu
 	return nil
 }
 
-// RefillStandby implements ports.StandbyKeeper.
+// RefillStandby replaces the data of a PostgreSQL standby with a fresh copy from its primary. It implements
+// ports.StandbyKeeper.
 func (room *Effects) RefillStandby(ctx context.Context, d ports.DataRestore, name string) error {
 	source := state.BackupData{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path}
 	return room.Reach.Sources.RefillStandby(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
 }
 
-// CheckStandby implements ports.StandbyKeeper.
+// CheckStandby returns an error if a PostgreSQL standby on a node is not replicating from its primary. It implements
+// ports.StandbyKeeper.
 func (room *Effects) CheckStandby(ctx context.Context, node, name string) error {
 	standing, err := room.AskMember(ctx, node, state.Membership{Kind: state.PostgreSQL, Service: name})
 	if standing.Fault != "" {
@@ -108,7 +131,8 @@ func (room *Effects) CheckStandby(ctx context.Context, node, name string) error 
 	return err
 }
 
-// AskMember implements ports.MemberAsker.
+// AskMember queries one member of a replicated database on a node, and returns its replication status. It implements
+// ports.MemberAsker.
 func (room *Effects) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
 	return room.Reach.Sources.AskMember(ctx, node, m)
 }

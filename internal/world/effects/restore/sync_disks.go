@@ -19,9 +19,11 @@ import (
 
 func dataRootOf(h state.Host) string { return cmp.Or(h.Engine.DataRoot, "/var/lib/docker") }
 
-// SyncDisks makes what requeen and the engine have written on hosts survive a power cut. A drill keeps nothing.
+// SyncDisks flushes what requeen and Docker have written on the hosts to their disks, so that it survives a power
+// failure. It does nothing in a drill's sandbox, whose data is discarded.
 func (room *Effects) SyncDisks(ctx context.Context, hosts []state.Host) error {
-	return errors.Join(parallel.Map(hosts, parallel.All, func(h state.Host) error { return room.syncDisks(ctx, h) })...)
+	syncHost := func(h state.Host) error { return room.syncDisks(ctx, h) }
+	return errors.Join(parallel.Map(hosts, parallel.All, syncHost)...)
 }
 
 func (room *Effects) syncDisks(ctx context.Context, seen state.Host) error {
@@ -35,8 +37,8 @@ func (room *Effects) syncDisks(ctx context.Context, seen state.Host) error {
 	return err
 }
 
-// tornImages returns the images whose loads a reboot or a failed sync has interrupted, by their IDs in backups.
-// The host is asked once, and again after a load has failed.
+// tornImages returns the backup IDs of the images that may be incomplete on a node's disk, because a reboot or a failed
+// sync interrupted their load. The result is cached until a load fails or repairs them.
 func (room *Effects) tornImages(ctx context.Context, l ports.ImageLoad) ([]string, error) {
 	known := &room.layers.of(l.Node).torn
 	if ids := known.Load(); ids != nil {
@@ -53,13 +55,16 @@ func (room *Effects) tornImages(ctx context.Context, l ports.ImageLoad) ([]strin
 	return ids, err
 }
 
-// failedLoadSync bounds the sync after a load that has failed or was interrupted.
+// failedLoadSync is the timeout for the disk sync that follows a failed or interrupted image load.
 const failedLoadSync = 5 * time.Second
 
-// loadDurably calls load and syncs, so that no image gets a tag before it is on the disk. An engine reuses the layers
-// that it has, also torn ones of which no image is left. So after a power cut an image is loaded, removed with its
-// layers, and loaded again. stored has several images only where none is torn.
-func (room *Effects) loadDurably(ctx context.Context, l ports.ImageLoad, stored, torn []string, load func() (string, error)) (id string, err error) {
+// loadDurably calls load and then syncs the node's disks, so that no image is tagged before it is on disk. An engine
+// reuses the layers that it has, even incomplete ones that belong to no image. So if torn lists incomplete images, the
+// image is loaded, removed together with its layers, and loaded again. The list backupIDs may name several images only
+// if torn is empty.
+func (room *Effects) loadDurably(
+	ctx context.Context, l ports.ImageLoad, stored, torn []string, load func() (string, error),
+) (id string, err error) {
 	h, err := room.Reach.Host(l.Node)
 	if err != nil {
 		return "", err
@@ -76,7 +81,8 @@ func (room *Effects) loadDurably(ctx context.Context, l ports.ImageLoad, stored,
 			for _, image := range lists.AppendNew(slices.Clone(torn), id) {
 				isOwn := image == id && slices.Contains(torn, stored[0])
 				if err := c.RemoveUnnamedImage(ctx, image); err != nil && isOwn {
-					return fmt.Errorf("a reboot or a disk error has interrupted the load of the image, so its files may be empty. Remove it on %s, with its containers: %w", l.Node, err)
+					return fmt.Errorf("a reboot or a disk error has interrupted the load of the image, "+
+						"so its files may be empty. Remove it on %s, with its containers: %w", l.Node, err)
 				}
 			}
 			return nil
@@ -89,7 +95,8 @@ func (room *Effects) loadDurably(ctx context.Context, l ports.ImageLoad, stored,
 	if err != nil || len(torn) > 0 {
 		known.Store(nil)
 	}
-	if err != nil { // asking syncs the failed load, so that a later reboot is not taken for its cause
+	if err != nil {
+		// Listing the torn images also syncs the failed load, so that a later reboot is not mistaken for its cause.
 		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), failedLoadSync)
 		defer cancel()
 		_, unsynced := h.Disks(dataRootOf(l.Host)).TornImages(asking)

@@ -16,26 +16,32 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// volumesAtOnce is how many volumes an engine is asked to make side by side.
+// volumesAtOnce is the number of volumes that are created concurrently on one engine.
 const volumesAtOnce = 4
 
 func guardOf(d ports.DataRestore) host.Guard {
 	return hostRestore(d, reach.DataPlace{}).Guard()
 }
 
-// UnpackTogether lays the data of one node's empty places beside them. All are of one repository.
-func (room *Effects) UnpackTogether(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) ([]ports.Unpacked, error) {
+// UnpackTogether stages the data of several sources on one node in a single transfer. Each source is unpacked next to
+// its empty target directory, and a source that was skipped has no Place in the result. All sources must come from one
+// repository.
+func (room *Effects) UnpackTogether(
+	ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress),
+) ([]ports.Unpacked, error) {
 	h, err := room.Reach.Host(list[0].Node)
 	if err != nil {
 		return nil, err
 	}
-	repo, err := room.Reach.RepositoryWith(ctx, list[0].Repository, func(o *repository.Options) { o.Cache = &room.Reach.Cache })
+	repo, err := room.Reach.RepositoryWith(ctx, list[0].Repository, func(o *repository.Options) {
+		o.Cache = &room.Reach.Cache
+	})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = repo.Close() }()
 	var total atomic.Int64
-	counter := func() func(ports.StoreProgress) { // each transfer counts from 0
+	counter := func() func(ports.StoreProgress) { // adds up the transfers, each of which counts from 0
 		var counted atomic.Int64
 		return func(p ports.StoreProgress) {
 			progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: total.Add(p.Bytes - counted.Swap(p.Bytes))})
@@ -47,14 +53,15 @@ func (room *Effects) UnpackTogether(ctx context.Context, list []ports.DataRestor
 			return nil, err
 		}
 	}
-	if _, err := h.EnsureHelper(ctx); err != nil { // before a volume is made
+	if _, err := h.EnsureHelper(ctx); err != nil { // fails before any volume is created
 		return nil, err
 	}
 	made, err := room.placeVolumes(ctx, list, held, all)
 	var begun host.Begun
 	var adopted []string
 	if err == nil {
-		adopted = room.adoptCopies(ctx, repo, list, lists.Map(all, func(u host.Unpacking) host.DataRestore { return u.DataRestore }), counter())
+		restores := lists.Map(all, func(u host.Unpacking) host.DataRestore { return u.DataRestore })
+		adopted = room.adoptCopies(ctx, repo, list, restores, counter())
 		begun, err = h.BeginTogether(ctx, all)
 	}
 	room.removeUnrecorded(ctx, list, made, slices.Concat(adopted, begun.IDs()))
@@ -67,21 +74,33 @@ func (room *Effects) UnpackTogether(ctx context.Context, list []ports.DataRestor
 	out := make([]ports.Unpacked, len(list))
 	for i, u := range all {
 		if slices.Contains(laid, u.ID) {
-			out[i] = ports.Unpacked{Place: u.Place, File: u.File, ObjectSHA256: u.SHA256, Files: u.Files, Bytes: held[i].Bytes}
+			out[i] = ports.Unpacked{
+				Place: u.Place, File: u.File, ObjectSHA256: u.SHA256, Files: u.Files, Bytes: held[i].Bytes,
+			}
 		}
 	}
 	return out, err
 }
 
-// unpacking returns how a source is unpacked. A volume has no place yet.
-func (room *Effects) unpacking(ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress)) (host.Unpacking, state.BackupData, error) {
+// unpacking returns the instructions with which a host unpacks one source, and the backup's record of the source. It
+// also creates the target's missing parent directories. A volume's directory is filled in later.
+func (room *Effects) unpacking(
+	ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress),
+) (host.Unpacking, state.BackupData, error) {
 	held, stored, err := room.Contents.HeldData(ctx, repo, d)
 	if err != nil {
 		return host.Unpacking{}, held, err
 	}
-	u := host.Unpacking{DataRestore: hostRestore(d, reach.DataPlace{Path: d.Path}), Open: openCounted(repo.OpenStream, d.Backup, held, progress)}
-	u.File, u.Backup, u.SHA256, u.Bytes, u.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
-	u.Unused = func(context.Context) error { return nil } // nothing is moved
+	u := host.Unpacking{
+		DataRestore: hostRestore(d, reach.DataPlace{Path: d.Path}),
+		Open:        openCounted(repo.OpenStream, d.Backup, held, progress),
+	}
+	u.File = held.File
+	u.Backup = d.Backup
+	u.SHA256 = stored.SHA256
+	u.Bytes = held.SizeOnDisk()
+	u.Files = held.Files
+	u.Unused = func(context.Context) error { return nil } // unpacking does not touch the target
 	switch {
 	case contents.IsTree(stored) && room.Reach.Direct[d.Repository]:
 		u.Snapshot = directSnapshot(repo, d.Backup, stored, progress)
@@ -91,25 +110,32 @@ func (room *Effects) unpacking(ctx context.Context, repo *repository.Repository,
 	return u, held, room.makeParents(ctx, d, held)
 }
 
-// placeVolumes makes the missing volumes that have no options, and sets the places of plain volumes.
-func (room *Effects) placeVolumes(ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking) (isMade []bool, err error) {
+// placeVolumes creates the missing volumes that are plain local ones, and sets each plain volume's directory as its
+// target in all. Other volumes get no target. It reports for each source whether its volume was created.
+func (room *Effects) placeVolumes(
+	ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking,
+) (isMade []bool, err error) {
 	isMade = make([]bool, len(list))
 	var volumes []int
 	for i, d := range list {
 		if d.Kind != state.DataVolume {
 			continue
 		}
-		if all[i].Place = ""; contents.VolumeAsHeld(d, held[i]).Plain() {
+		all[i].Place = ""
+		if contents.VolumeAsHeld(d, held[i]).Plain() {
 			volumes = append(volumes, i)
 		}
 	}
 	if len(volumes) == 0 {
 		return isMade, nil
 	}
-	return isMade, room.Reach.GuardedEngine(ctx, list[0].Node, guardOf(list[0]), func(ctx context.Context, c *engine.Client) error {
-		parallel.Each(volumes, volumesAtOnce, func(i int) { // a volume's own step reports its error
+	guard := guardOf(list[0])
+	return isMade, room.Reach.GuardedEngine(ctx, list[0].Node, guard, func(ctx context.Context, c *engine.Client) error {
+		// Errors are ignored here, because each volume's own step reports them later.
+		parallel.Each(volumes, volumesAtOnce, func(i int) {
 			v, err := c.Volume(ctx, list[i].Volume)
-			if isMade[i] = err == nil && v.Looked == state.Absent; isMade[i] {
+			isMade[i] = err == nil && v.Looked == state.Absent
+			if isMade[i] {
 				v, err = volumeOf(ctx, c, list[i], held[i])
 			}
 			if err == nil && v.Plain() {
@@ -120,14 +146,13 @@ func (room *Effects) placeVolumes(ctx context.Context, list []ports.DataRestore,
 	})
 }
 
-// removeUnrecorded removes the volumes that were made a moment ago, and whose restores have not begun. Without the
-// host's record a later plan would take such a volume for one that has its data.
+// removeUnrecorded removes the volumes that were just created, but whose restores the host has not recorded as begun.
+// Without that record, a later plan would assume that the empty volume has its data.
 func (room *Effects) removeUnrecorded(ctx context.Context, list []ports.DataRestore, isMade []bool, begun []string) {
 	for i, d := range list {
 		if isMade[i] && !slices.Contains(begun, dataRestoreID(d)) {
-			err := room.Reach.OnEngineFor(context.WithoutCancel(ctx), d.Node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error {
-				return c.RemoveVolume(ctx, d.Volume)
-			})
+			err := room.Reach.OnEngineFor(context.WithoutCancel(ctx), d.Node, reach.ForceTimeout,
+				func(ctx context.Context, c *engine.Client) error { return c.RemoveVolume(ctx, d.Volume) })
 			if reach.EngineSilent(err) {
 				return
 			}
@@ -135,8 +160,11 @@ func (room *Effects) removeUnrecorded(ctx context.Context, list []ports.DataRest
 	}
 }
 
-// FillTogether moves unpacked data into those of their places that are empty and unused.
-func (room *Effects) FillTogether(ctx context.Context, list []ports.DataRestore, laid []ports.Unpacked) (isFilled []bool, err error) {
+// FillTogether moves the data that UnpackTogether has staged into those target directories that are still empty and
+// unused. It reports for each source whether its target was filled.
+func (room *Effects) FillTogether(
+	ctx context.Context, list []ports.DataRestore, laid []ports.Unpacked,
+) (isFilled []bool, err error) {
 	h, err := room.Reach.Host(list[0].Node)
 	if err != nil {
 		return nil, err

@@ -16,8 +16,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// hideOuterMounts removes the names of the directories around each place. A panel or a file manager keeps running
-// while an inner source is replaced.
+// hideOuterMounts blanks the entries for mounted directories that lie outside each restore target, such as its parents.
+// Containers that mount those, like a hosting panel or a file manager, then don't count as users, and keep running
+// while a folder inside their mount is replaced.
 func hideOuterMounts(byPlace map[string]map[string]string) {
 	for place, names := range byPlace {
 		for dir, name := range names {
@@ -28,9 +29,12 @@ func hideOuterMounts(byPlace map[string]map[string]string) {
 	}
 }
 
-// usersOfEach returns who uses each of some places of a node. The kernel says who has mounted a place or
-// a part of it. The engine adds the containers that may write to it from above, and those that are about to restart.
-func (room *Effects) usersOfEach(ctx context.Context, node, machineID string, places []engine.Place, areInner bool) (users [][]engine.User, _ error) {
+// usersOfEach returns the containers and processes that use each of the given directories or volumes on a node. The
+// kernel shows who has mounted a directory or a part of it. The engine adds the containers that can write to it through
+// a parent directory, unless areInner is set, and the containers that are about to restart.
+func (room *Effects) usersOfEach(
+	ctx context.Context, node, machineID string, places []engine.Place, areInner bool,
+) (users [][]engine.User, _ error) {
 	h, err := room.Reach.Host(node)
 	if err != nil {
 		return nil, err
@@ -44,17 +48,19 @@ func (room *Effects) usersOfEach(ctx context.Context, node, machineID string, pl
 		paths := lists.Map(places, func(p engine.Place) string { return p.Path })
 		wg.Go(func() {
 			var hasProcess bool
-			if mounting, hasProcess, unknown = mountingUsers(ctx, h, c, machineID, paths); hasProcess { // its container may just have ended
+			mounting, hasProcess, unknown = mountingUsers(ctx, h, c, machineID, paths)
+			if hasProcess { // look again, because the process may belong to a container that has just exited
 				mounting, _, unknown = mountingUsers(ctx, h, c, machineID, paths)
 			}
 		})
-		users, err = c.UsersOfEach(ctx, places, func(ctx context.Context, paths, dirs []string) (map[string]map[string]string, error) {
+		resolveNames := func(ctx context.Context, paths, dirs []string) (map[string]map[string]string, error) {
 			names, err := h.BesideEach(ctx, machineID, paths, dirs)
 			if areInner {
 				hideOuterMounts(names)
 			}
 			return names, err
-		})
+		}
+		users, err = c.UsersOfEach(ctx, places, resolveNames)
 		wg.Wait()
 		for i := range mounting {
 			users[i] = lists.AppendNew(users[i], mounting[i]...)
@@ -64,8 +70,11 @@ func (room *Effects) usersOfEach(ctx context.Context, node, machineID string, pl
 	return users, err
 }
 
-// mountingUsers returns who has mounted each place. hasProcess reports that one of them is in no container of the engine.
-func mountingUsers(ctx context.Context, h host.Machine, c *engine.Client, machineID string, places []string) (users [][]engine.User, hasProcess bool, _ error) {
+// mountingUsers returns the containers and processes that have mounted each of the given directories. It also reports
+// whether any of them is a process outside the engine's containers.
+func mountingUsers(
+	ctx context.Context, h host.Machine, c *engine.Client, machineID string, places []string,
+) (users [][]engine.User, hasProcess bool, _ error) {
 	mounters, err := h.Mounters(ctx, machineID, places)
 	users = make([][]engine.User, len(mounters))
 	for i, processes := range mounters {
@@ -73,22 +82,24 @@ func mountingUsers(ctx context.Context, h host.Machine, c *engine.Client, machin
 			continue
 		}
 		var others []string
-		if users[i], others, err = c.UsersIn(ctx, lists.Map(processes, func(p host.Mounter) string { return p.Cgroup })); err != nil {
+		cgroups := lists.Map(processes, func(p host.Mounter) string { return p.Cgroup })
+		if users[i], others, err = c.UsersIn(ctx, cgroups); err != nil {
 			return nil, false, err
 		}
 		for _, p := range processes {
 			if slices.Contains(others, p.Cgroup) {
-				users[i], hasProcess = append(users[i], engine.User{Name: fmt.Sprintf("process %s (%s)", p.PID, p.Command)}), true
+				users[i] = append(users[i], engine.User{Name: fmt.Sprintf("process %s (%s)", p.PID, p.Command)})
+				hasProcess = true
 			}
 		}
 	}
 	return users, hasProcess, err
 }
 
-// unusedPlace returns a *ports.DataUsedError where something uses the place of the data.
+// unusedPlace returns a *ports.DataUsedError if a container or a process uses the restore's target directory or volume.
 func (room *Effects) unusedPlace(ctx context.Context, d ports.DataRestore, place reach.DataPlace) error {
 	places := []engine.Place{{Volume: d.Volume, Path: place.Path}}
-	if place.Bound { // containers may also reach it as the directory that it is
+	if place.Bound { // containers may also mount the bound directory by its path
 		places = append(places, engine.Place{Path: place.Path})
 	}
 	users, err := room.usersOfEach(ctx, d.Node, d.Host.MachineID, places, d.Inside != nil || d.IsNested)
@@ -98,7 +109,7 @@ func (room *Effects) unusedPlace(ctx context.Context, d ports.DataRestore, place
 	return usedBy(d, lists.AppendNew(nil, slices.Concat(users...)...))
 }
 
-// usedBy returns a *ports.DataUsedError, unless there are no users.
+// usedBy returns a *ports.DataUsedError that names the users of a restore's target, or nil if there are none.
 func usedBy(d ports.DataRestore, users []engine.User) error {
 	if len(users) == 0 {
 		return nil

@@ -20,32 +20,40 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// ContainersTimeout bounds the work on a node's containers, with the pulls of their images.
+// ContainersTimeout is the timeout for an operation on a node's standalone containers, including the pulls of their
+// images.
 const ContainersTimeout = 2 * time.Hour
 
-// OnContainers calls f once the host's guard has let the run pass. The guard can't stand for as long as f may take.
-func (scaler *Scaler) OnContainers(ctx context.Context, s ports.Shape, f func(context.Context, *engine.Client) error) error {
+// OnContainers calls f with a client for the engine of s.Node, after the host's guard has confirmed that no newer run
+// has taken over. The guard is not held during f, which may run for longer than a guard can last.
+func (scaler *Scaler) OnContainers(
+	ctx context.Context, s ports.Shape, f func(context.Context, *engine.Client) error,
+) error {
 	guard := host.Guard{Cluster: s.Cluster, Token: s.Token, MachineID: s.Host.MachineID}
-	if err := scaler.Reach.GuardedEngine(ctx, s.Node, guard, func(context.Context, *engine.Client) error { return nil }); err != nil {
+	doNothing := func(context.Context, *engine.Client) error { return nil }
+	if err := scaler.Reach.GuardedEngine(ctx, s.Node, guard, doNothing); err != nil {
 		return err
 	}
 	return scaler.Reach.OnEngineFor(ctx, s.Node, ContainersTimeout, f)
 }
 
-// StopContainers stops containers outside the swarm.
+// StopContainers stops the named standalone containers on s.Node, and keeps their definitions on the host in case they
+// are pruned.
 func (scaler *Scaler) StopContainers(ctx context.Context, s ports.Shape, names []string) error {
 	return scaler.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		return StoppedContainers{scaler, s.Node, c}.Stop(ctx, names)
 	})
 }
 
-// StartContainers starts containers outside the swarm.
+// StartContainers starts the named standalone containers on s.Node, and recreates any that were pruned. It returns an
+// error message for each container that did not start, by name.
 func (scaler *Scaler) StartContainers(ctx context.Context, s ports.Shape, names []string) (map[string]string, error) {
 	problems := map[string]string{}
 	return problems, scaler.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		failures, err := StoppedContainers{scaler, s.Node, c}.Start(ctx, names, s.ID)
 		for name, failure := range failures {
-			if problems[name] = diag.Hide(failure.Error()); reach.EngineSilent(failure) {
+			problems[name] = diag.Hide(failure.Error())
+			if reach.EngineSilent(failure) {
 				err = failure
 			}
 		}
@@ -53,14 +61,18 @@ func (scaler *Scaler) StartContainers(ctx context.Context, s ports.Shape, names 
 	})
 }
 
-// ContainerStates returns how containers outside the swarm stand.
-func (scaler *Scaler) ContainerStates(ctx context.Context, node string, names []string) (states map[string]state.ContainerState, err error) {
-	return reach.FromEngine(ctx, scaler.Reach, node, reach.CallTimeout, func(c *engine.Client, ctx context.Context) (map[string]state.ContainerState, error) {
-		return c.ContainerStates(ctx, names)
-	})
+// ContainerStates returns the current states of the named standalone containers on a node, by name.
+func (scaler *Scaler) ContainerStates(
+	ctx context.Context, node string, names []string,
+) (states map[string]state.ContainerState, err error) {
+	return reach.FromEngine(ctx, scaler.Reach, node, reach.CallTimeout,
+		func(c *engine.Client, ctx context.Context) (map[string]state.ContainerState, error) {
+			return c.ContainerStates(ctx, names)
+		})
 }
 
-// OwnersFirst returns the indexes of a list, each after those of its owners.
+// OwnersFirst returns the indexes of list in the order in which the containers must be created: each comes after the
+// containers whose namespaces or volumes it shares.
 func OwnersFirst(list []engine.Recreation) (order []int) {
 	isVisited := make([]bool, len(list))
 	var visit func(i int)
@@ -80,22 +92,24 @@ func OwnersFirst(list []engine.Recreation) (order []int) {
 	return order
 }
 
-// StoppedContainers stops and starts the containers of a node. Panels prune stopped containers, so the host keeps the
-// definition of each until it has started again.
+// StoppedContainers stops and starts the standalone containers of one node. Hosting panels prune stopped containers, so
+// the host keeps each container's definition until the container has started again.
 type StoppedContainers struct {
 	scaler *Scaler
 	node   string
 	engine *engine.Client
 }
 
-// Containers returns the containers of a node, whose engine c is.
+// Containers returns a value that stops and starts the standalone containers of a node through its engine client c.
 func (scaler *Scaler) Containers(node string, c *engine.Client) StoppedContainers {
 	return StoppedContainers{scaler, node, c}
 }
 
-// startTries bounds how often containers are made again that are pruned while they wait for others to start.
+// startTries is the maximum number of rounds in which containers are started. A container can be pruned while it waits
+// for others to start, and is then recreated in the next round.
 const startTries = 3
 
+// Stop saves the definitions of the named containers on their host, and then stops the containers.
 func (s StoppedContainers) Stop(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
@@ -114,6 +128,7 @@ func (s StoppedContainers) Stop(ctx context.Context, names []string) error {
 	return s.engine.StopContainers(ctx, names)
 }
 
+// Keep saves the definitions of containers on their host, so that Start can recreate a container that was pruned.
 func (s StoppedContainers) Keep(ctx context.Context, list []engine.Recreation) error {
 	var lines strings.Builder
 	for _, r := range list {
@@ -122,19 +137,21 @@ func (s StoppedContainers) Keep(ctx context.Context, list []engine.Recreation) e
 		}
 	}
 	return s.scaler.Reach.OnHost(s.node, func(h host.Machine) error {
-		return h.KeepStopped(ctx, lists.Map(list, func(r engine.Recreation) string { return r.Name }), lines.String())
+		names := lists.Map(list, func(r engine.Recreation) string { return r.Name })
+		return h.KeepStopped(ctx, names, lines.String())
 	})
 }
 
-// Start starts containers, and first makes those again that are gone or need another hostname. It returns the
-// errors by their names.
+// Start starts the named containers. It first recreates those that were removed or need a different hostname. It
+// returns the error of each container that did not start, by name.
 func (s StoppedContainers) Start(ctx context.Context, names []string, runID string) (map[string]error, error) {
 	h, err := s.scaler.Reach.Host(s.node)
 	if err != nil {
 		return nil, err
 	}
 	s.engine.Hostnames = s.scaler.Reach.HostnamesOn(s.node)
-	failures, pending := map[string]error{}, names
+	failures := map[string]error{}
+	pending := names
 	for try := range startTries {
 		states, err := s.engine.ContainerStates(ctx, names)
 		if err != nil {
@@ -155,19 +172,23 @@ func (s StoppedContainers) Start(ctx context.Context, names []string, runID stri
 			return nil, err
 		}
 		maps.Copy(failures, unnamed)
-		unstarted, err := s.engine.StartContainers(ctx, lists.Filter(pending, func(name string) bool { return unnamed[name] == nil }))
+		startable := lists.Filter(pending, func(name string) bool { return unnamed[name] == nil })
+		unstarted, err := s.engine.StartContainers(ctx, startable)
 		if err != nil {
 			return nil, err
 		}
 		maps.Copy(failures, unstarted)
 	}
 	started := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return failures[name] != nil })
-	_ = h.ForgetStopped(ctx, started) // the next stop replaces a definition that stays
+	_ = h.ForgetStopped(ctx, started) // if this fails, the next stop overwrites the definitions
 	return failures, nil
 }
 
-// recreate makes containers from their kept definitions, and updates their failures.
-func (s StoppedContainers) recreate(ctx context.Context, h host.Machine, names []string, failures map[string]error) error {
+// recreate creates the named containers from the definitions that their host has saved. It sets or clears each
+// container's entry in failures.
+func (s StoppedContainers) recreate(
+	ctx context.Context, h host.Machine, names []string, failures map[string]error,
+) error {
 	lines, err := h.Stopped(ctx, names)
 	if err != nil {
 		return err

@@ -15,16 +15,20 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// releasesAtOnce is how many services get their scale back side by side. Each takes several updates of the swarm.
+// releasesAtOnce is the number of services that are scaled concurrently. Each takes several updates of the swarm.
 const releasesAtOnce = 4
 
-// ReleaseEarly lets some services run while the other services of their restore wait.
+// ReleaseEarly scales d.Services back up before their restore has ended, while its other services keep waiting. It also
+// removes the given sources from the swarm's record of the restore.
 func (scaler *Scaler) ReleaseEarly(ctx context.Context, d ports.DataRestore, sources []string) error {
-	return scaler.Reach.Change(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error { return releaseEarly(ctx, c, d, d.Services, sources) })
+	return scaler.Reach.Change(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
+		return releaseEarly(ctx, c, d, d.Services, sources)
+	})
 }
 
-// releaseEarly changes the record first: a service that runs while the record has it counts as started by somebody
-// else. If the run is interrupted in between, the services' own labels still say that they wait.
+// releaseEarly removes services and sources from the swarm's record of a restore, and then scales those services back
+// up. The record changes first, because a service that runs while it is in the record counts as started by somebody
+// else. If the run is interrupted in between, the services' own labels still mark them as waiting.
 func releaseEarly(ctx context.Context, c *engine.Client, d ports.DataRestore, services, sources []string) error {
 	scales, err := c.LeaveRestore(ctx, d.RestoreID, services, sources, d.Record.Rollback)
 	if err != nil {
@@ -34,13 +38,18 @@ func releaseEarly(ctx context.Context, c *engine.Client, d ports.DataRestore, se
 	return releaseAll(ctx, c, d, waiting, scales)
 }
 
-// EachService calls f for services side by side, and returns the first error. One that the swarm does not have is passed over.
+// EachService calls f concurrently for each service, and returns the first error. It ignores the error that a service
+// does not exist.
 func EachService[T string | state.MovedService](services []T, f func(T) error) error {
-	return cmp.Or(slices.DeleteFunc(parallel.Map(services, releasesAtOnce, f), func(err error) bool { return errors.Is(err, engine.ErrNoSuchService) })...)
+	isNoSuchService := func(err error) bool { return errors.Is(err, engine.ErrNoSuchService) }
+	return cmp.Or(slices.DeleteFunc(parallel.Map(services, releasesAtOnce, f), isNoSuchService)...)
 }
 
-// releaseAll gives services their scale back.
-func releaseAll(ctx context.Context, c *engine.Client, d ports.DataRestore, services []string, scales map[string]string) error {
+// releaseAll scales services back up after a restore. Each gets the hostname that its data needs, and starts on the
+// node that holds its data.
+func releaseAll(
+	ctx context.Context, c *engine.Client, d ports.DataRestore, services []string, scales map[string]string,
+) error {
 	if err := c.NameServices(ctx, services); err != nil {
 		return err
 	}
@@ -53,8 +62,8 @@ func releaseAll(ctx context.Context, c *engine.Client, d ports.DataRestore, serv
 	})
 }
 
-// Release gives the services that wait for this restore their scale back, and forgets the
-// restore once all of them have it.
+// Release scales the services that wait for a restore back up, and then removes the restore's record from the swarm.
+// For the restore of a dump it releases only the database's service, and the record stays.
 func (scaler *Scaler) Release(ctx context.Context, d ports.DataRestore) error {
 	return scaler.Reach.Change(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
 		if d.Dump != nil {
@@ -87,8 +96,8 @@ func (scaler *Scaler) Release(ctx context.Context, d ports.DataRestore) error {
 	})
 }
 
-// Released tells whether no service waits for this restore any more, and the swarm knows
-// of none.
+// Released reports whether a restore has ended: no service waits for it, and the swarm has no record of it. The string
+// describes the current state for the progress display.
 func (scaler *Scaler) Released(ctx context.Context, d ports.DataRestore) (all bool, seen string, err error) {
 	err = scaler.Reach.Ask(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
 		names, err := c.WithheldServices(ctx, d.RestoreID)
@@ -103,29 +112,36 @@ func (scaler *Scaler) Released(ctx context.Context, d ports.DataRestore) (all bo
 		case recorded:
 			seen = "the swarm's spec still has the restore as one that is not over"
 		default:
-			all, seen = true, d.Routine.Mark("no service waits for its data any more")
+			all = true
+			seen = d.Routine.Mark("no service waits for its data any more")
 		}
 		return err
 	})
 	return all, seen, err
 }
 
-// ResumeService gives a service its scale back through a manager, and the hostname under which its data lie.
+// ResumeService scales a service that was stopped for a backup back up. It also gives the service the hostname under
+// which its data was written, if the data depends on that.
 func (scaler *Scaler) ResumeService(ctx context.Context, s ports.Shape) error {
 	return reach.NoService(s, scaler.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		search := c.Hostnames.Search
 		c.Hostnames.Search = func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
-			if !slices.ContainsFunc(mounts, reach.NeedsHostname) { // a search would lengthen every backup's downtime
+			if !slices.ContainsFunc(mounts, reach.NeedsHostname) { // searching would lengthen every backup's downtime
 				return nil, nil
 			}
 			return search(ctx, mounts)
 		}
-		return errors.Join(c.NameServices(ctx, []string{s.Service}), c.PlaceSlots(ctx, s.Service, s.Scale, s.Slots), c.ResumeService(ctx, s.Service, s.Scale))
+		return errors.Join(
+			c.NameServices(ctx, []string{s.Service}),
+			c.PlaceSlots(ctx, s.Service, s.Scale, s.Slots),
+			c.ResumeService(ctx, s.Service, s.Scale),
+		)
 	}))
 }
 
-// ServiceResumed tells whether the record is gone and all tasks run that can. Those that an
-// update lacks which the swarm has stopped come by no waiting, nor do those that have done their work.
+// ServiceResumed reports whether a service has its original scale again, and runs all tasks that it can. It does not
+// wait for tasks that a paused update lacks, or that have completed, because they will not come. The string describes
+// the missing tasks.
 func (scaler *Scaler) ServiceResumed(ctx context.Context, s ports.Shape) (bool, string, error) {
 	v, err := scaler.standing(ctx, s)
 	if err != nil {
@@ -136,11 +152,10 @@ func (scaler *Scaler) ServiceResumed(ctx context.Context, s ports.Shape) (bool, 
 }
 
 func resumed(v engine.Standing) (done bool, seen string) {
-	f, a := health.Service(v.Observed, v.Name), v.Observed.Swarm.Application(v.Name)
-	isHomeDown := func(n state.SwarmNode) bool { return v.Home.Is(&n) && !n.Ready() }
-	isHomeUp := func(n state.SwarmNode) bool { return v.Home.Is(&n) && n.Ready() } // one that has joined anew may be there twice
-	awaitsHome := slices.ContainsFunc(v.Observed.Swarm.Nodes, isHomeDown) && !slices.ContainsFunc(v.Observed.Swarm.Nodes, isHomeUp)
-	lacksOnlyNodes := a.IsUnplaced() && f.Running+f.Unplaced >= f.Wanted && !awaitsHome
+	f := health.Service(v.Observed, v.Name)
+	a := v.Observed.Swarm.Application(v.Name)
+	isWaitingForHome := isHomeDown(v)
+	lacksOnlyNodes := a.IsUnplaced() && f.Running+f.Unplaced >= f.Wanted && !isWaitingForHome
 	hasScale := v.Scale == "" || v.ScaledBack
 	if hasScale && f.IsUp() {
 		return true, ""
@@ -149,5 +164,16 @@ func resumed(v engine.Standing) (done bool, seen string) {
 	if f.State != health.Starting && f.Cause != "" {
 		seen += ": " + f.Cause
 	}
-	return hasScale && (lacksOnlyNodes || a.IsUpdatePaused()), seen
+	if !hasScale {
+		return false, seen
+	}
+	return lacksOnlyNodes || a.IsUpdatePaused(), seen
+}
+
+// isHomeDown reports whether the node that holds a service's data is in the swarm, but not ready. A node that has
+// rejoined may be listed twice, and counts as ready if either entry is.
+func isHomeDown(v engine.Standing) bool {
+	isDown := func(n state.SwarmNode) bool { return v.Home.Is(&n) && !n.Ready() }
+	isUp := func(n state.SwarmNode) bool { return v.Home.Is(&n) && n.Ready() }
+	return slices.ContainsFunc(v.Observed.Swarm.Nodes, isDown) && !slices.ContainsFunc(v.Observed.Swarm.Nodes, isUp)
 }

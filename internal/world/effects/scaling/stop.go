@@ -1,4 +1,4 @@
-// Package scaling stops and starts services and containers, for backups, restores and moves.
+// Package scaling stops and starts swarm services and standalone containers for backups, restores and moves.
 package scaling
 
 import (
@@ -21,30 +21,35 @@ import (
 	"github.com/requeen/requeen/internal/world/source"
 )
 
-// Scaler stops and starts workloads. The swarm and the hosts hold all its state.
+// Scaler stops and starts services and containers. It has no state of its own: everything is recorded in the swarm and
+// on the hosts.
 type Scaler struct{ Reach *reach.Reach }
 
 const (
-	// clientPatience is how long databases wait for the end of their clients.
+	// clientPatience is how long to wait for a database's clients to stop before the database is stopped anyway.
 	clientPatience = 2 * time.Minute
 	clientPoll     = 100 * time.Millisecond
-	// signalPatience is how long an engine may take to signal a task whose service was scaled to 0.
+	// signalPatience is how long an engine may take to send the stop signal to a task whose service was scaled to 0.
 	signalPatience = 30 * time.Second
-	// savesAtOnce is how many servers save side by side. Each may take an ssh session.
+	// savesAtOnce is the number of in-memory database servers that save their data concurrently. Each may need an SSH
+	// session.
 	savesAtOnce = 3
 )
 
-// stoppingNode is a node with its running containers that a stop concerns.
+// stoppingNode holds the running containers on one node that are about to be stopped, divided into database servers and
+// their clients.
 type stoppingNode struct {
 	name               string
 	clients, databases []state.Container
 	inMemory           []*source.MemoryServer
 }
 
-// Stop implements ports.Stopper.
+// Stop stops workloads without losing acknowledged writes. It stops the clients first and waits for them, then has
+// in-memory database servers save their data, and then stops the databases. It implements ports.Stopper.
 func (scaler *Scaler) Stop(ctx context.Context, s ports.Stop) error {
 	nodes := lists.Map(s.Nodes, func(name string) *stoppingNode { return &stoppingNode{name: name} })
-	for _, err := range parallel.Map(nodes, reach.NodesAtOnce, func(n *stoppingNode) error { return scaler.findDatabases(ctx, n, s.Workloads) }) {
+	findDatabases := func(n *stoppingNode) error { return scaler.findDatabases(ctx, n, s.Workloads) }
+	for _, err := range parallel.Map(nodes, reach.NodesAtOnce, findDatabases) {
 		if err == nil {
 			continue
 		}
@@ -56,20 +61,26 @@ func (scaler *Scaler) Stop(ctx context.Context, s ports.Stop) error {
 		if err := s.Halt(ctx, clients); err != nil {
 			return err
 		}
-		parallel.Map(nodes, reach.NodesAtOnce, func(n *stoppingNode) error { return scaler.awaitClients(ctx, n, clients) })
+		parallel.Map(nodes, reach.NodesAtOnce, func(n *stoppingNode) error {
+			return scaler.awaitClients(ctx, n, clients)
+		})
 	}
 	var servers []*source.MemoryServer
 	for _, n := range nodes {
 		servers = append(servers, n.inMemory...)
 	}
 	err := saveAndHalt(ctx, s, servers)
-	if err != nil { // a server that is not reached accepts writes again after database.WriteBlock
-		parallel.Map(servers, savesAtOnce, func(m *source.MemoryServer) error { return m.Unblock(context.WithoutCancel(ctx)) })
+	if err != nil {
+		// A server that can't be unblocked accepts writes again by itself after database.WriteBlock.
+		parallel.Map(servers, savesAtOnce, func(m *source.MemoryServer) error {
+			return m.Unblock(context.WithoutCancel(ctx))
+		})
 	}
 	return err
 }
 
-// findDatabases sorts the running containers of the workloads on a node.
+// findDatabases fills n with the workloads' running containers on its node, divided into database servers and clients.
+// It also collects the in-memory servers that have a volume to save to.
 func (scaler *Scaler) findDatabases(ctx context.Context, n *stoppingNode, all ports.Workloads) error {
 	h, err := scaler.Reach.Host(n.name)
 	if err != nil {
@@ -95,7 +106,8 @@ func (scaler *Scaler) findDatabases(ctx context.Context, n *stoppingNode, all po
 				holdsFiles := func(m state.Mount) bool { return state.Within(d.Directory, m.Target) }
 				hasVolume := len(o.AnonymousVolumes) > 0 || slices.ContainsFunc(o.Writable, holdsFiles)
 				if hasVolume && database.Named(d.Kind).IsInMemory() {
-					n.inMemory = append(n.inMemory, scaler.Reach.Sources.MemoryServer(n.name, cmp.Or(o.ServiceName, o.Name), d))
+					server := scaler.Reach.Sources.MemoryServer(n.name, cmp.Or(o.ServiceName, o.Name), d)
+					n.inMemory = append(n.inMemory, server)
 				}
 			}
 		}
@@ -103,12 +115,14 @@ func (scaler *Scaler) findDatabases(ctx context.Context, n *stoppingNode, all po
 	})
 }
 
-// clientsAmong returns the workloads that run no database. goFirst reports that both clients and databases run.
+// clientsAmong returns the workloads that run no database server. It also reports whether they must be stopped first,
+// which is the case if both clients and databases are running.
 func clientsAmong(all ports.Workloads, nodes []*stoppingNode) (clients ports.Workloads, goFirst bool) {
 	clients = ports.Workloads{Services: all.Services, Containers: map[string][]string{}}
 	hasClients, hasDatabases := false, false
 	for _, n := range nodes {
-		hasClients, hasDatabases = hasClients || len(n.clients) > 0, hasDatabases || len(n.databases) > 0
+		hasClients = hasClients || len(n.clients) > 0
+		hasDatabases = hasDatabases || len(n.databases) > 0
 		for _, o := range n.databases {
 			clients.Services = lists.Filter(clients.Services, func(name string) bool { return name != o.ServiceName })
 		}
@@ -121,9 +135,12 @@ func clientsAmong(all ports.Workloads, nodes []*stoppingNode) (clients ports.Wor
 	return clients, hasClients && hasDatabases
 }
 
-// awaitClients waits until the clients' tasks on a node have ended. The engine knows that sooner than the swarm.
+// awaitClients waits until the tasks of the client services on a node have ended. It asks the node's engine, which
+// knows sooner than the swarm does.
 func (scaler *Scaler) awaitClients(ctx context.Context, n *stoppingNode, clients ports.Workloads) error {
-	tasks := lists.Filter(n.clients, func(o state.Container) bool { return slices.Contains(clients.Services, o.ServiceName) })
+	tasks := lists.Filter(n.clients, func(o state.Container) bool {
+		return slices.Contains(clients.Services, o.ServiceName)
+	})
 	if len(tasks) == 0 {
 		return nil
 	}
@@ -132,13 +149,16 @@ func (scaler *Scaler) awaitClients(ctx context.Context, n *stoppingNode, clients
 	})
 }
 
-// AwaitEnd waits until none of the awaited containers runs on a node.
-func (scaler *Scaler) AwaitEnd(ctx context.Context, node string, patience time.Duration, isAwaited func(state.Container) bool) error {
+// AwaitEnd waits until no container for which isAwaited returns true is running on a node. It fails after timeout.
+func (scaler *Scaler) AwaitEnd(
+	ctx context.Context, node string, patience time.Duration, isAwaited func(state.Container) bool,
+) error {
 	return scaler.Reach.OnEngineFor(ctx, node, patience, func(ctx context.Context, c *engine.Client) error {
 		for wait.Sleep(ctx, clientPoll) == nil {
 			call, cancel := context.WithTimeout(ctx, reach.ForceTimeout)
 			running, err := c.Running(call)
-			if cancel(); err != nil || !slices.ContainsFunc(running, isAwaited) {
+			cancel()
+			if err != nil || !slices.ContainsFunc(running, isAwaited) {
 				return err
 			}
 		}
@@ -146,7 +166,7 @@ func (scaler *Scaler) AwaitEnd(ctx context.Context, node string, patience time.D
 	})
 }
 
-// saveAndHalt has the servers save, and then halts all workloads.
+// saveAndHalt makes the in-memory database servers write their data to disk, and then stops all workloads.
 func saveAndHalt(ctx context.Context, s ports.Stop, servers []*source.MemoryServer) error {
 	report := func(failures []error) (err error) {
 		for i, failure := range failures {
@@ -156,7 +176,8 @@ func saveAndHalt(ctx context.Context, s ports.Stop, servers []*source.MemoryServ
 		}
 		return err
 	}
-	if err := report(parallel.Map(servers, savesAtOnce, func(m *source.MemoryServer) error { return m.Save(ctx) })); err != nil {
+	save := func(m *source.MemoryServer) error { return m.Save(ctx) }
+	if err := report(parallel.Map(servers, savesAtOnce, save)); err != nil {
 		return err
 	}
 	ending, cancel := context.WithCancel(ctx)
@@ -172,7 +193,8 @@ func saveAndHalt(ctx context.Context, s ports.Stop, servers []*source.MemoryServ
 	return report(<-ended)
 }
 
-// QuiesceService takes the tasks of a service away through a manager.
+// QuiesceService scales a service to 0 for a backup, and returns the original scale, which it also records in a label
+// of the service.
 func (scaler *Scaler) QuiesceService(ctx context.Context, s ports.Shape) (scale string, err error) {
 	err = scaler.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) (err error) {
 		scale, err = c.QuiesceService(ctx, s.Service, s.Scale)
@@ -181,7 +203,8 @@ func (scaler *Scaler) QuiesceService(ctx context.Context, s ports.Shape) (scale 
 	return scale, reach.NoService(s, err)
 }
 
-// ServiceQuiesced goes by the swarm's list of tasks.
+// ServiceQuiesced reports whether a service that was scaled to 0 has no live task left, according to the swarm's task
+// list. The string describes the tasks that remain or are ignored.
 func (scaler *Scaler) ServiceQuiesced(ctx context.Context, s ports.Shape) (bool, string, error) {
 	v, err := scaler.standing(ctx, s)
 	if err != nil {
@@ -200,12 +223,14 @@ func quiesced(v engine.Standing) (bool, string, error) {
 	return true, notAwaited(v), nil
 }
 
-// notAwaited says which tasks of a service are not waited for, "" for none.
+// notAwaited returns a message about the service's tasks that are not waited for because their nodes are down, or "" if
+// there are none.
 func notAwaited(v engine.Standing) string {
 	if len(v.Gone) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the swarm sees %s as down, so the tasks of %s there are not waited for", words.List(v.Gone), v.Name)
+	return fmt.Sprintf("the swarm sees %s as down, so the tasks of %s there are not waited for",
+		words.List(v.Gone), v.Name)
 }
 
 func (scaler *Scaler) standing(ctx context.Context, s ports.Shape) (v engine.Standing, err error) {
@@ -216,10 +241,9 @@ func (scaler *Scaler) standing(ctx context.Context, s ports.Shape) (v engine.Sta
 	return v, reach.NoService(s, err)
 }
 
-// Withhold takes the tasks of the services away until their data are back. What is still
-// to be done stands in the swarm's own spec before the first of them is touched: labels of
-// services go with the next docker stack deploy. A service that the swarm does not have
-// has nothing to be kept from.
+// Withhold scales a restore's services to 0 until their data is restored. It first records the restore in the swarm's
+// own spec, because the next "docker stack deploy" removes the services' labels. Services that the swarm does not have
+// are skipped.
 func (scaler *Scaler) Withhold(ctx context.Context, d ports.DataRestore) error {
 	return scaler.Reach.Change(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
 		record, err := c.RecordRestore(ctx, d.Record, d.Services, d.InPlaceOf...)
@@ -242,9 +266,9 @@ func (scaler *Scaler) Withhold(ctx context.Context, d ports.DataRestore) error {
 	})
 }
 
-// Withheld tells whether none of the services has a task that is not over. What the swarm
-// last saw on a node that is down is not waited for: before data are replaced the engine
-// beside them is asked who uses them.
+// Withheld reports whether all tasks of a restore's services have ended. The string describes the current state. Tasks
+// on a node that is down are not waited for, because the engine that holds the data is asked for its users before the
+// data is replaced.
 func (scaler *Scaler) Withheld(ctx context.Context, d ports.DataRestore) (all bool, seen string, err error) {
 	err = scaler.Reach.Ask(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
 		all, seen = true, d.Routine.Mark("no task is left")
@@ -265,16 +289,25 @@ func (scaler *Scaler) Withheld(ctx context.Context, d ports.DataRestore) (all bo
 	return all, seen, err
 }
 
-// WithholdAll scales services to 0, and labels them as waiting.
-func WithholdAll(ctx context.Context, c *engine.Client, services []string, label string, scales map[string]string) error {
+// WithholdAll scales services to 0, and labels each as waiting for the operation that label names. The map scales holds
+// their original scales.
+func WithholdAll(
+	ctx context.Context, c *engine.Client, services []string, label string, scales map[string]string,
+) error {
 	return EachService(services, func(name string) error { return c.WithholdService(ctx, name, label, scales[name]) })
 }
 
-// KeepVolumes keeps the anonymous volumes of services on a node.
-func (scaler *Scaler) KeepVolumes(ctx context.Context, node string, services []string) (volumes []ports.AnonymousVolume, err error) {
-	err = scaler.Reach.OnEngineFor(ctx, node, holdersTimeout(len(services)), func(ctx context.Context, c *engine.Client) error {
+// KeepVolumes creates containers on a node that keep Docker from deleting the services' anonymous volumes together with
+// their tasks. It returns the volumes that were not protected before, even after an error.
+func (scaler *Scaler) KeepVolumes(
+	ctx context.Context, node string, services []string,
+) (volumes []ports.AnonymousVolume, err error) {
+	timeout := holdersTimeout(len(services))
+	err = scaler.Reach.OnEngineFor(ctx, node, timeout, func(ctx context.Context, c *engine.Client) error {
 		found, err := c.KeepVolumes(ctx, services, time.Now())
-		volumes = lists.Map(found, func(v engine.AnonymousVolume) ports.AnonymousVolume { return ports.AnonymousVolume(v) })
+		volumes = lists.Map(found, func(v engine.AnonymousVolume) ports.AnonymousVolume {
+			return ports.AnonymousVolume(v)
+		})
 		return err
 	})
 	return volumes, err

@@ -17,8 +17,8 @@ func accessOf(a ports.AccessAt, machineID string) host.AccessOf {
 	return host.AccessOf{Cluster: a.Cluster, Backup: a.Backup, MachineID: machineID, Token: a.Token}
 }
 
-// Authorize makes the key of a schedule, and lets it log in to a node. The route comes last:
-// the next plan repeats a step that has left none.
+// Authorize creates a schedule's SSH key if necessary, and lets the key log in to a node. The route to that node is
+// stored on the schedule's host last, because the next plan repeats the step if the route is missing.
 func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	on, err := room.Reach.Host(a.On)
 	if err != nil {
@@ -36,10 +36,12 @@ func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	if err != nil {
 		return err
 	}
-	return on.PutRoute(ctx, accessOf(a, a.OnMachineID), state.Route{Node: a.Node, Address: a.Address, User: a.User, Port: a.Port}, hostKeys)
+	route := state.Route{Node: a.Node, Address: a.Address, User: a.User, Port: a.Port}
+	return on.PutRoute(ctx, accessOf(a, a.OnMachineID), route, hostKeys)
 }
 
-// Revoke takes the login on a node from a schedule, or the key from its host.
+// Revoke removes a schedule's SSH key from a node's authorized_keys. If the node is the schedule's own host, it deletes
+// the key itself.
 func (room *Effects) Revoke(ctx context.Context, a ports.AccessAt) error {
 	node, err := room.Reach.Host(a.Node)
 	if err != nil {
@@ -51,15 +53,20 @@ func (room *Effects) Revoke(ctx context.Context, a ports.AccessAt) error {
 	if err := node.Revoke(ctx, accessOf(a, a.MachineID)); err != nil || a.On == "" {
 		return err
 	}
-	return room.Reach.OnHost(a.On, func(on host.Machine) error { return on.RemoveRoute(ctx, accessOf(a, a.OnMachineID), a.Node) })
+	return room.Reach.OnHost(a.On, func(on host.Machine) error {
+		return on.RemoveRoute(ctx, accessOf(a, a.OnMachineID), a.Node)
+	})
 }
 
-// loginFailure is why a schedule has got no login at the server of a repository. It matters only if the rehearsal
-// fails there: root on the host may have a login of its own.
+// loginFailure explains why a schedule could not be given a login on a repository's SFTP server. It matters only if the
+// schedule's preflight check also fails for that repository, because root on the host may have its own login.
 type loginFailure struct{ repository, detail, remedy string }
 
-// authorizeAtServers gives a schedule's key the login that this machine has at the SFTP servers of repositories.
-func (room *Effects) authorizeAtServers(ctx context.Context, h host.Machine, s ports.ScheduleAt, labels []string) ([]loginFailure, error) {
+// authorizeAtServers lets a schedule's SSH key log in to the SFTP servers of the given repositories, as the user that
+// this machine uses. It returns a failure for each repository where that did not work.
+func (room *Effects) authorizeAtServers(
+	ctx context.Context, h host.Machine, s ports.ScheduleAt, labels []string,
+) ([]loginFailure, error) {
 	if len(labels) == 0 {
 		return nil, nil
 	}
@@ -77,16 +84,22 @@ func (room *Effects) authorizeAtServers(ctx context.Context, h host.Machine, s p
 			if !ok {
 				return fmt.Errorf("repository %s is on no SFTP server", label)
 			}
-			notAdded = server.AddKey(ctx, "requeen-schedule-"+systemd.ScheduleName(of.Cluster, of.Backup)+"@"+state.MachineMark(of.MachineID), public)
+			owner := "requeen-schedule-" + systemd.ScheduleName(of.Cluster, of.Backup) + "@" +
+				state.MachineMark(of.MachineID)
+			notAdded = server.AddKey(ctx, owner, public)
 			found, err := server.Login(ctx)
 			login = host.ServerLogin(found)
 			return err
 		})
 		if err != nil {
-			failures = append(failures, loginFailure{repository: label, detail: "requeen can't pass its own login on: " + words.Sentence(err.Error())})
+			failures = append(failures, loginFailure{
+				repository: label,
+				detail:     "requeen can't pass its own login on: " + words.Sentence(err.Error()),
+			})
 			continue
 		}
-		if err := h.PutServerRoute(ctx, of, login); err != nil { // also without the key: somebody may have added it by hand
+		// The login is tried even if the key could not be added, because somebody may have added it by hand.
+		if err := h.PutServerRoute(ctx, of, login); err != nil {
 			failures = append(failures, failedLogin(label, s.Node, public, login, notAdded, err))
 		}
 	}
@@ -96,25 +109,35 @@ func (room *Effects) authorizeAtServers(ctx context.Context, h host.Machine, s p
 func failedLogin(label, node, public string, l host.ServerLogin, notAdded, refused error) loginFailure {
 	if l.Port == 22 && strings.HasSuffix(strings.ToLower(l.Host), ".your-storagebox.de") {
 		return loginFailure{label, "On port 22, a Storage Box ignores keys in OpenSSH's format, such as the schedule's.",
-			fmt.Sprintf("Turn on SSH support for the box, and check that your own key logs you in on port 23. Write that port into the repository's url, as in sftp://%s@%s:23/~/DIRECTORY.", l.User, l.Host)}
+			fmt.Sprintf("Turn on SSH support for the box, and check that your own key logs you in on port 23. "+
+				"Write that port into the repository's url, as in sftp://%s@%s:23/~/DIRECTORY.", l.User, l.Host)}
 	}
-	byHand := fmt.Sprintf("Add the key in the settings of the user %s on %s, or type this there as root, with the file that sshd reads:\n$ printf '\\n%%s\\n' 'restrict %s' >>~%[1]s/.ssh/authorized_keys\n", l.User, l.Host, public)
+	byHand := fmt.Sprintf("Add the key in the settings of the user %s on %s, "+
+		"or type this there as root, with the file that sshd reads:\n"+
+		"$ printf '\\n%%s\\n' 'restrict %s' >>~%[1]s/.ssh/authorized_keys\n", l.User, l.Host, public)
 	if notAdded != nil {
-		return loginFailure{label, "requeen can't add the schedule's key there: " + words.Sentence(notAdded.Error()), byHand}
+		return loginFailure{label,
+			"requeen can't add the schedule's key there: " + words.Sentence(notAdded.Error()), byHand}
 	}
-	return loginFailure{label, "The schedule's key is in the login's .ssh/authorized_keys, but " + words.Sentence(refused.Error()),
-		fmt.Sprintf("Check that %s reaches port %d of %s. If it does, the server reads its keys from another place. %s", node, l.Port, l.Host, byHand)}
+	return loginFailure{label,
+		"The schedule's key is in the login's .ssh/authorized_keys, but " + words.Sentence(refused.Error()),
+		fmt.Sprintf("Check that %s reaches port %d of %s. "+
+			"If it does, the server reads its keys from another place. %s", node, l.Port, l.Host, byHand)}
 }
 
-// explainLogins puts each failure into the rehearsal's finding about its repository.
+// explainLogins adds the explanation of each login failure to the preflight check's finding about the same repository.
+// It ignores failures for repositories that passed the check.
 func explainLogins(result *host.RehearsalResult, failures []loginFailure) {
 	for _, f := range failures {
-		switch at, isUnusable := result.Unusable[f.repository]; {
-		case !isUnusable || at < 0 || at >= len(result.Findings):
+		at, isUnusable := result.Unusable[f.repository]
+		hasFinding := at >= 0 && at < len(result.Findings)
+		switch {
+		case !isUnusable || !hasFinding:
 		case f.remedy == "":
 			result.Findings[at].Detail += " " + f.detail
 		default:
-			result.Findings[at].Detail, result.Findings[at].Remedy = f.detail, f.remedy+" Then run: requeen apply"
+			result.Findings[at].Detail = f.detail
+			result.Findings[at].Remedy = f.remedy + " Then run: requeen apply"
 		}
 	}
 }

@@ -21,29 +21,33 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// Side is a swarm on which a cut-over acts between its stages. The move's lock keeps other cut-overs away, and its
-// record all other plans.
+// Side performs the operations of a move's cut-over on one swarm, which is either the source or the target. The move's
+// lock keeps other cut-overs out, and the move's record keeps all other plans out.
 type Side struct {
 	room  *Effects
 	swarm ports.Shape
 }
 
-// Side returns the swarm of an ID, which is reached through the declared managers.
+// Side returns the move operations for the swarm with the given ID, which is reached through the configured managers.
 func (room *Effects) Side(swarmID string) Side {
-	return Side{room, ports.Shape{SwarmID: swarmID, Through: lists.Map(room.Reach.Managers(""), func(name string) ports.Manager { return ports.Manager{Name: name} })}}
+	managers := lists.Map(room.Reach.Managers(""), func(name string) ports.Manager { return ports.Manager{Name: name} })
+	return Side{room, ports.Shape{SwarmID: swarmID, Through: managers}}
 }
 
-// How long a swarm may be without a leader, and how often it is asked meanwhile.
 const (
+	// leaderPatience is how long a call is retried while the swarm has no leader.
 	leaderPatience = time.Minute
-	sidePoll       = 200 * time.Millisecond
+	// sidePoll is the interval between checks whether stopped tasks have ended.
+	sidePoll = 200 * time.Millisecond
 )
 
-// call calls f through a manager, again and again while none answers.
+// call calls f with a client for one of the swarm's managers. While no manager responds, it retries for up to
+// leaderPatience.
 func (s Side) call(ctx context.Context, f func(context.Context, *engine.Client) error) error {
 	for until := time.Now().Add(leaderPatience); ; {
 		err := reach.EachManager(ctx, s.swarm, func(m ports.Manager) error {
-			return s.room.Reach.OnEngineFor(ctx, m.Name, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error { return reach.OfSwarm(ctx, c, s.swarm, f) })
+			return s.room.Reach.OnEngineFor(ctx, m.Name, reach.ForceTimeout,
+				func(ctx context.Context, c *engine.Client) error { return reach.OfSwarm(ctx, c, s.swarm, f) })
 		})
 		if !errors.Is(err, ports.ErrNoManager) || time.Now().After(until) || wait.Sleep(ctx, time.Second) != nil {
 			return err
@@ -51,6 +55,7 @@ func (s Side) call(ctx context.Context, f func(context.Context, *engine.Client) 
 	}
 }
 
+// moveLock stores the lock of a move in a label of the swarm, for package clusterlock.
 type moveLock struct{ Side }
 
 func (l moveLock) Change(ctx context.Context, change func(string) (string, bool)) error {
@@ -59,9 +64,10 @@ func (l moveLock) Change(ctx context.Context, change func(string) (string, bool)
 	})
 }
 
-// Lock keeps other cut-overs away.
+// Lock takes the swarm's move lock for owner. It fails if another cut-over holds the lock.
 func (s Side) Lock(ctx context.Context, owner string) (ports.ClusterLock, error) {
-	held, err := clusterlock.Take(ctx, moveLock{s}, clusterlock.Options{Owner: owner, Run: "cut-over", Nonce: s.room.Locks.Nonce})
+	options := clusterlock.Options{Owner: owner, Run: "cut-over", Nonce: s.room.Locks.Nonce}
+	held, err := clusterlock.Take(ctx, moveLock{s}, options)
 	if other := (*clusterlock.HeldError)(nil); errors.As(err, &other) {
 		return nil, fmt.Errorf("another cut-over is at work: %s", other.Lock.Owner)
 	} else if err != nil {
@@ -70,7 +76,7 @@ func (s Side) Lock(ctx context.Context, owner string) (ports.ClusterLock, error)
 	return held, nil
 }
 
-// Record stores the record of a move, or removes it for nil.
+// Record writes the record of a move to a label of the swarm, or removes the record if m is nil.
 func (s Side) Record(ctx context.Context, m *state.Move) error {
 	value := ""
 	if m != nil {
@@ -81,8 +87,11 @@ func (s Side) Record(ctx context.Context, m *state.Move) error {
 	})
 }
 
-// eachService calls f for the services side by side. One that the swarm does not have is passed over.
-func (s Side) eachService(ctx context.Context, list []state.MovedService, f func(context.Context, *engine.Client, state.MovedService) error) error {
+// eachService calls f concurrently for each service in list, with a client for a manager. Services that the swarm does
+// not have are skipped.
+func (s Side) eachService(
+	ctx context.Context, list []state.MovedService, f func(context.Context, *engine.Client, state.MovedService) error,
+) error {
 	return scaling.EachService(list, func(o state.MovedService) error {
 		if err := s.call(ctx, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, o) }); err != nil {
 			return fmt.Errorf("service %s: %w", o.Name, err)
@@ -91,28 +100,38 @@ func (s Side) eachService(ctx context.Context, list []state.MovedService, f func
 	})
 }
 
-// stopPatience is how long tasks may take to end.
+// stopPatience is how long the tasks and containers of a move may take to stop.
 const stopPatience = 15 * time.Minute
 
-// Stop stops the move's services, and its containers on those of the nodes that are old ones. It waits until the tasks
-// have ended, and holds their volumes. No other run gives the tasks back. unsaved is as in ports.Stop, and unheld is
-// called if a holder can't start.
-func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved func(string, error) error, unheld func(error)) error {
-	all, scales := ports.Workloads{Containers: map[string][]string{}}, map[string]string{}
+// Stop stops the move's services, and those of its standalone containers that are on the given nodes, and waits until
+// the tasks have ended. It protects their images and volumes from pruning, and marks the services so that no other run
+// scales them up. It calls onUnsaved for each workload that may lose writes, like ports.Stop.Unsaved, and onUnprotected
+// if the protection from pruning fails.
+func (s Side) Stop(
+	ctx context.Context, m *state.Move, nodes []string, unsaved func(string, error) error, unheld func(error),
+) error {
+	all := ports.Workloads{Containers: map[string][]string{}}
+	scales := map[string]string{}
 	for _, o := range m.Stopped() {
-		all.Services, scales[o.Name] = append(all.Services, o.Name), o.Scale
+		all.Services = append(all.Services, o.Name)
+		scales[o.Name] = o.Scale
 	}
 	for _, node := range nodes {
-		all.Containers[node] = containerNames(lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.Node == node }))
+		isOnNode := func(o state.MovedContainer) bool { return o.Node == node }
+		all.Containers[node] = containerNames(lists.Filter(m.Containers, isOnNode))
 		if _, err := s.room.Scaling.KeepVolumes(ctx, node, all.Services); err != nil {
 			return err
 		}
 		containers := ports.Hold{Restore: m.ID, Containers: all.Containers[node], Images: true}
-		if err := errors.Join(s.room.Scaling.HoldImages(ctx, node, all.Services), s.room.Scaling.StartHolders(ctx, node, containers)); err != nil {
+		err := errors.Join(
+			s.room.Scaling.HoldImages(ctx, node, all.Services),
+			s.room.Scaling.StartHolders(ctx, node, containers),
+		)
+		if err != nil {
 			unheld(fmt.Errorf("a prune could delete the volumes of what is stopped, so run none until the end: %w", err))
 		}
 	}
-	err := s.room.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, Unsaved: unsaved, Halt: func(ctx context.Context, some ports.Workloads) error {
+	halt := func(ctx context.Context, some ports.Workloads) error {
 		err := s.call(ctx, func(ctx context.Context, c *engine.Client) error {
 			return scaling.WithholdAll(ctx, c, some.Services, "move "+m.ID, scales)
 		})
@@ -124,10 +143,14 @@ func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved f
 				return s.room.Scaling.Containers(node, c).Stop(ctx, some.Containers[node])
 			})
 		})...)
-	}})
+	}
+	err := s.room.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, Unsaved: unsaved, Halt: halt})
 	for until := time.Now().Add(stopPatience); err == nil; err = wait.Sleep(ctx, sidePoll) {
-		switch haveEnded, seen, err := s.room.Scaling.Withheld(ctx, ports.DataRestore{Shape: s.swarm, Services: all.Services}); {
-		case err == nil && haveEnded, err != nil && !errors.Is(err, ports.ErrNoManager):
+		haveEnded, seen, err := s.room.Scaling.Withheld(ctx, ports.DataRestore{Shape: s.swarm, Services: all.Services})
+		switch {
+		case err == nil && haveEnded:
+			return nil
+		case err != nil && !errors.Is(err, ports.ErrNoManager):
 			return err
 		case time.Now().After(until):
 			return cmp.Or(err, fmt.Errorf("after %s there are %s", words.Span(stopPatience), seen))
@@ -136,19 +159,24 @@ func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved f
 	return err
 }
 
-// PlaceServices gives the move's services the constraints that place returns.
+// PlaceServices sets the placement constraints of each service in the move to what constraintsOf returns for that
+// service.
 func (s Side) PlaceServices(ctx context.Context, m *state.Move, place func(state.MovedService) []string) error {
 	return s.eachService(ctx, m.Services, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
 		return c.PlaceService(ctx, o.Name, place(o))
 	})
 }
 
-// ResetServices gives the stopped services the images and anonymous volumes that they had on the old side.
+// ResetServices gives the stopped services the image references and anonymous volumes that they had on their source
+// nodes.
 func (s Side) ResetServices(ctx context.Context, m *state.Move) error {
-	return s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error { return c.ResetService(ctx, o) })
+	return s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
+		return c.ResetService(ctx, o)
+	})
 }
 
-// NameServices sets the hostnames under which the stopped services find their data on some nodes.
+// NameServices gives each stopped service the hostname under which its data on the given nodes was written, if the data
+// depends on the hostname.
 func (s Side) NameServices(ctx context.Context, m *state.Move, nodes []string) error {
 	return s.call(ctx, func(ctx context.Context, c *engine.Client) error {
 		c.Hostnames = s.room.Reach.HostnamesOn(nodes...)
@@ -156,15 +184,17 @@ func (s Side) NameServices(ctx context.Context, m *state.Move, nodes []string) e
 	})
 }
 
-// StartServices gives the stopped services their scale back. homes has the IDs of the nodes with the data, by the
-// names of the old nodes. A second call unties the services that run.
+// StartServices scales the stopped services back up, each on the node that holds its data. The map homes gives that
+// node's ID for the name of each source node. A second call removes the temporary placement constraints from the
+// services that run.
 func (s Side) StartServices(ctx context.Context, m *state.Move, homes map[string]string) error {
 	return s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
 		return c.ReleaseService(ctx, o.Name, o.Scale, state.Home(homes[o.Home]))
 	})
 }
 
-// SetAvailability changes whether a node takes tasks. One that the swarm does not have is passed over.
+// SetAvailability sets a node's availability, such as "active" or "drain". A node that the swarm does not have is no
+// error.
 func (s Side) SetAvailability(ctx context.Context, nodeID, availability string) error {
 	err := s.call(ctx, func(ctx context.Context, c *engine.Client) error {
 		return c.UpdateNode(ctx, nodeID, engine.NodeChange{Availability: &availability})
@@ -175,10 +205,15 @@ func (s Side) SetAvailability(ctx context.Context, nodeID, availability string) 
 	return err
 }
 
-// eachNode calls f for the containers of each old node.
-func (s Side) eachNode(ctx context.Context, m *state.Move, f func(context.Context, *engine.Client, []state.MovedContainer) error) error {
-	return errors.Join(parallel.Map(words.Alike(m.Containers, func(c state.MovedContainer) string { return c.Node }), reach.NodesAtOnce, func(list []state.MovedContainer) error {
-		return s.room.Reach.OnEngineFor(ctx, list[0].Node, stopPatience, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, list) })
+// eachNode calls f concurrently for each source node that has standalone containers in the move, with a client for that
+// node and its containers.
+func (s Side) eachNode(
+	ctx context.Context, m *state.Move, f func(context.Context, *engine.Client, []state.MovedContainer) error,
+) error {
+	byNode := words.Alike(m.Containers, func(c state.MovedContainer) string { return c.Node })
+	return errors.Join(parallel.Map(byNode, reach.NodesAtOnce, func(list []state.MovedContainer) error {
+		return s.room.Reach.OnEngineFor(ctx, list[0].Node, stopPatience,
+			func(ctx context.Context, c *engine.Client) error { return f(ctx, c, list) })
 	})...)
 }
 
@@ -186,57 +221,70 @@ func containerNames(list []state.MovedContainer) []string {
 	return lists.Map(list, func(c state.MovedContainer) string { return c.Name })
 }
 
-// ReadContainers adds the restart policies of the containers to a record.
+// ReadContainers reads the restart policy of each standalone container in the move from its engine, and stores the
+// policy in m.
 func (s Side) ReadContainers(ctx context.Context, m *state.Move) error {
 	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.ReadRestartPolicies(ctx, list)
 		for _, read := range list {
-			at := slices.IndexFunc(m.Containers, func(o state.MovedContainer) bool { return o.Node == read.Node && o.Name == read.Name })
+			at := slices.IndexFunc(m.Containers, func(o state.MovedContainer) bool {
+				return o.Node == read.Node && o.Name == read.Name
+			})
 			m.Containers[at].Restart, m.Containers[at].Retries = read.Restart, read.Retries
 		}
 		return err
 	})
 }
 
-// HoldContainers keeps the containers of the old side from starting with their host.
+// HoldContainers clears the restart policies of the move's containers on the source nodes, so that they don't start
+// when their host reboots.
 func (s Side) HoldContainers(ctx context.Context, m *state.Move) error {
 	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		return c.SetRestartPolicies(ctx, list, false)
 	})
 }
 
-// StartContainers undoes HoldContainers and Stop. It leaves one that does not start to the wait that follows.
+// StartContainers restores the restart policies of the move's containers on the source nodes, and starts those that
+// were running. A container that fails to start is no error here; the caller's wait for the containers reports it.
 func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
 	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.SetRestartPolicies(ctx, list, true)
-		_, failure := s.room.Scaling.Containers(list[0].Node, c).Start(ctx, containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running })), m.ID)
-		return errors.Join(err, failure, c.SetRestartPolicies(ctx, list, true)) // one that is made again may lack its policy
+		running := containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running }))
+		_, failure := s.room.Scaling.Containers(list[0].Node, c).Start(ctx, running, m.ID)
+		// The policies are set again, because a container that had to be recreated may lack its policy.
+		return errors.Join(err, failure, c.SetRestartPolicies(ctx, list, true))
 	})
 }
 
-// SetContainersAside renames the containers of the old side, whose node stays in use.
+// SetContainersAside renames the moved containers that remain on the source nodes, as a restore does with containers
+// that it replaces. It is meant for source nodes that stay in use.
 func (s Side) SetContainersAside(ctx context.Context, m *state.Move) error {
 	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		return c.SetContainersAside(ctx, lists.Filter(list, func(o state.MovedContainer) bool { return o.IsHeld }), m.ID)
 	})
 }
 
-// Running returns the containers that run on a node.
+// Running returns the containers that are running on a node.
 func (s Side) Running(ctx context.Context, node string) (list []state.Container, err error) {
 	return reach.FromEngine(ctx, s.room.Reach, node, reach.ForceTimeout, (*engine.Client).Running)
 }
 
-// Vacate removes the move's containers from a new node. That of a new swarm also leaves, and its tasks are waited for.
+// Vacate removes the containers that the move has restored on a target node. If the whole swarm was being moved, the
+// node also leaves the new swarm, and the call waits for the node's tasks to end.
 func (s Side) Vacate(ctx context.Context, m *state.Move, at ports.Shape) error {
 	successors := m.Successors()
 	err := s.room.Scaling.OnContainers(ctx, at, func(ctx context.Context, c *engine.Client) error {
-		return c.RemoveRestored(ctx, lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.IsHeld && successors[o.Node] == at.Node }))
+		return c.RemoveRestored(ctx, lists.Filter(m.Containers, func(o state.MovedContainer) bool {
+			return o.IsHeld && successors[o.Node] == at.Node
+		}))
 	})
 	if err != nil || !m.Whole {
 		return err
 	}
 	guard := host.Guard{Cluster: at.Cluster, Token: at.Token, MachineID: at.Host.MachineID}
-	err = s.room.Reach.GuardedEngine(ctx, at.Node, guard, func(ctx context.Context, c *engine.Client) error { return c.Leave(ctx, true) })
+	err = s.room.Reach.GuardedEngine(ctx, at.Node, guard, func(ctx context.Context, c *engine.Client) error {
+		return c.Leave(ctx, true)
+	})
 	if err != nil && !errors.Is(err, engine.ErrNotInSwarm) {
 		return err
 	}

@@ -9,12 +9,17 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// UpdateLabels implements statemgr.Backend, through any manager of the observed swarm.
-func (room *Effects) UpdateLabels(ctx context.Context, seen *state.State, change func(map[string]string) map[string]string) error {
-	return room.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error { return c.ChangeLabels(ctx, change) })
+// UpdateLabels applies change to the labels of the observed swarm, through any of its managers. It implements
+// statemgr.Backend.
+func (room *Effects) UpdateLabels(
+	ctx context.Context, seen *state.State, change func(map[string]string) map[string]string,
+) error {
+	return room.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error {
+		return c.ChangeLabels(ctx, change)
+	})
 }
 
-// WriteRecordCopy implements statemgr.Backend.
+// WriteRecordCopy writes a copy of the cluster's state record to a host. It implements statemgr.Backend.
 func (room *Effects) WriteRecordCopy(ctx context.Context, cluster string, seen state.Host, text string) error {
 	h, err := room.Reach.Host(seen.Name)
 	if err != nil {
@@ -25,7 +30,7 @@ func (room *Effects) WriteRecordCopy(ctx context.Context, cluster string, seen s
 	return h.WriteRecordCopy(ctx, cluster, seen.MachineID, text)
 }
 
-// ForceTasks replaces all tasks of a service in an observed swarm.
+// ForceTasks restarts all tasks of a service in the observed swarm, as "docker service update --force" does.
 func (room *Effects) ForceTasks(ctx context.Context, seen *state.State, service string) error {
 	return room.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error {
 		_, err := c.AdaptService(ctx, service, engine.Adaptation{Restart: true})
@@ -33,8 +38,11 @@ func (room *Effects) ForceTasks(ctx context.Context, seen *state.State, service 
 	})
 }
 
-// callObserved calls a manager of an observed swarm.
-func (room *Effects) callObserved(ctx context.Context, seen *state.State, call func(context.Context, *engine.Client) error) error {
+// callObserved runs call with a client for a manager of the observed swarm. It first tries the manager through which
+// the swarm was observed.
+func (room *Effects) callObserved(
+	ctx context.Context, seen *state.State, call func(context.Context, *engine.Client) error,
+) error {
 	swarm := ports.Shape{SwarmID: seen.Swarm.ID, Through: []ports.Manager{{Name: seen.Swarm.SeenFrom}}}
 	for _, h := range seen.Hosts {
 		if h.Engine.ControlAvailable && h.Name != seen.Swarm.SeenFrom {

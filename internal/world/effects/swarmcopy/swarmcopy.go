@@ -1,4 +1,4 @@
-// Package swarmcopy packs and unpacks copies of a swarm directory in private storage.
+// Package swarmcopy packs and unpacks copies of Docker's swarm directory in a private, memory-backed directory.
 package swarmcopy
 
 import (
@@ -17,24 +17,23 @@ import (
 	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
-// Packed returns a directory as a tar archive. Closing the reader ends the packing.
+// Packed streams a swarm directory as a tar archive. Closing the reader stops the packing.
 func Packed(dir string) *io.PipeReader {
 	packed, done := io.Pipe()
 	go func() { _ = done.CloseWithError(WriteDirectory(done, dir)) }()
 	return packed
 }
 
-// PackedSize returns the size of that archive.
+// PackedSize returns the size in bytes of the tar archive of a swarm directory.
 func PackedSize(dir string) (int64, error) { return io.Copy(io.Discard, Packed(dir)) }
 
-// NodeKey reads the node key of a swarm directory.
+// NodeKey returns the content of the node's TLS private key file in a swarm directory.
 func NodeKey(dir string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(dir, "certificates", "swarm-node.key"))
 }
 
-// WriteDirectory writes a prepared directory as a tar archive whose names begin
-// with "swarm/". A log segment goes without the zeros that are preallocated behind
-// its last record: an engine takes them or not.
+// WriteDirectory writes a swarm directory as a tar archive whose entry names begin with "swarm/". It omits the
+// preallocated zeros at the end of each Raft log segment, because an engine accepts a segment with or without them.
 func WriteDirectory(w io.Writer, dir string) error {
 	archive := tar.NewWriter(w)
 	err := filepath.WalkDir(dir, func(file string, e fs.DirEntry, err error) error {
@@ -49,9 +48,13 @@ func WriteDirectory(w io.Writer, dir string) error {
 		if err != nil || strings.HasSuffix(file, ".tmp") {
 			return err
 		}
-		header := &tar.Header{Name: filepath.ToSlash(filepath.Join("swarm", rel)), Mode: int64(info.Mode().Perm()), ModTime: info.ModTime(), Format: tar.FormatPAX}
+		header := &tar.Header{
+			Name: filepath.ToSlash(filepath.Join("swarm", rel)),
+			Mode: int64(info.Mode().Perm()), ModTime: info.ModTime(), Format: tar.FormatPAX,
+		}
 		if info.IsDir() {
-			header.Typeflag, header.Name = tar.TypeDir, header.Name+"/"
+			header.Typeflag = tar.TypeDir
+			header.Name += "/"
 			return archive.WriteHeader(header)
 		}
 		return writeFile(archive, header, file, info.Size())
@@ -78,13 +81,14 @@ func writeFile(archive *tar.Writer, header *tar.Header, file string, size int64)
 	return err
 }
 
-// page is what the end of a log's content is rounded up to: the padding of its
-// last record may be zeros.
+// page is the multiple to which the length of a trimmed Raft log segment is rounded up, because the segment's last
+// record may end in zero padding.
 const page = 4096
 
-// contentEnd is the end of what is not zero, in whole pages.
+// contentEnd returns the length of a file without its trailing zeros, rounded up to a whole page and limited to size.
 func contentEnd(f *os.File, size int64) (int64, error) {
-	buf, end := make([]byte, 1<<20), int64(0)
+	buf := make([]byte, 1<<20)
+	end := int64(0)
 	for at := int64(0); at < size; at += int64(len(buf)) {
 		n, err := f.ReadAt(buf, at)
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -100,19 +104,23 @@ func contentEnd(f *os.File, size int64) (int64, error) {
 	return min(size, (end+page-1)/page*page), nil
 }
 
-// LoaderRoom is what reading a raft log takes beside the copy: swarmkit's own
-// loader works on a further copy of it.
+// LoaderRoom is the free space in bytes that reading a Raft log needs in addition to the copy of the swarm directory,
+// because swarmkit's loader works on a further copy.
 const LoaderRoom = 192 << 20
 
-// Copy is a swarm directory in private storage: the tar as the host
-// sent it, and extracted.
+// Copy is a copy of a host's swarm directory in private storage.
 type Copy struct {
-	Tar, Dir string
-	Size     int64
+	Tar  string // the path of the tar archive as the host sent it
+	Dir  string // the directory into which the archive was extracted
+	Size int64  // the archive's size in bytes
 }
 
-// Take writes a host's archive of about size bytes into private storage, and extracts it.
-func Take(private *privatedir.Directory, node string, size int64, progress func(ports.StoreProgress), open func() (io.ReadCloser, error)) (Copy, error) {
+// Take downloads the archive of a host's swarm directory into private storage, and extracts it. The size is an
+// estimate, which is used to check the free space and to report progress.
+func Take(
+	private *privatedir.Directory, node string, size int64,
+	progress func(ports.StoreProgress), open func() (io.ReadCloser, error),
+) (Copy, error) {
 	c := Copy{Tar: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
 	if err := private.EnsureRoom(2*size + LoaderRoom); err != nil {
 		return c, err
