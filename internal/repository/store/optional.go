@@ -30,12 +30,12 @@ type Remote interface {
 	MaxOutage() time.Duration
 }
 
-// TopLister is implemented by stores that can't detect by themselves whether their root lies inside another repository.
-// They list their root so that CheckRoot can decide.
-type TopLister interface {
-	// NamesAround returns enough of the names in the store's root for layout.CheckTop to recognise a directory inside a
-	// repository.
-	NamesAround(ctx context.Context) ([]string, error)
+// RootLister is implemented by stores that can't detect by themselves whether their root lies inside another
+// repository. They list their root so that CheckRoot can decide.
+type RootLister interface {
+	// ListRootNames returns enough of the names in the store's root for layout.CheckTop to recognise a directory inside
+	// a repository.
+	ListRootNames(ctx context.Context) ([]string, error)
 }
 
 // PartSweeper is implemented by stores in which interrupted multipart uploads take up space without being listed.
@@ -47,7 +47,7 @@ type PartSweeper interface {
 // As returns s as the optional interface T, and reports whether the backend implements T. It looks through the wrappers
 // for caching, logging and outages.
 func As[T any](s Store) (T, bool) {
-	s = unwrapped(s)
+	s = withoutCacheAndRetries(s)
 	if l, ok := s.(logged); ok {
 		s = l.Store
 	}
@@ -55,10 +55,10 @@ func As[T any](s Store) (T, bool) {
 	return optional, ok
 }
 
-// unwrapped returns s without the wrappers for caching and outages. The logging wrapper stays.
-func unwrapped(s Store) Store {
-	s = uncached(s)
-	if w, ok := s.(waiting); ok {
+// withoutCacheAndRetries returns s without the wrappers for caching and outages. The logging wrapper stays.
+func withoutCacheAndRetries(s Store) Store {
+	s = withoutCache(s)
+	if w, ok := s.(retryingStore); ok {
 		return w.Store
 	}
 	return s
@@ -67,16 +67,16 @@ func unwrapped(s Store) Store {
 // CheckRoot returns an error if the root of s lies inside another repository. It is meant for a store in which the
 // cluster has no objects yet. A root that can't be listed passes, because the credentials may be limited to the
 // cluster's prefix.
-func CheckRoot(ctx context.Context, s Store, shown string) error {
-	top, ok := As[TopLister](s)
+func CheckRoot(ctx context.Context, s Store, redactedURL string) error {
+	top, ok := As[RootLister](s)
 	if !ok {
 		return nil
 	}
-	names, err := top.NamesAround(ctx)
+	names, err := top.ListRootNames(ctx)
 	if err != nil {
 		return ctx.Err()
 	}
-	return layout.CheckTop(shown, names)
+	return layout.CheckTop(redactedURL, names)
 }
 
 // ProbeKey returns the key of the temporary object with which a storage is tested. The key lies below the cluster's
@@ -104,7 +104,7 @@ type Checker interface {
 func PutChecked(ctx context.Context, s Store, key string, content []byte, sum [sha256.Size]byte) error {
 	defer Forget(s, key)
 	c, _ := As[Checker](s)
-	l, _ := unwrapped(s).(logged)
+	l, _ := withoutCacheAndRetries(s).(logged)
 	call := l.begin("store", fmt.Sprintf("%s, %d bytes, with a checksum", key, len(content)))
 	err := c.PutChecked(ctx, key, content, sum)
 	call.End(err)

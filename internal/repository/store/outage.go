@@ -17,10 +17,10 @@ import (
 const (
 	// MaxOutage is how long a run waits for an unreachable storage. It is long enough for a NAS or a router to restart.
 	MaxOutage = 5 * time.Minute
-	// outageSilence is how long a call may hang, while no other call succeeds, before the storage counts as
+	// hangBeforeOutage is how long a call may hang, while no other call succeeds, before the storage counts as
 	// unreachable. A lock's heartbeat makes calls more often than that.
-	outageSilence = 15 * time.Second
-	outagePause   = 2 * time.Second
+	hangBeforeOutage    = 15 * time.Second
+	outageRetryInterval = 2 * time.Second
 )
 
 // Outage tracks whether a storage is reachable, and makes the calls of one run wait while it is not. Only a storage
@@ -32,10 +32,10 @@ type Outage struct {
 	// Interrupt stops the waiting when it is closed.
 	Interrupt <-chan struct{}
 
-	mu       sync.Mutex
-	answered time.Time // when the storage last responded; zero before its first response
-	since    time.Time // when the current outage began
-	cause    error     // the reason for the current outage; nil while there is none
+	mu             sync.Mutex
+	lastResponseAt time.Time // when the storage last responded; zero before its first response
+	startedAt      time.Time // when the current outage began
+	cause          error     // the reason for the current outage; nil while there is none
 }
 
 // Around wraps s in a store that retries its calls during an outage. It returns s itself if o is nil.
@@ -43,12 +43,12 @@ func (o *Outage) Around(s Store) Store {
 	if o == nil {
 		return s
 	}
-	return waiting{s, o}
+	return retryingStore{s, o}
 }
 
 // OutageOf returns the Outage that wraps s, or nil if there is none.
 func OutageOf(s Store) *Outage {
-	w, _ := uncached(s).(waiting)
+	w, _ := withoutCache(s).(retryingStore)
 	return w.outage
 }
 
@@ -64,45 +64,46 @@ func (o *Outage) Status() (isAwaited bool, cause error) {
 	case <-o.Interrupt:
 		return false, o.cause
 	default:
-		return o.cause != nil && time.Since(o.since) < MaxOutage, o.cause
+		return o.cause != nil && time.Since(o.startedAt) < MaxOutage, o.cause
 	}
 }
 
-// noteAway records and reports the start of an outage, for a call that started at began and has failed or hangs. It
+// recordOutage records and reports the start of an outage, for a call that started at began and has failed or hangs. It
 // does nothing if an outage is already recorded, if the storage has never responded, or if another call has succeeded
 // since began.
-func (o *Outage) noteAway(began time.Time, cause error) {
+func (o *Outage) recordOutage(began time.Time, cause error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.cause != nil || o.answered.IsZero() || o.answered.After(began) {
+	if o.cause != nil || o.lastResponseAt.IsZero() || o.lastResponseAt.After(began) {
 		return
 	}
 	if known := new(repoerr.Error); errors.As(cause, &known) {
 		cause = errors.New(known.What)
 	}
-	o.since, o.cause = began, cause
+	o.startedAt, o.cause = began, cause
 	o.Report(fmt.Sprintf("is away: %v. requeen waits up to %.0f minutes for it", cause, MaxOutage.Minutes()))
 }
 
-func (o *Outage) noteAnswer() {
+func (o *Outage) recordResponse() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.cause != nil {
-		o.Report("is back after " + time.Since(o.since).Round(time.Second).String())
+		o.Report("is back after " + time.Since(o.startedAt).Round(time.Second).String())
 	}
-	o.answered, o.cause = time.Now(), nil
+	o.lastResponseAt, o.cause = time.Now(), nil
 }
 
-// mayReturn reports whether a call that could not reach the storage should be retried.
-func (o *Outage) mayReturn() bool {
+// shouldRetry reports whether a call that could not reach the storage should be retried.
+func (o *Outage) shouldRetry() bool {
 	isAwaited, cause := o.Status()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return isAwaited || cause == nil && !o.answered.IsZero()
+	return isAwaited || cause == nil && !o.lastResponseAt.IsZero()
 }
 
-// isAway reports whether err means that the storage could not be reached, as opposed to a response about an object.
-func isAway(err error) bool {
+// isUnreachable reports whether err means that the storage could not be reached, as opposed to a response about an
+// object.
+func isUnreachable(err error) bool {
 	kinds := []error{
 		repoerr.ErrAway, repoerr.ErrNotMounted,
 		syscall.EHOSTDOWN, syscall.EHOSTUNREACH, syscall.ENOTCONN, syscall.ETIMEDOUT,
@@ -110,73 +111,73 @@ func isAway(err error) bool {
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// repeat calls f until the storage responds or the wait is over. A call that hangs is only reported, and ends when the
-// run loses its lock. A success counts as a response only if contactsStorage is set, because some calls make no
-// request.
-func (o *Outage) repeat(ctx context.Context, isProof bool, f func() error) error {
+// retryDuringOutage calls f until the storage responds or the wait is over. A call that hangs is only reported, and
+// ends when the run loses its lock. A success counts as a response only if contactsStorage is set, because some calls
+// make no request.
+func (o *Outage) retryDuringOutage(ctx context.Context, contactsStorage bool, f func() error) error {
 	for first := time.Now(); ; {
 		began := time.Now()
-		silent := time.AfterFunc(outageSilence, func() { o.noteAway(began, errors.New("it does not answer")) })
+		hangTimer := time.AfterFunc(hangBeforeOutage, func() { o.recordOutage(began, errors.New("it does not answer")) })
 		err := f()
-		silent.Stop()
-		if err == nil && isProof {
-			o.noteAnswer()
+		hangTimer.Stop()
+		if err == nil && contactsStorage {
+			o.recordResponse()
 		}
-		if !isAway(err) {
+		if !isUnreachable(err) {
 			return err
 		}
-		o.noteAway(began, err)
-		if !o.mayReturn() || time.Since(first) >= MaxOutage || wait.Sleep(ctx, outagePause) != nil {
+		o.recordOutage(began, err)
+		if !o.shouldRetry() || time.Since(first) >= MaxOutage || wait.Sleep(ctx, outageRetryInterval) != nil {
 			return err
 		}
 	}
 }
 
-// waiting is a Store that retries repeatable calls during an outage. It does not resume reads and writes that are in
-// progress, because remote backends do that themselves.
-type waiting struct {
+// retryingStore is a Store that retries repeatable calls during an outage. It does not resume reads and writes that are
+// in progress, because remote backends do that themselves.
+type retryingStore struct {
 	Store
 	outage *Outage
 }
 
-func (w waiting) Create(ctx context.Context, key string) (out Writer, err error) {
-	err = w.outage.repeat(ctx, false, func() error { out, err = w.Store.Create(ctx, key); return err })
+func (w retryingStore) Create(ctx context.Context, key string) (out Writer, err error) {
+	err = w.outage.retryDuringOutage(ctx, false, func() error { out, err = w.Store.Create(ctx, key); return err })
 	return out, err
 }
 
-func (w waiting) Open(ctx context.Context, key string) (in io.ReadCloser, err error) {
-	err = w.outage.repeat(ctx, true, func() error { in, err = w.Store.Open(ctx, key); return err })
+func (w retryingStore) Open(ctx context.Context, key string) (in io.ReadCloser, err error) {
+	err = w.outage.retryDuringOutage(ctx, true, func() error { in, err = w.Store.Open(ctx, key); return err })
 	return in, err
 }
 
-func (w waiting) OpenRange(
+func (w retryingStore) OpenRange(
 	ctx context.Context, key string, offset, length int64,
 ) (in io.ReadCloser, size int64, err error) {
-	err = w.outage.repeat(ctx, true, func() error {
+	err = w.outage.retryDuringOutage(ctx, true, func() error {
 		in, size, err = w.Store.OpenRange(ctx, key, offset, length)
 		return err
 	})
 	return in, size, err
 }
 
-func (w waiting) List(ctx context.Context, prefix string) (list []Object, err error) {
-	err = w.outage.repeat(ctx, true, func() error { list, err = w.Store.List(ctx, prefix); return err })
+func (w retryingStore) List(ctx context.Context, prefix string) (list []Object, err error) {
+	err = w.outage.retryDuringOutage(ctx, true, func() error { list, err = w.Store.List(ctx, prefix); return err })
 	return list, err
 }
 
-func (w waiting) Names(ctx context.Context, prefix string) (names []string, err error) {
-	err = w.outage.repeat(ctx, true, func() error { names, err = w.Store.Names(ctx, prefix); return err })
+func (w retryingStore) Names(ctx context.Context, prefix string) (names []string, err error) {
+	err = w.outage.retryDuringOutage(ctx, true, func() error { names, err = w.Store.Names(ctx, prefix); return err })
 	return names, err
 }
 
-func (w waiting) Remove(ctx context.Context, key string) error {
-	return w.outage.repeat(ctx, true, func() error { return w.Store.Remove(ctx, key) })
+func (w retryingStore) Remove(ctx context.Context, key string) error {
+	return w.outage.retryDuringOutage(ctx, true, func() error { return w.Store.Remove(ctx, key) })
 }
 
-func (w waiting) Settle(ctx context.Context, prefix string) error {
-	return w.outage.repeat(ctx, false, func() error { return w.Store.Settle(ctx, prefix) })
+func (w retryingStore) Settle(ctx context.Context, prefix string) error {
+	return w.outage.retryDuringOutage(ctx, false, func() error { return w.Store.Settle(ctx, prefix) })
 }
 
-func (w waiting) CreateOnce(ctx context.Context, key string, data []byte) error {
-	return w.outage.repeat(ctx, true, func() error { return w.Store.CreateOnce(ctx, key, data) })
+func (w retryingStore) CreateOnce(ctx context.Context, key string, data []byte) error {
+	return w.outage.retryDuringOutage(ctx, true, func() error { return w.Store.CreateOnce(ctx, key, data) })
 }

@@ -106,8 +106,8 @@ type File interface {
 	Stat() (fs.FileInfo, error)
 }
 
-// Range implements Store.OpenRange for an open file. It closes the file if it returns an error.
-func Range(f File, offset, length int64) (io.ReadCloser, int64, error) {
+// OpenFileRange implements Store.OpenRange for an open file. It closes the file if it returns an error.
+func OpenFileRange(f File, offset, length int64) (io.ReadCloser, int64, error) {
 	info, err := f.Stat()
 	if err != nil {
 		return nil, 0, errors.Join(err, f.Close())

@@ -26,8 +26,8 @@ func WithVersion(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, versionKey{}, id)
 }
 
-// VersionIn returns the version ID that WithVersion put into ctx, or "" if there is none.
-func VersionIn(ctx context.Context) string {
+// VersionFromContext returns the version ID that WithVersion put into ctx, or "" if there is none.
+func VersionFromContext(ctx context.Context) string {
 	id, _ := ctx.Value(versionKey{}).(string)
 	return id
 }

@@ -26,7 +26,7 @@ type (
 	data struct {
 		*backup.Effects
 		*scaling.Scaler
-		reach.Operator
+		reach.LocalMachine
 	}
 	restorer struct {
 		*restore.Effects
@@ -35,7 +35,7 @@ type (
 	recoverer struct {
 		*recovery.Effects
 		restorer
-		reach.Operator
+		reach.LocalMachine
 	}
 )
 

@@ -31,21 +31,21 @@ const azureMaxBlocks = 50_000
 
 // Open returns the store of an azblob:// URL.
 func Open(o store.Options) store.Store {
-	p := object.PlaceAt(o)
+	p := object.ParseLocation(o)
 	s := object.Service{Bucket: "container " + p.Name, Login: azureLogin, Answered: azureAnswer, IsOutOfParts: azureOutOfParts}
 	dial := func(context.Context) (*blob.Bucket, error) {
 		client, err := azureClient(p)
 		if err != nil {
 			return nil, err
 		}
-		return blob.NewBucket(&azureBucket{Driver: object.Driver{Answered: azureAnswer}, client: client}), nil
+		return blob.NewBucket(&azureBucket{Driver: object.Driver{ParseResponse: azureAnswer}, client: client}), nil
 	}
 	patient := func(ctx context.Context) context.Context {
-		return policy.WithRetryOptions(ctx, policy.RetryOptions{MaxRetries: object.UploadTries - 1, RetryDelay: object.Pause, MaxRetryDelay: 15 * object.Pause})
+		return policy.WithRetryOptions(ctx, policy.RetryOptions{MaxRetries: object.MaxUploadAttempts - 1, RetryDelay: object.Pause, MaxRetryDelay: 15 * object.Pause})
 	}
 	maxParts := func(context.Context, *blob.Bucket, string) int64 { return azureMaxBlocks }
 	restic := func(_ context.Context, dir string) (map[string]string, error) { return resticSettings(p, dir) }
-	return &object.Store{Service: s, Place: p, MaxParts: maxParts, Dial: dial, Patient: patient, Restic: restic}
+	return &object.Store{Service: s, Place: p, MaxParts: maxParts, Dial: dial, WithUploadRetries: patient, ResticEnvironment: restic}
 }
 
 // azureConnection is a connection string, as Azure shows it.

@@ -53,7 +53,7 @@ func TestALineToAzureThatIsGoneForAMinute(t *testing.T) {
 	defer func(d time.Duration) { object.Pause = d }(object.Pause)
 	object.Pause = time.Millisecond
 	whole := false
-	drop := storetest.Away(7, func(q *http.Request) bool { return q.URL.Query().Get("comp") == "block" })
+	drop := storetest.DropRequests(7, func(q *http.Request) bool { return q.URL.Query().Get("comp") == "block" })
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		_, _ = io.Copy(io.Discard, q.Body)
 		drop(q)
@@ -67,7 +67,7 @@ func TestALineToAzureThatIsGoneForAMinute(t *testing.T) {
 	}
 	s := Open(storetest.At(t, "azblob://container"))
 	defer s.Close()
-	if err := store.WriteAll(ctx, s, "prod/x", storetest.Content(7, object.PartSize+1000)); err != nil || !whole {
+	if err := store.WriteAll(ctx, s, "prod/x", storetest.Content(7, object.MinPartSize+1000)); err != nil || !whole {
 		t.Errorf("storing: %v; whole: %v", err, whole)
 	}
 }

@@ -145,7 +145,7 @@ func (s *fileStore) OpenRange(_ context.Context, key string, offset, length int6
 	if err != nil {
 		return nil, 0, err
 	}
-	return store.Range(f, offset, length)
+	return store.OpenFileRange(f, offset, length)
 }
 
 func (s *fileStore) open(key string) (*os.File, error) {

@@ -39,7 +39,7 @@ func (b *googleBucket) objects() string {
 }
 
 func (b *googleBucket) object(key string) string {
-	return b.objects() + "/" + url.PathEscape(object.StoredKey(key))
+	return b.objects() + "/" + url.PathEscape(object.EscapeKey(key))
 }
 
 // googleRefusal is an answer that is none of the expected ones.
@@ -131,7 +131,7 @@ func (o googleObject) kept() time.Time {
 
 // ListPaged gives a page of a listing.
 func (b *googleBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*driver.ListPage, error) {
-	query := url.Values{"prefix": {object.StoredKey(o.Prefix)}, "delimiter": {o.Delimiter}, "pageToken": {string(o.PageToken)}}
+	query := url.Values{"prefix": {object.EscapeKey(o.Prefix)}, "delimiter": {o.Delimiter}, "pageToken": {string(o.PageToken)}}
 	r, err := b.ask(ctx, googleTries, http.MethodGet, b.objects()+"?"+query.Encode(), nil, nil, http.StatusOK)
 	if err != nil {
 		return nil, noGoogleBucket(err)
@@ -148,14 +148,14 @@ func (b *googleBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*d
 	}
 	page := &driver.ListPage{NextPageToken: []byte(listing.NextPageToken)}
 	for _, prefix := range listing.Prefixes {
-		page.Objects = append(page.Objects, &driver.ListObject{Key: object.PlainKey(prefix), IsDir: true})
+		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeKey(prefix), IsDir: true})
 	}
 	for _, item := range listing.Items {
 		size, err := strconv.ParseInt(item.Size, 10, 64)
 		if err != nil {
 			return nil, errors.Join(errNoGoogleListing, err)
 		}
-		page.Objects = append(page.Objects, &driver.ListObject{Key: object.PlainKey(item.Name), Size: size, ModTime: item.Updated, AsFunc: func(as any) bool {
+		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeKey(item.Name), Size: size, ModTime: item.Updated, AsFunc: func(as any) bool {
 			kept, ok := as.(*time.Time)
 			if ok {
 				*kept = item.kept()
@@ -212,7 +212,7 @@ func (b *googleBucket) NewRangeReader(ctx context.Context, key string, offset, l
 	if generation, err := strconv.ParseInt(r.Header.Get("X-Goog-Generation"), 10, 64); err == nil {
 		about.ModTime = time.UnixMicro(generation)
 	}
-	return &object.Reader{ReadCloser: r.Body, About: about}, nil
+	return &object.Reader{ReadCloser: r.Body, ObjectAttributes: about}, nil
 }
 
 // Close lets go of idle connections.
@@ -235,12 +235,12 @@ type googleUpload struct {
 
 // NewTypedWriter begins nothing yet.
 func (b *googleBucket) NewTypedWriter(ctx context.Context, key, _ string, o *driver.WriterOptions) (driver.Writer, error) {
-	query := url.Values{"name": {object.StoredKey(key)}}
+	query := url.Values{"name": {object.EscapeKey(key)}}
 	if o.IfNotExist {
 		query.Set("ifGenerationMatch", "0")
 	}
 	u := &googleUpload{ctx: ctx, bucket: b, query: query, part: max(o.BufferSize/googleStep, 1) * googleStep}
-	return &object.Upload{All: u.all}, nil
+	return &object.Upload{UploadStream: u.all}, nil
 }
 
 // all reads to the end, and no further ahead than a part.
@@ -274,7 +274,7 @@ func (u *googleUpload) address(kind string) string {
 }
 
 func (u *googleUpload) whole(content []byte) error {
-	r, err := u.bucket.ask(u.ctx, object.UploadTries, http.MethodPost, u.address("media"), map[string]string{"Content-Type": object.ContentType}, content, http.StatusOK)
+	r, err := u.bucket.ask(u.ctx, object.MaxUploadAttempts, http.MethodPost, u.address("media"), map[string]string{"Content-Type": object.ContentType}, content, http.StatusOK)
 	if err != nil {
 		return noGoogleBucket(err)
 	}
@@ -283,7 +283,7 @@ func (u *googleUpload) whole(content []byte) error {
 
 // begin gives the address to which the parts are sent.
 func (u *googleUpload) begin() (string, error) {
-	r, err := u.bucket.ask(u.ctx, object.UploadTries, http.MethodPost, u.address("resumable"), map[string]string{"X-Upload-Content-Type": object.ContentType}, nil, http.StatusOK)
+	r, err := u.bucket.ask(u.ctx, object.MaxUploadAttempts, http.MethodPost, u.address("resumable"), map[string]string{"X-Upload-Content-Type": object.ContentType}, nil, http.StatusOK)
 	if err != nil {
 		return "", noGoogleBucket(err)
 	}
@@ -327,7 +327,7 @@ func (u *googleUpload) send(session string, part []byte, at int64, last bool) er
 		case !passing(err):
 			return err
 		}
-		if failed++; failed == object.UploadTries {
+		if failed++; failed == object.MaxUploadAttempts {
 			return err
 		}
 		if err := wait.Sleep(u.ctx, object.PauseBefore(failed)); err != nil {

@@ -22,16 +22,16 @@ import (
 )
 
 const (
-	gsLogin = "GOOGLE_APPLICATION_CREDENTIALS names the key's file, or gcloud auth application-default login, " +
+	credentialsHint = "GOOGLE_APPLICATION_CREDENTIALS names the key's file, or gcloud auth application-default login, " +
 		"or the machine's service account"
-	gsScope = "https://www.googleapis.com/auth/cloud-platform"
+	oauthScope = "https://www.googleapis.com/auth/cloud-platform"
 )
 
 // Open returns the store for a gs:// URL.
 func Open(o store.Options) store.Store {
-	p := object.PlaceAt(o)
+	p := object.ParseLocation(o)
 	dial := func(ctx context.Context) (*blob.Bucket, error) {
-		bucket, err := dialGoogle(ctx, p.Name)
+		bucket, err := openGoogleBucket(ctx, p.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -41,13 +41,13 @@ func Open(o store.Options) store.Store {
 		return resticSettings(ctx, p.Name, dir)
 	}
 	return &object.Store{
-		Service: object.Service{Bucket: "bucket " + p.Name, Login: gsLogin, Answered: googleAnswer},
-		Place:   p, Dial: dial, Restic: restic,
+		Service: object.Service{Bucket: "bucket " + p.Name, Login: credentialsHint, Answered: parseErrorResponse},
+		Place:   p, Dial: dial, ResticEnvironment: restic,
 	}
 }
 
-func dialGoogle(ctx context.Context, name string) (*googleBucket, error) {
-	b := &googleBucket{Driver: object.Driver{Answered: googleAnswer}, name: name, client: &http.Client{
+func openGoogleBucket(ctx context.Context, name string) (*googleBucket, error) {
+	b := &googleBucket{Driver: object.Driver{ParseResponse: parseErrorResponse}, name: name, client: &http.Client{
 		Transport: object.NewTransport(),
 		// Redirects are not followed, so that the token reaches no other server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -61,23 +61,23 @@ func dialGoogle(ctx context.Context, name string) (*googleBucket, error) {
 	}
 	// The library would fetch tokens with Go's default HTTP client, which has no timeout.
 	ctx = context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: object.NewTransport()})
-	found, err := google.FindDefaultCredentials(ctx, gsScope)
+	found, err := google.FindDefaultCredentials(ctx, oauthScope)
 	if err != nil {
 		return nil, err
 	}
 	b.server = "https://storage." + cmp.Or(os.Getenv("GOOGLE_CLOUD_UNIVERSE_DOMAIN"), "googleapis.com")
-	b.client.Transport = googleLogin{base: b.client.Transport, tokens: found.TokenSource}
+	b.client.Transport = tokenTransport{base: b.client.Transport, tokens: found.TokenSource}
 	return b, nil
 }
 
-// googleAnswer extracts the server's response from err, and reports whether err contains one. It adds a remedy if the
-// machine's access scopes are too narrow: a 403 has several causes, and only its message distinguishes them.
-func googleAnswer(err error) (object.Answer, bool) {
-	var said *googleRefusal
-	if !errors.As(err, &said) {
+// parseErrorResponse extracts the server's response from err, and reports whether err contains one. It adds a remedy if
+// the machine's access scopes are too narrow: a 403 has several causes, and only its message distinguishes them.
+func parseErrorResponse(err error) (object.Answer, bool) {
+	var refusal *googleRefusal
+	if !errors.As(err, &refusal) {
 		return object.Answer{}, false
 	}
-	a := said.Answer
+	a := refusal.Answer
 	if a.Code == "insufficientPermissions" || strings.Contains(a.Message, " scope") {
 		a.Remedy = "the machine's access scopes limit its account, whatever its roles: " +
 			"stop the machine and give it the scope storage-rw, with gcloud compute instances set-service-account"
@@ -85,45 +85,45 @@ func googleAnswer(err error) (object.Answer, bool) {
 	return a, true
 }
 
-// googleLogin is an http.RoundTripper that adds an OAuth token to each request. The library's own transport would keep
-// waiting for a token after the request's context is cancelled.
-type googleLogin struct {
+// tokenTransport is an http.RoundTripper that adds an OAuth token to each request. The library's own transport would
+// keep waiting for a token after the request's context is cancelled.
+type tokenTransport struct {
 	base   http.RoundTripper
 	tokens oauth2.TokenSource
 }
 
 // RoundTrip fetches an OAuth token and sends the request with it.
-func (l googleLogin) RoundTrip(q *http.Request) (*http.Response, error) {
+func (l tokenTransport) RoundTrip(q *http.Request) (*http.Response, error) {
 	token, err := wait.UntilDone(q.Context(), l.tokens.Token)
 	if err != nil {
 		if q.Body != nil {
 			_ = q.Body.Close()
 		}
-		return nil, tokenError(err)
+		return nil, translateTokenError(err)
 	}
 	q = q.Clone(q.Context())
 	token.SetAuthHeader(q)
 	return l.base.RoundTrip(q)
 }
 
-// exchangeAnswer matches the status and error code in the oauth2 library's message for a refused federated or
-// impersonated identity. The library has no error type for that case.
-var exchangeAnswer = regexp.MustCompile(`status code (\d{3}): (?s:.*?"(?:error|status)":\s*"(\w+)")?`)
+// tokenExchangeErrorPattern matches the status and error code in the oauth2 library's message for a refused federated
+// or impersonated identity. The library has no error type for that case.
+var tokenExchangeErrorPattern = regexp.MustCompile(`status code (\d{3}): (?s:.*?"(?:error|status)":\s*"(\w+)")?`)
 
-// tokenError converts a token server's rejection of the credentials into a 401 response of the storage, so that both
-// are explained alike. It only wraps other and temporary errors.
-func tokenError(err error) error {
-	var said object.Answer
+// translateTokenError converts a token server's rejection of the credentials into a 401 response of the storage, so
+// that both are explained alike. It only wraps other and temporary errors.
+func translateTokenError(err error) error {
+	var response object.Answer
 	var typed *oauth2.RetrieveError
 	if errors.As(err, &typed) && typed.Response != nil {
-		said.Status, said.Code = typed.Response.StatusCode, typed.ErrorCode
-	} else if found := exchangeAnswer.FindStringSubmatch(err.Error()); found != nil {
-		said.Status, _ = strconv.Atoi(found[1])
-		said.Code = found[2]
+		response.Status, response.Code = typed.Response.StatusCode, typed.ErrorCode
+	} else if found := tokenExchangeErrorPattern.FindStringSubmatch(err.Error()); found != nil {
+		response.Status, _ = strconv.Atoi(found[1])
+		response.Code = found[2]
 	}
-	if said.Status < http.StatusBadRequest || passing(&googleRefusal{said}) {
+	if response.Status < http.StatusBadRequest || passing(&googleRefusal{response}) {
 		return fmt.Errorf("oauth2: %w", err)
 	}
-	said.Status = http.StatusUnauthorized
-	return &googleRefusal{said}
+	response.Status = http.StatusUnauthorized
+	return &googleRefusal{response}
 }

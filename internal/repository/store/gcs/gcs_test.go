@@ -37,7 +37,7 @@ func TestContract(t *testing.T) {
 func TestUploadsToGoogle(t *testing.T) {
 	defer func(d time.Duration) { object.Pause = d }(object.Pause)
 	object.Pause = time.Millisecond
-	for _, size := range []int{0, 1, object.PartSize - 1, object.PartSize, object.PartSize + 1, 2 * object.PartSize, 2*object.PartSize + 12345} {
+	for _, size := range []int{0, 1, object.MinPartSize - 1, object.MinPartSize, object.MinPartSize + 1, 2 * object.MinPartSize, 2*object.MinPartSize + 12345} {
 		var mu sync.Mutex
 		requests := 0
 		s := atGoogle(t, func(q *http.Request) {
@@ -67,14 +67,14 @@ func TestAnUploadThatGoogleLoses(t *testing.T) {
 			return
 		}
 		if parts++; parts == 1 {
-			w.Header().Set("Range", fmt.Sprintf("bytes=0-%d", object.PartSize-1))
+			w.Header().Set("Range", fmt.Sprintf("bytes=0-%d", object.MinPartSize-1))
 		}
 		w.WriteHeader(http.StatusPermanentRedirect)
 	}))
 	defer server.Close()
 	t.Setenv("STORAGE_EMULATOR_HOST", server.URL)
 	s := Open(storetest.At(t, "gs://bucket"))
-	if err := store.WriteAll(ctx, s, "prod/x", storetest.Content(3, object.PartSize+10)); err == nil || !strings.Contains(err.Error(), "has 0 bytes") {
+	if err := store.WriteAll(ctx, s, "prod/x", storetest.Content(3, object.MinPartSize+10)); err == nil || !strings.Contains(err.Error(), "has 0 bytes") {
 		t.Error(err)
 	}
 }
@@ -152,13 +152,13 @@ func TestLoginsAtGoogle(t *testing.T) {
 	t.Setenv("CLOUDSDK_CONFIG", "")
 	t.Setenv("GCE_METADATA_HOST", strings.TrimPrefix(server.URL, "http://"))
 	list := func() error {
-		b, err := dialGoogle(ctx, "bucket")
+		b, err := openGoogleBucket(ctx, "bucket")
 		if err != nil {
 			return err
 		}
 		b.server = server.URL
 		_, err = b.ListPaged(ctx, &driver.ListOptions{})
-		return object.Service{Login: gsLogin, Answered: googleAnswer}.Explain(err)
+		return object.Service{Login: credentialsHint, Answered: parseErrorResponse}.Explain(err)
 	}
 	for who, login := range logins {
 		file := ""
@@ -188,7 +188,7 @@ func TestLoginsAtGoogle(t *testing.T) {
 func TestScopesAtGoogle(t *testing.T) {
 	for message, remedy := range map[string]string{"Provided scope(s) are not authorized": "storage-rw", "a@example.com does not have storage.objects.create access": "the right to list"} {
 		var said *repoerr.Trouble
-		err := object.Service{Answered: googleAnswer}.Explain(&googleRefusal{object.Answer{Status: http.StatusForbidden, Code: "forbidden", Message: message}})
+		err := object.Service{Answered: parseErrorResponse}.Explain(&googleRefusal{object.Answer{Status: http.StatusForbidden, Code: "forbidden", Message: message}})
 		if !errors.As(err, &said) || !strings.Contains(err.Error(), message) || !strings.Contains(said.Remedy, remedy) {
 			t.Errorf("%+v", said)
 		}
@@ -220,7 +220,7 @@ func TestKeptUntil(t *testing.T) {
 
 // And at Google.
 func TestALineToGoogleThatIsGoneForAMinute(t *testing.T) {
-	if err := storeAtGoogle(t, storetest.Away(3, func(q *http.Request) bool { return q.URL.Path == "/part" })); err != nil {
+	if err := storeAtGoogle(t, storetest.DropRequests(3, func(q *http.Request) bool { return q.URL.Path == "/part" })); err != nil {
 		t.Errorf("storing: %v", err)
 	}
 }
@@ -255,7 +255,7 @@ func storeAtGoogle(t *testing.T, drop func(*http.Request)) error {
 		case q.URL.Path != "/part":
 			w.Header().Set("Location", "http://"+q.Host+"/part")
 		case strings.HasSuffix(q.Header.Get("Content-Range"), "/*"):
-			w.Header().Set("Range", fmt.Sprintf("bytes=0-%d", object.PartSize-1))
+			w.Header().Set("Range", fmt.Sprintf("bytes=0-%d", object.MinPartSize-1))
 			w.WriteHeader(http.StatusPermanentRedirect) // it waits for the next
 		default:
 			whole = true
@@ -266,7 +266,7 @@ func storeAtGoogle(t *testing.T, drop func(*http.Request)) error {
 	t.Setenv("STORAGE_EMULATOR_HOST", strings.TrimPrefix(server.URL, "http://"))
 	s := Open(storetest.At(t, "gs://bucket"))
 	defer s.Close()
-	err := store.WriteAll(ctx, s, "prod/x", storetest.Content(7, object.PartSize+1000))
+	err := store.WriteAll(ctx, s, "prod/x", storetest.Content(7, object.MinPartSize+1000))
 	if err == nil && !whole {
 		return errors.New("the object is not whole")
 	}

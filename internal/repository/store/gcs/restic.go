@@ -10,17 +10,17 @@ import (
 // resticSettings returns the environment variables with which restic uses dir in a bucket as its repository. They
 // contain an access token, because restic can read a service account's key only from a file.
 func resticSettings(ctx context.Context, name, dir string) (map[string]string, error) {
-	bucket, err := dialGoogle(ctx, name)
+	bucket, err := openGoogleBucket(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	login, ok := bucket.client.Transport.(googleLogin)
+	login, ok := bucket.client.Transport.(tokenTransport)
 	if !ok || bucket.server != "https://storage.googleapis.com" {
 		return nil, store.NotShared("restic knows only storage.googleapis.com")
 	}
 	token, err := wait.UntilDone(ctx, login.tokens.Token)
 	if err != nil {
-		return nil, tokenError(err)
+		return nil, translateTokenError(err)
 	}
 	return map[string]string{
 		store.ResticRepository: "gs:" + name + ":/" + dir,

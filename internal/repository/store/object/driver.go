@@ -14,8 +14,8 @@ import (
 type Driver struct {
 	// The embedded Bucket is nil. It only supplies the methods that a Store never calls.
 	driver.Bucket
-	// Answered extracts the server's response from an error. It returns false if the error contains none.
-	Answered func(error) (Answer, bool)
+	// ParseResponse extracts the server's response from an error. It returns false if the error contains none.
+	ParseResponse func(error) (Answer, bool)
 }
 
 // Close implements driver.Bucket, and does nothing.
@@ -29,10 +29,10 @@ func (Driver) ErrorAs(error, any) bool { return false }
 
 // ErrorCode classifies an error for the blob library as NotFound, FailedPrecondition or Unknown.
 func (d Driver) ErrorCode(err error) gcerrors.ErrorCode {
-	switch said, _ := d.Answered(err); {
-	case said.Status == http.StatusNotFound:
+	switch response, _ := d.ParseResponse(err); {
+	case response.Status == http.StatusNotFound:
 		return gcerrors.NotFound
-	case said.Status == http.StatusPreconditionFailed, said.Code == "BlobAlreadyExists":
+	case response.Status == http.StatusPreconditionFailed, response.Code == "BlobAlreadyExists":
 		return gcerrors.FailedPrecondition
 	}
 	return gcerrors.Unknown
@@ -41,11 +41,11 @@ func (d Driver) ErrorCode(err error) gcerrors.ErrorCode {
 // Reader implements driver.Reader, through which the blob library reads an object.
 type Reader struct {
 	io.ReadCloser
-	About driver.ReaderAttributes
+	ObjectAttributes driver.ReaderAttributes
 }
 
 // Attributes returns the attributes of the whole object, even if only a range of it is being read.
-func (r *Reader) Attributes() *driver.ReaderAttributes { return &r.About }
+func (r *Reader) Attributes() *driver.ReaderAttributes { return &r.ObjectAttributes }
 
 // As implements driver.Reader. It returns false, because the reader exposes no provider-specific types.
 func (r *Reader) As(any) bool { return false }
@@ -53,13 +53,13 @@ func (r *Reader) As(any) bool { return false }
 // Upload implements the blob library's driver.Writer and driver.Uploader with one function that stores a whole stream
 // as an object.
 type Upload struct {
-	All func(source io.Reader) error
-	err error
+	UploadStream func(source io.Reader) error
+	err          error
 }
 
 // Upload stores everything from source as the object. It always returns nil, and leaves the error for Close.
 func (u *Upload) Upload(source io.Reader) error {
-	u.err = u.All(source)
+	u.err = u.UploadStream(source)
 	return nil
 }
 
@@ -71,12 +71,16 @@ func (u *Upload) Write([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
 // Google's and Azure's servers drop "../" from object names, so keys are stored there with that sequence escaped.
 const (
-	lostInNames   = "../"
-	storedInNames = "..__0x2f__"
+	parentDirSequence        = "../"
+	escapedParentDirSequence = "..__0x2f__"
 )
 
-// StoredKey escapes each "../" in a key, which Google's and Azure's servers would otherwise drop.
-func StoredKey(key string) string { return strings.ReplaceAll(key, lostInNames, storedInNames) }
+// EscapeKey escapes each "../" in a key, which Google's and Azure's servers would otherwise drop.
+func EscapeKey(key string) string {
+	return strings.ReplaceAll(key, parentDirSequence, escapedParentDirSequence)
+}
 
-// PlainKey restores each "../" that EscapeKey has escaped in an object's name.
-func PlainKey(stored string) string { return strings.ReplaceAll(stored, storedInNames, lostInNames) }
+// UnescapeKey restores each "../" that EscapeKey has escaped in an object's name.
+func UnescapeKey(stored string) string {
+	return strings.ReplaceAll(stored, escapedParentDirSequence, parentDirSequence)
+}

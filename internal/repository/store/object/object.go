@@ -39,57 +39,57 @@ type Store struct {
 	// Dial opens the bucket. It may read credentials from their usual locations, but defers all network requests that
 	// can wait.
 	Dial func(context.Context) (*blob.Bucket, error)
-	// Probe implements ProbeSafety, and receives keys that include the store's prefix. It is nil if the provider has no
-	// such test.
-	Probe func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety
-	// Before is passed to every listing as blob.ListOptions.BeforeList, so that the provider can validate the server's
-	// response.
-	Before func(as func(any) bool) error
-	// Writing returns the blob.WriterOptions.BeforeWrite hook for an upload with the given part size. It is nil if
-	// uploads need no setup.
-	Writing func(b *blob.Bucket, part int64) func(as func(any) bool) error
-	// Patient returns a context that makes the provider's library retry an upload for longer. It is nil if
+	// ProbeDeletionSafety implements ProbeSafety, and receives keys that include the store's prefix. It is nil if the
+	// provider has no such test.
+	ProbeDeletionSafety func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety
+	// BeforeList is passed to every listing as blob.ListOptions.BeforeList, so that the provider can validate the
+	// server's response.
+	BeforeList func(as func(any) bool) error
+	// NewBeforeWrite returns the blob.WriterOptions.BeforeWrite hook for an upload with the given part size. It is nil
+	// if uploads need no setup.
+	NewBeforeWrite func(b *blob.Bucket, part int64) func(as func(any) bool) error
+	// WithUploadRetries returns a context that makes the provider's library retry an upload for longer. It is nil if
 	// NewBeforeWrite or the library itself takes care of that.
-	Patient func(context.Context) context.Context
-	// Parts aborts the unfinished uploads below prefix that isAbandoned selects, and returns their keys. It is nil if
-	// the provider expires such uploads by itself.
-	Parts func(
+	WithUploadRetries func(context.Context) context.Context
+	// AbortUploads aborts the unfinished uploads below prefix that isAbandoned selects, and returns their keys. It is
+	// nil if the provider expires such uploads by itself.
+	AbortUploads func(
 		ctx context.Context, b *blob.Bucket, prefix string, isAbandoned func(key string, begun time.Time) bool,
 	) ([]string, error)
-	// Delete tries to remove an object with a single request. If it is nil or returns false, the blob library removes
-	// the object.
-	Delete func(ctx context.Context, b *blob.Bucket, key string) (isDeleted bool)
-	// Put stores an object with a single request that carries checksums. It is nil if the provider is sent no
-	// checksums.
-	Put func(ctx context.Context, b *blob.Bucket, key string, content []byte, sums Checksums) error
-	// GivesAll reports whether the server ignored a range request and is sending the object from its start. It is nil
-	// if the provider's driver treats that as an error.
-	GivesAll func(*blob.Reader) bool
+	// TryDelete tries to remove an object with a single request. If it is nil or returns false, the blob library
+	// removes the object.
+	TryDelete func(ctx context.Context, b *blob.Bucket, key string) (isDeleted bool)
+	// PutSingleRequest stores an object with a single request that carries checksums. It is nil if the provider is sent
+	// no checksums.
+	PutSingleRequest func(ctx context.Context, b *blob.Bucket, key string, content []byte, sums Checksums) error
+	// IgnoredRange reports whether the server ignored a range request and is sending the object from its start. It is
+	// nil if the provider's driver treats that as an error.
+	IgnoredRange func(*blob.Reader) bool
 	// ListVersions returns the object versions below prefix, newest first for each key. It is nil if versions can't be
 	// read from the provider.
 	ListVersions func(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([]store.Version, error)
-	// SignsLinks is set if the bucket's SignedURL method works.
-	SignsLinks bool
-	// Authorities returns the additional trusted CA certificates in PEM format. It is nil if only the system's
+	// CanSignURLs is set if the bucket's SignedURL method works.
+	CanSignURLs bool
+	// LoadCABundle returns the additional trusted CA certificates in PEM format. It is nil if only the system's
 	// certificates are trusted.
-	Authorities func(context.Context) ([]byte, error)
-	// Restic implements ResticSettings, and receives a directory that includes the store's prefix.
-	Restic func(ctx context.Context, dir string) (map[string]string, error)
+	LoadCABundle func(context.Context) ([]byte, error)
+	// ResticEnvironment implements ResticSettings, and receives a directory that includes the store's prefix.
+	ResticEnvironment func(ctx context.Context, dir string) (map[string]string, error)
 
-	checking checking
-	dialing  sync.Mutex
-	bucket   atomic.Pointer[blob.Bucket]
+	checksumSupport checksumSupport
+	openMutex       sync.Mutex
+	bucket          atomic.Pointer[blob.Bucket]
 }
 
-// opened returns the bucket, and opens it on first use. A failure is not cached, because credentials may become
-// available later.
-func (s *Store) opened(ctx context.Context) (*blob.Bucket, error) {
+// ensureBucketOpen returns the bucket, and opens it on first use. A failure is not cached, because credentials may
+// become available later.
+func (s *Store) ensureBucketOpen(ctx context.Context) (*blob.Bucket, error) {
 	if b := s.bucket.Load(); b != nil {
 		return b, nil
 	}
 	return wait.UntilDone(ctx, func() (*blob.Bucket, error) {
-		s.dialing.Lock()
-		defer s.dialing.Unlock()
+		s.openMutex.Lock()
+		defer s.openMutex.Unlock()
 		if b := s.bucket.Load(); b != nil {
 			return b, nil
 		}
@@ -112,12 +112,12 @@ func (s *Store) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 // OpenRange opens a byte range of an object, and returns the size of the whole object. The reader resumes if its
 // connection breaks.
 func (s *Store) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
 	var in *blob.Reader
-	err = s.there(ctx, bucket, key, func() (err error) {
+	err = s.callConfirmingNotFound(ctx, bucket, key, func() (err error) {
 		in, err = bucket.NewRangeReader(ctx, s.Prefix+key, offset, length, nil)
 		return err
 	})
@@ -137,19 +137,20 @@ func (s *Store) OpenRange(ctx context.Context, key string, offset, length int64)
 	return r, r.size, nil
 }
 
-// there calls do for an object, and returns fs.ErrNotExist only if a listing confirms that the object is missing. The
-// libraries also report "not found" for a missing bucket, a forbidden bucket and a host name that does not resolve
-// (safety rule 4). If the object is listed after all, it was just created or is being deleted, and do is retried.
-func (s *Store) there(ctx context.Context, bucket *blob.Bucket, key string, do func() error) error {
+// callConfirmingNotFound calls do for an object, and returns fs.ErrNotExist only if a listing confirms that the object
+// is missing. The libraries also report "not found" for a missing bucket, a forbidden bucket and a host name that does
+// not resolve (safety rule 4). If the object is listed after all, it was just created or is being deleted, and do is
+// retried.
+func (s *Store) callConfirmingNotFound(ctx context.Context, bucket *blob.Bucket, key string, do func() error) error {
 	for attempt := 0; ; attempt++ {
 		err := do()
 		if gcerrors.Code(err) != gcerrors.NotFound {
 			return s.Service.Explain(err)
 		}
-		listed, lookErr := s.listed(ctx, bucket, key)
+		listed, listErr := s.isListed(ctx, bucket, key)
 		switch {
-		case lookErr != nil:
-			return lookErr
+		case listErr != nil:
+			return listErr
 		case !listed:
 			return fmt.Errorf("%s: %w", key, fs.ErrNotExist)
 		case attempt == 5:
@@ -161,24 +162,24 @@ func (s *Store) there(ctx context.Context, bucket *blob.Bucket, key string, do f
 	}
 }
 
-func (s *Store) listed(ctx context.Context, bucket *blob.Bucket, key string) (bool, error) {
-	found, err := s.each(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + key})
+func (s *Store) isListed(ctx context.Context, bucket *blob.Bucket, key string) (bool, error) {
+	found, err := s.listWithRetries(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + key})
 	return slices.ContainsFunc(found, func(o *blob.ListObject) bool { return o.Key == s.Prefix+key }), err
 }
 
-// busyFor is how long a listing that a run needs is retried while the server is busy. It is much shorter than the limit
-// for transfers (Patience), because it also delays a recovery that could do without the repository.
-const busyFor = 30 * time.Second
+// busyListingRetryLimit is how long a listing that a run needs is retried while the server is busy. It is much shorter
+// than the limit for transfers (Patience), because it also delays a recovery that could do without the repository.
+const busyListingRetryLimit = 30 * time.Second
 
-// each returns all entries of a listing. If the store was opened to retry listings, it retries for up to busyFor while
-// the server is busy.
-func (s *Store) each(ctx context.Context, bucket *blob.Bucket, o *blob.ListOptions) ([]*blob.ListObject, error) {
+// listWithRetries returns all entries of a listing. If the store was opened to retry listings, it retries for up to
+// busyListingRetryLimit while the server is busy.
+func (s *Store) listWithRetries(ctx context.Context, bucket *blob.Bucket, o *blob.ListOptions) ([]*blob.ListObject, error) {
 	for began, try := time.Now(), 1; ; try++ {
-		list, err := s.eachOnce(ctx, bucket, o)
-		said, _ := s.Service.Answered(err)
-		busy := said.Status >= http.StatusInternalServerError || said.Status == http.StatusTooManyRequests
-		mayRetry := err != nil && s.insists && busy
-		if !mayRetry || time.Since(began) > busyFor {
+		list, err := s.listOnce(ctx, bucket, o)
+		response, _ := s.Service.Answered(err)
+		busy := response.Status >= http.StatusInternalServerError || response.Status == http.StatusTooManyRequests
+		mayRetry := err != nil && s.retriesBusyListings && busy
+		if !mayRetry || time.Since(began) > busyListingRetryLimit {
 			return list, s.Service.Explain(err)
 		}
 		if err := wait.Sleep(ctx, PauseBefore(try)); err != nil {
@@ -187,8 +188,8 @@ func (s *Store) each(ctx context.Context, bucket *blob.Bucket, o *blob.ListOptio
 	}
 }
 
-func (s *Store) eachOnce(ctx context.Context, bucket *blob.Bucket, o *blob.ListOptions) ([]*blob.ListObject, error) {
-	o.BeforeList = s.Before
+func (s *Store) listOnce(ctx context.Context, bucket *blob.Bucket, o *blob.ListOptions) ([]*blob.ListObject, error) {
+	o.BeforeList = s.BeforeList
 	var list []*blob.ListObject
 	for it := bucket.List(o); ; {
 		next, err := it.Next(ctx)
@@ -204,11 +205,11 @@ func (s *Store) eachOnce(ctx context.Context, bucket *blob.Bucket, o *blob.ListO
 
 // List returns the objects below prefix, sorted by key.
 func (s *Store) List(ctx context.Context, prefix string) ([]store.Object, error) {
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all, err := s.each(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + prefix})
+	all, err := s.listWithRetries(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + prefix})
 	if err != nil {
 		return nil, err
 	}
@@ -230,11 +231,11 @@ func (s *Store) List(ctx context.Context, prefix string) ([]store.Object, error)
 
 // Names returns the sorted names of the objects and directories directly below prefix.
 func (s *Store) Names(ctx context.Context, prefix string) ([]string, error) {
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all, err := s.each(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + prefix, Delimiter: "/"})
+	all, err := s.listWithRetries(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + prefix, Delimiter: "/"})
 	if err != nil {
 		return nil, err
 	}
@@ -250,14 +251,14 @@ func (s *Store) Names(ctx context.Context, prefix string) ([]string, error) {
 
 // Remove deletes an object, and succeeds if the object does not exist.
 func (s *Store) Remove(ctx context.Context, key string) error {
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return err
 	}
-	if s.Delete != nil && s.Delete(ctx, bucket, s.Prefix+key) {
+	if s.TryDelete != nil && s.TryDelete(ctx, bucket, s.Prefix+key) {
 		return nil
 	}
-	err = s.there(ctx, bucket, key, func() error { return bucket.Delete(ctx, s.Prefix+key) })
+	err = s.callConfirmingNotFound(ctx, bucket, key, func() error { return bucket.Delete(ctx, s.Prefix+key) })
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -274,25 +275,25 @@ func (s *Store) Tidy(context.Context, string) error { return nil }
 // and returns their keys. It is no error if the server does not support or permit this, since few credentials grant the
 // right. A lifecycle rule of the bucket then has to remove the uploads.
 func (s *Store) SweepParts(
-	ctx context.Context, prefix string, left func(key string, begun time.Time) bool,
+	ctx context.Context, prefix string, isAbandoned func(key string, begun time.Time) bool,
 ) ([]string, error) {
-	if s.Parts == nil {
+	if s.AbortUploads == nil {
 		return nil, nil
 	}
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return nil, err
 	}
-	ended, err := s.Parts(ctx, bucket, s.Prefix+prefix, func(key string, begun time.Time) bool {
-		return left(strings.TrimPrefix(key, s.Prefix), begun)
+	aborted, err := s.AbortUploads(ctx, bucket, s.Prefix+prefix, func(key string, begun time.Time) bool {
+		return isAbandoned(strings.TrimPrefix(key, s.Prefix), begun)
 	})
-	for i := range ended {
-		ended[i] = strings.TrimPrefix(ended[i], s.Prefix)
+	for i := range aborted {
+		aborted[i] = strings.TrimPrefix(aborted[i], s.Prefix)
 	}
 	if a, _ := s.Service.Answered(err); a.notBuilt() || a.Status == http.StatusForbidden {
-		return ended, nil
+		return aborted, nil
 	}
-	return ended, s.Service.Explain(err)
+	return aborted, s.Service.Explain(err)
 }
 
 // Close closes the bucket, if it was opened.
@@ -305,66 +306,67 @@ func (s *Store) Close() error {
 
 // Place is the parsed URL of a repository in object storage: its bucket, key prefix and parameters.
 type Place struct {
-	url       string     // the URL without credentials, for messages
-	Name      string     // the name of the bucket
-	insists   bool       // whether listings are retried for longer than the library retries them
-	leastPart int64      // the minimum size of an upload's parts in bytes, from the parameter part_size
-	Prefix    string     // the start of every key: "" or "some/path/"
-	Query     url.Values // the URL's parameters that have not been consumed yet
+	redactedURL         string     // the URL without credentials, for messages
+	Name                string     // the name of the bucket
+	retriesBusyListings bool       // whether listings are retried for longer than the library retries them
+	minPartSize         int64      // the minimum size of an upload's parts in bytes, from the parameter part_size
+	Prefix              string     // the start of every key: "" or "some/path/"
+	Query               url.Values // the URL's parameters that have not been consumed yet
 }
 
-// PlaceAt extracts the bucket, the key prefix and the parameters from the URL in a store's options.
-func PlaceAt(o store.Options) Place {
+// ParseLocation extracts the bucket, the key prefix and the parameters from the URL in a store's options.
+func ParseLocation(o store.Options) Place {
 	p := Place{
-		url: o.Shown, Name: o.URL.Host, Prefix: strings.Trim(o.URL.Path, "/"), Query: o.URL.Query(), insists: o.Patient,
+		redactedURL: o.Shown, Name: o.URL.Host, Prefix: strings.Trim(o.URL.Path, "/"), Query: o.URL.Query(),
+		retriesBusyListings: o.Patient,
 	}
-	mebibytes, _ := strconv.ParseInt(p.Take("part_size"), 10, 64) // repourl has validated the value
-	p.leastPart = mebibytes << 20
+	mebibytes, _ := strconv.ParseInt(p.TakeParameter("part_size"), 10, 64) // repourl has validated the value
+	p.minPartSize = mebibytes << 20
 	if p.Prefix != "" {
 		p.Prefix += "/"
 	}
 	return p
 }
 
-// Take returns the value of a URL parameter and removes the parameter from Query, to mark it as handled.
-func (p Place) Take(name string) string {
+// TakeParameter returns the value of a URL parameter and removes the parameter from Query, to mark it as handled.
+func (p Place) TakeParameter(name string) string {
 	value := p.Query.Get(name)
 	p.Query.Del(name)
 	return value
 }
 
-// Yes returns the value of a boolean URL parameter and removes the parameter from Query. It returns fallback if the
-// parameter is not set.
-func (p Place) Yes(name string, unset bool) bool {
-	if value := p.Take(name); value != "" {
+// TakeBoolParameter returns the value of a boolean URL parameter and removes the parameter from Query. It returns
+// fallback if the parameter is not set.
+func (p Place) TakeBoolParameter(name string, fallback bool) bool {
+	if value := p.TakeParameter(name); value != "" {
 		return value == "true"
 	}
-	return unset
+	return fallback
 }
 
 // LookAround limits how long the root of a new repository is listed. That listing only helps to detect a wrong URL, so
 // a slow storage must not keep a backup from being stored.
 var LookAround = 10 * time.Second
 
-// NamesAround returns the names in the store's root by which layout.CheckTop recognises a directory inside a
+// ListRootNames returns the names in the store's root by which layout.CheckTop recognises a directory inside a
 // repository: a manifest's name, or backup IDs, which begin with their year. It returns only the first page. Such a
 // directory holds hardly anything else, whereas an unrelated one may hold millions of objects.
-func (s *Store) NamesAround(ctx context.Context) ([]string, error) {
+func (s *Store) ListRootNames(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, LookAround)
 	defer cancel()
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return nil, err
 	}
-	begin := "2"
+	namePrefix := "2"
 	if _, err := layout.ParseID(path.Base(s.Prefix)); err == nil {
-		begin = layout.ManifestName
+		namePrefix = layout.ManifestName
 	}
 	var names []string
 	for page := blob.FirstPageToken; len(page) > 0 && len(names) == 0; { // an empty page need not be the last one
 		var list []*blob.ListObject
 		list, page, err = bucket.ListPage(ctx, page, 1000,
-			&blob.ListOptions{Prefix: s.Prefix + begin, Delimiter: "/", BeforeList: s.Before})
+			&blob.ListOptions{Prefix: s.Prefix + namePrefix, Delimiter: "/", BeforeList: s.BeforeList})
 		if err != nil {
 			return nil, err
 		}

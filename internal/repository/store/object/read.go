@@ -88,7 +88,7 @@ func (r *resuming) resume(cause error) {
 
 // skipRepeated reads up to the next byte where the server has ignored the range.
 func (r *resuming) skipRepeated() {
-	if r.store.GivesAll != nil && r.store.GivesAll(r.in) {
+	if r.store.IgnoredRange != nil && r.store.IgnoredRange(r.in) {
 		if _, err := io.CopyN(io.Discard, r.in, r.at); err != nil {
 			r.resume(err)
 		}
@@ -107,7 +107,7 @@ func (r *resuming) again(cause error) (*blob.Reader, error) {
 		if err := wait.Sleep(r.ctx, PauseBefore(r.broken)); err != nil {
 			return nil, err
 		}
-		bucket, err := r.store.opened(r.ctx)
+		bucket, err := r.store.ensureBucketOpen(r.ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -10,9 +10,9 @@ import (
 // ProbeSafety tests whether the store's credentials, or the bucket's lifecycle rules, could irreversibly destroy the
 // objects in dirs. It experiments only on a test object at key.
 func (s *Store) ProbeSafety(ctx context.Context, key string, dirs ...string) state.Safety {
-	bucket, err := s.opened(ctx)
-	if err != nil || s.Probe == nil {
+	bucket, err := s.ensureBucketOpen(ctx)
+	if err != nil || s.ProbeDeletionSafety == nil {
 		return state.Safety{Result: state.SafetyUnknown, Reason: "the bucket could not be probed", IsTransient: true}
 	}
-	return s.Probe(ctx, bucket, s.Prefix+key, lists.Map(dirs, func(dir string) string { return s.Prefix + dir }))
+	return s.ProbeDeletionSafety(ctx, bucket, s.Prefix+key, lists.Map(dirs, func(dir string) string { return s.Prefix + dir }))
 }

@@ -14,12 +14,12 @@ func (s *Store) Versions(ctx context.Context, prefix string) (map[string][]store
 	if s.ListVersions == nil {
 		return nil, errors.ErrUnsupported
 	}
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return nil, err
 	}
 	all, err := s.ListVersions(ctx, bucket, s.Name, s.Prefix+prefix)
-	if said, _ := s.Service.Answered(err); said.notBuilt() {
+	if response, _ := s.Service.Answered(err); response.notBuilt() {
 		return nil, nil // the server is treated like a bucket without versioning
 	}
 	byKey := map[string][]store.Version{}

@@ -25,22 +25,22 @@ import (
 	"github.com/requeen/requeen/internal/repository/wait"
 )
 
-// PartsAtOnce is the number of parts that an upload sends concurrently. Each is held in memory, in addition to the part
-// that is being filled.
-const PartsAtOnce = 1
+// ConcurrentUploadParts is the number of parts that an upload sends concurrently. Each is held in memory, in addition
+// to the part that is being filled.
+const ConcurrentUploadParts = 1
 
-// smallObject is the size in bytes below which an object is uploaded without asking for an estimate of its size.
-const smallObject = 1 << 20
+// smallObjectSize is the size in bytes below which an object is uploaded without asking for an estimate of its size.
+const smallObjectSize = 1 << 20
 
-// UploadTries is the maximum number of attempts to send one part of an upload. They span five minutes, like Patience.
-// By default the libraries give up after seconds, which also loses all earlier parts.
-const UploadTries = 24
+// MaxUploadAttempts is the maximum number of attempts to send one part of an upload. They span five minutes, like
+// Patience. By default the libraries give up after seconds, which also loses all earlier parts.
+const MaxUploadAttempts = 24
 
 // ContentType is the MIME type with which every object is stored.
 const ContentType = "application/octet-stream"
 
-// AbortGrace is how long a cancelled upload may take to delete the parts that it has sent.
-const AbortGrace = 20 * time.Second
+// UploadAbortTimeout is how long a cancelled upload may take to delete the parts that it has sent.
+const UploadAbortTimeout = 20 * time.Second
 
 var errCancelled = errors.New("the upload was given up")
 
@@ -48,15 +48,15 @@ var errCancelled = errors.New("the upload was given up")
 // a cancelled upload can still delete its parts. A cancelled upload never becomes visible, because only its last
 // request creates the object.
 type blobWriter struct {
-	service Service
-	ctx     context.Context // the caller's context
-	pipe    *io.PipeWriter
-	ended   chan struct{}      // closed when the upload has ended
-	err     error              // the result of the upload, valid once the upload has ended
-	abort   context.CancelFunc // cancels the upload's context
-	gentle  bool               // whether the upload cleans up and leaves no object if its source fails
-	unwatch func() bool        // stops the caller's context from cancelling the upload
-	once    sync.Once
+	service               Service
+	ctx                   context.Context // the caller's context
+	pipe                  *io.PipeWriter
+	ended                 chan struct{}      // closed when the upload has ended
+	err                   error              // the result of the upload, valid once the upload has ended
+	abort                 context.CancelFunc // cancels the upload's context
+	cleansUpOnSourceError bool               // whether the upload cleans up and leaves no object if its source fails
+	stopWatchingContext   func() bool        // stops the caller's context from cancelling the upload
+	once                  sync.Once
 }
 
 // Create starts an upload. The object stays invisible until the returned Writer is committed.
@@ -64,58 +64,58 @@ func (s *Store) Create(ctx context.Context, key string) (store.Writer, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return nil, err
 	}
 	own, abort := context.WithCancel(context.WithoutCancel(ctx))
-	if s.Patient != nil {
-		own = s.Patient(own)
+	if s.WithUploadRetries != nil {
+		own = s.WithUploadRetries(own)
 	}
 	out, in := io.Pipe()
 	w := &blobWriter{
-		service: s.Service, ctx: ctx, pipe: in, ended: make(chan struct{}), abort: abort, gentle: s.Service.Gentle,
+		service: s.Service, ctx: ctx, pipe: in, ended: make(chan struct{}), abort: abort, cleansUpOnSourceError: s.Service.Gentle,
 	}
 	go func() {
 		defer close(w.ended)
-		w.err = s.upload(own, bucket, key, out, func() int64 { return s.partFor(ctx, bucket, key) })
+		w.err = s.upload(own, bucket, key, out, func() int64 { return s.choosePartSize(ctx, bucket, key) })
 		_ = out.CloseWithError(errors.Join(w.err, errCancelled))
 	}()
-	w.unwatch = context.AfterFunc(ctx, func() { w.giveUp(ctx.Err()) })
+	w.stopWatchingContext = context.AfterFunc(ctx, func() { w.cancelUpload(ctx.Err()) })
 	return w, nil
 }
 
 // upload stores everything from source as an object. It calls choosePartSize only if the object has at least
-// smallObject bytes.
+// smallObjectSize bytes.
 func (s *Store) upload(
-	ctx context.Context, bucket *blob.Bucket, key string, source io.Reader, choosePart func() int64,
+	ctx context.Context, bucket *blob.Bucket, key string, source io.Reader, choosePartSize func() int64,
 ) error {
-	head, err := io.ReadAll(io.LimitReader(source, smallObject))
+	head, err := io.ReadAll(io.LimitReader(source, smallObjectSize))
 	if err != nil {
 		return err
 	}
-	part := int64(PartSize)
-	if len(head) == smallObject {
-		part = choosePart()
-		defer leanly(part)()
+	partSize := int64(MinPartSize)
+	if len(head) == smallObjectSize {
+		partSize = choosePartSize()
+		defer limitMemoryForUpload(partSize)()
 	}
 	options := &blob.WriterOptions{
-		BufferSize: int(part), MaxConcurrency: PartsAtOnce,
+		BufferSize: int(partSize), MaxConcurrency: ConcurrentUploadParts,
 		ContentType: ContentType, DisableContentTypeDetection: true,
 	}
-	if s.Writing != nil {
-		options.BeforeWrite = s.Writing(bucket, part)
+	if s.NewBeforeWrite != nil {
+		options.BeforeWrite = s.NewBeforeWrite(bucket, partSize)
 	}
 	return bucket.Upload(ctx, s.Prefix+key, io.MultiReader(bytes.NewReader(head), source), options)
 }
 
-// giveUp ends the upload without creating an object. If the provider deletes the parts of an upload whose source fails,
-// the source is made to fail. Other providers would store the data written so far, so the upload's context is cancelled
-// first.
-func (w *blobWriter) giveUp(cause error) {
+// cancelUpload ends the upload without creating an object. If the provider deletes the parts of an upload whose source
+// fails, the source is made to fail. Other providers would store the data written so far, so the upload's context is
+// cancelled first.
+func (w *blobWriter) cancelUpload(cause error) {
 	w.once.Do(func() {
-		if w.gentle {
-			time.AfterFunc(AbortGrace, w.abort)
+		if w.cleansUpOnSourceError {
+			time.AfterFunc(UploadAbortTimeout, w.abort)
 		} else {
 			w.abort()
 		}
@@ -145,7 +145,7 @@ func (w *blobWriter) Commit() error {
 		w.Cancel()
 		return err
 	}
-	w.unwatch()
+	w.stopWatchingContext()
 	stop := context.AfterFunc(w.ctx, w.abort)
 	defer stop()
 	_ = w.pipe.Close()
@@ -157,8 +157,8 @@ func (w *blobWriter) Commit() error {
 }
 
 func (w *blobWriter) Cancel() {
-	w.unwatch()
-	w.giveUp(errCancelled)
+	w.stopWatchingContext()
+	w.cancelUpload(errCancelled)
 	<-w.ended
 	w.abort()
 }
@@ -166,23 +166,23 @@ func (w *blobWriter) Cancel() {
 // CreateOnce creates an object with a conditional write, which the server refuses if the key exists. If the reply to an
 // earlier attempt was lost, the existing object may be this call's own, so the contents are compared.
 func (s *Store) CreateOnce(ctx context.Context, key string, data []byte) error {
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return err
 	}
 	for attempt := 0; ; attempt++ {
-		err := putNew(ctx, bucket, s.Prefix+key, data)
-		said, _ := s.Service.Answered(err)
+		err := putIfAbsent(ctx, bucket, s.Prefix+key, data)
+		response, _ := s.Service.Answered(err)
 		switch {
 		case err == nil:
 			return nil
 		case gcerrors.Code(err) == gcerrors.FailedPrecondition:
-			return s.whose(ctx, key, data)
+			return s.checkExistingIsOwn(ctx, key, data)
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case said.unconditional():
-			return s.untrusted(err)
-		case !said.conflicts() || attempt == 5:
+		case response.unconditional():
+			return s.noConditionalWritesError(err)
+		case !response.conflicts() || attempt == 5:
 			return s.Service.Explain(err)
 		}
 		if err := wait.Sleep(ctx, wait.Jitter()); err != nil {
@@ -191,17 +191,17 @@ func (s *Store) CreateOnce(ctx context.Context, key string, data []byte) error {
 	}
 }
 
-// putNew uploads data on the condition that the key does not exist. It passes the data in one piece, because a writer
-// of Azure's library crashes if the server refuses what was written to it.
-func putNew(ctx context.Context, bucket *blob.Bucket, key string, data []byte) error {
+// putIfAbsent uploads data on the condition that the key does not exist. It passes the data in one piece, because a
+// writer of Azure's library crashes if the server refuses what was written to it.
+func putIfAbsent(ctx context.Context, bucket *blob.Bucket, key string, data []byte) error {
 	return bucket.Upload(ctx, key, bytes.NewReader(data), &blob.WriterOptions{
 		IfNotExist: true, ContentType: ContentType, DisableContentTypeDetection: true,
 	})
 }
 
-// whose returns nil if the existing object at key contains exactly data, and so was created by this caller. It returns
-// fs.ErrExist if the object differs or has been removed in the meantime.
-func (s *Store) whose(ctx context.Context, key string, data []byte) error {
+// checkExistingIsOwn returns nil if the existing object at key contains exactly data, and so was created by this
+// caller. It returns fs.ErrExist if the object differs or has been removed in the meantime.
+func (s *Store) checkExistingIsOwn(ctx context.Context, key string, data []byte) error {
 	got, err := store.ReadAll(ctx, s, key, int64(len(data)))
 	switch {
 	case err == nil && bytes.Equal(got, data):
@@ -212,11 +212,11 @@ func (s *Store) whose(ctx context.Context, key string, data []byte) error {
 	return err
 }
 
-// untrusted returns the error for a server that rejects conditional writes as unsupported. A server that silently
-// ignores the condition is detected by the lock's self-test.
-func (s *Store) untrusted(cause error) error {
+// noConditionalWritesError returns the error for a server that rejects conditional writes as unsupported. A server that
+// silently ignores the condition is detected by the lock's self-test.
+func (s *Store) noConditionalWritesError(cause error) error {
 	return &repoerr.Error{
-		Kind: repoerr.ErrNoConditionalWrites, Code: diag.RepositoryUnusable, URL: s.url,
+		Kind: repoerr.ErrNoConditionalWrites, Code: diag.RepositoryUnusable, URL: s.redactedURL,
 		What:   "it does not know conditional writes (If-None-Match: *)",
 		Why:    "Two runs would both believe that they hold the lock",
 		Remedy: store.LockRemedy, Cause: s.Service.Explain(cause),
@@ -226,61 +226,61 @@ func (s *Store) untrusted(cause error) error {
 // All parts of an upload have the same size, as Cloudflare R2 requires. So the size is chosen when the upload begins,
 // from an estimate of the object's size.
 const (
-	PartSize    = 5 << 20    // the smallest part that S3 accepts
-	largestPart = 4000 << 20 // the largest part that Azure accepts; S3 accepts larger ones
+	MinPartSize = 5 << 20    // the smallest part that S3 accepts
+	maxPartSize = 4000 << 20 // the largest part that Azure accepts; S3 accepts larger ones
 
-	FewestMaxParts = 1_000 // the lowest known limit on the number of parts, which is Scaleway's
+	LowestPartCountLimit = 1_000 // the lowest known limit on the number of parts, which is Scaleway's
 )
 
-// partFor returns a part size with which an object stays within the provider's limit on parts, even if it is a quarter
-// larger than the estimate in ctx.
-func (s *Store) partFor(ctx context.Context, bucket *blob.Bucket, key string) int64 {
-	least := max(PartSize, s.leastPart)
+// choosePartSize returns a part size with which an object stays within the provider's limit on parts, even if it is a
+// quarter larger than the estimate in ctx.
+func (s *Store) choosePartSize(ctx context.Context, bucket *blob.Bucket, key string) int64 {
+	least := max(MinPartSize, s.minPartSize)
 	if s.MaxParts == nil {
 		return least
 	}
 	size := store.ExpectedSize(ctx)
-	if size += size / 4; size <= FewestMaxParts*least {
+	if size += size / 4; size <= LowestPartCountLimit*least {
 		return least
 	}
 	mebibytes := size/s.MaxParts(ctx, bucket, s.Prefix+key)>>20 + 1
-	return min(max(mebibytes<<20, least), largestPart)
+	return min(max(mebibytes<<20, least), maxPartSize)
 }
 
-// leanBytes is the Go runtime's soft memory limit during an upload. The upload's parts are most of the live heap, and
-// at the collector's default pace as much garbage again would pile up.
-const leanBytes = 28 << 20
+// uploadMemoryLimit is the Go runtime's soft memory limit during an upload. The upload's parts are most of the live
+// heap, and at the collector's default pace as much garbage again would pile up.
+const uploadMemoryLimit = 28 << 20
 
-// partsHeld is the number of parts that an upload to S3 holds in memory: the first part, the one being sent, and the
-// one being filled.
-const partsHeld = 3
+// partsInMemory is the number of parts that an upload to S3 holds in memory: the first part, the one being sent, and
+// the one being filled.
+const partsInMemory = 3
 
-// lean tracks the running uploads, which together determine the runtime's soft memory limit.
-var lean struct {
+// uploadMemory tracks the running uploads, which together determine the runtime's soft memory limit.
+var uploadMemory struct {
 	sync.Mutex
 	uploads int
 	before  int64 // the memory limit before the first of the uploads began
 	more    int64 // the bytes that the uploads need in addition because their parts exceed the minimum size
 }
 
-// leanly lowers the runtime's soft memory limit for an upload with the given part size, until done is called. Larger
-// parts, and more than two uploads, raise the limit: with a limit below the live heap, the collector would run
-// constantly.
-func leanly(part int64) (done func()) {
-	lean.Lock()
-	defer lean.Unlock()
-	if lean.uploads++; lean.uploads == 1 {
-		lean.before = debug.SetMemoryLimit(-1)
+// limitMemoryForUpload lowers the runtime's soft memory limit for an upload with the given part size, until done is
+// called. Larger parts, and more than two uploads, raise the limit: with a limit below the live heap, the collector
+// would run constantly.
+func limitMemoryForUpload(partSize int64) (done func()) {
+	uploadMemory.Lock()
+	defer uploadMemory.Unlock()
+	if uploadMemory.uploads++; uploadMemory.uploads == 1 {
+		uploadMemory.before = debug.SetMemoryLimit(-1)
 	}
-	more := partsHeld * (part - PartSize)
-	lean.more += more
-	debug.SetMemoryLimit(min(lean.before, leanBytes*int64(max(1, lean.uploads-1))+lean.more))
+	more := partsInMemory * (partSize - MinPartSize)
+	uploadMemory.more += more
+	debug.SetMemoryLimit(min(uploadMemory.before, uploadMemoryLimit*int64(max(1, uploadMemory.uploads-1))+uploadMemory.more))
 	return func() {
-		lean.Lock()
-		defer lean.Unlock()
-		lean.more -= more
-		if lean.uploads--; lean.uploads == 0 {
-			debug.SetMemoryLimit(lean.before)
+		uploadMemory.Lock()
+		defer uploadMemory.Unlock()
+		uploadMemory.more -= more
+		if uploadMemory.uploads--; uploadMemory.uploads == 0 {
+			debug.SetMemoryLimit(uploadMemory.before)
 		}
 	}
 }
@@ -291,60 +291,60 @@ type Checksums struct {
 	MD5    *[md5.Size]byte // nil if the server verifies the SHA-256, which callers have already computed
 }
 
-// checking holds the result of testing whether the server verifies checksums. It is never stored, so every run repeats
-// the test.
-type checking struct {
-	probe    sync.Once
-	isShown  atomic.Bool // whether the server has rejected a wrong checksum, and has refused no checked upload since
-	needsMD5 bool        // whether the server verifies only the MD5
+// checksumSupport holds the result of testing whether the server verifies checksums. It is never stored, so every run
+// repeats the test.
+type checksumSupport struct {
+	probeOnce   sync.Once
+	isConfirmed atomic.Bool // whether the server has rejected a wrong checksum, and has refused no checked upload since
+	needsMD5    bool        // whether the server verifies only the MD5
 }
 
-// mismatchCodes are the error codes with which servers reject an upload that does not match its checksum.
-var mismatchCodes = []string{"XAmzContentSHA256Mismatch", "XAmzContentChecksumMismatch", "BadDigest", "InvalidDigest"}
+// checksumMismatchCodes are the error codes with which servers reject an upload that does not match its checksum.
+var checksumMismatchCodes = []string{"XAmzContentSHA256Mismatch", "XAmzContentChecksumMismatch", "BadDigest", "InvalidDigest"}
 
 // ChecksUploads reports whether the server verifies checksums. The first call sends a few bytes with a wrong SHA-256,
 // and then with a wrong MD5. A server that rejects the wrong SHA-256 gets only one request and stores nothing. Each
 // PutChecked then proves that the server also accepts a correct checksum.
 func (s *Store) ChecksUploads(ctx context.Context, probeKey string) bool {
-	bucket, err := s.opened(ctx)
-	if err != nil || s.Put == nil {
+	bucket, err := s.ensureBucketOpen(ctx)
+	if err != nil || s.PutSingleRequest == nil {
 		return false
 	}
-	s.checking.probe.Do(func() {
+	s.checksumSupport.probeOnce.Do(func() {
 		content, other := []byte("sent"), []byte("meant")
 		wrongMD5 := md5.Sum(other)
 		for _, wrong := range []Checksums{
 			{SHA256: sha256.Sum256(other)},
 			{SHA256: sha256.Sum256(content), MD5: &wrongMD5},
 		} {
-			err := s.Put(ctx, bucket, s.Prefix+probeKey, content, wrong)
+			err := s.PutSingleRequest(ctx, bucket, s.Prefix+probeKey, content, wrong)
 			if err == nil {
 				_ = s.Remove(ctx, probeKey) // if this fails, the next test overwrites the object
-			} else if said, _ := s.Service.Answered(err); slices.Contains(mismatchCodes, said.Code) {
-				s.checking.needsMD5 = wrong.MD5 != nil
-				s.checking.isShown.Store(true)
+			} else if response, _ := s.Service.Answered(err); slices.Contains(checksumMismatchCodes, response.Code) {
+				s.checksumSupport.needsMD5 = wrong.MD5 != nil
+				s.checksumSupport.isConfirmed.Store(true)
 				return
 			}
 		}
 	})
-	return s.checking.isShown.Load()
+	return s.checksumSupport.isConfirmed.Load()
 }
 
 // PutChecked stores an object with a single request that carries its checksum. If the request is refused, ChecksUploads
 // returns false from then on, because the server or a proxy may refuse all such requests.
 func (s *Store) PutChecked(ctx context.Context, key string, content []byte, sum [sha256.Size]byte) error {
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return err
 	}
 	sums := Checksums{SHA256: sum}
-	if s.checking.needsMD5 {
+	if s.checksumSupport.needsMD5 {
 		digest := md5.Sum(content)
 		sums.MD5 = &digest
 	}
-	err = s.Put(ctx, bucket, s.Prefix+key, content, sums)
-	if said, _ := s.Service.Answered(err); said.Status/100 == 4 && said.Status != http.StatusTooManyRequests {
-		s.checking.isShown.Store(false)
+	err = s.PutSingleRequest(ctx, bucket, s.Prefix+key, content, sums)
+	if response, _ := s.Service.Answered(err); response.Status/100 == 4 && response.Status != http.StatusTooManyRequests {
+		s.checksumSupport.isConfirmed.Store(false)
 	}
 	return s.Service.Explain(err)
 }

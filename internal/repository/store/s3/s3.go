@@ -36,29 +36,29 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-const s3Login = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile (AWS_PROFILE or ?profile=…), " +
+const credentialsHint = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile (AWS_PROFILE or ?profile=…), " +
 	"or the machine's role"
 
 // Open returns the store for an s3:// URL. It handles some of the URL's parameters itself, and passes the others to the
 // AWS SDK's configuration.
 func Open(o store.Options) store.Store {
-	p := object.PlaceAt(o)
-	endpoint := strings.TrimSuffix(p.Take("endpoint"), "/")
-	role := p.Take("role")
-	pathStyle := p.Yes("use_path_style", endpoint != "")
-	accelerate := p.Yes("accelerate", false)
+	p := object.ParseLocation(o)
+	endpoint := strings.TrimSuffix(p.TakeParameter("endpoint"), "/")
+	role := p.TakeParameter("role")
+	pathStyle := p.TakeBoolParameter("use_path_style", endpoint != "")
+	accelerate := p.TakeBoolParameter("accelerate", false)
 	options := s3blob.Options{
-		EncryptionType:  types.ServerSideEncryption(p.Take("ssetype")),
-		KMSEncryptionID: p.Take("kmskeyid"),
+		EncryptionType:  types.ServerSideEncryption(p.TakeParameter("ssetype")),
+		KMSEncryptionID: p.TakeParameter("kmskeyid"),
 	}
 	connect := func(ctx context.Context) (*s3.Client, error) {
-		cfg, err := s3Config(ctx, p.Query, endpoint, role)
+		cfg, err := loadAWSConfig(ctx, p.Query, endpoint, role)
 		if err != nil {
 			return nil, err
 		}
 		return s3.NewFromConfig(cfg, func(o *s3.Options) {
 			o.UsePathStyle, o.UseAccelerate = pathStyle, accelerate
-			o.APIOptions = append(o.APIOptions, readByVersion)
+			o.APIOptions = append(o.APIOptions, addVersionMiddleware)
 			if endpoint != "" {
 				o.BaseEndpoint = aws.String(endpoint)
 			}
@@ -81,37 +81,38 @@ func Open(o store.Options) store.Store {
 	}
 	return &object.Store{
 		Service: object.Service{
-			Bucket: "bucket " + p.Name, Login: s3Login, Gentle: true, Answered: s3Answer, IsOutOfParts: s3OutOfParts,
+			Bucket: "bucket " + p.Name, Login: credentialsHint, Gentle: true,
+			Answered: parseErrorResponse, IsOutOfParts: isTooManyPartsError,
 		},
-		Place:        p,
-		Dial:         dial,
-		Before:       s3Listing,
-		Writing:      s3Upload,
-		GivesAll:     givesAll,
-		ListVersions: listVersions,
-		SignsLinks:   true,
-		Authorities: func(ctx context.Context) ([]byte, error) {
-			cfg, err := s3Config(ctx, p.Query, endpoint, role)
+		Place:          p,
+		Dial:           dial,
+		BeforeList:     validateListingResponse,
+		NewBeforeWrite: newUploadConfigurer,
+		IgnoredRange:   ignoredRangeRequest,
+		ListVersions:   listVersions,
+		CanSignURLs:    true,
+		LoadCABundle: func(ctx context.Context) ([]byte, error) {
+			cfg, err := loadAWSConfig(ctx, p.Query, endpoint, role)
 			if err != nil {
 				return nil, err
 			}
-			return caBundle(cfg)
+			return readCABundle(cfg)
 		},
 		MaxParts: func(ctx context.Context, b *blob.Bucket, key string) int64 {
 			begin := &s3.CreateMultipartUploadInput{Bucket: &p.Name, Key: &key, ServerSideEncryption: options.EncryptionType}
 			if options.KMSEncryptionID != "" {
 				begin.SSEKMSKeyId = &options.KMSEncryptionID
 			}
-			return s3PartLimit(ctx, b, begin)
+			return probeMaxParts(ctx, b, begin)
 		},
-		Probe: func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety {
-			return probeSafety(ctx, b, putInput(key), dirs)
+		ProbeDeletionSafety: func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety {
+			return probeDeletionSafety(ctx, b, putInput(key), dirs)
 		},
-		Put: func(ctx context.Context, b *blob.Bucket, key string, content []byte, sums object.Checksums) error {
+		PutSingleRequest: func(ctx context.Context, b *blob.Bucket, key string, content []byte, sums object.Checksums) error {
 			return putWithChecksums(ctx, b, putInput(key), content, sums)
 		},
 		// The blob library would first spend a request on checking that the object exists.
-		Delete: func(ctx context.Context, b *blob.Bucket, key string) bool {
+		TryDelete: func(ctx context.Context, b *blob.Bucket, key string) bool {
 			var client *s3.Client
 			if !b.As(&client) {
 				return false
@@ -119,7 +120,7 @@ func Open(o store.Options) store.Store {
 			_, err := client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &p.Name, Key: &key})
 			return err == nil
 		},
-		Restic: func(ctx context.Context, dir string) (map[string]string, error) {
+		ResticEnvironment: func(ctx context.Context, dir string) (map[string]string, error) {
 			if options.EncryptionType != "" || options.KMSEncryptionID != "" {
 				return nil, store.NotShared("restic can't ask for ssetype or kmskeyid")
 			}
@@ -129,17 +130,17 @@ func Open(o store.Options) store.Store {
 			}
 			return resticSettings(ctx, client.Options(), p.Name, dir)
 		},
-		Parts: func(
-			ctx context.Context, b *blob.Bucket, prefix string, left func(string, time.Time) bool,
+		AbortUploads: func(
+			ctx context.Context, b *blob.Bucket, prefix string, isAbandoned func(string, time.Time) bool,
 		) ([]string, error) {
-			return s3Parts(ctx, b, p.Name, prefix, left)
+			return abortAbandonedUploads(ctx, b, p.Name, prefix, isAbandoned)
 		},
 	}
 }
 
-// caBundle returns the content of the file that AWS_CA_BUNDLE or the profile's ca_bundle names, or nil if neither is
-// set.
-func caBundle(cfg aws.Config) ([]byte, error) {
+// readCABundle returns the content of the file that AWS_CA_BUNDLE or the profile's ca_bundle names, or nil if neither
+// is set.
+func readCABundle(cfg aws.Config) ([]byte, error) {
 	var file string
 	for _, source := range cfg.ConfigSources {
 		switch source := source.(type) {
@@ -155,10 +156,10 @@ func caBundle(cfg aws.Config) ([]byte, error) {
 	return os.ReadFile(file)
 }
 
-// s3Config loads the AWS configuration from its usual sources, and applies the URL's parameters. A server other than
-// Amazon's may support neither regions nor the newer checksums, so with a custom endpoint both default to values that
-// every server accepts.
-func s3Config(ctx context.Context, parameters url.Values, endpoint, role string) (aws.Config, error) {
+// loadAWSConfig loads the AWS configuration from its usual sources, and applies the URL's parameters. A server other
+// than Amazon's may support neither regions nor the newer checksums, so with a custom endpoint both default to values
+// that every server accepts.
+func loadAWSConfig(ctx context.Context, parameters url.Values, endpoint, role string) (aws.Config, error) {
 	// The SDK's read timeout is disabled, because it would not count the sending of a request as activity.
 	client := awshttp.NewBuildableClient().WithTransportOptions(object.Tune).WithReadTimeout(0)
 	load := []func(*config.LoadOptions) error{
@@ -167,7 +168,7 @@ func s3Config(ctx context.Context, parameters url.Values, endpoint, role string)
 		config.WithDefaultsMode(aws.DefaultsModeLegacy), // any other mode replaces the client's dialer
 		config.WithLogger(logging.Nop{}),                // the SDK must not print; its errors carry what matters
 		config.WithRetryer(func() aws.Retryer {
-			return retry.NewStandard(retryRateLimit, func(o *retry.StandardOptions) {
+			return retry.NewStandard(retryOnTooManyRequests, func(o *retry.StandardOptions) {
 				o.RateLimiter = ratelimit.None
 				o.MaxBackoff = 20 * object.Pause
 			})
@@ -211,12 +212,12 @@ func s3Config(ctx context.Context, parameters url.Values, endpoint, role string)
 	return cfg, nil
 }
 
-// retryRateLimit makes the SDK retry a request after HTTP status 429. Amazon never sends that status, but R2 accepts
-// only one write per second to each key.
-func retryRateLimit(o *retry.StandardOptions) {
+// retryOnTooManyRequests makes the SDK retry a request after HTTP status 429. Amazon never sends that status, but R2
+// accepts only one write per second to each key.
+func retryOnTooManyRequests(o *retry.StandardOptions) {
 	o.Retryables = append(o.Retryables, retry.RetryableHTTPStatusCode{Codes: map[int]struct{}{http.StatusTooManyRequests: {}}})
 	o.Backoff = retry.BackoffDelayerFunc(func(try int, err error) (time.Duration, error) {
-		if a, _ := s3Answer(err); a.Status == http.StatusTooManyRequests {
+		if a, _ := parseErrorResponse(err); a.Status == http.StatusTooManyRequests {
 			return object.PauseBefore(max(try, 1)), nil
 		}
 		return retry.NewExponentialJitterBackoff(o.MaxBackoff).BackoffDelay(try, err)
@@ -225,8 +226,9 @@ func retryRateLimit(o *retry.StandardOptions) {
 
 const s3MaxParts = 10_000
 
-// s3Answer extracts the server's response from an error of the SDK, and reports whether the error contains one.
-func s3Answer(err error) (a object.Answer, ok bool) {
+// parseErrorResponse extracts the server's response from an error of the SDK, and reports whether the error contains
+// one.
+func parseErrorResponse(err error) (a object.Answer, ok bool) {
 	var status *smithyhttp.ResponseError
 	if errors.As(err, &status) {
 		a.Status, ok = status.HTTPStatusCode(), status.HTTPStatusCode() != 0
@@ -239,45 +241,45 @@ func s3Answer(err error) (a object.Answer, ok bool) {
 	return a, ok
 }
 
-// s3OutOfParts reports whether err means that an upload has more parts than the server accepts.
-func s3OutOfParts(err error) bool {
+// isTooManyPartsError reports whether err means that an upload has more parts than the server accepts.
+func isTooManyPartsError(err error) bool {
 	if strings.Contains(err.Error(), "MaxUploadParts") {
 		return true
 	}
-	a, _ := s3Answer(err)
+	a, _ := parseErrorResponse(err)
 	var refused *smithyhttp.ResponseError
 	if a.Status != http.StatusBadRequest || !errors.As(err, &refused) || refused.Response.Request == nil {
 		return false
 	}
 	number, _ := strconv.Atoi(refused.Response.Request.URL.Query().Get("partNumber"))
-	if number == object.FewestMaxParts+1 {
+	if number == object.LowestPartCountLimit+1 {
 		return true
 	}
 	return number > 1 && strings.Contains(strings.ToLower(a.Message), "part number")
 }
 
-var errNoListing = repoerr.Plain("the server's answer is no listing",
+var errNotAListing = repoerr.Plain("the server's answer is no listing",
 	"look whether an S3 server answers at the repository's url, and no proxy or portal in between", nil)
 
-// s3Listing is a BeforeList hook that makes a listing fail unless the response really is an S3 listing. The SDK would
-// take an empty response for an empty bucket (safety rule 4).
-func s3Listing(as func(any) bool) error {
+// validateListingResponse is a BeforeList hook that makes a listing fail unless the response really is an S3 listing.
+// The SDK would take an empty response for an empty bucket (safety rule 4).
+func validateListingResponse(as func(any) bool) error {
 	var options *[]func(*s3.Options)
 	if !as(&options) {
 		return nil
 	}
-	look := middleware.InitializeMiddlewareFunc("requeen: is it a listing", func(
+	validate := middleware.InitializeMiddlewareFunc("requeen: is it a listing", func(
 		ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,
 	) (middleware.InitializeOutput, middleware.Metadata, error) {
 		out, metadata, err := next.HandleInitialize(ctx, in)
 		if err == nil && !isListing(out) {
-			err = errNoListing
+			err = errNotAListing
 		}
 		return out, metadata, err
 	})
 	*options = append(*options, func(o *s3.Options) {
 		o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
-			return stack.Initialize.Add(look, middleware.Before)
+			return stack.Initialize.Add(validate, middleware.Before)
 		})
 	})
 	return nil
@@ -292,17 +294,17 @@ func isListing(out middleware.InitializeOutput) bool {
 	return listing.Name != nil || listing.KeyCount != nil || listing.IsTruncated != nil
 }
 
-// s3Upload returns a BeforeWrite hook that sets an upload's retries and part size, and makes the first part as large as
-// the others. By default the SDK reads 16 MB into a growing buffer before it switches to multipart, which takes twice
-// as much memory as the rest of the upload.
-func s3Upload(b *blob.Bucket, part int64) func(as func(any) bool) error {
+// newUploadConfigurer returns a BeforeWrite hook that sets an upload's retries and part size, and makes the first part
+// as large as the others. By default the SDK reads 16 MB into a growing buffer before it switches to multipart, which
+// takes twice as much memory as the rest of the upload.
+func newUploadConfigurer(b *blob.Bucket, partSize int64) func(as func(any) bool) error {
 	var client *s3.Client
 	known := b.As(&client)
 	if known {
 		client = s3.New(client.Options(), func(o *s3.Options) {
 			o.RetryMaxAttempts = 0 // the inherited limit is meant for all other requests
-			o.Retryer = retry.NewStandard(retryRateLimit, func(o *retry.StandardOptions) {
-				o.MaxAttempts = object.UploadTries
+			o.Retryer = retry.NewStandard(retryOnTooManyRequests, func(o *retry.StandardOptions) {
+				o.MaxAttempts = object.MaxUploadAttempts
 				o.Backoff = retry.BackoffDelayerFunc(func(try int, _ error) (time.Duration, error) {
 					return object.PauseBefore(try), nil
 				})
@@ -316,16 +318,16 @@ func s3Upload(b *blob.Bucket, part int64) func(as func(any) bool) error {
 		}
 		*uploads = *transfermanager.New(client, func(o *transfermanager.Options) {
 			o.RequestChecksumCalculation = client.Options().RequestChecksumCalculation
-			o.PartSizeBytes, o.MultipartUploadThreshold, o.Concurrency = part, part, object.PartsAtOnce
+			o.PartSizeBytes, o.MultipartUploadThreshold, o.Concurrency = partSize, partSize, object.ConcurrentUploadParts
 		})
 		return nil
 	}
 }
 
-// s3PartLimit returns the maximum number of parts that the server accepts in one upload. S3 has no request for that, so
-// the function starts an upload, sends a part with the highest number of each known limit, and aborts the upload. It
+// probeMaxParts returns the maximum number of parts that the server accepts in one upload. S3 has no request for that,
+// so the function starts an upload, sends a part with the highest number of each known limit, and aborts the upload. It
 // returns Amazon's limit if the test fails.
-func s3PartLimit(ctx context.Context, b *blob.Bucket, begin *s3.CreateMultipartUploadInput) int64 {
+func probeMaxParts(ctx context.Context, b *blob.Bucket, begin *s3.CreateMultipartUploadInput) int64 {
 	var client *s3.Client
 	if !b.As(&client) {
 		return s3MaxParts
@@ -335,13 +337,13 @@ func s3PartLimit(ctx context.Context, b *blob.Bucket, begin *s3.CreateMultipartU
 		return s3MaxParts
 	}
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), object.AbortGrace)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), object.UploadAbortTimeout)
 		defer cancel()
 		// If this fails, a later sweep aborts the upload.
 		_, _ = client.AbortMultipartUpload(ctx,
 			&s3.AbortMultipartUploadInput{Bucket: begin.Bucket, Key: begin.Key, UploadId: begun.UploadId})
 	}()
-	for _, number := range []int32{s3MaxParts, object.FewestMaxParts} {
+	for _, number := range []int32{s3MaxParts, object.LowestPartCountLimit} {
 		_, err := client.UploadPart(ctx, &s3.UploadPartInput{
 			Bucket: begin.Bucket, Key: begin.Key, UploadId: begun.UploadId,
 			PartNumber: &number, Body: strings.NewReader("?"),
@@ -353,41 +355,41 @@ func s3PartLimit(ctx context.Context, b *blob.Bucket, begin *s3.CreateMultipartU
 	return s3MaxParts
 }
 
-// s3Parts aborts the unfinished multipart uploads below prefix that isAbandoned selects, and returns their keys. The
-// parts of such uploads take up space, but appear in no listing of objects.
-func s3Parts(
-	ctx context.Context, b *blob.Bucket, bucket, prefix string, left func(key string, begun time.Time) bool,
+// abortAbandonedUploads aborts the unfinished multipart uploads below prefix that isAbandoned selects, and returns
+// their keys. The parts of such uploads take up space, but appear in no listing of objects.
+func abortAbandonedUploads(
+	ctx context.Context, b *blob.Bucket, bucket, prefix string, isAbandoned func(key string, begun time.Time) bool,
 ) ([]string, error) {
 	var client *s3.Client
 	if !b.As(&client) {
 		return nil, nil
 	}
-	var ended []string
+	var aborted []string
 	in := &s3.ListMultipartUploadsInput{Bucket: aws.String(bucket), Prefix: aws.String(prefix)}
 	for pages := s3.NewListMultipartUploadsPaginator(client, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
-			return ended, err
+			return aborted, err
 		}
 		for _, u := range page.Uploads {
 			hasAllFields := u.Key != nil && u.UploadId != nil && u.Initiated != nil
-			if !hasAllFields || !left(*u.Key, *u.Initiated) {
+			if !hasAllFields || !isAbandoned(*u.Key, *u.Initiated) {
 				continue
 			}
 			_, err := client.AbortMultipartUpload(ctx,
 				&s3.AbortMultipartUploadInput{Bucket: aws.String(bucket), Key: u.Key, UploadId: u.UploadId})
 			if err != nil {
-				return ended, err
+				return aborted, err
 			}
-			ended = append(ended, *u.Key)
+			aborted = append(aborted, *u.Key)
 		}
 	}
-	return ended, nil
+	return aborted, nil
 }
 
-// givesAll reports whether the server, or a proxy in front of it, ignored a range request and is sending the object
-// from its start.
-func givesAll(in *blob.Reader) bool {
+// ignoredRangeRequest reports whether the server, or a proxy in front of it, ignored a range request and is sending the
+// object from its start.
+func ignoredRangeRequest(in *blob.Reader) bool {
 	var answer s3.GetObjectOutput
 	return in.As(&answer) && aws.ToString(answer.ContentRange) == ""
 }

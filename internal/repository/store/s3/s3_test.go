@@ -66,7 +66,7 @@ func TestARoleDropsNoParameter(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cfg, err := s3Config(ctx, query, "", role)
+		cfg, err := loadAWSConfig(ctx, query, "", role)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -101,7 +101,7 @@ func TestEveryParameterIsTaken(t *testing.T) {
 			}
 			query := url.Values{p.Name: {value}}
 			Open(storetest.At(t, "s3://bucket?"+query.Encode()))
-			if _, err := s3Config(ctx, query, "", ""); b.Scheme == "s3" && err != nil {
+			if _, err := loadAWSConfig(ctx, query, "", ""); b.Scheme == "s3" && err != nil {
 				t.Errorf("%s=%s: %v", p.Name, value, err)
 			}
 		}
@@ -178,7 +178,7 @@ func TestReadingGoesOnWhereItBroke(t *testing.T) {
 		if requests > 1 && broken {
 			panic(http.ErrAbortHandler)
 		}
-		http.ServeContent(&storetest.BreakingWriter{ResponseWriter: w, Left: 200_000}, q, "", modified, bytes.NewReader(data))
+		http.ServeContent(&storetest.BreakingWriter{ResponseWriter: w, BytesLeft: 200_000}, q, "", modified, bytes.NewReader(data))
 	})
 	read := func() ([]byte, error) {
 		requests = 0
@@ -209,15 +209,15 @@ func TestALineThatIsGoneForAMinute(t *testing.T) {
 	object.Pause = time.Millisecond
 	server := &storetest.S3Objects{Objects: map[string][]byte{}, Parts: map[string][]byte{}}
 	s := s3Store(t, server.ServeHTTP)
-	data := storetest.Content(7, object.PartSize+1000)
-	server.First(storetest.Away(7, func(q *http.Request) bool { return q.URL.Query().Has("partNumber") }))
+	data := storetest.Content(7, object.MinPartSize+1000)
+	server.SetBeforeRequest(storetest.DropRequests(7, func(q *http.Request) bool { return q.URL.Query().Has("partNumber") }))
 	if err := store.WriteAll(ctx, s, "prod/x", data); err != nil {
 		t.Fatalf("storing: %v", err)
 	}
 	again := s3Store(t, func(w http.ResponseWriter, q *http.Request) {
-		server.ServeHTTP(&storetest.BreakingWriter{ResponseWriter: w, Left: 4 << 20}, q)
+		server.ServeHTTP(&storetest.BreakingWriter{ResponseWriter: w, BytesLeft: 4 << 20}, q)
 	})
-	server.First(storetest.Away(4, func(*http.Request) bool { return true })) // the library itself tries three times
+	server.SetBeforeRequest(storetest.DropRequests(4, func(*http.Request) bool { return true })) // the library itself tries three times
 	if got, err := store.ReadAll(ctx, again, "prod/x", int64(len(data))); err != nil || !bytes.Equal(got, data) {
 		t.Errorf("reading: %d of %d bytes: %v", len(got), len(data), err)
 	}

@@ -45,7 +45,7 @@ func listVersions(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([
 			return nil, err
 		}
 		if page.Name == nil && page.IsTruncated == nil {
-			return nil, errNoListing
+			return nil, errNotAListing
 		}
 		for _, v := range page.Versions {
 			add(&older, v.Key, v.VersionId, v.LastModified, v.Size, v.IsLatest)
@@ -79,14 +79,14 @@ func ulidTime(id string) time.Time {
 	return time.UnixMilli(milliseconds)
 }
 
-// readByVersion adds a middleware that makes each download request the version that store.WithVersion put into its
-// context. That includes the requests that resume an interrupted download.
-func readByVersion(stack *middleware.Stack) error {
+// addVersionMiddleware adds a middleware that makes each download request the version that store.WithVersion put into
+// its context. That includes the requests that resume an interrupted download.
+func addVersionMiddleware(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("requeen: version", func(
 		ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,
 	) (middleware.InitializeOutput, middleware.Metadata, error) {
-		if get, ok := in.Parameters.(*s3.GetObjectInput); ok && store.VersionIn(ctx) != "" {
-			get.VersionId = aws.String(store.VersionIn(ctx))
+		if get, ok := in.Parameters.(*s3.GetObjectInput); ok && store.VersionFromContext(ctx) != "" {
+			get.VersionId = aws.String(store.VersionFromContext(ctx))
 		}
 		return next.HandleInitialize(ctx, in)
 	}), middleware.Before)

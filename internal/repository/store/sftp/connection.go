@@ -13,50 +13,50 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// limits are the time limits for waiting for a server. Tests shorten them.
-type limits struct {
-	// outage is how long to keep reconnecting to a server that was reachable before.
-	outage time.Duration
-	// silence is how long to wait for a login or for any response. A connection that is idle for as long is closed.
-	silence time.Duration
-	// pause is the delay between two attempts to connect.
-	pause time.Duration
+// timeouts are the time limits for waiting for a server. Tests shorten them.
+type timeouts struct {
+	// maxOutage is how long to keep reconnecting to a server that was reachable before.
+	maxOutage time.Duration
+	// idleTimeout is how long to wait for a login or for any response. A connection that is idle for as long is closed.
+	idleTimeout time.Duration
+	// retryDelay is the delay between two attempts to connect.
+	retryDelay time.Duration
 }
 
-var defaultLimits = limits{outage: store.MaxOutage, silence: 2 * time.Minute, pause: 3 * time.Second}
+var defaultTimeouts = timeouts{maxOutage: store.MaxOutage, idleTimeout: 2 * time.Minute, retryDelay: 3 * time.Second}
 
 const connectTimeout = 15 * time.Second
 
 // connection is one ssh process and the SFTP session that runs over it.
 type connection struct {
 	*sftp.Client
-	process *ssh.Subsystem
-	silence time.Duration
-	quiet   *time.Timer // closes the connection when it fires; each response resets it
-	isLost  atomic.Bool
-	isMute  atomic.Bool // whether the connection was closed because the server was silent
+	process     *ssh.Subsystem
+	idleTimeout time.Duration
+	idleTimer   *time.Timer // closes the connection when it fires; each response resets it
+	isLost      atomic.Bool
+	hasTimedOut atomic.Bool // whether the connection was closed because the server was silent
 }
 
 // connect logs in to a server with ssh and starts an SFTP session. The connection is closed once the server has sent
 // nothing for idleTimeout.
-func connect(a address, silence time.Duration) (*connection, error) {
-	process, err := ssh.StartSubsystem(a.target, ssh.Options{SSHConfig: a.config, ConnectTimeout: connectTimeout}, "sftp")
+func connect(a address, idleTimeout time.Duration) (*connection, error) {
+	process, err := ssh.StartSubsystem(a.target, ssh.Options{SSHConfig: a.sshConfigFile, ConnectTimeout: connectTimeout}, "sftp")
 	if err != nil {
-		return nil, notStarted(err)
+		return nil, sshNotStartedError(err)
 	}
-	c := &connection{process: process, silence: silence}
-	c.quiet = time.AfterFunc(silence, func() {
-		c.isMute.Store(true)
+	c := &connection{process: process, idleTimeout: idleTimeout}
+	c.idleTimer = time.AfterFunc(idleTimeout, func() {
+		c.hasTimedOut.Store(true)
 		c.close()
 	})
-	if c.Client, err = sftp.NewClientPipe(pipes{c}, pipes{c}); err != nil {
-		c.quiet.Stop()
+	if c.Client, err = sftp.NewClientPipe(processPipes{c}, processPipes{c}); err != nil {
+		c.idleTimer.Stop()
 		c.close()
-		return nil, a.notConnected(c, err)
+		return nil, a.explainConnectFailure(c, err)
 	}
 	go func() {
 		_ = c.Wait()
-		c.quiet.Stop()
+		c.idleTimer.Stop()
 		c.close()
 	}()
 	return c, nil
@@ -67,29 +67,29 @@ func (c *connection) close() {
 	c.process.Close()
 }
 
-// offers reports whether the server supports the OpenSSH extension with the given name.
-func (c *connection) offers(name string) bool {
+// hasOpenSSHExtension reports whether the server supports the OpenSSH extension with the given name.
+func (c *connection) hasOpenSSHExtension(name string) bool {
 	_, ok := c.HasExtension(name + "@openssh.com")
 	return ok
 }
 
-// isLoss reports whether err means that the connection was lost, as opposed to an error that the server sent.
-func isLoss(err error) bool { return errors.Is(err, sftp.ErrSSHFxConnectionLost) }
+// isConnectionLost reports whether err means that the connection was lost, as opposed to an error that the server sent.
+func isConnectionLost(err error) bool { return errors.Is(err, sftp.ErrSSHFxConnectionLost) }
 
-// pipes reads from and writes to the ssh process of a connection. Each read resets the connection's idle timer.
-type pipes struct{ c *connection }
+// processPipes reads from and writes to the ssh process of a connection. Each read resets the connection's idle timer.
+type processPipes struct{ c *connection }
 
-var _ io.ReadWriteCloser = pipes{}
+var _ io.ReadWriteCloser = processPipes{}
 
-func (p pipes) Read(b []byte) (int, error) {
+func (p processPipes) Read(b []byte) (int, error) {
 	n, err := p.c.process.Out.Read(b)
 	if n > 0 {
-		p.c.quiet.Reset(p.c.silence)
+		p.c.idleTimer.Reset(p.c.idleTimeout)
 	}
 	return n, err
 }
 
-func (p pipes) Write(b []byte) (int, error) {
+func (p processPipes) Write(b []byte) (int, error) {
 	n, err := p.c.process.In.Write(b)
 	if err != nil {
 		err = fmt.Errorf("%w: %w", sftp.ErrSSHFxConnectionLost, err)
@@ -97,4 +97,4 @@ func (p pipes) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func (p pipes) Close() error { return p.c.process.In.Close() }
+func (p processPipes) Close() error { return p.c.process.In.Close() }

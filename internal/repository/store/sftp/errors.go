@@ -38,11 +38,11 @@ func hasStatus(err error, codes ...uint32) bool {
 	return errors.As(err, &status) && slices.Contains(codes, status.Code)
 }
 
-// command returns the sftp command line with which the user can connect in the same way as requeen.
-func (a address) command() string {
+// sftpCommandLine returns the sftp command line with which the user can connect in the same way as requeen.
+func (a address) sftpCommandLine() string {
 	command := "sftp "
-	if a.config != "" {
-		command += "-F " + words.Argument(a.config) + " "
+	if a.sshConfigFile != "" {
+		command += "-F " + words.Argument(a.sshConfigFile) + " "
 	}
 	if a.target.Port != 0 {
 		command += "-P " + strconv.Itoa(a.target.Port) + " "
@@ -56,16 +56,16 @@ func (a address) command() string {
 	return command + a.target.Host
 }
 
-func notStarted(err error) error {
+func sshNotStartedError(err error) error {
 	return repoerr.Plain(err.Error(), "install the OpenSSH client", nil)
 }
 
-// notConnected returns an error that explains why the closed connection c failed to start an SFTP session, with a
-// remedy.
-func (a address) notConnected(c *connection, cause error) error {
+// explainConnectFailure returns an error that explains why the closed connection c failed to start an SFTP session,
+// with a remedy.
+func (a address) explainConnectFailure(c *connection, cause error) error {
 	failure, message := c.process.Failure()
 	key := cmp.Or(failure.HostKey, "its key")
-	try := "try: " + a.command()
+	try := "try: " + a.sftpCommandLine()
 	switch {
 	case errors.Is(failure, ssh.ErrJump):
 		return repoerr.Plain(failure.Diagnostic.Detail, failure.Diagnostic.Remedy, errUnreachable)
@@ -76,7 +76,7 @@ func (a address) notConnected(c *connection, cause error) error {
 	case errors.Is(failure, ssh.ErrHostKeyChanged):
 		return repoerr.Plain(failure.Diagnostic.Detail,
 			"find out why, and compare "+key+" with the fingerprint that the server's owner publishes. Only then: "+
-				cmp.Or(failure.Accept, a.command()), nil)
+				cmp.Or(failure.Accept, a.sftpCommandLine()), nil)
 	case errors.Is(failure, ssh.ErrAuth):
 		return repoerr.Plain("the server refused the login: "+strings.TrimSuffix(message, "."),
 			"requeen types no password. Put your public key on the server, "+
@@ -84,9 +84,9 @@ func (a address) notConnected(c *connection, cause error) error {
 	case strings.Contains(message, "subsystem request failed"):
 		return repoerr.Plain("the server offers no SFTP",
 			"turn SFTP on there for this user, or name its port in the URL; "+try, nil)
-	case c.isMute.Load():
-		return a.lost(c)
-	case !errors.Is(cause, io.ErrUnexpectedEOF) && !isLoss(cause):
+	case c.hasTimedOut.Load():
+		return a.explainLostConnection(c)
+	case !errors.Is(cause, io.ErrUnexpectedEOF) && !isConnectionLost(cause):
 		return repoerr.Plain("the server answers with something else than SFTP",
 			"see to it that the user's login shell prints nothing there; "+try, nil)
 	}
@@ -95,25 +95,25 @@ func (a address) notConnected(c *connection, cause error) error {
 		"check the host, the port and the network; "+try, errUnreachable)
 }
 
-// lost returns an error that explains why the closed connection c ended, with a remedy.
-func (a address) lost(c *connection) error {
+// explainLostConnection returns an error that explains why the closed connection c ended, with a remedy.
+func (a address) explainLostConnection(c *connection) error {
 	_, message := c.process.Failure()
-	if c.isMute.Load() {
-		message = "the server was silent for " + c.silence.String()
+	if c.hasTimedOut.Load() {
+		message = "the server was silent for " + c.idleTimeout.String()
 	}
 	return repoerr.Plain(
 		"the connection was lost: "+strings.TrimSuffix(cmp.Or(message, "the server ended the session"), "."),
-		"check the server and the network; try: "+a.command(), errUnreachable)
+		"check the server and the network; try: "+a.sftpCommandLine(), errUnreachable)
 }
 
-// nasVolume matches the volume at the start of a path in a Synology's shell. Synology's SFTP server omits the volume,
-// and shows the shares at the top level.
-var nasVolume = regexp.MustCompile(`^/volume[0-9]+/`)
+// synologyVolumePattern matches the volume at the start of a path in a Synology's shell. Synology's SFTP server omits
+// the volume, and shows the shares at the top level.
+var synologyVolumePattern = regexp.MustCompile(`^/volume[0-9]+/`)
 
-func (s *sftpStore) noRoot() error {
+func (s *sftpStore) missingRootError() error {
 	remedy := "mount its disk there. For a new repository make it: echo " +
-		words.Argument("mkdir "+words.Argument(s.root)) + " | " + s.server.command()
-	if volume := nasVolume.FindString(s.root); volume != "" {
+		words.Argument("mkdir "+words.Argument(s.root)) + " | " + s.server.sftpCommandLine()
+	if volume := synologyVolumePattern.FindString(s.root); volume != "" {
 		remedy = "a Synology shows its shares without the volume: write /" + strings.TrimPrefix(s.root, volume) +
 			" in the URL. If it was there before, " + remedy
 	} else if path.IsAbs(s.root) {
@@ -124,36 +124,36 @@ func (s *sftpStore) noRoot() error {
 	return repoerr.Plain("the server has no directory "+s.root, remedy, nil)
 }
 
-// explain converts the server's error about a file into a readable error with a remedy. The result never matches
-// fs.ErrNotExist, so callers that expect a missing file must check for that first.
-func (s *sftpStore) explain(name string, err error) error {
+// explainFileError converts the server's error about a file into a readable error with a remedy. The result never
+// matches fs.ErrNotExist, so callers that expect a missing file must check for that first.
+func (s *sftpStore) explainFileError(name string, err error) error {
 	var plain *repoerr.Trouble
-	isEnded := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	isCancelled := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 	switch {
-	case err == nil, isEnded, isLoss(err), errors.As(err, &plain):
+	case err == nil, isCancelled, isConnectionLost(err), errors.As(err, &plain):
 		return err
 	case errors.Is(err, fs.ErrPermission):
 		return repoerr.Plain("the server denies access to "+name,
 			"give this user the right to read and write below "+s.root+" there", fs.ErrPermission)
 	case errors.Is(err, fs.ErrNotExist):
 		return repoerr.Plain(name+" is missing on the server, or is no directory",
-			"check what is there: "+s.server.command(), nil)
+			"check what is there: "+s.server.sftpCommandLine(), nil)
 	}
 	return fmt.Errorf("%s: %w", name, err)
 }
 
-// minRoom is the number of free bytes below which a disk counts as full.
-const minRoom = 4 << 20
+// minFreeBytes is the number of free bytes below which a disk counts as full.
+const minFreeBytes = 4 << 20
 
 var errFull = repoerr.Plain("the server's disk or quota is full", "", syscall.ENOSPC)
 
-// noRoom returns errFull if a change failed because the server's disk or quota is full, and otherwise err. OpenSSH
-// reports a full disk only as "Failure", so the free space is then queried.
-func (s *sftpStore) noRoom(c *connection, err error) error {
+// detectDiskFull returns errFull if a change failed because the server's disk or quota is full, and otherwise err.
+// OpenSSH reports a full disk only as "Failure", so the free space is then queried.
+func (s *sftpStore) detectDiskFull(c *connection, err error) error {
 	if hasStatus(err, statusNoSpace, statusQuota) {
 		return errFull
 	}
-	if hasStatus(err, statusFailure) && c.offers("statvfs") {
+	if hasStatus(err, statusFailure) && c.hasOpenSSHExtension("statvfs") {
 		if disk, err := c.StatVFS(s.root); err == nil && isFull(disk) {
 			return errFull
 		}
@@ -163,15 +163,15 @@ func (s *sftpStore) noRoom(c *connection, err error) error {
 
 // isFull reports whether a file system has run out of space or of inodes.
 func isFull(disk *sftp.StatVFS) bool {
-	isOutOfSpace := disk.Bavail*disk.Frsize < minRoom
+	isOutOfSpace := disk.Bavail*disk.Frsize < minFreeBytes
 	isOutOfInodes := disk.Files > 0 && disk.Favail == 0
 	return isOutOfSpace || isOutOfInodes
 }
 
-// notWritten explains the error of a write to an open file. Such a write has few reasons to fail, so a generic failure
-// on a disk with free space is blamed on the user's quota, which the free space does not reflect.
-func (s *sftpStore) notWritten(c *connection, err error) error {
-	if err = s.noRoom(c, err); hasStatus(err, statusFailure) {
+// explainWriteError explains the error of a write to an open file. Such a write has few reasons to fail, so a generic
+// failure on a disk with free space is blamed on the user's quota, which the free space does not reflect.
+func (s *sftpStore) explainWriteError(c *connection, err error) error {
+	if err = s.detectDiskFull(c, err); hasStatus(err, statusFailure) {
 		return repoerr.Plain(
 			"the server takes no more data ("+err.Error()+"): its quota is probably used up, or its disk fails",
 			"", syscall.EDQUOT)

@@ -7,8 +7,8 @@ import (
 	"github.com/pkg/sftp"
 )
 
-// handle is an open remote file that survives a lost connection, because it is reopened on the next connection.
-type handle struct {
+// reopenableFile is an open remote file that survives a lost connection, because it is reopened on the next connection.
+type reopenableFile struct {
 	open func(*connection) (*sftp.File, error) // opens the file; never called concurrently
 
 	mu       sync.Mutex
@@ -17,8 +17,8 @@ type handle struct {
 	isClosed bool
 }
 
-// on returns the open file for the connection c, and opens the file first if c is a new connection.
-func (h *handle) on(c *connection) (*sftp.File, error) {
+// openOn returns the open file for the connection c, and opens the file first if c is a new connection.
+func (h *reopenableFile) openOn(c *connection) (*sftp.File, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.isClosed {
@@ -34,8 +34,8 @@ func (h *handle) on(c *connection) (*sftp.File, error) {
 	return h.file, nil
 }
 
-// release closes the file in the background, without waiting for the server.
-func (h *handle) release() {
+// closeInBackground closes the file in the background, without waiting for the server.
+func (h *reopenableFile) closeInBackground() {
 	go func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()

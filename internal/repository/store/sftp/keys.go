@@ -17,23 +17,23 @@ import (
 
 var _ store.Server = (*sftpStore)(nil)
 
-// keyFiles are the paths at which an SFTP user may see authorized_keys: relative to the initial directory, or at the
-// root if the user is chrooted to the home directory.
-var keyFiles = []string{".ssh/authorized_keys", "/.ssh/authorized_keys"}
+// authorizedKeysPaths are the paths at which an SFTP user may see authorized_keys: relative to the initial directory,
+// or at the root if the user is chrooted to the home directory.
+var authorizedKeysPaths = []string{".ssh/authorized_keys", "/.ssh/authorized_keys"}
 
-// maxKeysSize is the maximum number of bytes that are read from authorized_keys.
-const maxKeysSize = 4 << 20
+// maxAuthorizedKeysSize is the maximum number of bytes that are read from authorized_keys.
+const maxAuthorizedKeysSize = 4 << 20
 
-// ed25519Key is the regular expression for an ed25519 public key in the form "type base64". All such keys have the same
-// length.
-const ed25519Key = `ssh-ed25519 [A-Za-z0-9+/]{68}`
+// ed25519KeyPattern is the regular expression for an ed25519 public key in the form "type base64". All such keys have
+// the same length.
+const ed25519KeyPattern = `ssh-ed25519 [A-Za-z0-9+/]{68}`
 
-var isEd25519Key = regexp.MustCompile(`^` + ed25519Key + `$`).MatchString
+var isEd25519Key = regexp.MustCompile(`^` + ed25519KeyPattern + `$`).MatchString
 
-var errNoKeyFile = errors.New("the login sees no .ssh/authorized_keys, so the server keeps its keys in another place")
+var errNoAuthorizedKeys = errors.New("the login sees no .ssh/authorized_keys, so the server keeps its keys in another place")
 
 func (s *sftpStore) Login(ctx context.Context) (store.Login, error) {
-	return ask(ctx, s.server, func(c *connection) (store.Login, error) {
+	return callWithReconnect(ctx, s.server, func(c *connection) (store.Login, error) {
 		a, err := c.process.Accepted()
 		return store.Login{
 			Alias: s.server.target.Host, Host: a.Host, User: a.User, Port: a.Port, HostKey: a.HostKey, IsCA: a.IsCA,
@@ -42,14 +42,14 @@ func (s *sftpStore) Login(ctx context.Context) (store.Login, error) {
 }
 
 func (s *sftpStore) HasKey(ctx context.Context, public string) (bool, error) {
-	return ask(ctx, s.server, func(c *connection) (bool, error) {
-		name, text, err := readKeys(c)
+	return callWithReconnect(ctx, s.server, func(c *connection) (bool, error) {
+		name, text, err := readAuthorizedKeys(c)
 		if err != nil || hasKey(text, public) {
 			return err == nil, err
 		}
 		file, err := c.OpenFile(name, os.O_WRONLY)
 		if err != nil {
-			return false, notWritable(name, err)
+			return false, wrapWriteError(name, err)
 		}
 		return false, file.Close()
 	})
@@ -64,29 +64,29 @@ func (s *sftpStore) AddKey(ctx context.Context, owner, public string) error {
 	}
 	// Two clusters with the same name may share a login, but not a directory.
 	comment := url.PathEscape(owner) + ":" + (&url.URL{Path: s.root}).EscapedPath()
-	return s.server.do(ctx, func(c *connection) error {
-		name, text, err := readKeys(c)
+	return s.server.runWithReconnect(ctx, func(c *connection) error {
+		name, text, err := readAuthorizedKeys(c)
 		if err != nil || hasKey(text, public) {
 			return err
 		}
-		offset, written := keyEdit(text, public, comment)
+		offset, written := authorizedKeysEdit(text, public, comment)
 		flag := os.O_WRONLY
 		if offset == len(text) {
 			flag |= os.O_APPEND // somebody else may add a key meanwhile
 		}
 		file, err := c.OpenFile(name, flag)
 		if err != nil {
-			return notWritable(name, err)
+			return wrapWriteError(name, err)
 		}
 		_, err = file.WriteAt([]byte(written), int64(offset))
-		return notWritable(name, errors.Join(err, closeFile(file)))
+		return wrapWriteError(name, errors.Join(err, syncAndClose(file)))
 	})
 }
 
-// keyEdit returns the text to write into authorized_keys, and its offset. The edit overwrites the key on the line that
-// has the given comment, or appends a line if there is none.
-func keyEdit(text, public, comment string) (offset int, written string) {
-	own := regexp.MustCompile(`(?m)^(?:[^#\s].* )?(` + ed25519Key + `) ` + regexp.QuoteMeta(comment) + `\r?$`)
+// authorizedKeysEdit returns the text to write into authorized_keys, and its offset. The edit overwrites the key on the
+// line that has the given comment, or appends a line if there is none.
+func authorizedKeysEdit(text, public, comment string) (offset int, written string) {
+	own := regexp.MustCompile(`(?m)^(?:[^#\s].* )?(` + ed25519KeyPattern + `) ` + regexp.QuoteMeta(comment) + `\r?$`)
 	if at := own.FindStringSubmatchIndex(text); at != nil {
 		return at[2], public
 	}
@@ -103,19 +103,19 @@ func hasKey(text, public string) bool {
 	})
 }
 
-// readKeys returns the path and the content of the SFTP user's authorized_keys file.
-func readKeys(c *connection) (name, text string, err error) {
-	for _, name := range keyFiles {
+// readAuthorizedKeys returns the path and the content of the SFTP user's authorized_keys file.
+func readAuthorizedKeys(c *connection) (name, text string, err error) {
+	for _, name := range authorizedKeysPaths {
 		file, err := c.Open(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		var data []byte
 		if err == nil {
-			data, err = io.ReadAll(io.LimitReader(file, maxKeysSize))
+			data, err = io.ReadAll(io.LimitReader(file, maxAuthorizedKeysSize))
 			err = errors.Join(err, file.Close())
 		}
-		if len(data) == maxKeysSize {
+		if len(data) == maxAuthorizedKeysSize {
 			err = errors.New("it is too large")
 		}
 		if err != nil {
@@ -123,10 +123,10 @@ func readKeys(c *connection) (name, text string, err error) {
 		}
 		return name, string(data), nil
 	}
-	return "", "", errNoKeyFile
+	return "", "", errNoAuthorizedKeys
 }
 
-func notWritable(name string, err error) error {
+func wrapWriteError(name string, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -16,7 +16,7 @@ func TestAddKeyKeepsOtherKeys(t *testing.T) {
 	s := startSSHD(t, "PROGRAM -d HOME")
 	here, beside := s.open(t, "/~/my%20backups"), s.open(t, "/~/other")
 	const owner, comment = "requeen-schedule-prod:state", " requeen-schedule-prod:state:my%20backups"
-	if err := here.AddKey(t.Context(), owner, keyOf("A")); !errors.Is(err, errNoKeyFile) {
+	if err := here.AddKey(t.Context(), owner, keyOf("A")); !errors.Is(err, errNoAuthorizedKeys) {
 		t.Errorf("without a file: %v", err)
 	}
 	if entries, _ := os.ReadDir(s.home); len(entries) > 0 {

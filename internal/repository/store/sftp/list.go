@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// directoriesAtOnce is the number of directories that are read concurrently. Each takes four round trips.
-const directoriesAtOnce = 32
+// maxConcurrentDirectoryReads is the number of directories that are read concurrently. Each takes four round trips.
+const maxConcurrentDirectoryReads = 32
 
 func (s *sftpStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
 	var found []store.Object
@@ -42,7 +42,7 @@ func (s *sftpStore) List(ctx context.Context, prefix string) ([]store.Object, er
 func (s *sftpStore) readDirectories(ctx context.Context, keys []string) ([][]fs.FileInfo, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	listings := parallel.Map(keys, directoriesAtOnce, func(key string) []fs.FileInfo {
+	listings := parallel.Map(keys, maxConcurrentDirectoryReads, func(key string) []fs.FileInfo {
 		entries, err := s.readDirectory(ctx, key)
 		if err != nil {
 			fail(err)
@@ -56,7 +56,7 @@ func (s *sftpStore) readDirectories(ctx context.Context, keys []string) ([][]fs.
 // entries, but a missing repository root is an error.
 func (s *sftpStore) readDirectory(ctx context.Context, key string) ([]fs.FileInfo, error) {
 	dir := s.path(key)
-	entries, err := ask(ctx, s.server, func(c *connection) ([]fs.FileInfo, error) {
+	entries, err := callWithReconnect(ctx, s.server, func(c *connection) ([]fs.FileInfo, error) {
 		all, err := c.ReadDir(dir)
 		if err != nil {
 			return nil, err
@@ -65,7 +65,7 @@ func (s *sftpStore) readDirectory(ctx context.Context, key string) ([]fs.FileInf
 		slices.SortFunc(all, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
 		all = slices.CompactFunc(all, func(a, b fs.FileInfo) bool { return a.Name() == b.Name() })
 		var entries []fs.FileInfo
-		for _, e := range slices.DeleteFunc(all, isServersOwn) {
+		for _, e := range slices.DeleteFunc(all, isSystemDirectory) {
 			if e.Mode()&fs.ModeSymlink != 0 {
 				if e, err = c.Stat(dir + "/" + e.Name()); errors.Is(err, fs.ErrNotExist) {
 					continue
@@ -78,14 +78,14 @@ func (s *sftpStore) readDirectory(ctx context.Context, key string) ([]fs.FileInf
 		return entries, nil
 	})
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, s.server.do(ctx, s.checkRoot)
+		return nil, s.server.runWithReconnect(ctx, s.checkRoot)
 	}
-	return entries, s.explain(dir, err)
+	return entries, s.explainFileError(dir, err)
 }
 
-// isServersOwn reports whether an entry is a directory that a NAS or a file system keeps for itself, such as @eaDir,
-// #recycle or .zfs. Ordinary users often may not read such directories.
-func isServersOwn(e fs.FileInfo) bool {
+// isSystemDirectory reports whether an entry is a directory that a NAS or a file system keeps for itself, such as
+// @eaDir, #recycle or .zfs. Ordinary users often may not read such directories.
+func isSystemDirectory(e fs.FileInfo) bool {
 	return e.IsDir() && (strings.IndexAny(e.Name(), "@#.") == 0 || e.Name() == "lost+found")
 }
 
@@ -101,5 +101,5 @@ func (s *sftpStore) Names(ctx context.Context, prefix string) ([]string, error) 
 	return names, err
 }
 
-// NamesAround returns the names in the repository's root directory.
-func (s *sftpStore) NamesAround(ctx context.Context) ([]string, error) { return s.Names(ctx, "") }
+// ListRootNames returns the names in the repository's root directory.
+func (s *sftpStore) ListRootNames(ctx context.Context) ([]string, error) { return s.Names(ctx, "") }

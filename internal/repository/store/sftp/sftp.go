@@ -40,7 +40,7 @@ func Open(o store.Options) store.Store {
 	if inHome, ok := strings.CutPrefix(root, "/~"); ok {
 		root = "." + inHome
 	}
-	return &sftpStore{server: serverAt(address{target, os.Getenv("RQ_SSH_CONFIG")}), root: path.Clean(root)}
+	return &sftpStore{server: sharedServer(address{target, os.Getenv("RQ_SSH_CONFIG")}), root: path.Clean(root)}
 }
 
 func (s *sftpStore) path(key string) string { return path.Join(s.root, key) }
@@ -50,15 +50,15 @@ func (s *sftpStore) checkRoot(c *connection) error {
 	info, err := c.Stat(s.root)
 	isNoDirectory := err == nil && !info.IsDir()
 	if errors.Is(err, fs.ErrNotExist) || isNoDirectory {
-		return s.noRoot()
+		return s.missingRootError()
 	}
-	return s.explain(s.root, err)
+	return s.explainFileError(s.root, err)
 }
 
-// absent returns the error for an object that was not found: fs.ErrNotExist if the repository's directory exists, and
-// otherwise the error about that directory.
-func (s *sftpStore) absent(ctx context.Context, key string) error {
-	return cmp.Or(s.server.do(ctx, s.checkRoot), fmt.Errorf("%s: %w", key, fs.ErrNotExist))
+// notFoundError returns the error for an object that was not found: fs.ErrNotExist if the repository's directory
+// exists, and otherwise the error about that directory.
+func (s *sftpStore) notFoundError(ctx context.Context, key string) error {
+	return cmp.Or(s.server.runWithReconnect(ctx, s.checkRoot), fmt.Errorf("%s: %w", key, fs.ErrNotExist))
 }
 
 // makeDirectory creates a directory and its missing parents below the repository's root. It never creates the root
@@ -75,19 +75,19 @@ func (s *sftpStore) makeDirectory(c *connection, dir string) error {
 		err = c.Mkdir(dir)
 	}
 	if err != nil {
-		if _, missing := c.Stat(dir); missing == nil || isLoss(missing) { // another upload may have created it
+		if _, missing := c.Stat(dir); missing == nil || isConnectionLost(missing) { // another upload may have created it
 			return missing
 		}
 		return err
 	}
-	if err := c.Chmod(dir, dirMode); isLoss(err) { // some servers don't support modes
+	if err := c.Chmod(dir, dirMode); isConnectionLost(err) { // some servers don't support modes
 		return err
 	}
 	return nil
 }
 
 func (s *sftpStore) Remove(ctx context.Context, key string) error {
-	return s.explain(s.path(key), s.server.do(ctx, func(c *connection) error {
+	return s.explainFileError(s.path(key), s.server.runWithReconnect(ctx, func(c *connection) error {
 		err := c.Remove(s.path(key))
 		if errors.Is(err, fs.ErrNotExist) {
 			return s.checkRoot(c)
@@ -99,13 +99,13 @@ func (s *sftpStore) Remove(ctx context.Context, key string) error {
 // Settle calls fsync on the directory at prefix and on its parents up to the repository's root. OpenSSH supports that.
 // Other servers can't open a directory as a file, so they are left as they are.
 func (s *sftpStore) Settle(ctx context.Context, prefix string) error {
-	return s.server.do(ctx, func(c *connection) error {
-		for dir := s.path(prefix); c.offers("fsync"); dir = path.Dir(dir) {
+	return s.server.runWithReconnect(ctx, func(c *connection) error {
+		for dir := s.path(prefix); c.hasOpenSSHExtension("fsync"); dir = path.Dir(dir) {
 			file, err := c.Open(dir)
 			if err == nil {
-				err = closeFile(file)
+				err = syncAndClose(file)
 			}
-			if isLoss(err) {
+			if isConnectionLost(err) {
 				return err
 			}
 			if dir == s.root || dir == path.Dir(dir) {
@@ -118,7 +118,7 @@ func (s *sftpStore) Settle(ctx context.Context, prefix string) error {
 
 func (s *sftpStore) Tidy(ctx context.Context, prefix string) error {
 	dir := s.path(prefix)
-	return s.explain(dir, s.server.do(ctx, func(c *connection) error {
+	return s.explainFileError(dir, s.server.runWithReconnect(ctx, func(c *connection) error {
 		entries, err := c.ReadDir(dir)
 		if err == nil && len(entries) == 0 && dir != s.root {
 			err = c.RemoveDirectory(dir)
@@ -135,7 +135,7 @@ func (s *sftpStore) Tidy(ctx context.Context, prefix string) error {
 func (s *sftpStore) Close() error { return nil }
 
 // MaxOutage returns how long a transfer waits for an unreachable server to come back.
-func (s *sftpStore) MaxOutage() time.Duration { return s.server.limits.outage }
+func (s *sftpStore) MaxOutage() time.Duration { return s.server.timeouts.maxOutage }
 
 // FirstUse always returns nil, because the directory was created by the user and is not on this machine's disks.
 func (s *sftpStore) FirstUse() (*state.FirstUse, error) { return nil, nil }
@@ -143,7 +143,7 @@ func (s *sftpStore) FirstUse() (*state.FirstUse, error) { return nil, nil }
 // MakeRoot creates the repository's directory, and reports whether it had to. It creates no parents, because a missing
 // parent means a mistyped path or an unmounted disk.
 func (s *sftpStore) MakeRoot(ctx context.Context) (isMade bool, err error) {
-	err = s.server.do(ctx, func(c *connection) error {
+	err = s.server.runWithReconnect(ctx, func(c *connection) error {
 		if _, err := c.Stat(s.root); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -151,26 +151,26 @@ func (s *sftpStore) MakeRoot(ctx context.Context) (isMade bool, err error) {
 			return err
 		}
 		isMade = true
-		if err := c.Chmod(s.root, dirMode); isLoss(err) { // some servers don't support modes
+		if err := c.Chmod(s.root, dirMode); isConnectionLost(err) { // some servers don't support modes
 			return err
 		}
 		return nil
 	})
-	return isMade, s.explain(s.root, err)
+	return isMade, s.explainFileError(s.root, err)
 }
 
 // TryStore checks write access by writing and removing a temporary file in the cluster's directory, or in the root if
 // that directory does not exist yet.
 func (s *sftpStore) TryStore(ctx context.Context, cluster string) error {
 	key := store.ProbeKey(cluster)
-	err := s.server.do(ctx, func(c *connection) error {
+	err := s.server.runWithReconnect(ctx, func(c *connection) error {
 		_, err := c.Stat(s.path(cluster))
 		return err
 	})
 	if errors.Is(err, fs.ErrNotExist) {
 		key = layout.ProbeName
 	} else if err != nil {
-		return s.explain(s.path(cluster), err)
+		return s.explainFileError(s.path(cluster), err)
 	}
 	w, err := s.create(ctx, key)
 	if err != nil {
@@ -178,5 +178,5 @@ func (s *sftpStore) TryStore(ctx context.Context, cluster string) error {
 	}
 	defer w.Cancel()
 	_, _ = w.Write(make([]byte, 2*chunkSize)) // the next call returns any error
-	return w.finish()
+	return w.flushAndClose()
 }

@@ -53,7 +53,7 @@ func TestOneRunHasTheLock(t *testing.T) {
 			lockers := make([]*lock.Locker, 3)
 			for i := range lockers {
 				s := sshd.open(t, sshd.home)
-				s.server = &server{address: s.server.address, limits: defaultLimits, window: newWindow()}
+				s.server = &server{address: s.server.address, timeouts: defaultTimeouts, window: newTransferWindow()}
 				lockers[i] = lock.New(s, "sftp://nas", "prod", wait.RealClock)
 			}
 			for range 3 {
@@ -147,10 +147,10 @@ func TestWhatChangedDuringAnOutageIsNotContinued(t *testing.T) {
 	must(t, err)
 	_, err = w.Write(data)
 	must(t, err)
-	w.await(0)
+	w.awaitChunks(0)
 	server.disconnect()
-	must(t, os.Truncate(filepath.Join(server.home, w.temp), 100))
-	if err := w.Commit(); !errors.Is(err, errDropped) || storetest.Keys(t, s, "prod/") != "" {
+	must(t, os.Truncate(filepath.Join(server.home, w.tempPath), 100))
+	if err := w.Commit(); !errors.Is(err, errUploadDataLost) || storetest.Keys(t, s, "prod/") != "" {
 		t.Errorf("an upload that the server has lost: %v", err)
 	}
 
@@ -160,7 +160,7 @@ func TestWhatChangedDuringAnOutageIsNotContinued(t *testing.T) {
 	defer r.Close()
 	server.disconnect()
 	must(t, store.WriteAll(t.Context(), s, "prod/x", append(data, 1)))
-	if _, err := io.ReadAll(r); !errors.Is(err, errChanged) {
+	if _, err := io.ReadAll(r); !errors.Is(err, errChangedWhileReading) {
 		t.Errorf("an object that was replaced: %v", err)
 	}
 }
@@ -168,7 +168,7 @@ func TestWhatChangedDuringAnOutageIsNotContinued(t *testing.T) {
 func TestAServerThatStaysAwayFailsTheUpload(t *testing.T) {
 	server := startSSHD(t, internalSFTP)
 	s := server.open(t, "/~")
-	s.server.limits.outage = 100 * time.Millisecond
+	s.server.timeouts.maxOutage = 100 * time.Millisecond
 	w, err := s.Create(t.Context(), "prod/x")
 	must(t, err)
 	server.isDown.Store(true)
@@ -194,7 +194,7 @@ func TestAHungConnection(t *testing.T) {
 	}
 	c, err := s.server.connection(t.Context())
 	must(t, err)
-	c.quiet.Reset(50 * time.Millisecond)
+	c.idleTimer.Reset(50 * time.Millisecond)
 	if keys := storetest.Keys(t, s, "prod/"); keys != "prod/x" || server.logins.Load() != 2 {
 		t.Errorf("it is replaced after its silence: %q, %d connections", keys, server.logins.Load())
 	}
@@ -233,7 +233,7 @@ func TestAFailureIsNeverAnEmptyRepository(t *testing.T) {
 				server.write(t, c.emptied, "")
 			}
 			s := server.open(t, c.path)
-			s.server.limits.pause = time.Hour
+			s.server.timeouts.retryDelay = time.Hour
 			_, listed := s.List(t.Context(), "prod/")
 			_, named := s.Names(t.Context(), "prod/")
 			_, opened := s.Open(t.Context(), "prod/x")
@@ -255,7 +255,7 @@ func TestAFailureIsNeverAnEmptyRepository(t *testing.T) {
 func TestListFollowsLinksAndSkipsWhatIsTheServers(t *testing.T) {
 	server := startSSHD(t, internalSFTP)
 	var want []string
-	for i := range 3 * directoriesAtOnce {
+	for i := range 3 * maxConcurrentDirectoryReads {
 		want = append(want, fmt.Sprintf("prod/%03d/data/x", i))
 	}
 	for _, key := range append([]string{"prod/000/@eaDir/x", "moved/x"}, want...) {
@@ -270,21 +270,21 @@ func TestListFollowsLinksAndSkipsWhatIsTheServers(t *testing.T) {
 
 // A link that takes a fixed time for each chunk is simulated: what is under way queues.
 func TestTheWindowFillsALinkAndKeepsItsQueueShort(t *testing.T) {
-	for perChunk, want := range map[time.Duration][2]int{time.Millisecond: {maxWindow, maxWindow}, 30 * time.Millisecond: {8, 14}, time.Second: {minWindow, minWindow + 1}} {
-		w := newWindow()
-		w.fastest = perChunk
+	for perChunk, want := range map[time.Duration][2]int{time.Millisecond: {maxChunksInFlight, maxChunksInFlight}, 30 * time.Millisecond: {8, 14}, time.Second: {minChunksInFlight, minChunksInFlight + 1}} {
+		w := newTransferWindow()
+		w.fastestRoundTrip = perChunk
 		for range 500 {
-			<-w.free
-			w.adapt(time.Duration(w.size) * perChunk)
+			<-w.freeSlots
+			w.releaseSlotAndResize(time.Duration(w.size) * perChunk)
 		}
-		if w.size < want[0] || w.size > want[1] || len(w.free) != w.size {
-			t.Errorf("%v a chunk: %d under way, %d free", perChunk, w.size, len(w.free))
+		if w.size < want[0] || w.size > want[1] || len(w.freeSlots) != w.size {
+			t.Errorf("%v a chunk: %d under way, %d free", perChunk, w.size, len(w.freeSlots))
 		}
 	}
 }
 
 var (
-	_ store.Directory = (*sftpStore)(nil)
-	_ store.Remote    = (*sftpStore)(nil)
-	_ store.TopLister = (*sftpStore)(nil)
+	_ store.Directory  = (*sftpStore)(nil)
+	_ store.Remote     = (*sftpStore)(nil)
+	_ store.RootLister = (*sftpStore)(nil)
 )

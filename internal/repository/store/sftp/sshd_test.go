@@ -53,7 +53,7 @@ func (l *link) Read(p []byte) (int, error) {
 
 // Write breaks the connection in place of a reply that is to be lost.
 func (l *link) Write(p []byte) (int, error) {
-	if l.server.loss.Hits() {
+	if l.server.loss.ShouldDropReply() {
 		_ = l.Close()
 	}
 	return l.Conn.Write(p)
@@ -145,7 +145,7 @@ func (s *sshd) open(t *testing.T, path string) *sftpStore {
 	t.Helper()
 	opened := Open(storetest.At(t, fmt.Sprintf("sftp://nas:%d%s", s.port, path))).(*sftpStore)
 	if s.logins.Load() == 0 {
-		opened.server.limits.pause = 10 * time.Millisecond
+		opened.server.timeouts.retryDelay = 10 * time.Millisecond
 	}
 	return opened
 }

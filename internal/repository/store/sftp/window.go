@@ -7,36 +7,36 @@ import (
 )
 
 const (
-	chunkSize = 32 << 10 // the largest payload that every server accepts in one request
-	minWindow = 2
-	maxWindow = 64 // in chunks; OpenSSH's channel holds no more
-	maxQueued = 300 * time.Millisecond
+	chunkSize         = 32 << 10 // the largest payload that every server accepts in one request
+	minChunksInFlight = 2
+	maxChunksInFlight = 64 // in chunks; OpenSSH's channel holds no more
+	maxQueueingDelay  = 300 * time.Millisecond
 )
 
-// window limits the number of chunks in flight to and from a server. It grows only until the link is saturated, because
-// each request of the lock's heartbeat has to queue behind those chunks.
-type window struct {
-	free chan struct{} // holds one token for each free slot
+// transferWindow limits the number of chunks in flight to and from a server. It grows only until the link is saturated,
+// because each request of the lock's heartbeat has to queue behind those chunks.
+type transferWindow struct {
+	freeSlots chan struct{} // holds one token for each free slot
 
-	mu      sync.Mutex
-	size    int
-	fastest time.Duration // the shortest round trip so far
+	mu               sync.Mutex
+	size             int
+	fastestRoundTrip time.Duration // the shortest round trip so far
 }
 
-func newWindow() *window {
-	w := &window{free: make(chan struct{}, maxWindow), size: minWindow, fastest: time.Hour}
+func newTransferWindow() *transferWindow {
+	w := &transferWindow{freeSlots: make(chan struct{}, maxChunksInFlight), size: minChunksInFlight, fastestRoundTrip: time.Hour}
 	for range w.size {
-		w.free <- struct{}{}
+		w.freeSlots <- struct{}{}
 	}
 	return w
 }
 
-// start waits for a free slot in the window, and then runs transfer in a goroutine. The returned channel receives the
-// transfer's error.
-func (w *window) start(ctx context.Context, transfer func() error) (result <-chan error) {
+// startTransfer waits for a free slot in the window, and then runs transfer in a goroutine. The returned channel
+// receives the transfer's error.
+func (w *transferWindow) startTransfer(ctx context.Context, transfer func() error) (result <-chan error) {
 	done := make(chan error, 1)
 	select {
-	case <-w.free:
+	case <-w.freeSlots:
 	case <-ctx.Done():
 		done <- ctx.Err()
 		return done
@@ -45,27 +45,27 @@ func (w *window) start(ctx context.Context, transfer func() error) (result <-cha
 		begun := time.Now()
 		err := transfer()
 		if err == nil {
-			w.adapt(time.Since(begun))
+			w.releaseSlotAndResize(time.Since(begun))
 		} else {
-			w.free <- struct{}{}
+			w.freeSlots <- struct{}{}
 		}
 		done <- err
 	}()
 	return done
 }
 
-// adapt frees the slot of a chunk whose round trip took the given time. It shrinks the window by one slot if the chunk
-// was delayed by queueing, and otherwise grows it by one.
-func (w *window) adapt(took time.Duration) {
+// releaseSlotAndResize frees the slot of a chunk whose round trip took the given time. It shrinks the window by one
+// slot if the chunk was delayed by queueing, and otherwise grows it by one.
+func (w *transferWindow) releaseSlotAndResize(roundTrip time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.fastest = min(w.fastest, took)
-	size := min(w.size+1, maxWindow)
-	if took > w.fastest+maxQueued {
-		size = max(w.size-1, minWindow)
+	w.fastestRoundTrip = min(w.fastestRoundTrip, roundTrip)
+	size := min(w.size+1, maxChunksInFlight)
+	if roundTrip > w.fastestRoundTrip+maxQueueingDelay {
+		size = max(w.size-1, minChunksInFlight)
 	}
 	for range 1 + size - w.size {
-		w.free <- struct{}{}
+		w.freeSlots <- struct{}{}
 	}
 	w.size = size
 }

@@ -22,20 +22,20 @@ import (
 // writer uploads an object to a temporary file, with many chunks in flight. It keeps each chunk until the server has
 // confirmed it, so that the upload can resume after a lost connection.
 type writer struct {
-	ctx        context.Context
-	cancel     context.CancelFunc
-	store      *sftpStore
-	path, temp string
-	handle     handle
-	isMade     bool // whether the temporary file has been created
+	ctx            context.Context
+	cancel         context.CancelFunc
+	store          *sftpStore
+	path, tempPath string
+	handle         reopenableFile
+	isTempCreated  bool // whether the temporary file has been created
 
 	buffer  []byte // the data of the next chunk
 	offset  int64  // the position of the next chunk in the file
 	pending []<-chan error
 	err     error
 
-	mu        sync.Mutex
-	confirmed int64 // the end of the furthest confirmed chunk, and so the file's minimum size
+	mu            sync.Mutex
+	confirmedSize int64 // the end of the furthest confirmed chunk, and so the file's minimum size
 }
 
 func (s *sftpStore) Create(ctx context.Context, key string) (store.Writer, error) {
@@ -49,47 +49,47 @@ func (s *sftpStore) Create(ctx context.Context, key string) (store.Writer, error
 func (s *sftpStore) create(ctx context.Context, key string) (*writer, error) {
 	var suffix [8]byte
 	_, _ = rand.Read(suffix[:]) // rand.Read never fails
-	w := &writer{store: s, path: s.path(key), temp: s.path(key) + "." + hex.EncodeToString(suffix[:]) + ".tmp"}
+	w := &writer{store: s, path: s.path(key), tempPath: s.path(key) + "." + hex.EncodeToString(suffix[:]) + ".tmp"}
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	w.handle.open = w.open
-	err := s.server.do(ctx, func(c *connection) error {
-		_, err := w.handle.on(c)
+	err := s.server.runWithReconnect(ctx, func(c *connection) error {
+		_, err := w.handle.openOn(c)
 		// Another run may remove the new directory while it is still empty.
 		for try := 0; try < 3 && errors.Is(err, fs.ErrNotExist); try++ {
 			if err = s.makeDirectory(c, path.Dir(w.path)); err == nil {
-				_, err = w.handle.on(c)
+				_, err = w.handle.openOn(c)
 			}
 		}
-		return s.noRoom(c, err)
+		return s.detectDiskFull(c, err)
 	})
 	if err != nil {
 		w.cancel()
-		w.handle.release()
-		return nil, s.explain(path.Dir(w.path), err)
+		w.handle.closeInBackground()
+		return nil, s.explainFileError(path.Dir(w.path), err)
 	}
 	return w, nil
 }
 
-var errDropped = errors.New("the server has lost a part of the upload while it was away")
+var errUploadDataLost = errors.New("the server has lost a part of the upload while it was away")
 
 func (w *writer) open(c *connection) (*sftp.File, error) {
-	if !w.isMade {
-		file, err := createFile(c, w.temp, os.O_TRUNC)
-		w.isMade = err == nil
+	if !w.isTempCreated {
+		file, err := createFile(c, w.tempPath, os.O_TRUNC)
+		w.isTempCreated = err == nil
 		return file, err
 	}
-	info, err := c.Stat(w.temp)
+	info, err := c.Stat(w.tempPath)
 	w.mu.Lock()
-	confirmed := w.confirmed
+	confirmed := w.confirmedSize
 	w.mu.Unlock()
 	isTruncated := err == nil && info.Size() < confirmed
 	if errors.Is(err, fs.ErrNotExist) || isTruncated {
-		return nil, errDropped
+		return nil, errUploadDataLost
 	}
 	if err != nil {
 		return nil, err
 	}
-	return c.OpenFile(w.temp, os.O_WRONLY)
+	return c.OpenFile(w.tempPath, os.O_WRONLY)
 }
 
 // createFile creates a file and restricts access to its owner, if the server supports modes.
@@ -98,14 +98,14 @@ func createFile(c *connection, name string, flag int) (*sftp.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := file.Chmod(fileMode); isLoss(err) {
+	if err := file.Chmod(fileMode); isConnectionLost(err) {
 		return nil, err
 	}
 	return file, nil
 }
 
-// closeFile syncs a file to disk, if the server supports that, and closes the file.
-func closeFile(file *sftp.File) error {
+// syncAndClose syncs a file to disk, if the server supports that, and closes the file.
+func syncAndClose(file *sftp.File) error {
 	err := file.Sync()
 	if hasStatus(err, statusUnsupported) {
 		err = nil
@@ -120,69 +120,69 @@ func (w *writer) Write(p []byte) (int, error) {
 		w.buffer = append(w.buffer, p[written:written+n]...)
 		written += n
 		if len(w.buffer) == chunkSize {
-			w.send()
-			w.await(maxWindow)
+			w.sendBufferedChunk()
+			w.awaitChunks(maxChunksInFlight)
 		}
 	}
 	return written, w.err
 }
 
-// send starts uploading the buffered chunk in the background, and empties the buffer.
-func (w *writer) send() {
+// sendBufferedChunk starts uploading the buffered chunk in the background, and empties the buffer.
+func (w *writer) sendBufferedChunk() {
 	data, offset := w.buffer, w.offset
 	w.buffer, w.offset = nil, offset+int64(len(data))
-	w.pending = append(w.pending, w.store.server.window.start(w.ctx, func() error {
+	w.pending = append(w.pending, w.store.server.window.startTransfer(w.ctx, func() error {
 		return w.withFile(func(file *sftp.File) error {
 			if _, err := file.WriteAt(data, offset); err != nil {
 				return err
 			}
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			w.confirmed = max(w.confirmed, offset+int64(len(data)))
+			w.confirmedSize = max(w.confirmedSize, offset+int64(len(data)))
 			return nil
 		})
 	}))
 }
 
-// await collects the results of finished chunks, and waits until at most limit chunks are in flight. It stops at the
-// first error, which it stores in w.err.
-func (w *writer) await(limit int) {
+// awaitChunks collects the results of finished chunks, and waits until at most limit chunks are in flight. It stops at
+// the first error, which it stores in w.err.
+func (w *writer) awaitChunks(limit int) {
 	for w.err == nil && len(w.pending) > 0 {
 		if len(w.pending) <= limit && len(w.pending[0]) == 0 {
 			return
 		}
-		w.err = w.store.explain(w.path, <-w.pending[0])
+		w.err = w.store.explainFileError(w.path, <-w.pending[0])
 		w.pending = w.pending[1:]
 	}
 }
 
 func (w *writer) withFile(f func(*sftp.File) error) error {
-	return w.store.server.do(w.ctx, func(c *connection) error {
-		file, err := w.handle.on(c)
+	return w.store.server.runWithReconnect(w.ctx, func(c *connection) error {
+		file, err := w.handle.openOn(c)
 		if err != nil {
 			return err
 		}
-		return w.store.notWritten(c, f(file))
+		return w.store.explainWriteError(c, f(file))
 	})
 }
 
-// finish uploads the remaining data, waits for all chunks, and then syncs and closes the temporary file.
-func (w *writer) finish() error {
+// flushAndClose uploads the remaining data, waits for all chunks, and then syncs and closes the temporary file.
+func (w *writer) flushAndClose() error {
 	if w.err == nil && len(w.buffer) > 0 {
-		w.send()
+		w.sendBufferedChunk()
 	}
-	w.await(0)
+	w.awaitChunks(0)
 	if w.err != nil {
 		return w.err
 	}
-	return w.store.explain(w.path, w.withFile(closeFile))
+	return w.store.explainFileError(w.path, w.withFile(syncAndClose))
 }
 
 func (w *writer) Commit() error {
 	defer w.cancel()
-	err := w.finish()
+	err := w.flushAndClose()
 	if err == nil {
-		err = w.store.explain(w.path, w.rename())
+		err = w.store.explainFileError(w.path, w.renameIntoPlace())
 	}
 	if err != nil {
 		w.Cancel()
@@ -190,16 +190,16 @@ func (w *writer) Commit() error {
 	return err
 }
 
-func (w *writer) rename() error {
+func (w *writer) renameIntoPlace() error {
 	isRepeated := false
-	return w.store.server.do(w.ctx, func(c *connection) error {
+	return w.store.server.runWithReconnect(w.ctx, func(c *connection) error {
 		if isRepeated { // the earlier attempt may have succeeded, and lost only its reply
-			if _, err := c.Stat(w.temp); errors.Is(err, fs.ErrNotExist) {
+			if _, err := c.Stat(w.tempPath); errors.Is(err, fs.ErrNotExist) {
 				return w.checkRenamed(c)
 			}
 		}
 		isRepeated = true
-		return w.store.noRoom(c, replace(c, w.temp, w.path))
+		return w.store.detectDiskFull(c, renameOverExisting(c, w.tempPath, w.path))
 	})
 }
 
@@ -207,15 +207,15 @@ func (w *writer) checkRenamed(c *connection) error {
 	info, err := c.Stat(w.path)
 	hasWrongSize := err == nil && info.Size() != w.offset
 	if errors.Is(err, fs.ErrNotExist) || hasWrongSize {
-		return errDropped
+		return errUploadDataLost
 	}
 	return err
 }
 
-// replace renames a file over an existing one. Plain SFTP refuses that, so without OpenSSH's posix-rename extension the
-// target is removed first, and is missing for a moment.
-func replace(c *connection, from, to string) error {
-	if c.offers("posix-rename") {
+// renameOverExisting renames a file over an existing one. Plain SFTP refuses that, so without OpenSSH's posix-rename
+// extension the target is removed first, and is missing for a moment.
+func renameOverExisting(c *connection, from, to string) error {
+	if c.hasOpenSSHExtension("posix-rename") {
 		return c.PosixRename(from, to)
 	}
 	err := c.Rename(from, to)
@@ -230,10 +230,10 @@ func replace(c *connection, from, to string) error {
 
 func (w *writer) Cancel() {
 	w.cancel()
-	w.handle.release()
+	w.handle.closeInBackground()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.ctx), wait.HungFor)
 	defer cancel()
-	_ = w.store.server.do(ctx, func(c *connection) error { return c.Remove(w.temp) })
+	_ = w.store.server.runWithReconnect(ctx, func(c *connection) error { return c.Remove(w.tempPath) })
 }
 
 // CreateOnce writes a temporary file and hard-links it to the key, which fails if the key exists. If the server or its
@@ -246,23 +246,23 @@ func (s *sftpStore) CreateOnce(ctx context.Context, key string, data []byte) err
 	}
 	defer w.Cancel()
 	_, _ = w.Write(data) // the next call returns any error
-	if err := w.finish(); err != nil {
+	if err := w.flushAndClose(); err != nil {
 		return err
 	}
 	var refusal error
 	for range 3 { // the run that created the file first may have removed it again
-		refusal = s.server.do(ctx, func(c *connection) error {
-			if c.offers("hardlink") && c.Link(w.temp, w.path) == nil {
+		refusal = s.server.runWithReconnect(ctx, func(c *connection) error {
+			if c.hasOpenSSHExtension("hardlink") && c.Link(w.tempPath, w.path) == nil {
 				return nil
 			}
-			return s.noRoom(c, writeExclusive(c, w.path, data))
+			return s.detectDiskFull(c, writeExclusive(c, w.path, data))
 		})
 		if refusal == nil {
 			return s.Settle(ctx, path.Dir(key))
 		}
 		// SFTP has no status code for an existing file, so the file is read to find out.
-		switch there, err := store.ReadAll(ctx, s, key, int64(len(data))); {
-		case err == nil && bytes.Equal(there, data):
+		switch existing, err := store.ReadAll(ctx, s, key, int64(len(data))); {
+		case err == nil && bytes.Equal(existing, data):
 			return s.Settle(ctx, path.Dir(key))
 		case err == nil || errors.Is(err, repoerr.ErrTooLong):
 			return fmt.Errorf("%s: %w", key, fs.ErrExist)
@@ -270,7 +270,7 @@ func (s *sftpStore) CreateOnce(ctx context.Context, key string, data []byte) err
 			return err
 		}
 	}
-	return s.explain(w.path, refusal)
+	return s.explainFileError(w.path, refusal)
 }
 
 func writeExclusive(c *connection, name string, data []byte) error {
@@ -279,7 +279,7 @@ func writeExclusive(c *connection, name string, data []byte) error {
 		return err
 	}
 	_, err = file.Write(data)
-	if err = errors.Join(err, closeFile(file)); err != nil {
+	if err = errors.Join(err, syncAndClose(file)); err != nil {
 		_ = c.Remove(name)
 	}
 	return err

@@ -28,7 +28,7 @@ func Run(t *testing.T, open func(*testing.T) store.Store) {
 		"only one creation":           contractCreateOnce,
 		"a range":                     contractRange,
 		"removal":                     contractRemove,
-		"a repeated change":           contractRepeat,
+		"a repeated change":           testRepeatedWrites,
 		"names":                       contractNames,
 	}
 	for name, part := range parts {

@@ -46,7 +46,7 @@ type Retaining struct {
 	Until map[string]time.Time // the end of each object's retention period, by key
 }
 
-func (k *Retaining) refusal(ctx context.Context, key string) error {
+func (k *Retaining) checkNotRetained(ctx context.Context, key string) error {
 	_, err := store.ReadAll(ctx, k.Store, key, 1<<20)
 	if errors.Is(err, fs.ErrNotExist) || !k.Clock.Now().Before(k.Until[key]) {
 		return nil
@@ -57,7 +57,7 @@ func (k *Retaining) refusal(ctx context.Context, key string) error {
 // Create starts an object that is retained for a day. It returns store.ErrProtected if the key holds an object that is
 // still retained.
 func (k *Retaining) Create(ctx context.Context, key string) (store.Writer, error) {
-	if err := k.refusal(ctx, key); err != nil {
+	if err := k.checkNotRetained(ctx, key); err != nil {
 		return nil, err
 	}
 	k.Until[key] = k.Clock.Now().Add(24 * time.Hour)
@@ -75,7 +75,7 @@ func (k *Retaining) CreateOnce(ctx context.Context, key string, data []byte) err
 
 // Remove deletes an object, or returns store.ErrProtected if the object is still retained.
 func (k *Retaining) Remove(ctx context.Context, key string) error {
-	if err := k.refusal(ctx, key); err != nil {
+	if err := k.checkNotRetained(ctx, key); err != nil {
 		return err
 	}
 	return k.Store.Remove(ctx, key)
@@ -83,24 +83,25 @@ func (k *Retaining) Remove(ctx context.Context, key string) error {
 
 // S3Objects is a fake S3 server that keeps its objects in memory.
 type S3Objects struct {
-	Mu      sync.Mutex
-	Objects map[string][]byte
-	Parts   map[string][]byte
-	before  func(*http.Request)
+	Mu            sync.Mutex
+	Objects       map[string][]byte
+	Parts         map[string][]byte
+	beforeRequest func(*http.Request)
 }
 
-// First sets the function that is called before each request is handled. It is safe to call while the server runs.
-func (s *S3Objects) First(before func(*http.Request)) {
+// SetBeforeRequest sets the function that is called before each request is handled. It is safe to call while the server
+// runs.
+func (s *S3Objects) SetBeforeRequest(before func(*http.Request)) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
-	s.before = before
+	s.beforeRequest = before
 }
 
 // ServeHTTP handles S3's requests for listing, reading, writing and deleting objects, and for multipart uploads.
 func (s *S3Objects) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	body, err := io.ReadAll(q.Body)
 	s.Mu.Lock()
-	before := s.before
+	before := s.beforeRequest
 	s.Mu.Unlock()
 	if before != nil {
 		before(q)
@@ -111,33 +112,33 @@ func (s *S3Objects) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
 	key, query := strings.TrimPrefix(q.URL.Path, "/bucket/"), q.URL.Query()
-	data, there := s.Objects[key]
+	data, exists := s.Objects[key]
 	switch {
 	case query.Get("list-type") != "":
-		s.list(w, query.Get("prefix"), query.Get("delimiter"))
+		s.writeListing(w, query.Get("prefix"), query.Get("delimiter"))
 	case query.Has("uploads"):
 		fmt.Fprint(w, "<InitiateMultipartUploadResult><UploadId>one</UploadId></InitiateMultipartUploadResult>")
 	case q.Method == http.MethodPut && query.Has("partNumber"):
 		s.Parts[fmt.Sprintf("%05s", query.Get("partNumber"))] = body
 		w.Header().Set("ETag", `"part"`)
 	case q.Method == http.MethodPost:
-		s.Objects[key] = s.joined()
+		s.Objects[key] = s.concatenateParts()
 		fmt.Fprint(w, "<CompleteMultipartUploadResult><ETag>whole</ETag></CompleteMultipartUploadResult>")
-	case q.Method == http.MethodPut && there && q.Header.Get("If-None-Match") != "":
+	case q.Method == http.MethodPut && exists && q.Header.Get("If-None-Match") != "":
 		S3Refusal(412, "PreconditionFailed")(w, q)
 	case q.Method == http.MethodPut:
 		s.Objects[key] = body
 	case q.Method == http.MethodDelete:
 		delete(s.Objects, key)
 		w.WriteHeader(http.StatusNoContent)
-	case !there:
+	case !exists:
 		S3Refusal(404, "NoSuchKey")(w, q)
 	default:
 		http.ServeContent(w, q, "", time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC), bytes.NewReader(data))
 	}
 }
 
-func (s *S3Objects) joined() (whole []byte) {
+func (s *S3Objects) concatenateParts() (whole []byte) {
 	var numbers []string
 	for n := range s.Parts {
 		numbers = append(numbers, n)
@@ -149,9 +150,9 @@ func (s *S3Objects) joined() (whole []byte) {
 	return whole
 }
 
-func (s *S3Objects) list(w http.ResponseWriter, prefix, delimiter string) {
+func (s *S3Objects) writeListing(w http.ResponseWriter, prefix, delimiter string) {
 	fmt.Fprint(w, "<ListBucketResult><Name>bucket</Name>")
-	told := map[string]bool{}
+	isListed := map[string]bool{}
 	for key, data := range s.Objects {
 		rest, below := strings.CutPrefix(key, prefix)
 		dir, _, deeper := strings.Cut(rest, "/")
@@ -160,8 +161,8 @@ func (s *S3Objects) list(w http.ResponseWriter, prefix, delimiter string) {
 		case delimiter == "" || !deeper:
 			fmt.Fprintf(w, "<Contents><Key>%s</Key><Size>%d</Size><LastModified>%s</LastModified></Contents>",
 				key, len(data), time.Now().UTC().Format(time.RFC3339))
-		case !told[dir]:
-			told[dir] = true
+		case !isListed[dir]:
+			isListed[dir] = true
 			fmt.Fprintf(w, "<CommonPrefixes><Prefix>%s/</Prefix></CommonPrefixes>", prefix+dir)
 		}
 	}
@@ -193,29 +194,29 @@ func S3Refusal(status int, code string) http.HandlerFunc {
 // BreakingWriter is an http.ResponseWriter that breaks the connection after a given number of bytes.
 type BreakingWriter struct {
 	http.ResponseWriter
-	Left int
+	BytesLeft int
 }
 
 // Write passes on the bytes that are still allowed, and aborts the handler if p holds more.
 func (c *BreakingWriter) Write(p []byte) (int, error) {
-	if len(p) <= c.Left {
-		c.Left -= len(p)
+	if len(p) <= c.BytesLeft {
+		c.BytesLeft -= len(p)
 		return c.ResponseWriter.Write(p)
 	}
-	_, _ = c.ResponseWriter.Write(p[:c.Left])
+	_, _ = c.ResponseWriter.Write(p[:c.BytesLeft])
 	c.ResponseWriter.(http.Flusher).Flush()
 	panic(http.ErrAbortHandler)
 }
 
-// Away returns a request hook that simulates an outage. Starting with the second request for which matches returns
-// true, the hook drops the given number of requests of any kind.
-func Away(requests int, kind func(*http.Request) bool) func(*http.Request) {
+// DropRequests returns a request hook that simulates an outage. Starting with the second request for which matches
+// returns true, the hook drops the given number of requests of any kind.
+func DropRequests(requests int, matches func(*http.Request) bool) func(*http.Request) {
 	var mu sync.Mutex
 	seen := 0
 	return func(q *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
-		if kind(q) {
+		if matches(q) {
 			seen++
 		}
 		if seen > 1 && requests > 0 {

@@ -16,11 +16,12 @@ import (
 // no reply.
 type ReplyLoss struct{ countdown atomic.Int64 }
 
-// Hits counts one reply, and reports whether that reply is to be dropped.
-func (l *ReplyLoss) Hits() bool { return l.countdown.Add(-1) == 0 }
+// ShouldDropReply counts one reply, and reports whether that reply is to be dropped.
+func (l *ReplyLoss) ShouldDropReply() bool { return l.countdown.Add(-1) == 0 }
 
-// During calls f and drops the nth reply that is sent meanwhile. It reports whether f caused that many replies.
-func (l *ReplyLoss) During(nth int, f func()) bool {
+// DropNthReplyDuring calls f and drops the nth reply that is sent meanwhile. It reports whether f caused that many
+// replies.
+func (l *ReplyLoss) DropNthReplyDuring(nth int, f func()) bool {
 	l.countdown.Store(int64(nth))
 	f()
 	return l.countdown.Swap(0) <= 0
@@ -29,7 +30,7 @@ func (l *ReplyLoss) During(nth int, f func()) bool {
 // Around wraps a handler so that the connection is closed instead of sending the reply that is to be dropped.
 func (l *ReplyLoss) Around(server http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if !l.Hits() {
+		if !l.ShouldDropReply() {
 			server.ServeHTTP(w, q)
 			return
 		}
@@ -38,48 +39,51 @@ func (l *ReplyLoss) Around(server http.Handler) http.Handler {
 	})
 }
 
-// change is a test case for a write that must have the same result however often it reaches the storage.
-type change struct {
-	name          string
-	before, after string // the object's content before and after the call, or "" if the object is absent
-	call          func(t *testing.T, s store.Store, key string) error
-	err           error
+// idempotenceCase is a test case for a write that must have the same result however often it reaches the storage.
+type idempotenceCase struct {
+	name                        string
+	contentBefore, contentAfter string // the object's content before and after the call, or "" if the object is absent
+	call                        func(t *testing.T, s store.Store, key string) error
+	wantErr                     error
 }
 
-func createOwn(t *testing.T, s store.Store, key string) error {
+func createOnceWithOwnContent(t *testing.T, s store.Store, key string) error {
 	return s.CreateOnce(t.Context(), key, []byte("own"))
 }
 
-func writeOwn(t *testing.T, s store.Store, key string) error {
+func overwriteWithOwnContent(t *testing.T, s store.Store, key string) error {
 	return store.WriteAll(t.Context(), s, key, []byte("own"))
 }
 
 func remove(t *testing.T, s store.Store, key string) error { return s.Remove(t.Context(), key) }
 
-var changes = []change{
-	{name: "creating", call: createOwn, after: "own"},
-	{name: "creating what another run has", before: "foreign", call: createOwn, after: "foreign", err: fs.ErrExist},
-	{name: "replacing", before: "old", call: writeOwn, after: "own"},
-	{name: "removing", before: "old", call: remove},
+var idempotenceCases = []idempotenceCase{
+	{name: "creating", call: createOnceWithOwnContent, contentAfter: "own"},
+	{
+		name: "creating what another run has", contentBefore: "foreign", call: createOnceWithOwnContent,
+		contentAfter: "foreign", wantErr: fs.ErrExist,
+	},
+	{name: "replacing", contentBefore: "old", call: overwriteWithOwnContent, contentAfter: "own"},
+	{name: "removing", contentBefore: "old", call: remove},
 }
 
 // check runs the test case on a key below prefix, which must be unused, and checks the error and the resulting objects.
 // The function deliver decides how the call reaches the storage.
-func (c change) check(t *testing.T, s store.Store, prefix string, deliver func(call func())) {
+func (c idempotenceCase) check(t *testing.T, s store.Store, prefix string, deliver func(call func())) {
 	t.Helper()
 	key := prefix + "x"
-	if c.before != "" {
-		if err := store.WriteAll(t.Context(), s, key, []byte(c.before)); err != nil {
+	if c.contentBefore != "" {
+		if err := store.WriteAll(t.Context(), s, key, []byte(c.contentBefore)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	deliver(func() {
-		if err := c.call(t, s, key); !errors.Is(err, c.err) {
-			t.Errorf("%s %s: got %v, want %v", c.name, key, err, c.err)
+		if err := c.call(t, s, key); !errors.Is(err, c.wantErr) {
+			t.Errorf("%s %s: got %v, want %v", c.name, key, err, c.wantErr)
 		}
 	})
 	got, err := store.ReadAll(t.Context(), s, key, store.RecordLimit)
-	if isAbsent := errors.Is(err, fs.ErrNotExist); string(got) != c.after || isAbsent != (c.after == "") {
+	if isAbsent := errors.Is(err, fs.ErrNotExist); string(got) != c.contentAfter || isAbsent != (c.contentAfter == "") {
 		t.Errorf("after %s %s, it holds %q: %v", c.name, key, got, err)
 	}
 	if keys := Keys(t, s, prefix); keys != key && keys != "" {
@@ -87,9 +91,10 @@ func (c change) check(t *testing.T, s store.Store, prefix string, deliver func(c
 	}
 }
 
-// contractRepeat checks that each write gives the same result if it is repeated, as a caller does after a lost reply.
-func contractRepeat(t *testing.T, s store.Store) {
-	for i, c := range changes {
+// testRepeatedWrites checks that each write gives the same result if it is repeated, as a caller does after a lost
+// reply.
+func testRepeatedWrites(t *testing.T, s store.Store) {
+	for i, c := range idempotenceCases {
 		c.check(t, s, fmt.Sprintf("prod/%d/", i), func(call func()) {
 			call()
 			call()
@@ -101,9 +106,11 @@ func contractRepeat(t *testing.T, s store.Store) {
 // reply. The connection to the server must drop the replies that loss selects.
 func RunLostReplies(t *testing.T, s store.Store, loss *ReplyLoss) {
 	Keys(t, s, "prod/") // logs in first, so that the login's replies are not counted
-	for i, c := range changes {
+	for i, c := range idempotenceCases {
 		for nth, isHit := 1, true; isHit; nth++ {
-			c.check(t, s, fmt.Sprintf("prod/%d-reply-%d/", i, nth), func(call func()) { isHit = loss.During(nth, call) })
+			c.check(t, s, fmt.Sprintf("prod/%d-reply-%d/", i, nth), func(call func()) {
+				isHit = loss.DropNthReplyDuring(nth, call)
+			})
 			if nth == 1 && !isHit {
 				t.Errorf("%s has lost no reply", c.name)
 			}

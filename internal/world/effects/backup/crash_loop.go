@@ -16,19 +16,19 @@ import (
 
 const (
 	crashWatchInterval = time.Second
-	// mostFailedQueries is the number of failed engine queries after which watching for a crash loop ends without a
+	// maxFailedQueries is the number of failed engine queries after which watching for a crash loop ends without a
 	// verdict.
-	mostFailedQueries = 3
+	maxFailedQueries = 3
 )
 
-// markCrashing returns the request's data with each Crashing field set to the database servers that are in a crash
-// loop. It watches each server that did not respond while its data was read. If that is inconclusive, for example
-// because the service was scaled to 0 in the meantime, the plan's observation stands.
-func (room *Effects) markCrashing(ctx context.Context, req ports.StoreRequest, earlier []state.Backup,
+// markCrashLoopingDatabases returns the request's data with each Crashing field set to the database servers that are in
+// a crash loop. It watches each server that did not respond while its data was read. If that is inconclusive, for
+// example because the service was scaled to 0 in the meantime, the plan's observation stands.
+func (room *Effects) markCrashLoopingDatabases(ctx context.Context, req ports.StoreRequest, earlier []state.Backup,
 	progress func(ports.StoreProgress),
 ) []ports.StoredData {
 	reportWait := func() { progress(ports.StoreProgress{Stage: "wait for a database to start"}) }
-	return parallel.Map(req.Data, reach.NodesAtOnce, func(stored ports.StoredData) ports.StoredData {
+	return parallel.Map(req.Data, reach.MaxConcurrentNodes, func(stored ports.StoredData) ports.StoredData {
 		d := &stored.Data
 		planned := d.Crashing
 		silent := verdict.SilentServers(*d, req.Services, earlier)
@@ -36,8 +36,8 @@ func (room *Effects) markCrashing(ctx context.Context, req ports.StoreRequest, e
 		for _, server := range silent {
 			d.Silent = append(d.Silent, server.Name)
 			wasCrashing := slices.Contains(planned, server.Name)
-			query := func() (map[int]state.Starts, error) { return room.starts(ctx, req, *d, server.Name) }
-			switch result := watchStarts(ctx, query, wasCrashing, reportWait); {
+			query := func() (map[int]state.Starts, error) { return room.queryStartHistory(ctx, req, *d, server.Name) }
+			switch result := watchForCrashLoop(ctx, query, wasCrashing, reportWait); {
 			case result == health.StaysUp:
 				d.Steady = append(d.Steady, server.Name)
 			case isCrashing(server, result, wasCrashing):
@@ -57,9 +57,9 @@ func isCrashing(server verdict.SilentServer, result health.CrashVerdict, wasCras
 	return result != health.CrashUndecided || wasCrashing
 }
 
-// starts returns the start history of each replica of a service, or of a standalone container, on the node that holds
-// the data d.
-func (room *Effects) starts(ctx context.Context, req ports.StoreRequest, d state.BackupData, name string) (
+// queryStartHistory returns the start history of each replica of a service, or of a standalone container, on the node
+// that holds the data d.
+func (room *Effects) queryStartHistory(ctx context.Context, req ports.StoreRequest, d state.BackupData, name string) (
 	starts map[int]state.Starts, err error,
 ) {
 	if state.FindApplication(req.Services, name) == nil {
@@ -81,15 +81,15 @@ func (room *Effects) starts(ctx context.Context, req ports.StoreRequest, d state
 	return starts, err
 }
 
-// watchStarts polls query until one replica is in a crash loop, all replicas stay up, or the time limit is reached. The
-// caller sets hasFailed if the plan has already seen a failure, which Swarm may have forgotten since, for example after
-// a quiesce.
-func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error), hasFailed bool,
+// watchForCrashLoop polls query until one replica is in a crash loop, all replicas stay up, or the time limit is
+// reached. The caller sets hasFailed if the plan has already seen a failure, which Swarm may have forgotten since, for
+// example after a quiesce.
+func watchForCrashLoop(ctx context.Context, query func() (map[int]state.Starts, error), hasFailed bool,
 	reportWait func(),
 ) health.CrashVerdict {
 	watches := map[int]*health.CrashWatch{}
 	deadline := time.Now().Add(health.CrashWatchLimit)
-	for failedQueries := 0; failedQueries < mostFailedQueries; {
+	for failedQueries := 0; failedQueries < maxFailedQueries; {
 		starts, err := query()
 		isLast := !time.Now().Before(deadline)
 		switch {
@@ -98,7 +98,7 @@ func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error)
 		case len(starts) == 0:
 			return health.CrashUndecided
 		default:
-			if result := judgeStarts(watches, starts, hasFailed, isLast); result != health.CrashUndecided || isLast {
+			if result := worstCrashVerdict(watches, starts, hasFailed, isLast); result != health.CrashUndecided || isLast {
 				return result
 			}
 		}
@@ -112,8 +112,8 @@ func watchStarts(ctx context.Context, query func() (map[int]state.Starts, error)
 	return health.CrashUndecided
 }
 
-// judgeStarts adds one observation to the watch of each replica, and returns the worst of their verdicts.
-func judgeStarts(
+// worstCrashVerdict adds one observation to the watch of each replica, and returns the worst of their verdicts.
+func worstCrashVerdict(
 	watches map[int]*health.CrashWatch, starts map[int]state.Starts, hasFailed, isLast bool,
 ) health.CrashVerdict {
 	worst := health.StaysUp

@@ -64,7 +64,7 @@ func (room *Effects) putData(ctx context.Context, writer *repository.Writer, man
 	}
 	var full []state.BackupData
 	for _, d := range list {
-		d.Data.Options = room.Reach.OptionsOf(ctx, d.Data)
+		d.Data.Options = room.Reach.UnredactedVolumeOptions(ctx, d.Data)
 		full = append(full, d.Data)
 		manifest.Data = append(manifest.Data, d.Data.Public())
 	}
@@ -72,7 +72,7 @@ func (room *Effects) putData(ctx context.Context, writer *repository.Writer, man
 	if err != nil {
 		return err
 	}
-	return reach.PutFiles(ctx, writer, manifest, state.DataObject, archive.File{Name: state.DataFile, Data: append(text, '\n'), Mode: 0o600})
+	return reach.PutFilesAsArchive(ctx, writer, manifest, state.DataObject, archive.File{Name: state.DataFile, Data: append(text, '\n'), Mode: 0o600})
 }
 
 // begun is a writer for a backup, with what was stored ahead of it.
@@ -130,7 +130,7 @@ func (room *Effects) ReadyRestic(ctx context.Context, node string) error {
 
 // ReadShare is ports.ShareReader's.
 func (room *Effects) ReadShare(ctx context.Context, name, node string, progress func(ports.StoreProgress)) error {
-	repo, err := room.Reach.RepositoryToStore(ctx, name, reach.Reporting(progress))
+	repo, err := room.Reach.OpenRepositoryForBackup(ctx, name, reach.WithReadBackProgress(progress))
 	if err != nil {
 		return err
 	}

@@ -118,7 +118,7 @@ func (room *Effects) Unlock(ctx context.Context, run ports.Run) error {
 // manager of the swarm.
 func (room *Effects) Reachable(ctx context.Context, node, nodeID string) (bool, string, error) {
 	return reachableFor(room.Reach.Managers(node), node, nodeID, func(name string) (nodes []state.SwarmNode, err error) {
-		return reach.FromEngine(ctx, room.Reach, name, reach.CallTimeout, (*engine.Client).Nodes)
+		return reach.QueryEngine(ctx, room.Reach, name, reach.CallTimeout, (*engine.Client).Nodes)
 	})
 }
 

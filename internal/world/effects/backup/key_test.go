@@ -24,10 +24,10 @@ func TestACopyOfAnotherKeyIsTakenAnew(t *testing.T) {
 	}
 	req := ports.StoreRequest{Run: ports.Run{ID: "20260301T030000Z-000001", Node: "m2", SwarmID: raftdirtest.ClusterID, Autolocked: true}}
 	var useless *ports.UnreadableError
-	if _, err := newRoom(effectstest.Configured(raftdirtest.OtherUnlockKey)).keyFor(t.Context(), req, nodeKey); !errors.As(err, &useless) {
+	if _, err := newEffects(effectstest.OptionsWithUnlockKey(raftdirtest.OtherUnlockKey)).keyFor(t.Context(), req, nodeKey); !errors.As(err, &useless) {
 		t.Errorf("the copy is kept: %v", err)
 	}
-	silent := newRoom(effectstest.Configured(raftdirtest.OtherUnlockKey))
+	silent := newEffects(effectstest.OptionsWithUnlockKey(raftdirtest.OtherUnlockKey))
 	if silent.Reach.Pool, err = host.NewPool(nil, host.Options{}); err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func (room *Effects) withResolvedPaths(ctx context.Context, list []ports.DataReq
 	var sources []*state.BackupData
 	var paths []string
 	for i := range list {
-		if path := room.declaredPath(ctx, list[i].Source); path != "" {
+		if path := room.configuredHostPath(ctx, list[i].Source); path != "" {
 			sources, paths = append(sources, &list[i].Source), append(paths, path)
 		}
 	}
@@ -39,9 +39,9 @@ func (room *Effects) withResolvedPaths(ctx context.Context, list []ports.DataReq
 	return list
 }
 
-// declaredPath returns the host path that the configuration names for a source: the path of a directory block, or the
-// bind device of a volume block's volume. It returns "" for any other source.
-func (room *Effects) declaredPath(ctx context.Context, d state.BackupData) string {
+// configuredHostPath returns the host path that the configuration names for a source: the path of a directory block, or
+// the bind device of a volume block's volume. It returns "" for any other source.
+func (room *Effects) configuredHostPath(ctx context.Context, d state.BackupData) string {
 	switch {
 	case d.Found:
 		return ""
@@ -50,7 +50,7 @@ func (room *Effects) declaredPath(ctx context.Context, d state.BackupData) strin
 	case d.Kind != state.DataVolume:
 		return ""
 	}
-	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	v, err := room.Reach.InspectVolume(ctx, d.Node, d.Volume)
 	if err != nil {
 		return ""
 	}

@@ -11,8 +11,8 @@ import (
 
 // A backup that somebody pins while others are removed stays.
 func TestPinnedMeanwhile(t *testing.T) {
-	declared, _, ids := effectstest.Kept(t, 2)
-	room := newRoom(declared)
+	declared, _, ids := effectstest.NewRepositoryWithBackups(t, 2)
+	room := newEffects(declared)
 	repo, err := repository.Open(t.Context(), room.Reach.Repositories["local"])
 	if err != nil {
 		t.Fatal(err)

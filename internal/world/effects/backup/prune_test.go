@@ -18,8 +18,8 @@ import (
 )
 
 func TestRemoveWhileAnotherStays(t *testing.T) {
-	declared, dir, ids := effectstest.Kept(t, 4)
-	room := newRoom(declared)
+	declared, dir, ids := effectstest.NewRepositoryWithBackups(t, 4)
+	room := newEffects(declared)
 	q := func(id string) ports.Removal {
 		return ports.Removal{Repository: "local", ID: id, Backup: "state", SwarmID: "swarm1", Keeps: ids[3]}
 	}
@@ -73,8 +73,8 @@ func TestRemoveWhileAnotherStays(t *testing.T) {
 }
 
 func TestSweepTakesWhatIsOld(t *testing.T) {
-	declared, dir, ids := effectstest.Kept(t, 2)
-	room := newRoom(declared)
+	declared, dir, ids := effectstest.NewRepositoryWithBackups(t, 2)
+	room := newEffects(declared)
 	left := filepath.Join(dir, "20260301T000002Z-000002")
 	if err := os.MkdirAll(left, 0o700); err != nil {
 		t.Fatal(err)
@@ -104,8 +104,8 @@ func TestSweepTakesWhatIsOld(t *testing.T) {
 // What can't be removed takes room, and keeps no backup from being stored: here a file lies
 // where requeen has a directory.
 func TestLeftoversThatStayKeepNoBackupAway(t *testing.T) {
-	declared, _, ids := effectstest.Kept(t, 1)
-	room := newRoom(declared)
+	declared, _, ids := effectstest.NewRepositoryWithBackups(t, 1)
+	room := newEffects(declared)
 	room.Reach.ConfiguredKey = func() (string, bool) { return "", false }
 	room.Reach.Now = func() time.Time { return time.Now().Add(2 * time.Hour) }
 	root := t.TempDir()
@@ -126,7 +126,7 @@ func TestLeftoversThatStayKeepNoBackupAway(t *testing.T) {
 	}
 }
 
-func newRoom(o reach.Options) *Effects {
+func newEffects(o reach.Options) *Effects {
 	r := reach.New(o)
 	keys := &keyring.Ring{Reach: r}
 	return &Effects{Reach: r, Keys: keys, Contents: &contents.Reader{Reach: r, Keys: keys}, Drills: &drill.Effects{Reach: r}}

@@ -20,7 +20,7 @@ const cutFor = time.Hour
 
 // Remove removes a backup while the one that is to stay is there.
 func (room *Effects) Remove(ctx context.Context, q ports.Removal) (bool, error) {
-	repo, err := room.Reach.Repository(ctx, q.Repository)
+	repo, err := room.Reach.OpenRepository(ctx, q.Repository)
 	if err != nil {
 		return false, err
 	}
@@ -82,7 +82,7 @@ func stays(ctx context.Context, repo *repository.Repository, q ports.Removal, id
 
 // Sweep removes what uploads and removals that were cut left.
 func (room *Effects) Sweep(ctx context.Context, name string) error {
-	repo, err := room.Reach.Repository(ctx, name)
+	repo, err := room.Reach.OpenRepository(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (room *Effects) Sweep(ctx context.Context, name string) error {
 
 // PruneSnapshots removes the incremental data that no backup needs.
 func (room *Effects) PruneSnapshots(ctx context.Context, name string, released bool, progress func(ports.StoreProgress)) ([]string, error) {
-	repo, err := room.Reach.RepositoryWith(ctx, name, reach.Reporting(progress))
+	repo, err := room.Reach.OpenRepositoryWith(ctx, name, reach.WithReadBackProgress(progress))
 	if err != nil {
 		return nil, err
 	}
@@ -105,12 +105,12 @@ func (room *Effects) PruneSnapshots(ctx context.Context, name string, released b
 // it is opened with the identity of the repository that it went into, if that is at
 // hand.
 func (room *Effects) Copy(ctx context.Context, q ports.CopyRequest, progress func(ports.StoreProgress)) (b state.Backup, err error) {
-	from, err := room.Reach.Repository(ctx, q.From)
+	from, err := room.Reach.OpenRepository(ctx, q.From)
 	if err != nil {
 		return b, err
 	}
 	defer from.Close()
-	to, err := room.Reach.RepositoryWith(ctx, q.Repository, reach.Reporting(progress))
+	to, err := room.Reach.OpenRepositoryWith(ctx, q.Repository, reach.WithReadBackProgress(progress))
 	if err != nil {
 		return b, err
 	}

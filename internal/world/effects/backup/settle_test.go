@@ -19,15 +19,15 @@ import (
 // TestALiveBackupBelongsToRoot: who restores by hand unpacks it as root, with the owners that it names. The
 // swarm's keys must not belong to whoever has the number there of the user who ran requeen here.
 func TestALiveBackupBelongsToRoot(t *testing.T) {
-	c := swarmcopy.Copy{Tar: filepath.Join(t.TempDir(), "swarm.tar"), Dir: t.TempDir()}
+	c := swarmcopy.Copy{TarPath: filepath.Join(t.TempDir(), "swarm.tar"), Dir: t.TempDir()}
 	built := raftdirtest.Build(t, filepath.Join(c.Dir, "swarm"), raftdirtest.Options{Services: 1, TailSecrets: 1})
-	if err := os.WriteFile(c.Tar, []byte("as the host sent it"), 0o600); err != nil {
+	if err := os.WriteFile(c.TarPath, []byte("as the host sent it"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := settle(t.Context(), c, ports.StoreRequest{MinIndex: built.Last}); err != nil {
 		t.Fatal(err)
 	}
-	file, err := os.Open(c.Tar)
+	file, err := os.Open(c.TarPath)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,9 +56,9 @@ func TestALiveBackupBelongsToRoot(t *testing.T) {
 // TestALiveCopyHoldsTheNewestWrite: the version of an object is the index before its own entry, and the disk does
 // not know yet that this one is committed. A forced engine forgets what is not marked so.
 func TestALiveCopyHoldsTheNewestWrite(t *testing.T) {
-	c := swarmcopy.Copy{Tar: filepath.Join(t.TempDir(), "swarm.tar"), Dir: t.TempDir()}
+	c := swarmcopy.Copy{TarPath: filepath.Join(t.TempDir(), "swarm.tar"), Dir: t.TempDir()}
 	built := raftdirtest.Build(t, filepath.Join(c.Dir, "swarm"), raftdirtest.Options{Secrets: 1, TailSecrets: 1})
-	if err := os.WriteFile(c.Tar, nil, 0o600); err != nil {
+	if err := os.WriteFile(c.TarPath, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	req := ports.StoreRequest{MinIndex: built.Last - 1, Run: ports.Run{SwarmID: raftdirtest.ClusterID}}
@@ -71,7 +71,7 @@ func TestALiveCopyHoldsTheNewestWrite(t *testing.T) {
 	}
 	req.MinIndex = built.Last // of an object that was seen, whose entry is the next one
 	var bad *ports.UnreadableError
-	if _, _, err := newRoom(reach.Options{Now: time.Now}).prove(t.Context(), c, req, func(ports.StoreProgress) {}); !errors.As(err, &bad) {
+	if _, _, err := newEffects(reach.Options{Now: time.Now}).prove(t.Context(), c, req, func(ports.StoreProgress) {}); !errors.As(err, &bad) {
 		t.Errorf("a copy without an object that was seen: %v", err)
 	}
 }

@@ -52,7 +52,7 @@ func (room *Effects) putKey(ctx context.Context, writer *repository.Writer, mani
 // private, memory-backed copy before a byte of it is encrypted and stored, and
 // what is stored are the very bytes that were proved.
 func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.Backup, error) {
-	repo, err := room.Reach.RepositoryToStore(ctx, req.Run.Repository, reach.Reporting(progress))
+	repo, err := room.Reach.OpenRepositoryForBackup(ctx, req.Run.Repository, reach.WithReadBackProgress(progress))
 	if err != nil {
 		return state.Backup{}, err
 	}
@@ -81,7 +81,7 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 		return state.Backup{}, err
 	}
 	defer private.Close()
-	listening := room.askListening(ctx, req.Data)
+	listening := room.startListeningPortsQuery(ctx, req.Data)
 	copied, err := room.fetch(ctx, private, req, progress)
 	if err != nil {
 		return state.Backup{}, err
@@ -100,7 +100,7 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	if req.Quick {
 		manifest.Kind = state.KindQuick
 	}
-	req.Data = room.markCrashing(ctx, req, earlier, progress)
+	req.Data = room.markCrashLoopingDatabases(ctx, req, earlier, progress)
 	req.Data = markSuspect(req, earlier)
 	copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
 	manifest.StoppedServers = state.StoppedServers(req.Services, copies, earlier)
@@ -181,7 +181,7 @@ func (room *Effects) fetch(ctx context.Context, private *privatedir.Directory, r
 	if err != nil {
 		return swarmcopy.Copy{}, err
 	}
-	c, err := swarmcopy.Take(private, req.Run.Node, req.Status.CopyBytes, progress, func() (io.ReadCloser, error) { return h.OpenCopy(ctx, req.Run.ID) })
+	c, err := swarmcopy.DownloadAndExtract(private, req.Run.Node, req.Status.CopyBytes, progress, func() (io.ReadCloser, error) { return h.OpenCopy(ctx, req.Run.ID) })
 	if err != nil || !req.Status.Live {
 		return c, err
 	}
@@ -199,8 +199,8 @@ func settle(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest) error
 	if err != nil || !changed {
 		return err
 	}
-	packed := swarmcopy.Packed(filepath.Join(c.Dir, "swarm"))
-	file, err := os.OpenFile(c.Tar, os.O_WRONLY|os.O_TRUNC, 0o600)
+	packed := swarmcopy.StreamAsTar(filepath.Join(c.Dir, "swarm"))
+	file, err := os.OpenFile(c.TarPath, os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return errors.Join(err, packed.Close())
 	}
@@ -216,7 +216,7 @@ func (room *Effects) prove(ctx context.Context, c swarmcopy.Copy, req ports.Stor
 	progress(ports.StoreProgress{Stage: "prove", Bytes: c.Size, Total: c.Size})
 	dir := filepath.Join(c.Dir, "swarm")
 	var key []byte
-	nodeKey, err := swarmcopy.NodeKey(dir)
+	nodeKey, err := swarmcopy.ReadNodeKey(dir)
 	if err == nil && raftdir.KeySealed(nodeKey) {
 		if key, err = room.keyFor(ctx, req, nodeKey); err != nil {
 			return state.RaftReport{}, nil, err
@@ -309,7 +309,7 @@ func (room *Effects) Put(ctx context.Context, repo *repository.Repository, c swa
 		}
 	}()
 	manifest.Stored = ahead(data)
-	file, err := os.Open(c.Tar)
+	file, err := os.Open(c.TarPath)
 	if err != nil {
 		return state.Backup{}, err
 	}
@@ -321,13 +321,13 @@ func (room *Effects) Put(ctx context.Context, repo *repository.Repository, c swa
 		return state.Backup{}, err
 	}
 	manifest.Stored = append(manifest.Stored, stored)
-	if err := reach.PutFiles(ctx, writer, &manifest, "config.tar", room.configFiles(key)...); err != nil {
+	if err := reach.PutFilesAsArchive(ctx, writer, &manifest, "config.tar", room.configFiles(key)...); err != nil {
 		return state.Backup{}, err
 	}
 	if err := room.putData(ctx, writer, &manifest, data); err != nil {
 		return state.Backup{}, err
 	}
-	if err := room.putContainers(ctx, writer, &manifest); err != nil {
+	if err := room.storeContainerDefinitions(ctx, writer, &manifest); err != nil {
 		return state.Backup{}, err
 	}
 	if err := room.putKey(ctx, writer, &manifest, key); err != nil {

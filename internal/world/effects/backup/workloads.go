@@ -19,15 +19,15 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// putContainers stores the definitions of the manifest's standalone containers in the backup. It marks the containers
-// of an unresponsive engine as Missing, and removes containers that no longer exist from the manifest.
-func (room *Effects) putContainers(ctx context.Context, writer *repository.Writer, manifest *state.Backup) error {
+// storeContainerDefinitions stores the definitions of the manifest's standalone containers in the backup. It marks the
+// containers of an unresponsive engine as Missing, and removes containers that no longer exist from the manifest.
+func (room *Effects) storeContainerDefinitions(ctx context.Context, writer *repository.Writer, manifest *state.Backup) error {
 	if len(manifest.Containers) == 0 {
 		return nil
 	}
 	byNode := words.Alike(manifest.Containers, func(c state.BackupContainer) string { return c.Node })
-	read := parallel.Map(byNode, reach.NodesAtOnce, func(list []state.BackupContainer) map[string]engine.Definition {
-		return room.Contents.Definitions(ctx, list)
+	read := parallel.Map(byNode, reach.MaxConcurrentNodes, func(list []state.BackupContainer) map[string]engine.Definition {
+		return room.Contents.LiveContainerDefinitions(ctx, list)
 	})
 	manifest.Containers = nil
 	definitions := map[string]engine.Definition{}
@@ -50,12 +50,12 @@ func (room *Effects) putContainers(ctx context.Context, writer *repository.Write
 		return err
 	}
 	file := archive.File{Name: state.ContainersFile, Data: append(text, '\n'), Mode: 0o600}
-	return reach.PutFiles(ctx, writer, manifest, state.ContainersObject, file)
+	return reach.PutFilesAsArchive(ctx, writer, manifest, state.ContainersObject, file)
 }
 
-// askListening starts to query, in the background, on which ports the workloads listen on each node whose data was
-// read. The returned function waits for the answers and merges them. It omits nodes that fail or time out.
-func (room *Effects) askListening(ctx context.Context, data []ports.StoredData) (result func() state.Listening) {
+// startListeningPortsQuery starts to query, in the background, on which ports the workloads listen on each node whose
+// data was read. The returned function waits for the answers and merges them. It omits nodes that fail or time out.
+func (room *Effects) startListeningPortsQuery(ctx context.Context, data []ports.StoredData) (result func() state.Listening) {
 	read := lists.Filter(data, func(d ports.StoredData) bool { return !d.Data.Missing })
 	nodes := lists.Set(lists.Map(read, func(d ports.StoredData) string { return d.Data.Node }))
 	answers := make([]state.Listening, len(nodes))
@@ -72,7 +72,7 @@ func (room *Effects) askListening(ctx context.Context, data []ports.StoredData) 
 		all := state.Listening{}
 		for _, answer := range answers {
 			for name, list := range answer {
-				drill.AddPorts(all, name, list)
+				drill.IntersectListeningPorts(all, name, list)
 			}
 		}
 		maps.DeleteFunc(all, func(_ string, list []int) bool { return len(list) == 0 })

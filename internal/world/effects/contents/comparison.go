@@ -15,21 +15,21 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// heldDefinitions returns the definitions of the standalone containers in a backup, by container ID. It caches the
-// result for each backup.
-func (reader *Reader) heldDefinitions(
+// backedUpContainerDefinitions returns the definitions of the standalone containers in a backup, by container ID. It
+// caches the result for each backup.
+func (reader *Reader) backedUpContainerDefinitions(
 	ctx context.Context, repository, backup string,
 ) (map[string]engine.Definition, error) {
 	stored := reader.Opened.containers.Get(backup)
 	if stored != nil {
 		return stored, nil
 	}
-	repo, err := reader.Reach.RepositoryToRestore(ctx, repository)
+	repo, err := reader.Reach.OpenRepositoryForRestore(ctx, repository)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = repo.Close() }()
-	stored, err = StoredJSON[map[string]engine.Definition](ctx, repo, backup,
+	stored, err = ReadStoredJSON[map[string]engine.Definition](ctx, repo, backup,
 		state.ContainersObject, state.ContainersFile)
 	if err != nil {
 		return nil, err
@@ -42,8 +42,8 @@ func (reader *Reader) heldDefinitions(
 // with the same names on a node. Both lists are in the order of ids. A container that does not exist has an empty spec.
 func (reader *Reader) ComparedContainers(
 	ctx context.Context, repository, backup, node string, ids []string,
-) (held, live []state.Spec, err error) {
-	stored, err := reader.heldDefinitions(ctx, repository, backup)
+) (backedUp, live []state.Spec, err error) {
+	stored, err := reader.backedUpContainerDefinitions(ctx, repository, backup)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -51,12 +51,12 @@ func (reader *Reader) ComparedContainers(
 	err = reader.Reach.OnEngineFor(ctx, node, specsTimeout, func(ctx context.Context, c *engine.Client) error {
 		now, err := c.Definitions(ctx, names)
 		for i, name := range names {
-			held = append(held, stored[ids[i]].Spec(name))
+			backedUp = append(backedUp, stored[ids[i]].Spec(name))
 			live = append(live, now[name].Spec(name))
 		}
 		return err
 	})
-	return held, live, err
+	return backedUp, live, err
 }
 
 // DetachedNeighbours returns the network attachments that other applications' containers, such as a proxy, have lost.
@@ -64,8 +64,8 @@ func (reader *Reader) ComparedContainers(
 // the node without that network.
 func (reader *Reader) DetachedNeighbours(
 	ctx context.Context, repository, backup, node string, ids []string,
-) (away []state.Attachment, err error) {
-	stored, err := reader.heldDefinitions(ctx, repository, backup)
+) (lost []state.Attachment, err error) {
+	stored, err := reader.backedUpContainerDefinitions(ctx, repository, backup)
 	all := engine.Attachments(&swarmobjects.Objects{}, stored)
 	neighbours := lists.Filter(all, func(a state.Attachment) bool {
 		return !slices.Contains(ids, a.Part()) && slices.ContainsFunc(all, func(own state.Attachment) bool {
@@ -82,28 +82,28 @@ func (reader *Reader) DetachedNeighbours(
 	for i, now := range live {
 		if _, isConnected := now.Fields[engine.NetworkField+neighbours[i].Network]; now.Name != "" && !isConnected {
 			neighbours[i].Node = node
-			away = append(away, neighbours[i])
+			lost = append(lost, neighbours[i])
 		}
 	}
-	return away, err
+	return lost, err
 }
 
 // VolumeCreated returns the time at which a volume on a node was created.
 func (reader *Reader) VolumeCreated(ctx context.Context, node, name string) (at time.Time, err error) {
-	return reach.FromEngine(ctx, reader.Reach, node, reach.CallTimeout,
+	return reach.QueryEngine(ctx, reader.Reach, node, reach.CallTimeout,
 		func(c *engine.Client, ctx context.Context) (time.Time, error) { return c.VolumeCreated(ctx, name) })
 }
 
-// Definitions returns the current definitions of the listed containers, by name. All containers must be on one node,
-// and those marked Missing are skipped. It returns nil if that node's engine does not respond.
-func (reader *Reader) Definitions(
+// LiveContainerDefinitions returns the current definitions of the listed containers, by name. All containers must be on
+// one node, and those marked Missing are skipped. It returns nil if that node's engine does not respond.
+func (reader *Reader) LiveContainerDefinitions(
 	ctx context.Context, list []state.BackupContainer,
 ) (read map[string]engine.Definition) {
 	list = lists.Filter(list, func(c state.BackupContainer) bool { return !c.Missing })
 	if len(list) == 0 {
 		return nil
 	}
-	_ = reader.Reach.OnEngineFor(ctx, list[0].Node, reach.ForceTimeout,
+	_ = reader.Reach.OnEngineFor(ctx, list[0].Node, reach.SlowCallTimeout,
 		func(ctx context.Context, c *engine.Client) (err error) {
 			read, err = c.Definitions(ctx, lists.Map(list, func(c state.BackupContainer) string { return c.Name }))
 			return err
@@ -111,15 +111,16 @@ func (reader *Reader) Definitions(
 	return read
 }
 
-// Lacks describes the swarm objects and node labels that are in want but not in have, or returns "" if nothing is
-// missing. Additional objects are ignored, because the tasks of restored services bring networks and nodes back.
-func Lacks(have, want state.Inventory) string {
+// DescribeMissingObjects describes the swarm objects and node labels that are in want but not in have, or returns "" if
+// nothing is missing. Additional objects are ignored, because the tasks of restored services bring networks and nodes
+// back.
+func DescribeMissingObjects(have, want state.Inventory) string {
 	var parts []string
 	add := func(what string, have, want []string) {
 		gone := lists.Filter(want, func(id string) bool { return !slices.Contains(have, id) })
 		if len(gone) > 0 {
 			parts = append(parts, fmt.Sprintf("%d of %d %s are not in the swarm (%s)",
-				len(gone), len(want), what, strings.Join(first(gone, 5), ", ")))
+				len(gone), len(want), what, strings.Join(truncateWithEllipsis(gone, 5), ", ")))
 		}
 	}
 	add("services", have.Services, want.Services)
@@ -138,7 +139,7 @@ func Lacks(have, want state.Inventory) string {
 	return strings.Join(parts, "; ")
 }
 
-func first(list []string, n int) []string {
+func truncateWithEllipsis(list []string, n int) []string {
 	if len(list) > n {
 		return append(slices.Clone(list[:n]), "…")
 	}

@@ -83,7 +83,7 @@ func readSwarm(ctx context.Context, repo *repository.Repository, b state.Backup,
 // tells who answered. Nothing is changed.
 func (reader *Reader) LiveSpecs(ctx context.Context, swarmID string) (list []state.Spec, node string, err error) {
 	return specsOf(ctx, reader.Reach.Managers(""), swarmID, func(name string) (swarm string, list []state.Spec, err error) {
-		return reach.WithSwarmID(ctx, reader.Reach, name, specsTimeout, (*engine.Client).Specs)
+		return reach.QueryEngineWithSwarmID(ctx, reader.Reach, name, specsTimeout, (*engine.Client).Specs)
 	})
 }
 
@@ -175,7 +175,7 @@ func notOpened(err error) *state.Opening {
 		o.Problem.Code = diag.BackupUnfit
 	case errors.Is(err, raftdir.ErrWrongUnlockKey), errors.Is(err, raftdir.ErrLocked):
 		o.Problem.Code = diag.NoUnlockKey
-	case reach.IsAny(err, Untried):
+	case reach.IsAnyError(err, Untried):
 	default:
 		o.Damaged = inWords || errors.As(err, &ofCopy)
 	}

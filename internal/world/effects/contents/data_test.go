@@ -56,8 +56,8 @@ func newShelf(t *testing.T) shelf {
 
 func TestAnotherVolumeGetsNoDriverOrLabels(t *testing.T) {
 	d := ports.DataRestore{Kind: "volume", Name: "pgdata=stage", Volume: "stage", Backup: "b1"}
-	held, _, err := heldData(t.Context(), newShelf(t), d)
-	if diff := cmp.Diff(state.Volume{Name: "stage", Driver: "local"}, VolumeAsHeld(d, held)); err != nil || held.Name != "pgdata" || diff != "" {
+	held, _, err := findBackedUpSource(t.Context(), newShelf(t), d)
+	if diff := cmp.Diff(state.Volume{Name: "stage", Driver: "local"}, VolumeFromBackup(d, held)); err != nil || held.Name != "pgdata" || diff != "" {
 		t.Errorf("%+v, %v: %s", held, err, diff)
 	}
 }
@@ -65,7 +65,7 @@ func TestAnotherVolumeGetsNoDriverOrLabels(t *testing.T) {
 func TestHeldData(t *testing.T) {
 	want := ports.DataRestore{Kind: "volume", Name: "pgdata", Backup: "b1", ObjectSHA256: "aa"}
 	s := newShelf(t)
-	held, stored, err := heldData(t.Context(), s, want)
+	held, stored, err := findBackedUpSource(t.Context(), s, want)
 	if err != nil || stored.Name != "volume-pgdata.tar.zst.age" || held.Bytes != 10 {
 		t.Fatalf("got %+v, %+v, %v", held, stored, err)
 	}
@@ -84,7 +84,7 @@ func TestHeldData(t *testing.T) {
 	} {
 		s, d := newShelf(t), want
 		c.spoil(&s, &d)
-		if _, _, err := heldData(t.Context(), s, d); err == nil || !strings.Contains(err.Error(), c.says) {
+		if _, _, err := findBackedUpSource(t.Context(), s, d); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -48,7 +48,7 @@ func TestALostSwarmWaitsForNoData(t *testing.T) {
 	if err := archive.WriteTar(&volume, []archive.File{{Name: "rows", Data: data, Mode: 0o600}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := swarmcopy.WriteDirectory(&swarm, dir); err != nil {
+	if err := swarmcopy.WriteTar(&swarm, dir); err != nil {
 		t.Fatal(err)
 	}
 	writer, err := repo.Create(t.Context(), b.ID)
@@ -93,7 +93,7 @@ func TestALostSwarmWaitsForNoData(t *testing.T) {
 			op.Withheld.Record.Sources = []string{"volume.pgdata"}
 		}
 		most = 0
-		source, err := reader.FetchSwarm(t.Context(), private, op, func(p ports.StoreProgress) { most = max(most, p.Bytes) })
+		source, err := reader.FetchSwarmDirectory(t.Context(), private, op, func(p ports.StoreProgress) { most = max(most, p.Bytes) })
 		if _, there := os.Stat(filepath.Join(source, "raft")); err != nil || there != nil {
 			t.Errorf("%+v: %v, %v", c, err, there)
 		}

@@ -23,7 +23,7 @@ import (
 // Find returns the manifest of the backup id in the repository with the given name. It returns false if the manifest is
 // missing, invalid or has a problem.
 func (reader *Reader) Find(ctx context.Context, name, id string) (state.Backup, bool, error) {
-	repo, err := reader.Reach.Repository(ctx, name)
+	repo, err := reader.Reach.OpenRepository(ctx, name)
 	if err != nil {
 		return state.Backup{}, false, err
 	}
@@ -38,16 +38,17 @@ func (reader *Reader) Find(ctx context.Context, name, id string) (state.Backup, 
 	return b, b.Problem == nil, nil
 }
 
-// FetchSwarm copies the swarm directory that a recovery starts from into private storage, and returns its path. The
-// directory comes from the operation's backup or, if there is none, from the host that the recovery has stopped.
-func (reader *Reader) FetchSwarm(
+// FetchSwarmDirectory copies the swarm directory that a recovery starts from into private storage, and returns its
+// path. The directory comes from the operation's backup or, if there is none, from the host that the recovery has
+// stopped.
+func (reader *Reader) FetchSwarmDirectory(
 	ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress),
 ) (string, error) {
 	if op.Backup == "" {
-		copied, err := reader.FetchHeld(ctx, private, op, progress)
+		copied, err := reader.FetchStoppedHostSwarmDirectory(ctx, private, op, progress)
 		return filepath.Join(copied.Dir, "swarm"), err
 	}
-	repo, err := reader.Reach.RepositoryWith(ctx, op.Repository, func(o *repository.Options) {
+	repo, err := reader.Reach.OpenRepositoryWith(ctx, op.Repository, func(o *repository.Options) {
 		o.Salvage = reader.Reach.Salvage
 		o.Reads = func(n int64) { progress(ports.StoreProgress{Stage: "fetch", Bytes: n}) }
 	})
@@ -61,15 +62,16 @@ func (reader *Reader) FetchSwarm(
 	case err != nil:
 		return "", err
 	case b.Problem != nil:
-		return "", Damaged(op.Backup, b.Problem.Text)
+		return "", DamagedBackupError(op.Backup, b.Problem.Text)
 	}
 	if err := reader.Keys.RememberKey(ctx, repo, b); err != nil {
 		return "", err
 	}
-	if err := private.EnsureRoom(2*swarmSize(b) + swarmcopy.LoaderRoom); err != nil {
+	if err := private.EnsureRoom(2*swarmArchiveSize(b) + swarmcopy.RaftLoaderFreeSpace); err != nil {
 		return "", err
 	}
-	if err := repo.VerifyWanted(ctx, b.ID, func(object string) bool { return readFirst(b, op, object) }); err != nil {
+	mustVerify := func(object string) bool { return mustVerifyBeforeStopping(b, op, object) }
+	if err := repo.VerifyWanted(ctx, b.ID, mustVerify); err != nil {
 		return "", err
 	}
 	for _, o := range b.Stored {
@@ -81,11 +83,11 @@ func (reader *Reader) FetchSwarm(
 	return "", fmt.Errorf("backup %s holds no swarm directory", op.Backup)
 }
 
-// readFirst reports whether a stored object must be verified before a restore stops anything. The objects that the
-// swarm needs always are. Application data is verified first only if the swarm is still serving, which must not be
-// stopped for data that can't be restored. A swarm that is down does not wait for that, because it can take hours; the
-// data's own steps verify it.
-func readFirst(b state.Backup, op ports.Operation, object string) bool {
+// mustVerifyBeforeStopping reports whether a stored object must be verified before a restore stops anything. The
+// objects that the swarm needs always are. Application data is verified first only if the swarm is still serving, which
+// must not be stopped for data that can't be restored. A swarm that is down does not wait for that, because it can take
+// hours; the data's own steps verify it.
+func mustVerifyBeforeStopping(b state.Backup, op ports.Operation, object string) bool {
 	isWanted := func(d state.BackupData) bool {
 		return d.Object == object && slices.Contains(op.Withheld.Record.Sources, d.ID())
 	}
@@ -95,14 +97,15 @@ func readFirst(b state.Backup, op ports.Operation, object string) bool {
 	return op.Serves && slices.ContainsFunc(b.Data, isWanted)
 }
 
-// swarmSize returns the stored size of a backup's swarm archive. Application data is not counted, because it is never
-// unpacked on the machine that runs requeen.
-func swarmSize(b state.Backup) int64 {
+// swarmArchiveSize returns the stored size of a backup's swarm archive. Application data is not counted, because it is
+// never unpacked on the machine that runs requeen.
+func swarmArchiveSize(b state.Backup) int64 {
 	return lists.Find(b.Stored, func(o state.StoredObject) bool { return strings.HasPrefix(o.Name, "swarm.tar") }).Size
 }
 
-// Damaged returns the diagnostic for a backup that can't be restored because it is damaged. why becomes the detail.
-func Damaged(backup, why string) error {
+// DamagedBackupError returns the diagnostic for a backup that can't be restored because it is damaged. why becomes the
+// detail.
+func DamagedBackupError(backup, why string) error {
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.BackupDamaged, Summary: "Backup " + backup + " can't be restored", Detail: why,
 		Remedy: "Use another backup: requeen backup list shows what there is, " +
@@ -110,8 +113,9 @@ func Damaged(backup, why string) error {
 	}
 }
 
-// FetchHeld copies the swarm directory of a host whose engine a recovery keeps stopped into private storage.
-func (reader *Reader) FetchHeld(
+// FetchStoppedHostSwarmDirectory copies the swarm directory of a host whose engine a recovery keeps stopped into
+// private storage.
+func (reader *Reader) FetchStoppedHostSwarmDirectory(
 	ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress),
 ) (swarmcopy.Copy, error) {
 	h, err := reader.Reach.Host(op.Node)
@@ -119,5 +123,5 @@ func (reader *Reader) FetchHeld(
 		return swarmcopy.Copy{}, err
 	}
 	open := func() (io.ReadCloser, error) { return h.OpenHeld(ctx, reach.Surgery(op)) }
-	return swarmcopy.Take(private, op.Node, op.Host.SwarmDir.Bytes, progress, open)
+	return swarmcopy.DownloadAndExtract(private, op.Node, op.Host.SwarmDir.Bytes, progress, open)
 }

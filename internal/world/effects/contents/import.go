@@ -43,7 +43,7 @@ type Proved struct {
 // What is not proved is an error: it could not be restored.
 func (f Foreign) Prove(ctx context.Context) (Proved, error) {
 	p := Proved{dir: f.Found.Dir}
-	nodeKey, err := swarmcopy.NodeKey(p.dir)
+	nodeKey, err := swarmcopy.ReadNodeKey(p.dir)
 	if err == nil && raftdir.KeySealed(nodeKey) {
 		if p.key, err = opening(nodeKey, f.Keys); err != nil {
 			return p, err
@@ -200,7 +200,7 @@ func (p Proved) Store(ctx context.Context, repo *repository.Repository, escrow b
 			err = errors.Join(err, writer.Abort(context.WithoutCancel(ctx)))
 		}
 	}()
-	packed := swarmcopy.Packed(p.dir)
+	packed := swarmcopy.StreamAsTar(p.dir)
 	stored, err := writer.Put(ctx, "swarm.tar", packed, nil)
 	if err = errors.Join(err, packed.Close()); err != nil {
 		return b, err

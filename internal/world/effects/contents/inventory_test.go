@@ -12,7 +12,7 @@ func TestLacks(t *testing.T) {
 		Nodes: map[string]state.InventoryNode{"m1": {Labels: map[string]string{"zone": "a"}}, "m2": {}}}
 	all := state.Inventory{Services: []string{"a", "b", "more"}, Secrets: want.Secrets, Configs: want.Configs, Networks: []string{"m", "n"},
 		Nodes: map[string]state.InventoryNode{"m1": {Labels: map[string]string{"zone": "a"}}, "m2": {Labels: map[string]string{}}, "m3": {}}}
-	if text := Lacks(all, want); text != "" {
+	if text := DescribeMissingObjects(all, want); text != "" {
 		t.Errorf("nothing lacks, but: %s", text)
 	}
 	for name, c := range map[string]struct {
@@ -30,7 +30,7 @@ func TestLacks(t *testing.T) {
 	} {
 		have := all
 		c.edit(&have)
-		text := Lacks(have, want)
+		text := DescribeMissingObjects(have, want)
 		for _, part := range c.want {
 			if !strings.Contains(text, part) {
 				t.Errorf("%s: %q lacks %q", name, text, part)

@@ -33,7 +33,7 @@ func (reader *Reader) ObjectsOf(ctx context.Context, name, id string) (*swarmobj
 	if held != nil {
 		return held, nil
 	}
-	repo, err := reader.Reach.Repository(ctx, name)
+	repo, err := reader.Reach.OpenRepository(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +127,7 @@ func (reader *Reader) addDefinitions(ctx context.Context, to map[string]engine.D
 	if len(list) == 0 {
 		return nil
 	}
-	stored, err := reader.heldDefinitions(ctx, repository, backup)
+	stored, err := reader.backedUpContainerDefinitions(ctx, repository, backup)
 	for _, c := range list {
 		to[c.ID()] = stored[c.ID()]
 	}
@@ -136,7 +136,7 @@ func (reader *Reader) addDefinitions(ctx context.Context, to map[string]engine.D
 
 // LiveDependencies is HeldDependencies for the swarm that a manager serves, and the containers of the observed hosts.
 func (reader *Reader) LiveDependencies(ctx context.Context, manager string, hosts []state.Host) (map[string][]string, []state.Attachment, error) {
-	objects, err := reach.FromEngine(ctx, reader.Reach, manager, specsTimeout, (*engine.Client).Objects)
+	objects, err := reach.QueryEngine(ctx, reader.Reach, manager, specsTimeout, (*engine.Client).Objects)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -146,7 +146,7 @@ func (reader *Reader) LiveDependencies(ctx context.Context, manager string, host
 			continue
 		}
 		plain := lists.Filter(h.Storage.Containers, func(c state.LocalContainer) bool { return c.IsStandalone() })
-		read := reader.Definitions(ctx, lists.Map(plain, func(c state.LocalContainer) state.BackupContainer {
+		read := reader.LiveContainerDefinitions(ctx, lists.Map(plain, func(c state.LocalContainer) state.BackupContainer {
 			return state.BackupContainer{Name: c.Name, Node: h.Name}
 		}))
 		if read == nil && len(plain) > 0 {

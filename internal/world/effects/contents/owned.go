@@ -26,7 +26,7 @@ func (reader *Reader) OwnedPaths(
 	if err != nil {
 		return nil, err
 	}
-	repo, err := reader.Reach.RepositoryToRestore(ctx, q.Repository)
+	repo, err := reader.Reach.OpenRepositoryForRestore(ctx, q.Repository)
 	if err != nil {
 		return nil, err
 	}
@@ -34,16 +34,16 @@ func (reader *Reader) OwnedPaths(
 	b, err := repo.Get(ctx, q.Backup)
 	var definitions map[string]engine.Definition
 	if err == nil && slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return !c.Missing }) {
-		definitions, err = StoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
+		definitions, err = ReadStoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
 			state.ContainersObject, state.ContainersFile)
 	}
 	if err != nil {
 		return nil, err
 	}
-	owned := OwnedIn(&b, q.Outer, objects, definitions)
+	owned := ApplicationPathsIn(&b, q.Outer, objects, definitions)
 	onHost := func(o state.OwnedPath) string { return path.Join(q.Outer.Path, o.Path) }
 	storage = cmp.Or(storage, &state.Storage{})
-	reader.observePaths(ctx, q.Node, storage, lists.Map(owned, onHost))
+	reader.observeUnknownPaths(ctx, q.Node, storage, lists.Map(owned, onHost))
 	owned = lists.Filter(owned, func(o state.OwnedPath) bool {
 		kind := cmp.Or(storage.Path(onHost(o)), &state.LocalPath{}).Kind
 		isThere := kind == state.PathDirectory || kind == state.PathFile
@@ -56,15 +56,16 @@ func (reader *Reader) OwnedPaths(
 		return nil, nil
 	}
 	holder := cmp.Or(q.Outer.Earlier, q.Backup)
-	outer, _, err := heldData(ctx, repo, ports.DataRestore{Backup: holder, Kind: q.Outer.Kind, Name: q.Outer.Name})
+	outer, _, err := findBackedUpSource(ctx, repo, ports.DataRestore{Backup: holder, Kind: q.Outer.Kind, Name: q.Outer.Name})
 	if err != nil {
 		return nil, err
 	}
 	return repo.MeasureOwned(ctx, holder, outer, owned)
 }
 
-// observePaths inspects those of the paths on a node that storage does not know yet, and adds the results to storage.
-func (reader *Reader) observePaths(ctx context.Context, node string, storage *state.Storage, paths []string) {
+// observeUnknownPaths inspects those of the paths on a node that storage does not know yet, and adds the results to
+// storage.
+func (reader *Reader) observeUnknownPaths(ctx context.Context, node string, storage *state.Storage, paths []string) {
 	paths = lists.Filter(paths, func(p string) bool { return storage.Path(p) == nil })
 	if h, err := reader.Reach.Host(node); err == nil && len(paths) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
@@ -74,9 +75,9 @@ func (reader *Reader) observePaths(ctx context.Context, node string, storage *st
 	}
 }
 
-// OwnedIn returns the paths inside the backed-up directory or volume outer that belong to individual applications of
-// the backup. It omits paths that the backup holds as separate sources.
-func OwnedIn(
+// ApplicationPathsIn returns the paths inside the backed-up directory or volume outer that belong to individual
+// applications of the backup. It omits paths that the backup holds as separate sources.
+func ApplicationPathsIn(
 	b *state.Backup, outer state.BackupData, objects *swarmobjects.Objects, definitions map[string]engine.Definition,
 ) []state.OwnedPath {
 	node := lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == outer.Node })

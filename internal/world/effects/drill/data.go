@@ -33,11 +33,11 @@ type dataDrill struct {
 const aheadLimit = time.Hour
 
 // drillAhead has the data judged that were stored ahead of a backup which is being made.
-func (room *Effects) drillAhead(ctx context.Context, d *state.Drill, req ports.StoreRequest, progress func(ports.StoreProgress)) error {
+func (e *Effects) drillAhead(ctx context.Context, d *state.Drill, req ports.StoreRequest, progress func(ports.StoreProgress)) error {
 	if len(req.Data) == 0 {
 		return nil
 	}
-	repo, closed := room.Reach.Repository(ctx, req.Run.Repository)
+	repo, closed := e.Reach.OpenRepository(ctx, req.Run.Repository)
 	if closed == nil {
 		defer repo.Close()
 	}
@@ -53,13 +53,13 @@ func (room *Effects) drillAhead(ctx context.Context, d *state.Drill, req ports.S
 	for _, s := range req.Data {
 		q.data = append(q.data, s.Data)
 	}
-	return room.drillData(ctx, d, q, progress)
+	return e.drillData(ctx, d, q, progress)
 }
 
 // drillData unpacks each archive on the drill's host, or reads it to its end where that has no room, and notes
 // in d what came of it. The error is that of the context.
-func (room *Effects) drillData(ctx context.Context, d *state.Drill, q dataDrill, progress func(ports.StoreProgress)) error {
-	h, err := room.Reach.Host(d.Node)
+func (e *Effects) drillData(ctx context.Context, d *state.Drill, q dataDrill, progress func(ports.StoreProgress)) error {
+	h, err := e.Reach.Host(d.Node)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (room *Effects) drillData(ctx context.Context, d *state.Drill, q dataDrill,
 		}
 		one, damaged := q.source(call, h, s, progress)
 		if one.Problem == "" && one.Files > 0 {
-			if list := room.drillDatabases(call, q, s, d.Node); list != nil {
+			if list := e.drillDatabases(call, q, s, d.Node); list != nil {
 				one.Databases = &list
 			}
 		}

@@ -73,7 +73,7 @@ func TestWhatADrillSaysOfData(t *testing.T) {
 			}
 			defer pool.Close()
 			d := state.Drill{Node: "w1"}
-			err = newRoom(reach.Options{Pool: pool, Now: time.Now}).drillData(t.Context(), &d, dataDrill{backup: "b1",
+			err = newEffects(reach.Options{Pool: pool, Now: time.Now}).drillData(t.Context(), &d, dataDrill{backup: "b1",
 				data:     []state.BackupData{{Kind: state.DataVolume, Name: "gone", Missing: true}, {Kind: state.DataVolume, Name: "app", Files: c.files, Bytes: int64(archive.Len())}},
 				commands: []ports.DrillCommand{{Source: "volume.app", Args: []string{"judge"}, Seconds: 1}},
 				open:     func(context.Context, state.BackupData) (io.ReadCloser, error) { return c.open() },
@@ -110,7 +110,7 @@ func TestADrillThatHangsEnds(t *testing.T) {
 }
 
 func TestDrillReadsAnImageWithoutItsHost(t *testing.T) {
-	archive := effectstest.SavedImage(t, effectstest.WholeImage)
+	archive := effectstest.ImageArchive(t, effectstest.CompleteImageManifest)
 	q := dataDrill{open: func(context.Context, state.BackupData) (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(archive)), nil
 	}}

@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/internal/world/source"
 )
 
-// databaseDrillLimit is the timeout for unpacking and starting one database in a drill.
-const databaseDrillLimit = time.Hour
+// databaseDrillTimeout is the timeout for unpacking and starting one database in a drill.
+const databaseDrillTimeout = time.Hour
 
 // CopyFailure is the error of a database server that was started from a backup, or of the tools that were run against
 // it.
@@ -43,7 +43,7 @@ type DatabaseCopy struct {
 
 // drillDatabases starts each database in a source from the backup, and returns the results. A database that fails to
 // start does not make the backup suspect, because it may only lack a setting from its service.
-func (room *Effects) drillDatabases(
+func (e *Effects) drillDatabases(
 	ctx context.Context, q dataDrill, s state.BackupData, node string,
 ) (list []state.DrillDatabase) {
 	for _, db := range s.Databases {
@@ -55,9 +55,9 @@ func (room *Effects) drillDatabases(
 				state.DrillDatabase{Kind: db.Kind, Name: db.Name, Untried: "it has no data to start from"})
 			continue
 		}
-		command := database.Named(db.Kind).DrillCommand(db.Program, db.Libraries, trialDirectory)
+		command := database.Named(db.Kind).DrillCommand(db.Program, db.Libraries, containerDataDirectory)
 		backedUp := DatabaseCopy{Source: s, Database: db, Open: q.open, Nodes: []string{node, s.Node}}
-		err := room.startDatabase(ctx, backedUp, databaseDrillLimit, io.Discard, command)
+		err := e.runOnDatabaseCopy(ctx, backedUp, databaseDrillTimeout, io.Discard, command)
 		out := state.DrillDatabase{Kind: db.Kind, Name: db.Name, Started: err == nil}
 		var failure *CopyFailure
 		if errors.As(err, &failure) && !failure.Untried {
@@ -72,19 +72,20 @@ func (room *Effects) drillDatabases(
 
 // DumpDatabase starts a backed-up database server and writes a dump of it. A non-empty name limits the dump to one
 // database, and a non-empty table to one table. After an error the output is incomplete.
-func (room *Effects) DumpDatabase(ctx context.Context, c DatabaseCopy, name, table string, to io.Writer) error {
+func (e *Effects) DumpDatabase(ctx context.Context, c DatabaseCopy, name, table string, to io.Writer) error {
 	const limit = 7 * 24 * time.Hour // practically unlimited, because the user can interrupt the dump
 	db := c.Database
-	command := database.Named(db.Kind).ExportCommand(db.Program, db.Libraries, trialDirectory, name, table)
-	return room.startDatabase(ctx, c, limit, to, command)
+	command := database.Named(db.Kind).ExportCommand(db.Program, db.Libraries, containerDataDirectory, name, table)
+	return e.runOnDatabaseCopy(ctx, c, limit, to, command)
 }
 
-// trialDirectory is the path of the database's files inside the temporary container that runs a backed-up database.
-const trialDirectory = engine.TrialVolume + "/data"
+// containerDataDirectory is the path of the database's files inside the temporary container that runs a backed-up
+// database.
+const containerDataDirectory = engine.TrialVolume + "/data"
 
-// startDatabase runs a command in a temporary container that has the database's image and a copy of its files from the
-// backup. It returns a *CopyFailure if the command fails or can't be run in that image.
-func (room *Effects) startDatabase(
+// runOnDatabaseCopy runs a command in a temporary container that has the database's image and a copy of its files from
+// the backup. It returns a *CopyFailure if the command fails or can't be run in that image.
+func (e *Effects) runOnDatabaseCopy(
 	ctx context.Context, c DatabaseCopy, limit time.Duration, stdout io.Writer, command []string,
 ) error {
 	db := c.Database
@@ -92,11 +93,11 @@ func (room *Effects) startDatabase(
 	if database.Named(db.Kind).Name == "" {
 		return &CopyFailure{Said: "this version of requeen does not know the kind " + db.Kind, Untried: true}
 	}
-	node, err := room.withImage(ctx, db.Image, c.Nodes...)
+	node, err := e.firstNodeWithImage(ctx, db.Image, c.Nodes...)
 	if err != nil {
 		return err
 	}
-	h, err := room.Reach.Host(node)
+	h, err := e.Reach.Host(node)
 	if err != nil {
 		return err
 	}
@@ -110,9 +111,9 @@ func (room *Effects) startDatabase(
 	go func() {
 		var err error
 		if db.Kind == state.SQLite {
-			err = sqliteCopies(sent, object)
+			err = repackSQLiteFiles(sent, object)
 		} else {
-			err = databaseFiles(sent, object, db.Directory)
+			err = repackDatabaseDirectory(sent, object, db.Directory)
 		}
 		read <- err
 		_ = sent.CloseWithError(err)
@@ -120,45 +121,45 @@ func (room *Effects) startDatabase(
 	if db.Kind == state.SQLite && db.Method == state.ByPause { // the rest of the source may be far larger
 		size = min(size, source.MostPaused)
 	}
-	said := source.Tail{Max: source.LastWords}
+	stderr := source.Tail{Max: source.LastWords}
 	status := 0
-	err = room.Reach.OnEngineFor(ctx, node, limit, func(ctx context.Context, client *engine.Client) error {
+	err = e.Reach.OnEngineFor(ctx, node, limit, func(ctx context.Context, client *engine.Client) error {
 		info, err := client.Info(ctx)
 		if err == nil {
-			err = h.HasRoom(ctx, info.DataRoot, size+size/4+drillRoom)
+			err = h.HasRoom(ctx, info.DataRoot, size+size/4+reservedFreeSpace)
 		}
 		if err != nil {
 			return err
 		}
 		status, err = client.RunTrial(ctx, engine.Trial{
-			Image: db.Image, User: cmp.Or(db.User, "0:0"), Files: files, Stdout: stdout, Stderr: &said, Command: command,
+			Image: db.Image, User: cmp.Or(db.User, "0:0"), Files: files, Stdout: stdout, Stderr: &stderr, Command: command,
 		})
 		return err
 	})
 	_ = files.Close()
-	switch unread := <-read; {
-	case unread != nil && !errors.Is(unread, io.ErrClosedPipe):
-		return unread
+	switch readErr := <-read; {
+	case readErr != nil && !errors.Is(readErr, io.ErrClosedPipe):
+		return readErr
 	case errors.Is(err, engine.ErrNoShell):
 		return &CopyFailure{Said: engine.ErrNoShell.Error(), Untried: true}
 	case err != nil || status == 0:
 		return err
 	}
-	words := strings.Join(strings.Fields(string(said.Kept)), " ")
+	message := strings.Join(strings.Fields(string(stderr.Kept)), " ")
 	return &CopyFailure{
-		Said:    cmp.Or(words, fmt.Sprintf("its tools ended with status %d", status)),
+		Said:    cmp.Or(message, fmt.Sprintf("its tools ended with status %d", status)),
 		Untried: status == database.StatusUntried,
 	}
 }
 
-// drillRoom is the disk space in bytes that a drill must leave free for the node's own applications.
-const drillRoom = 1 << 30
+// reservedFreeSpace is the disk space in bytes that a drill must leave free for the node's own applications.
+const reservedFreeSpace = 1 << 30
 
-// withImage returns the first of the nodes that has the image with the given ID, or ErrNoImage.
-func (room *Effects) withImage(ctx context.Context, id string, nodes ...string) (string, error) {
+// firstNodeWithImage returns the first of the nodes that has the image with the given ID, or ErrNoImage.
+func (e *Effects) firstNodeWithImage(ctx context.Context, id string, nodes ...string) (string, error) {
 	for _, node := range nodes {
 		var image engine.Image
-		_ = room.Reach.OnEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
+		_ = e.Reach.OnEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
 			image, err = c.Image(ctx, id)
 			return err
 		})
@@ -169,9 +170,9 @@ func (room *Effects) withImage(ctx context.Context, id string, nodes ...string) 
 	return "", fmt.Errorf("%s %w", nodes[len(nodes)-1], ErrNoImage)
 }
 
-// databaseFiles copies the entries below dir from a tar archive into a new tar archive, in which they lie below "data".
-// It fails if there are no such entries.
-func databaseFiles(to io.Writer, archive io.Reader, dir string) error {
+// repackDatabaseDirectory copies the entries below dir from a tar archive into a new tar archive, in which they lie
+// below "data". It fails if there are no such entries.
+func repackDatabaseDirectory(to io.Writer, archive io.Reader, dir string) error {
 	out := tar.NewWriter(to)
 	top := path.Join("/", dir)
 	count := 0
@@ -183,7 +184,7 @@ func databaseFiles(to io.Writer, archive io.Reader, dir string) error {
 		return path.Join("data", strings.TrimPrefix(name, top))
 	})
 	if err == nil && count == 0 {
-		err = errNoFiles
+		err = errNoDatabaseFiles
 	}
 	if err != nil {
 		return err
@@ -191,11 +192,11 @@ func databaseFiles(to io.Writer, archive io.Reader, dir string) error {
 	return out.Close()
 }
 
-var errNoFiles = errors.New("the archive has none of its files")
+var errNoDatabaseFiles = errors.New("the archive has none of its files")
 
-// eachFile calls f for each regular file in a tar archive. It reads the archive to its very end, because damage is only
-// detected there.
-func eachFile(archive io.Reader, f func(name string, size int64, content *bufio.Reader) error) error {
+// forEachRegularFile calls f for each regular file in a tar archive. It reads the archive to its very end, because
+// damage is only detected there.
+func forEachRegularFile(archive io.Reader, f func(name string, size int64, content *bufio.Reader) error) error {
 	in := tar.NewReader(archive)
 	content := bufio.NewReader(nil)
 	for {
@@ -214,19 +215,19 @@ func eachFile(archive io.Reader, f func(name string, size int64, content *bufio.
 	}
 }
 
-// headOf returns the first bytes of a file, by which its type is recognised, without consuming them.
-func headOf(content *bufio.Reader) []byte {
+// peekFileHeader returns the first bytes of a file, by which its type is recognised, without consuming them.
+func peekFileHeader(content *bufio.Reader) []byte {
 	head, _ := content.Peek(database.HeadSize)
 	return head
 }
 
-// sqliteCopies copies the SQLite databases and their log files from a tar archive into a new tar archive, where each
-// database is named data/NUMBER.NAME.db. It fails if there are none.
-func sqliteCopies(to io.Writer, archive io.Reader) error {
+// repackSQLiteFiles copies the SQLite databases and their log files from a tar archive into a new tar archive, where
+// each database is named data/NUMBER.NAME.db. It fails if there are none.
+func repackSQLiteFiles(to io.Writer, archive io.Reader) error {
 	out := tar.NewWriter(to)
 	numbers := map[string]int{}
-	err := eachFile(archive, func(name string, size int64, content *bufio.Reader) error {
-		suffix, is := database.SQLitePart(name, headOf(content))
+	err := forEachRegularFile(archive, func(name string, size int64, content *bufio.Reader) error {
+		suffix, is := database.SQLitePart(name, peekFileHeader(content))
 		if !is {
 			return nil
 		}
@@ -242,7 +243,7 @@ func sqliteCopies(to io.Writer, archive io.Reader) error {
 		return err
 	})
 	if err == nil && len(numbers) == 0 {
-		err = errNoFiles
+		err = errNoDatabaseFiles
 	}
 	if err != nil {
 		return err
@@ -254,14 +255,14 @@ func sqliteCopies(to io.Writer, archive io.Reader) error {
 // database's kind must define IsDataFile.
 func DataFiles(archive io.Reader, db state.Database) (names []string, err error) {
 	isDataFile := database.Named(db.Kind).IsDataFile
-	err = eachFile(archive, func(name string, _ int64, content *bufio.Reader) error {
-		if state.Within("/"+name, path.Join("/", db.Directory)) && isDataFile(name, headOf(content)) {
+	err = forEachRegularFile(archive, func(name string, _ int64, content *bufio.Reader) error {
+		if state.Within("/"+name, path.Join("/", db.Directory)) && isDataFile(name, peekFileHeader(content)) {
 			names = append(names, name)
 		}
 		return nil
 	})
 	if err == nil && len(names) == 0 {
-		err = errNoFiles
+		err = errNoDatabaseFiles
 	}
 	return names, err
 }
@@ -269,7 +270,7 @@ func DataFiles(archive io.Reader, db state.Database) (names []string, err error)
 // CopyFile writes the content of one file in a tar archive to a writer. It writes nothing if the archive has no such
 // file.
 func CopyFile(to io.Writer, archive io.Reader, file string) error {
-	return eachFile(archive, func(name string, _ int64, content *bufio.Reader) (err error) {
+	return forEachRegularFile(archive, func(name string, _ int64, content *bufio.Reader) (err error) {
 		if name == file {
 			_, err = io.Copy(to, content)
 		}

@@ -57,16 +57,16 @@ const (
 // Drill boots a backup on a node's host, apart from everything there, and compares what comes up with what
 // the backup holds; then it has the commands judge the data. The error is about the drill; what is wrong with
 // the backup stands in the result.
-func (room *Effects) Drill(ctx context.Context, b state.Backup, repo, node string, commands []ports.DrillCommand, progress func(ports.StoreProgress)) (state.Drill, error) {
-	d, err := room.drillStored(ctx, repo, b, node, progress)
+func (e *Effects) Drill(ctx context.Context, b state.Backup, repo, node string, commands []ports.DrillCommand, progress func(ports.StoreProgress)) (state.Drill, error) {
+	d, err := e.drillStored(ctx, repo, b, node, progress)
 	if err != nil || len(b.Data) == 0 {
 		return d, err
 	}
-	from, closed := room.Reach.Repository(ctx, repo)
+	from, closed := e.Reach.OpenRepository(ctx, repo)
 	if closed == nil {
 		defer from.Close()
 	}
-	err = room.drillData(ctx, &d, dataDrill{backup: b.ID, data: b.Data, commands: commands, open: func(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
+	err = e.drillData(ctx, &d, dataDrill{backup: b.ID, data: b.Data, commands: commands, open: func(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
 		if closed != nil { // which takes nothing back of what the engine said
 			return nil, closed
 		}
@@ -76,8 +76,8 @@ func (room *Effects) Drill(ctx context.Context, b state.Backup, repo, node strin
 }
 
 // drillStored boots a backup of a repository.
-func (room *Effects) drillStored(ctx context.Context, repo string, b state.Backup, node string, progress func(ports.StoreProgress)) (d state.Drill, err error) {
-	began := room.Reach.Now()
+func (e *Effects) drillStored(ctx context.Context, repo string, b state.Backup, node string, progress func(ports.StoreProgress)) (d state.Drill, err error) {
+	began := e.Reach.Now()
 	if _, err := privatedir.Sweep(); err != nil {
 		return d, err
 	}
@@ -87,35 +87,35 @@ func (room *Effects) drillStored(ctx context.Context, repo string, b state.Backu
 	}
 	defer func() { err = errors.Join(err, private.Close()) }()
 	op := ports.Operation{Node: node, Repository: repo, Backup: b.ID}
-	source, err := room.Contents.FetchSwarm(ctx, private, op, progress)
+	source, err := e.Contents.FetchSwarmDirectory(ctx, private, op, progress)
 	if errors.Is(err, repoerr.ErrDigest) {
-		if _, there, unknown := room.Contents.Find(ctx, repo, b.ID); there && unknown == nil { // else somebody has removed it meanwhile
+		if _, there, unknown := e.Contents.Find(ctx, repo, b.ID); there && unknown == nil { // else somebody has removed it meanwhile
 			return state.Drill{At: began.UTC().Truncate(time.Second), Node: node, Problem: contents.Damage(err), Damaged: true}, nil
 		}
 	}
 	if err != nil {
 		return d, err
 	}
-	nodeKey, err := swarmcopy.NodeKey(source)
+	nodeKey, err := swarmcopy.ReadNodeKey(source)
 	if err != nil {
 		return d, fmt.Errorf("the node key can't be read: %w", err)
 	}
-	key, err := room.Keys.KeyThatOpens(nodeKey, op)
+	key, err := e.Keys.KeyThatOpens(nodeKey, op)
 	if err != nil {
 		return d, err
 	}
-	return room.drill(ctx, node, b.EngineVersion, source, filepath.Join(private.Dir(), "prepared"), key, began, progress)
+	return e.drill(ctx, node, b.EngineVersion, source, filepath.Join(private.Dir(), "prepared"), key, began, progress)
 }
 
 // drill boots the swarm directory in source, of an engine of the version made, and makes a new one of it in out.
 // began is when the way from the backup to a swarm began.
-func (room *Effects) drill(ctx context.Context, node, made, source, out string, key []byte, began time.Time, progress func(ports.StoreProgress)) (state.Drill, error) {
+func (e *Effects) drill(ctx context.Context, node, made, source, out string, key []byte, began time.Time, progress func(ports.StoreProgress)) (state.Drill, error) {
 	d := state.Drill{At: began.UTC().Truncate(time.Second), Node: node}
-	h, err := room.Reach.Host(node)
+	h, err := e.Reach.Host(node)
 	if err != nil {
 		return d, err
 	}
-	facts, err := h.Probe(ctx, host.ProbeOptions{Service: room.Reach.Nodes[node].Service})
+	facts, err := h.Probe(ctx, host.ProbeOptions{Service: e.Reach.Nodes[node].Service})
 	if err != nil && !errors.Is(err, host.ErrIncomplete) {
 		return d, err
 	}
@@ -124,9 +124,9 @@ func (room *Effects) drill(ctx context.Context, node, made, source, out string, 
 	}
 	progress(ports.StoreProgress{Stage: StageBoot})
 	prepared, err := raftdir.Prepare(ctx, source, out, raftdir.Preparation{UnlockKey: key, Address: drillAddress, Epoch: drillEpoch,
-		KeepTail: true, Now: room.Reach.Now().Add(facts.Host.ClockSkew), RenewIfExpired: true})
+		KeepTail: true, Now: e.Reach.Now().Add(facts.Host.ClockSkew), RenewIfExpired: true})
 	var wrong *raftdir.Error
-	if errors.As(err, &wrong) && !errors.Is(err, raftdir.ErrPrepared) && !reach.IsAny(err, contents.Untried) {
+	if errors.As(err, &wrong) && !errors.Is(err, raftdir.ErrPrepared) && !reach.IsAnyError(err, contents.Untried) {
 		d.Problem = "no swarm directory can be made of it: " + wrong.Error()
 		return d, nil
 	}
@@ -140,7 +140,7 @@ func (room *Effects) drill(ctx context.Context, node, made, source, out string, 
 	d.EngineVersion, err = boots(ctx, h, cmp.Or(facts.Host.Service.Unit, "docker.service"), out, func(ctx context.Context, c *engine.Client) (bool, error) {
 		progress(ports.StoreProgress{Stage: StageCompare})
 		err := compared(ctx, c, want, &d)
-		d.Took = room.Reach.Now().Sub(began).Round(time.Millisecond)
+		d.Took = e.Reach.Now().Sub(began).Round(time.Millisecond)
 		return err == nil && d.Problem == "", err
 	})
 	if refused, is := errors.AsType[*unbootable](err); is {
@@ -173,7 +173,7 @@ func noJudge(d *state.Drill, made string, notRenewed error) error {
 func compared(ctx context.Context, c *engine.Client, want state.Inventory, d *state.Drill) error {
 	have, err := c.Inventory(ctx)
 	if err == nil {
-		d.Problem = contents.Lacks(have, want)
+		d.Problem = contents.DescribeMissingObjects(have, want)
 	}
 	return err
 }
@@ -184,11 +184,11 @@ type unbootable struct{ error }
 // boots starts an engine on a prepared directory, has it make a cluster of that, and calls f once it leads, which
 // tells whether everything came back. It gives the engine's version, once that answered.
 func boots(ctx context.Context, h host.Machine, service, dir string, f func(context.Context, *engine.Client) (bool, error)) (version string, err error) {
-	size, err := swarmcopy.PackedSize(dir)
+	size, err := swarmcopy.TarSize(dir)
 	if err != nil {
 		return "", err
 	}
-	archive := swarmcopy.Packed(dir)
+	archive := swarmcopy.StreamAsTar(dir)
 	defer func() { _ = archive.CloseWithError(context.Canceled) }()
 	drill, err := h.BeginDrill(ctx, service, size, archive)
 	if err != nil {
@@ -264,14 +264,14 @@ func leads(ctx context.Context, c *engine.Client) error {
 
 // Drilled boots a copy before it is stored, and notes that in its manifest. One that does not come back
 // whole is suspect; where the drill can't be tried, or not within limit, nothing is known of it.
-func (room *Effects) Drilled(ctx context.Context, limit time.Duration, c swarmcopy.Copy, key []byte, req ports.StoreRequest, b *state.Backup, progress func(ports.StoreProgress)) error {
+func (e *Effects) Drilled(ctx context.Context, limit time.Duration, c swarmcopy.Copy, key []byte, req ports.StoreRequest, b *state.Backup, progress func(ports.StoreProgress)) error {
 	if req.Drill == "" {
 		return nil
 	}
 	out := c.Dir + ".drill"
 	call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the drill did not end within %s", limit))
 	defer cancel()
-	d, err := room.drill(call, req.Drill, b.EngineVersion, filepath.Join(c.Dir, "swarm"), out, key, room.Reach.Now(), progress)
+	d, err := e.drill(call, req.Drill, b.EngineVersion, filepath.Join(c.Dir, "swarm"), out, key, e.Reach.Now(), progress)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -280,7 +280,7 @@ func (room *Effects) Drilled(ctx context.Context, limit time.Duration, c swarmco
 	}
 	if err != nil {
 		d.Problem, d.Untried = "", err.Error()
-	} else if err := room.drillAhead(ctx, &d, req, progress); err != nil {
+	} else if err := e.drillAhead(ctx, &d, req, progress); err != nil {
 		return err
 	}
 	b.Checked = &state.Checks{Drill: &d}

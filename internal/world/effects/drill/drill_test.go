@@ -138,7 +138,7 @@ func TestAHostThatHangsKeepsNoBackup(t *testing.T) {
 	}
 	defer pool.Close()
 	var b state.Backup
-	err = newRoom(reach.Options{Pool: pool, Now: time.Now}).Drilled(t.Context(), 200*time.Millisecond, swarmcopy.Copy{Dir: t.TempDir()}, nil,
+	err = newEffects(reach.Options{Pool: pool, Now: time.Now}).Drilled(t.Context(), 200*time.Millisecond, swarmcopy.Copy{Dir: t.TempDir()}, nil,
 		ports.StoreRequest{Drill: "w1"}, &b, func(ports.StoreProgress) {})
 	if err != nil || len(b.Suspect) > 0 || b.Checked == nil || b.Checked.Drill.Untried != "the drill did not end within 200ms" {
 		t.Errorf("%v, suspect %q, %+v", err, b.Suspect, b.Checked)
@@ -171,8 +171,8 @@ func TestWhoIsNoJudge(t *testing.T) {
 // TestADrillOfADamagedBackupSpeaksAgainstIt: else it would count on as one that can be restored. Where somebody
 // removes it meanwhile, nothing is said of it.
 func TestADrillOfADamagedBackupSpeaksAgainstIt(t *testing.T) {
-	declared, dir, ids := effectstest.Kept(t, 1)
-	room := newRoom(declared)
+	declared, dir, ids := effectstest.NewRepositoryWithBackups(t, 1)
+	room := newEffects(declared)
 	room.Reach.ConfiguredKey = func() (string, bool) { return "", false }
 	object := filepath.Join(dir, ids[0], "swarm.tar.zst")
 	data, err := os.ReadFile(object)
@@ -220,7 +220,7 @@ func TestHowADrillEndsTakesNothingBack(t *testing.T) {
 	}
 }
 
-func newRoom(o reach.Options) *Effects {
+func newEffects(o reach.Options) *Effects {
 	r := reach.New(o)
 	keys := &keyring.Ring{Reach: r}
 	return &Effects{Reach: r, Keys: keys, Contents: &contents.Reader{Reach: r, Keys: keys}}

@@ -17,7 +17,7 @@ func TestADrillTakesOnlyItsOwnPathsAndTables(t *testing.T) {
 			outer.Owned = append(outer.Owned, state.OwnedPath{Path: name, Applications: []string{name}, Users: []string{name}, Bytes: 3})
 		}
 	}
-	c.divided.Data = []state.BackupData{outer}
+	c.sharedDirectories.Data = []state.BackupData{outer}
 	for name, want := range map[string]string{"wiki": "/srv/wiki 3, a.db:pages 7", "files": "/srv 200"} {
 		got := ""
 		for _, d := range c.Subject(name).Backup.Data {

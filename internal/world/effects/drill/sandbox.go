@@ -21,8 +21,8 @@ import (
 
 // RunningContainers returns the IDs of a node's running containers, grouped by service name, or by container name for
 // standalone containers.
-func (room *Effects) RunningContainers(ctx context.Context, node string) (ids map[string][]string, err error) {
-	return reach.FromEngine(ctx, room.Reach, node, reach.ForceTimeout,
+func (e *Effects) RunningContainers(ctx context.Context, node string) (ids map[string][]string, err error) {
+	return reach.QueryEngine(ctx, e.Reach, node, reach.SlowCallTimeout,
 		func(c *engine.Client, ctx context.Context) (map[string][]string, error) {
 			return c.WorkloadContainers(ctx, false)
 		})
@@ -30,8 +30,8 @@ func (room *Effects) RunningContainers(ctx context.Context, node string) (ids ma
 
 // LastLines returns the last lines of a service's or container's log on a node, or nil. Of several containers it uses
 // the longest log, because the newest task may only just have started.
-func (room *Effects) LastLines(ctx context.Context, node, name string) (lines []string) {
-	_ = room.Reach.OnEngineFor(ctx, node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error {
+func (e *Effects) LastLines(ctx context.Context, node, name string) (lines []string) {
+	_ = e.Reach.OnEngineFor(ctx, node, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) error {
 		ids, err := c.WorkloadContainers(ctx, true)
 		for _, id := range ids[name] {
 			if last, _ := c.LastLines(ctx, id, 15); len(last) > len(lines) {
@@ -47,7 +47,7 @@ func (room *Effects) LastLines(ctx context.Context, node, name string) (lines []
 // counted. It returns nil if there is no database, or if a database depends on another container.
 func (s *DrillSubject) Clients() []string {
 	servers := lists.Filter(s.Workloads, func(w DrillWorkload) bool { return w.IsDatabase })
-	if len(servers) == 0 || slices.ContainsFunc(servers, func(w DrillWorkload) bool { return w.needsContainer }) {
+	if len(servers) == 0 || slices.ContainsFunc(servers, func(w DrillWorkload) bool { return w.dependsOnOtherContainer }) {
 		return nil
 	}
 	clients := lists.Filter(s.Workloads, func(w DrillWorkload) bool { return !w.IsDatabase })
@@ -55,13 +55,13 @@ func (s *DrillSubject) Clients() []string {
 }
 
 // HoldServices keeps the given services from starting in a drill's sandbox, and lets all other services start.
-func (room *Effects) HoldServices(ctx context.Context, sandbox ports.Shape, services []string) error {
+func (e *Effects) HoldServices(ctx context.Context, sandbox ports.Shape, services []string) error {
 	labels := map[string]string{}
 	for _, name := range services {
 		labels[engine.HoldLabel+name] = "true"
 	}
 	guard := host.Guard{Cluster: sandbox.Cluster, MachineID: sandbox.Host.MachineID}
-	return room.Reach.GuardedEngine(ctx, sandbox.Node, guard, func(ctx context.Context, c *engine.Client) error {
+	return e.Reach.GuardedEngine(ctx, sandbox.Node, guard, func(ctx context.Context, c *engine.Client) error {
 		info, err := c.Info(ctx)
 		if err == nil {
 			err = c.UpdateNode(ctx, info.NodeID, engine.NodeChange{Labels: labels})
@@ -70,28 +70,28 @@ func (room *Effects) HoldServices(ctx context.Context, sandbox ports.Shape, serv
 	})
 }
 
-// smallFilesScript is a shell script that prints the content of the small files below its arguments, which are absolute
-// paths or the names of volumes in a sandbox.
-const smallFilesScript = `cd /var/lib/docker/volumes && for place; do find "$place" -maxdepth 5 -type f -size -128 -exec cat {} + | head -c 1000000; done`
+// printSmallFilesScript is a shell script that prints the content of the small files below its arguments, which are
+// absolute paths or the names of volumes in a sandbox.
+const printSmallFilesScript = `cd /var/lib/docker/volumes && for place; do find "$place" -maxdepth 5 -type f -size -128 -exec cat {} + | head -c 1000000; done`
 
 // Upstreams returns the other applications that a workload in a sandbox seems to connect to. It looks for their host
 // names in the workload's mounted files, and among the words of the given log lines.
-func (room *Effects) Upstreams(
-	ctx context.Context, node string, c *DrillContents, of DrillWorkload, log []string,
+func (e *Effects) Upstreams(
+	ctx context.Context, node string, c *DrillContents, workload DrillWorkload, log []string,
 ) []string {
 	texts := []string{"//" + strings.NewReplacer(" ", " //", `"`, " //", "'", " //").Replace(strings.Join(log, " "))}
-	if h, err := room.Reach.Host(node); err == nil {
-		places := lists.Map(lists.Filter(of.Mounts, isDataMount), func(m state.DataMount) string { return m.Source })
+	if h, err := e.Reach.Host(node); err == nil {
+		places := lists.Map(lists.Filter(workload.Mounts, isDataMount), func(m state.DataMount) string { return m.Source })
 		// after a failure, the log may suffice
-		files, _ := h.Output(ctx, ssh.Command{Script: smallFilesScript, Args: places})
+		files, _ := h.Output(ctx, ssh.Command{Script: printSmallFilesScript, Args: places})
 		texts = append(texts, files)
 	}
-	return applications.Dependencies(lists.Map(c.peers, func(peer applications.Workload) applications.Workload {
-		if peer.Application == of.Owner {
+	return applications.Dependencies(lists.Map(c.dependencyCandidates, func(peer applications.Workload) applications.Workload {
+		if peer.Application == workload.Owner {
 			peer.Env = texts
 		}
 		return peer
-	}))[of.Owner]
+	}))[workload.Owner]
 }
 
 // Comparison is the result of comparing the row counts of a restored database with those that the backup recorded.
@@ -103,10 +103,10 @@ type Comparison struct {
 
 // CheckContents counts the rows of the database that runs on a restored source, and compares them with the recorded
 // counts. An error means that the database can't be counted, at least not yet.
-func (room *Effects) CheckContents(
+func (e *Effects) CheckContents(
 	ctx context.Context, node string, held state.BackupData, recorded state.Contents,
 ) (c Comparison, err error) {
-	h, err := room.Reach.Host(node)
+	h, err := e.Reach.Host(node)
 	if err != nil {
 		return c, err
 	}
@@ -122,7 +122,7 @@ func (room *Effects) CheckContents(
 		now.Path = cmp.Or(held.Path, held.Subject())
 	}
 	request := ports.DataRequest{Source: now, Host: state.Host{MachineID: words.LastLine(machineID)}}
-	now.Contents, err = room.Reach.Sources.CountRunning(ctx, request)
+	now.Contents, err = e.Reach.Sources.CountRunning(ctx, request)
 	if restored := now.ContentsLike(recorded); restored != nil {
 		return compareRows(*restored, recorded), nil
 	}
@@ -161,8 +161,8 @@ func compareRows(restored, recorded state.Contents) (c Comparison) {
 }
 
 // Listening returns the ports on which each running service and standalone container on a node listens.
-func (room *Effects) Listening(ctx context.Context, node string) (state.Listening, error) {
-	h, err := room.Reach.Host(node)
+func (e *Effects) Listening(ctx context.Context, node string) (state.Listening, error) {
+	h, err := e.Reach.Host(node)
 	if err != nil {
 		return nil, err
 	}
@@ -171,22 +171,22 @@ func (room *Effects) Listening(ctx context.Context, node string) (state.Listenin
 		return nil, err
 	}
 	found := state.Listening{}
-	return found, room.Reach.OnEngineFor(ctx, node, reach.CallTimeout, func(ctx context.Context, client *engine.Client) error {
+	return found, e.Reach.OnEngineFor(ctx, node, reach.CallTimeout, func(ctx context.Context, client *engine.Client) error {
 		running, err := client.Running(ctx)
 		for _, c := range running {
 			if c.ServiceName != "" {
-				AddPorts(found, "service."+c.ServiceName, byID[c.ID])
+				IntersectListeningPorts(found, "service."+c.ServiceName, byID[c.ID])
 			} else {
-				AddPorts(found, state.ContainerPart+"."+c.Name, byID[c.ID])
+				IntersectListeningPorts(found, state.ContainerPart+"."+c.Name, byID[c.ID])
 			}
 		}
 		return err
 	})
 }
 
-// AddPorts records the ports on which one container of the named workload listens. If the workload already has an
-// entry, only the ports in both lists remain. An empty list changes nothing.
-func AddPorts(to state.Listening, name string, list []int) {
+// IntersectListeningPorts records the ports on which one container of the named workload listens. If the workload
+// already has an entry, only the ports in both lists remain. An empty list changes nothing.
+func IntersectListeningPorts(to state.Listening, name string, list []int) {
 	if others, isKnown := to[name]; len(list) > 0 {
 		to[name] = lists.Filter(list, func(port int) bool { return !isKnown || slices.Contains(others, port) })
 	}

@@ -24,12 +24,12 @@ import (
 type DrillWorkload struct {
 	state.Application
 	engine.Restriction
-	Kind           string // "service" or "container"
-	Owner          string // the name of the application that the workload belongs to
-	IsDatabase     bool
-	networks       []string // the swarm networks that a container joins, as "network.NAME"
-	definition     string   // the workload's part of the fingerprint; it may hold secrets
-	needsContainer bool     // whether the workload shares the namespaces or volumes of another container
+	Kind                    string // "service" or "container"
+	Owner                   string // the name of the application that the workload belongs to
+	IsDatabase              bool
+	networks                []string // the swarm networks that a container joins, as "network.NAME"
+	definition              string   // the workload's part of the fingerprint; it may hold secrets
+	dependsOnOtherContainer bool     // whether the workload shares the namespaces or volumes of another container
 }
 
 // ID returns "service.NAME" or "container.NAME", which is the workload's key in state.Listening.
@@ -38,11 +38,11 @@ func (w DrillWorkload) ID() string { return w.Kind + "." + w.Name }
 // DrillContents holds the applications in a backup, with their workloads, data and dependencies. A drill selects what
 // to restore from it.
 type DrillContents struct {
-	backup    state.Backup // the manifest, with the encrypted volume names and paths filled in
-	divided   state.Backup // holds only the directories that applications share, with the size of each owned path
-	workloads []DrillWorkload
-	uses      map[string][]string     // the applications that each application depends on
-	peers     []applications.Workload // all workloads, in the form that is used to find dependencies
+	backup               state.Backup // the manifest, with the encrypted volume names and paths filled in
+	sharedDirectories    state.Backup // holds only the directories that applications share, with the size of each owned path
+	workloads            []DrillWorkload
+	dependencies         map[string][]string     // the applications that each application depends on
+	dependencyCandidates []applications.Workload // all workloads, in the form that is used to find dependencies
 }
 
 // DrillSubject is the part of a backup that the drill of one application restores.
@@ -62,12 +62,12 @@ type DrillSubject struct {
 
 // DrillContents decrypts the service and container definitions in a backup, and returns the applications that can be
 // drilled.
-func (room *Effects) DrillContents(ctx context.Context, repository string, b state.Backup) (*DrillContents, error) {
-	objects, err := room.Contents.ObjectsOf(ctx, repository, b.ID)
+func (e *Effects) DrillContents(ctx context.Context, repository string, b state.Backup) (*DrillContents, error) {
+	objects, err := e.Contents.ObjectsOf(ctx, repository, b.ID)
 	if err != nil {
 		return nil, err
 	}
-	repo, err := room.Reach.Repository(ctx, repository)
+	repo, err := e.Reach.OpenRepository(ctx, repository)
 	if err != nil {
 		return nil, err
 	}
@@ -75,11 +75,11 @@ func (room *Effects) DrillContents(ctx context.Context, repository string, b sta
 	var definitions map[string]engine.Definition
 	var private state.Backup
 	if len(b.Containers) > 0 {
-		definitions, err = contents.StoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
+		definitions, err = contents.ReadStoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
 			state.ContainersObject, state.ContainersFile)
 	}
 	if err == nil && len(b.Data) > 0 {
-		private.Data, err = contents.DataFile(ctx, repo, b.ID)
+		private.Data, err = contents.ReadEncryptedSourceList(ctx, repo, b.ID)
 	}
 	b.Data = lists.Map(b.Data, func(d state.BackupData) state.BackupData {
 		if o := private.Source(d.ID()); o != nil {
@@ -90,16 +90,16 @@ func (room *Effects) DrillContents(ctx context.Context, repository string, b sta
 		}
 		return d
 	})
-	c := newDrillContents(b, objects, definitions)
-	c.measureOwned(ctx, repo, private.Data, objects, definitions)
+	c := newBackupApplications(b, objects, definitions)
+	c.measureSharedDirectories(ctx, repo, private.Data, objects, definitions)
 	return c, err
 }
 
-func newDrillContents(
+func newBackupApplications(
 	b state.Backup, objects *swarmobjects.Objects, definitions map[string]engine.Definition,
 ) *DrillContents {
-	c := &DrillContents{backup: b, peers: engine.Workloads(objects, definitions)}
-	c.uses = applications.Dependencies(c.peers)
+	c := &DrillContents{backup: b, dependencyCandidates: engine.Workloads(objects, definitions)}
+	c.dependencies = applications.Dependencies(c.dependencyCandidates)
 	_, restrictions := engine.IsolateObjects(objects)
 	specs := map[string]string{}
 	for _, s := range objects.Services {
@@ -108,7 +108,7 @@ func newDrillContents(
 	}
 	for _, a := range swarmobjects.Applications(objects.Services, nil) {
 		a.Tasks, a.Finished = objects.Tasks[a.Name], objects.Finished[a.Name]
-		c.uses[a.Name] = append(c.uses[a.Name], panels.Databases[a.Name]...)
+		c.dependencies[a.Name] = append(c.dependencies[a.Name], panels.Databases[a.Name]...)
 		c.workloads = append(c.workloads, DrillWorkload{
 			Application: a, Restriction: restrictions[a.Name], Kind: "service",
 			Owner: cmp.Or(a.Stack, a.Name), definition: specs[a.Name],
@@ -122,7 +122,7 @@ func newDrillContents(
 		}
 		w := DrillWorkload{
 			Application: a, Restriction: restriction, Kind: state.ContainerPart, Owner: held.Application,
-			definition: held.Origin, needsContainer: len(definitions[held.ID()].Owners) > 0,
+			definition: held.Origin, dependsOnOtherContainer: len(definitions[held.ID()].Owners) > 0,
 		}
 		onlyThis := map[string]engine.Definition{held.ID(): definitions[held.ID()]}
 		for _, joined := range engine.Workloads(&swarmobjects.Objects{}, onlyThis) {
@@ -146,11 +146,11 @@ func (c *DrillContents) Applications() []string {
 // Subject returns the part of the backup that a drill of one application restores: the application, the additional
 // applications in upstreams, and everything that these depend on.
 func (c *DrillContents) Subject(application string, upstreams ...string) *DrillSubject {
-	own := append([]string{application}, applications.Required(c.uses, application)...)
+	own := append([]string{application}, applications.Required(c.dependencies, application)...)
 	s := &DrillSubject{Backup: c.backup, Own: own}
 	s.Backup.Data, s.Backup.Containers = nil, nil
-	names := slices.Concat(s.Own, upstreams, applications.Required(c.uses, upstreams...))
-	backup := c.backupFor(names)
+	names := slices.Concat(s.Own, upstreams, applications.Required(c.dependencies, upstreams...))
+	backup := c.backupNarrowedTo(names)
 	for _, w := range c.workloads {
 		switch {
 		case !slices.Contains(names, w.Owner), w.Needs != "" && !w.IsToRun():
@@ -159,7 +159,7 @@ func (c *DrillContents) Subject(application string, upstreams ...string) *DrillS
 		case w.Needs != "":
 			s.NotStarted = append(s.NotStarted, w.Name+" needs "+w.Needs)
 		default:
-			s.add(backup, w)
+			s.addWorkload(backup, w)
 		}
 	}
 	for i, d := range s.Backup.Data { // a shared directory also holds other applications' databases
@@ -172,8 +172,9 @@ func (c *DrillContents) Subject(application string, upstreams ...string) *DrillS
 	return s
 }
 
-// add adds a workload to the subject, with its image, data and definition from b. It records what b lacks of them.
-func (s *DrillSubject) add(b *state.Backup, w DrillWorkload) {
+// addWorkload adds a workload to the subject, with its image, data and definition from b. It records what b lacks of
+// them.
+func (s *DrillSubject) addWorkload(b *state.Backup, w DrillWorkload) {
 	images := lists.Filter(b.Data, func(d state.BackupData) bool {
 		if d.Kind != state.DataImage {
 			return false
@@ -191,7 +192,7 @@ func (s *DrillSubject) add(b *state.Backup, w DrillWorkload) {
 	default:
 		s.Unstored = lists.AppendNew(s.Unstored, w.Image)
 	}
-	for _, d := range append(stored, w.sources(b)...) {
+	for _, d := range append(stored, w.usedSources(b)...) {
 		hasSamePlace := func(o state.BackupData) bool {
 			return d.Volume+d.Path != "" && o.Volume == d.Volume && o.Path == d.Path
 		}
@@ -203,7 +204,7 @@ func (s *DrillSubject) add(b *state.Backup, w DrillWorkload) {
 			s.Without = lists.AppendNew(s.Without, w.Name+" runs without "+d.ID()+", on the copy of another node")
 		default:
 			d.Application, d.OtherApplications = w.Owner, nil // so that the restore skips no directory as another's
-			plain := contents.PlainData(d)
+			plain := contents.WithPlainLocalStorage(d)
 			s.Backup.Data = append(s.Backup.Data, plain)
 			s.Bytes += plain.SizeOnDisk()
 		}
@@ -229,7 +230,7 @@ func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
 	if !w.IsToRun() {
 		return
 	}
-	w.IsDatabase = slices.ContainsFunc(w.sources(b), w.serves)
+	w.IsDatabase = slices.ContainsFunc(w.usedSources(b), w.isDatabaseServerOf)
 	s.Workloads = append(s.Workloads, w)
 	isDumped := slices.ContainsFunc(s.Backup.Data, func(d state.BackupData) bool {
 		return d.Dump != nil && d.Dump.Service == w.Name
@@ -243,7 +244,7 @@ func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
 	for _, m := range w.Mounts {
 		one := DrillWorkload{Application: state.Application{Mounts: []state.DataMount{m}}}
 		needsSource := isDataMount(m) && m.AnonymousAt == "" && !isDumped
-		if needsSource && !slices.ContainsFunc(s.Backup.Data, one.uses) {
+		if needsSource && !slices.ContainsFunc(s.Backup.Data, one.usesSource) {
 			without = append(without, "the content of "+m.Source)
 		}
 	}
@@ -252,11 +253,11 @@ func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
 	}
 }
 
-// sources returns the volumes, directories and dumps in b that the workload uses. If b has a separate copy from each
-// node, only the copies from the nodes of the workload's tasks are returned.
-func (w DrillWorkload) sources(b *state.Backup) []state.BackupData {
+// usedSources returns the volumes, directories and dumps in b that the workload uses. If b has a separate copy from
+// each node, only the copies from the nodes of the workload's tasks are returned.
+func (w DrillWorkload) usedSources(b *state.Backup) []state.BackupData {
 	return lists.Filter(b.Data, func(d state.BackupData) bool {
-		if !w.uses(d) || d.IsLeftBehind {
+		if !w.usesSource(d) || d.IsLeftBehind {
 			return false
 		}
 		ranThere := slices.ContainsFunc(w.Tasks, func(t state.PlannedTask) bool {
@@ -266,15 +267,15 @@ func (w DrillWorkload) sources(b *state.Backup) []state.BackupData {
 	})
 }
 
-// serves reports whether the workload is the database server for d, which must be one of its sources. A server that had
-// crashed at the time of the backup is recognised by its files.
-func (w DrillWorkload) serves(d state.BackupData) bool {
+// isDatabaseServerOf reports whether the workload is the database server for d, which must be one of its sources. A
+// server that had crashed at the time of the backup is recognised by its files.
+func (w DrillWorkload) isDatabaseServerOf(d state.BackupData) bool {
 	ran := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
 		return db.Name == w.Name && db.Kind != state.SQLite
 	})
 	mountsInstance := slices.ContainsFunc(d.Instances, func(i state.Instance) bool {
 		files := state.BackupData{Kind: d.Kind, Path: path.Join(cmp.Or(d.Path, d.Subject()), i.Directory)}
-		return d.Kind != state.DataDirectory || w.uses(files)
+		return d.Kind != state.DataDirectory || w.usesSource(files)
 	})
 	if ran || d.Dump != nil {
 		return true
@@ -282,7 +283,7 @@ func (w DrillWorkload) serves(d state.BackupData) bool {
 	return len(d.Databases) == 0 && mountsInstance
 }
 
-func (w DrillWorkload) uses(d state.BackupData) bool {
+func (w DrillWorkload) usesSource(d state.BackupData) bool {
 	v, isOfService := d.ServiceVolume()
 	switch {
 	case d.Dump != nil:
@@ -321,35 +322,35 @@ func jsonText[T any](value T) string {
 	return string(text)
 }
 
-// measureOwned finds the paths that workloads mount inside the shared directories in data, and records them with their
-// sizes in c.sharedDirectories. The sources in data must include their encrypted fields. A directory that can't be read
-// is drilled as a whole, which then reveals the error.
-func (c *DrillContents) measureOwned(
+// measureSharedDirectories finds the paths that workloads mount inside the shared directories in data, and records them
+// with their sizes in c.sharedDirectories. The sources in data must include their encrypted fields. A directory that
+// can't be read is drilled as a whole, which then reveals the error.
+func (c *DrillContents) measureSharedDirectories(
 	ctx context.Context, repo *repository.Repository, data []state.BackupData,
 	objects *swarmobjects.Objects, definitions map[string]engine.Definition,
 ) {
 	isMounted := func(o state.OwnedPath) bool { return !o.IsFolder && len(o.Users) > 0 }
 	for _, outer := range lists.Filter(data, applications.MayBeDivided) {
-		mounted := lists.Filter(contents.OwnedIn(&c.backup, outer, objects, definitions), isMounted)
+		mounted := lists.Filter(contents.ApplicationPathsIn(&c.backup, outer, objects, definitions), isMounted)
 		held := c.backup.Source(outer.ID())
 		if len(mounted) == 0 || held == nil {
 			continue
 		}
 		var err error
 		if outer.Owned, err = repo.MeasureOwned(ctx, c.backup.ID, *held, mounted); err == nil {
-			c.divided.Data = append(c.divided.Data, outer)
+			c.sharedDirectories.Data = append(c.sharedDirectories.Data, outer)
 		}
 	}
 }
 
-// backupFor returns the backup as the named applications need it. Each directory that they share with other
+// backupNarrowedTo returns the backup as the named applications need it. Each directory that they share with other
 // applications is replaced by the paths that they own in it, unless one of them mounts the whole directory.
-func (c *DrillContents) backupFor(names []string) *state.Backup {
+func (c *DrillContents) backupNarrowedTo(names []string) *state.Backup {
 	b := c.backup
 	b.Data = nil
 	isDrilled := func(name string) bool { return slices.Contains(names, name) }
 	for _, d := range c.backup.Data {
-		outer := c.divided.Source(d.ID())
+		outer := c.sharedDirectories.Source(d.ID())
 		isMountedWhole := slices.ContainsFunc(c.workloads, func(w DrillWorkload) bool {
 			return isDrilled(w.Owner) && applications.MountsWhole(w.Mounts, d.Path)
 		})
@@ -362,16 +363,16 @@ func (c *DrillContents) backupFor(names []string) *state.Backup {
 		})
 		for _, o := range state.Outermost(owned) {
 			inner := d.Inner(o)
-			inner.Contents = append(inner.Contents, sqliteContents(outer.Contents, o)...)
+			inner.Contents = append(inner.Contents, sqliteTablesInside(outer.Contents, o)...)
 			b.Data = append(b.Data, inner)
 		}
 	}
 	return &b
 }
 
-// sqliteContents returns the recorded tables of the SQLite files inside an owned path, or nil if there are none. A
+// sqliteTablesInside returns the recorded tables of the SQLite files inside an owned path, or nil if there are none. A
 // table's name begins with the path of its file, which is made relative to the owned path.
-func sqliteContents(all []state.Contents, o state.OwnedPath) []state.Contents {
+func sqliteTablesInside(all []state.Contents, o state.OwnedPath) []state.Contents {
 	var tables []state.Table
 	for _, t := range lists.Find(all, func(c state.Contents) bool { return c.Kind == state.SQLite }).Tables {
 		if name, isInside := strings.CutPrefix(t.Name, o.Path+"/"); isInside {

@@ -30,7 +30,7 @@ func TestDrillSubject(t *testing.T) {
 		service("pulled", "nginx:1", "")+service("lost", "lost:1", "")+service("built", "localhost/built:1", "")+"{}]"), &objects.Services); err != nil {
 		t.Fatal(err)
 	}
-	contents := newDrillContents(state.Backup{Data: []state.BackupData{
+	contents := newBackupApplications(state.Backup{Data: []state.BackupData{
 		{Kind: state.DataImage, Name: "box:1", Image: &state.BackupImage{Reference: "box:1"}},
 		{Kind: state.DataImage, Name: "lost:1", Missing: true},
 		{Kind: state.DataDirectory, Name: "/etc/panel", Application: "panel"},
@@ -72,10 +72,10 @@ func TestADrillIgnoresANeighboursDatabase(t *testing.T) {
 func TestALogNamesUpstreams(t *testing.T) {
 	var c DrillContents
 	for name, network := range map[string]string{"proxy": "edge", "git": "edge", "wiki": "edge", "shop": "edge", "hidden": "other"} {
-		c.peers = append(c.peers, applications.Workload{Application: name, Names: map[string][]string{network: {name + "_web"}}})
+		c.dependencyCandidates = append(c.dependencyCandidates, applications.Workload{Application: name, Names: map[string][]string{network: {name + "_web"}}})
 	}
 	proxy := DrillWorkload{Owner: "proxy"}
-	if got := newRoom(reach.Options{Pool: new(host.Pool)}).Upstreams(t.Context(), "m1", &c, proxy, []string{`host not found in upstream "git_web:3000"`, "bad address 'wiki_web'", "bad address 'hidden_web'"}); fmt.Sprint(got) != "[git wiki]" {
+	if got := newEffects(reach.Options{Pool: new(host.Pool)}).Upstreams(t.Context(), "m1", &c, proxy, []string{`host not found in upstream "git_web:3000"`, "bad address 'wiki_web'", "bad address 'hidden_web'"}); fmt.Sprint(got) != "[git wiki]" {
 		t.Error(got)
 	}
 }
@@ -92,7 +92,7 @@ func TestFingerprint(t *testing.T) {
 		if err := errors.Join(json.Unmarshal([]byte(change(services)), &objects.Services), json.Unmarshal([]byte(change(manifest)), &b)); err != nil {
 			t.Fatal(err)
 		}
-		return newDrillContents(b, &objects, nil).Subject("web").Fingerprint("/", change("teapot"))
+		return newBackupApplications(b, &objects, nil).Subject("web").Fingerprint("/", change("teapot"))
 	}
 	for text, counts := range map[string]bool{"A=1": true, "sha256:1": true, "restic1": true, "teapot": true,
 		"B=1": false, "password1": false, "snapshot1": false, `"Replicas":1`: false, `"ForceUpdate":1`: false} {

@@ -15,9 +15,9 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/reach"
 )
 
-// SavedImage returns a tar archive in the format of "docker save", with a config file, one layer and the given
+// ImageArchive returns a tar archive in the format of "docker save", with a config file, one layer and the given
 // manifest.
-func SavedImage(t *testing.T, manifest string) []byte {
+func ImageArchive(t *testing.T, manifest string) []byte {
 	t.Helper()
 	var packed bytes.Buffer
 	files := []archive.File{
@@ -31,12 +31,12 @@ func SavedImage(t *testing.T, manifest string) []byte {
 	return packed.Bytes()
 }
 
-// WholeImage is an image manifest that refers to exactly the files that ImageArchive writes.
-const WholeImage = `[{"Config":"config","Layers":["layer"]}]`
+// CompleteImageManifest is an image manifest that refers to exactly the files that ImageArchive writes.
+const CompleteImageManifest = `[{"Config":"config","Layers":["layer"]}]`
 
-// Kept creates a temporary repository with n backups. It returns options that declare the repository, the cluster's
-// directory in the repository, and the backups' IDs, oldest first.
-func Kept(t *testing.T, n int) (reach.Options, string, []string) {
+// NewRepositoryWithBackups creates a temporary repository with n backups. It returns options that declare the
+// repository, the cluster's directory in the repository, and the backups' IDs, oldest first.
+func NewRepositoryWithBackups(t *testing.T, n int) (reach.Options, string, []string) {
 	t.Helper()
 	root := t.TempDir()
 	o := repository.Options{Name: "local", URL: "file://" + root, Cluster: "prod", Plaintext: true}
@@ -70,7 +70,7 @@ func Kept(t *testing.T, n int) (reach.Options, string, []string) {
 	return options, filepath.Join(root, "prod"), ids
 }
 
-// Configured returns options whose configuration has the given unlock key, or no key if it is "".
-func Configured(key string) reach.Options {
+// OptionsWithUnlockKey returns options whose configuration has the given unlock key, or no key if it is "".
+func OptionsWithUnlockKey(key string) reach.Options {
 	return reach.Options{Now: time.Now, ConfiguredKey: func() (string, bool) { return key, key != "" }}
 }

@@ -118,7 +118,7 @@ func (ring *Ring) LaterKeys(ctx context.Context, run ports.Run) ([][]byte, error
 // managers said where none of them gave that of the swarm.
 func (ring *Ring) KeyCandidates(ctx context.Context, node, swarmID string) ([][]byte, error) {
 	keys, refusals := keysOf(ring.Reach.Managers(node), swarmID, func(name string) (swarm string, key []byte, err error) {
-		return reach.WithSwarmID(ctx, ring.Reach, name, reach.CallTimeout, (*engine.Client).UnlockKey)
+		return reach.QueryEngineWithSwarmID(ctx, ring.Reach, name, reach.CallTimeout, (*engine.Client).UnlockKey)
 	})
 	if key, ok := ring.Reach.ConfiguredKey(); ok {
 		keys = append(keys, []byte(key))
@@ -284,7 +284,7 @@ func (ring *Ring) KeyThatOpens(nodeKey []byte, op ports.Operation) ([]byte, erro
 const escrowName = "unlock-key/unlock-key"
 
 func StoreKey(ctx context.Context, writer *repository.Writer, manifest *state.Backup, key []byte) error {
-	return reach.PutFiles(ctx, writer, manifest, state.EscrowObject, archive.File{Name: escrowName, Data: append(bytes.TrimSpace(key), '\n'), Mode: 0o600})
+	return reach.PutFilesAsArchive(ctx, writer, manifest, state.EscrowObject, archive.File{Name: escrowName, Data: append(bytes.TrimSpace(key), '\n'), Mode: 0o600})
 }
 
 // KeyOf gives the unlock key of the backup's time: the configured one where it is

@@ -29,7 +29,7 @@ func TestKeyIsProvedBeforeEveryStop(t *testing.T) {
 	}
 	run := ports.Run{Node: "m2", SwarmID: raftdirtest.ClusterID, Autolocked: true}
 	for text, opens := range map[string]bool{raftdirtest.UnlockKey: true, raftdirtest.OtherUnlockKey: false, "": false} {
-		ring := newRing(effectstest.Configured(text))
+		ring := newRing(effectstest.OptionsWithUnlockKey(text))
 		ring.keys.Set(run.SwarmID, []byte(raftdirtest.OtherUnlockKey)) // from before the data were read
 		key, err := ring.keyThatUnlocks(t.Context(), run, nodeKey)
 		if opens != (err == nil) || opens && string(key) != raftdirtest.UnlockKey {
@@ -75,7 +75,7 @@ func TestTheKeyOfTheSwarmThatIsMeant(t *testing.T) {
 func TestAnotherUnlockKeyIsToldByItsFingerprint(t *testing.T) {
 	b := state.Backup{Autolocked: true, KeySHA256: raftdir.Fingerprint([]byte(raftdirtest.UnlockKey))}
 	for key, fits := range map[string]bool{raftdirtest.UnlockKey: true, raftdirtest.UnlockKey + "\n": true, raftdirtest.OtherUnlockKey: false, "": false} {
-		err := newRing(effectstest.Configured(key)).keyOfBackup(b)
+		err := newRing(effectstest.OptionsWithUnlockKey(key)).keyOfBackup(b)
 		if fits != (err == nil) {
 			t.Errorf("a key of %d characters: %v", len(key), err)
 		}
@@ -84,7 +84,7 @@ func TestAnotherUnlockKeyIsToldByItsFingerprint(t *testing.T) {
 			t.Errorf("it says %v", err)
 		}
 	}
-	if err := newRing(effectstest.Configured("")).keyOfBackup(state.Backup{}); err != nil {
+	if err := newRing(effectstest.OptionsWithUnlockKey("")).keyOfBackup(state.Backup{}); err != nil {
 		t.Errorf("a backup that is not locked: %v", err)
 	}
 }
@@ -99,7 +99,7 @@ func TestTheKeyOfTheReplacedSwarmOpensItsManagers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ring, op := newRing(effectstest.Configured(raftdirtest.OtherUnlockKey)), ports.Operation{Node: "m2", SwarmID: raftdirtest.ClusterID}
+	ring, op := newRing(effectstest.OptionsWithUnlockKey(raftdirtest.OtherUnlockKey)), ports.Operation{Node: "m2", SwarmID: raftdirtest.ClusterID}
 	var d diag.Diagnostic
 	if _, err := ring.KeyThatOpens(sealed, op); !errors.As(err, &d) || d.Code != diag.NoUnlockKey {
 		t.Errorf("with the backup's key alone: %v", err)

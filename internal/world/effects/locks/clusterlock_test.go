@@ -12,7 +12,7 @@ import (
 // TestALockSaysThatItIsAlone: a run that begins while no manager answers has the repositories'
 // locks alone, and others must not take it for one that has the cluster's, too.
 func TestALockSaysThatItIsAlone(t *testing.T) {
-	declared, _, _ := effectstest.Kept(t, 0)
+	declared, _, _ := effectstest.NewRepositoryWithBackups(t, 0)
 	locker := &Locker{Reach: reach.New(declared), Nonce: "test"}
 	for _, alone := range []bool{false, true} {
 		if alone {
@@ -24,7 +24,7 @@ func TestALockSaysThatItIsAlone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		repo, err := locker.Reach.Repository(t.Context(), "local")
+		repo, err := locker.Reach.OpenRepository(t.Context(), "local")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -128,7 +128,7 @@ func (l *lockLabel) anyDeclared() {
 
 // Lock takes the repository's lock.
 func (locker *Locker) Lock(ctx context.Context, name, runDigest string, minNumber uint64) (ports.Lock, error) {
-	repo, err := locker.Reach.Repository(ctx, name)
+	repo, err := locker.Reach.OpenRepository(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func noLock(name string, err error) error {
 func (locker *Locker) watchHolder(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
 	defer cancel()
-	repo, err := locker.Reach.Repository(ctx, name)
+	repo, err := locker.Reach.OpenRepository(ctx, name)
 	if err != nil {
 		return // Lock says so
 	}

@@ -13,16 +13,16 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// HostnamesOn returns the hooks with which an engine client finds out, on the given nodes, under which hostname a
+// HostnameSearchOn returns the hooks with which an engine client finds out, on the given nodes, under which hostname a
 // program has stored its data. Erlang programs such as RabbitMQ name their data after the host, and start empty if the
 // hostname changes.
-func (r *Reach) HostnamesOn(nodes ...string) engine.Hostnames {
+func (r *Reach) HostnameSearchOn(nodes ...string) engine.Hostnames {
 	search := func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
-		found, errs := parallel.Try(nodes, NodesAtOnce, func(node string) ([]engine.DataName, error) {
-			return r.dataNames(ctx, node, mounts)
+		found, errs := parallel.Try(nodes, MaxConcurrentNodes, func(node string) ([]engine.DataName, error) {
+			return r.findErlangNodeNames(ctx, node, mounts)
 		})
 		// An unreachable node must not keep programs down that don't depend on their hostname.
-		if err := errors.Join(errs...); err != nil && slices.ContainsFunc(mounts, NeedsHostname) {
+		if err := errors.Join(errs...); err != nil && slices.ContainsFunc(mounts, DependsOnHostname) {
 			return nil, fmt.Errorf("the hostname in the data can't be read: %w", err)
 		}
 		return slices.Concat(found...), ctx.Err()
@@ -34,20 +34,20 @@ func (r *Reach) HostnamesOn(nodes ...string) engine.Hostnames {
 	}}
 }
 
-// NeedsHostname reports whether the program that uses a mount would probably start with empty data, unless its
+// DependsOnHostname reports whether the program that uses a mount would probably start with empty data, unless its
 // container gets the hostname under which the data was written.
-func NeedsHostname(m engine.WritableMount) bool { return m.IsOfErlang() && !m.HasFixedHostname }
+func DependsOnHostname(m engine.WritableMount) bool { return m.IsOfErlang() && !m.HasFixedHostname }
 
-// dataNames returns the Erlang node names under which data is stored in the given mounts on one node. It mounts a
-// volume on a file server only if it expects to find a name in that volume.
-func (r *Reach) dataNames(
-	ctx context.Context, name string, mounts []engine.WritableMount,
+// findErlangNodeNames returns the Erlang node names under which data is stored in the given mounts on one node. It
+// mounts a volume on a file server only if it expects to find a name in that volume.
+func (r *Reach) findErlangNodeNames(
+	ctx context.Context, nodeName string, mounts []engine.WritableMount,
 ) (list []engine.DataName, _ error) {
-	h, err := r.Host(name)
+	h, err := r.Host(nodeName)
 	if err != nil {
 		return nil, err
 	}
-	err = r.OnEngine(ctx, name, func(ctx context.Context, c *engine.Client) error {
+	err = r.OnEngine(ctx, nodeName, func(ctx context.Context, c *engine.Client) error {
 		node, volumes, err := c.NodeVolumes(ctx)
 		search := func(byDirectory map[string][]engine.WritableMount) error {
 			found, err := h.ErlangNodes(ctx, slices.Sorted(maps.Keys(byDirectory)))
@@ -71,8 +71,8 @@ func (r *Reach) dataNames(
 				case !state.SourceMatches(source, v.Name):
 				case v.Directory() != "":
 					local[dir] = append(local[dir], m)
-				case NeedsHostname(m):
-					err = errors.Join(err, r.InVolume(ctx, name, v, func(p DataPlace) error {
+				case DependsOnHostname(m):
+					err = errors.Join(err, r.WithMountedVolume(ctx, nodeName, v, func(p DataLocation) error {
 						return search(map[string][]engine.WritableMount{path.Join(p.Path, m.Subpath): {m}})
 					}))
 				}

@@ -33,21 +33,21 @@ type Reach struct {
 // New returns a Reach for the given options. It opens no connection.
 func New(o Options) *Reach {
 	r := &Reach{Options: o}
-	r.Sources = source.New(doors{r})
+	r.Sources = source.New(sourceAccess{r})
 	return r
 }
 
-// NodesAtOnce is the number of nodes that are queried concurrently.
-const NodesAtOnce = 16
+// MaxConcurrentNodes is the number of nodes that are queried concurrently.
+const MaxConcurrentNodes = 16
 
-// IsAny reports whether err matches any of the errors in kinds, according to errors.Is.
-func IsAny(err error, kinds []error) bool {
+// IsAnyError reports whether err matches any of the errors in kinds, according to errors.Is.
+func IsAnyError(err error, kinds []error) bool {
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// ForceTimeout is the timeout for a slow engine call, such as swarm init or join. An engine takes up to 20 s to report
-// that such a call continues in the background.
-const ForceTimeout = 60 * time.Second
+// SlowCallTimeout is the timeout for a slow engine call, such as swarm init or join. An engine takes up to 20 s to
+// report that such a call continues in the background.
+const SlowCallTimeout = 60 * time.Second
 
 // OnHost calls f with the connection to a node's host.
 func (r *Reach) OnHost(node string, f func(host.Machine) error) error {
@@ -58,17 +58,18 @@ func (r *Reach) OnHost(node string, f func(host.Machine) error) error {
 	return f(h)
 }
 
-// OnNode prefixes err with a node's name, unless its message already begins with that name. err must not be nil.
-func OnNode(node string, err error) error {
+// PrefixErrorWithNode prefixes err with a node's name, unless its message already begins with that name. err must not
+// be nil.
+func PrefixErrorWithNode(node string, err error) error {
 	if strings.HasPrefix(err.Error(), node+": ") {
 		return err
 	}
 	return fmt.Errorf("%s: %w", node, err)
 }
 
-// EngineSilent reports whether err means that a Docker engine gave no answer: it was unreachable, or the outcome of the
-// call is unknown.
-func EngineSilent(err error) bool {
+// IsEngineUnresponsive reports whether err means that a Docker engine gave no answer: it was unreachable, or the
+// outcome of the call is unknown.
+func IsEngineUnresponsive(err error) bool {
 	return errors.Is(err, engine.ErrUnreachable) || errors.Is(err, engine.ErrUndecided)
 }
 
@@ -108,21 +109,21 @@ func (r *Reach) OnEngineFor(
 		return h.DialSocket(ctx, socket)
 	})
 	if err != nil {
-		return OnNode(node, err)
+		return PrefixErrorWithNode(node, err)
 	}
 	defer client.Close()
 	client.Node = node
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if err := f(ctx, client); err != nil {
-		return OnNode(node, err)
+		return PrefixErrorWithNode(node, err)
 	}
 	return nil
 }
 
-// FromEngine calls one method of the client for a node's Docker engine, with the timeout limit, and returns the
+// QueryEngine calls one method of the client for a node's Docker engine, with the timeout limit, and returns the
 // method's result.
-func FromEngine[T any](
+func QueryEngine[T any](
 	ctx context.Context, r *Reach, node string, limit time.Duration,
 	method func(*engine.Client, context.Context) (T, error),
 ) (result T, err error) {
@@ -133,36 +134,37 @@ func FromEngine[T any](
 	return result, err
 }
 
-// Operator represents the machine on which requeen runs. It implements ports.Operator.
-type Operator struct{}
+// LocalMachine represents the machine on which requeen runs. It implements ports.Operator.
+type LocalMachine struct{}
 
 const (
-	// baseMemory is the memory that is reserved for requeen itself, and for the restic process that checks a snapshot.
-	baseMemory = 160 << 20
-	// archiveMemory is the memory needed to transfer one node's full archive: a compressor, the parts of an upload, and
-	// ssh.
-	archiveMemory = 48 << 20
+	// reservedMemory is the memory that is reserved for requeen itself, and for the restic process that checks a
+	// snapshot.
+	reservedMemory = 160 << 20
+	// memoryPerArchive is the memory needed to transfer one node's full archive: a compressor, the parts of an upload,
+	// and ssh.
+	memoryPerArchive = 48 << 20
 )
 
 // NodesAtOnce returns how many nodes can transfer data concurrently within half of this machine's free memory. Full
 // archives may need more memory than restic snapshots.
-func (Operator) NodesAtOnce(areArchives bool) int {
+func (LocalMachine) NodesAtOnce(areArchives bool) int {
 	perNode := restic.MemoryPerHost()
 	if areArchives {
-		perNode = max(perNode, archiveMemory)
+		perNode = max(perNode, memoryPerArchive)
 	}
-	return int((process.FreeMemory()/2 - baseMemory) / perNode)
+	return int((process.FreeMemory()/2 - reservedMemory) / perNode)
 }
 
 // IsOperator reports whether a host is the machine on which requeen runs, by comparing their machine IDs.
-func (Operator) IsOperator(h state.Host) bool {
+func (LocalMachine) IsOperator(h state.Host) bool {
 	id, err := os.ReadFile("/etc/machine-id")
 	return err == nil && h.MachineID != "" && strings.TrimSpace(string(id)) == h.MachineID
 }
 
-// WithSwarmID calls one method of the client for a node's Docker engine, and returns the ID of the engine's swarm
-// together with the method's result.
-func WithSwarmID[T any](
+// QueryEngineWithSwarmID calls one method of the client for a node's Docker engine, and returns the ID of the engine's
+// swarm together with the method's result.
+func QueryEngineWithSwarmID[T any](
 	ctx context.Context, r *Reach, node string, limit time.Duration,
 	method func(*engine.Client, context.Context) (T, error),
 ) (swarmID string, result T, err error) {

@@ -27,7 +27,7 @@ func TestAHangingLoginHasTheTimeOfACall(t *testing.T) {
 	}
 	defer pool.Close()
 	began := time.Now()
-	_, err = FromEngine(t.Context(), New(Options{Pool: pool}), "m1", 100*time.Millisecond, (*engine.Client).Info)
+	_, err = QueryEngine(t.Context(), New(Options{Pool: pool}), "m1", 100*time.Millisecond, (*engine.Client).Info)
 	if took := time.Since(began); err == nil || took > 15*time.Second {
 		t.Errorf("after %s: %v", took, err)
 	}

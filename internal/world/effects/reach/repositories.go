@@ -14,33 +14,33 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Repository opens the configured repository with the given name. The caller must close it.
-func (r *Reach) Repository(ctx context.Context, name string) (*repository.Repository, error) {
-	return r.RepositoryWith(ctx, name, func(*repository.Options) {})
+// OpenRepository opens the configured repository with the given name. The caller must close it.
+func (r *Reach) OpenRepository(ctx context.Context, name string) (*repository.Repository, error) {
+	return r.OpenRepositoryWith(ctx, name, func(*repository.Options) {})
 }
 
-// RepositoryToRestore opens a repository for a restore. It shares the run's cache, so that each backup's manifest, list
-// of data and passwords are read only once.
-func (r *Reach) RepositoryToRestore(ctx context.Context, name string) (*repository.Repository, error) {
-	return r.RepositoryWith(ctx, name, func(o *repository.Options) {
+// OpenRepositoryForRestore opens a repository for a restore. It shares the run's cache, so that each backup's manifest,
+// list of data and passwords are read only once.
+func (r *Reach) OpenRepositoryForRestore(ctx context.Context, name string) (*repository.Repository, error) {
+	return r.OpenRepositoryWith(ctx, name, func(o *repository.Options) {
 		o.Cache = &r.Cache
 		o.Salvage = r.Salvage
 	})
 }
 
-// RepositoryToStore opens a repository for storing a backup, with its options adjusted by set. It reuses the manifests
-// of earlier backups that the run has already read.
-func (r *Reach) RepositoryToStore(
+// OpenRepositoryForBackup opens a repository for storing a backup, with its options adjusted by set. It reuses the
+// manifests of earlier backups that the run has already read.
+func (r *Reach) OpenRepositoryForBackup(
 	ctx context.Context, name string, set func(*repository.Options),
 ) (*repository.Repository, error) {
-	return r.RepositoryWith(ctx, name, func(o *repository.Options) {
+	return r.OpenRepositoryWith(ctx, name, func(o *repository.Options) {
 		o.Manifests = r.Manifests
 		set(o)
 	})
 }
 
-// RepositoryWith opens the configured repository with the given name, with its options adjusted by set.
-func (r *Reach) RepositoryWith(
+// OpenRepositoryWith opens the configured repository with the given name, with its options adjusted by set.
+func (r *Reach) OpenRepositoryWith(
 	ctx context.Context, name string, set func(*repository.Options),
 ) (*repository.Repository, error) {
 	o, ok := r.Repositories[name]
@@ -53,8 +53,8 @@ func (r *Reach) RepositoryWith(
 	return repository.Open(ctx, o)
 }
 
-// PutFiles stores files as one tar archive in a backup, and adds the archive to the backup's manifest.
-func PutFiles(
+// PutFilesAsArchive stores files as one tar archive in a backup, and adds the archive to the backup's manifest.
+func PutFilesAsArchive(
 	ctx context.Context, writer *repository.Writer, manifest *state.Backup, object string, files ...archive.File,
 ) error {
 	var packed bytes.Buffer
@@ -66,8 +66,8 @@ func PutFiles(
 	return err
 }
 
-// passwordTimeout is the timeout for fetching the restic passwords from a host, including the SSH login.
-const passwordTimeout = 30 * time.Second
+// passwordFetchTimeout is the timeout for fetching the restic passwords from a host, including the SSH login.
+const passwordFetchTimeout = 30 * time.Second
 
 // HostPasswords returns the restic passwords that a node's host keeps under names that begin with prefix. It returns
 // nil if the host does not respond.
@@ -79,21 +79,22 @@ func (r *Reach) HostPasswords(ctx context.Context, node, prefix string) []string
 	if err != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, passwordTimeout)
+	ctx, cancel := context.WithTimeout(ctx, passwordFetchTimeout)
 	defer cancel()
 	passwords, _ := h.ResticPasswords(ctx, prefix)
 	return passwords
 }
 
-// Reporting returns a repository option that reports to progress how many bytes have been read back for verification.
-func Reporting(progress func(ports.StoreProgress)) func(*repository.Options) {
+// WithReadBackProgress returns a repository option that reports to progress how many bytes have been read back for
+// verification.
+func WithReadBackProgress(progress func(ports.StoreProgress)) func(*repository.Options) {
 	return func(o *repository.Options) {
 		o.Reads = func(n int64) { progress(ports.StoreProgress{Stage: ports.StageCheck, Bytes: n}) }
 	}
 }
 
-// Counting wraps r in a reader that reports the number of bytes read so far to progress.
-func Counting(r io.Reader, stage string, total int64, progress func(ports.StoreProgress)) io.Reader {
+// NewProgressReader wraps r in a reader that reports the number of bytes read so far to progress.
+func NewProgressReader(r io.Reader, stage string, total int64, progress func(ports.StoreProgress)) io.Reader {
 	report := func(n int64) { progress(ports.StoreProgress{Stage: stage, Bytes: n, Total: total}) }
 	return &wait.Reader{R: r, Report: report}
 }

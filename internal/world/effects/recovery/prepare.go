@@ -41,7 +41,7 @@ func (room *Effects) Prepare(ctx context.Context, op ports.Operation, progress f
 	}
 	defer func() { err = errors.Join(err, private.Close()) }()
 	if source == "" {
-		source, err = room.Contents.FetchSwarm(ctx, private, op, progress)
+		source, err = room.Contents.FetchSwarmDirectory(ctx, private, op, progress)
 	}
 	if err != nil {
 		return "", err
@@ -68,12 +68,12 @@ func unfit(op ports.Operation, err error) error {
 	if op.Backup == "" || errors.Is(err, raftdir.ErrPrepared) || !errors.As(err, &wrong) {
 		return err
 	}
-	return contents.Damaged(op.Backup, wrong.Error())
+	return contents.DamagedBackupError(op.Backup, wrong.Error())
 }
 
 // rewrite makes the prepared directory and remembers what the swarm must hold.
 func (room *Effects) rewrite(ctx context.Context, source, out string, op ports.Operation) (raftdir.Prepared, error) {
-	nodeKey, err := swarmcopy.NodeKey(source)
+	nodeKey, err := swarmcopy.ReadNodeKey(source)
 	if errors.Is(err, fs.ErrNotExist) {
 		return raftdir.Prepared{}, &raftdir.Error{Kind: raftdir.ErrMissing, File: "certificates/swarm-node.key", What: "it is not there",
 			Why: "without this key nothing in the raft log can be read"}
@@ -152,11 +152,11 @@ func preparedText(op ports.Operation, done raftdir.Prepared) string {
 
 // stage sends a prepared directory to the host.
 func (room *Effects) stage(ctx context.Context, op ports.Operation, dir string) error {
-	size, err := swarmcopy.PackedSize(dir)
+	size, err := swarmcopy.TarSize(dir)
 	if err != nil {
 		return err
 	}
-	packed := swarmcopy.Packed(dir)
+	packed := swarmcopy.StreamAsTar(dir)
 	defer func() { _ = packed.CloseWithError(context.Canceled) }()
 	return room.Reach.OnHost(op.Node, func(h host.Machine) error { return h.Stage(ctx, reach.Surgery(op), size, packed) })
 }
@@ -164,7 +164,7 @@ func (room *Effects) stage(ctx context.Context, op ports.Operation, dir string) 
 // Save stores what a held host holds as a safety copy: it satisfies no max_age,
 // and no prune of regular backups removes it.
 func (room *Effects) Save(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (b state.Backup, err error) {
-	repo, err := room.Reach.Repository(ctx, op.Repository)
+	repo, err := room.Reach.OpenRepository(ctx, op.Repository)
 	if err != nil {
 		return b, err
 	}
@@ -179,12 +179,12 @@ func (room *Effects) Save(ctx context.Context, op ports.Operation, progress func
 			err = errors.Join(err, private.Close())
 		}
 	}()
-	copied, err := room.Contents.FetchHeld(ctx, private, op, progress)
+	copied, err := room.Contents.FetchStoppedHostSwarmDirectory(ctx, private, op, progress)
 	if err != nil {
 		return b, err
 	}
 	dir := filepath.Join(copied.Dir, "swarm")
-	nodeKey, err := swarmcopy.NodeKey(dir)
+	nodeKey, err := swarmcopy.ReadNodeKey(dir)
 	if err != nil {
 		return b, err
 	}
@@ -251,7 +251,7 @@ func (room *Effects) besidePaths(ctx context.Context, held ports.Withheld) func(
 			if err != nil {
 				continue
 			}
-			call, cancel := context.WithTimeout(ctx, reach.ForceTimeout)
+			call, cancel := context.WithTimeout(ctx, reach.SlowCallTimeout)
 			byPlace, _ := h.BesideEach(call, hosts[node].MachineID, paths[node], dirs)
 			cancel()
 			for _, place := range paths[node] {
@@ -312,7 +312,7 @@ type survivor struct {
 // keepSurvivor leaves a copy that was stored for survivorRead. Where that never comes, private
 // storage ends with the process.
 func (room *Effects) keepSurvivor(op ports.Operation, private *privatedir.Directory, copied swarmcopy.Copy) bool {
-	if os.Remove(copied.Tar) != nil { // its room is for what is made of the copy
+	if os.Remove(copied.TarPath) != nil { // its room is for what is made of the copy
 		return false
 	}
 	room.survivors.Set(op.ID+" "+op.Node, survivor{private, copied})
@@ -326,7 +326,7 @@ func (room *Effects) survivorRead(op ports.Operation) (private *privatedir.Direc
 	if s.private == nil {
 		return nil, "", nil
 	}
-	if err := s.private.EnsureRoom(op.Host.SwarmDir.Bytes + swarmcopy.LoaderRoom); err != nil {
+	if err := s.private.EnsureRoom(op.Host.SwarmDir.Bytes + swarmcopy.RaftLoaderFreeSpace); err != nil {
 		return nil, "", errors.Join(err, s.private.Close())
 	}
 	return s.private, filepath.Join(s.copied.Dir, "swarm"), nil

@@ -36,7 +36,7 @@ func TestABackupThatLacksAPartIsOfNoUse(t *testing.T) {
 		}
 		op := ports.Operation{ID: "20250310T025000Z-c0ffee", Node: "m1", Address: "10.0.0.11:2377", Backup: "20250310T020000Z-0a1b2c"}
 		out := filepath.Join(t.TempDir(), "out")
-		_, err := newRoom(effectstest.Configured("")).rewrite(t.Context(), dir, out, op)
+		_, err := newEffects(effectstest.OptionsWithUnlockKey("")).rewrite(t.Context(), dir, out, op)
 		var d diag.Diagnostic
 		if !errors.As(unfit(op, err), &d) || d.Code != diag.BackupDamaged || !strings.Contains(d.Detail, part) || !strings.Contains(d.Summary+d.Remedy, op.Backup+" can't be restoredUse another backup") {
 			t.Errorf("without %s: %v", part, unfit(op, err))

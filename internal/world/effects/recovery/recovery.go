@@ -102,7 +102,7 @@ func (room *Effects) Lift(ctx context.Context, op ports.Operation) error {
 func sideBySide(ops []ports.Operation, f func(ports.Operation) error) error {
 	return errors.Join(parallel.Map(ops, parallel.All, func(op ports.Operation) error {
 		if err := f(op); err != nil {
-			return reach.OnNode(op.Node, err)
+			return reach.PrefixErrorWithNode(op.Node, err)
 		}
 		return nil
 	})...)
@@ -204,7 +204,7 @@ func (room *Effects) Missing(ctx context.Context, op ports.Operation) (missing s
 		return "", false, nil
 	}
 	unlocked := false
-	err = room.Reach.OnEngineFor(ctx, op.Node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error {
+	err = room.Reach.OnEngineFor(ctx, op.Node, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) error {
 		swarm, err := c.Swarm(ctx)
 		if err != nil {
 			return err
@@ -217,7 +217,7 @@ func (room *Effects) Missing(ctx context.Context, op ports.Operation) (missing s
 		if err != nil {
 			return err
 		}
-		missing = contents.Lacks(have, want)
+		missing = contents.DescribeMissingObjects(have, want)
 		if swarm.Epoch != op.ID && missing == "" {
 			missing = fmt.Sprintf("the swarm is in epoch %q, not in %q", swarm.Epoch, op.ID)
 		}

@@ -21,7 +21,7 @@ import (
 // TestASafetyCopyIsCalledVerifiedOnlyIfItIs: what a killed manager leaves may end in
 // a record that was never wholly written. It is kept, and not called verified.
 func TestASafetyCopyIsCalledVerifiedOnlyIfItIs(t *testing.T) {
-	room := newRoom(reach.Options{Now: time.Now})
+	room := newEffects(reach.Options{Now: time.Now})
 	dir := filepath.Join(t.TempDir(), "swarm")
 	raftdirtest.Build(t, dir, raftdirtest.Options{Secrets: 3})
 	whole, verified, err := room.readSurvivor(t.Context(), dir, nil)
@@ -57,14 +57,14 @@ func TestASurvivorIsReadOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer pool.Close()
-	room := newRoom(reach.Options{Now: time.Now, Pool: pool})
+	room := newEffects(reach.Options{Now: time.Now, Pool: pool})
 	private, err := privatedir.New(t.Context(), "safety")
 	if err != nil {
 		t.Fatal(err)
 	}
-	copied := swarmcopy.Copy{Tar: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
+	copied := swarmcopy.Copy{TarPath: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
 	raftdirtest.Build(t, filepath.Join(copied.Dir, "swarm"), raftdirtest.Options{Secrets: 3})
-	if err := os.WriteFile(copied.Tar, nil, 0o600); err != nil {
+	if err := os.WriteFile(copied.TarPath, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	op := ports.Operation{ID: "20261222T050000Z-aaaaaa", Node: "m1", Address: "10.0.0.11:2377"}
@@ -89,7 +89,7 @@ func TestASurvivorIsReadOnce(t *testing.T) {
 	}
 }
 
-func newRoom(o reach.Options) *Effects {
+func newEffects(o reach.Options) *Effects {
 	r := reach.New(o)
 	keys := &keyring.Ring{Reach: r}
 	return &Effects{Reach: r, Keys: keys, Contents: &contents.Reader{Reach: r, Keys: keys}, Locks: &locks.Locker{Reach: r}}

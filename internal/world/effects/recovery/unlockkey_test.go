@@ -20,7 +20,7 @@ const (
 )
 
 func keyWorld() *Effects {
-	return newRoom(reach.Options{Now: time.Now, Nodes: map[string]reach.Node{"m1": {Address: "10.0.0.11", Manager: true}},
+	return newEffects(reach.Options{Now: time.Now, Nodes: map[string]reach.Node{"m1": {Address: "10.0.0.11", Manager: true}},
 		Repositories: map[string]repository.Options{"local": {Recipients: []string{testRecipient}}, "clear": {Plaintext: true}}})
 }
 

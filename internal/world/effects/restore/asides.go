@@ -54,15 +54,15 @@ func (l *asideList) add(node string, r host.DataRestore, paths []string) {
 }
 
 // Asides returns the data that the run has set aside, once it has ended.
-func (room *Effects) Asides() []Aside { return room.asides.all }
+func (e *Effects) Asides() []Aside { return e.asides.all }
 
 // ExcludedFileIn returns a file of set-aside data that patterns leave out of backups, or "".
-func (room *Effects) ExcludedFileIn(ctx context.Context, a Aside, patterns []string) (file string, _ error) {
-	h, err := room.Reach.Host(a.Node)
+func (e *Effects) ExcludedFileIn(ctx context.Context, a Aside, patterns []string) (file string, _ error) {
+	h, err := e.Reach.Host(a.Node)
 	if err != nil || len(patterns) == 0 {
 		return "", err
 	}
-	err = room.Reach.InRestoredVolume(ctx, h, a.Node, a.Restore, func(host.MountedVolume) (err error) {
+	err = e.Reach.WithRestoreTargetMounted(ctx, h, a.Node, a.Restore, func(host.MountedVolume) (err error) {
 		file, err = h.ExcludedFileIn(ctx, a.Path, a.Place, patterns)
 		return err
 	})
@@ -70,8 +70,8 @@ func (room *Effects) ExcludedFileIn(ctx context.Context, a Aside, patterns []str
 }
 
 // RemoveUnneeded is RemoveAside that returns, as a clause, why one stays that a process uses or that holds a repository.
-func (room *Effects) RemoveUnneeded(ctx context.Context, a Aside) (needed string, _ error) {
-	err := room.RemoveAside(ctx, a)
+func (e *Effects) RemoveUnneeded(ctx context.Context, a Aside) (needed string, _ error) {
+	err := e.RemoveAside(ctx, a)
 	if refusal, is := errors.AsType[*ssh.Error](err); is && errors.Is(err, host.ErrNeeded) {
 		return strings.TrimSuffix(refusal.Diagnostic.Detail, "."), nil
 	}
@@ -81,13 +81,13 @@ func (room *Effects) RemoveUnneeded(ctx context.Context, a Aside) (needed string
 // RemoveAside removes one. A directory of another name, or of a recovery that
 // still holds the host, is refused with host's errors; one that is gone is no
 // error.
-func (room *Effects) RemoveAside(ctx context.Context, a Aside) error {
-	h, err := room.Reach.Host(a.Node)
+func (e *Effects) RemoveAside(ctx context.Context, a Aside) error {
+	h, err := e.Reach.Host(a.Node)
 	if err != nil {
 		return err
 	}
 	if a.Restore != "" {
-		return room.Reach.InRestoredVolume(ctx, h, a.Node, a.Restore, func(in host.MountedVolume) error {
+		return e.Reach.WithRestoreTargetMounted(ctx, h, a.Node, a.Restore, func(in host.MountedVolume) error {
 			return h.RemoveMountedAside(ctx, host.Guard{Cluster: a.Cluster, Token: a.Token, MachineID: a.Host.MachineID}, a.Restore, a.Path, in)
 		})
 	}
@@ -99,7 +99,7 @@ func (room *Effects) RemoveAside(ctx context.Context, a Aside) error {
 // It returns the directories that hold the copy, none for a file or an empty or missing place, and a
 // *ports.DataUsedError while a container uses it. id has the form of a restore's ID, and is no restore's. After an
 // interruption it can be called with the same id or another.
-func (room *Effects) SetAside(ctx context.Context, at ports.Shape, id, source string) (paths []string, err error) {
+func (e *Effects) SetAside(ctx context.Context, at ports.Shape, id, source string) (paths []string, err error) {
 	d := ports.DataRestore{Shape: at, RestoreID: id, Replace: true}
 	d.Kind, d.Name, _ = strings.Cut(source, ".")
 	switch d.Kind {
@@ -110,18 +110,18 @@ func (room *Effects) SetAside(ctx context.Context, at ports.Shape, id, source st
 	default:
 		return nil, fmt.Errorf("%s is neither a volume nor a directory", source)
 	}
-	h, err := room.Reach.Host(at.Node)
+	h, err := e.Reach.Host(at.Node)
 	if err != nil {
 		return nil, err
 	}
 	recorded := d
 	_, recorded.Name, _ = strings.Cut(state.LeftBehindSource(source), ".")
-	err = room.inExistingPlace(ctx, h, d, func(place reach.DataPlace) error {
+	err = e.inExistingPlace(ctx, h, d, func(place reach.DataLocation) error {
 		if why := whyNotOwnCopy(d, place); why != "" {
 			return fmt.Errorf("%s: %s is not set aside, because %s", at.Node, source, why)
 		}
 		r := hostRestore(recorded, place)
-		r.Unused = func(ctx context.Context) error { return room.unusedPlace(ctx, d, place) }
+		r.Unused = func(ctx context.Context) error { return e.checkTargetUnused(ctx, d, place) }
 		used := r.Unused(ctx)
 		if used == nil {
 			paths, err = h.SetDataAside(ctx, r)
@@ -136,11 +136,11 @@ func (room *Effects) SetAside(ctx context.Context, at ports.Shape, id, source st
 }
 
 // whyNotOwnCopy returns, as a clause, why a place holds more than one host's copy of a service's data, or "".
-func whyNotOwnCopy(d ports.DataRestore, place reach.DataPlace) string {
+func whyNotOwnCopy(d ports.DataRestore, place reach.DataLocation) string {
 	storage := cmp.Or(d.Host.Storage, &state.Storage{})
 	v, p := cmp.Or(storage.Volume(d.Volume), &state.LocalVolume{}), cmp.Or(storage.Path(place.Path), &state.LocalPath{})
 	dir, root := cmp.Or(p.Real, place.Path), d.Host.Engine.DataRoot
-	isHostPath := d.Kind == state.DataDirectory || place.Bound
+	isHostPath := d.Kind == state.DataDirectory || place.IsBindVolume
 	switch {
 	case v.Shared || p.Server != "":
 		return "it lies on a server, where other hosts use it too"
@@ -157,7 +157,7 @@ func isFile(d ports.DataRestore) bool {
 }
 
 // setLogsAside keeps stopped containers from replaying their SQLite logs onto restored files that they mount alone.
-func (room *Effects) setLogsAside(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
+func (e *Effects) setLogsAside(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
 	hasSQLite := slices.ContainsFunc(held.Databases, func(db state.Database) bool { return db.Kind == state.SQLite })
 	if d.Kind != state.DataDirectory || d.OnlyStage || !held.File && !hasSQLite {
 		return nil
@@ -165,7 +165,7 @@ func (room *Effects) setLogsAside(ctx context.Context, d ports.DataRestore, held
 	isRestored := func(source string) bool { // an excluded file stays, and needs its log
 		return state.Within(source, d.Path) && (source == d.Path || !host.IsExcluded(strings.TrimPrefix(source, d.Path+"/"), held.Exclude))
 	}
-	return room.Reach.OnEngineFor(ctx, d.Node, scaling.ContainersTimeout, func(ctx context.Context, c *engine.Client) error {
+	return e.Reach.OnEngineFor(ctx, d.Node, scaling.ContainersTimeout, func(ctx context.Context, c *engine.Client) error {
 		logs, err := c.FileLogs(ctx, isRestored, database.SQLiteLogs...)
 		for _, log := range logs {
 			if err == nil && !log.IsUp {

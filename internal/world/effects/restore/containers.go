@@ -17,17 +17,17 @@ import (
 
 // ReadyContainers pulls the images and prepares the networks of the standalone containers that a restore will create.
 // It returns an error message for each container that could not be prepared, by name.
-func (room *Effects) ReadyContainers(ctx context.Context, r ports.ContainerRestore) (map[string]string, error) {
-	list, err := room.recreations(ctx, r)
+func (e *Effects) ReadyContainers(ctx context.Context, r ports.ContainerRestore) (map[string]string, error) {
+	list, err := e.readContainerDefinitions(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	problems := map[string]string{}
 	timeout := scaling.ContainersTimeout
-	return problems, room.Reach.OnEngineFor(ctx, r.Node, timeout, func(ctx context.Context, c *engine.Client) error {
+	return problems, e.Reach.OnEngineFor(ctx, r.Node, timeout, func(ctx context.Context, c *engine.Client) error {
 		for i, one := range list {
 			err := c.StageContainer(ctx, one, r.List[i].LoadsImage)
-			if reach.EngineSilent(err) || ctx.Err() != nil {
+			if reach.IsEngineUnresponsive(err) || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
 			if err != nil {
@@ -40,21 +40,21 @@ func (room *Effects) ReadyContainers(ctx context.Context, r ports.ContainerResto
 
 // MakeContainers creates standalone containers from their definitions in backups, without starting them, and returns
 // the outcome for each. A container is created after those whose namespaces or volumes it shares.
-func (room *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([]ports.ContainerMade, error) {
-	list, err := room.recreations(ctx, r)
+func (e *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([]ports.ContainerMade, error) {
+	list, err := e.readContainerDefinitions(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	made := make([]ports.ContainerMade, len(list))
-	return made, room.Scaling.OnContainers(ctx, r.Shape, func(ctx context.Context, c *engine.Client) error {
-		c.Hostnames = room.Reach.HostnamesOn(r.Node)
+	return made, e.Scaling.OnEngineAfterGuardCheck(ctx, r.Shape, func(ctx context.Context, c *engine.Client) error {
+		c.Hostnames = e.Reach.HostnameSearchOn(r.Node)
 		if err := c.NameRecreations(ctx, list); err != nil {
 			return err
 		}
 		var starting []engine.Recreation
-		for _, i := range scaling.OwnersFirst(list) {
+		for _, i := range scaling.DependencyOrder(list) {
 			aside, err := c.Recreate(ctx, list[i])
-			if reach.EngineSilent(err) || ctx.Err() != nil {
+			if reach.IsEngineUnresponsive(err) || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
 			made[i].Aside = aside
@@ -64,18 +64,18 @@ func (room *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestor
 				starting = append(starting, list[i])
 			}
 		}
-		return room.Scaling.Containers(r.Node, c).Keep(ctx, starting)
+		return e.Scaling.ContainersOn(r.Node, c).SaveDefinitions(ctx, starting)
 	})
 }
 
-// recreations reads from the backups what is needed to recreate each container in r.List, and returns the results in
-// the same order.
-func (room *Effects) recreations(ctx context.Context, r ports.ContainerRestore) ([]engine.Recreation, error) {
-	h, err := room.Reach.Host(r.Node)
+// readContainerDefinitions reads from the backups what is needed to recreate each container in r.List, and returns the
+// results in the same order.
+func (e *Effects) readContainerDefinitions(ctx context.Context, r ports.ContainerRestore) ([]engine.Recreation, error) {
+	h, err := e.Reach.Host(r.Node)
 	if err != nil {
 		return nil, err
 	}
-	repo, err := room.Reach.RepositoryToRestore(ctx, r.Repository)
+	repo, err := e.Reach.OpenRepositoryForRestore(ctx, r.Repository)
 	if err != nil {
 		return nil, err
 	}
@@ -87,14 +87,14 @@ func (room *Effects) recreations(ctx context.Context, r ports.ContainerRestore) 
 			return nil, err
 		}
 		if b.Problem != nil {
-			return nil, contents.Damaged(b.ID, b.Problem.Text)
+			return nil, contents.DamagedBackupError(b.ID, b.Problem.Text)
 		}
-		definitions, err := contents.StoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
+		definitions, err := contents.ReadStoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
 			state.ContainersObject, state.ContainersFile)
 		if err != nil {
 			return nil, err
 		}
-		if room.Reach.Isolated {
+		if e.Reach.Isolated {
 			for id, d := range definitions {
 				definitions[id], _ = d.Isolated()
 			}
@@ -104,7 +104,7 @@ func (room *Effects) recreations(ctx context.Context, r ports.ContainerRestore) 
 			switch {
 			case c.Backup != b.ID:
 			case held == nil:
-				return nil, contents.Damaged(b.ID, "it does not hold "+c.Source)
+				return nil, contents.DamagedBackupError(b.ID, "it does not hold "+c.Source)
 			default:
 				node := lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == held.Node })
 				list[i] = engine.Recreation{

@@ -32,7 +32,7 @@ type Effects struct {
 	Began    time.Time // of the run
 
 	asides  asideList
-	layers  imageLayers
+	layers  imageLoadsByNode
 	parents sync.Map // the directories that makeParents has dealt with, by node and path
 	// withoutCopies has the names of the nodes that were seen to keep no copies for a move.
 	withoutCopies sync.Map
@@ -41,9 +41,9 @@ type Effects struct {
 }
 
 // openSource opens the repository of a restore, and finds the source in its backup.
-func (room *Effects) openSource(ctx context.Context, d ports.DataRestore) (repo *repository.Repository, held state.BackupData, stored state.StoredObject, err error) {
-	if repo, err = room.Reach.RepositoryToRestore(ctx, d.Repository); err == nil {
-		if held, stored, err = room.Contents.HeldData(ctx, repo, d); err != nil {
+func (e *Effects) openSource(ctx context.Context, d ports.DataRestore) (repo *repository.Repository, held state.BackupData, stored state.StoredObject, err error) {
+	if repo, err = e.Reach.OpenRepositoryForRestore(ctx, d.Repository); err == nil {
+		if held, stored, err = e.Contents.FindBackedUpSource(ctx, repo, d); err != nil {
 			_ = repo.Close()
 		}
 	}
@@ -52,19 +52,19 @@ func (room *Effects) openSource(ctx context.Context, d ports.DataRestore) (repo 
 
 // ReadyData reads an archive to its end and keeps nothing of it, and looks whether its
 // place can take it. A snapshot of files is checked as by verify: to decrypt it here would take longer than its restore.
-func (room *Effects) ReadyData(ctx context.Context, d ports.DataRestore) error {
-	repo, held, stored, err := room.openSource(ctx, d)
+func (e *Effects) ReadyData(ctx context.Context, d ports.DataRestore) error {
+	repo, held, stored, err := e.openSource(ctx, d)
 	if err != nil {
 		return err
 	}
 	defer repo.Close()
 	if d.Dump == nil {
-		if err := room.readyPlace(ctx, d, held); err != nil {
+		if err := e.readyPlace(ctx, d, held); err != nil {
 			return err
 		}
 	}
-	if contents.IsTree(stored) {
-		return room.verifyReadable(ctx, repo, d, held)
+	if contents.IsFileSnapshot(stored) {
+		return e.verifyOrSalvage(ctx, repo, d, held)
 	}
 	object, err := repo.OpenSource(ctx, d.Backup, held)
 	if err != nil {
@@ -75,72 +75,72 @@ func (room *Effects) ReadyData(ctx context.Context, d ports.DataRestore) error {
 }
 
 // RestoreData brings one volume or directory back.
-func (room *Effects) RestoreData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (ports.DataRestored, error) {
+func (e *Effects) RestoreData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (ports.DataRestored, error) {
 	var out ports.DataRestored
-	repo, held, stored, err := room.openSource(ctx, d)
+	repo, held, stored, err := e.openSource(ctx, d)
 	if err != nil {
 		return out, err
 	}
 	defer repo.Close()
-	h, err := room.Reach.Host(d.Node)
+	h, err := e.Reach.Host(d.Node)
 	if err != nil {
 		return out, err
 	}
 	open := openCounted(repo.OpenSource, d.Backup, held, progress)
 	if d.Dump != nil {
-		return room.restoreDump(ctx, d, dumpRecord(h, d), held.Bytes, open)
+		return e.restoreDump(ctx, d, dumpRestoreRecord(h, d), held.Bytes, open)
 	}
-	if err := room.makeParents(ctx, d, held); err != nil {
+	if err := e.makeParents(ctx, d, held); err != nil {
 		return out, err
 	}
-	if err := h.MakeLinks(ctx, guardOf(d), held.Links()); err != nil {
+	if err := h.MakeLinks(ctx, hostGuard(d), held.Links()); err != nil {
 		return out, err
 	}
-	err = room.inPlace(ctx, d, held, func(place reach.DataPlace) error {
-		if err := room.checkLinks(ctx, h, d, held, place); err != nil {
+	err = e.inPlace(ctx, d, held, func(place reach.DataLocation) error {
+		if err := e.checkSymlinksUnchanged(ctx, h, d, held, place); err != nil {
 			return err
 		}
-		if err := room.unusedPlace(ctx, d, place); err != nil && (!d.OnlyStage || noStranger(err) != nil) {
+		if err := e.checkTargetUnused(ctx, d, place); err != nil && (!d.OnlyStage || noStranger(err) != nil) {
 			return err
 		}
 		r := hostRestore(d, place)
 		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
 		r.Apart, r.Exclude, r.OnlyStage = held.Apart, held.Exclude, d.OnlyStage
-		if contents.IsTree(stored) {
+		if contents.IsFileSnapshot(stored) {
 			r.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
 			r.Snapshot.Tree = treeOf(repo, d.Backup, held, progress)
 		} else if held.Inside != nil && !held.Stream {
 			r.Snapshot = &host.ResticSnapshot{ID: stored.SHA256, Tree: treeOf(repo, d.Backup, held, progress)}
 		}
 		r.Unused = func(ctx context.Context) error {
-			if err := room.unusedPlace(ctx, d, place); err != nil {
+			if err := e.checkTargetUnused(ctx, d, place); err != nil {
 				return err
 			}
-			if err := room.checkLinks(ctx, h, d, held, place); err != nil {
+			if err := e.checkSymlinksUnchanged(ctx, h, d, held, place); err != nil {
 				return err
 			}
 			return d.Replacing()
 		}
-		room.adoptCopies(ctx, repo, []ports.DataRestore{d}, []host.DataRestore{r}, progress)
-		done, err := room.restoreReadable(ctx, repo, h, d, held, r, progress)
-		room.asides.add(d.Node, r, done.Asides)
+		e.stageFromAdvanceCopies(ctx, repo, []ports.DataRestore{d}, []host.DataRestore{r}, progress)
+		done, err := e.restoreOrSalvage(ctx, repo, h, d, held, r, progress)
+		e.asides.add(d.Node, r, done.Asides)
 		out = ports.DataRestored{Place: place.Path, Before: done.Before, Kept: done.Kept, Asides: done.Asides, Files: held.Files, Bytes: held.Bytes}
 		if err != nil || done.Kept {
 			return err
 		}
-		return room.setLogsAside(ctx, d, held)
+		return e.setLogsAside(ctx, d, held)
 	})
 	return out, err
 }
 
 // inPlace calls use with the place that the data belong into. A volume that is not there is made, as it was.
-func (room *Effects) inPlace(ctx context.Context, d ports.DataRestore, held state.BackupData, use func(reach.DataPlace) error) error {
+func (e *Effects) inPlace(ctx context.Context, d ports.DataRestore, held state.BackupData, use func(reach.DataLocation) error) error {
 	if d.Kind != state.DataVolume {
-		return use(reach.DataPlace{Path: d.Path})
+		return use(reach.DataLocation{Path: d.Path})
 	}
-	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	v, err := e.Reach.InspectVolume(ctx, d.Node, d.Volume)
 	if err != nil || v.Looked != state.Present || v.Directory() == "" { // to make or mount one needs the host's guard
-		err = room.Reach.GuardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) (err error) {
+		err = e.Reach.GuardedEngine(ctx, d.Node, hostGuard(d), func(ctx context.Context, c *engine.Client) (err error) {
 			v, err = volumeOf(ctx, c, d, held)
 			return err
 		})
@@ -148,16 +148,16 @@ func (room *Effects) inPlace(ctx context.Context, d ports.DataRestore, held stat
 	if err != nil {
 		return err
 	}
-	room.holdVolumes(ctx, d, []string{v.Name})
-	return room.Reach.InVolume(ctx, d.Node, v, use)
+	e.holdVolumes(ctx, d, []string{v.Name})
+	return e.Reach.WithMountedVolume(ctx, d.Node, v, use)
 }
 
 // holdVolumes protects volumes of a restore from a prune until their applications have started.
-func (room *Effects) holdVolumes(ctx context.Context, d ports.DataRestore, volumes []string) {
+func (e *Effects) holdVolumes(ctx context.Context, d ports.DataRestore, volumes []string) {
 	if len(volumes) == 0 {
 		return
 	}
-	if err := room.Scaling.StartHolders(ctx, d.Node, ports.Hold{Restore: d.RestoreID, Volumes: volumes}); err != nil && d.Unheld != nil {
+	if err := e.Scaling.StartHolders(ctx, d.Node, ports.Hold{Restore: d.RestoreID, Volumes: volumes}); err != nil && d.Unheld != nil {
 		d.Unheld(err)
 	}
 }
@@ -167,11 +167,11 @@ func volumeOf(ctx context.Context, c *engine.Client, d ports.DataRestore, held s
 	if err != nil || v.Looked != state.Absent {
 		return v, err
 	}
-	if reach.OptionsWithheld(held) {
+	if reach.HasRedactedOptions(held) {
 		return v, notMakeable(d, optionsUnknown)
 	}
-	err = c.CreateVolume(ctx, contents.VolumeAsHeld(d, held))
-	if reach.EngineSilent(err) || ctx.Err() != nil {
+	err = c.CreateVolume(ctx, contents.VolumeFromBackup(d, held))
+	if reach.IsEngineUnresponsive(err) || ctx.Err() != nil {
 		return v, cmp.Or(err, ctx.Err())
 	}
 	if err != nil {
@@ -208,7 +208,7 @@ func openCounted(open sourceOpener, backup string, held state.BackupData, progre
 // readCounted tells how much of an archive was read.
 func readCounted(r io.ReadCloser, total int64, progress func(ports.StoreProgress)) io.ReadCloser {
 	a := &countedArchive{Closer: r, total: total, scale: 1}
-	a.Reader = reach.Counting(r, ports.StageStore, total, func(p ports.StoreProgress) {
+	a.Reader = reach.NewProgressReader(r, ports.StageStore, total, func(p ports.StoreProgress) {
 		p.Bytes = int64(float64(p.Bytes) * a.scale)
 		progress(p)
 	})
@@ -235,14 +235,14 @@ func (a *countedArchive) StayCompressed() (size int64) {
 }
 
 // Aliases asks each host of the places once.
-func (room *Effects) Aliases(ctx context.Context, places []ports.DataRestore, dirs []string) (map[string][]string, error) {
+func (e *Effects) Aliases(ctx context.Context, places []ports.DataRestore, dirs []string) (map[string][]string, error) {
 	paths, machines := map[string][]string{}, map[string]string{}
 	for _, d := range places {
 		paths[d.Node], machines[d.Node] = append(paths[d.Node], d.Path), d.Host.MachineID
 	}
 	aliases := map[string][]string{}
 	for _, node := range slices.Sorted(maps.Keys(paths)) {
-		h, err := room.Reach.Host(node)
+		h, err := e.Reach.Host(node)
 		if err != nil {
 			return nil, err
 		}

@@ -16,18 +16,18 @@ import (
 	"github.com/requeen/requeen/internal/world/source"
 )
 
-// youngContainer is the container age up to which a failed command may only mean that the database server is still
-// starting. It is shorter than the time for which a run retries.
-const youngContainer = 150 * time.Second
+// databaseStartupPeriod is the container age up to which a failed command may only mean that the database server is
+// still starting. It is shorter than the time for which a run retries.
+const databaseStartupPeriod = 150 * time.Second
 
-func dumpRecord(h host.Machine, d ports.DataRestore) host.DumpRecord {
+func dumpRestoreRecord(h host.Machine, d ports.DataRestore) host.DumpRecord {
 	guard := host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}
 	return h.DumpRecord(guard, dataRestoreID(d), state.FileName(d.Name))
 }
 
 // restoreDump saves a dump of a database's current data on the host, and then loads the backup's dump into the
 // database. It returns a *ports.StartingError if the server may still be starting, so that the caller retries.
-func (room *Effects) restoreDump(
+func (e *Effects) restoreDump(
 	ctx context.Context, d ports.DataRestore, record host.DumpRecord, bytes int64,
 	open func(context.Context) (io.ReadCloser, error),
 ) (ports.DataRestored, error) {
@@ -39,9 +39,9 @@ func (room *Effects) restoreDump(
 		return out, err
 	}
 	isYoung := true // a container that has just exited counts as young too
-	_ = room.Reach.OnEngine(ctx, d.RunsOn, func(ctx context.Context, c *engine.Client) error {
+	_ = e.Reach.OnEngine(ctx, d.RunsOn, func(ctx context.Context, c *engine.Client) error {
 		_, created, err := c.ServiceContainer(ctx, d.Dump.Service)
-		isYoung = err != nil || room.Reach.Now().Sub(created) < youngContainer
+		isYoung = err != nil || e.Reach.Now().Sub(created) < databaseStartupPeriod
 		return err
 	})
 	failed := func(err error) (ports.DataRestored, error) {
@@ -55,15 +55,15 @@ func (room *Effects) restoreDump(
 	setsAside := was.Phase == "" && !d.Dump.SkipsAside // in later phases the database holds a part of the dump
 	switch {
 	case setsAside:
-		err = room.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error {
+		err = e.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error {
 			return record.Save(ctx, dump, bytes)
 		})
 		isSaved = err == nil
 		if !isSaved && !d.Gone {
-			return failed(notSetAside(d, err))
+			return failed(setAsideFailedError(d, err))
 		}
 	case isYoung && d.Dump.Kind == "":
-		err = room.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error {
+		err = e.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error {
 			_, err := io.Copy(io.Discard, dump)
 			return err
 		})
@@ -90,12 +90,12 @@ func (room *Effects) restoreDump(
 		_ = sent.CloseWithError(err)
 		read <- err
 	}()
-	_, fed := room.Reach.Sources.InService(ctx, d.RunsOn, d.Dump.Service,
+	_, restoreErr := e.Reach.Sources.InService(ctx, d.RunsOn, d.Dump.Service,
 		engine.Exec{Args: source.RestoreCommand(d.Dump), Stdin: dump})
 	_ = dump.Close()
 	if err := <-read; err != nil && !errors.Is(err, io.ErrClosedPipe) {
 		return out, err
-	} else if err = cmp.Or(fed, err); err != nil {
+	} else if err = cmp.Or(restoreErr, err); err != nil {
 		return failed(err)
 	}
 	done, err := record.Finish(ctx)
@@ -105,14 +105,14 @@ func (room *Effects) restoreDump(
 	}
 	// The server's host gets a record too, which marks that host as the one with the database's current data.
 	record.Guard.MachineID = d.RunsOnMachine
-	server, err := room.Reach.Host(d.RunsOn)
+	server, err := e.Reach.Host(d.RunsOn)
 	if err == nil {
 		_, err = server.DumpRecord(record.Guard, record.ID, record.Name).Finish(ctx)
 	}
 	return out, err
 }
 
-func notSetAside(d ports.DataRestore, err error) error {
+func setAsideFailedError(d ports.DataRestore, err error) error {
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.DataUnfit, Node: d.Node,
 		Summary: "The current data of " + d.Dump.Service + " can't be set aside",

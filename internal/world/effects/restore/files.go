@@ -22,32 +22,32 @@ import (
 
 // RestoreFiles restores individual files of a volume or directory, and sets aside the files that it replaces. It fails
 // if the volume does not exist, instead of creating it.
-func (room *Effects) RestoreFiles(
+func (e *Effects) RestoreFiles(
 	ctx context.Context, d ports.DataRestore, paths []string, bytes int64, progress func(ports.StoreProgress),
 ) (out ports.FilesRestored, err error) {
-	if len(d.Routes) > 0 && room.Reach.Isolated { // a drill has no proxy
+	if len(d.Routes) > 0 && e.Reach.Isolated { // a drill has no proxy
 		return out, nil
 	}
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
-	repo, err := room.Reach.RepositoryWith(ctx, d.Repository, func(o *repository.Options) {
+	repo, err := e.Reach.OpenRepositoryWith(ctx, d.Repository, func(o *repository.Options) {
 		o.Reads = reads
-		o.Salvage = room.Reach.Salvage
+		o.Salvage = e.Reach.Salvage
 	})
 	if err != nil {
 		return out, err
 	}
 	defer func() { _ = repo.Close() }()
-	held, _, err := room.Contents.HeldData(ctx, repo, d)
+	held, _, err := e.Contents.FindBackedUpSource(ctx, repo, d)
 	if err != nil {
 		return out, err
 	}
-	h, err := room.Reach.Host(d.Node)
+	h, err := e.Reach.Host(d.Node)
 	if err != nil {
 		return out, err
 	}
 	write := func(to io.Writer) error { return repo.CopyChosen(ctx, d.Backup, held, archive.NewChoice(paths), to) }
 	if len(d.Routes) > 0 {
-		merged, err := mergedMiddlewares(ctx, h, d.Routes, write)
+		merged, err := mergeTraefikMiddlewares(ctx, h, d.Routes, write)
 		if err != nil || merged == nil {
 			return out, err
 		}
@@ -55,12 +55,12 @@ func (room *Effects) RestoreFiles(
 	}
 	whole := "Restore all of it: requeen apply -restore=" + d.Backup + " -only=" + held.ID()
 	d.Replace = len(d.Routes) == 0 // the middlewares file is not replaced; it only gains entries
-	restore := func(place reach.DataPlace) error {
-		if err := room.checkLinks(ctx, h, d, held, place); err != nil {
+	restore := func(place reach.DataLocation) error {
+		if err := e.checkSymlinksUnchanged(ctx, h, d, held, place); err != nil {
 			return err
 		}
 		done, err := h.RestoreFiles(ctx, host.FilesRestore{
-			Guard: guardOf(d), ID: dataRestoreID(d) + filesSuffix, Place: place.Path, Mounted: place.Mounted,
+			Guard: hostGuard(d), ID: dataRestoreID(d) + fileRestoreIDSuffix, Place: place.Path, Mounted: place.Mounted,
 			Paths: paths, Bytes: bytes, Replacing: d.Replacing, Write: write,
 		})
 		out = ports.FilesRestored{
@@ -76,10 +76,10 @@ func (room *Effects) RestoreFiles(
 		return err
 	}
 	if d.Kind != state.DataVolume {
-		err = restore(reach.DataPlace{Path: d.Path})
+		err = restore(reach.DataLocation{Path: d.Path})
 		return out, err
 	}
-	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	v, err := e.Reach.InspectVolume(ctx, d.Node, d.Volume)
 	if err == nil && v.Looked == state.Absent {
 		err = diag.Diagnostic{
 			Severity: diag.Error, Code: diag.FilesUnfit, Node: d.Node,
@@ -87,19 +87,19 @@ func (room *Effects) RestoreFiles(
 		}
 	}
 	if err == nil {
-		err = room.Reach.InVolume(ctx, d.Node, v, restore)
+		err = e.Reach.WithMountedVolume(ctx, d.Node, v, restore)
 	}
 	return out, err
 }
 
-// filesSuffix is appended to the ID of a restore of individual files, so that the host's record of it does not count as
-// a restore of the whole source.
-const filesSuffix = ".single-files"
+// fileRestoreIDSuffix is appended to the ID of a restore of individual files, so that the host's record of it does not
+// count as a restore of the whole source.
+const fileRestoreIDSuffix = ".single-files"
 
-// mergedMiddlewares returns a tar archive with the host's Traefik middlewares file, extended by the backed-up
+// mergeTraefikMiddlewares returns a tar archive with the host's Traefik middlewares file, extended by the backed-up
 // middlewares that the given route files need and that the host's file lacks. It returns nil if there is nothing to
 // add. The function writeOld must write a tar archive with the backup's version of the file.
-func mergedMiddlewares(
+func mergeTraefikMiddlewares(
 	ctx context.Context, h host.Machine, routes []string, writeOld func(io.Writer) error,
 ) ([]byte, error) {
 	files := h.ReadFiles(ctx, slices.Concat(routes, []string{panels.MiddlewaresFile}))

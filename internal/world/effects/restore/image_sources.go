@@ -18,103 +18,105 @@ import (
 	"github.com/requeen/requeen/internal/world/imagetar"
 )
 
-// nodeLayers tracks the images and layers that a run has sent to one node's engine. Images are loaded on a node one at
-// a time, so that each load can omit the layers that earlier loads have sent.
-type nodeLayers struct {
-	turn   chan struct{}   // holds an element while a load is running
-	loaded map[string]bool // the layers sent so far, by their names in archives; only the running load uses it
-	moved  atomic.Int64    // increases while any load makes progress
-	ids    sync.Map        // the IDs of loaded images on the node, by their IDs in the backup
+// nodeImageLoads tracks the images and layers that a run has sent to one node's engine. Images are loaded on a node one
+// at a time, so that each load can omit the layers that earlier loads have sent.
+type nodeImageLoads struct {
+	loadLock          chan struct{}   // holds an element while a load is running
+	sentLayers        map[string]bool // the layers sent so far, by their names in archives; only the running load uses it
+	progressCounter   atomic.Int64    // increases while any load makes progress
+	nodeIDsByBackupID sync.Map        // the IDs of loaded images on the node, by their IDs in the backup
 	// failures holds the errors of LoadImages, by the image's ID in the backup. The engine may list such an image
 	// although its load has failed.
 	failures sync.Map
-	// unsynced holds the error of a failed disk sync, which fails all later loads.
-	unsynced atomic.Pointer[error]
+	// syncFailure holds the error of a failed disk sync, which fails all later loads.
+	syncFailure atomic.Pointer[error]
 
-	// torn caches the IDs of the images that may be incomplete on disk. It is nil until the host has been asked.
-	torn atomic.Pointer[[]string]
+	// incompleteImages caches the IDs of the images that may be incomplete on disk. It is nil until the host has been
+	// asked.
+	incompleteImages atomic.Pointer[[]string]
 }
 
-// idOf maps an image's ID in the backup to the ID that the image got when this run loaded it on the node. It returns
-// the ID unchanged if the run has not loaded the image.
-func (n *nodeLayers) idOf(stored string) string {
-	if id, isLoaded := n.ids.Load(stored); isLoaded {
+// imageIDOnNode maps an image's ID in the backup to the ID that the image got when this run loaded it on the node. It
+// returns the ID unchanged if the run has not loaded the image.
+func (n *nodeImageLoads) imageIDOnNode(idInBackup string) string {
+	if id, isLoaded := n.nodeIDsByBackupID.Load(idInBackup); isLoaded {
 		return id.(string)
 	}
-	return stored
+	return idInBackup
 }
 
-// noteSync remembers err if it is a failed disk sync. All later loads of the run on this node then fail too, because
-// they would reuse layers that may be lost.
-func (n *nodeLayers) noteSync(err error) {
+// recordSyncFailure remembers err if it is a failed disk sync. All later loads of the run on this node then fail too,
+// because they would reuse layers that may be lost.
+func (n *nodeImageLoads) recordSyncFailure(err error) {
 	if errors.Is(err, host.ErrNotSynced) {
-		n.unsynced.Store(&err)
+		n.syncFailure.Store(&err)
 	}
 }
 
-func (n *nodeLayers) failure(stored string) error {
-	if err := n.unsynced.Load(); err != nil {
+func (n *nodeImageLoads) earlierFailure(idInBackup string) error {
+	if err := n.syncFailure.Load(); err != nil {
 		return *err
 	}
-	if err, hasFailed := n.failures.Load(stored); hasFailed {
+	if err, hasFailed := n.failures.Load(idInBackup); hasFailed {
 		return err.(error)
 	}
 	return nil
 }
 
-// imageLayers holds the state of the image loads on each node. The zero value is ready to use.
-type imageLayers struct {
+// imageLoadsByNode holds the state of the image loads on each node. The zero value is ready to use.
+type imageLoadsByNode struct {
 	mu    sync.Mutex
-	nodes map[string]*nodeLayers
+	nodes map[string]*nodeImageLoads
 }
 
-func (l *imageLayers) of(node string) *nodeLayers {
+func (l *imageLoadsByNode) forNode(node string) *nodeImageLoads {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.nodes == nil {
-		l.nodes = map[string]*nodeLayers{}
+		l.nodes = map[string]*nodeImageLoads{}
 	}
 	if l.nodes[node] == nil {
-		l.nodes[node] = &nodeLayers{turn: make(chan struct{}, 1), loaded: map[string]bool{}}
+		l.nodes[node] = &nodeImageLoads{loadLock: make(chan struct{}, 1), sentLayers: map[string]bool{}}
 	}
 	return l.nodes[node]
 }
 
-// take waits until no other image is being loaded on the node, and returns the function that lets the next load begin.
-// While the other loads make progress it calls onProgress, so that the waiting load does not count as stalled.
-func (n *nodeLayers) take(ctx context.Context, moves func()) (release func(), _ error) {
+// acquireLoadLock waits until no other image is being loaded on the node, and returns the function that lets the next
+// load begin. While the other loads make progress it calls onProgress, so that the waiting load does not count as
+// stalled.
+func (n *nodeImageLoads) acquireLoadLock(ctx context.Context, onProgress func()) (release func(), _ error) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for seen := n.moved.Load(); ; {
+	for seen := n.progressCounter.Load(); ; {
 		select {
-		case n.turn <- struct{}{}:
-			return func() { <-n.turn }, nil
+		case n.loadLock <- struct{}{}:
+			return func() { <-n.loadLock }, nil
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		case <-tick.C:
-			if now := n.moved.Load(); now != seen {
+			if now := n.progressCounter.Load(); now != seen {
 				seen = now
-				moves()
+				onProgress()
 			}
 		}
 	}
 }
 
-// loadLacking passes an image archive to load, without the layers that this run has already sent to the node. After a
-// success it records the archive's layers as sent.
-func (n *nodeLayers) loadLacking(archive io.Reader, load func(io.Reader) (string, error)) (string, error) {
+// loadWithoutSentLayers passes an image archive to load, without the layers that this run has already sent to the node.
+// After a success it records the archive's layers as sent.
+func (n *nodeImageLoads) loadWithoutSentLayers(archive io.Reader, load func(io.Reader) (string, error)) (string, error) {
 	lacking, sending := io.Pipe()
 	sent := make(chan []string, 1)
 	go func() {
-		layers, err := imagetar.Omit(sending, archive, n.loaded)
+		layers, err := imagetar.Omit(sending, archive, n.sentLayers)
 		_ = sending.CloseWithError(err)
 		sent <- layers
 	}()
-	id, err := loadWhole(lacking, load)
+	id, err := loadAndDrainArchive(lacking, load)
 	_ = lacking.Close()
 	if layers := <-sent; err == nil {
 		for _, name := range layers {
-			n.loaded[name] = true
+			n.sentLayers[name] = true
 		}
 	}
 	return id, err
@@ -122,8 +124,8 @@ func (n *nodeLayers) loadLacking(archive io.Reader, load func(io.Reader) (string
 
 // LendImage copies an image from a node's engine into the drill's sandbox on that node. A restore in the sandbox then
 // only has to tag the image.
-func (room *Effects) LendImage(ctx context.Context, node, id string, sandbox *Effects) error {
-	return room.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, from *engine.Client) error {
+func (e *Effects) LendImage(ctx context.Context, node, id string, sandbox *Effects) error {
+	return e.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, from *engine.Client) error {
 		archive, err := from.SaveImage(ctx, id)
 		if err != nil {
 			return err
@@ -138,20 +140,20 @@ func (room *Effects) LendImage(ctx context.Context, node, id string, sandbox *Ef
 
 const (
 	// registryTimeout is how long planning waits in total for the responses of image registries.
-	registryTimeout = 10 * time.Second
-	questionsAtOnce = 8
-	pullTimeout     = time.Hour
+	registryTimeout              = 10 * time.Second
+	maxConcurrentRegistryQueries = 8
+	pullTimeout                  = time.Hour
 )
 
 // AskRegistries looks up each image in its registry, through the engine of the image's node, and returns the answers in
 // the same order. The answer of a failed lookup is unknown.
-func (room *Effects) AskRegistries(ctx context.Context, images []ports.RegistryImage) []state.RegistryAnswer {
-	logins := lists.Map(images, func(image ports.RegistryImage) string { return room.loginOf(ctx, image) })
+func (e *Effects) AskRegistries(ctx context.Context, images []ports.RegistryImage) []state.RegistryAnswer {
+	logins := lists.Map(images, func(image ports.RegistryImage) string { return e.registryAuthFromBackup(ctx, image) })
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
 	answers := make([]state.RegistryAnswer, len(images))
-	parallel.Indexes(len(images), questionsAtOnce, func(i int) {
-		_ = room.Reach.OnEngineFor(ctx, images[i].Node, registryTimeout,
+	parallel.Indexes(len(images), maxConcurrentRegistryQueries, func(i int) {
+		_ = e.Reach.OnEngineFor(ctx, images[i].Node, registryTimeout,
 			func(ctx context.Context, c *engine.Client) (err error) {
 				answers[i], err = c.AskRegistry(ctx, images[i].Reference, logins[i])
 				return err
@@ -162,7 +164,7 @@ func (room *Effects) AskRegistries(ctx context.Context, images []ports.RegistryI
 
 // ContainersWithoutImages returns the containers whose image is known to be neither on their node nor in its registry.
 // A container whose check fails is omitted, and the restore itself finds out.
-func (room *Effects) ContainersWithoutImages(
+func (e *Effects) ContainersWithoutImages(
 	ctx context.Context, restores []ports.ContainerRestore,
 ) []ports.ContainerWork {
 	type question struct {
@@ -173,15 +175,15 @@ func (room *Effects) ContainersWithoutImages(
 	}
 	var questions []question
 	for _, r := range restores {
-		list, _ := room.recreations(ctx, r)
+		list, _ := e.readContainerDefinitions(ctx, r)
 		for i := range list {
 			questions = append(questions, question{node: r.Node, work: r.List[i], recreation: list[i]})
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
-	parallel.Indexes(len(questions), questionsAtOnce, func(i int) {
-		_ = room.Reach.OnEngineFor(ctx, questions[i].node, registryTimeout,
+	parallel.Indexes(len(questions), maxConcurrentRegistryQueries, func(i int) {
+		_ = e.Reach.OnEngineFor(ctx, questions[i].node, registryTimeout,
 			func(ctx context.Context, c *engine.Client) (err error) {
 				questions[i].isGone, err = c.IsImageGone(ctx, questions[i].recreation)
 				return err
@@ -192,17 +194,17 @@ func (room *Effects) ContainersWithoutImages(
 }
 
 // PullImage pulls an image onto a node with the registry credentials from the backup, unless the node has the image.
-func (room *Effects) PullImage(ctx context.Context, image ports.RegistryImage) error {
-	login := room.loginOf(ctx, image)
-	return room.Reach.OnEngineFor(ctx, image.Node, pullTimeout, func(ctx context.Context, c *engine.Client) error {
+func (e *Effects) PullImage(ctx context.Context, image ports.RegistryImage) error {
+	login := e.registryAuthFromBackup(ctx, image)
+	return e.Reach.OnEngineFor(ctx, image.Node, pullTimeout, func(ctx context.Context, c *engine.Client) error {
 		return c.PullMissing(ctx, image.Reference, login)
 	})
 }
 
-// loginOf returns the registry credentials that the backup holds for the image's service, or "". They are returned only
-// if the service used the same image repository, so that they reach no other registry.
-func (room *Effects) loginOf(ctx context.Context, image ports.RegistryImage) string {
-	held, err := room.Contents.ObjectsOf(ctx, image.Repository, image.Backup)
+// registryAuthFromBackup returns the registry credentials that the backup holds for the image's service, or "". They
+// are returned only if the service used the same image repository, so that they reach no other registry.
+func (e *Effects) registryAuthFromBackup(ctx context.Context, image ports.RegistryImage) string {
+	held, err := e.Contents.ObjectsOf(ctx, image.Repository, image.Backup)
 	if err != nil {
 		return ""
 	}
@@ -219,6 +221,6 @@ func (room *Effects) loginOf(ctx context.Context, image ports.RegistryImage) str
 }
 
 // Storage lists the containers and images of a node.
-func (room *Effects) Storage(ctx context.Context, node string) (storage state.Storage, err error) {
-	return reach.FromEngine(ctx, room.Reach, node, reach.CallTimeout, (*engine.Client).Storage)
+func (e *Effects) Storage(ctx context.Context, node string) (storage state.Storage, err error) {
+	return reach.QueryEngine(ctx, e.Reach, node, reach.CallTimeout, (*engine.Client).Storage)
 }

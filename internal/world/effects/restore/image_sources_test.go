@@ -16,14 +16,14 @@ func TestALayerIsSentUntilItsNodeHasLoadedIt(t *testing.T) {
 	if err := archive.WriteTar(&packed, []archive.File{layer, {Name: "manifest.json", Data: []byte("[]"), Mode: 0o600}}); err != nil {
 		t.Fatal(err)
 	}
-	var layers imageLayers
+	var layers imageLoadsByNode
 	for i, c := range []struct {
 		node    string
 		refusal error
 		isSent  bool
 	}{{"m1", errors.New("no space left"), true}, {"m1", nil, true}, {"m1", nil, false}, {"w1", nil, true}} {
 		var sent int64
-		_, err := layers.of(c.node).loadLacking(bytes.NewReader(packed.Bytes()), func(r io.Reader) (_ string, err error) {
+		_, err := layers.forNode(c.node).loadWithoutSentLayers(bytes.NewReader(packed.Bytes()), func(r io.Reader) (_ string, err error) {
 			sent, err = io.Copy(io.Discard, r)
 			return "id", errors.Join(err, c.refusal)
 		})

@@ -30,7 +30,7 @@ func TestLoadCountsOnlyWhenTheDigestHolds(t *testing.T) {
 		"refused early":               {10, io.EOF, refusal, refusal},
 	} {
 		archive := io.MultiReader(bytes.NewReader(make([]byte, 100_000)), iotest.ErrReader(c.end))
-		_, err := loadWhole(archive, func(r io.Reader) (string, error) {
+		_, err := loadAndDrainArchive(archive, func(r io.Reader) (string, error) {
 			_, _ = io.CopyN(io.Discard, r, c.takes)
 			return "sha256:0a1b", c.answer
 		})
@@ -67,17 +67,17 @@ func TestTagOfALoadedImage(t *testing.T) {
 		"pinned, absent":    {pinned, true, imageIDs{"app:1": "new"}, imageIDs{"app:1": "new", own: "ours"}, ports.ImageLoaded{}},
 		"pinned, resolves":  {pinned, false, imageIDs{pinned: "ours"}, imageIDs{pinned: "ours", own: "ours"}, ports.ImageLoaded{Present: true}},
 	} {
-		tag := newImageTag(ports.ImageLoad{RestoreID: "r1", Replace: c.replace}, state.BackupImage{Reference: c.reference, ID: "ours"})
-		got, err := tag.present(t.Context(), c.before)
+		tag := newTagAssignment(ports.ImageLoad{RestoreID: "r1", Replace: c.replace}, state.BackupImage{Reference: c.reference, ID: "ours"})
+		got, err := tag.checkAlreadyPresent(t.Context(), c.before)
 		if err == nil && !got.Present {
-			got.Aside, err = tag.give(t.Context(), c.before, "ours")
+			got.Aside, err = tag.applyTag(t.Context(), c.before, "ours")
 		}
 		if err != nil || got != c.want || !maps.Equal(c.before, c.after) {
 			t.Errorf("%s: %+v, %v, and the engine has %v", name, got, err, c.before)
 		}
 	}
-	long := newImageTag(ports.ImageLoad{RestoreID: "r1"}, state.BackupImage{Reference: "host:5000/app:" + strings.Repeat("x", longestTag)})
-	if tag := strings.TrimPrefix(long.aside, "host:5000/app:"); len(tag) != longestTag || !strings.HasSuffix(tag, "-before-r1") {
-		t.Errorf("set aside as %s", long.aside)
+	long := newTagAssignment(ports.ImageLoad{RestoreID: "r1"}, state.BackupImage{Reference: "host:5000/app:" + strings.Repeat("x", maxTagLength)})
+	if tag := strings.TrimPrefix(long.replacedImageTag, "host:5000/app:"); len(tag) != maxTagLength || !strings.HasSuffix(tag, "-before-r1") {
+		t.Errorf("set aside as %s", long.replacedImageTag)
 	}
 }

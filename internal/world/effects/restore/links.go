@@ -15,17 +15,17 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// checkLinks returns an error if the restore would write through a symbolic link whose target has changed since the
-// backup, unless the plan showed that change.
-func (room *Effects) checkLinks(
-	ctx context.Context, h host.Machine, d ports.DataRestore, held state.BackupData, place reach.DataPlace,
+// checkSymlinksUnchanged returns an error if the restore would write through a symbolic link whose target has changed
+// since the backup, unless the plan showed that change.
+func (e *Effects) checkSymlinksUnchanged(
+	ctx context.Context, h host.Machine, d ports.DataRestore, held state.BackupData, place reach.DataLocation,
 ) error {
-	isEnginesOwn := d.Kind == state.DataVolume && !place.Bound
+	isManagedVolume := d.Kind == state.DataVolume && !place.IsBindVolume
 	fillsNewHost := !d.Replace && held.Machine != state.MachineMark(d.Host.MachineID)
-	if isEnginesOwn || fillsNewHost || room.Reach.Isolated {
+	if isManagedVolume || fillsNewHost || e.Reach.Isolated {
 		return nil
 	}
-	call, cancel := context.WithTimeout(ctx, reach.ForceTimeout)
+	call, cancel := context.WithTimeout(ctx, reach.SlowCallTimeout)
 	defer cancel()
 	report := h.Paths(call, []string{place.Path})
 	if report.Paths[0].Kind == "" {

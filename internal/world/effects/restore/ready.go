@@ -18,19 +18,19 @@ import (
 // readyPlace refuses a place that can't take the data, before a service is stopped for
 // them. A volume that is not there is still to be made, and has its place then; an engine
 // that does not answer may be started by a step before.
-func (room *Effects) readyPlace(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
+func (e *Effects) readyPlace(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
 	if d.Host.MachineID == "" {
 		return nil
 	}
-	h, err := room.Reach.Host(d.Node)
+	h, err := e.Reach.Host(d.Node)
 	if err != nil {
 		return err
 	}
-	ready := func(place reach.DataPlace) error {
-		if err := room.checkLinks(ctx, h, d, held, place); err != nil {
+	ready := func(place reach.DataLocation) error {
+		if err := e.checkSymlinksUnchanged(ctx, h, d, held, place); err != nil {
 			return err
 		}
-		if err := noStranger(room.unusedPlace(ctx, d, place)); err != nil {
+		if err := noStranger(e.checkTargetUnused(ctx, d, place)); err != nil {
 			return err
 		}
 		r := hostRestore(d, place)
@@ -38,18 +38,18 @@ func (room *Effects) readyPlace(ctx context.Context, d ports.DataRestore, held s
 		return h.ReadyData(ctx, r)
 	}
 	if d.Kind != state.DataVolume {
-		err = ready(reach.DataPlace{Path: d.Path})
+		err = ready(reach.DataLocation{Path: d.Path})
 	} else {
-		err = room.readyVolume(ctx, d, held, ready)
+		err = e.readyVolume(ctx, d, held, ready)
 	}
-	if reach.EngineSilent(err) {
+	if reach.IsEngineUnresponsive(err) {
 		return nil
 	}
 	return err
 }
 
-func (room *Effects) readyVolume(ctx context.Context, d ports.DataRestore, held state.BackupData, ready func(reach.DataPlace) error) error {
-	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+func (e *Effects) readyVolume(ctx context.Context, d ports.DataRestore, held state.BackupData, ready func(reach.DataLocation) error) error {
+	v, err := e.Reach.InspectVolume(ctx, d.Node, d.Volume)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (room *Effects) readyVolume(ctx context.Context, d ports.DataRestore, held 
 	if err != nil || !now {
 		return err
 	}
-	return room.Reach.InVolume(ctx, d.Node, v, ready)
+	return e.Reach.WithMountedVolume(ctx, d.Node, v, ready)
 }
 
 // volumeToCheck returns the volume that data will go into, and whether its place can be checked before the
@@ -66,10 +66,10 @@ func volumeToCheck(found state.Volume, d ports.DataRestore, held state.BackupDat
 	switch {
 	case found.Looked != state.Absent:
 		return found, found.Driver == "local", nil
-	case reach.OptionsWithheld(held):
+	case reach.HasRedactedOptions(held):
 		return found, false, notMakeable(d, optionsUnknown)
 	}
-	v = contents.VolumeAsHeld(d, held)
+	v = contents.VolumeFromBackup(d, held)
 	return v, v.BindDevice() != "", nil
 }
 
@@ -89,16 +89,16 @@ func noStranger(err error) error {
 }
 
 // LookData tells how the place of a volume or directory stands. A volume that is not there has no place.
-func (room *Effects) LookData(ctx context.Context, d ports.DataRestore) (out ports.DataPlace, err error) {
-	h, err := room.Reach.Host(d.Node)
+func (e *Effects) LookData(ctx context.Context, d ports.DataRestore) (out ports.DataPlace, err error) {
+	h, err := e.Reach.Host(d.Node)
 	if err != nil {
 		return out, err
 	}
 	if d.Kind == state.DataDatabase {
-		seen, err := dumpRecord(h, d).Progress(ctx)
+		seen, err := dumpRestoreRecord(h, d).Progress(ctx)
 		return ports.DataPlace{Replaced: seen.Phase != "", Filled: !d.Gone}, err
 	}
-	err = room.inExistingPlace(ctx, h, d, func(place reach.DataPlace) error {
+	err = e.inExistingPlace(ctx, h, d, func(place reach.DataLocation) error {
 		seen, err := h.LookData(ctx, hostRestore(d, place))
 		out = ports.DataPlace(seen)
 		return err
@@ -107,21 +107,21 @@ func (room *Effects) LookData(ctx context.Context, d ports.DataRestore) (out por
 }
 
 // ForgetData gives up what a restore has begun in one place.
-func (room *Effects) ForgetData(ctx context.Context, d ports.DataRestore) (replaced bool, err error) {
-	h, err := room.Reach.Host(d.Node)
+func (e *Effects) ForgetData(ctx context.Context, d ports.DataRestore) (replaced bool, err error) {
+	h, err := e.Reach.Host(d.Node)
 	if err != nil {
 		return false, err
 	}
 	if d.Kind == state.DataDatabase {
-		left, err := dumpRecord(h, d).Forget(ctx)
+		left, err := dumpRestoreRecord(h, d).Forget(ctx)
 		return left.Phase != "", err
 	}
 	if d.Unmakes && d.Kind == state.DataVolume && path.Base(d.Path) == "_data" {
-		if err := room.removeEmptyVolume(ctx, d); err != nil {
+		if err := e.removeEmptyVolume(ctx, d); err != nil {
 			return false, err
 		}
 	}
-	err = room.inExistingPlace(ctx, h, d, func(place reach.DataPlace) (err error) {
+	err = e.inExistingPlace(ctx, h, d, func(place reach.DataLocation) (err error) {
 		replaced, err = h.ForgetData(ctx, hostRestore(d, place))
 		return err
 	})
@@ -130,67 +130,67 @@ func (room *Effects) ForgetData(ctx context.Context, d ports.DataRestore) (repla
 
 // removeEmptyVolume removes the volume at a restore's Path if that holds nothing. Without the host's record of the
 // restore, a later plan would take it for one that has its data.
-func (room *Effects) removeEmptyVolume(ctx context.Context, d ports.DataRestore) error {
+func (e *Effects) removeEmptyVolume(ctx context.Context, d ports.DataRestore) error {
 	name := path.Base(path.Dir(d.Path))
-	v, err := room.Reach.Volume(ctx, d.Node, name)
+	v, err := e.Reach.InspectVolume(ctx, d.Node, name)
 	if err != nil || v.Looked == state.Absent || !v.Plain() {
 		return err
 	}
 	d.Volume, d.Path = name, ""
-	if place, err := room.LookData(ctx, d); err != nil || place.Filled || place.Replaced {
+	if place, err := e.LookData(ctx, d); err != nil || place.Filled || place.Replaced {
 		return err
 	}
-	return room.Reach.GuardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) error { return c.RemoveVolume(ctx, name) })
+	return e.Reach.GuardedEngine(ctx, d.Node, hostGuard(d), func(ctx context.Context, c *engine.Client) error { return c.RemoveVolume(ctx, name) })
 }
 
 // inExistingPlace is inPlace that makes no volume, and does not call use where there is none.
-func (room *Effects) inExistingPlace(ctx context.Context, h host.Machine, d ports.DataRestore, use func(reach.DataPlace) error) error {
+func (e *Effects) inExistingPlace(ctx context.Context, h host.Machine, d ports.DataRestore, use func(reach.DataLocation) error) error {
 	switch {
 	case d.Kind != state.DataVolume:
-		return use(reach.DataPlace{Path: d.Path})
+		return use(reach.DataLocation{Path: d.Path})
 	case d.Path != "": // from the host's own record
-		return room.Reach.InRestoredVolume(ctx, h, d.Node, dataRestoreID(d), func(m host.MountedVolume) error { return use(reach.DataPlace{Path: d.Path, Mounted: m}) })
+		return e.Reach.WithRestoreTargetMounted(ctx, h, d.Node, dataRestoreID(d), func(m host.MountedVolume) error { return use(reach.DataLocation{Path: d.Path, Mounted: m}) })
 	}
-	v, err := room.Reach.Volume(ctx, d.Node, d.Volume)
+	v, err := e.Reach.InspectVolume(ctx, d.Node, d.Volume)
 	if err != nil || v.Looked == state.Absent {
 		return err
 	}
-	return room.Reach.InVolume(ctx, d.Node, v, use)
+	return e.Reach.WithMountedVolume(ctx, d.Node, v, use)
 }
 
 // hostRestore is the restore as its host knows it.
-func hostRestore(d ports.DataRestore, place reach.DataPlace) host.DataRestore {
+func hostRestore(d ports.DataRestore, place reach.DataLocation) host.DataRestore {
 	return host.DataRestore{ID: dataRestoreID(d), Cluster: d.Cluster, Token: d.Token, LatestToken: d.LatestToken, MachineID: d.Host.MachineID,
 		Place: place.Path, Mounted: place.Mounted, Fill: !d.Replace}
 }
 
 // StageData lays the data of a volume or directory beside their place.
-func (room *Effects) StageData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) error {
-	if d.OnlyStage = room.canStage(ctx, d); !d.OnlyStage {
-		return room.ReadyData(ctx, d)
+func (e *Effects) StageData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) error {
+	if d.OnlyStage = e.canStage(ctx, d); !d.OnlyStage {
+		return e.ReadyData(ctx, d)
 	}
-	_, err := room.RestoreData(ctx, d, progress)
+	_, err := e.RestoreData(ctx, d, progress)
 	return err
 }
 
 // canStage reports whether a place can be reached before the run's first step. A step may have to start its engine,
 // and a plugin may mount a volume on one node at a time.
-func (room *Effects) canStage(ctx context.Context, d ports.DataRestore) bool {
+func (e *Effects) canStage(ctx context.Context, d ports.DataRestore) bool {
 	if d.Dump != nil || d.Host.MachineID == "" || d.Host.Engine.Answered != state.Present {
 		return false
 	}
 	if d.Kind != state.DataVolume {
 		return true
 	}
-	if v, err := room.Reach.Volume(ctx, d.Node, d.Volume); err != nil || v.Looked != state.Absent {
+	if v, err := e.Reach.InspectVolume(ctx, d.Node, d.Volume); err != nil || v.Looked != state.Absent {
 		return err == nil && v.Driver == "local"
 	}
-	repo, held, _, err := room.openSource(ctx, d)
+	repo, held, _, err := e.openSource(ctx, d)
 	if err != nil {
 		return false
 	}
 	defer func() { _ = repo.Close() }()
-	return contents.VolumeAsHeld(d, held).Driver == "local"
+	return contents.VolumeFromBackup(d, held).Driver == "local"
 }
 
 // treeOf returns the files of a source for a restore that fetches only those which differ. A part of a server's
@@ -202,36 +202,36 @@ func treeOf(repo *repository.Repository, backup string, held state.BackupData, p
 }
 
 // MakeDirectory makes an excluded directory again.
-func (room *Effects) MakeDirectory(ctx context.Context, d ports.DataRestore, e state.ExcludedPath) error {
-	return room.Reach.OnHost(d.Node, func(h host.Machine) error { return h.MakeDirectory(ctx, guardOf(d), e) })
+func (e *Effects) MakeDirectory(ctx context.Context, d ports.DataRestore, excluded state.ExcludedPath) error {
+	return e.Reach.OnHost(d.Node, func(h host.Machine) error { return h.MakeDirectory(ctx, hostGuard(d), excluded) })
 }
 
 // makeParents makes the missing directories above a found directory with their former owners, each once in a run.
-func (room *Effects) makeParents(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
+func (e *Effects) makeParents(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
 	if held.Layout == nil || d.Path != held.Subject() {
 		return nil
 	}
 	for _, p := range held.Layout.Parents {
 		key := [2]string{d.Node, p.Path}
-		if _, isThere := room.parents.Load(key); isThere {
+		if _, isThere := e.parents.Load(key); isThere {
 			continue
 		}
-		if err := room.MakeDirectory(ctx, d, state.ExcludedPath{Path: p.Path, Owner: p.Owner, Mode: p.Mode}); err != nil {
+		if err := e.MakeDirectory(ctx, d, state.ExcludedPath{Path: p.Path, Owner: p.Owner, Mode: p.Mode}); err != nil {
 			return err
 		}
-		room.parents.Store(key, true)
+		e.parents.Store(key, true)
 	}
 	return nil
 }
 
 // MakeVolume makes a shared volume on a node that does not restore its data.
-func (room *Effects) MakeVolume(ctx context.Context, d ports.DataRestore) error {
-	repo, held, _, err := room.openSource(ctx, d)
+func (e *Effects) MakeVolume(ctx context.Context, d ports.DataRestore) error {
+	repo, held, _, err := e.openSource(ctx, d)
 	if err != nil {
 		return err
 	}
 	defer repo.Close()
-	return room.Reach.GuardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) error {
+	return e.Reach.GuardedEngine(ctx, d.Node, hostGuard(d), func(ctx context.Context, c *engine.Client) error {
 		_, err := volumeOf(ctx, c, d, held)
 		return err
 	})

@@ -15,7 +15,7 @@ import (
 // the services are not stopped for data that could not be put back.
 func TestStrangersAreToldFirst(t *testing.T) {
 	d := ports.DataRestore{Kind: "volume", Name: "pg"}
-	told := func(users ...engine.User) error { return noStranger(usedBy(d, users)) }
+	told := func(users ...engine.User) error { return noStranger(targetInUseError(d, users)) }
 	if err := told(engine.User{Name: "db.1.x", Service: "db"}); err != nil {
 		t.Error(err)
 	}
@@ -42,7 +42,7 @@ func TestVolumeToCheck(t *testing.T) {
 		"to be made":        {found: absent},
 		"a share then":      {found: absent, held: state.BackupData{Driver: "local", Options: nfs}},
 		"a bind then":       {found: absent, held: state.BackupData{Driver: "local", Options: map[string]string{"type": "none", "o": "rw,bind", "device": "/srv/a/"}}, directory: "/srv/a", now: true},
-		"options not known": {found: absent, held: state.BackupData{Driver: "local", Options: map[string]string{"o": reach.WithheldOption}}, refused: true},
+		"options not known": {found: absent, held: state.BackupData{Driver: "local", Options: map[string]string{"o": reach.RedactedOptionValue}}, refused: true},
 	} {
 		v, now, err := volumeToCheck(tt.found, ports.DataRestore{Kind: "volume", Name: "pg", Volume: "pg"}, tt.held)
 		if v.Directory() != tt.directory || now != tt.now || (err != nil) != tt.refused {

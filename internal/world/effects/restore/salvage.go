@@ -23,36 +23,36 @@ import (
 // reading the whole source.
 type salvagedSource struct {
 	*repository.Salvaged
-	loss    string // a message that names the lost files and their older versions; "" if there is none
-	refusal error  // the reason why the readable part must not be restored, or nil
+	lossMessage string // a message that names the lost files and their older versions; "" if there is none
+	refusal     error  // the reason why the readable part must not be restored, or nil
 }
 
-// restoreReadable restores a source on a host. If its restic snapshot of files turns out to be damaged, it restores the
-// files that are still readable, provided that an incomplete restore is permitted. Sources that are stored as a stream
-// handle damage by themselves.
-func (room *Effects) restoreReadable(
+// restoreOrSalvage restores a source on a host. If its restic snapshot of files turns out to be damaged, it restores
+// the files that are still readable, provided that an incomplete restore is permitted. Sources that are stored as a
+// stream handle damage by themselves.
+func (e *Effects) restoreOrSalvage(
 	ctx context.Context, repo *repository.Repository, h host.Machine, d ports.DataRestore, held state.BackupData,
 	r host.DataRestore, progress func(ports.StoreProgress),
 ) (host.DataRestored, error) {
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
-	known, _ := room.salvaged.Load(salvageKey(d))
+	known, _ := e.salvaged.Load(salvageCacheKey(d))
 	s, isKnown := known.(salvagedSource)
 	if !isKnown {
 		done, err := h.RestoreData(ctx, r, openCounted(repo.OpenSource, d.Backup, held, progress))
-		if r.Snapshot == nil || !reach.IsAny(err, []error{host.ErrUnpack, repoerr.ErrDigest, repoerr.ErrUnavailable}) {
+		if r.Snapshot == nil || !reach.IsAnyError(err, []error{host.ErrUnpack, repoerr.ErrDigest, repoerr.ErrUnavailable}) {
 			return done, err
 		}
 		if held.Inside != nil { // an inner source's archive is completed from other repositories, or fails
 			r.Snapshot = nil
 			return h.RestoreData(ctx, r, openCounted(repo.OpenSource, d.Backup, held, progress))
 		}
-		if s, err = room.salvage(ctx, repo, d, held, err, reads); err != nil {
+		if s, err = e.findReadablePart(ctx, repo, d, held, err, reads); err != nil {
 			return done, err
 		}
 	}
 	place, err := h.LookData(ctx, r)
 	if err == nil {
-		err = s.permit(d, place.Filled)
+		err = s.checkRestorePermitted(d, place.Filled)
 	}
 	if err != nil {
 		return host.DataRestored{}, err
@@ -68,29 +68,29 @@ func (room *Effects) restoreReadable(
 	return h.RestoreData(ctx, r, nil)
 }
 
-// verifyReadable verifies a restic snapshot of files without unpacking it. A damaged snapshot passes if restoring only
+// verifyOrSalvage verifies a restic snapshot of files without unpacking it. A damaged snapshot passes if restoring only
 // its readable files is permitted.
-func (room *Effects) verifyReadable(
+func (e *Effects) verifyOrSalvage(
 	ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData,
 ) error {
 	err := repo.VerifySource(ctx, d.Backup, held)
 	if !errors.Is(err, repoerr.ErrDigest) {
 		return err
 	}
-	s, err := room.salvage(ctx, repo, d, held, err, nil)
+	s, err := e.findReadablePart(ctx, repo, d, held, err, nil)
 	if err != nil {
 		return err
 	}
-	return s.permit(d, true)
+	return s.checkRestorePermitted(d, true)
 }
 
-func salvageKey(d ports.DataRestore) [4]string {
+func salvageCacheKey(d ports.DataRestore) [4]string {
 	return [4]string{d.Repository, d.Backup, d.Kind, d.Name}
 }
 
-// salvage finds and caches the readable part of a source after reading it has failed. If the source is not damaged, it
-// returns the original failure.
-func (room *Effects) salvage(
+// findReadablePart finds and caches the readable part of a source after reading it has failed. If the source is not
+// damaged, it returns the original failure.
+func (e *Effects) findReadablePart(
 	ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData,
 	failure error, reads func(int64),
 ) (s salvagedSource, err error) {
@@ -100,23 +100,23 @@ func (room *Effects) salvage(
 	switch {
 	case s.IsAllLost():
 		s.refusal = s.LossError(ctx, held)
-	case slices.ContainsFunc(s.Lost, func(l repository.Loss) bool { return isDatabasePart(held, l) }):
+	case slices.ContainsFunc(s.Lost, func(l repository.Loss) bool { return mayBelongToDatabase(held, l) }):
 		s.refusal = diag.Diagnostic{
 			Severity: diag.Error, Code: diag.BackupDamaged, Summary: "A database in " + held.ID() + " is damaged",
 			Detail: s.LossText(held) + " A database is not restored with a file missing.",
 			Remedy: s.LastWholeCopy(ctx, held),
 		}
 	case len(s.Lost) > 0:
-		s.loss = s.LossText(held) + " " + s.OlderVersions(ctx, held, putBackCommand)
+		s.lossMessage = s.LossText(held) + " " + s.OlderVersions(ctx, held, restoreFilesCommand)
 	}
 	if ctx.Err() == nil {
-		room.salvaged.Store(salvageKey(d), s)
+		e.salvaged.Store(salvageCacheKey(d), s)
 	}
 	return s, ctx.Err()
 }
 
-// putBackCommand returns the requeen command line that restores the given files of a source from a backup.
-func putBackCommand(backup string, d state.BackupData, paths []string) string {
+// restoreFilesCommand returns the requeen command line that restores the given files of a source from a backup.
+func restoreFilesCommand(backup string, d state.BackupData, paths []string) string {
 	command := "requeen apply -restore=" + backup + " -only=" + words.Argument(d.ID())
 	for _, name := range paths {
 		command += " -files=" + words.Argument(name)
@@ -124,20 +124,20 @@ func putBackCommand(backup string, d state.BackupData, paths []string) string {
 	return command
 }
 
-// permit returns nil if the readable part of the source may be restored, and otherwise the reason against it. The
-// caller sets isFilled if the target already has data.
-func (s *salvagedSource) permit(d ports.DataRestore, isFilled bool) error {
+// checkRestorePermitted returns nil if the readable part of the source may be restored, and otherwise the reason
+// against it. The caller sets isFilled if the target already has data.
+func (s *salvagedSource) checkRestorePermitted(d ports.DataRestore, isFilled bool) error {
 	switch {
-	case s.loss == "":
+	case s.lossMessage == "":
 		return s.refusal
 	case d.Incomplete == nil:
-		return errors.New(s.loss)
+		return errors.New(s.lossMessage)
 	}
-	return d.Incomplete(s.loss, isFilled && d.Replace)
+	return d.Incomplete(s.lossMessage, isFilled && d.Replace)
 }
 
-// isDatabasePart reports whether a lost file or directory may belong to a database.
-func isDatabasePart(held state.BackupData, l repository.Loss) bool {
+// mayBelongToDatabase reports whether a lost file or directory may belong to a database.
+func mayBelongToDatabase(held state.BackupData, l repository.Loss) bool {
 	overlaps := func(dir string) bool {
 		dir, lost := path.Join("/", dir), "/"+l.Path
 		return dir == "/" || state.Within(lost, dir) || state.Within(dir, lost)

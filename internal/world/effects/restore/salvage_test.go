@@ -28,7 +28,7 @@ func TestLostPartsOfDatabasesAreRecognised(t *testing.T) {
 		{none, repository.Loss{Path: "store", Head: []byte("SQLite format 3\x00")}, true},
 		{none, repository.Loss{Path: "photos/Thumbs.db"}, false},
 	} {
-		if got := isDatabasePart(c.held, c.loss); got != c.want {
+		if got := mayBelongToDatabase(c.held, c.loss); got != c.want {
 			t.Errorf("%s: got %v", c.loss.Path, got)
 		}
 	}

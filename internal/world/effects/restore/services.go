@@ -15,26 +15,26 @@ import (
 
 // Connect attaches a service or a standalone container to a network, unless it is attached already. It implements
 // ports.Connector.
-func (room *Effects) Connect(ctx context.Context, s ports.Shape, a state.Attachment) error {
+func (e *Effects) Connect(ctx context.Context, s ports.Shape, a state.Attachment) error {
 	if a.Node == "" {
-		return room.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		return e.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
 			return c.ConnectService(ctx, a)
 		})
 	}
-	return room.Scaling.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
+	return e.Scaling.OnEngineAfterGuardCheck(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		return c.ConnectContainer(ctx, a)
 	})
 }
 
 // DetachedTasks returns the names of a node's running task containers that have lost all their networks, by service. It
 // implements ports.TaskInspector.
-func (room *Effects) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
-	return reach.FromEngine(ctx, room.Reach, node, reach.CallTimeout, (*engine.Client).DetachedTasks)
+func (e *Effects) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
+	return reach.QueryEngine(ctx, e.Reach, node, reach.CallTimeout, (*engine.Client).DetachedTasks)
 }
 
 // StopTasks kills the named task containers on s.Node. It implements ports.TaskInspector.
-func (room *Effects) StopTasks(ctx context.Context, s ports.Shape, names []string) error {
-	return room.Scaling.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
+func (e *Effects) StopTasks(ctx context.Context, s ports.Shape, names []string) error {
+	return e.Scaling.OnEngineAfterGuardCheck(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		return c.KillContainers(ctx, names)
 	})
 }
@@ -44,17 +44,17 @@ const mountsTimeout = time.Minute
 
 // LiveMounts returns the selected mounts of a node's running containers, as the containers' own processes see them. It
 // implements ports.MountInspector.
-func (room *Effects) LiveMounts(
+func (e *Effects) LiveMounts(
 	ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool,
 ) ([]state.LiveMount, error) {
-	mounts, err := reach.FromEngine(ctx, room.Reach, node, mountsTimeout,
+	mounts, err := reach.QueryEngine(ctx, e.Reach, node, mountsTimeout,
 		func(c *engine.Client, ctx context.Context) ([]state.LiveMount, error) {
 			return c.LiveMounts(ctx, isWanted)
 		})
 	if err != nil || len(mounts) == 0 {
 		return nil, err
 	}
-	h, err := room.Reach.Host(node)
+	h, err := e.Reach.Host(node)
 	if err != nil {
 		return nil, err
 	}
@@ -65,8 +65,8 @@ func (room *Effects) LiveMounts(
 
 // AdaptService updates a service's placement constraints, image and volumes for a restore, and returns a description of
 // each change.
-func (room *Effects) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {
-	err = room.Reach.Change(ctx, a.Shape, func(ctx context.Context, c *engine.Client) (err error) {
+func (e *Effects) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {
+	err = e.Reach.Change(ctx, a.Shape, func(ctx context.Context, c *engine.Client) (err error) {
 		changes, err = c.AdaptService(ctx, a.Service, engine.Adaptation{
 			Successors: a.Successors, FormerImage: a.FormerImage, Image: a.Image, Dropped: a.Dropped,
 			Volumes: a.Volumes, Stop: a.Stop, Tie: a.Tie, Restart: a.Restart,
@@ -76,13 +76,13 @@ func (room *Effects) AdaptService(ctx context.Context, a ports.Adaptation) (chan
 	return changes, reach.NoService(a.Shape, err)
 }
 
-// atATime is the number of swarm objects that are restored each time the host's guard is taken.
-const atATime = 100
+// objectBatchSize is the number of swarm objects that are restored each time the host's guard is taken.
+const objectBatchSize = 100
 
 // BringBack creates or updates swarm objects, such as services, networks and secrets, from their definitions in a
 // backup. After each batch it calls progress with the number of objects done.
-func (room *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, told func(done int)) error {
-	held, err := room.Contents.ObjectsOf(ctx, o.Repository, o.Backup)
+func (e *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, progress func(done int)) error {
+	held, err := e.Contents.ObjectsOf(ctx, o.Repository, o.Backup)
 	if err != nil {
 		return err
 	}
@@ -95,8 +95,8 @@ func (room *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, told fu
 		})
 	}
 	done := 0
-	for list := range slices.Chunk(slices.Concat(engine.OwnFirst(held, o.Kind, wanted)), atATime) {
-		err := room.Reach.Change(ctx, o.Shape, func(ctx context.Context, c *engine.Client) error {
+	for list := range slices.Chunk(slices.Concat(engine.OwnFirst(held, o.Kind, wanted)), objectBatchSize) {
+		err := e.Reach.Change(ctx, o.Shape, func(ctx context.Context, c *engine.Client) error {
 			return c.BringBack(ctx, held, o.Kind, list)
 		})
 		if errors.Is(err, engine.ErrUpdating) { // a step that updates a service has only that one object
@@ -109,22 +109,22 @@ func (room *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, told fu
 			return err
 		}
 		done += len(list)
-		told(done)
+		progress(done)
 	}
 	return nil
 }
 
 // RefillStandby replaces the data of a PostgreSQL standby with a fresh copy from its primary. It implements
 // ports.StandbyKeeper.
-func (room *Effects) RefillStandby(ctx context.Context, d ports.DataRestore, name string) error {
+func (e *Effects) RefillStandby(ctx context.Context, d ports.DataRestore, name string) error {
 	source := state.BackupData{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path}
-	return room.Reach.Sources.RefillStandby(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
+	return e.Reach.Sources.RefillStandby(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
 }
 
 // CheckStandby returns an error if a PostgreSQL standby on a node is not replicating from its primary. It implements
 // ports.StandbyKeeper.
-func (room *Effects) CheckStandby(ctx context.Context, node, name string) error {
-	standing, err := room.AskMember(ctx, node, state.Membership{Kind: state.PostgreSQL, Service: name})
+func (e *Effects) CheckStandby(ctx context.Context, node, name string) error {
+	standing, err := e.AskMember(ctx, node, state.Membership{Kind: state.PostgreSQL, Service: name})
 	if standing.Fault != "" {
 		return errors.New(standing.Fault)
 	}
@@ -133,6 +133,6 @@ func (room *Effects) CheckStandby(ctx context.Context, node, name string) error 
 
 // AskMember queries one member of a replicated database on a node, and returns its replication status. It implements
 // ports.MemberAsker.
-func (room *Effects) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
-	return room.Reach.Sources.AskMember(ctx, node, m)
+func (e *Effects) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
+	return e.Reach.Sources.AskMember(ctx, node, m)
 }

@@ -16,25 +16,25 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// volumesAtOnce is the number of volumes that are created concurrently on one engine.
-const volumesAtOnce = 4
+// maxConcurrentVolumeCreates is the number of volumes that are created concurrently on one engine.
+const maxConcurrentVolumeCreates = 4
 
-func guardOf(d ports.DataRestore) host.Guard {
-	return hostRestore(d, reach.DataPlace{}).Guard()
+func hostGuard(d ports.DataRestore) host.Guard {
+	return hostRestore(d, reach.DataLocation{}).Guard()
 }
 
 // UnpackTogether stages the data of several sources on one node in a single transfer. Each source is unpacked next to
 // its empty target directory, and a source that was skipped has no Place in the result. All sources must come from one
 // repository.
-func (room *Effects) UnpackTogether(
+func (e *Effects) UnpackTogether(
 	ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress),
 ) ([]ports.Unpacked, error) {
-	h, err := room.Reach.Host(list[0].Node)
+	h, err := e.Reach.Host(list[0].Node)
 	if err != nil {
 		return nil, err
 	}
-	repo, err := room.Reach.RepositoryWith(ctx, list[0].Repository, func(o *repository.Options) {
-		o.Cache = &room.Reach.Cache
+	repo, err := e.Reach.OpenRepositoryWith(ctx, list[0].Repository, func(o *repository.Options) {
+		o.Cache = &e.Reach.Cache
 	})
 	if err != nil {
 		return nil, err
@@ -49,31 +49,31 @@ func (room *Effects) UnpackTogether(
 	}
 	all, held := make([]host.Unpacking, len(list)), make([]state.BackupData, len(list))
 	for i, d := range list {
-		if all[i], held[i], err = room.unpacking(ctx, repo, d, counter()); err != nil {
+		if all[i], held[i], err = e.prepareUnpacking(ctx, repo, d, counter()); err != nil {
 			return nil, err
 		}
 	}
 	if _, err := h.EnsureHelper(ctx); err != nil { // fails before any volume is created
 		return nil, err
 	}
-	made, err := room.placeVolumes(ctx, list, held, all)
+	made, err := e.ensurePlainVolumes(ctx, list, held, all)
 	var begun host.Begun
 	var adopted []string
 	if err == nil {
 		restores := lists.Map(all, func(u host.Unpacking) host.DataRestore { return u.DataRestore })
-		adopted = room.adoptCopies(ctx, repo, list, restores, counter())
+		adopted = e.stageFromAdvanceCopies(ctx, repo, list, restores, counter())
 		begun, err = h.BeginTogether(ctx, all)
 	}
-	room.removeUnrecorded(ctx, list, made, slices.Concat(adopted, begun.IDs()))
+	e.removeUnrecordedVolumes(ctx, list, made, slices.Concat(adopted, begun.IDs()))
 	if err != nil {
 		return nil, err
 	}
 	volumes := lists.Filter(list, func(d ports.DataRestore) bool { return d.Kind == state.DataVolume })
-	room.holdVolumes(ctx, list[0], lists.Map(volumes, func(d ports.DataRestore) string { return d.Volume }))
-	laid, err := h.UnpackTogether(ctx, begun)
+	e.holdVolumes(ctx, list[0], lists.Map(volumes, func(d ports.DataRestore) string { return d.Volume }))
+	unpackedIDs, err := h.UnpackTogether(ctx, begun)
 	out := make([]ports.Unpacked, len(list))
 	for i, u := range all {
-		if slices.Contains(laid, u.ID) {
+		if slices.Contains(unpackedIDs, u.ID) {
 			out[i] = ports.Unpacked{
 				Place: u.Place, File: u.File, ObjectSHA256: u.SHA256, Files: u.Files, Bytes: held[i].Bytes,
 			}
@@ -82,17 +82,17 @@ func (room *Effects) UnpackTogether(
 	return out, err
 }
 
-// unpacking returns the instructions with which a host unpacks one source, and the backup's record of the source. It
-// also creates the target's missing parent directories. A volume's directory is filled in later.
-func (room *Effects) unpacking(
+// prepareUnpacking returns the instructions with which a host unpacks one source, and the backup's record of the
+// source. It also creates the target's missing parent directories. A volume's directory is filled in later.
+func (e *Effects) prepareUnpacking(
 	ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress),
 ) (host.Unpacking, state.BackupData, error) {
-	held, stored, err := room.Contents.HeldData(ctx, repo, d)
+	held, stored, err := e.Contents.FindBackedUpSource(ctx, repo, d)
 	if err != nil {
 		return host.Unpacking{}, held, err
 	}
 	u := host.Unpacking{
-		DataRestore: hostRestore(d, reach.DataPlace{Path: d.Path}),
+		DataRestore: hostRestore(d, reach.DataLocation{Path: d.Path}),
 		Open:        openCounted(repo.OpenStream, d.Backup, held, progress),
 	}
 	u.File = held.File
@@ -102,17 +102,17 @@ func (room *Effects) unpacking(
 	u.Files = held.Files
 	u.Unused = func(context.Context) error { return nil } // unpacking does not touch the target
 	switch {
-	case contents.IsTree(stored) && room.Reach.Direct[d.Repository]:
+	case contents.IsFileSnapshot(stored) && e.Reach.Direct[d.Repository]:
 		u.Snapshot = directSnapshot(repo, d.Backup, stored, progress)
-	case contents.IsTree(stored):
+	case contents.IsFileSnapshot(stored):
 		u.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
 	}
-	return u, held, room.makeParents(ctx, d, held)
+	return u, held, e.makeParents(ctx, d, held)
 }
 
-// placeVolumes creates the missing volumes that are plain local ones, and sets each plain volume's directory as its
-// target in all. Other volumes get no target. It reports for each source whether its volume was created.
-func (room *Effects) placeVolumes(
+// ensurePlainVolumes creates the missing volumes that are plain local ones, and sets each plain volume's directory as
+// its target in all. Other volumes get no target. It reports for each source whether its volume was created.
+func (e *Effects) ensurePlainVolumes(
 	ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking,
 ) (isMade []bool, err error) {
 	isMade = make([]bool, len(list))
@@ -122,17 +122,17 @@ func (room *Effects) placeVolumes(
 			continue
 		}
 		all[i].Place = ""
-		if contents.VolumeAsHeld(d, held[i]).Plain() {
+		if contents.VolumeFromBackup(d, held[i]).Plain() {
 			volumes = append(volumes, i)
 		}
 	}
 	if len(volumes) == 0 {
 		return isMade, nil
 	}
-	guard := guardOf(list[0])
-	return isMade, room.Reach.GuardedEngine(ctx, list[0].Node, guard, func(ctx context.Context, c *engine.Client) error {
+	guard := hostGuard(list[0])
+	return isMade, e.Reach.GuardedEngine(ctx, list[0].Node, guard, func(ctx context.Context, c *engine.Client) error {
 		// Errors are ignored here, because each volume's own step reports them later.
-		parallel.Each(volumes, volumesAtOnce, func(i int) {
+		parallel.Each(volumes, maxConcurrentVolumeCreates, func(i int) {
 			v, err := c.Volume(ctx, list[i].Volume)
 			isMade[i] = err == nil && v.Looked == state.Absent
 			if isMade[i] {
@@ -146,14 +146,14 @@ func (room *Effects) placeVolumes(
 	})
 }
 
-// removeUnrecorded removes the volumes that were just created, but whose restores the host has not recorded as begun.
-// Without that record, a later plan would assume that the empty volume has its data.
-func (room *Effects) removeUnrecorded(ctx context.Context, list []ports.DataRestore, isMade []bool, begun []string) {
+// removeUnrecordedVolumes removes the volumes that were just created, but whose restores the host has not recorded as
+// begun. Without that record, a later plan would assume that the empty volume has its data.
+func (e *Effects) removeUnrecordedVolumes(ctx context.Context, list []ports.DataRestore, isMade []bool, begun []string) {
 	for i, d := range list {
 		if isMade[i] && !slices.Contains(begun, dataRestoreID(d)) {
-			err := room.Reach.OnEngineFor(context.WithoutCancel(ctx), d.Node, reach.ForceTimeout,
+			err := e.Reach.OnEngineFor(context.WithoutCancel(ctx), d.Node, reach.SlowCallTimeout,
 				func(ctx context.Context, c *engine.Client) error { return c.RemoveVolume(ctx, d.Volume) })
-			if reach.EngineSilent(err) {
+			if reach.IsEngineUnresponsive(err) {
 				return
 			}
 		}
@@ -162,20 +162,20 @@ func (room *Effects) removeUnrecorded(ctx context.Context, list []ports.DataRest
 
 // FillTogether moves the data that UnpackTogether has staged into those target directories that are still empty and
 // unused. It reports for each source whether its target was filled.
-func (room *Effects) FillTogether(
-	ctx context.Context, list []ports.DataRestore, laid []ports.Unpacked,
+func (e *Effects) FillTogether(
+	ctx context.Context, list []ports.DataRestore, unpacked []ports.Unpacked,
 ) (isFilled []bool, err error) {
-	h, err := room.Reach.Host(list[0].Node)
+	h, err := e.Reach.Host(list[0].Node)
 	if err != nil {
 		return nil, err
 	}
 	places := make([]engine.Place, len(list))
 	for i, d := range list {
-		places[i] = engine.Place{Volume: d.Volume, Path: laid[i].Place}
+		places[i] = engine.Place{Volume: d.Volume, Path: unpacked[i].Place}
 	}
 	var filled []string
-	err = h.Guarded(ctx, guardOf(list[0]), func(ctx context.Context) error {
-		users, err := room.usersOfEach(ctx, list[0].Node, list[0].Host.MachineID, places, false)
+	err = h.Guarded(ctx, hostGuard(list[0]), func(ctx context.Context) error {
+		users, err := e.findUsersOfTargets(ctx, list[0].Node, list[0].Host.MachineID, places, false)
 		if err != nil {
 			return err
 		}
@@ -187,8 +187,8 @@ func (room *Effects) FillTogether(
 			if err := d.Replacing(); err != nil {
 				return err
 			}
-			r := hostRestore(d, reach.DataPlace{Path: laid[i].Place})
-			r.File, r.Backup, r.SHA256 = laid[i].File, d.Backup, laid[i].ObjectSHA256
+			r := hostRestore(d, reach.DataLocation{Path: unpacked[i].Place})
+			r.File, r.Backup, r.SHA256 = unpacked[i].File, d.Backup, unpacked[i].ObjectSHA256
 			unused = append(unused, r)
 		}
 		if len(unused) > 0 {

@@ -16,10 +16,10 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// hideOuterMounts blanks the entries for mounted directories that lie outside each restore target, such as its parents.
-// Containers that mount those, like a hosting panel or a file manager, then don't count as users, and keep running
-// while a folder inside their mount is replaced.
-func hideOuterMounts(byPlace map[string]map[string]string) {
+// ignoreEnclosingMounts blanks the entries for mounted directories that lie outside each restore target, such as its
+// parents. Containers that mount those, like a hosting panel or a file manager, then don't count as users, and keep
+// running while a folder inside their mount is replaced.
+func ignoreEnclosingMounts(byPlace map[string]map[string]string) {
 	for place, names := range byPlace {
 		for dir, name := range names {
 			if !state.Within(name, place) {
@@ -29,34 +29,34 @@ func hideOuterMounts(byPlace map[string]map[string]string) {
 	}
 }
 
-// usersOfEach returns the containers and processes that use each of the given directories or volumes on a node. The
-// kernel shows who has mounted a directory or a part of it. The engine adds the containers that can write to it through
-// a parent directory, unless areInner is set, and the containers that are about to restart.
-func (room *Effects) usersOfEach(
+// findUsersOfTargets returns the containers and processes that use each of the given directories or volumes on a node.
+// The kernel shows who has mounted a directory or a part of it. The engine adds the containers that can write to it
+// through a parent directory, unless areInner is set, and the containers that are about to restart.
+func (e *Effects) findUsersOfTargets(
 	ctx context.Context, node, machineID string, places []engine.Place, areInner bool,
 ) (users [][]engine.User, _ error) {
-	h, err := room.Reach.Host(node)
+	h, err := e.Reach.Host(node)
 	if err != nil {
 		return nil, err
 	}
-	err = room.Reach.OnEngineFor(ctx, node, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+	err = e.Reach.OnEngineFor(ctx, node, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 		var (
 			wg       sync.WaitGroup
 			mounting [][]engine.User
-			unknown  error
+			mountErr error
 		)
 		paths := lists.Map(places, func(p engine.Place) string { return p.Path })
 		wg.Go(func() {
 			var hasProcess bool
-			mounting, hasProcess, unknown = mountingUsers(ctx, h, c, machineID, paths)
+			mounting, hasProcess, mountErr = findUsersByMount(ctx, h, c, machineID, paths)
 			if hasProcess { // look again, because the process may belong to a container that has just exited
-				mounting, _, unknown = mountingUsers(ctx, h, c, machineID, paths)
+				mounting, _, mountErr = findUsersByMount(ctx, h, c, machineID, paths)
 			}
 		})
 		resolveNames := func(ctx context.Context, paths, dirs []string) (map[string]map[string]string, error) {
 			names, err := h.BesideEach(ctx, machineID, paths, dirs)
 			if areInner {
-				hideOuterMounts(names)
+				ignoreEnclosingMounts(names)
 			}
 			return names, err
 		}
@@ -65,14 +65,14 @@ func (room *Effects) usersOfEach(
 		for i := range mounting {
 			users[i] = lists.AppendNew(users[i], mounting[i]...)
 		}
-		return cmp.Or(err, unknown)
+		return cmp.Or(err, mountErr)
 	})
 	return users, err
 }
 
-// mountingUsers returns the containers and processes that have mounted each of the given directories. It also reports
-// whether any of them is a process outside the engine's containers.
-func mountingUsers(
+// findUsersByMount returns the containers and processes that have mounted each of the given directories. It also
+// reports whether any of them is a process outside the engine's containers.
+func findUsersByMount(
 	ctx context.Context, h host.Machine, c *engine.Client, machineID string, places []string,
 ) (users [][]engine.User, hasProcess bool, _ error) {
 	mounters, err := h.Mounters(ctx, machineID, places)
@@ -96,21 +96,22 @@ func mountingUsers(
 	return users, hasProcess, err
 }
 
-// unusedPlace returns a *ports.DataUsedError if a container or a process uses the restore's target directory or volume.
-func (room *Effects) unusedPlace(ctx context.Context, d ports.DataRestore, place reach.DataPlace) error {
+// checkTargetUnused returns a *ports.DataUsedError if a container or a process uses the restore's target directory or
+// volume.
+func (e *Effects) checkTargetUnused(ctx context.Context, d ports.DataRestore, place reach.DataLocation) error {
 	places := []engine.Place{{Volume: d.Volume, Path: place.Path}}
-	if place.Bound { // containers may also mount the bound directory by its path
+	if place.IsBindVolume { // containers may also mount the bound directory by its path
 		places = append(places, engine.Place{Path: place.Path})
 	}
-	users, err := room.usersOfEach(ctx, d.Node, d.Host.MachineID, places, d.Inside != nil || d.IsNested)
+	users, err := e.findUsersOfTargets(ctx, d.Node, d.Host.MachineID, places, d.Inside != nil || d.IsNested)
 	if err != nil {
 		return err
 	}
-	return usedBy(d, lists.AppendNew(nil, slices.Concat(users...)...))
+	return targetInUseError(d, lists.AppendNew(nil, slices.Concat(users...)...))
 }
 
-// usedBy returns a *ports.DataUsedError that names the users of a restore's target, or nil if there are none.
-func usedBy(d ports.DataRestore, users []engine.User) error {
+// targetInUseError returns a *ports.DataUsedError that names the users of a restore's target, or nil if there are none.
+func targetInUseError(d ports.DataRestore, users []engine.User) error {
 	if len(users) == 0 {
 		return nil
 	}

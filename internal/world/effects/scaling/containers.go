@@ -24,9 +24,9 @@ import (
 // images.
 const ContainersTimeout = 2 * time.Hour
 
-// OnContainers calls f with a client for the engine of s.Node, after the host's guard has confirmed that no newer run
-// has taken over. The guard is not held during f, which may run for longer than a guard can last.
-func (scaler *Scaler) OnContainers(
+// OnEngineAfterGuardCheck calls f with a client for the engine of s.Node, after the host's guard has confirmed that no
+// newer run has taken over. The guard is not held during f, which may run for longer than a guard can last.
+func (scaler *Scaler) OnEngineAfterGuardCheck(
 	ctx context.Context, s ports.Shape, f func(context.Context, *engine.Client) error,
 ) error {
 	guard := host.Guard{Cluster: s.Cluster, Token: s.Token, MachineID: s.Host.MachineID}
@@ -40,8 +40,8 @@ func (scaler *Scaler) OnContainers(
 // StopContainers stops the named standalone containers on s.Node, and keeps their definitions on the host in case they
 // are pruned.
 func (scaler *Scaler) StopContainers(ctx context.Context, s ports.Shape, names []string) error {
-	return scaler.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
-		return StoppedContainers{scaler, s.Node, c}.Stop(ctx, names)
+	return scaler.OnEngineAfterGuardCheck(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		return NodeContainers{scaler, s.Node, c}.Stop(ctx, names)
 	})
 }
 
@@ -49,11 +49,11 @@ func (scaler *Scaler) StopContainers(ctx context.Context, s ports.Shape, names [
 // error message for each container that did not start, by name.
 func (scaler *Scaler) StartContainers(ctx context.Context, s ports.Shape, names []string) (map[string]string, error) {
 	problems := map[string]string{}
-	return problems, scaler.OnContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
-		failures, err := StoppedContainers{scaler, s.Node, c}.Start(ctx, names, s.ID)
+	return problems, scaler.OnEngineAfterGuardCheck(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		failures, err := NodeContainers{scaler, s.Node, c}.Start(ctx, names, s.ID)
 		for name, failure := range failures {
 			problems[name] = diag.Hide(failure.Error())
-			if reach.EngineSilent(failure) {
+			if reach.IsEngineUnresponsive(failure) {
 				err = failure
 			}
 		}
@@ -65,15 +65,15 @@ func (scaler *Scaler) StartContainers(ctx context.Context, s ports.Shape, names 
 func (scaler *Scaler) ContainerStates(
 	ctx context.Context, node string, names []string,
 ) (states map[string]state.ContainerState, err error) {
-	return reach.FromEngine(ctx, scaler.Reach, node, reach.CallTimeout,
+	return reach.QueryEngine(ctx, scaler.Reach, node, reach.CallTimeout,
 		func(c *engine.Client, ctx context.Context) (map[string]state.ContainerState, error) {
 			return c.ContainerStates(ctx, names)
 		})
 }
 
-// OwnersFirst returns the indexes of list in the order in which the containers must be created: each comes after the
-// containers whose namespaces or volumes it shares.
-func OwnersFirst(list []engine.Recreation) (order []int) {
+// DependencyOrder returns the indexes of list in the order in which the containers must be created: each comes after
+// the containers whose namespaces or volumes it shares.
+func DependencyOrder(list []engine.Recreation) (order []int) {
 	isVisited := make([]bool, len(list))
 	var visit func(i int)
 	visit = func(i int) {
@@ -92,25 +92,25 @@ func OwnersFirst(list []engine.Recreation) (order []int) {
 	return order
 }
 
-// StoppedContainers stops and starts the standalone containers of one node. Hosting panels prune stopped containers, so
+// NodeContainers stops and starts the standalone containers of one node. Hosting panels prune stopped containers, so
 // the host keeps each container's definition until the container has started again.
-type StoppedContainers struct {
+type NodeContainers struct {
 	scaler *Scaler
 	node   string
 	engine *engine.Client
 }
 
-// Containers returns a value that stops and starts the standalone containers of a node through its engine client c.
-func (scaler *Scaler) Containers(node string, c *engine.Client) StoppedContainers {
-	return StoppedContainers{scaler, node, c}
+// ContainersOn returns a value that stops and starts the standalone containers of a node through its engine client c.
+func (scaler *Scaler) ContainersOn(node string, c *engine.Client) NodeContainers {
+	return NodeContainers{scaler, node, c}
 }
 
-// startTries is the maximum number of rounds in which containers are started. A container can be pruned while it waits
-// for others to start, and is then recreated in the next round.
-const startTries = 3
+// maxStartRounds is the maximum number of rounds in which containers are started. A container can be pruned while it
+// waits for others to start, and is then recreated in the next round.
+const maxStartRounds = 3
 
 // Stop saves the definitions of the named containers on their host, and then stops the containers.
-func (s StoppedContainers) Stop(ctx context.Context, names []string) error {
+func (s NodeContainers) Stop(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
@@ -122,14 +122,15 @@ func (s StoppedContainers) Stop(ctx context.Context, names []string) error {
 	for name, d := range definitions {
 		list = append(list, engine.Recreation{Definition: d, Name: name})
 	}
-	if err := s.Keep(ctx, list); err != nil {
+	if err := s.SaveDefinitions(ctx, list); err != nil {
 		return err
 	}
 	return s.engine.StopContainers(ctx, names)
 }
 
-// Keep saves the definitions of containers on their host, so that Start can recreate a container that was pruned.
-func (s StoppedContainers) Keep(ctx context.Context, list []engine.Recreation) error {
+// SaveDefinitions saves the definitions of containers on their host, so that Start can recreate a container that was
+// pruned.
+func (s NodeContainers) SaveDefinitions(ctx context.Context, list []engine.Recreation) error {
 	var lines strings.Builder
 	for _, r := range list {
 		if err := json.NewEncoder(&lines).Encode(r); err != nil {
@@ -144,15 +145,15 @@ func (s StoppedContainers) Keep(ctx context.Context, list []engine.Recreation) e
 
 // Start starts the named containers. It first recreates those that were removed or need a different hostname. It
 // returns the error of each container that did not start, by name.
-func (s StoppedContainers) Start(ctx context.Context, names []string, runID string) (map[string]error, error) {
+func (s NodeContainers) Start(ctx context.Context, names []string, runID string) (map[string]error, error) {
 	h, err := s.scaler.Reach.Host(s.node)
 	if err != nil {
 		return nil, err
 	}
-	s.engine.Hostnames = s.scaler.Reach.HostnamesOn(s.node)
+	s.engine.Hostnames = s.scaler.Reach.HostnameSearchOn(s.node)
 	failures := map[string]error{}
 	pending := names
-	for try := range startTries {
+	for try := range maxStartRounds {
 		states, err := s.engine.ContainerStates(ctx, names)
 		if err != nil {
 			return nil, err
@@ -164,7 +165,7 @@ func (s StoppedContainers) Start(ctx context.Context, names []string, runID stri
 		if len(pending) == 0 {
 			break
 		}
-		if err := s.recreate(ctx, h, gone, failures); err != nil {
+		if err := s.recreateFromSavedDefinitions(ctx, h, gone, failures); err != nil {
 			return nil, err
 		}
 		unnamed, err := s.engine.NameContainers(ctx, pending, runID)
@@ -184,9 +185,9 @@ func (s StoppedContainers) Start(ctx context.Context, names []string, runID stri
 	return failures, nil
 }
 
-// recreate creates the named containers from the definitions that their host has saved. It sets or clears each
-// container's entry in failures.
-func (s StoppedContainers) recreate(
+// recreateFromSavedDefinitions creates the named containers from the definitions that their host has saved. It sets or
+// clears each container's entry in failures.
+func (s NodeContainers) recreateFromSavedDefinitions(
 	ctx context.Context, h host.Machine, names []string, failures map[string]error,
 ) error {
 	lines, err := h.Stopped(ctx, names)
@@ -203,7 +204,7 @@ func (s StoppedContainers) recreate(
 			list = append(list, r)
 		}
 	}
-	for _, i := range OwnersFirst(list) {
+	for _, i := range DependencyOrder(list) {
 		delete(failures, list[i].Name)
 		if err := s.engine.RecreatePruned(ctx, list[i]); err != nil {
 			failures[list[i].Name] = fmt.Errorf("it was removed, and can't be made again: %w", err)

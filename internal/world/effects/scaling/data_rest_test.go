@@ -27,7 +27,7 @@ func TestQuiesced(t *testing.T) {
 		"scaled up by somebody": {engine.Standing{ServiceScale: at("3", true), Alive: 2}, false, "", true},
 		"deployed by somebody":  {engine.Standing{ServiceScale: at("", false), Alive: 2}, false, "", true},
 	} {
-		done, seen, err := quiesced(test.standing)
+		done, seen, err := checkQuiesced(test.standing)
 		var awake *ports.NotAtRestError
 		if done != test.done || seen != test.seen || errors.As(err, &awake) != test.awake {
 			t.Errorf("%s: %v, %q, %v", name, done, seen, err)
@@ -59,7 +59,7 @@ func TestResumed(t *testing.T) {
 		if test.scale.Home != "" {
 			swarm.Nodes = append(swarm.Nodes, state.SwarmNode{ID: "m2", Status: "down"})
 		}
-		if done, seen := resumed(engine.Standing{ServiceScale: test.scale, Observed: &state.State{Swarm: swarm}}); done != test.done || seen != test.seen {
+		if done, seen := checkResumed(engine.Standing{ServiceScale: test.scale, Observed: &state.State{Swarm: swarm}}); done != test.done || seen != test.seen {
 			t.Errorf("%s: %v, %q", name, done, seen)
 		}
 	}

@@ -17,9 +17,9 @@ func holdersTimeout(workloads int) time.Duration {
 	return time.Duration(2+workloads) * reach.CallTimeout
 }
 
-// hold starts holders on a node. A holder is an idle container that keeps images and volumes in use, so that a prune
-// does not delete them. The number of workloads only determines the timeout.
-func (scaler *Scaler) hold(ctx context.Context, node string, workloads int, holds ...engine.Hold) error {
+// protectFromPrune starts holders on a node. A holder is an idle container that keeps images and volumes in use, so
+// that a prune does not delete them. The number of workloads only determines the timeout.
+func (scaler *Scaler) protectFromPrune(ctx context.Context, node string, workloads int, holds ...engine.Hold) error {
 	if scaler.Reach.Isolated { // nothing is pruned in a drill's sandbox
 		return nil
 	}
@@ -37,7 +37,7 @@ func (scaler *Scaler) hold(ctx context.Context, node string, workloads int, hold
 // StartHolders starts idle containers on a node that keep the volumes and images in h in use, so that a prune does not
 // delete them. It implements ports.Holders.
 func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.Hold) error {
-	return scaler.hold(ctx, node, len(h.Containers)+len(h.LoadedImages), engine.Hold{
+	return scaler.protectFromPrune(ctx, node, len(h.Containers)+len(h.LoadedImages), engine.Hold{
 		For: h.Owner(), Containers: h.Containers, Images: h.Images,
 		AllTasks: h.AllTasks, Volumes: h.Volumes, LoadedImages: h.LoadedImages,
 	})
@@ -46,7 +46,7 @@ func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.Hol
 // ListHolders returns the services and restores whose images or volumes a holder container protects from pruning on a
 // node. It implements ports.Holders.
 func (scaler *Scaler) ListHolders(ctx context.Context, node string) ([]state.Holder, error) {
-	return reach.FromEngine(ctx, scaler.Reach, node, reach.CallTimeout, (*engine.Client).Holders)
+	return reach.QueryEngine(ctx, scaler.Reach, node, reach.CallTimeout, (*engine.Client).Holders)
 }
 
 // ReleaseHolders removes the holder containers of the given services or restores from a node, which ends their
@@ -62,7 +62,7 @@ func serviceHolder(name string) state.Holder { return state.Holder{Service: name
 // image nor its volumes while the service has no task. It implements ports.ImageHolders.
 func (scaler *Scaler) HoldImages(ctx context.Context, node string, services []string) error {
 	holds := lists.Map(services, func(name string) engine.Hold { return engine.Hold{For: serviceHolder(name)} })
-	return scaler.hold(ctx, node, len(holds), holds...)
+	return scaler.protectFromPrune(ctx, node, len(holds), holds...)
 }
 
 // HeldImages returns the names of the services whose images a holder container protects from pruning on a node. It

@@ -15,46 +15,47 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// releasesAtOnce is the number of services that are scaled concurrently. Each takes several updates of the swarm.
-const releasesAtOnce = 4
+// maxConcurrentScaleUpdates is the number of services that are scaled concurrently. Each takes several updates of the
+// swarm.
+const maxConcurrentScaleUpdates = 4
 
 // ReleaseEarly scales d.Services back up before their restore has ended, while its other services keep waiting. It also
 // removes the given sources from the swarm's record of the restore.
 func (scaler *Scaler) ReleaseEarly(ctx context.Context, d ports.DataRestore, sources []string) error {
 	return scaler.Reach.Change(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
-		return releaseEarly(ctx, c, d, d.Services, sources)
+		return scaleUpBeforeRestoreEnds(ctx, c, d, d.Services, sources)
 	})
 }
 
-// releaseEarly removes services and sources from the swarm's record of a restore, and then scales those services back
-// up. The record changes first, because a service that runs while it is in the record counts as started by somebody
-// else. If the run is interrupted in between, the services' own labels still mark them as waiting.
-func releaseEarly(ctx context.Context, c *engine.Client, d ports.DataRestore, services, sources []string) error {
+// scaleUpBeforeRestoreEnds removes services and sources from the swarm's record of a restore, and then scales those
+// services back up. The record changes first, because a service that runs while it is in the record counts as started
+// by somebody else. If the run is interrupted in between, the services' own labels still mark them as waiting.
+func scaleUpBeforeRestoreEnds(ctx context.Context, c *engine.Client, d ports.DataRestore, services, sources []string) error {
 	scales, err := c.LeaveRestore(ctx, d.RestoreID, services, sources, d.Record.Rollback)
 	if err != nil {
 		return err
 	}
 	waiting := slices.DeleteFunc(slices.Clone(services), func(name string) bool { return scales[name] == "" })
-	return releaseAll(ctx, c, d, waiting, scales)
+	return scaleUpAfterRestore(ctx, c, d, waiting, scales)
 }
 
-// EachService calls f concurrently for each service, and returns the first error. It ignores the error that a service
-// does not exist.
-func EachService[T string | state.MovedService](services []T, f func(T) error) error {
+// ForEachExistingService calls f concurrently for each service, and returns the first error. It ignores the error that
+// a service does not exist.
+func ForEachExistingService[T string | state.MovedService](services []T, f func(T) error) error {
 	isNoSuchService := func(err error) bool { return errors.Is(err, engine.ErrNoSuchService) }
-	return cmp.Or(slices.DeleteFunc(parallel.Map(services, releasesAtOnce, f), isNoSuchService)...)
+	return cmp.Or(slices.DeleteFunc(parallel.Map(services, maxConcurrentScaleUpdates, f), isNoSuchService)...)
 }
 
-// releaseAll scales services back up after a restore. Each gets the hostname that its data needs, and starts on the
-// node that holds its data.
-func releaseAll(
+// scaleUpAfterRestore scales services back up after a restore. Each gets the hostname that its data needs, and starts
+// on the node that holds its data.
+func scaleUpAfterRestore(
 	ctx context.Context, c *engine.Client, d ports.DataRestore, services []string, scales map[string]string,
 ) error {
 	if err := c.NameServices(ctx, services); err != nil {
 		return err
 	}
 	restores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
-	return EachService(services, func(name string) error {
+	return ForEachExistingService(services, func(name string) error {
 		if err := c.PlaceSlots(ctx, name, scales[name], d.SlotHomes[name], restores...); err != nil {
 			return err
 		}
@@ -67,7 +68,7 @@ func releaseAll(
 func (scaler *Scaler) Release(ctx context.Context, d ports.DataRestore) error {
 	return scaler.Reach.Change(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
 		if d.Dump != nil {
-			return releaseEarly(ctx, c, d, []string{d.Dump.Service}, nil)
+			return scaleUpBeforeRestoreEnds(ctx, c, d, []string{d.Dump.Service}, nil)
 		}
 		if err := c.RestoreEnding(ctx, d.RestoreID); err != nil {
 			return err
@@ -86,13 +87,13 @@ func (scaler *Scaler) Release(ctx context.Context, d ports.DataRestore) error {
 				scales = r.Services
 			}
 		}
-		over := append(slices.Clone(d.InPlaceOf), d.RestoreID)
+		endedRestores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
 		names = append(names, d.Services...)
 		slices.Sort(names)
-		if err := releaseAll(ctx, c, d, slices.Compact(names), scales); err != nil {
+		if err := scaleUpAfterRestore(ctx, c, d, slices.Compact(names), scales); err != nil {
 			return err
 		}
-		return c.ForgetRestores(ctx, over...)
+		return c.ForgetRestores(ctx, endedRestores...)
 	})
 }
 
@@ -126,7 +127,7 @@ func (scaler *Scaler) ResumeService(ctx context.Context, s ports.Shape) error {
 	return reach.NoService(s, scaler.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		search := c.Hostnames.Search
 		c.Hostnames.Search = func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
-			if !slices.ContainsFunc(mounts, reach.NeedsHostname) { // searching would lengthen every backup's downtime
+			if !slices.ContainsFunc(mounts, reach.DependsOnHostname) { // searching would lengthen every backup's downtime
 				return nil, nil
 			}
 			return search(ctx, mounts)
@@ -143,36 +144,36 @@ func (scaler *Scaler) ResumeService(ctx context.Context, s ports.Shape) error {
 // wait for tasks that a paused update lacks, or that have completed, because they will not come. The string describes
 // the missing tasks.
 func (scaler *Scaler) ServiceResumed(ctx context.Context, s ports.Shape) (bool, string, error) {
-	v, err := scaler.standing(ctx, s)
+	v, err := scaler.observeServiceScale(ctx, s)
 	if err != nil {
 		return false, "", err
 	}
-	done, seen := resumed(v)
+	done, seen := checkResumed(v)
 	return done, seen, nil
 }
 
-func resumed(v engine.Standing) (done bool, seen string) {
-	f := health.Service(v.Observed, v.Name)
-	a := v.Observed.Swarm.Application(v.Name)
-	isWaitingForHome := isHomeDown(v)
-	lacksOnlyNodes := a.IsUnplaced() && f.Running+f.Unplaced >= f.Wanted && !isWaitingForHome
+func checkResumed(v engine.Standing) (done bool, seen string) {
+	status := health.Service(v.Observed, v.Name)
+	application := v.Observed.Swarm.Application(v.Name)
+	isWaitingForHome := isDataNodeDown(v)
+	lacksOnlyNodes := application.IsUnplaced() && status.Running+status.Unplaced >= status.Wanted && !isWaitingForHome
 	hasScale := v.Scale == "" || v.ScaledBack
-	if hasScale && f.IsUp() {
+	if hasScale && status.IsUp() {
 		return true, ""
 	}
-	seen = fmt.Sprintf("%s runs %d of %d tasks", v.Name, f.Running, f.Wanted)
-	if f.State != health.Starting && f.Cause != "" {
-		seen += ": " + f.Cause
+	seen = fmt.Sprintf("%s runs %d of %d tasks", v.Name, status.Running, status.Wanted)
+	if status.State != health.Starting && status.Cause != "" {
+		seen += ": " + status.Cause
 	}
 	if !hasScale {
 		return false, seen
 	}
-	return lacksOnlyNodes || a.IsUpdatePaused(), seen
+	return lacksOnlyNodes || application.IsUpdatePaused(), seen
 }
 
-// isHomeDown reports whether the node that holds a service's data is in the swarm, but not ready. A node that has
+// isDataNodeDown reports whether the node that holds a service's data is in the swarm, but not ready. A node that has
 // rejoined may be listed twice, and counts as ready if either entry is.
-func isHomeDown(v engine.Standing) bool {
+func isDataNodeDown(v engine.Standing) bool {
 	isDown := func(n state.SwarmNode) bool { return v.Home.Is(&n) && !n.Ready() }
 	isUp := func(n state.SwarmNode) bool { return v.Home.Is(&n) && n.Ready() }
 	return slices.ContainsFunc(v.Observed.Swarm.Nodes, isDown) && !slices.ContainsFunc(v.Observed.Swarm.Nodes, isUp)

@@ -26,30 +26,30 @@ import (
 type Scaler struct{ Reach *reach.Reach }
 
 const (
-	// clientPatience is how long to wait for a database's clients to stop before the database is stopped anyway.
-	clientPatience = 2 * time.Minute
-	clientPoll     = 100 * time.Millisecond
-	// signalPatience is how long an engine may take to send the stop signal to a task whose service was scaled to 0.
-	signalPatience = 30 * time.Second
-	// savesAtOnce is the number of in-memory database servers that save their data concurrently. Each may need an SSH
-	// session.
-	savesAtOnce = 3
+	// clientStopTimeout is how long to wait for a database's clients to stop before the database is stopped anyway.
+	clientStopTimeout     = 2 * time.Minute
+	containerPollInterval = 100 * time.Millisecond
+	// stopSignalTimeout is how long an engine may take to send the stop signal to a task whose service was scaled to 0.
+	stopSignalTimeout = 30 * time.Second
+	// maxConcurrentSaves is the number of in-memory database servers that save their data concurrently. Each may need
+	// an SSH session.
+	maxConcurrentSaves = 3
 )
 
-// stoppingNode holds the running containers on one node that are about to be stopped, divided into database servers and
-// their clients.
-type stoppingNode struct {
-	name               string
+// containersToStop holds the running containers on one node that are about to be stopped, divided into database servers
+// and their clients.
+type containersToStop struct {
+	nodeName           string
 	clients, databases []state.Container
-	inMemory           []*source.MemoryServer
+	inMemoryServers    []*source.MemoryServer
 }
 
 // Stop stops workloads without losing acknowledged writes. It stops the clients first and waits for them, then has
 // in-memory database servers save their data, and then stops the databases. It implements ports.Stopper.
 func (scaler *Scaler) Stop(ctx context.Context, s ports.Stop) error {
-	nodes := lists.Map(s.Nodes, func(name string) *stoppingNode { return &stoppingNode{name: name} })
-	findDatabases := func(n *stoppingNode) error { return scaler.findDatabases(ctx, n, s.Workloads) }
-	for _, err := range parallel.Map(nodes, reach.NodesAtOnce, findDatabases) {
+	nodes := lists.Map(s.Nodes, func(name string) *containersToStop { return &containersToStop{nodeName: name} })
+	classify := func(n *containersToStop) error { return scaler.classifyContainers(ctx, n, s.Workloads) }
+	for _, err := range parallel.Map(nodes, reach.MaxConcurrentNodes, classify) {
 		if err == nil {
 			continue
 		}
@@ -57,39 +57,39 @@ func (scaler *Scaler) Stop(ctx context.Context, s ports.Stop) error {
 			return err
 		}
 	}
-	if clients, goFirst := clientsAmong(s.Workloads, nodes); goFirst {
+	if clients, mustStopFirst := databaseClients(s.Workloads, nodes); mustStopFirst {
 		if err := s.Halt(ctx, clients); err != nil {
 			return err
 		}
-		parallel.Map(nodes, reach.NodesAtOnce, func(n *stoppingNode) error {
-			return scaler.awaitClients(ctx, n, clients)
+		parallel.Map(nodes, reach.MaxConcurrentNodes, func(n *containersToStop) error {
+			return scaler.awaitClientsStopped(ctx, n, clients)
 		})
 	}
 	var servers []*source.MemoryServer
 	for _, n := range nodes {
-		servers = append(servers, n.inMemory...)
+		servers = append(servers, n.inMemoryServers...)
 	}
-	err := saveAndHalt(ctx, s, servers)
+	err := saveDatabasesAndStop(ctx, s, servers)
 	if err != nil {
 		// A server that can't be unblocked accepts writes again by itself after database.WriteBlock.
-		parallel.Map(servers, savesAtOnce, func(m *source.MemoryServer) error {
+		parallel.Map(servers, maxConcurrentSaves, func(m *source.MemoryServer) error {
 			return m.Unblock(context.WithoutCancel(ctx))
 		})
 	}
 	return err
 }
 
-// findDatabases fills n with the workloads' running containers on its node, divided into database servers and clients.
-// It also collects the in-memory servers that have a volume to save to.
-func (scaler *Scaler) findDatabases(ctx context.Context, n *stoppingNode, all ports.Workloads) error {
-	h, err := scaler.Reach.Host(n.name)
+// classifyContainers fills n with the workloads' running containers on its node, divided into database servers and
+// clients. It also collects the in-memory servers that have a volume to save to.
+func (scaler *Scaler) classifyContainers(ctx context.Context, n *containersToStop, all ports.Workloads) error {
+	h, err := scaler.Reach.Host(n.nodeName)
 	if err != nil {
 		return err
 	}
-	return scaler.Reach.OnEngineFor(ctx, n.name, reach.ForceTimeout, func(ctx context.Context, c *engine.Client) error {
+	return scaler.Reach.OnEngineFor(ctx, n.nodeName, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) error {
 		running, err := c.Running(ctx)
 		running = lists.Filter(running, func(o state.Container) bool {
-			return slices.Contains(all.Services, o.ServiceName) || slices.Contains(all.Containers[n.name], o.Name)
+			return slices.Contains(all.Services, o.ServiceName) || slices.Contains(all.Containers[n.nodeName], o.Name)
 		})
 		if err != nil || len(running) == 0 {
 			return err
@@ -106,8 +106,8 @@ func (scaler *Scaler) findDatabases(ctx context.Context, n *stoppingNode, all po
 				holdsFiles := func(m state.Mount) bool { return state.Within(d.Directory, m.Target) }
 				hasVolume := len(o.AnonymousVolumes) > 0 || slices.ContainsFunc(o.Writable, holdsFiles)
 				if hasVolume && database.Named(d.Kind).IsInMemory() {
-					server := scaler.Reach.Sources.MemoryServer(n.name, cmp.Or(o.ServiceName, o.Name), d)
-					n.inMemory = append(n.inMemory, server)
+					server := scaler.Reach.Sources.MemoryServer(n.nodeName, cmp.Or(o.ServiceName, o.Name), d)
+					n.inMemoryServers = append(n.inMemoryServers, server)
 				}
 			}
 		}
@@ -115,9 +115,9 @@ func (scaler *Scaler) findDatabases(ctx context.Context, n *stoppingNode, all po
 	})
 }
 
-// clientsAmong returns the workloads that run no database server. It also reports whether they must be stopped first,
-// which is the case if both clients and databases are running.
-func clientsAmong(all ports.Workloads, nodes []*stoppingNode) (clients ports.Workloads, goFirst bool) {
+// databaseClients returns the workloads that run no database server. It also reports whether they must be stopped
+// first, which is the case if both clients and databases are running.
+func databaseClients(all ports.Workloads, nodes []*containersToStop) (clients ports.Workloads, mustStopFirst bool) {
 	clients = ports.Workloads{Services: all.Services, Containers: map[string][]string{}}
 	hasClients, hasDatabases := false, false
 	for _, n := range nodes {
@@ -128,34 +128,35 @@ func clientsAmong(all ports.Workloads, nodes []*stoppingNode) (clients ports.Wor
 		}
 		for _, o := range n.clients {
 			if o.ServiceName == "" {
-				clients.Containers[n.name] = append(clients.Containers[n.name], o.Name)
+				clients.Containers[n.nodeName] = append(clients.Containers[n.nodeName], o.Name)
 			}
 		}
 	}
 	return clients, hasClients && hasDatabases
 }
 
-// awaitClients waits until the tasks of the client services on a node have ended. It asks the node's engine, which
-// knows sooner than the swarm does.
-func (scaler *Scaler) awaitClients(ctx context.Context, n *stoppingNode, clients ports.Workloads) error {
+// awaitClientsStopped waits until the tasks of the client services on a node have ended. It asks the node's engine,
+// which knows sooner than the swarm does.
+func (scaler *Scaler) awaitClientsStopped(ctx context.Context, n *containersToStop, clients ports.Workloads) error {
 	tasks := lists.Filter(n.clients, func(o state.Container) bool {
 		return slices.Contains(clients.Services, o.ServiceName)
 	})
 	if len(tasks) == 0 {
 		return nil
 	}
-	return scaler.AwaitEnd(ctx, n.name, clientPatience, func(o state.Container) bool {
+	return scaler.AwaitContainersStopped(ctx, n.nodeName, clientStopTimeout, func(o state.Container) bool {
 		return slices.ContainsFunc(tasks, func(t state.Container) bool { return o.ID == t.ID })
 	})
 }
 
-// AwaitEnd waits until no container for which isAwaited returns true is running on a node. It fails after timeout.
-func (scaler *Scaler) AwaitEnd(
-	ctx context.Context, node string, patience time.Duration, isAwaited func(state.Container) bool,
+// AwaitContainersStopped waits until no container for which isAwaited returns true is running on a node. It fails after
+// timeout.
+func (scaler *Scaler) AwaitContainersStopped(
+	ctx context.Context, node string, timeout time.Duration, isAwaited func(state.Container) bool,
 ) error {
-	return scaler.Reach.OnEngineFor(ctx, node, patience, func(ctx context.Context, c *engine.Client) error {
-		for wait.Sleep(ctx, clientPoll) == nil {
-			call, cancel := context.WithTimeout(ctx, reach.ForceTimeout)
+	return scaler.Reach.OnEngineFor(ctx, node, timeout, func(ctx context.Context, c *engine.Client) error {
+		for wait.Sleep(ctx, containerPollInterval) == nil {
+			call, cancel := context.WithTimeout(ctx, reach.SlowCallTimeout)
 			running, err := c.Running(call)
 			cancel()
 			if err != nil || !slices.ContainsFunc(running, isAwaited) {
@@ -166,8 +167,8 @@ func (scaler *Scaler) AwaitEnd(
 	})
 }
 
-// saveAndHalt makes the in-memory database servers write their data to disk, and then stops all workloads.
-func saveAndHalt(ctx context.Context, s ports.Stop, servers []*source.MemoryServer) error {
+// saveDatabasesAndStop makes the in-memory database servers write their data to disk, and then stops all workloads.
+func saveDatabasesAndStop(ctx context.Context, s ports.Stop, servers []*source.MemoryServer) error {
 	report := func(failures []error) (err error) {
 		for i, failure := range failures {
 			if failure != nil {
@@ -177,19 +178,19 @@ func saveAndHalt(ctx context.Context, s ports.Stop, servers []*source.MemoryServ
 		return err
 	}
 	save := func(m *source.MemoryServer) error { return m.Save(ctx) }
-	if err := report(parallel.Map(servers, savesAtOnce, save)); err != nil {
+	if err := report(parallel.Map(servers, maxConcurrentSaves, save)); err != nil {
 		return err
 	}
 	ending, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make(chan []error, 1)
 	go func() {
-		ended <- parallel.Map(servers, savesAtOnce, func(m *source.MemoryServer) error { return m.End(ending) })
+		ended <- parallel.Map(servers, maxConcurrentSaves, func(m *source.MemoryServer) error { return m.End(ending) })
 	}()
 	if err := s.Halt(ctx, s.Workloads); err != nil {
 		return err
 	}
-	defer time.AfterFunc(signalPatience, cancel).Stop()
+	defer time.AfterFunc(stopSignalTimeout, cancel).Stop()
 	return report(<-ended)
 }
 
@@ -206,26 +207,26 @@ func (scaler *Scaler) QuiesceService(ctx context.Context, s ports.Shape) (scale 
 // ServiceQuiesced reports whether a service that was scaled to 0 has no live task left, according to the swarm's task
 // list. The string describes the tasks that remain or are ignored.
 func (scaler *Scaler) ServiceQuiesced(ctx context.Context, s ports.Shape) (bool, string, error) {
-	v, err := scaler.standing(ctx, s)
+	v, err := scaler.observeServiceScale(ctx, s)
 	if err != nil {
 		return false, "", err
 	}
-	return quiesced(v)
+	return checkQuiesced(v)
 }
 
-func quiesced(v engine.Standing) (bool, string, error) {
+func checkQuiesced(v engine.Standing) (bool, string, error) {
 	switch {
 	case v.Scale+v.FormerScale == "" || v.ScaledBack:
 		return false, "", &ports.NotAtRestError{Service: v.Name}
 	case v.Alive > 0:
 		return false, fmt.Sprintf("%s has tasks that have not ended: %d", v.Name, v.Alive), nil
 	}
-	return true, notAwaited(v), nil
+	return true, describeTasksOnDownNodes(v), nil
 }
 
-// notAwaited returns a message about the service's tasks that are not waited for because their nodes are down, or "" if
-// there are none.
-func notAwaited(v engine.Standing) string {
+// describeTasksOnDownNodes returns a message about the service's tasks that are not waited for because their nodes are
+// down, or "" if there are none.
+func describeTasksOnDownNodes(v engine.Standing) string {
 	if len(v.Gone) == 0 {
 		return ""
 	}
@@ -233,7 +234,7 @@ func notAwaited(v engine.Standing) string {
 		words.List(v.Gone), v.Name)
 }
 
-func (scaler *Scaler) standing(ctx context.Context, s ports.Shape) (v engine.Standing, err error) {
+func (scaler *Scaler) observeServiceScale(ctx context.Context, s ports.Shape) (v engine.Standing, err error) {
 	err = scaler.Reach.Ask(ctx, s, func(ctx context.Context, c *engine.Client) (err error) {
 		v, err = c.ServiceScale(ctx, s.Service, s.DataOn...)
 		return err
@@ -251,7 +252,7 @@ func (scaler *Scaler) Withhold(ctx context.Context, d ports.DataRestore) error {
 			return err
 		}
 		now := lists.Filter(d.Services, func(name string) bool { return !slices.Contains(d.StopsLater, name) })
-		if err := WithholdAll(ctx, c, now, d.Label, record.Services); err != nil || len(d.StopsLater) > 0 {
+		if err := ScaleToZeroAndLabel(ctx, c, now, d.Label, record.Services); err != nil || len(d.StopsLater) > 0 {
 			return err
 		}
 		if err := c.RestoreWithheld(ctx, d.RestoreID, scaler.Reach.Now()); err != nil {
@@ -281,7 +282,7 @@ func (scaler *Scaler) Withheld(ctx context.Context, d ports.DataRestore) (all bo
 			case v.Alive > 0:
 				all, seen = false, fmt.Sprintf("tasks of %s that have not ended: %d", name, v.Alive)
 			case all && len(v.Gone) > 0:
-				seen = notAwaited(v)
+				seen = describeTasksOnDownNodes(v)
 			}
 		}
 		return nil
@@ -289,12 +290,12 @@ func (scaler *Scaler) Withheld(ctx context.Context, d ports.DataRestore) (all bo
 	return all, seen, err
 }
 
-// WithholdAll scales services to 0, and labels each as waiting for the operation that label names. The map scales holds
-// their original scales.
-func WithholdAll(
+// ScaleToZeroAndLabel scales services to 0, and labels each as waiting for the operation that label names. The map
+// scales holds their original scales.
+func ScaleToZeroAndLabel(
 	ctx context.Context, c *engine.Client, services []string, label string, scales map[string]string,
 ) error {
-	return EachService(services, func(name string) error { return c.WithholdService(ctx, name, label, scales[name]) })
+	return ForEachExistingService(services, func(name string) error { return c.WithholdService(ctx, name, label, scales[name]) })
 }
 
 // KeepVolumes creates containers on a node that keep Docker from deleting the services' anonymous volumes together with

@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-func accessOf(a ports.AccessAt, machineID string) host.AccessOf {
+func hostAccessIdentity(a ports.AccessAt, machineID string) host.AccessOf {
 	return host.AccessOf{Cluster: a.Cluster, Backup: a.Backup, MachineID: machineID, Token: a.Token}
 }
 
@@ -24,7 +24,7 @@ func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	if err != nil {
 		return err
 	}
-	public, err := on.MakeKey(ctx, accessOf(a, a.OnMachineID))
+	public, err := on.MakeKey(ctx, hostAccessIdentity(a, a.OnMachineID))
 	if err != nil || a.Node == a.On {
 		return err
 	}
@@ -32,12 +32,12 @@ func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	if err != nil {
 		return err
 	}
-	hostKeys, err := node.Grant(ctx, accessOf(a, a.MachineID), a.User, a.From, public)
+	hostKeys, err := node.Grant(ctx, hostAccessIdentity(a, a.MachineID), a.User, a.From, public)
 	if err != nil {
 		return err
 	}
 	route := state.Route{Node: a.Node, Address: a.Address, User: a.User, Port: a.Port}
-	return on.PutRoute(ctx, accessOf(a, a.OnMachineID), route, hostKeys)
+	return on.PutRoute(ctx, hostAccessIdentity(a, a.OnMachineID), route, hostKeys)
 }
 
 // Revoke removes a schedule's SSH key from a node's authorized_keys. If the node is the schedule's own host, it deletes
@@ -48,34 +48,34 @@ func (room *Effects) Revoke(ctx context.Context, a ports.AccessAt) error {
 		return err
 	}
 	if a.Node == a.On {
-		return node.RemoveKey(ctx, accessOf(a, a.MachineID))
+		return node.RemoveKey(ctx, hostAccessIdentity(a, a.MachineID))
 	}
-	if err := node.Revoke(ctx, accessOf(a, a.MachineID)); err != nil || a.On == "" {
+	if err := node.Revoke(ctx, hostAccessIdentity(a, a.MachineID)); err != nil || a.On == "" {
 		return err
 	}
 	return room.Reach.OnHost(a.On, func(on host.Machine) error {
-		return on.RemoveRoute(ctx, accessOf(a, a.OnMachineID), a.Node)
+		return on.RemoveRoute(ctx, hostAccessIdentity(a, a.OnMachineID), a.Node)
 	})
 }
 
-// loginFailure explains why a schedule could not be given a login on a repository's SFTP server. It matters only if the
-// schedule's preflight check also fails for that repository, because root on the host may have its own login.
-type loginFailure struct{ repository, detail, remedy string }
+// sftpLoginFailure explains why a schedule could not be given a login on a repository's SFTP server. It matters only if
+// the schedule's preflight check also fails for that repository, because root on the host may have its own login.
+type sftpLoginFailure struct{ repository, detail, remedy string }
 
-// authorizeAtServers lets a schedule's SSH key log in to the SFTP servers of the given repositories, as the user that
-// this machine uses. It returns a failure for each repository where that did not work.
-func (room *Effects) authorizeAtServers(
+// authorizeAtSFTPServers lets a schedule's SSH key log in to the SFTP servers of the given repositories, as the user
+// that this machine uses. It returns a failure for each repository where that did not work.
+func (room *Effects) authorizeAtSFTPServers(
 	ctx context.Context, h host.Machine, s ports.ScheduleAt, labels []string,
-) ([]loginFailure, error) {
+) ([]sftpLoginFailure, error) {
 	if len(labels) == 0 {
 		return nil, nil
 	}
-	of := host.AccessOf{Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token}
-	public, err := h.MakeKey(ctx, of)
+	identity := host.AccessOf{Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token}
+	public, err := h.MakeKey(ctx, identity)
 	if err != nil {
 		return nil, err
 	}
-	var failures []loginFailure
+	var failures []sftpLoginFailure
 	for _, label := range labels {
 		var login host.ServerLogin
 		var notAdded error
@@ -84,50 +84,50 @@ func (room *Effects) authorizeAtServers(
 			if !ok {
 				return fmt.Errorf("repository %s is on no SFTP server", label)
 			}
-			owner := "requeen-schedule-" + systemd.ScheduleName(of.Cluster, of.Backup) + "@" +
-				state.MachineMark(of.MachineID)
+			owner := "requeen-schedule-" + systemd.ScheduleName(identity.Cluster, identity.Backup) + "@" +
+				state.MachineMark(identity.MachineID)
 			notAdded = server.AddKey(ctx, owner, public)
 			found, err := server.Login(ctx)
 			login = host.ServerLogin(found)
 			return err
 		})
 		if err != nil {
-			failures = append(failures, loginFailure{
+			failures = append(failures, sftpLoginFailure{
 				repository: label,
 				detail:     "requeen can't pass its own login on: " + words.Sentence(err.Error()),
 			})
 			continue
 		}
 		// The login is tried even if the key could not be added, because somebody may have added it by hand.
-		if err := h.PutServerRoute(ctx, of, login); err != nil {
-			failures = append(failures, failedLogin(label, s.Node, public, login, notAdded, err))
+		if err := h.PutServerRoute(ctx, identity, login); err != nil {
+			failures = append(failures, describeLoginFailure(label, s.Node, public, login, notAdded, err))
 		}
 	}
 	return failures, nil
 }
 
-func failedLogin(label, node, public string, l host.ServerLogin, notAdded, refused error) loginFailure {
+func describeLoginFailure(label, node, publicKey string, l host.ServerLogin, addKeyErr, loginErr error) sftpLoginFailure {
 	if l.Port == 22 && strings.HasSuffix(strings.ToLower(l.Host), ".your-storagebox.de") {
-		return loginFailure{label, "On port 22, a Storage Box ignores keys in OpenSSH's format, such as the schedule's.",
+		return sftpLoginFailure{label, "On port 22, a Storage Box ignores keys in OpenSSH's format, such as the schedule's.",
 			fmt.Sprintf("Turn on SSH support for the box, and check that your own key logs you in on port 23. "+
 				"Write that port into the repository's url, as in sftp://%s@%s:23/~/DIRECTORY.", l.User, l.Host)}
 	}
 	byHand := fmt.Sprintf("Add the key in the settings of the user %s on %s, "+
 		"or type this there as root, with the file that sshd reads:\n"+
-		"$ printf '\\n%%s\\n' 'restrict %s' >>~%[1]s/.ssh/authorized_keys\n", l.User, l.Host, public)
-	if notAdded != nil {
-		return loginFailure{label,
-			"requeen can't add the schedule's key there: " + words.Sentence(notAdded.Error()), byHand}
+		"$ printf '\\n%%s\\n' 'restrict %s' >>~%[1]s/.ssh/authorized_keys\n", l.User, l.Host, publicKey)
+	if addKeyErr != nil {
+		return sftpLoginFailure{label,
+			"requeen can't add the schedule's key there: " + words.Sentence(addKeyErr.Error()), byHand}
 	}
-	return loginFailure{label,
-		"The schedule's key is in the login's .ssh/authorized_keys, but " + words.Sentence(refused.Error()),
+	return sftpLoginFailure{label,
+		"The schedule's key is in the login's .ssh/authorized_keys, but " + words.Sentence(loginErr.Error()),
 		fmt.Sprintf("Check that %s reaches port %d of %s. "+
 			"If it does, the server reads its keys from another place. %s", node, l.Port, l.Host, byHand)}
 }
 
-// explainLogins adds the explanation of each login failure to the preflight check's finding about the same repository.
-// It ignores failures for repositories that passed the check.
-func explainLogins(result *host.RehearsalResult, failures []loginFailure) {
+// addLoginFailuresToFindings adds the explanation of each login failure to the preflight check's finding about the same
+// repository. It ignores failures for repositories that passed the check.
+func addLoginFailuresToFindings(result *host.RehearsalResult, failures []sftpLoginFailure) {
 	for _, f := range failures {
 		at, isUnusable := result.Unusable[f.repository]
 		hasFinding := at >= 0 && at < len(result.Findings)

@@ -14,7 +14,7 @@ func TestStorageBoxNeedsPort23(t *testing.T) {
 		{Host: "u1.your-storagebox.de", Port: 23}: false,
 		{Host: "nas", Port: 22}:                   false,
 	} {
-		if f := failedLogin("box", "m1", "key", login, nil, errors.New("refused")); strings.Contains(f.remedy, ":23/~/") != want {
+		if f := describeLoginFailure("box", "m1", "key", login, nil, errors.New("refused")); strings.Contains(f.remedy, ":23/~/") != want {
 			t.Errorf("%+v: %s", login, f.remedy)
 		}
 	}

@@ -135,7 +135,7 @@ func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untr
 	if err != nil {
 		return nil, err
 	}
-	refused, err := room.authorizeAtServers(ctx, h, s, with.Servers)
+	refused, err := room.authorizeAtSFTPServers(ctx, h, s, with.Servers)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untr
 	if err != nil {
 		return nil, fmt.Errorf("its rehearsal did not finish: %w", err)
 	}
-	explainLogins(&result, refused)
+	addLoginFailuresToFindings(&result, refused)
 	result.Findings = append(result.Findings, unprobed...)
 	if err := h.MarkSchedule(ctx, schedule, result.Verdict(with.Unreached)); err != nil {
 		return nil, err
@@ -184,7 +184,7 @@ func (room *Effects) putProbes(ctx context.Context, s ports.ScheduleAt, labels [
 func (room *Effects) onProbes(ctx context.Context, label string, f func(context.Context, *repository.Repository) error) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
-	r, err := room.Reach.Repository(ctx, label)
+	r, err := room.Reach.OpenRepository(ctx, label)
 	if err != nil {
 		return err
 	}

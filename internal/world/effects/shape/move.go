@@ -24,8 +24,8 @@ import (
 // Side performs the operations of a move's cut-over on one swarm, which is either the source or the target. The move's
 // lock keeps other cut-overs out, and the move's record keeps all other plans out.
 type Side struct {
-	room  *Effects
-	swarm ports.Shape
+	effects *Effects
+	swarm   ports.Shape
 }
 
 // Side returns the move operations for the swarm with the given ID, which is reached through the configured managers.
@@ -35,18 +35,18 @@ func (room *Effects) Side(swarmID string) Side {
 }
 
 const (
-	// leaderPatience is how long a call is retried while the swarm has no leader.
-	leaderPatience = time.Minute
-	// sidePoll is the interval between checks whether stopped tasks have ended.
-	sidePoll = 200 * time.Millisecond
+	// leaderWaitTimeout is how long a call is retried while the swarm has no leader.
+	leaderWaitTimeout = time.Minute
+	// taskPollInterval is the interval between checks whether stopped tasks have ended.
+	taskPollInterval = 200 * time.Millisecond
 )
 
-// call calls f with a client for one of the swarm's managers. While no manager responds, it retries for up to
-// leaderPatience.
-func (s Side) call(ctx context.Context, f func(context.Context, *engine.Client) error) error {
-	for until := time.Now().Add(leaderPatience); ; {
+// callManager calls f with a client for one of the swarm's managers. While no manager responds, it retries for up to
+// leaderWaitTimeout.
+func (s Side) callManager(ctx context.Context, f func(context.Context, *engine.Client) error) error {
+	for until := time.Now().Add(leaderWaitTimeout); ; {
 		err := reach.EachManager(ctx, s.swarm, func(m ports.Manager) error {
-			return s.room.Reach.OnEngineFor(ctx, m.Name, reach.ForceTimeout,
+			return s.effects.Reach.OnEngineFor(ctx, m.Name, reach.SlowCallTimeout,
 				func(ctx context.Context, c *engine.Client) error { return reach.OfSwarm(ctx, c, s.swarm, f) })
 		})
 		if !errors.Is(err, ports.ErrNoManager) || time.Now().After(until) || wait.Sleep(ctx, time.Second) != nil {
@@ -59,14 +59,14 @@ func (s Side) call(ctx context.Context, f func(context.Context, *engine.Client) 
 type moveLock struct{ Side }
 
 func (l moveLock) Change(ctx context.Context, change func(string) (string, bool)) error {
-	return l.call(ctx, func(ctx context.Context, c *engine.Client) error {
+	return l.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
 		return c.ChangeLabel(ctx, state.MoveLockLabel, change)
 	})
 }
 
 // Lock takes the swarm's move lock for owner. It fails if another cut-over holds the lock.
 func (s Side) Lock(ctx context.Context, owner string) (ports.ClusterLock, error) {
-	options := clusterlock.Options{Owner: owner, Run: "cut-over", Nonce: s.room.Locks.Nonce}
+	options := clusterlock.Options{Owner: owner, Run: "cut-over", Nonce: s.effects.Locks.Nonce}
 	held, err := clusterlock.Take(ctx, moveLock{s}, options)
 	if other := (*clusterlock.HeldError)(nil); errors.As(err, &other) {
 		return nil, fmt.Errorf("another cut-over is at work: %s", other.Lock.Owner)
@@ -82,33 +82,33 @@ func (s Side) Record(ctx context.Context, m *state.Move) error {
 	if m != nil {
 		value = m.Label()
 	}
-	return s.call(ctx, func(ctx context.Context, c *engine.Client) error {
+	return s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
 		return c.ChangeLabel(ctx, state.MoveLabel, func(string) (string, bool) { return value, true })
 	})
 }
 
-// eachService calls f concurrently for each service in list, with a client for a manager. Services that the swarm does
-// not have are skipped.
-func (s Side) eachService(
+// forEachService calls f concurrently for each service in list, with a client for a manager. Services that the swarm
+// does not have are skipped.
+func (s Side) forEachService(
 	ctx context.Context, list []state.MovedService, f func(context.Context, *engine.Client, state.MovedService) error,
 ) error {
-	return scaling.EachService(list, func(o state.MovedService) error {
-		if err := s.call(ctx, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, o) }); err != nil {
+	return scaling.ForEachExistingService(list, func(o state.MovedService) error {
+		if err := s.callManager(ctx, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, o) }); err != nil {
 			return fmt.Errorf("service %s: %w", o.Name, err)
 		}
 		return nil
 	})
 }
 
-// stopPatience is how long the tasks and containers of a move may take to stop.
-const stopPatience = 15 * time.Minute
+// stopTimeout is how long the tasks and containers of a move may take to stop.
+const stopTimeout = 15 * time.Minute
 
 // Stop stops the move's services, and those of its standalone containers that are on the given nodes, and waits until
 // the tasks have ended. It protects their images and volumes from pruning, and marks the services so that no other run
 // scales them up. It calls onUnsaved for each workload that may lose writes, like ports.Stop.Unsaved, and onUnprotected
 // if the protection from pruning fails.
 func (s Side) Stop(
-	ctx context.Context, m *state.Move, nodes []string, unsaved func(string, error) error, unheld func(error),
+	ctx context.Context, m *state.Move, nodes []string, onUnsaved func(string, error) error, onUnprotected func(error),
 ) error {
 	all := ports.Workloads{Containers: map[string][]string{}}
 	scales := map[string]string{}
@@ -119,41 +119,41 @@ func (s Side) Stop(
 	for _, node := range nodes {
 		isOnNode := func(o state.MovedContainer) bool { return o.Node == node }
 		all.Containers[node] = containerNames(lists.Filter(m.Containers, isOnNode))
-		if _, err := s.room.Scaling.KeepVolumes(ctx, node, all.Services); err != nil {
+		if _, err := s.effects.Scaling.KeepVolumes(ctx, node, all.Services); err != nil {
 			return err
 		}
 		containers := ports.Hold{Restore: m.ID, Containers: all.Containers[node], Images: true}
 		err := errors.Join(
-			s.room.Scaling.HoldImages(ctx, node, all.Services),
-			s.room.Scaling.StartHolders(ctx, node, containers),
+			s.effects.Scaling.HoldImages(ctx, node, all.Services),
+			s.effects.Scaling.StartHolders(ctx, node, containers),
 		)
 		if err != nil {
-			unheld(fmt.Errorf("a prune could delete the volumes of what is stopped, so run none until the end: %w", err))
+			onUnprotected(fmt.Errorf("a prune could delete the volumes of what is stopped, so run none until the end: %w", err))
 		}
 	}
 	halt := func(ctx context.Context, some ports.Workloads) error {
-		err := s.call(ctx, func(ctx context.Context, c *engine.Client) error {
-			return scaling.WithholdAll(ctx, c, some.Services, "move "+m.ID, scales)
+		err := s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
+			return scaling.ScaleToZeroAndLabel(ctx, c, some.Services, "move "+m.ID, scales)
 		})
 		if err != nil {
 			return err
 		}
-		return errors.Join(parallel.Map(nodes, reach.NodesAtOnce, func(node string) error {
-			return s.room.Reach.OnEngineFor(ctx, node, stopPatience, func(ctx context.Context, c *engine.Client) error {
-				return s.room.Scaling.Containers(node, c).Stop(ctx, some.Containers[node])
+		return errors.Join(parallel.Map(nodes, reach.MaxConcurrentNodes, func(node string) error {
+			return s.effects.Reach.OnEngineFor(ctx, node, stopTimeout, func(ctx context.Context, c *engine.Client) error {
+				return s.effects.Scaling.ContainersOn(node, c).Stop(ctx, some.Containers[node])
 			})
 		})...)
 	}
-	err := s.room.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, Unsaved: unsaved, Halt: halt})
-	for until := time.Now().Add(stopPatience); err == nil; err = wait.Sleep(ctx, sidePoll) {
-		haveEnded, seen, err := s.room.Scaling.Withheld(ctx, ports.DataRestore{Shape: s.swarm, Services: all.Services})
+	err := s.effects.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, Unsaved: onUnsaved, Halt: halt})
+	for until := time.Now().Add(stopTimeout); err == nil; err = wait.Sleep(ctx, taskPollInterval) {
+		haveEnded, seen, err := s.effects.Scaling.Withheld(ctx, ports.DataRestore{Shape: s.swarm, Services: all.Services})
 		switch {
 		case err == nil && haveEnded:
 			return nil
 		case err != nil && !errors.Is(err, ports.ErrNoManager):
 			return err
 		case time.Now().After(until):
-			return cmp.Or(err, fmt.Errorf("after %s there are %s", words.Span(stopPatience), seen))
+			return cmp.Or(err, fmt.Errorf("after %s there are %s", words.Span(stopTimeout), seen))
 		}
 	}
 	return err
@@ -161,16 +161,16 @@ func (s Side) Stop(
 
 // PlaceServices sets the placement constraints of each service in the move to what constraintsOf returns for that
 // service.
-func (s Side) PlaceServices(ctx context.Context, m *state.Move, place func(state.MovedService) []string) error {
-	return s.eachService(ctx, m.Services, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
-		return c.PlaceService(ctx, o.Name, place(o))
+func (s Side) PlaceServices(ctx context.Context, m *state.Move, constraintsOf func(state.MovedService) []string) error {
+	return s.forEachService(ctx, m.Services, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
+		return c.PlaceService(ctx, o.Name, constraintsOf(o))
 	})
 }
 
 // ResetServices gives the stopped services the image references and anonymous volumes that they had on their source
 // nodes.
 func (s Side) ResetServices(ctx context.Context, m *state.Move) error {
-	return s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
+	return s.forEachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
 		return c.ResetService(ctx, o)
 	})
 }
@@ -178,8 +178,8 @@ func (s Side) ResetServices(ctx context.Context, m *state.Move) error {
 // NameServices gives each stopped service the hostname under which its data on the given nodes was written, if the data
 // depends on the hostname.
 func (s Side) NameServices(ctx context.Context, m *state.Move, nodes []string) error {
-	return s.call(ctx, func(ctx context.Context, c *engine.Client) error {
-		c.Hostnames = s.room.Reach.HostnamesOn(nodes...)
+	return s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
+		c.Hostnames = s.effects.Reach.HostnameSearchOn(nodes...)
 		return c.NameServices(ctx, lists.Map(m.Stopped(), func(o state.MovedService) string { return o.Name }))
 	})
 }
@@ -188,7 +188,7 @@ func (s Side) NameServices(ctx context.Context, m *state.Move, nodes []string) e
 // node's ID for the name of each source node. A second call removes the temporary placement constraints from the
 // services that run.
 func (s Side) StartServices(ctx context.Context, m *state.Move, homes map[string]string) error {
-	return s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
+	return s.forEachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
 		return c.ReleaseService(ctx, o.Name, o.Scale, state.Home(homes[o.Home]))
 	})
 }
@@ -196,7 +196,7 @@ func (s Side) StartServices(ctx context.Context, m *state.Move, homes map[string
 // SetAvailability sets a node's availability, such as "active" or "drain". A node that the swarm does not have is no
 // error.
 func (s Side) SetAvailability(ctx context.Context, nodeID, availability string) error {
-	err := s.call(ctx, func(ctx context.Context, c *engine.Client) error {
+	err := s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
 		return c.UpdateNode(ctx, nodeID, engine.NodeChange{Availability: &availability})
 	})
 	if errors.Is(err, engine.ErrNoSuchNode) {
@@ -205,14 +205,14 @@ func (s Side) SetAvailability(ctx context.Context, nodeID, availability string) 
 	return err
 }
 
-// eachNode calls f concurrently for each source node that has standalone containers in the move, with a client for that
-// node and its containers.
-func (s Side) eachNode(
+// forEachSourceNode calls f concurrently for each source node that has standalone containers in the move, with a client
+// for that node and its containers.
+func (s Side) forEachSourceNode(
 	ctx context.Context, m *state.Move, f func(context.Context, *engine.Client, []state.MovedContainer) error,
 ) error {
 	byNode := words.Alike(m.Containers, func(c state.MovedContainer) string { return c.Node })
-	return errors.Join(parallel.Map(byNode, reach.NodesAtOnce, func(list []state.MovedContainer) error {
-		return s.room.Reach.OnEngineFor(ctx, list[0].Node, stopPatience,
+	return errors.Join(parallel.Map(byNode, reach.MaxConcurrentNodes, func(list []state.MovedContainer) error {
+		return s.effects.Reach.OnEngineFor(ctx, list[0].Node, stopTimeout,
 			func(ctx context.Context, c *engine.Client) error { return f(ctx, c, list) })
 	})...)
 }
@@ -224,7 +224,7 @@ func containerNames(list []state.MovedContainer) []string {
 // ReadContainers reads the restart policy of each standalone container in the move from its engine, and stores the
 // policy in m.
 func (s Side) ReadContainers(ctx context.Context, m *state.Move) error {
-	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.ReadRestartPolicies(ctx, list)
 		for _, read := range list {
 			at := slices.IndexFunc(m.Containers, func(o state.MovedContainer) bool {
@@ -239,7 +239,7 @@ func (s Side) ReadContainers(ctx context.Context, m *state.Move) error {
 // HoldContainers clears the restart policies of the move's containers on the source nodes, so that they don't start
 // when their host reboots.
 func (s Side) HoldContainers(ctx context.Context, m *state.Move) error {
-	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		return c.SetRestartPolicies(ctx, list, false)
 	})
 }
@@ -247,10 +247,10 @@ func (s Side) HoldContainers(ctx context.Context, m *state.Move) error {
 // StartContainers restores the restart policies of the move's containers on the source nodes, and starts those that
 // were running. A container that fails to start is no error here; the caller's wait for the containers reports it.
 func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
-	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.SetRestartPolicies(ctx, list, true)
 		running := containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running }))
-		_, failure := s.room.Scaling.Containers(list[0].Node, c).Start(ctx, running, m.ID)
+		_, failure := s.effects.Scaling.ContainersOn(list[0].Node, c).Start(ctx, running, m.ID)
 		// The policies are set again, because a container that had to be recreated may lack its policy.
 		return errors.Join(err, failure, c.SetRestartPolicies(ctx, list, true))
 	})
@@ -259,21 +259,21 @@ func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
 // SetContainersAside renames the moved containers that remain on the source nodes, as a restore does with containers
 // that it replaces. It is meant for source nodes that stay in use.
 func (s Side) SetContainersAside(ctx context.Context, m *state.Move) error {
-	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		return c.SetContainersAside(ctx, lists.Filter(list, func(o state.MovedContainer) bool { return o.IsHeld }), m.ID)
 	})
 }
 
 // Running returns the containers that are running on a node.
 func (s Side) Running(ctx context.Context, node string) (list []state.Container, err error) {
-	return reach.FromEngine(ctx, s.room.Reach, node, reach.ForceTimeout, (*engine.Client).Running)
+	return reach.QueryEngine(ctx, s.effects.Reach, node, reach.SlowCallTimeout, (*engine.Client).Running)
 }
 
 // Vacate removes the containers that the move has restored on a target node. If the whole swarm was being moved, the
 // node also leaves the new swarm, and the call waits for the node's tasks to end.
 func (s Side) Vacate(ctx context.Context, m *state.Move, at ports.Shape) error {
 	successors := m.Successors()
-	err := s.room.Scaling.OnContainers(ctx, at, func(ctx context.Context, c *engine.Client) error {
+	err := s.effects.Scaling.OnEngineAfterGuardCheck(ctx, at, func(ctx context.Context, c *engine.Client) error {
 		return c.RemoveRestored(ctx, lists.Filter(m.Containers, func(o state.MovedContainer) bool {
 			return o.IsHeld && successors[o.Node] == at.Node
 		}))
@@ -282,11 +282,13 @@ func (s Side) Vacate(ctx context.Context, m *state.Move, at ports.Shape) error {
 		return err
 	}
 	guard := host.Guard{Cluster: at.Cluster, Token: at.Token, MachineID: at.Host.MachineID}
-	err = s.room.Reach.GuardedEngine(ctx, at.Node, guard, func(ctx context.Context, c *engine.Client) error {
+	err = s.effects.Reach.GuardedEngine(ctx, at.Node, guard, func(ctx context.Context, c *engine.Client) error {
 		return c.Leave(ctx, true)
 	})
 	if err != nil && !errors.Is(err, engine.ErrNotInSwarm) {
 		return err
 	}
-	return s.room.Scaling.AwaitEnd(ctx, at.Node, stopPatience, func(o state.Container) bool { return o.TaskID != "" })
+	return s.effects.Scaling.AwaitContainersStopped(ctx, at.Node, stopTimeout, func(o state.Container) bool {
+		return o.TaskID != ""
+	})
 }

@@ -14,7 +14,7 @@ import (
 func (room *Effects) UpdateLabels(
 	ctx context.Context, seen *state.State, change func(map[string]string) map[string]string,
 ) error {
-	return room.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error {
+	return room.callManagerOfObservedSwarm(ctx, seen, func(ctx context.Context, c *engine.Client) error {
 		return c.ChangeLabels(ctx, change)
 	})
 }
@@ -32,15 +32,15 @@ func (room *Effects) WriteRecordCopy(ctx context.Context, cluster string, seen s
 
 // ForceTasks restarts all tasks of a service in the observed swarm, as "docker service update --force" does.
 func (room *Effects) ForceTasks(ctx context.Context, seen *state.State, service string) error {
-	return room.callObserved(ctx, seen, func(ctx context.Context, c *engine.Client) error {
+	return room.callManagerOfObservedSwarm(ctx, seen, func(ctx context.Context, c *engine.Client) error {
 		_, err := c.AdaptService(ctx, service, engine.Adaptation{Restart: true})
 		return err
 	})
 }
 
-// callObserved runs call with a client for a manager of the observed swarm. It first tries the manager through which
-// the swarm was observed.
-func (room *Effects) callObserved(
+// callManagerOfObservedSwarm runs call with a client for a manager of the observed swarm. It first tries the manager
+// through which the swarm was observed.
+func (room *Effects) callManagerOfObservedSwarm(
 	ctx context.Context, seen *state.State, call func(context.Context, *engine.Client) error,
 ) error {
 	swarm := ports.Shape{SwarmID: seen.Swarm.ID, Through: []ports.Manager{{Name: seen.Swarm.SeenFrom}}}
@@ -51,5 +51,5 @@ func (room *Effects) callObserved(
 	}
 	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
 	defer cancel()
-	return Side{room, swarm}.call(ctx, call)
+	return Side{room, swarm}.callManager(ctx, call)
 }

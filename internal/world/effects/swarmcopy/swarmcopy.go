@@ -17,24 +17,24 @@ import (
 	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
-// Packed streams a swarm directory as a tar archive. Closing the reader stops the packing.
-func Packed(dir string) *io.PipeReader {
+// StreamAsTar streams a swarm directory as a tar archive. Closing the reader stops the packing.
+func StreamAsTar(dir string) *io.PipeReader {
 	packed, done := io.Pipe()
-	go func() { _ = done.CloseWithError(WriteDirectory(done, dir)) }()
+	go func() { _ = done.CloseWithError(WriteTar(done, dir)) }()
 	return packed
 }
 
-// PackedSize returns the size in bytes of the tar archive of a swarm directory.
-func PackedSize(dir string) (int64, error) { return io.Copy(io.Discard, Packed(dir)) }
+// TarSize returns the size in bytes of the tar archive of a swarm directory.
+func TarSize(dir string) (int64, error) { return io.Copy(io.Discard, StreamAsTar(dir)) }
 
-// NodeKey returns the content of the node's TLS private key file in a swarm directory.
-func NodeKey(dir string) ([]byte, error) {
+// ReadNodeKey returns the content of the node's TLS private key file in a swarm directory.
+func ReadNodeKey(dir string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(dir, "certificates", "swarm-node.key"))
 }
 
-// WriteDirectory writes a swarm directory as a tar archive whose entry names begin with "swarm/". It omits the
+// WriteTar writes a swarm directory as a tar archive whose entry names begin with "swarm/". It omits the
 // preallocated zeros at the end of each Raft log segment, because an engine accepts a segment with or without them.
-func WriteDirectory(w io.Writer, dir string) error {
+func WriteTar(w io.Writer, dir string) error {
 	archive := tar.NewWriter(w)
 	err := filepath.WalkDir(dir, func(file string, e fs.DirEntry, err error) error {
 		if err != nil {
@@ -57,12 +57,12 @@ func WriteDirectory(w io.Writer, dir string) error {
 			header.Name += "/"
 			return archive.WriteHeader(header)
 		}
-		return writeFile(archive, header, file, info.Size())
+		return addFileToTar(archive, header, file, info.Size())
 	})
 	return errors.Join(err, archive.Close())
 }
 
-func writeFile(archive *tar.Writer, header *tar.Header, file string, size int64) error {
+func addFileToTar(archive *tar.Writer, header *tar.Header, file string, size int64) error {
 	f, err := os.Open(file)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func writeFile(archive *tar.Writer, header *tar.Header, file string, size int64)
 	defer f.Close()
 	header.Typeflag, header.Size = tar.TypeReg, size
 	if strings.HasSuffix(file, ".wal") {
-		if header.Size, err = contentEnd(f, size); err != nil {
+		if header.Size, err = sizeWithoutTrailingZeros(f, size); err != nil {
 			return err
 		}
 	}
@@ -81,12 +81,13 @@ func writeFile(archive *tar.Writer, header *tar.Header, file string, size int64)
 	return err
 }
 
-// page is the multiple to which the length of a trimmed Raft log segment is rounded up, because the segment's last
-// record may end in zero padding.
-const page = 4096
+// walPageSize is the multiple to which the length of a trimmed Raft log segment is rounded up, because the segment's
+// last record may end in zero padding.
+const walPageSize = 4096
 
-// contentEnd returns the length of a file without its trailing zeros, rounded up to a whole page and limited to size.
-func contentEnd(f *os.File, size int64) (int64, error) {
+// sizeWithoutTrailingZeros returns the length of a file without its trailing zeros, rounded up to a whole page and
+// limited to size.
+func sizeWithoutTrailingZeros(f *os.File, size int64) (int64, error) {
 	buf := make([]byte, 1<<20)
 	end := int64(0)
 	for at := int64(0); at < size; at += int64(len(buf)) {
@@ -101,40 +102,40 @@ func contentEnd(f *os.File, size int64) (int64, error) {
 			}
 		}
 	}
-	return min(size, (end+page-1)/page*page), nil
+	return min(size, (end+walPageSize-1)/walPageSize*walPageSize), nil
 }
 
-// LoaderRoom is the free space in bytes that reading a Raft log needs in addition to the copy of the swarm directory,
-// because swarmkit's loader works on a further copy.
-const LoaderRoom = 192 << 20
+// RaftLoaderFreeSpace is the free space in bytes that reading a Raft log needs in addition to the copy of the swarm
+// directory, because swarmkit's loader works on a further copy.
+const RaftLoaderFreeSpace = 192 << 20
 
 // Copy is a copy of a host's swarm directory in private storage.
 type Copy struct {
-	Tar  string // the path of the tar archive as the host sent it
-	Dir  string // the directory into which the archive was extracted
-	Size int64  // the archive's size in bytes
+	TarPath string // the path of the tar archive as the host sent it
+	Dir     string // the directory into which the archive was extracted
+	Size    int64  // the archive's size in bytes
 }
 
-// Take downloads the archive of a host's swarm directory into private storage, and extracts it. The size is an
-// estimate, which is used to check the free space and to report progress.
-func Take(
+// DownloadAndExtract downloads the archive of a host's swarm directory into private storage, and extracts it. The size
+// is an estimate, which is used to check the free space and to report progress.
+func DownloadAndExtract(
 	private *privatedir.Directory, node string, size int64,
 	progress func(ports.StoreProgress), open func() (io.ReadCloser, error),
 ) (Copy, error) {
-	c := Copy{Tar: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
-	if err := private.EnsureRoom(2*size + LoaderRoom); err != nil {
+	c := Copy{TarPath: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
+	if err := private.EnsureRoom(2*size + RaftLoaderFreeSpace); err != nil {
 		return c, err
 	}
 	stream, err := open()
 	if err != nil {
 		return c, err
 	}
-	file, err := os.OpenFile(c.Tar, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o600)
+	file, err := os.OpenFile(c.TarPath, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o600)
 	if err != nil {
 		_ = stream.Close()
 		return c, err
 	}
-	c.Size, _, err = archive.CopySparse(file, reach.Counting(stream, "fetch", size, progress))
+	c.Size, _, err = archive.CopySparse(file, reach.NewProgressReader(stream, "fetch", size, progress))
 	if err = errors.Join(err, stream.Close(), file.Close()); err != nil {
 		return c, fmt.Errorf("%s: reading the copy of the swarm directory: %w", node, err)
 	}
@@ -142,7 +143,7 @@ func Take(
 }
 
 func extract(c Copy) error {
-	file, err := os.Open(c.Tar)
+	file, err := os.Open(c.TarPath)
 	if err != nil {
 		return err
 	}

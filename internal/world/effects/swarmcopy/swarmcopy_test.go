@@ -42,7 +42,7 @@ func TestALogGoesWithoutItsPreallocatedZeros(t *testing.T) {
 		"certificates/swarm-node.key": zeros,
 	})
 	var sent bytes.Buffer
-	if err := WriteDirectory(&sent, dir); err != nil {
+	if err := WriteTar(&sent, dir); err != nil {
 		t.Fatal(err)
 	}
 	have := map[string][]byte{}
@@ -67,7 +67,7 @@ func TestALogGoesWithoutItsPreallocatedZeros(t *testing.T) {
 		}
 	}
 	log := have["swarm/raft/wal-v3-encrypted/0.wal"]
-	if len(log) != 1<<20+page || !bytes.Equal(log, segment[:len(log)]) {
+	if len(log) != 1<<20+walPageSize || !bytes.Equal(log, segment[:len(log)]) {
 		t.Errorf("the log came as %d bytes", len(log))
 	}
 	if !bytes.Equal(append(slices.Clone(log), make([]byte, len(segment)-len(log))...), segment) {
@@ -89,8 +89,8 @@ func TestContentEnd(t *testing.T) {
 		size, last int // last: the offset of the last byte that is not zero, -1 for none
 		want       int64
 	}{
-		{0, -1, 0}, {10, -1, 0}, {10, 9, 10}, {page, 0, page}, {page + 1, page, page + 1}, {3 * page, page - 1, page}, {3 * page, page, 2 * page},
-		{2<<20 + 3, 1 << 20, 1<<20 + page}, {2<<20 + 3, 2<<20 + 2, 2<<20 + 3},
+		{0, -1, 0}, {10, -1, 0}, {10, 9, 10}, {walPageSize, 0, walPageSize}, {walPageSize + 1, walPageSize, walPageSize + 1}, {3 * walPageSize, walPageSize - 1, walPageSize}, {3 * walPageSize, walPageSize, 2 * walPageSize},
+		{2<<20 + 3, 1 << 20, 1<<20 + walPageSize}, {2<<20 + 3, 2<<20 + 2, 2<<20 + 3},
 	} {
 		data := make([]byte, c.size)
 		if c.last >= 0 {
@@ -100,7 +100,7 @@ func TestContentEnd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if have, err := contentEnd(f, int64(c.size)); err != nil || have != c.want {
+		if have, err := sizeWithoutTrailingZeros(f, int64(c.size)); err != nil || have != c.want {
 			t.Errorf("%d bytes, the last at %d: %d, %v, want %d", c.size, c.last, have, err, c.want)
 		}
 		f.Close()

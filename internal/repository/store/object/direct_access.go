@@ -11,7 +11,7 @@ import (
 // ResticSettings returns the environment variables with which restic on a host uses dir in the bucket as its
 // repository.
 func (s *Store) ResticSettings(ctx context.Context, dir string) (map[string]string, error) {
-	settings, err := s.Restic(ctx, s.Prefix+dir)
+	settings, err := s.ResticEnvironment(ctx, s.Prefix+dir)
 	if err != nil {
 		return nil, s.Service.Explain(err)
 	}
@@ -21,19 +21,19 @@ func (s *Store) ResticSettings(ctx context.Context, dir string) (map[string]stri
 // LinkAuthorities returns the additional CA certificates that the store trusts, in PEM format, or nil if there are
 // none.
 func (s *Store) LinkAuthorities(ctx context.Context) ([]byte, error) {
-	if s.Authorities == nil {
+	if s.LoadCABundle == nil {
 		return nil, nil
 	}
-	return s.Authorities(ctx)
+	return s.LoadCABundle(ctx)
 }
 
 // SignedLink returns a signed URL from which an object can be downloaded until life has passed. It returns
 // errors.ErrUnsupported if the provider can't sign URLs.
 func (s *Store) SignedLink(ctx context.Context, key string, life time.Duration) (string, error) {
-	if !s.SignsLinks {
+	if !s.CanSignURLs {
 		return "", errors.ErrUnsupported
 	}
-	bucket, err := s.opened(ctx)
+	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return "", err
 	}

@@ -9,8 +9,8 @@ import (
 // Room returns the size and the free space of the server's file system. It returns nil if the server lacks OpenSSH's
 // statvfs extension, or if the request fails.
 func (s *sftpStore) Room(ctx context.Context) *state.Room {
-	room, _ := ask(ctx, s.server, func(c *connection) (*state.Room, error) {
-		if !c.offers("statvfs") {
+	room, _ := callWithReconnect(ctx, s.server, func(c *connection) (*state.Room, error) {
+		if !c.hasOpenSSHExtension("statvfs") {
 			return nil, nil
 		}
 		disk, err := c.StatVFS(s.root)
