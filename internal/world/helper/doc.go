@@ -1,9 +1,10 @@
-// Package helper groups the parts of requeen that run on a host, where internal/world/host starts a copy of the program.
+// Package helper groups the parts of requeen that run on a swarm's hosts, where package internal/world/host starts a
+// copy of the requeen binary.
 //
-//   - changes sets aside the files that change while a backup reads them.
-//   - pgbackup holds a backup open on a PostgreSQL server while its files are read.
-//   - staging builds a backup's tree beside a place that is in use.
-//   - fill puts restored data into empty places.
-//   - packs serves a repository to the restic of a restore, and fetches packs by signed links.
-//   - putback moves single files into data that are in use.
+//   - changes detects and copies the files that change while a backup reads them.
+//   - pgbackup holds a backup open on a PostgreSQL server while the server's files are read.
+//   - staging builds a restored tree next to a volume or directory that is still in use.
+//   - fill restores data into empty volumes and directories.
+//   - packs serves a repository to the host's restic during a restore, and fetches pack files from signed URLs.
+//   - putback restores single files into a volume or directory that is in use.
 package helper

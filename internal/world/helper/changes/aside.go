@@ -16,36 +16,39 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Entry is a file or a directory that has changed since it was observed.
+// Entry describes a file or directory that has changed since Observe recorded the baseline.
 type Entry struct {
-	Path string // relative to the top, which is "."; of a single file its name
-	// IsStale reports that nothing else is known: the version that restic has read stays.
+	// Path is relative to the source's root, which is ".". If the source is a single file, Path is the file's name.
+	Path string
+	// IsStale reports that the changed file was not copied, so the backup keeps the version that restic has read. Only
+	// Path is set in that case.
 	IsStale bool
 
 	Mode                 fs.FileMode
 	UID, GID             uint32
 	Modified, Changed    time.Time
 	Inode, Device, Links uint64
-	Number               uint64 // of a device file
-	Target               string // of a symbolic link
+	Number               uint64 // Number is the device number of a device file.
+	Target               string // Target is the target of a symbolic link.
 	Attributes           map[string][]byte
-	Names                []string // in a directory
-	Copy                 string   // the name of a regular file's copy
+	Names                []string // Names lists the entries of a directory.
+	Copy                 string   // Copy is the file name of a regular file's copy.
 }
 
-// entry is an Entry with the state in which a walk has seen it.
+// entry is a changed file or directory, together with the status and fingerprint that a walk saw.
 type entry struct {
 	Entry
 	stat unix.Stat_t
 	mark mark
 }
 
-// compare walks the tree, and reports whether it is as it was set aside, or as it was read.
+// compare walks the tree and records which entries differ from the baseline. It reports whether nothing has changed
+// since the changed files were last copied, or since the baseline if none were copied yet.
 func (t *Tree) compare() (isSame bool, _ error) {
 	found, journals := map[string]*entry{}, map[string]*entry{}
 	err := t.walk(func(l listing) {
 		d := t.baseline[l.path]
-		if d == nil || d.inode != t.inode(&l.stat) { // a directory that was moved here brings files with old times
+		if d == nil || d.inode != t.inode(&l.stat) { // A directory that was moved here brings files with old times.
 			d = &directory{}
 		}
 		note := func(in map[string]*entry, e *entry) {
@@ -62,14 +65,15 @@ func (t *Tree) compare() (isSame bool, _ error) {
 			if _, isUnchanged := slices.BinarySearch(d.files, now); isUnchanged {
 				continue
 			}
-			if e := (&entry{Entry{Path: path.Join(l.path, f.name)}, f.stat, now}); !t.hasOnlyGrown(d, f) {
+			e := &entry{Entry{Path: path.Join(l.path, f.name)}, f.stat, now}
+			if !t.hasOnlyGrown(d, f) {
 				note(found, e)
 			} else if f.stat.Size <= mostJournal && !forPeople.MatchString(path.Join(t.root.Name(), e.Path)) {
 				note(journals, e)
 			}
 		}
 	})
-	if len(found) > 0 { // a journal must not be older than the files beside it
+	if len(found) > 0 { // A database journal must not be older than the files next to it.
 		maps.Copy(found, journals)
 	}
 	if err != nil {
@@ -80,32 +84,37 @@ func (t *Tree) compare() (isSame bool, _ error) {
 	return isComplete && maps.EqualFunc(found, t.aside, func(a, b *entry) bool { return a.mark == b.mark }), nil
 }
 
-// HasChanged reports whether the last step has found the tree changed since it was observed.
+// HasChanged reports whether the most recent comparison found any entry that differs from the baseline.
 func (t *Tree) HasChanged() bool { return len(t.differing) > 0 }
 
-// ChangedPaths returns the paths that the last step has found changed, relative to the top.
+// ChangedPaths returns the paths that differed from the baseline in the most recent comparison, relative to the
+// source's root.
 func (t *Tree) ChangedPaths() []string { return slices.Collect(maps.Keys(t.differing)) }
 
-// Step is one try to get a tree as it is at one moment.
+// Step holds the options for one attempt to bring the backup of a tree to a single point in time.
 type Step struct {
-	// Into is the directory for the copies. With "" the tree is only compared.
+	// Into is the directory that receives the copies of changed files. If Into is "", the tree is only compared.
 	Into string
-	// IsPaused reports that its writers stand still since before the step.
+	// IsPaused reports that the containers that write to the tree were paused before this attempt began.
 	IsPaused bool
 }
 
-// ErrCopy marks a changed file that can't be set aside. What restic has read of the tree is not harmed by that.
+// ErrCopy reports that a changed file can't be copied. The data that restic has already read remain usable.
 var ErrCopy = errors.New("its changed files can't be set aside")
 
-// Settle reports whether the tree, with what is set aside, is that of one moment. If it is not, and the step has a
-// directory, the files that have changed since the last step are set aside.
+// Settle reports whether the files that restic has read, together with the copies of changed files, show the tree at a
+// single point in time. If the tree has changed again and s.Into is set, Settle copies the newly changed files.
 func (t *Tree) Settle(ctx context.Context, s Step) (isStill bool, _ error) {
 	began := time.Now()
-	if isSame, err := t.compare(); isSame || err != nil || s.Into == "" {
+	isSame, err := t.compare()
+	if isSame || err != nil {
 		return isSame, err
 	}
+	if s.Into == "" {
+		return false, nil
+	}
 	if !s.IsPaused {
-		time.Sleep(t.tick) // a write after the copy then changes the file's times
+		time.Sleep(t.tick) // Any write after the copy will then change the file's timestamps.
 	}
 	isUntouched, err := t.setAside(ctx, s)
 	if err != nil {
@@ -114,7 +123,7 @@ func (t *Tree) Settle(ctx context.Context, s Step) (isStill bool, _ error) {
 	if !s.IsPaused || !isUntouched {
 		return false, nil
 	}
-	// The times show a writer that is not paused, so the pause needs no second walk.
+	// On a local disk the timestamps reveal any writer that is not paused, so the pause needs no second walk.
 	isLate := func(e *entry) bool { return time.Unix(e.stat.Ctim.Unix()).After(began) }
 	if t.clock == ownClock && !slices.ContainsFunc(slices.Collect(maps.Values(t.differing)), isLate) {
 		return true, nil
@@ -122,15 +131,18 @@ func (t *Tree) Settle(ctx context.Context, s Step) (isStill bool, _ error) {
 	return t.compare()
 }
 
-// setAside makes the copies that are lacking, and reports whether no file changed while it did.
+// setAside copies the changed entries that have no current copy, and deletes outdated copies. It reports whether all of
+// the files stayed unchanged while they were copied.
 func (t *Tree) setAside(ctx context.Context, s Step) (isUntouched bool, err error) {
 	former := t.aside
-	t.aside, t.isWhole, isUntouched = map[string]*entry{}, false, true
+	t.aside = map[string]*entry{}
+	t.isWhole = false
+	isUntouched = true
 	for name, e := range former {
 		if now := t.differing[name]; now != nil && now.mark == e.mark {
 			t.aside[name] = e
 		} else if e.Copy != "" {
-			_ = os.Remove(path.Join(s.Into, e.Copy)) // the directory is removed in the end
+			_ = os.Remove(path.Join(s.Into, e.Copy)) // The whole directory is removed at the end anyway.
 		}
 	}
 	for name, e := range t.differing {
@@ -149,7 +161,8 @@ func (t *Tree) setAside(ctx context.Context, s Step) (isUntouched bool, err erro
 	return isUntouched, nil
 }
 
-// capture fills an entry in, and reports whether its file is still as the walk has seen it.
+// capture fills in an entry's metadata, and copies the content of a regular file. It reports whether the file still has
+// the state that the walk saw.
 func (t *Tree) capture(ctx context.Context, e *entry, s Step) (isSame bool, err error) {
 	info, err := t.root.Lstat(e.Path)
 	if err != nil {
@@ -158,9 +171,13 @@ func (t *Tree) capture(ctx context.Context, e *entry, s Step) (isSame bool, err 
 	if info.IsDir() != isDirectory(&e.stat) || info.Mode().IsRegular() != isRegular(&e.stat) {
 		return false, fs.ErrNotExist
 	}
-	st, whole := &e.stat, path.Join(t.root.Name(), e.Path)
-	e.Mode, e.UID, e.GID, e.Modified, e.Changed = info.Mode(), st.Uid, st.Gid, time.Unix(st.Mtim.Unix()), time.Unix(st.Ctim.Unix())
-	e.Inode, e.Device, e.Links, e.Number = st.Ino, device(st), uint64(st.Nlink), uint64(st.Rdev) //nolint:unconvert // their types differ between systems
+	st := &e.stat
+	whole := path.Join(t.root.Name(), e.Path)
+	e.Mode = info.Mode()
+	e.UID, e.GID = st.Uid, st.Gid
+	e.Modified, e.Changed = time.Unix(st.Mtim.Unix()), time.Unix(st.Ctim.Unix())
+	e.Inode, e.Device = st.Ino, device(st)
+	e.Links, e.Number = uint64(st.Nlink), uint64(st.Rdev) //nolint:unconvert // their types differ between systems
 	if e.Attributes, err = attributes(whole); err != nil {
 		return false, err
 	}
@@ -173,16 +190,21 @@ func (t *Tree) capture(ctx context.Context, e *entry, s Step) (isSame bool, err 
 	case info.Mode()&fs.ModeSymlink != 0:
 		e.Target, err = t.root.Readlink(e.Path)
 	}
+	if err != nil {
+		return false, err
+	}
 	var after unix.Stat_t
-	return err == nil && unix.Lstat(whole, &after) == nil && t.mark(name, &after) == e.mark, err
+	return unix.Lstat(whole, &after) == nil && t.mark(name, &after) == e.mark, nil
 }
 
-// Reserve is the room that stays free on the disk of the copies.
+// Reserve is the number of bytes that must stay free on the disk that receives the copies of changed files.
 const Reserve = 512 << 20
 
-// copyPiece is how much is copied between two checks of the context.
+// copyPiece is the number of bytes that are copied between two checks for a cancelled context.
 const copyPiece = 32 << 20
 
+// copyFile copies a regular file into the directory s.Into, and returns the copy's file name. If the file is a SQLite
+// database that is mounted on its own, the copy also gets the transactions from the write-ahead log.
 func (t *Tree) copyFile(ctx context.Context, e *entry, s Step) (name string, err error) {
 	from, err := t.root.OpenFile(e.Path, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
@@ -190,11 +212,12 @@ func (t *Tree) copyFile(ctx context.Context, e *entry, s Step) (name string, err
 	}
 	defer func() { _ = from.Close() }()
 	if !s.IsPaused {
-		_ = from.Sync() // a file system without it has no mmap to speak of
+		_ = from.Sync() // A file system without fsync has no usable mmap either.
 	}
 	to, err := os.CreateTemp(s.Into, "")
 	if err != nil {
-		return "", fmt.Errorf("no file can be made in %s: %v", s.Into, err) //nolint:errorlint // the source's file has not vanished
+		//nolint:errorlint // a wrapped ErrNotExist would be mistaken for a source file that has vanished
+		return "", fmt.Errorf("no file can be made in %s: %v", s.Into, err)
 	}
 	defer func() {
 		if err == nil {
@@ -209,13 +232,14 @@ func (t *Tree) copyFile(ctx context.Context, e *entry, s Step) (name string, err
 	}
 	needed := min(e.stat.Size, e.stat.Blocks*512)
 	if free := Free(s.Into); needed > 0 && free < needed+Reserve {
-		return "", fmt.Errorf("%s has %d MB free, and %s needs %d MB there. Make room, or exclude that file", s.Into, free/1e6, e.Path, (needed+Reserve)/1e6)
+		return "", fmt.Errorf("%s has %d MB free, and %s needs %d MB there. Make room, or exclude that file",
+			s.Into, free/1e6, e.Path, (needed+Reserve)/1e6)
 	}
 	return path.Base(to.Name()), copyData(ctx, to, from, e.stat.Size)
 }
 
-// copyData copies size bytes, and leaves the holes of a sparse file as holes. A file that has shrunk is filled up
-// with zeros: its mark shows that.
+// copyData copies size bytes, and preserves the holes of a sparse file. If the source has shrunk, the copy is padded
+// with zeros; the source's fingerprint reveals that change.
 func copyData(ctx context.Context, to, from *os.File, size int64) error {
 	for at := int64(0); at < size; {
 		begin, end := nextData(from, at, size)
@@ -232,7 +256,8 @@ func copyData(ctx context.Context, to, from *os.File, size int64) error {
 	return to.Truncate(size)
 }
 
-// nextData returns the next range before size that is no hole. Where the file system can't say, that is all the rest.
+// nextData returns the next byte range between at and size that is not a hole. If the file system can't report holes,
+// nextData returns the whole rest of the file.
 func nextData(f *os.File, at, size int64) (begin, end int64) {
 	begin, err := f.Seek(at, unix.SEEK_DATA)
 	if errors.Is(err, unix.ENXIO) {
@@ -247,7 +272,7 @@ func nextData(f *os.File, at, size int64) (begin, end int64) {
 	return min(begin, size), min(end, size)
 }
 
-// Free returns the bytes that are free on a directory's disk, 0 where that is not known.
+// Free returns the number of free bytes on a directory's file system, or 0 if that number is unknown.
 func Free(dir string) int64 {
 	var st unix.Statfs_t
 	if unix.Statfs(dir, &st) != nil {
@@ -256,7 +281,8 @@ func Free(dir string) int64 {
 	return int64(st.Bavail) * int64(st.Bsize) //nolint:unconvert // its type differs between systems
 }
 
-// Changes returns what is set aside. Where a part of that is lacking, it returns the changed files as stale.
+// Changes returns the changed entries with their copies. If any copy is missing, Changes instead returns every changed
+// regular file with IsStale set.
 func (t *Tree) Changes() (list []Entry) {
 	if t.isWhole {
 		for _, e := range t.aside {

@@ -7,20 +7,26 @@ import (
 )
 
 const (
-	// SELinuxLabel is an attribute that nobody may remove, and that a restore sets anew.
+	// SELinuxLabel is the extended attribute that holds a file's SELinux label. It can't be removed, and a restore
+	// relabels the files.
 	SELinuxLabel = "security.selinux"
-	// nfsAccessList is an attribute that each file on NFS version 4 has, and that can't be removed.
+	// nfsAccessList is the extended attribute that holds a file's ACL on NFS version 4. Every file has this attribute,
+	// and it can't be removed.
 	nfsAccessList = "system.nfs4_acl"
 )
 
-// Attributes returns the extended attributes of a file, access lists among them.
+// Attributes returns the extended attributes of a file, including its ACLs.
 func Attributes(path string) (map[string][]byte, error) { return attributes(path) }
 
-// SetAttributes replaces a file's extended attributes. Like restic it leaves out those that the file system can't hold.
+// SetAttributes replaces a file's extended attributes. Like restic, it skips attributes that the file system does not
+// support.
 func SetAttributes(path string, wanted map[string][]byte) error {
 	present, err := attributes(path)
 	for name := range present {
-		if _, stays := wanted[name]; !stays && name != SELinuxLabel && name != nfsAccessList {
+		if name == SELinuxLabel || name == nfsAccessList {
+			continue
+		}
+		if _, isWanted := wanted[name]; !isWanted {
 			err = errors.Join(err, ifSupported(unix.Lremovexattr(path, name)))
 		}
 	}

@@ -15,13 +15,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Mounted is where a process sees a single SQLite file. The log with the latest writes lies beside it there.
+// Mounted locates a SQLite file that is bind-mounted on its own, as a container's process sees it. The write-ahead log
+// with the latest writes is next to that path, inside the container.
 type Mounted struct {
-	Root string // of that process
-	Path string // below Root
+	Root string // Root is the host's path to the root directory of the container's process.
+	Path string // Path is the SQLite file's path, relative to Root.
 }
 
-// openLog returns the log of a mounted file, or nil where there is none.
+// openLog opens the write-ahead log of a SQLite file that is mounted on its own. It returns nil if the tree is not such
+// a file, or if the log does not exist.
 func (t *Tree) openLog() (*os.File, error) {
 	if t.Mounted == (Mounted{}) {
 		return nil, nil
@@ -33,7 +35,8 @@ func (t *Tree) openLog() (*os.File, error) {
 	defer func() { _ = root.Close() }()
 	own, _ := t.root.Stat(t.file)
 	if seen, err := root.Stat(t.Mounted.Path); err != nil || !os.SameFile(own, seen) {
-		return nil, fmt.Errorf("%s is not the file at /%s in its container, so its log can't be read. Mount its directory instead", t.file, t.Mounted.Path)
+		return nil, fmt.Errorf("%s is not the file at /%s in its container, so its log can't be read. "+
+			"Mount its directory instead", t.file, t.Mounted.Path)
 	}
 	log, err := root.OpenFile(t.Mounted.Path+"-wal", os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -42,7 +45,8 @@ func (t *Tree) openLog() (*os.File, error) {
 	return log, err
 }
 
-// logMark differs after each change of a mounted file's log. It is 0 only where there is no log.
+// logMark returns a fingerprint that changes with every write to the write-ahead log of a SQLite file that is mounted
+// on its own. It returns 0 only if there is no log.
 func (t *Tree) logMark() mark {
 	log, err := t.openLog()
 	if log == nil && err == nil {
@@ -50,27 +54,31 @@ func (t *Tree) logMark() mark {
 	}
 	var st unix.Stat_t
 	if err == nil {
-		_ = unix.Fstat(int(log.Fd()), &st) // the copy reports what is wrong
+		_ = unix.Fstat(int(log.Fd()), &st) // Copying the file reports any error.
 		_ = log.Close()
 	}
 	return t.mark(t.file+"-wal", &st)
 }
 
-// The sizes of the headers of a SQLite log and of each frame in it, and the first word of a log with little-endian checksums.
+// These constants describe SQLite's write-ahead log: the sizes of the file header and of each frame's header, and the
+// magic number of a log with little-endian checksums.
 const (
 	logHeader, frameHeader = 32, 24
 	logMagic               = 0x377f0682
 )
 
-// applyLog writes the committed pages of a mounted file's log into the file's copy, as SQLite does after a crash.
+// applyLog writes the committed pages from the write-ahead log of a mounted SQLite file into the file's copy, as SQLite
+// does after a crash. It does nothing if there is no log.
 func (t *Tree) applyLog(ctx context.Context, e *entry, to *os.File) error {
 	log, err := t.openLog()
 	if log == nil {
 		return err
 	}
 	defer func() { _ = log.Close() }()
-	e.Modified, e.Changed = time.Now(), time.Now() // no backup or restore may take the file on the disk for this copy
-	word, head := binary.BigEndian.Uint32, make([]byte, logHeader)
+	// New timestamps keep later backups and restores from mistaking the file on the disk for this copy.
+	e.Modified, e.Changed = time.Now(), time.Now()
+	word := binary.BigEndian.Uint32
+	head := make([]byte, logHeader)
 	if _, err := log.ReadAt(head, 0); err != nil {
 		return unlessEOF(err)
 	}
@@ -87,28 +95,34 @@ func (t *Tree) applyLog(ctx context.Context, e *entry, to *os.File) error {
 	}
 	add(head[:24])
 	size := int64(word(head[8:]))
-	isPageSize := size >= 512 && size <= 65536 && bits.OnesCount64(uint64(size)) == 1
-	if word(head)&^1 != logMagic || !isPageSize || sum != [2]uint32{word(head[24:]), word(head[28:])} {
+	if word(head)&^1 != logMagic || !isValidPageSize(size) {
 		return nil
 	}
-	frame, pending := make([]byte, frameHeader+size), map[int64]int64{} // the offsets of uncommitted pages, in the file and in the log
+	if sum != [2]uint32{word(head[24:]), word(head[28:])} {
+		return nil
+	}
+	frame := make([]byte, frameHeader+size)
+	pending := map[int64]int64{} // This maps each uncommitted page's offset in the file to its offset in the log.
 	for at := int64(logHeader); ctx.Err() == nil; at += frameHeader + size {
 		if _, err := log.ReadAt(frame, at); err != nil {
 			return unlessEOF(err)
 		}
 		add(frame[:8])
 		add(frame[frameHeader:])
-		isValid := word(frame) > 0 && bytes.Equal(frame[8:16], head[16:24]) && sum == [2]uint32{word(frame[16:]), word(frame[20:])}
-		if !isValid {
+		hasLogSalt := bytes.Equal(frame[8:16], head[16:24])
+		hasValidChecksum := sum == [2]uint32{word(frame[16:]), word(frame[20:])}
+		if word(frame) == 0 || !hasLogSalt || !hasValidChecksum {
 			return nil
 		}
 		pending[int64(word(frame)-1)*size] = at + frameHeader
-		pages := int64(word(frame[4:])) // of the database, in the last frame of a transaction
+		// Only the last frame of a transaction holds the size of the database, in pages.
+		pages := int64(word(frame[4:]))
 		if pages == 0 {
 			continue
 		}
 		for place, from := range pending {
-			if _, err := io.CopyBuffer(io.NewOffsetWriter(to, place), io.NewSectionReader(log, from, size), frame); err != nil {
+			page := io.NewSectionReader(log, from, size)
+			if _, err := io.CopyBuffer(io.NewOffsetWriter(to, place), page, frame); err != nil {
 				return err
 			}
 		}
@@ -120,6 +134,10 @@ func (t *Tree) applyLog(ctx context.Context, e *entry, to *os.File) error {
 	return context.Cause(ctx)
 }
 
+// isValidPageSize reports whether size is one of SQLite's page sizes: a power of two from 512 to 65536.
+func isValidPageSize(size int64) bool {
+	return size >= 512 && size <= 65536 && bits.OnesCount64(uint64(size)) == 1
+}
 func unlessEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil

@@ -8,19 +8,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The numbers of file systems that x/sys does not name.
+// These are the magic numbers of file systems for which x/sys has no constant.
 const (
 	zfsMagic      = 0x2fc12fc1
 	bcachefsMagic = 0xca451a4e
 )
 
+// clockOf returns which machine's clock sets the file timestamps at a path, judging by the file system's type.
 func clockOf(path string) clock {
 	var st unix.Statfs_t
 	if unix.Statfs(path, &st) != nil {
 		return unknownClock
 	}
 	switch uint32(st.Type) {
-	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC, unix.OVERLAYFS_SUPER_MAGIC, unix.TMPFS_MAGIC, zfsMagic, bcachefsMagic:
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC,
+		unix.OVERLAYFS_SUPER_MAGIC, unix.TMPFS_MAGIC, zfsMagic, bcachefsMagic:
 		return ownClock
 	case unix.NFS_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC:
 		return serverClock
@@ -28,9 +30,9 @@ func clockOf(path string) clock {
 	return unknownClock
 }
 
-// IsSubvolume reports whether a directory is the top of a btrfs subvolume.
+// IsSubvolume reports whether a directory is the root of a btrfs subvolume.
 func IsSubvolume(dir string) bool {
-	const topInode = 256 // in every subvolume
+	const topInode = 256 // The root of every subvolume has this inode number.
 	var st unix.Stat_t
 	hasTopInode := unix.Lstat(dir, &st) == nil && st.Ino == topInode
 	return hasTopInode && isOnBtrfs(dir)
@@ -41,17 +43,17 @@ func isOnBtrfs(path string) bool {
 	return unix.Statfs(path, &st) == nil && uint32(st.Type) == unix.BTRFS_SUPER_MAGIC
 }
 
-// flushFileSystem returns the error of any file on that disk.
+// flushFileSystem syncs the file system that contains dir. The error may concern any file on that file system.
 func flushFileSystem(dir *os.File) error { return unix.Syncfs(int(dir.Fd())) }
 
-// cloneFile reports whether the file system has shared the data of one file with another.
+// cloneFile tries to make a copy-on-write clone (a reflink) of a file, and reports whether it succeeded.
 func cloneFile(to, from *os.File) bool {
 	return unix.IoctlFileClone(int(to.Fd()), int(from.Fd())) == nil
 }
 
-// attributes returns the extended attributes of a file, access lists among them.
+// attributes returns the extended attributes of a file, including its ACLs.
 func attributes(path string) (map[string][]byte, error) {
-	const most = 64 << 10 // the kernel's limit for the list, and for a value
+	const most = 64 << 10 // This is the kernel's size limit for the list of names, and for each value.
 	if n, err := unix.Llistxattr(path, nil); n == 0 || errors.Is(err, unix.ENOTSUP) {
 		return nil, nil
 	}

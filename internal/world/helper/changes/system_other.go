@@ -4,12 +4,12 @@ package changes
 
 import "os"
 
-// Hosts run Linux. These let the program build elsewhere.
+// All hosts run Linux. These stubs only let requeen compile for other systems.
 
 func clockOf(string) clock                         { return unknownClock }
 func flushFileSystem(*os.File) error               { return nil }
 func cloneFile(_, _ *os.File) bool                 { return false }
 func attributes(string) (map[string][]byte, error) { return nil, nil }
 
-// IsSubvolume reports whether a directory is the top of a btrfs subvolume.
+// IsSubvolume reports whether a directory is the root of a btrfs subvolume.
 func IsSubvolume(string) bool { return false }

@@ -16,63 +16,70 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Source is a directory or a single file to observe.
+// Source describes a directory or a single file whose changes are tracked during a backup.
 type Source struct {
-	Path string // without links
-	// IsExcluded reports whether a path below the top is left out. The directories above that path are not.
+	Path string // Path is the source's path on the host, with symbolic links resolved.
+	// IsExcluded reports whether a path relative to the source's root is left out of the backup. It is called only for
+	// paths whose parent directories are included.
 	IsExcluded func(relative string) bool
-	// Apart are directories below the top, relative to it, whose content is left out.
+	// Apart lists the subdirectories whose content is left out, such as mount points of other file systems. The paths
+	// are relative to the source's root.
 	Apart []string
-	// Visit is called with each regular file of the first walk, from several goroutines.
+	// Visit is called for each regular file of the first walk, from several goroutines. It may be nil.
 	Visit func(relative string)
-	// BeginCount is called before each walk. Its result is called with each regular file, from several goroutines.
+	// BeginCount is called before each walk, unless it is nil. The walk calls the returned function for each regular
+	// file, from several goroutines.
 	BeginCount func() func(File)
 }
 
-// File is a regular file that a walk has seen.
+// File describes a regular file that a walk has found.
 type File struct {
-	Path     string // relative to the top; of a single file its name
+	Path     string // Path is relative to the source's root. For a single file, it is the file's name.
 	Size     int64
 	Modified time.Time
-	Linked   FileID // zero where it has one name
+	Linked   FileID // Linked identifies a file that has several hard links. It is zero for other files.
 }
 
-// FileID is the same for all names of a file.
+// FileID identifies a file by its device and inode, so all hard links to a file have the same FileID.
 type FileID struct{ Device, Inode uint64 }
 
-// Size is how much a source holds.
+// Size holds the number of entries in a source, and the total size of its regular files.
 type Size struct {
 	Entries, Bytes int64
-	Holes          int64 // of Bytes, those that take no room on the disk
+	Holes          int64 // Holes is the part of Bytes that lies in holes of sparse files, and uses no disk space.
 }
 
-// Tree is a source with the state that its files had before they were read. One goroutine at a time may use it.
+// Tree tracks the changes to a source since its baseline, which is the state of its files before restic read them. A
+// Tree is not safe for concurrent use.
 type Tree struct {
 	Source
-	Size // at the last walk
-	// Mounted may be set for a single file, before it is settled.
+	Size // Size is the source's size at the most recent walk.
+	// Mounted is set if the source is a single SQLite file whose write-ahead log is inside a container. The caller sets
+	// it before calling Settle.
 	Mounted Mounted
-	// Emptied are directories whose whole content is excluded, so that a new name in one is no change.
+	// Emptied lists the directories whose whole content is excluded. A new entry in such a directory does not count as
+	// a change.
 	Emptied []string
 
-	root  *os.Root // the directory, or the one in which the single file lies
-	file  string   // the name of the single file
+	root  *os.Root // root is the source directory, or the parent directory of a single file.
+	file  string   // file is the name of a source that is a single file, and "" for a directory.
 	clock clock
-	tick  time.Duration // within which two writes may leave the same times
+	tick  time.Duration // tick is the time within which two writes may leave the same timestamps.
 
 	mu       sync.Mutex
-	baseline map[string]*directory // by relative path
+	baseline map[string]*directory // baseline maps each directory's relative path to its original state.
 
-	differing map[string]*entry // at the last walk
-	aside     map[string]*entry // with their copies
-	isWhole   bool              // aside has every entry of one walk
+	differing map[string]*entry // differing holds the entries that differed from the baseline at the last walk.
+	aside     map[string]*entry // aside holds the changed entries that have been copied, by relative path.
+	isWhole   bool              // isWhole reports that every changed entry of one walk has been copied.
 }
 
-// directory is the baseline of one directory. A file takes eight bytes in it.
+// directory is the state of one directory before restic read it. Each file costs only the eight bytes of its
+// fingerprint.
 type directory struct {
 	inode uint64
 	own   mark
-	files []mark // sorted
+	files []mark // files holds the sorted fingerprints of all entries other than subdirectories.
 	logs  map[string]logSize
 }
 
@@ -81,7 +88,7 @@ type logSize struct {
 	bytes int64
 }
 
-// mark differs after each change of a file.
+// mark is a hash of a file's name, inode, size and timestamps, so it changes whenever the file does.
 type mark uint64
 
 var seed = maphash.MakeSeed()
@@ -99,7 +106,7 @@ func (t *Tree) mark(name string, st *unix.Stat_t) mark {
 	}{name, t.inode(st), st.Size, st.Mtim, st.Ctim}))
 }
 
-// inode is 0 where a file may show another one each time, as on FUSE.
+// inode returns a file's inode number, or 0 on file systems such as FUSE that may report a different number each time.
 func (t *Tree) inode(st *unix.Stat_t) uint64 {
 	if t.clock == unknownClock {
 		return 0
@@ -107,13 +114,14 @@ func (t *Tree) inode(st *unix.Stat_t) uint64 {
 	return st.Ino
 }
 
-// Observe notes the state of a source's files. Flush has to follow before they are read.
+// Observe records the baseline state of a source's files. The caller must call Flush before the files are read.
 func Observe(s Source) (*Tree, error) {
 	var top unix.Stat_t
 	if err := unix.Stat(s.Path, &top); err != nil {
 		return nil, fmt.Errorf("%s can't be read: %w", s.Path, err)
 	}
-	t, dir := &Tree{Source: s, clock: clockOf(s.Path), tick: tickOf(&top), baseline: map[string]*directory{}}, s.Path
+	t := &Tree{Source: s, clock: clockOf(s.Path), tick: tickOf(&top), baseline: map[string]*directory{}}
+	dir := s.Path
 	if isRegular(&top) {
 		dir, t.file = path.Split(s.Path)
 	} else if !isDirectory(&top) {
@@ -130,20 +138,24 @@ func Observe(s Source) (*Tree, error) {
 	return t, nil
 }
 
-// Close lets go of the directory.
+// Close releases the handle of the source's directory.
 func (t *Tree) Close() { _ = t.root.Close() }
 
 // IsFile reports whether the source is a single file.
 func (t *Tree) IsFile() bool { return t.file != "" }
 
-// PathOf returns the relative path at which the tree has an open directory.
+// PathOf returns the path of an open directory, relative to the source's root. isInside is false if the tree's baseline
+// does not contain the directory.
 func (t *Tree) PathOf(dir *os.File) (relative string, isInside bool) {
 	var wanted, found unix.Stat_t
 	if unix.Fstat(int(dir.Fd()), &wanted) != nil {
 		return "", false
 	}
 	for relative, d := range t.baseline {
-		if d.inode == wanted.Ino && unix.Lstat(path.Join(t.Path, relative), &found) == nil && found.Dev == wanted.Dev {
+		if d.inode != wanted.Ino {
+			continue
+		}
+		if unix.Lstat(path.Join(t.Path, relative), &found) == nil && found.Dev == wanted.Dev {
 			return relative, true
 		}
 	}
@@ -154,7 +166,8 @@ func (t *Tree) note(l listing) {
 	d := &directory{inode: t.inode(&l.stat), own: t.mark("", &l.stat), files: make([]mark, 0, len(l.files))}
 	for i := range l.files {
 		f := &l.files[i]
-		if d.files = append(d.files, t.mark(f.name, &f.stat)); !isRegular(&f.stat) {
+		d.files = append(d.files, t.mark(f.name, &f.stat))
+		if !isRegular(&f.stat) {
 			continue
 		}
 		if isLog(f.name) {
@@ -173,27 +186,37 @@ func (t *Tree) note(l listing) {
 	t.baseline[l.path] = d
 }
 
-// isLog reports whether a name is that of a log. LevelDB, RocksDB and Kafka give numbers to their data.
+// isLog reports whether a file name looks like that of a log file. Names such as 000012.log do not count, because
+// LevelDB, RocksDB and Kafka keep their data in such files.
 func isLog(name string) bool {
+	if strings.HasSuffix(name, "access_log") || strings.HasSuffix(name, "error_log") {
+		return true
+	}
 	stem, hasExtension := strings.CutSuffix(name, ".log")
 	isNumbered := strings.Trim(stem, "0123456789") == ""
-	isWebServerLog := strings.HasSuffix(name, "access_log") || strings.HasSuffix(name, "error_log")
-	return hasExtension && !isNumbered || isWebServerLog
+	return hasExtension && !isNumbered
 }
 
-// forPeople matches the paths of logs that no other file depends on. Any other may be the journal of a database.
+// forPeople matches the paths of plain text logs, on which no other file depends. Any other log file may be the journal
+// of a database.
 var forPeople = regexp.MustCompile(`(^|[/_.-])logs?/|(access|error|debug)[^/]*$`)
 
-// mostJournal is the size above which a log counts as one for people too: databases begin a new journal before that.
+// mostJournal is the size above which a log file is assumed not to be a database journal, because databases start a new
+// journal before they reach this size.
 const mostJournal = 256 << 20
 
-// hasOnlyGrown reports whether a file is a log of which restic has read a beginning.
+// hasOnlyGrown reports whether a file is a log that has only grown since the baseline, so that restic has read a valid
+// prefix of the log.
 func (t *Tree) hasOnlyGrown(d *directory, f *file) bool {
 	was, isLog := d.logs[f.name]
-	return isLog && was.inode == t.inode(&f.stat) && f.stat.Size > was.bytes
+	if !isLog || was.inode != t.inode(&f.stat) {
+		return false
+	}
+	return f.stat.Size > was.bytes
 }
 
-// NoteUnread notes that restic has not read a path, and reports whether that is gone or differs from its baseline.
+// NoteUnread records that restic failed to read a path. It reports whether the path has vanished or differs from the
+// baseline.
 func (t *Tree) NoteUnread(relative string) (hasChanged bool) {
 	if d := t.baseline[path.Dir(relative)]; d != nil {
 		delete(d.logs, path.Base(relative))
@@ -215,8 +238,9 @@ func (t *Tree) NoteUnread(relative string) (hasChanged bool) {
 	return !has
 }
 
-// Flush writes the dirty pages of the trees' file systems, and waits until a further write would change a file's times.
-// A failed write may be that of any file on a disk, and is no reason to read none.
+// Flush writes out the dirty pages of the trees' file systems, and waits until any further write would change a file's
+// timestamps. Flush ignores ErrNotFlushed, because the failed write may concern any file on the disk, and must not
+// prevent the whole backup.
 func Flush(trees []*Tree) error {
 	if err := flush(trees); !errors.Is(err, ErrNotFlushed) {
 		return err
@@ -224,8 +248,11 @@ func Flush(trees []*Tree) error {
 	return nil
 }
 
+// flush syncs each file system of the trees once, and waits for the coarsest timestamp resolution among them. It
+// continues after ErrNotFlushed, and returns that error at the end.
 func flush(trees []*Tree) (failed error) {
-	flushed, tick := map[uint64]bool{}, time.Duration(0)
+	flushed := map[uint64]bool{}
+	tick := time.Duration(0)
 	for _, t := range trees {
 		dir, err := t.root.Open(".")
 		if err != nil {
@@ -247,7 +274,8 @@ func flush(trees []*Tree) (failed error) {
 	return failed
 }
 
-// FlushDirectory is Flush for the file system of one directory. It also returns ErrNotFlushed.
+// FlushDirectory writes out the dirty pages of a directory's file system, and waits until any further write would
+// change a file's timestamps. Unlike Flush, it returns ErrNotFlushed.
 func FlushDirectory(dir *os.Root) error {
 	var st unix.Stat_t
 	if err := unix.Stat(dir.Name(), &st); err != nil {
@@ -256,7 +284,7 @@ func FlushDirectory(dir *os.Root) error {
 	return flush([]*Tree{{root: dir, tick: tickOf(&st)}})
 }
 
-// tickOf returns the time within which two writes may leave the same times, on the file system of an entry.
+// tickOf returns the time within which two writes may leave the same timestamps, on the file system of the given entry.
 func tickOf(st *unix.Stat_t) time.Duration {
 	if st.Ctim.Nsec == 0 {
 		return 2 * time.Second
@@ -264,7 +292,7 @@ func tickOf(st *unix.Stat_t) time.Duration {
 	return 20 * time.Millisecond
 }
 
-// IsLocal reports whether a path is on a disk of this host, whose files' times show each write at once.
+// IsLocal reports whether a path is on a local file system, where timestamps reflect each write immediately.
 func IsLocal(path string) bool { return clockOf(path) == ownClock }
 
 func device(st *unix.Stat_t) uint64 { return uint64(st.Dev) } //nolint:unconvert // its type differs between systems
@@ -272,7 +300,7 @@ func device(st *unix.Stat_t) uint64 { return uint64(st.Dev) } //nolint:unconvert
 func isDirectory(st *unix.Stat_t) bool { return st.Mode&unix.S_IFMT == unix.S_IFDIR }
 func isRegular(st *unix.Stat_t) bool   { return st.Mode&unix.S_IFMT == unix.S_IFREG }
 
-// clock is who sets the times of a file system's files.
+// clock identifies which machine sets the timestamps on a file system: this host, a file server, or an unknown one.
 type clock int
 
 const (

@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,15 +14,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// walkers is how many directories are read at once.
+// walkers is the number of directories that a walk reads concurrently.
 const walkers = 4
 
-// listing is a directory as one walk has seen it.
+// listing is the content of one directory, as a walk saw it.
 type listing struct {
-	path  string // relative; "." is the top
+	path  string // path is relative to the source's root, which is ".".
 	stat  unix.Stat_t
-	names []string // of all that is stored of it
-	files []file   // all but directories
+	names []string // names lists every entry of the directory that the backup stores.
+	files []file   // files lists the entries other than subdirectories.
 }
 
 type file struct {
@@ -29,7 +30,8 @@ type file struct {
 	stat unix.Stat_t
 }
 
-// leastHole is the size from which a file's holes count. A small file may lie in its inode, and have no block.
+// leastHole is the number of bytes that a file's holes must reach before they are counted. A small file may be stored
+// in its inode, and then has no blocks although it is not sparse.
 const leastHole = 1 << 20
 
 func (s *Size) add(l listing) {
@@ -44,7 +46,7 @@ func (s *Size) add(l listing) {
 	}
 }
 
-// regularFiles calls count with each regular file.
+// regularFiles calls count for each regular file in the directory.
 func (l listing) regularFiles(count func(File)) {
 	for i := range l.files {
 		if st := &l.files[i].stat; isRegular(st) {
@@ -57,7 +59,8 @@ func (l listing) regularFiles(count func(File)) {
 	}
 }
 
-// walk calls visit with each directory, from several goroutines. It passes over those that vanish.
+// walk calls visit for each directory, from several goroutines, and updates t.Size. It skips subdirectories that vanish
+// during the walk.
 func (t *Tree) walk(visit func(listing)) error {
 	var (
 		running  sync.WaitGroup
@@ -79,7 +82,7 @@ func (t *Tree) walk(visit func(listing)) error {
 		if count != nil {
 			l.regularFiles(count)
 		}
-		hasVanished := dir != "." && isGone(err) // the top must not
+		hasVanished := dir != "." && isGone(err) // The source's root must not vanish.
 		mu.Lock()
 		if err != nil && !hasVanished && failures == nil {
 			failures = fmt.Errorf("%s can't be read: %w", path.Join(t.root.Name(), dir), err)
@@ -97,7 +100,8 @@ func (t *Tree) walk(visit func(listing)) error {
 	}
 	descend(".")
 	running.Wait()
-	if t.Size = size; !t.IsFile() {
+	t.Size = size
+	if !t.IsFile() {
 		t.Entries++
 	}
 	if failures != nil {
@@ -106,19 +110,21 @@ func (t *Tree) walk(visit func(listing)) error {
 	return t.isInPlace()
 }
 
-// isInPlace is an error where the source's path no longer leads to what was walked.
+// isInPlace returns an error if the source's path no longer leads to the directory that was walked.
 func (t *Tree) isInPlace() error {
 	named, err := os.Stat(t.Path)
 	if t.IsFile() && err == nil {
 		return nil
 	}
-	if held, unknown := t.root.Stat("."); err != nil || unknown != nil || !os.SameFile(named, held) {
-		return fmt.Errorf("%s was removed while it was read, as docker volume prune may do while no container uses it", t.Path)
+	held, unknown := t.root.Stat(".")
+	if cmp.Or(err, unknown) != nil || !os.SameFile(named, held) {
+		return fmt.Errorf("%s was removed while it was read, as docker volume prune may do while no container uses it",
+			t.Path)
 	}
 	return nil
 }
 
-// list reads one directory, and returns those below it too.
+// list reads one directory, and also returns the relative paths of its subdirectories.
 func (t *Tree) list(dir string) (l listing, below []string, _ error) {
 	l.path = dir
 	f, err := t.root.OpenFile(dir, os.O_RDONLY|unix.O_DIRECTORY, 0)
@@ -126,8 +132,9 @@ func (t *Tree) list(dir string) (l listing, below []string, _ error) {
 		return l, nil, t.goneIfReplaced(dir, err)
 	}
 	defer func() { _ = f.Close() }()
-	fd, names := int(f.Fd()), []string{t.file}
-	if !t.IsFile() { // the directory around a single file is no part of the source
+	fd := int(f.Fd())
+	names := []string{t.file}
+	if !t.IsFile() { // The parent directory of a single file is not part of the source.
 		if err = unix.Fstat(fd, &l.stat); err == nil {
 			names, err = f.Readdirnames(-1)
 		}
@@ -137,14 +144,15 @@ func (t *Tree) list(dir string) (l listing, below []string, _ error) {
 	}
 	l.names, l.files = make([]string, 0, len(names)), make([]file, 0, len(names))
 	for _, name := range names {
-		relative, next := name, file{name: name}
+		relative := name
+		next := file{name: name}
 		if dir != "." {
 			relative = dir + "/" + name
 		}
-		if !t.IsFile() && t.IsExcluded != nil && t.IsExcluded(relative) {
+		if t.excludes(relative) {
 			continue
 		}
-		if slices.Contains(t.Apart, relative) { // its server may be gone
+		if slices.Contains(t.Apart, relative) { // A stat could hang here, because the mount's file server may be gone.
 			l.names = append(l.names, name)
 			continue
 		}
@@ -153,15 +161,23 @@ func (t *Tree) list(dir string) (l listing, below []string, _ error) {
 		case err != nil:
 			return l, nil, err
 		case isDirectory(&next.stat):
-			l.names, below = append(l.names, name), append(below, relative)
-		case next.stat.Mode&unix.S_IFMT != unix.S_IFSOCK: // restic stores no socket
-			l.names, l.files = append(l.names, name), append(l.files, next)
+			l.names = append(l.names, name)
+			below = append(below, relative)
+		case next.stat.Mode&unix.S_IFMT != unix.S_IFSOCK: // restic does not store sockets.
+			l.names = append(l.names, name)
+			l.files = append(l.files, next)
 		}
 	}
 	return l, below, nil
 }
 
-// goneIfReplaced returns fs.ErrNotExist where a link has taken a directory's place, and else err.
+// excludes reports whether the source's patterns exclude a path. A source that is a single file is never excluded.
+func (t *Tree) excludes(relative string) bool {
+	return !t.IsFile() && t.IsExcluded != nil && t.IsExcluded(relative)
+}
+
+// goneIfReplaced returns fs.ErrNotExist if a symbolic link or a file has replaced the directory dir, and otherwise
+// returns err.
 func (t *Tree) goneIfReplaced(dir string, err error) error {
 	if info, unknown := t.root.Lstat(dir); unknown == nil && !info.IsDir() {
 		return fs.ErrNotExist

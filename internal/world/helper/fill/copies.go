@@ -22,40 +22,45 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/staging"
 )
 
-// A move copies its data ahead. Each copy lies in a directory of root's, on the mount of its place, so that a rename
-// can take it there. That directory is a stage of package staging.
+// A move copies its data in advance, while the applications still run. Each advance copy is kept in a directory that
+// belongs to root, on the same mount as its restore target, so that a rename can move the data into place. Package
+// staging builds the content of that directory.
 
-// Copies are those that a host keeps for one cluster.
+// Copies manages the advance copies that a host keeps for a move into one cluster.
 type Copies struct {
 	Host
 	Cluster string
 }
 
-// Copy is the copy of one source, or an order for it.
+// Copy describes a move's advance copy of one volume or directory. The type serves both as the record on the host and
+// as a request for such a copy.
 type Copy struct {
-	Key string // stands for its place, and is a file name
-	Dir string
-	// Holds identifies its content. It is nil while it has none, or is being built.
+	Key string // Key identifies the copy's restore target, and is valid as a file name.
+	Dir string // Dir is the staging directory that contains the copy.
+	// Holds identifies the version of the data that the copy contains. It is nil while the copy is empty or is being
+	// built.
 	Holds []byte
-	// Attempt is the only one that may build it.
+	// Attempt identifies the only attempt that may build the copy.
 	Attempt string `json:",omitempty"`
-	// Failure is changes.LastFailure as it was when the build began.
+	// Failure is the time of the host's last failed sync when the build began, as changes.LastFailure returned it.
 	Failure int64 `json:",omitempty"`
 
-	// The rest is in no record.
+	// The remaining fields belong to requests, and are not stored in the record.
 
+	// Place is the restore target for which the copy is made.
 	Place Place `json:",omitzero"`
-	// Wanted is what it holds after the build.
+	// Wanted identifies the version of the data that the copy should contain after the build.
 	Wanted []byte `json:",omitempty"`
-	// Replaces lets it be adopted for a place that holds something.
+	// Replaces allows a restore to use the copy even if the target already holds data.
 	Replaces bool `json:",omitempty"`
 }
 
-// CopiesDir is the directory of the records among requeen's, with a directory for each cluster.
+// CopiesDir is the subdirectory of requeen's state directory that holds the records of advance copies, with one
+// directory for each cluster.
 const CopiesDir = "ahead"
 
 const (
-	ownPrefix    = ".requeen-" // restore_inside.sh takes no such entry for data
+	ownPrefix    = ".requeen-" // restore_inside.sh does not count entries with this prefix as data.
 	dataName     = staging.TreeName
 	recordSuffix = ".json"
 )
@@ -66,19 +71,25 @@ func (s Copies) recordsDir() string { return filepath.Join(s.Dir, CopiesDir, s.C
 
 func (s Copies) recordFile(c Copy) string { return filepath.Join(s.recordsDir(), c.Key+recordSuffix) }
 
+// write stores the record of an advance copy atomically.
 func (s Copies) write(c Copy) error {
-	text, _ := json.Marshal(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Holds, Attempt: c.Attempt, Failure: c.Failure}) // of texts and bytes
+	stored := Copy{Key: c.Key, Dir: c.Dir, Holds: c.Holds, Attempt: c.Attempt, Failure: c.Failure}
+	text, _ := json.Marshal(stored) // Encoding these types can't fail.
 	if err := os.MkdirAll(s.recordsDir(), 0o700); err != nil {
 		return err
 	}
 	return atomicfile.Write(s.recordFile(c), text)
 }
 
-// read returns a copy as it is recorded, without a Dir where it is not.
+// read returns the record of an advance copy. If there is no valid record, only Key is set. Holds is nil if the copy's
+// data are missing.
 func (s Copies) read(key string) Copy {
 	var c Copy
 	text, _ := os.ReadFile(s.recordFile(Copy{Key: key}))
-	if json.Unmarshal(text, &c) != nil || c.Key != key || !strings.HasSuffix(c.Dir, filepath.Join(CopiesDir, s.Cluster, key)) {
+	if json.Unmarshal(text, &c) != nil {
+		return Copy{Key: key}
+	}
+	if c.Key != key || !strings.HasSuffix(c.Dir, filepath.Join(CopiesDir, s.Cluster, key)) {
 		return Copy{Key: key}
 	}
 	if _, err := os.Lstat(c.data()); err != nil {
@@ -87,7 +98,7 @@ func (s Copies) read(key string) Copy {
 	return c
 }
 
-// Keep removes all copies but some.
+// Keep removes all of the cluster's advance copies except the given ones.
 func (s Copies) Keep(some []Copy) (err error) {
 	entries, _ := os.ReadDir(s.recordsDir())
 	for _, entry := range entries {
@@ -99,11 +110,12 @@ func (s Copies) Keep(some []Copy) (err error) {
 	return err
 }
 
-// remove also removes the directories around a copy that it leaves empty.
+// remove deletes an advance copy and its record, and any of their parent directories that become empty.
 func (s Copies) remove(c Copy) error {
 	around := []string{s.recordsDir()}
-	if c.Holds = nil; c.Dir != "" {
-		// On a full disk the record can't be written, but it is valid only with the data under their name.
+	c.Holds = nil
+	if c.Dir != "" {
+		// Renaming the data invalidates the record even on a full disk, where the record could not be rewritten.
 		if err := os.Rename(c.data(), c.data()+ownPrefix+CopiesDir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -121,21 +133,26 @@ func (s Copies) remove(c Copy) error {
 	return nil
 }
 
-// Prepare hands the copies that don't hold what is wanted to an attempt; they hold nothing until Finish. It leaves out
-// those that could not be renamed into their places. The Bytes of a prepared Place are those by which its copy grows.
-// isLast reports that the applications are stopped, so that no copy is measured or listed without need.
+// Prepare assigns the advance copies that are out of date to an attempt, and returns them together with the current
+// ones. An assigned copy counts as empty until Finish, and its Place.Bytes is the amount by which the copy will grow.
+// Copies that could not be renamed into their targets are left out.
+//
+// isLast reports that the applications are stopped, so Prepare saves time: it measures no copy, and rebuilds none
+// merely to get a listing.
 func (s Copies) Prepare(attempt string, orders []Copy, isLast bool) (prepared []Copy, _ error) {
 	needed := map[string]int64{}
 	for _, c := range orders {
 		recorded := s.read(c.Key)
-		_, unlisted := os.Lstat(filepath.Join(recorded.Dir, staging.ListingName)) // an earlier release has saved none
+		// A copy from an earlier release has no saved listing.
+		_, unlisted := os.Lstat(filepath.Join(recorded.Dir, staging.ListingName))
 		if recorded.holds(c.Wanted) && (isLast || unlisted == nil) {
 			prepared = append(prepared, recorded)
 			continue
 		}
-		c.Dir, c.Attempt, c.Failure = s.directoryFor(c), attempt, changes.LastFailure()
-		isSound := recorded.Holds != nil || recorded.Failure == c.Failure // else its files may be only in memory
-		if info, err := os.Lstat(c.data()); err == nil && isSound && recorded.Dir == c.Dir && info.IsDir() != c.Place.IsFile {
+		c.Dir = s.directoryFor(c)
+		c.Attempt = attempt
+		c.Failure = changes.LastFailure()
+		if c.canReuseDataOf(recorded) {
 			c.Place.Bytes = c.growth(isLast)
 		} else if err := s.remove(recorded); err != nil {
 			return nil, err
@@ -146,7 +163,7 @@ func (s Copies) Prepare(attempt string, orders []Copy, isLast bool) (prepared []
 		if err := s.makeDirectory(c); err != nil {
 			return nil, err
 		}
-		if isSameDevice(c.Dir, nearestPath(c.Place.Path)) { // else a subvolume of btrfs lies between them
+		if isSameDevice(c.Dir, nearestPath(c.Place.Path)) { // The devices differ if a btrfs subvolume is in between.
 			needed[filepath.Dir(c.Dir)] += c.Place.Bytes
 			prepared = append(prepared, c)
 		} else if err := s.remove(c); err != nil {
@@ -155,13 +172,27 @@ func (s Copies) Prepare(attempt string, orders []Copy, isLast bool) (prepared []
 	}
 	for disk, size := range needed {
 		if free := changes.Free(disk); free < size {
-			return nil, fmt.Errorf("%s has %s free, and the data need %s. Free space there", disk, words.DecimalSize(free), words.DecimalSize(size))
+			return nil, fmt.Errorf("%s has %s free, and the data need %s. Free space there",
+				disk, words.DecimalSize(free), words.DecimalSize(size))
 		}
 	}
 	return prepared, nil
 }
 
-// growth returns by how much a source is larger than its copy. The last build checks its room only by itself.
+// canReuseDataOf reports whether the build of c can start from the files of an earlier, recorded copy.
+func (c Copy) canReuseDataOf(recorded Copy) bool {
+	info, err := os.Lstat(c.data())
+	if err != nil || recorded.Dir != c.Dir {
+		return false
+	}
+	if recorded.Holds == nil && recorded.Failure != c.Failure {
+		return false // A sync has failed since the unfinished build began, so its files may exist only in memory.
+	}
+	return info.IsDir() != c.Place.IsFile
+}
+
+// growth returns the number of bytes by which the source is larger than its existing copy. For the last build it
+// returns 0 without measuring, and leaves the check of the free space to that build.
 func (c Copy) growth(isLast bool) int64 {
 	if isLast {
 		return 0
@@ -178,10 +209,14 @@ func (c Copy) growth(isLast bool) int64 {
 
 func (c Copy) holds(wanted []byte) bool { return c.Holds != nil && bytes.Equal(c.Holds, wanted) }
 
-// directoryFor returns where a copy belongs, "" for nowhere.
+// directoryFor returns the directory for an advance copy, on the same mount as the restore target. It returns "" if no
+// safe directory exists.
 func (s Copies) directoryFor(c Copy) string {
 	own, err := filepath.EvalSymlinks(s.Dir)
-	if err != nil || isBehindLink(c.Place.Path) || s.Mounts.areInsideOrMissing(c.Place.Path) {
+	if err != nil {
+		return ""
+	}
+	if isBehindLink(c.Place.Path) || s.Mounts.areInsideOrMissing(c.Place.Path) {
 		return ""
 	}
 	mount := cmp.Or(s.Mounts.of(c.Place.Path), "/")
@@ -189,19 +224,26 @@ func (s Copies) directoryFor(c Copy) string {
 		return filepath.Join(own, CopiesDir, s.Cluster, c.Key)
 	}
 	top := filepath.Join(mount, ownPrefix+CopiesDir)
-	if _, err := os.Lstat(top); err == nil && !isPrivate(top, 0o077) || !isPrivate(mount, 0o022) {
+	if _, err := os.Lstat(top); err == nil && !isPrivate(top, 0o077) {
+		return ""
+	}
+	if !isPrivate(mount, 0o022) {
 		return ""
 	}
 	return filepath.Join(top, s.Cluster, c.Key)
 }
 
-// isPrivate reports whether a directory is this user's, and others have none of some permissions.
+// isPrivate reports whether dir is a directory that belongs to the current user and has none of the forbidden
+// permission bits.
 func isPrivate(dir string, forbidden fs.FileMode) bool {
 	info, err := os.Lstat(dir)
-	return err == nil && info.IsDir() && info.Mode()&forbidden == 0 && int(info.Sys().(*syscall.Stat_t).Uid) == os.Geteuid()
+	if err != nil || !info.IsDir() {
+		return false
+	}
+	return info.Mode()&forbidden == 0 && int(info.Sys().(*syscall.Stat_t).Uid) == os.Geteuid()
 }
 
-// nearestPath returns a place, or the nearest path above it that exists.
+// nearestPath returns the given path if it exists, and otherwise its nearest existing ancestor.
 func nearestPath(place string) string { return nearestDirectory(filepath.Join(place, dataName)) }
 
 func isSameDevice(a, b string) bool {
@@ -209,7 +251,8 @@ func isSameDevice(a, b string) bool {
 	return syscall.Lstat(a, &one) == nil && syscall.Lstat(b, &other) == nil && one.Dev == other.Dev
 }
 
-// makeDirectory records a copy's directory before it makes it, and removes what interrupted transfers have left there.
+// makeDirectory writes a copy's record and then creates the copy's directory. It also removes anything that interrupted
+// transfers have left in that directory.
 func (s Copies) makeDirectory(c Copy) error {
 	if err := s.write(c); err != nil {
 		return err
@@ -225,8 +268,9 @@ func (s Copies) makeDirectory(c Copy) error {
 	return os.MkdirAll(c.Dir, 0o700)
 }
 
-// Build serves the build of a prepared copy, without the host's lock. The process has to end when it returns: only
-// that stops a build whose connection hangs, and frees the copy for the attempt that has taken it over.
+// Build runs the staging protocol on in and out to build a prepared copy, without the host's lock. The process must
+// exit when Build returns. Only the exit stops a build whose connection hangs, and releases the copy to an attempt that
+// has taken it over.
 func (s Copies) Build(c Copy, in io.Reader, out io.Writer) error {
 	dir, err := syscall.Open(c.Dir, syscall.O_RDONLY, 0)
 	if err == nil {
@@ -250,6 +294,7 @@ func (s Copies) Build(c Copy, in io.Reader, out io.Writer) error {
 	return err
 }
 
+// checkAttempt returns an error if another attempt has taken over the copy.
 func (s Copies) checkAttempt(c Copy) error {
 	if s.read(c.Key).Attempt != c.Attempt {
 		return fmt.Errorf("another run has changed the copy of %s", c.Place.Path)
@@ -257,16 +302,18 @@ func (s Copies) checkAttempt(c Copy) error {
 	return nil
 }
 
-// Finish syncs copies that were built, and records what they hold.
+// Finish syncs the copies that were built, and records which version of the data each one holds.
 func (s Copies) Finish(built []Copy) error {
 	if err := errors.Join(lists.Map(built, s.checkAttempt)...); err != nil {
 		return err
 	}
-	if err := syncEach(lists.Set(lists.Map(built, func(c Copy) string { return filepath.Dir(c.Dir) })), changes.SyncDisk); err != nil {
+	parents := lists.Set(lists.Map(built, func(c Copy) string { return filepath.Dir(c.Dir) }))
+	if err := syncEach(parents, changes.SyncDisk); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(built, func(c Copy) bool { return c.Failure != changes.LastFailure() }) {
 		return fmt.Errorf("%w: a write has failed meanwhile", changes.ErrNotFlushed)
 	}
-	return errors.Join(lists.Map(built, func(c Copy) error { return s.write(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Wanted}) })...)
+	recordAsBuilt := func(c Copy) error { return s.write(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Wanted}) }
+	return errors.Join(lists.Map(built, recordAsBuilt)...)
 }

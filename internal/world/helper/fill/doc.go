@@ -1,6 +1,7 @@
-// Package fill puts restored data into many empty places at once, on their host. It sets nothing aside, so it can lose
-// nothing. It keeps the records of restore_data.sh, which restores every place that this package leaves out, and
-// continues from any point at which this package was interrupted.
+// Package fill restores data into many empty directories and missing files at once, on their host. It replaces no
+// existing data, so it can lose nothing. It keeps the same progress records as restore_data.sh. That script restores
+// every target that this package skips, and continues from any point at which this package was interrupted.
 //
-// It also keeps the copies that a move makes ahead, and lays them beside their places as if they had just been unpacked.
+// The package also manages the advance copies that a move makes while the applications still run. When the restore
+// begins, it moves each copy next to its target as if the data had just been unpacked there.
 package fill

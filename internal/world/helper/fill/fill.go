@@ -14,16 +14,18 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// Place is a directory or a single file that is to be restored.
+// Place is a restore target: a directory or a single file on the host.
 type Place struct {
-	ID     string // of its restore's record
+	ID     string // ID identifies the restore, and names its record on the host.
 	Path   string
 	IsFile bool
-	Meta   string // the record's description
-	Bytes  int64
-	// Snapshot and Folder are set where one run of restic can unpack the place with others of that snapshot.
+	Meta   string // Meta is the content of the record's meta file, which describes the restore.
+	Bytes  int64  // Bytes is the size of the data to restore.
+	// Snapshot and Folder locate the data in a restic snapshot. They are set if one restic run can unpack this target
+	// together with others from that snapshot.
 	Snapshot, Folder string
-	// Stage is the ID of the place beside which it is unpacked. Begin sets it, unless an interrupted run has unpacked it.
+	// Stage is the ID of the target next to which this target's data are unpacked. Begin sets Stage, unless an
+	// interrupted run has already unpacked the data.
 	Stage string
 }
 
@@ -31,27 +33,32 @@ func (p Place) beside() string             { return p.Path + ".requeen-" + p.ID 
 func (p Place) unpacked() string           { return p.beside() + ".new" }
 func (p Place) part(attempt string) string { return p.beside() + ".part." + attempt }
 
-// Host is the machine of the places. The caller holds its lock.
+// Host restores data into targets on the local machine. The caller must hold the host's lock.
 type Host struct {
-	Dir    string // of requeen's records
+	Dir    string // Dir is requeen's state directory, which holds the restore records.
 	Mounts Mounts
 }
 
-// mostSpare bounds the bytes that have to stay free for the engine and the other applications.
+// mostSpare caps the number of bytes that a restore must leave free for the Docker daemon and the other applications.
 const mostSpare = 160_000_000
 
-// Begin makes the records of those places that are empty and ordinary, and the directories to unpack them into.
+// Begin creates the restore records and the temporary directories for the targets that are empty and need no special
+// handling. It returns these targets, and any that an interrupted run has already unpacked or filled.
 func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 	keepFetched(places)
 	others := h.unfinished()
-	stages, needed := map[[2]string]string{}, map[string]int64{}
+	stages := map[[2]string]string{}
+	needed := map[string]int64{}
 	for _, p := range places {
 		if h.isLaid(p) || h.isFilled(p) {
 			begun = append(begun, p)
 			continue
 		}
 		hasOtherRestore := slices.ContainsFunc(others[p.Path], func(id string) bool { return id != p.ID })
-		if hasOtherRestore || !h.record(p).canBegin(p.Meta) || !h.isVacant(p) {
+		if hasOtherRestore {
+			continue
+		}
+		if !h.record(p).canBegin(p.Meta) || !h.isVacant(p) {
 			continue
 		}
 		if p.isWorthKeeping() && len(p.parts()) > 0 {
@@ -64,26 +71,38 @@ func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 		key := [2]string{mount, cmp.Or(p.Snapshot, p.ID)}
 		p.Stage = cmp.Or(stages[key], p.ID)
 		if h.begin(attempt, p) == nil {
-			stages[key], begun = p.Stage, append(begun, p)
+			stages[key] = p.Stage
+			begun = append(begun, p)
 			needed[mount] += p.Bytes
 		}
 	}
 	return begun, h.syncRecords(begun)
 }
 
-// isLaid reports whether the data lie beside their place, which is still empty.
+// isLaid reports whether the data are completely unpacked next to the restore target, and the target is still empty.
 func (h Host) isLaid(p Place) bool {
-	_, err := os.Lstat(p.unpacked())
-	isUnpacked := h.record(p).describes(p.Meta) && h.record(p).phase() == phaseUnpacked && !h.record(p).needsComparing()
-	return err == nil && isUnpacked && h.isVacant(p)
+	if _, err := os.Lstat(p.unpacked()); err != nil {
+		return false
+	}
+	r := h.record(p)
+	if !r.describes(p.Meta) || r.phase() != phaseUnpacked {
+		return false
+	}
+	return !r.needsComparing() && h.isVacant(p)
 }
 
-// isFilled reports whether Fill has put the data in their place.
+// isFilled reports whether an earlier call of Fill has moved the data into the restore target.
 func (h Host) isFilled(p Place) bool {
-	status, _ := os.ReadFile(h.record(p).status())
-	return h.record(p).describes(p.Meta) && h.record(p).phase() == phaseRestored && strings.HasSuffix(string(status), " "+nothingAside+"\n")
+	r := h.record(p)
+	status, _ := os.ReadFile(r.status())
+	if !r.describes(p.Meta) || r.phase() != phaseRestored {
+		return false
+	}
+	return strings.HasSuffix(string(status), " "+nothingAside+"\n")
 }
 
+// begin removes the leftovers of earlier attempts, and creates the restore record of one target. It also creates the
+// temporary directory, unless the target shares that of another target.
 func (h Host) begin(attempt string, p Place) error {
 	for _, leftOver := range append(p.parts(), p.unpacked()) {
 		if err := os.RemoveAll(leftOver); err != nil {
@@ -99,8 +118,9 @@ func (h Host) begin(attempt string, p Place) error {
 	return errors.Join(os.Mkdir(p.part(attempt), 0o700), os.Mkdir(p.part(attempt)+"/data", 0o700))
 }
 
-// Lay moves the whole places out of the directories that they were unpacked into, each beside its own place. It
-// removes those directories, except for large places that are not whole.
+// Lay moves the data of each target whose ID is in whole from the temporary directory to a path next to the target, and
+// returns the moved targets. It then removes the temporary directories, except those of large targets that were
+// unpacked only in part.
 func (h Host) Lay(attempt string, places []Place, whole []string) (laid []Place, err error) {
 	parts := map[string]string{}
 	for _, p := range places {
@@ -118,7 +138,8 @@ func (h Host) Lay(attempt string, places []Place, whole []string) (laid []Place,
 	keepFetched(failed)
 	var disks []string
 	for _, p := range places {
-		if isKept := p.isWorthKeeping() && slices.Contains(failed, p); p.Stage == p.ID && !isKept {
+		isKept := p.isWorthKeeping() && slices.Contains(failed, p)
+		if p.Stage == p.ID && !isKept {
 			err = errors.Join(err, os.RemoveAll(parts[p.ID]))
 			disks = append(disks, filepath.Dir(p.Path))
 		}
@@ -132,8 +153,8 @@ func (h Host) Lay(attempt string, places []Place, whole []string) (laid []Place,
 	return laid, h.mark(laid, phaseUnpacked, "")
 }
 
-// topOf returns the directory or file that takes a place. An archive has a directory's content, and a folder of a
-// snapshot the directory itself.
+// topOf returns the unpacked directory or file that will become the restore target. An archive unpacks to a directory's
+// content, while a snapshot's folder contains the directory itself.
 func topOf(data string, p Place) (string, error) {
 	if p.Folder == "" && !p.IsFile {
 		return data, nil
@@ -156,8 +177,8 @@ func isOfKind(entry os.DirEntry, p Place) bool {
 	return entry.IsDir()
 }
 
-// Fill moves the data that lie beside their places into those that are still empty. It also returns those that an
-// interrupted run has filled.
+// Fill renames the unpacked data into the restore targets that are still empty. It returns these targets, and any that
+// an interrupted run has already filled.
 func (h Host) Fill(places []Place) (filled []Place, err error) {
 	before := lists.Filter(places, h.isFilled)
 	places = lists.Filter(places, h.isLaid)
@@ -167,14 +188,17 @@ func (h Host) Fill(places []Place) (filled []Place, err error) {
 	var paths, parents []string
 	for _, p := range places {
 		if removeEmpty(p.Path) && os.Rename(p.unpacked(), p.Path) == nil {
-			filled, paths, parents = append(filled, p), append(paths, p.Path), append(parents, filepath.Dir(p.Path))
+			filled = append(filled, p)
+			paths = append(paths, p.Path)
+			parents = append(parents, filepath.Dir(p.Path))
 		}
 	}
 	if err := syncAll(parents); err != nil {
 		return nil, err
 	}
 	if len(paths) > 0 {
-		_ = exec.Command("restorecon", append([]string{"-R"}, paths...)...).Run() // only hosts with SELinux have it
+		// Only hosts with SELinux have restorecon.
+		_ = exec.Command("restorecon", append([]string{"-R"}, paths...)...).Run()
 	}
 	if err := h.noteDirectories(filled); err != nil {
 		return nil, err

@@ -10,10 +10,12 @@ import (
 	"strings"
 )
 
-// Mounts are the directories on which something is mounted, and those on which something is meant to be.
+// Mounts lists a host's mount points. Mounted holds the active ones, and Declared holds those from /etc/fstab and
+// systemd's mount units.
 type Mounts struct{ Mounted, Declared []string }
 
-// ReadMounts asks the kernel, /etc/fstab and systemd. As for the scripts, mount_table names another file than the kernel's.
+// ReadMounts reads the mount points from the kernel, /etc/fstab and systemd. As in the host scripts, the environment
+// variable mount_table can name a file to read instead of the kernel's table.
 func ReadMounts() (Mounts, error) {
 	table, err := os.ReadFile(cmp.Or(os.Getenv("mount_table"), "/proc/self/mountinfo"))
 	if err != nil {
@@ -24,21 +26,26 @@ func ReadMounts() (Mounts, error) {
 	return ParseMounts(string(table), string(fstab), string(units)), err
 }
 
-// ParseMounts reads a mountinfo file, an fstab, and systemd's list of mount units.
+// ParseMounts parses a mountinfo file, an fstab, and systemd's list of mount units.
 func ParseMounts(table, fstab, units string) Mounts {
 	m := Mounts{Mounted: column(table, 4), Declared: column(fstab, 1)}
 	for line := range strings.Lines(units) {
 		if name, _, is := strings.Cut(line, ".mount "); is {
-			m.Declared = append(m.Declared, "/"+unescaped(strings.TrimPrefix(strings.ReplaceAll(name, "-", "/"), "/")))
+			point := unescaped(strings.TrimPrefix(strings.ReplaceAll(name, "-", "/"), "/"))
+			m.Declared = append(m.Declared, "/"+point)
 		}
 	}
 	return m
 }
 
-// column returns the absolute paths in one column of a table.
+// column returns the absolute paths in column n of a whitespace-separated table. It skips comment lines.
 func column(table string, n int) (paths []string) {
 	for line := range strings.Lines(table) {
-		if fields := strings.Fields(line); len(fields) > n && fields[0][0] != '#' && fields[n][0] == '/' {
+		fields := strings.Fields(line)
+		if len(fields) <= n || fields[0][0] == '#' {
+			continue
+		}
+		if fields[n][0] == '/' {
 			paths = append(paths, "/"+strings.Trim(unescaped(fields[n]), "/"))
 		}
 	}
@@ -56,7 +63,7 @@ func unescaped(text string) string {
 
 func within(path, dir string) bool { return dir == "/" || strings.HasPrefix(path+"/", dir+"/") }
 
-// of returns the mount point that a path lies on.
+// of returns the innermost active mount point that contains a path, or "" if there is none.
 func (m Mounts) of(path string) (point string) {
 	for _, p := range m.Mounted {
 		if within(path, p) && len(p) > len(point) {
@@ -66,12 +73,14 @@ func (m Mounts) of(path string) (point string) {
 	return point
 }
 
-// areInTheWay reports whether something is mounted on a place or in it, or is to be mounted above it and is not.
+// areInTheWay reports whether mounts prevent replacing a path by a rename: the path is or contains a mount point, or
+// lies under a declared mount that is not active.
 func (m Mounts) areInTheWay(place string) bool {
 	return slices.Contains(m.Mounted, place) || m.areInsideOrMissing(place)
 }
 
-// areInsideOrMissing is areInTheWay for a place that may be a mount point.
+// areInsideOrMissing reports whether a mount point lies below a path, or the path lies under a declared mount that is
+// not active. The path itself may be an active mount point.
 func (m Mounts) areInsideOrMissing(place string) bool {
 	isInside := func(point string) bool { return point != place && within(point, place) }
 	isMissingAbove := func(point string) bool { return within(place, point) && !slices.Contains(m.Mounted, point) }

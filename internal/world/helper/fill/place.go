@@ -10,7 +10,8 @@ import (
 	"syscall"
 )
 
-// isVacant reports whether a place is missing or an empty directory, and no link or mount is in the way.
+// isVacant reports whether a restore target is missing or is an empty directory, and no symbolic link or mount prevents
+// replacing it.
 func (h Host) isVacant(p Place) bool {
 	if isBehindLink(p.Path) || h.Mounts.areInTheWay(p.Path) {
 		return false
@@ -34,7 +35,7 @@ func isBehindLink(place string) bool {
 	return err != nil || resolved != above
 }
 
-// nearestDirectory returns the nearest path above a place that exists.
+// nearestDirectory returns the nearest existing ancestor of a path.
 func nearestDirectory(place string) string {
 	for {
 		place = filepath.Dir(place)
@@ -46,7 +47,7 @@ func nearestDirectory(place string) string {
 
 func isPartOf(name string, p Place) bool { return strings.HasPrefix(name, p.part("")) }
 
-// makeParents makes missing directories readable by all, whatever the umask is.
+// makeParents creates dir and its missing parents with mode 0755, regardless of the umask.
 func makeParents(dir string) error {
 	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -57,7 +58,7 @@ func makeParents(dir string) error {
 	return errors.Join(os.Mkdir(dir, 0o755), os.Chmod(dir, 0o755))
 }
 
-// removeEmpty reports whether nothing is at a path any more. It removes only an empty directory.
+// removeEmpty removes path if it is an empty directory, and reports whether nothing exists at path afterwards.
 func removeEmpty(path string) bool {
 	err := syscall.Rmdir(path)
 	return err == nil || errors.Is(err, fs.ErrNotExist)

@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// The phases of a restore, in their order.
+// These are the phases of a restore in their order, as written to the status file of the restore's record.
 const (
 	phaseBegun    = "begun"
 	phaseUnpacked = "unpacked"
@@ -22,16 +22,18 @@ const (
 	phaseRestored = "restored"
 )
 
-// One of these follows phaseBegun, and says how the place was.
+// One of these words follows phaseBegun in the status file, and records whether the target held data before the
+// restore.
 const (
 	wasEmpty  = "empty"
 	wasFilled = "filled"
 )
 
-// nothingAside follows phaseRestored. It saves each observation the search for what was set aside.
+// nothingAside follows phaseRestored in the status file if the restore has replaced no data. Observations of the host
+// can then skip the search for old data that were set aside.
 const nothingAside = "alone"
 
-// record is the directory in which a host keeps how far one restore has come.
+// record is the path of the directory in which a host tracks the progress of one restore.
 type record string
 
 func (h Host) record(p Place) record { return record(filepath.Join(h.Dir, "restores", p.ID)) }
@@ -44,7 +46,7 @@ func (r record) describes(meta string) bool {
 	return err == nil && string(text) == meta+"\n"
 }
 
-// phase returns the last phase, or "" if there is no record.
+// phase returns the most recent phase of the restore, or "" if the record does not exist.
 func (r record) phase() (last string) {
 	text, _ := os.ReadFile(r.status())
 	for line := range strings.Lines(string(text)) {
@@ -53,7 +55,8 @@ func (r record) phase() (last string) {
 	return last
 }
 
-// needsComparing reports whether the unpacked data may differ from the backup's. restore_stage.sh completes them.
+// needsComparing reports whether the unpacked data may share hard links with the live data, and so may differ from the
+// backup. restore_stage.sh completes such a restore.
 func (r record) needsComparing() bool {
 	_, err := os.Lstat(filepath.Join(string(r), "linked"))
 	return err == nil
@@ -61,12 +64,14 @@ func (r record) needsComparing() bool {
 
 // canBegin reports whether the restore is new, or was interrupted before anything was unpacked.
 func (r record) canBegin(meta string) bool {
-	_, err := os.Lstat(string(r))
-	isOnlyBegun := r.describes(meta) && r.phase() == phaseBegun && !r.needsComparing()
-	return errors.Is(err, fs.ErrNotExist) || isOnlyBegun
+	if _, err := os.Lstat(string(r)); errors.Is(err, fs.ErrNotExist) {
+		return true
+	}
+	return r.describes(meta) && r.phase() == phaseBegun && !r.needsComparing()
 }
 
-// create makes the record unless it is there. It gets its name only when it is whole.
+// create writes a new restore record, unless a record with the same meta exists. It builds the record under a temporary
+// name, so that no reader sees an incomplete one.
 func (r record) create(meta, placeWas string) error {
 	if r.describes(meta) {
 		return nil
@@ -93,7 +98,7 @@ func (r record) note(phase, text string) error {
 	return errors.Join(err, f.Close())
 }
 
-// mark adds a phase to the records of places, durably.
+// mark appends a phase to the restore records of the targets, and syncs the status files.
 func (h Host) mark(places []Place, phase, text string) error {
 	var files []string
 	for _, p := range places {
@@ -105,10 +110,12 @@ func (h Host) mark(places []Place, phase, text string) error {
 	return syncAll(files)
 }
 
-// noteDirectories records the identities of filled places. They come from the stat that observations use, too. Without
-// an answer for each place the records have none, which means unknown.
+// noteDirectories records the inode number and birth time of each filled target. It runs the same stat command as
+// observations do. If stat does not answer for every target, nothing is recorded, which means that the identities are
+// unknown.
 func (h Host) noteDirectories(places []Place) error {
-	stat := exec.Command("stat", append([]string{"-L", "-c", "%i %.9W", "--"}, lists.Map(places, func(p Place) string { return p.Path })...)...)
+	paths := lists.Map(places, func(p Place) string { return p.Path })
+	stat := exec.Command("stat", append([]string{"-L", "-c", "%i %.9W", "--"}, paths...)...)
 	stat.Env = append(os.Environ(), "LC_ALL=C")
 	output, _ := stat.Output()
 	identities := slices.Collect(strings.Lines(string(output)))
@@ -132,7 +139,7 @@ func (h Host) syncRecords(places []Place) error {
 	return syncAll([]string{filepath.Join(h.Dir, "restores"), h.Dir})
 }
 
-// unfinished returns the IDs of the restores that are not over, by their places.
+// unfinished returns the IDs of the host's unfinished restores, keyed by the path of their target.
 func (h Host) unfinished() map[string][]string {
 	byPlace := map[string][]string{}
 	entries, _ := os.ReadDir(filepath.Join(h.Dir, "restores"))

@@ -7,10 +7,11 @@ import (
 	"slices"
 )
 
-// Act is one of the three stages, or an act on the copies of a move.
+// Act names the operation that a Request asks for: one of the three steps of a restore, or an operation on a move's
+// advance copies.
 type Act string
 
-// The acts, by the methods of Host.
+// Each of these operations calls the corresponding method of Host or Copies.
 const (
 	Begin Act = "begin"
 	Lay   Act = "lay"
@@ -18,24 +19,25 @@ const (
 
 	KeepCopies    Act = "keep-copies"
 	PrepareCopies Act = "prepare-copies"
-	BuildCopy     Act = "build-copy" // the protocol of package staging follows the request
+	BuildCopy     Act = "build-copy" // The protocol of package staging follows this request.
 	FinishCopies  Act = "finish-copies"
 	AdoptCopies   Act = "adopt-copies"
 )
 
-// Request is the standard input of "host-helper fill".
+// Request is the JSON document that "host-helper fill" reads from its standard input.
 type Request struct {
 	Act     Act
-	Dir     string // of requeen's records
+	Dir     string // Dir is requeen's state directory on the host.
 	Attempt string
 	Places  []Place
-	Whole   []string // for Lay
-	Cluster string   // whose Copies these are
+	Whole   []string // Whole lists the IDs of the completely unpacked targets. Only Lay uses it.
+	Cluster string   // Cluster names the cluster to which the advance copies belong.
 	Copies  []Copy
-	IsLast  bool // for PrepareCopies
+	IsLast  bool // IsLast reports that the applications are stopped. Only PrepareCopies uses it.
 }
 
-// Serve carries out one request, and answers with the places or the copies that have passed its stage, as one line of JSON.
+// Serve executes one request. It answers with one line of JSON, which lists the restore targets or advance copies for
+// which the operation has succeeded.
 func Serve(in io.Reader, out io.Writer) (err error) {
 	var q Request
 	if err := json.NewDecoder(in).Decode(&q); err != nil {
@@ -71,6 +73,6 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintln(out) // a login shell may have printed half a line
+	_, _ = fmt.Fprintln(out) // A login shell may have printed an unterminated line.
 	return json.NewEncoder(out).Encode(passed)
 }

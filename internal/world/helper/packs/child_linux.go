@@ -2,5 +2,6 @@ package packs
 
 import "syscall"
 
-// childAttributes end restic with this process. It would try the dead port for a quarter of an hour.
+// childAttributes returns process attributes that kill restic when this process dies. Otherwise restic would retry the
+// closed port for 15 minutes.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }

@@ -4,5 +4,5 @@ package packs
 
 import "syscall"
 
-// childAttributes returns none: every host has Linux.
+// childAttributes returns nil. All hosts run Linux, so this stub only lets requeen compile for other systems.
 func childAttributes() *syscall.SysProcAttr { return nil }

@@ -1,5 +1,6 @@
-// Package packs serves a repository to a host's restic during a restore. It passes each request on to requeen. For a large
-// part of a pack requeen may answer with a signed link, and the host then fetches that part from the storage itself.
+// Package packs serves a repository to a host's restic during a restore, by forwarding each request to requeen. For a
+// large range of a pack file, requeen may answer with a signed URL, and the host then fetches that range directly from
+// the storage.
 package packs
 
 import (
@@ -18,17 +19,20 @@ import (
 	"time"
 )
 
-// The additions to restic's REST protocol between a host and requeen.
+// These constants extend restic's REST protocol between a host and requeen.
 const (
-	// LinkHeader on a request asks for a signed link, which comes as a temporary redirect.
+	// LinkHeader is the request header that asks for a signed URL. requeen returns the URL as a temporary redirect.
 	LinkHeader = "Requeen-Link"
-	// FetchedPath takes a POST whose parameter bytes says how much more the host has fetched by links.
+	// FetchedPath is the endpoint for progress reports. The "bytes" parameter of a POST is the amount that the host has
+	// fetched from signed URLs since its last report.
 	FetchedPath = "/fetched"
-	// AuthoritiesPath has the certificates, as PEM, that requeen trusts for the storage in addition to the system's.
+	// AuthoritiesPath is the endpoint that returns, as PEM, the CA certificates that requeen trusts for the storage in
+	// addition to the system's.
 	AuthoritiesPath = "/authorities"
 )
 
-// Run runs restic with some arguments. Its repository is at the other end of conn, and it ends when conn does.
+// Run runs restic against the repository that requeen serves at the other end of conn. If conn closes, restic is
+// killed.
 func Run(ctx context.Context, conn io.ReadWriter, output io.Writer, restic string, args ...string) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
@@ -38,14 +42,16 @@ func Run(ctx context.Context, conn io.ReadWriter, output io.Writer, restic strin
 	}
 	p := newProxy(&pipeConn{ReadWriter: conn, end: end}, rand.Text())
 	web := &http.Server{Handler: p, ReadHeaderTimeout: time.Minute, ErrorLog: silent}
-	go func() { _ = web.Serve(listener) }() // until Close
+	go func() { _ = web.Serve(listener) }() // Serve returns when the server is closed.
 	defer func() { _ = web.Close() }()
 	go p.reportUntilDone(ctx)
 	cmd := exec.CommandContext(ctx, restic, args...)
-	cmd.Env = append(os.Environ(), fmt.Sprintf("RESTIC_REPOSITORY=rest:http://requeen:%s@%s/", p.secret, listener.Addr()))
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = output, output, time.Second
+	repository := fmt.Sprintf("RESTIC_REPOSITORY=rest:http://requeen:%s@%s/", p.secret, listener.Addr())
+	cmd.Env = append(os.Environ(), repository)
+	cmd.Stdout, cmd.Stderr = output, output
+	cmd.WaitDelay = time.Second
 	cmd.SysProcAttr = childAttributes()
-	runtime.LockOSThread() // the signal comes when the thread ends that has started restic
+	runtime.LockOSThread() // Linux sends Pdeathsig when the thread that started restic exits.
 	defer runtime.UnlockOSThread()
 	if err := cmd.Run(); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
@@ -56,10 +62,10 @@ func Run(ctx context.Context, conn io.ReadWriter, output io.Writer, restic strin
 
 var errConnectionEnded = errors.New("the connection to requeen has ended")
 
-// pipeConn is the one connection to requeen.
+// pipeConn adapts the single byte stream to requeen to net.Conn. It can be dialed only once.
 type pipeConn struct {
 	io.ReadWriter
-	net.Conn // nil; HTTP/2 calls only the methods below
+	net.Conn // Conn is nil, since HTTP/2 calls only the methods that pipeConn defines itself.
 	end      context.CancelCauseFunc
 	dialed   sync.Once
 }

@@ -17,50 +17,64 @@ import (
 )
 
 const (
-	// reachPatience is how long a connection to the storage may take. A firewall often drops it in silence.
+	// reachPatience limits the time to connect to the storage, because firewalls often drop packets silently.
 	reachPatience = 5 * time.Second
-	// storageSilence is how long the storage may send nothing.
+	// storageSilence is how long the storage may send no data before a download from it is abandoned.
 	storageSilence = 20 * time.Second
-	// window is how many bytes of one answer may be under way from requeen.
+	// window is the HTTP/2 flow control window: the number of bytes of one response that may be in flight from requeen.
 	window     = 4<<20 - 1
 	bufferSize = 256 << 10
 )
 
-// silent drops the log of a connection that has ended: restic's end says why.
+// silent discards the HTTP server's messages about closed connections, because restic's own error gives the cause.
 var silent = log.New(io.Discard, "", 0)
 
 var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
-// proxy answers restic.
+// proxy is the local HTTP handler that answers restic's read requests, with data from requeen or directly from the
+// storage.
 type proxy struct {
-	secret           string // other users of the host don't know it
+	secret           string // secret is restic's password for the proxy, which keeps the host's other users out.
 	requeen, storage *http.Transport
-	trust            sync.Once // completes storage before its first use
+	trust            sync.Once // trust sets up TLS for the storage before the first request.
 
-	hasLinkFailed atomic.Bool  // from then on all bytes come from requeen
-	unreported    atomic.Int64 // bytes that were fetched by links
+	hasLinkFailed atomic.Bool  // hasLinkFailed is set once a signed URL fails. All data then come from requeen.
+	unreported    atomic.Int64 // unreported counts the bytes from signed URLs that requeen does not know of yet.
 }
 
 func newProxy(conn *pipeConn, secret string) *proxy {
-	requeen := &http.Transport{DialContext: conn.dial, Protocols: new(http.Protocols), DisableCompression: true, MaxConnsPerHost: 1,
-		HTTP2: &http.HTTP2Config{MaxReadFrameSize: bufferSize, MaxReceiveBufferPerStream: window}}
+	requeen := &http.Transport{
+		DialContext:        conn.dial,
+		Protocols:          new(http.Protocols),
+		DisableCompression: true,
+		MaxConnsPerHost:    1,
+		HTTP2:              &http.HTTP2Config{MaxReadFrameSize: bufferSize, MaxReceiveBufferPerStream: window},
+	}
 	requeen.Protocols.SetUnencryptedHTTP2(true)
-	storage := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: reachPatience}).DialContext,
-		TLSHandshakeTimeout: reachPatience, DisableCompression: true, MaxIdleConnsPerHost: 16}
+	storage := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: reachPatience}).DialContext,
+		TLSHandshakeTimeout: reachPatience,
+		DisableCompression:  true,
+		MaxIdleConnsPerHost: 16,
+	}
 	return &proxy{secret: secret, requeen: requeen, storage: storage}
 }
 
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, secret, _ := r.BasicAuth()
-	if isRead := r.Method == http.MethodGet || r.Method == http.MethodHead; !isRead || subtle.ConstantTimeCompare([]byte(secret), []byte(p.secret)) != 1 {
+	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if !isRead || subtle.ConstantTimeCompare([]byte(secret), []byte(p.secret)) != 1 {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
 	if p.answer(w, r) != nil {
-		panic(http.ErrAbortHandler) // a part of the answer may have been sent
+		panic(http.ErrAbortHandler) // Part of the response may already have been sent.
 	}
 }
 
+// answer writes the response to one of restic's requests. If requeen redirects to a signed URL, answer downloads the
+// range from the storage, and requests from requeen whatever the storage fails to send.
 func (p *proxy) answer(w http.ResponseWriter, r *http.Request) error {
 	var first, last int64
 	_, noRange := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-%d", &first, &last)
@@ -80,7 +94,8 @@ func (p *proxy) answer(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Content-Range", fmt.Sprintf("bytes %d-%d/*", first, last))
 	w.WriteHeader(http.StatusPartialContent)
 	sent, err := p.fetch(r.Context(), w, answer.Header.Get("Location"), first, last)
-	if first += sent; err != nil || first > last {
+	first += sent
+	if err != nil || first > last {
 		return err
 	}
 	p.hasLinkFailed.Store(true)
@@ -97,7 +112,8 @@ func (p *proxy) answer(w http.ResponseWriter, r *http.Request) error {
 
 func byteRange(first, last int64) string { return fmt.Sprintf("bytes=%d-%d", first, last) }
 
-// ask passes a request of restic's on to requeen.
+// ask forwards one of restic's requests to requeen, with the given Range header. If takesLink is set, requeen may
+// answer with a signed URL.
 func (p *proxy) ask(r *http.Request, bytes string, takesLink bool) (*http.Response, error) {
 	q, err := http.NewRequestWithContext(r.Context(), r.Method, "http://requeen"+r.URL.EscapedPath(), nil)
 	if err != nil {
@@ -112,8 +128,8 @@ func (p *proxy) ask(r *http.Request, bytes string, takesLink bool) (*http.Respon
 	return p.requeen.RoundTrip(q)
 }
 
-// fetch copies a range from a link as far as the storage sends it, and returns how many bytes that were. Only a failure of
-// restic's connection is an error.
+// fetch copies a byte range from a signed URL for as long as the storage sends data, and returns the number of bytes
+// copied. It returns an error only if the connection to restic fails.
 func (p *proxy) fetch(ctx context.Context, to io.Writer, link string, first, last int64) (sent int64, _ error) {
 	fetching, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -128,19 +144,21 @@ func (p *proxy) fetch(ctx context.Context, to io.Writer, link string, first, las
 	defer buffers.Put(buffer)
 	for {
 		n, ended := body.Read(buffer[:])
-		quiet.Stop() // restic may be slow
+		quiet.Stop() // A slow restic must not count against the storage.
 		if _, err := to.Write(buffer[:n]); err != nil {
 			return sent, err
 		}
 		p.unreported.Add(int64(n))
-		if sent += int64(n); ended != nil {
+		sent += int64(n)
+		if ended != nil {
 			return sent, ctx.Err()
 		}
 		quiet.Reset(storageSilence)
 	}
 }
 
-// open returns the bytes of a range, unless the storage fails or answers with others.
+// open requests a byte range from a signed URL, and returns the response body. isOpen is false if the storage fails or
+// answers with a different range.
 func (p *proxy) open(ctx context.Context, link string, first, last int64) (_ io.ReadCloser, isOpen bool) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, link, nil)
 	if err != nil {
@@ -154,16 +172,24 @@ func (p *proxy) open(ctx context.Context, link string, first, last int64) (_ io.
 	if err != nil {
 		return nil, false
 	}
-	var from int64
-	_, noRange := fmt.Sscanf(answer.Header.Get("Content-Range"), "bytes %d-", &from)
-	if isRange := answer.StatusCode == http.StatusPartialContent && noRange == nil; !isRange || from != first || answer.ContentLength != last-first+1 {
+	if !containsExactRange(answer, first, last) {
 		_ = answer.Body.Close()
 		return nil, false
 	}
 	return answer.Body, true
 }
 
-// authorities returns the certificate authorities of the host, with those that requeen trusts for the storage.
+// containsExactRange reports whether a response holds exactly the bytes from first to last.
+func containsExactRange(response *http.Response, first, last int64) bool {
+	var from int64
+	_, noRange := fmt.Sscanf(response.Header.Get("Content-Range"), "bytes %d-", &from)
+	if response.StatusCode != http.StatusPartialContent || noRange != nil {
+		return false
+	}
+	return from == first && response.ContentLength == last-first+1
+}
+
+// authorities returns the host's certificate authorities, plus the ones that requeen trusts for the storage.
 func (p *proxy) authorities(ctx context.Context) *x509.CertPool {
 	pool, err := x509.SystemCertPool()
 	if err != nil {
@@ -174,7 +200,8 @@ func (p *proxy) authorities(ctx context.Context) *x509.CertPool {
 		return pool
 	}
 	if answer, err := p.requeen.RoundTrip(q); err == nil {
-		bundle, _ := io.ReadAll(answer.Body) // without them a link fails, and requeen sends the data
+		// If the certificates can't be read, the signed URL fails, and requeen sends the data itself.
+		bundle, _ := io.ReadAll(answer.Body)
 		_ = answer.Body.Close()
 		pool.AppendCertsFromPEM(bundle)
 	}
@@ -198,15 +225,19 @@ func (p *proxy) reportUntilDone(ctx context.Context) {
 	}
 }
 
-// report lets requeen's progress count the bytes that have not passed through it.
+// report sends requeen the number of bytes that were fetched directly from the storage since the last report, so that
+// the progress display includes them.
 func (p *proxy) report(ctx context.Context) {
 	bytes := p.unreported.Swap(0)
 	if bytes == 0 {
 		return
 	}
-	if q, err := http.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprintf("http://requeen%s?bytes=%d", FetchedPath, bytes), nil); err == nil {
-		if answer, err := p.requeen.RoundTrip(q); err == nil {
-			_ = answer.Body.Close()
-		}
+	url := fmt.Sprintf("http://requeen%s?bytes=%d", FetchedPath, bytes)
+	q, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
+	if err != nil {
+		return
+	}
+	if answer, err := p.requeen.RoundTrip(q); err == nil {
+		_ = answer.Body.Close()
 	}
 }

@@ -10,25 +10,25 @@ import (
 	"strings"
 )
 
-// ErrUnsupported marks a server that only pg_basebackup can copy.
+// ErrUnsupported reports that the low-level backup API can't be used for a server, so only pg_basebackup can copy it.
 var ErrUnsupported = errors.New("the low-level backup API does not cover it")
 
-// Server is a running server, as its host sees it.
+// Server describes how the host reaches a running PostgreSQL server and its files.
 type Server struct {
-	DataDirectory string // on the host
-	Root          string // the host's path to the container's root directory
+	DataDirectory string // DataDirectory is the path of the server's data directory on the host.
+	Root          string // Root is the host's path to the container's root directory.
 	Client        Client
 }
 
-// Backup is a backup in progress. One goroutine at a time may use it.
+// Backup is a PostgreSQL base backup in progress. It is not safe for concurrent use.
 type Backup struct {
-	// Omitted are the patterns of the files that the caller must not copy, relative to the data directory.
+	// Omitted lists the patterns of the files that the caller must not copy, relative to the data directory.
 	Omitted []string
-	// WAL is the server's pg_wal, which may be on another volume.
+	// WAL is the server's pg_wal directory, which may be on another volume.
 	WAL *os.Root
 
 	session  *session
-	dataPath string // on the host
+	dataPath string // dataPath is the path of the data directory on the host.
 	data     *os.Root
 	settings settings
 	control  []byte
@@ -36,10 +36,11 @@ type Backup struct {
 }
 
 type settings struct {
-	Version     int    `json:"version"`
-	IsSuperuser bool   `json:"is_superuser"`
-	IsStandby   bool   `json:"is_standby"`
-	Tablespaces int    `json:"tablespaces"`
+	Version     int  `json:"version"`
+	IsSuperuser bool `json:"is_superuser"`
+	IsStandby   bool `json:"is_standby"`
+	Tablespaces int  `json:"tablespaces"`
+	// The sizes of a WAL segment and of a WAL page are in bytes.
 	SegmentSize uint64 `json:"segment_size"`
 	PageSize    uint64 `json:"page_size"`
 }
@@ -47,7 +48,8 @@ type settings struct {
 const (
 	slotName = `'requeen_' || pg_backend_pid()`
 
-	// A checkpoint may take long, and the session is idle while the files are read.
+	// disableTimeouts turns off the session's timeouts, because a checkpoint may take a long time, and the session is
+	// idle while the files are read.
 	disableTimeouts = `select count(set_config(name, '0', false)) from pg_settings
 		where name in ('statement_timeout', 'idle_session_timeout', 'transaction_timeout')`
 
@@ -58,8 +60,8 @@ const (
 		current_setting('wal_block_size')::int as page_size`
 )
 
-// calls returns the calls that start a non-exclusive backup with an immediate checkpoint, and that stop it without
-// waiting for the server's archive_command.
+// calls returns the SQL function calls for this server version that start and stop a non-exclusive backup. The start
+// requests an immediate checkpoint, and the stop does not wait for the server's archive_command.
 func (s settings) calls() (start, stop string) {
 	if s.Version < 150000 {
 		return "pg_start_backup('requeen', true, false)", "pg_stop_backup(false, false)"
@@ -67,7 +69,7 @@ func (s settings) calls() (start, stop string) {
 	return "pg_backup_start('requeen', true)", "pg_backup_stop(false)"
 }
 
-// Start begins a backup. The caller must close it.
+// Start begins a base backup on the server. The caller must close the returned Backup.
 func Start(server Server) (*Backup, error) {
 	b := &Backup{session: connect(server.Client), dataPath: server.DataDirectory}
 	if err := b.start(server); err != nil {
@@ -100,7 +102,7 @@ func (b *Backup) start(server Server) (err error) {
 	return err
 }
 
-// openDirectories reads the two paths that the client prints first.
+// openDirectories opens the server's data and WAL directories, whose paths the client prints as its first two lines.
 func (b *Backup) openDirectories(server Server) error {
 	dataPath, dataErr := b.session.line()
 	walPath, walErr := b.session.line()
@@ -121,16 +123,17 @@ func (b *Backup) openDirectories(server Server) error {
 	return b.checkDataPath()
 }
 
-// checkDataPath checks that the directory which the caller reads is the server's.
+// checkDataPath returns ErrUnsupported unless the host directory that the caller reads is the server's data directory.
 func (b *Backup) checkDataPath() error {
 	inContainer, containerErr := b.data.Stat(".")
 	onHost, hostErr := os.Stat(b.dataPath)
-	if containerErr != nil || hostErr != nil || !os.SameFile(inContainer, onHost) {
+	if cmp.Or(containerErr, hostErr) != nil || !os.SameFile(inContainer, onHost) {
 		return fmt.Errorf("%w: its data directory is not %s", ErrUnsupported, b.dataPath)
 	}
 	return nil
 }
 
+// readSettings queries the server's settings, and returns ErrUnsupported if they rule out the low-level backup API.
 func (b *Backup) readSettings() (err error) {
 	switch b.settings, err = query[settings](b.session, selectSettings); {
 	case err != nil:
@@ -145,24 +148,25 @@ func (b *Backup) readSettings() (err error) {
 	return nil
 }
 
-// Additions are the files that complete a copy of the data directory.
+// Additions lists the files that must be added to a copy of the data directory to make the copy consistent.
 type Additions struct {
-	// Contents has the small files, by their paths in the data directory.
+	// Contents holds the content of small files such as backup_label, keyed by their paths in the data directory.
 	Contents map[string][]byte
-	// WALFiles are the names of the files in Backup.WAL that belong into pg_wal. The server no longer writes to them.
+	// WALFiles names the files in Backup.WAL that must be copied into pg_wal. The server no longer writes to them.
 	WALFiles []string
-	// File and Directory have the owner and the mode for new entries.
+	// File and Directory supply the owner and mode for the added files and directories.
 	File, Directory fs.FileInfo
 }
 
-// Stop ends the backup. It fails if the session was lost at any time since Start.
+// Stop ends the backup, and returns the files that make the copy consistent. It fails if the connection to the server
+// was lost at any time since Start.
 func (b *Backup) Stop() (a Additions, _ error) {
 	_, stop := b.settings.calls()
 	stopped, err := query[struct{ LSN, LabelFile string }](b.session, "select * from "+stop)
 	if err != nil {
 		return a, err
 	}
-	if err := cmp.Or(b.checkDataPath(), b.readSettings()); err != nil { // a tablespace may be new
+	if err := cmp.Or(b.checkDataPath(), b.readSettings()); err != nil { // A tablespace may have been added.
 		return a, err
 	}
 	if b.needed, err = parseRange(stopped.LabelFile, stopped.LSN, b.settings); err != nil {
@@ -179,7 +183,7 @@ func (b *Backup) Stop() (a Additions, _ error) {
 		}
 	}
 	a.Contents = map[string][]byte{"backup_label": []byte(stopped.LabelFile), controlFile: b.control}
-	for _, name := range a.WALFiles { // a restored server must not archive them again
+	for _, name := range a.WALFiles { // A restored server must not archive these files again.
 		a.Contents["pg_wal/archive_status/"+name+".done"] = nil
 	}
 	if a.File, err = b.data.Stat(controlFile); err != nil {
@@ -189,8 +193,9 @@ func (b *Backup) Stop() (a Additions, _ error) {
 	return a, err
 }
 
-// Verify checks that the server still has every page of the backup's WAL. A finished segment keeps its content for as
-// long as it keeps its name, so what the caller has read since Stop is complete too.
+// Verify checks that the server still has every page of the WAL that the backup needs. A finished segment keeps its
+// content as long as it keeps its name, so success also proves that the WAL which the caller read after Stop is
+// complete.
 func (b *Backup) Verify() error {
 	if b.needed == (walRange{}) {
 		return errors.New("the backup was not stopped")
@@ -198,7 +203,7 @@ func (b *Backup) Verify() error {
 	return b.needed.verify(b.WAL.FS())
 }
 
-// Close ends the session, and with it the slot and a backup that was not stopped.
+// Close ends the database session, which drops the replication slot and aborts the backup unless Stop has ended it.
 func (b *Backup) Close() {
 	b.session.close()
 	for _, dir := range []*os.Root{b.data, b.WAL} {

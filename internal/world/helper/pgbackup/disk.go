@@ -5,13 +5,15 @@ import (
 	"time"
 )
 
-// diskReserve is the space that stays free for the server's WAL. On a fuller disk it is half of what was free at first.
+// diskReserve is the number of bytes that must stay free on the disk of the server's WAL. On a fuller disk, the reserve
+// is half of the space that was free at the start.
 const diskReserve = 512 << 20
 
 var errDiskFull = errors.New("the disk of its WAL is nearly full, so the server can't keep more WAL for the backup")
 
-// GuardDisk ends the session before the slot fills the server's disk, which would stop the server. free returns the
-// free bytes there. GuardDisk may run beside the other methods, and returns when the session ends.
+// GuardDisk aborts the backup before the WAL that the replication slot retains fills the disk, which would stop the
+// server. The function free returns the free bytes on that disk. GuardDisk may run concurrently with the other methods,
+// and returns when the session ends.
 func (b *Backup) GuardDisk(free func() int64) {
 	for reserve := min(diskReserve, free()/2); free() >= reserve; {
 		select {

@@ -4,7 +4,7 @@
 //  1. Start reserves the WAL with a temporary replication slot, and starts a non-exclusive backup.
 //  2. The caller reads the data directory, except for Backup.Omitted. Files may change, shrink or vanish meanwhile.
 //  3. Stop ends the backup, and returns the files that make the copy consistent.
-//  4. The caller reads the WAL files among those from the server's own directory.
+//  4. The caller reads the WAL files that Stop has listed from the server's own WAL directory.
 //  5. Verify checks that the WAL was complete until now, and Close releases the slot.
 //
 // The slot and the backup belong to one session, so the server discards both if this process dies.

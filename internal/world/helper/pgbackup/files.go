@@ -12,31 +12,35 @@ import (
 
 const controlFile = "global/pg_control"
 
-// alwaysOmitted are the files that Stop replaces, and those that PostgreSQL's manual says to leave out.
+// alwaysOmitted lists the patterns of the files that no base backup copies: the files that Stop replaces, and those
+// that PostgreSQL's manual says to leave out.
 var alwaysOmitted = []string{
 	controlFile, "pg_wal", "backup_label", "tablespace_map", "backup_manifest",
 	"postmaster.pid", "postmaster.opts", "postgresql.auto.conf.tmp", "current_logfiles.tmp",
 	"pg_replslot/*", "pg_dynshmem/*", "pg_notify/*", "pg_serial/*", "pg_snapshots/*", "pg_stat_tmp/*", "pg_subtrans/*",
 	"pgsql_tmp*", "base/pgsql_tmp*", "global/pg_internal.init*", "base/*/pg_internal.init*",
-	"base/*/t[0-9]*_[0-9]*", // temporary tables
+	"base/*/t[0-9]*_[0-9]*", // These are temporary tables.
 }
 
-// maxUnlogged limits the patterns, since each file is matched against all. Further unlogged relations are copied,
-// which does no harm.
+// maxUnlogged limits how many unlogged relations get an exclusion pattern, since every file is matched against every
+// pattern. Any further unlogged relations are copied, which does no harm.
 const maxUnlogged = 100
 
-// omittedFiles adds the contents of unlogged relations, which a restored server replaces by their init forks.
+// omittedFiles returns the patterns of the files to leave out of the backup. Besides alwaysOmitted, these cover the
+// content of unlogged relations, which a restored server replaces with their init forks.
 func omittedFiles(data fs.FS) ([]string, error) {
 	initForks, err := fs.Glob(data, "base/[0-9]*/[0-9]*_init")
 	patterns := slices.Clone(alwaysOmitted)
 	for _, fork := range initForks[:min(len(initForks), maxUnlogged)] {
 		relation := strings.TrimSuffix(fork, "_init")
-		patterns = append(patterns, relation, relation+"[._][0-9fv]*") // further segments, _fsm and _vm
+		// The pattern matches further segments, _fsm and _vm.
+		patterns = append(patterns, relation, relation+"[._][0-9fv]*")
 	}
 	return patterns, err
 }
 
-// readControlFile returns pg_control. A read can overlap the server's write, and no WAL repairs that file.
+// readControlFile returns the content of pg_control, and retries until its checksum is valid. A read can overlap with
+// the server's write, and replaying the WAL would not repair this file.
 func readControlFile(data fs.FS) ([]byte, error) {
 	const attempts, interval = 20, 10 * time.Millisecond
 	for range attempts {
@@ -49,8 +53,8 @@ func readControlFile(data fs.FS) ([]byte, error) {
 	return nil, fmt.Errorf("%s has no valid checksum", controlFile)
 }
 
-// hasValidChecksum looks for the CRC-32C of the fields before it. Its offset differs between versions, but the fields
-// always fit into one sector.
+// hasValidChecksum reports whether the content of pg_control includes the CRC-32C of the preceding fields. It searches
+// for the checksum, whose offset differs between PostgreSQL versions but is always in the first sector.
 func hasValidChecksum(control []byte) bool {
 	const firstOffset, sectorSize = 128, 512
 	table := crc32.MakeTable(crc32.Castagnoli)

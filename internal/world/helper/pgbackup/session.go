@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// Client runs database.BackupSessionCommand in the server's container, until its input ends.
+// Client runs database.BackupSessionCommand, a psql session, in the server's container until stdin ends.
 type Client func(stdin io.Reader, stdout io.Writer) error
 
-// session is one connection to the server.
+// session is one psql connection to the PostgreSQL server.
 type session struct {
 	input  *io.PipeWriter
 	output *bufio.Reader
@@ -41,7 +41,7 @@ func (s *session) line() (string, error) {
 	return strings.TrimSuffix(line, "\n"), err
 }
 
-// query runs a statement that returns exactly one row, and decodes its columns by their names.
+// query runs a statement that returns exactly one row, and decodes the columns by name into a Row.
 func query[Row any](s *session, statement string) (row Row, _ error) {
 	// A write fails only once the session has ended, and the read then returns the cause.
 	_, _ = fmt.Fprintf(s.input, "select row_to_json(result) from (%s) result;\n", statement)
@@ -55,7 +55,7 @@ func query[Row any](s *session, statement string) (row Row, _ error) {
 	return row, nil
 }
 
-// closeTimeout bounds the wait for psql, which can't exit while its container is paused.
+// closeTimeout limits the wait for psql to exit, which it can't do while its container is paused.
 const closeTimeout = 5 * time.Second
 
 func (s *session) close() {

@@ -8,28 +8,31 @@ import (
 	"io/fs"
 )
 
-// walRange is the WAL that a server replays to make a backup consistent. end is the first position after it.
+// walRange is the part of the WAL that a restored server must replay to make a backup consistent. The end position is
+// exclusive.
 type walRange struct {
 	timeline              uint32
 	start, end            uint64
 	segmentSize, pageSize uint64
 }
 
-// parseRange reads the start from a backup_label, and the end from a position such as 1/A0000F8.
+// parseRange returns the WAL range of a backup. It takes the start from the content of backup_label, and the end from a
+// WAL position such as 1/A0000F8.
 func parseRange(label, end string, s settings) (walRange, error) {
 	r := walRange{segmentSize: s.SegmentSize, pageSize: s.PageSize}
 	var startHigh, startLow, endHigh, endLow uint64
 	_, startErr := fmt.Sscanf(label, "START WAL LOCATION: %X/%X (file %8X", &startHigh, &startLow, &r.timeline)
 	_, endErr := fmt.Sscanf(end, "%X/%X", &endHigh, &endLow)
 	r.start, r.end = startHigh<<32|startLow, endHigh<<32|endLow
+	hasPositions := startErr == nil && endErr == nil && r.end > r.start
 	hasSizes := r.pageSize >= pageAddressEnd && r.segmentSize >= r.pageSize
-	if startErr != nil || endErr != nil || r.end <= r.start || !hasSizes {
+	if !hasPositions || !hasSizes {
 		return r, fmt.Errorf("the server's backup label %q and stop position %q name no range of WAL", label, end)
 	}
 	return r, nil
 }
 
-// segments returns the first position of each segment file.
+// segments returns the WAL position at which each of the range's segment files starts.
 func (r walRange) segments() (positions []uint64) {
 	for position := r.start - r.start%r.segmentSize; position < r.end; position += r.segmentSize {
 		positions = append(positions, position)
@@ -48,7 +51,8 @@ func (r walRange) segmentNames() (names []string) {
 	return names
 }
 
-// The header of each WAL page has the page's own position in these bytes. A recycled file has older positions there.
+// pageAddressStart and pageAddressEnd delimit the bytes of a WAL page's header that hold the page's own position. In a
+// recycled segment file, these bytes still hold older positions.
 const pageAddressStart, pageAddressEnd = 8, 16
 
 func (r walRange) verify(wal fs.FS) error {
@@ -85,7 +89,7 @@ func (r walRange) verifySegment(wal fs.FS, first uint64) error {
 			return err
 		}
 		address := binary.NativeEndian.Uint64(page[pageAddressStart:pageAddressEnd])
-		// A WAL switch, as by archive_timeout, fills the rest of a segment with zeros.
+		// A WAL switch, such as one caused by archive_timeout, fills the rest of a segment with zeros.
 		if isPadding := address == 0 && position > first && !isLast; isPadding {
 			continue
 		}

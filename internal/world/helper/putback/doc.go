@@ -1,3 +1,3 @@
-// Package putback moves single files of a backup into a volume or directory that is in use, on their host. It
-// deletes nothing of an application's, and follows no link in its data.
+// Package putback restores single files from a backup into a volume or directory that is in use. It runs on the host of
+// that directory. It never deletes an application's files, and follows no symbolic links in the application's data.
 package putback

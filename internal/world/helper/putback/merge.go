@@ -18,17 +18,18 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// merge puts what is unpacked into the place. All of it is compared before the first file is moved. Files that are
-// as in the backup stay, so that an interrupted attempt can be repeated.
+// merge moves the unpacked files from the staging directory into the restore target. It compares all files before it
+// moves the first one. Files that already match the backup are left alone, so an interrupted attempt can be repeated.
 type merge struct {
 	*place
 	staged *os.Root
 	answer Answer
 
 	moves       []move
-	directories []directory // that were asked for and are there, the inner ones first
+	directories []directory // directories lists the requested directories that already exist, innermost first.
 }
 
+// move is a planned rename of one file or directory from the staging directory into the restore target.
 type move struct {
 	name     string
 	files    int
@@ -40,6 +41,7 @@ type directory struct {
 	fs.FileInfo
 }
 
+// finish moves the unpacked files from the staging directory into the restore target, and syncs the disk.
 func (p *place) finish() (Answer, error) {
 	staged, err := p.openOwn(p.stage())
 	if err != nil {
@@ -64,7 +66,7 @@ func syncDisk(root *os.Root) error {
 	return errors.Join(changes.SyncDisk(f), f.Close())
 }
 
-// names returns the entries of a directory. Unlike io/fs it takes names that are no UTF-8.
+// names returns the sorted names of a directory's entries. Unlike io/fs, it accepts names that are not valid UTF-8.
 func names(root *os.Root, dir string) ([]string, error) {
 	f, err := openDirectory(root, dir)
 	if err != nil {
@@ -86,6 +88,7 @@ func (m *merge) compareAll(dir string) error {
 	return err
 }
 
+// compare compares one unpacked entry with its counterpart in the restore target, and plans the moves that are needed.
 func (m *merge) compare(name string) error {
 	wanted, err := m.staged.Lstat(name)
 	if err != nil {
@@ -105,7 +108,8 @@ func (m *merge) compare(name string) error {
 		}
 		return err
 	case !isAsked:
-		return fmt.Errorf("%s is a directory in the backup, and a link or a file now. To set that aside too, name it in -files", path.Join(m.path, name))
+		return fmt.Errorf("%s is a directory in the backup, and a link or a file now. "+
+			"To set that aside too, name it in -files", path.Join(m.path, name))
 	case m.isUnchanged(name, wanted, present):
 		m.answer.Unchanged++
 		return nil
@@ -114,8 +118,7 @@ func (m *merge) compare(name string) error {
 }
 
 func (m *merge) isUnchanged(name string, a, b fs.FileInfo) bool {
-	hasSameOwner := stat(a).Uid == stat(b).Uid && stat(a).Gid == stat(b).Gid
-	if !hasSameOwner || a.Mode() != b.Mode() || a.Size() != b.Size() || !a.ModTime().Equal(b.ModTime()) {
+	if !hasSameMetadata(a, b) {
 		return false
 	}
 	if !a.Mode().IsRegular() {
@@ -128,12 +131,20 @@ func (m *merge) isUnchanged(name string, a, b fs.FileInfo) bool {
 	return err == nil && bytes.Equal(wanted.Sum(nil), present.Sum(nil))
 }
 
-// copyFile copies the beginning of a regular file.
+// hasSameMetadata reports whether two entries have the same owner, mode, size and modification time.
+func hasSameMetadata(a, b fs.FileInfo) bool {
+	if stat(a).Uid != stat(b).Uid || stat(a).Gid != stat(b).Gid {
+		return false
+	}
+	return a.Mode() == b.Mode() && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
+}
+
+// copyFile writes the first size bytes of a regular file to a writer.
 func copyFile(to io.Writer, root *os.Root, name string, size int64) error {
 	if info, err := root.Lstat(name); err != nil || !info.Mode().IsRegular() {
 		return errors.Join(fs.ErrInvalid, err)
 	}
-	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may be a pipe by now
+	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // The file may have become a named pipe.
 	if err != nil {
 		return err
 	}
@@ -142,17 +153,19 @@ func copyFile(to io.Writer, root *os.Root, name string, size int64) error {
 	return err
 }
 
-// plan notes a move, or says why it can't be made.
+// plan adds a move to the merge. It returns an error if a mount point is in the way, or if the file belongs to a SQLite
+// database.
 func (m *merge) plan(mv move) error {
 	target := path.Join(m.path, mv.name)
 	for _, point := range m.mounts {
-		if strings.HasPrefix(point, m.path+"/") && (isWithin(target, point) || isWithin(point, target)) {
+		overlapsTarget := isWithin(target, point) || isWithin(point, target)
+		if strings.HasPrefix(point, m.path+"/") && overlapsTarget {
 			return fmt.Errorf("something is mounted on %s, so %s can't be renamed", point, target)
 		}
 	}
 	for _, root := range []*os.Root{m.staged, m.data} {
 		var head bytes.Buffer
-		_ = copyFile(&head, root, mv.name, database.HeadSize) // what is missing or short is no database
+		_ = copyFile(&head, root, mv.name, database.HeadSize) // A missing or short file is not a database.
 		if _, is := database.SQLitePart(mv.name, head.Bytes()); is {
 			m.answer.Database = mv.name
 			return fmt.Errorf("%s is a file of a SQLite database", target)
@@ -167,7 +180,7 @@ func (m *merge) countFiles(name string) (n int) {
 	if info, err := m.staged.Lstat(name); err != nil || !info.IsDir() {
 		return 1
 	}
-	list, _ := names(m.staged, name) // only a message has the number
+	list, _ := names(m.staged, name) // The count appears only in a message.
 	for _, inner := range list {
 		n += m.countFiles(path.Join(name, inner))
 	}
@@ -185,7 +198,8 @@ func (m *merge) moveAll() (err error) {
 	for _, mv := range m.moves {
 		count := &m.answer.Added
 		if mv.replaces {
-			count, err = &m.answer.Replaced, m.replace(aside, mv.name)
+			count = &m.answer.Replaced
+			err = m.replace(aside, mv.name)
 		} else {
 			err = between(m.staged, m.data, mv.name, renameToNew)
 		}
@@ -197,8 +211,9 @@ func (m *merge) moveAll() (err error) {
 	return nil
 }
 
-// replace exchanges a file at once where the file system can, so that the application never misses it. The present
-// one is never in the stage, which is removed.
+// replace swaps a live file for the restored one, and leaves the old file in the directory aside. The swap is atomic if
+// the file system allows, so the application never finds the file missing. The old file never passes through the
+// staging directory, which is deleted afterwards.
 func (m *merge) replace(aside *os.Root, name string) error {
 	if err := aside.MkdirAll(path.Dir(name), 0o700); err != nil {
 		return err
@@ -219,7 +234,8 @@ func (m *merge) replace(aside *os.Root, name string) error {
 	return between(m.staged, m.data, name, renameToNew)
 }
 
-// between renames an entry from one tree into another. No link leads either end out of its tree.
+// between renames an entry from one directory tree to the same path in another. Symbolic links can't redirect the
+// source or the destination out of its tree.
 func between(from, to *os.Root, name string, rename func(from, to int, base string) error) error {
 	source, err := openDirectory(from, path.Dir(name))
 	if err != nil {
@@ -238,12 +254,17 @@ func openDirectory(root *os.Root, name string) (*os.File, error) {
 	return root.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
 }
 
-// setDirectories gives the directories that stay the owner, mode and time that they have in the backup.
+// setDirectories gives the existing directories the owner, mode and modification time that they have in the backup.
 func (m *merge) setDirectories() error {
 	for _, d := range m.directories {
 		f, err := openDirectory(m.data, d.name)
 		if err == nil {
-			err = errors.Join(f.Chown(int(stat(d).Uid), int(stat(d).Gid)), f.Chmod(d.Mode()), f.Close(), m.data.Chtimes(d.name, time.Time{}, d.ModTime()))
+			err = errors.Join(
+				f.Chown(int(stat(d).Uid), int(stat(d).Gid)),
+				f.Chmod(d.Mode()),
+				f.Close(),
+				m.data.Chtimes(d.name, time.Time{}, d.ModTime()),
+			)
 		}
 		if err != nil {
 			return err

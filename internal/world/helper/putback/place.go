@@ -16,15 +16,16 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/fill"
 )
 
-// place is a source on its host. The stage and what is set aside lie beside it, where no container sees them. Nothing
-// can be renamed out of a mount point, so there they lie inside. Only root can enter them, and backups leave them out.
+// place is the volume or directory into which files are restored. The staging directory and the replaced files are kept
+// next to the target, where no container sees them. If the target is a mount point they are kept inside it, because a
+// rename can't cross mounts. Only root can enter these directories, and backups exclude them.
 type place struct {
 	Request
-	path   string // without links
+	path   string // path is the target's path, with symbolic links resolved.
 	mounts []string
 	data   *os.Root
-	home   *os.Root // has the stage and the set-asides
-	base   string   // how their names begin
+	home   *os.Root // home is the parent of the staging directory and of the directories for replaced files.
+	base   string   // base is the name prefix of the directories that the restore creates in home.
 }
 
 const stageSuffix = ".part."
@@ -48,7 +49,9 @@ func openPlace(q Request, mounts fill.Mounts) (_ *place, err error) {
 	}
 	home := path.Dir(p.path)
 	p.base = path.Base(p.path) + ".requeen-" + q.ID
-	if above, err := os.Stat(home); err != nil || stat(above).Dev != stat(info).Dev || slices.Contains(p.mounts, p.path) {
+	above, err := os.Stat(home)
+	isOnParentDevice := err == nil && stat(above).Dev == stat(info).Dev
+	if !isOnParentDevice || slices.Contains(p.mounts, p.path) {
 		home, p.base = p.path, ".requeen-"+q.ID
 	}
 	if p.data, err = os.OpenRoot(p.path); err != nil {
@@ -73,9 +76,11 @@ func isOwn(info fs.FileInfo) bool { return stat(info).Uid == 0 || int(stat(info)
 
 const mostLinks = 40
 
-// follow returns a path without its links. Only root's are followed: another user could lead the restore anywhere.
+// follow resolves at most the given number of symbolic links in a path. It follows only links that belong to root or
+// the current user, because another user's link could redirect the restore anywhere.
 func follow(name string, links int) (string, error) {
-	at, parts := "/", strings.Split(name, "/")
+	at := "/"
+	parts := strings.Split(name, "/")
 	for i, part := range parts {
 		info, err := os.Lstat(path.Join(at, part))
 		if err != nil {
@@ -87,7 +92,8 @@ func follow(name string, links int) (string, error) {
 		}
 		target, err := os.Readlink(path.Join(at, part))
 		if err != nil || !isOwn(info) || links == 0 {
-			return "", fmt.Errorf("%s is a symbolic link of another user than root, or leads nowhere", path.Join(at, part))
+			return "", fmt.Errorf("%s is a symbolic link of another user than root, or leads nowhere",
+				path.Join(at, part))
 		}
 		if !path.IsAbs(target) {
 			target = at + "/" + target
@@ -99,18 +105,21 @@ func follow(name string, links int) (string, error) {
 
 func (p *place) stage() string { return p.base + stageSuffix + p.Attempt }
 
-// begin makes the stage, and returns its path.
+// begin removes the staging directories of earlier attempts, checks the free space, and creates a new staging
+// directory, whose path it returns.
 func (p *place) begin() (string, error) {
 	if _, err := p.clear(); err != nil {
 		return "", err
 	}
 	if free := changes.Free(p.home.Name()); free < p.Bytes {
-		return "", fmt.Errorf("%s are free in %s, and the files need %s", words.DecimalSize(free), p.home.Name(), words.DecimalSize(p.Bytes))
+		return "", fmt.Errorf("%s are free in %s, and the files need %s",
+			words.DecimalSize(free), p.home.Name(), words.DecimalSize(p.Bytes))
 	}
 	return path.Join(p.home.Name(), p.stage()), p.makeDirectory(p.stage())
 }
 
-// end removes the stage, and returns the directories with what was set aside. Without any the record goes too.
+// end removes the staging directories, and returns the directories that hold replaced files. If there are none, it also
+// removes the restore's record.
 func (p *place) end() ([]string, error) {
 	asides, err := p.clear()
 	if err == nil && len(asides) == 0 {
@@ -119,7 +128,7 @@ func (p *place) end() ([]string, error) {
 	return asides, err
 }
 
-// clear removes the stages of all attempts, and returns the directories with what was set aside.
+// clear removes the staging directories of all attempts, and returns the directories that hold replaced files.
 func (p *place) clear() (asides []string, err error) {
 	entries, err := fs.ReadDir(p.home.FS(), ".")
 	for _, e := range entries {
@@ -133,7 +142,8 @@ func (p *place) clear() (asides []string, err error) {
 	return asides, err
 }
 
-// newAside makes a directory for what is set aside. That of an interrupted attempt stays as it is.
+// newAside creates and opens a new directory for the files that the restore replaces. It leaves the directories of
+// interrupted attempts untouched.
 func (p *place) newAside() (*os.Root, error) {
 	name := p.base
 	for n := 1; ; n++ {
@@ -148,7 +158,8 @@ func (p *place) newAside() (*os.Root, error) {
 	return p.openOwn(name)
 }
 
-// openOwn opens a directory that makeDirectory has made. The owner of the one above may have put another there.
+// openOwn opens a directory that makeDirectory has created, and verifies its owner and identity. The owner of the
+// parent directory may have substituted another directory.
 func (p *place) openOwn(name string) (*os.Root, error) {
 	dir, err := p.home.OpenRoot(name)
 	if err != nil {
@@ -164,8 +175,9 @@ func (p *place) openOwn(name string) (*os.Root, error) {
 
 func (p *place) record() string { return path.Join(p.Dir, "restores", p.ID) }
 
-// makeDirectory makes one that status lists, and that host cleanup removes. Its record is one of restore_data.sh.
-// That says "restored" from the start: no other restore has to finish anything of this one.
+// makeDirectory creates a directory, and registers it in a restore record so that "requeen status" lists it and the
+// cleanup of the host removes it. The record has the format of restore_data.sh. Its phase is "restored" from the start,
+// because no later restore has to finish any of this work.
 func (p *place) makeDirectory(name string) error {
 	meta := "id=" + p.ID + "\ncluster=" + p.Cluster + "\nplace=" + p.path + "\n"
 	if p.home.Name() == p.path {

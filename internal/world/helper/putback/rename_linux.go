@@ -8,7 +8,7 @@ import (
 
 func renameWith(from, to int, base string, flags uint) error {
 	err := unix.Renameat2(from, base, to, base, flags)
-	if errors.Is(err, unix.EINVAL) { // as on NFS
+	if errors.Is(err, unix.EINVAL) { // NFS, for example, rejects the flags.
 		return errors.ErrUnsupported
 	}
 	return err
@@ -18,7 +18,8 @@ func exchange(from, to int, base string) error {
 	return renameWith(from, to, base, unix.RENAME_EXCHANGE)
 }
 
-// renameToNew fails where the application has made a file of that name meanwhile.
+// renameToNew moves an entry between two open directories. It fails if the destination exists, as when the application
+// has created a file of that name in the meantime.
 func renameToNew(from, to int, base string) error {
 	if err := renameWith(from, to, base, unix.RENAME_NOREPLACE); !errors.Is(err, errors.ErrUnsupported) {
 		return err

@@ -4,7 +4,7 @@ package putback
 
 import "errors"
 
-// Hosts run Linux. These let the program be built for the other systems on which it is typed.
+// All hosts run Linux. These stubs only let requeen compile for the other systems on which users run it.
 
 func exchange(int, int, string) error    { return errors.ErrUnsupported }
 func renameToNew(int, int, string) error { return errors.ErrUnsupported }

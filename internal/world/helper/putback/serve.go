@@ -8,42 +8,47 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/fill"
 )
 
-// Act is what the helper is asked to do.
+// Act names the operation that a Request asks for.
 type Act string
 
-// The acts. Between Begin and Finish the files are unpacked into the stage.
+// Begin creates the staging directory, and the caller then unpacks the files into it. Finish moves the files into the
+// restore target.
 const (
 	Begin  Act = "begin"
 	Finish Act = "finish"
-	Drop   Act = "drop" // removes the stage
+	Drop   Act = "drop" // Drop removes the staging directory without restoring anything.
 )
 
-// Request is the standard input of "host-helper put-back". The caller holds the host's lock.
+// Request is the JSON document that "host-helper put-back" reads from its standard input. The caller must hold the
+// host's lock.
 type Request struct {
 	Act     Act
-	Dir     string // of requeen's records
-	ID      string // of the restore's record
+	Dir     string // Dir is requeen's state directory on the host.
+	ID      string // ID identifies the restore, and names its record on the host.
 	Cluster string
 	Attempt string
-	Place   string // the directory of the source
-	// Volume and Witness are set for a volume that a container holds mounted.
+	Place   string // Place is the path of the volume or directory to restore files into.
+	// Volume and Witness are set if a container keeps the volume mounted for the restore. Volume is its name, and
+	// Witness is a path that leads to the same directory as Place only while the volume is mounted.
 	Volume, Witness string
-	Paths           []string // relative to the place
-	Bytes           int64
+	Paths           []string // Paths lists the files and directories to restore, relative to Place.
+	Bytes           int64    // Bytes is the disk space that the files need.
 }
 
-// Answer is the helper's last line.
+// Answer is the result of a Request, which the helper prints as its last line.
 type Answer struct {
-	Stage string // of Begin: the directory into which the files are to be unpacked
-	// Added, Replaced and Unchanged count the files, without directories.
+	Stage string // Stage is the directory into which the caller must unpack the files. Only Begin sets it.
+	// Added, Replaced and Unchanged count the files by their outcome. Directories are not counted.
 	Added, Replaced, Unchanged int
-	Asides                     []string // the directories with what was replaced, also by earlier attempts
-	// Database is a file of a SQLite database that would have changed. Nothing was moved then.
+	// Asides lists the directories that hold the replaced files, including those of earlier attempts.
+	Asides []string
+	// Database names a file of a SQLite database that the restore would have changed. If it is set, the restore has
+	// moved nothing.
 	Database string
 	Failure  string
 }
 
-// Serve carries out one request, and answers with one line of JSON.
+// Serve reads one Request, executes it, and writes the Answer as one line of JSON.
 func Serve(in io.Reader, out io.Writer) error {
 	var q Request
 	if err := json.NewDecoder(in).Decode(&q); err != nil {
@@ -57,11 +62,11 @@ func Serve(in io.Reader, out io.Writer) error {
 	if err != nil {
 		answer.Failure = err.Error()
 	}
-	_, _ = fmt.Fprintln(out) // a login shell may have printed half a line
+	_, _ = fmt.Fprintln(out) // A login shell may have printed an unterminated line.
 	return json.NewEncoder(out).Encode(answer)
 }
 
-// Do carries out the request. The answer also says what was done before an error.
+// Do executes the request. After an error, the answer still describes what was done before the error.
 func (q Request) Do(mounts fill.Mounts) (a Answer, err error) {
 	p, err := openPlace(q, mounts)
 	if err != nil {
@@ -79,7 +84,8 @@ func (q Request) Do(mounts fill.Mounts) (a Answer, err error) {
 		return a, fmt.Errorf("%q is no stage of a restore", q.Act)
 	}
 	asides, endErr := p.end()
-	if a.Asides = asides; err == nil {
+	a.Asides = asides
+	if err == nil {
 		err = endErr
 	}
 	return a, err

@@ -11,10 +11,11 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// Unshare is "host-helper unshare". After the swap it removes from the old tree the files that it shares with the
-// place, since the application's next writes would change them there too. The files that differed are left.
+// Unshare implements "host-helper unshare". After the restored tree has replaced the old one, it removes from the old
+// tree (aside) the files that are hard-linked with the restored tree (place), because the application's next writes
+// would change both. The files that differed remain.
 func Unshare(aside, place string) error {
-	if !changes.IsLocal(place) { // nothing was linked
+	if !changes.IsLocal(place) { // Builds create hard links only on local file systems.
 		return nil
 	}
 	old, err := openDirectly(aside)
@@ -33,7 +34,8 @@ func Unshare(aside, place string) error {
 	return nil
 }
 
-// unshare reports whether a directory of the old tree is empty afterwards. An entry that can't be removed stays.
+// unshare removes the files in one directory of the old tree that are hard-linked with the restored tree, recursively.
+// It reports whether the directory is empty afterwards. Entries that can't be removed remain.
 func unshare(oldParent, parent *os.Root, name string, workers chan struct{}) (isEmpty bool) {
 	old, oldErr := openDirectory(oldParent, name)
 	defer old.close()
@@ -49,7 +51,8 @@ func unshare(oldParent, parent *os.Root, name string, workers chan struct{}) (is
 		was, _ := old.stat(name)
 		if was.Mode&unix.S_IFMT != unix.S_IFDIR {
 			is, err := restored.stat(name)
-			if isShared := err == nil && was.Dev == is.Dev && was.Ino == is.Ino; isShared && unix.Unlinkat(old.fd, name, 0) == nil {
+			isShared := err == nil && was.Dev == is.Dev && was.Ino == is.Ino
+			if isShared && unix.Unlinkat(old.fd, name, 0) == nil {
 				removed.Add(1)
 			}
 			continue

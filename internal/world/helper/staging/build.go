@@ -18,30 +18,30 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// TreeName is the tree's directory in the stage.
+// TreeName is the name of the restored tree inside the staging directory.
 const TreeName = "data"
 
-// build brings the stage's tree to the state of a listing.
+// build updates the tree in a staging directory until it matches the listing of a backup.
 type build struct {
 	Request
 	peer                 *peer
 	stagePath, placePath string
 
 	stage, tree *os.Root
-	place       *os.Root // nil where there is none
-	isLocal     bool     // the times of files show each write at once
+	place       *os.Root // place is the live directory, or nil if there is none.
+	isLocal     bool     // isLocal reports that the file system is local, so timestamps reflect each write immediately.
 	listing     []Directory
 
 	progress atomic.Int64
 
 	mu         sync.Mutex
 	reportedAt time.Time
-	claimed    map[uint64]bool // the inodes with several names that the tree has
+	claimed    map[uint64]bool // claimed holds the hard-linked inodes that already serve as a file of the tree.
 	lacks      map[ChunkID][]gap
 	transfer   Transfer
 }
 
-// batch is some files of one directory.
+// batch is a group of files from one directory, which one worker processes.
 type batch struct {
 	path  string
 	files []*File
@@ -54,10 +54,12 @@ func (b *build) run() (err error) {
 		return err
 	}
 	defer func() { _ = b.stage.Close() }()
-	if b.place, _ = openDirectly(b.placePath); b.place != nil { // without it all is fetched
+	if b.place, _ = openDirectly(b.placePath); b.place != nil { // Without a live directory, all data are fetched.
 		defer func() { _ = b.place.Close() }()
 	}
-	b.isLocal, b.claimed, b.lacks = changes.IsLocal(b.stagePath), map[uint64]bool{}, map[ChunkID][]gap{}
+	b.isLocal = changes.IsLocal(b.stagePath)
+	b.claimed = map[uint64]bool{}
+	b.lacks = map[ChunkID][]gap{}
 	if b.listing, err = b.loadListing(); err != nil {
 		return err
 	}
@@ -77,13 +79,15 @@ func (b *build) run() (err error) {
 	if b.IsLast {
 		return nil
 	}
-	if err := changes.FlushDirectory(b.stage); err != nil { // no mark may outlast its file in a power failure
+	// The files must reach the disk before their fingerprints do, in case the power fails.
+	if err := changes.FlushDirectory(b.stage); err != nil {
 		return err
 	}
 	return saveListing(b.stage, b.Version, b.listing)
 }
 
-// openTree opens the tree. restic unpacks it two levels deeper, so its leftover is moved up.
+// openTree opens the restored tree in the staging directory. restic unpacks a tree two levels deeper, so openTree first
+// moves up whatever an interrupted restic has left.
 func (b *build) openTree() (err error) {
 	if b.IsFile {
 		b.tree, err = b.stage.OpenRoot(".")
@@ -92,7 +96,12 @@ func (b *build) openTree() (err error) {
 	folder := path.Join(TreeName, b.Folder)
 	if left, _ := fs.ReadDir(b.stage.FS(), folder); len(left) == 1 && left[0].IsDir() && b.isResticFolder() {
 		const top = "top"
-		err = errors.Join(b.stage.RemoveAll(top), b.stage.Rename(path.Join(folder, left[0].Name()), top), b.stage.RemoveAll(TreeName), b.stage.Rename(top, TreeName))
+		err = errors.Join(
+			b.stage.RemoveAll(top),
+			b.stage.Rename(path.Join(folder, left[0].Name()), top),
+			b.stage.RemoveAll(TreeName),
+			b.stage.Rename(top, TreeName),
+		)
 	}
 	if err == nil {
 		b.tree, err = b.stage.OpenRoot(TreeName)
@@ -100,11 +109,14 @@ func (b *build) openTree() (err error) {
 	return err
 }
 
+// isResticFolder reports whether a directory named b.Folder in the staged tree can only be restic's leftover, because
+// the backup has no top-level directory of that name.
 func (b *build) isResticFolder() bool {
 	return b.Folder != "" && !slices.Contains(b.listing[0].Below, b.Folder)
 }
 
-// makeDirectories makes the missing directories, and removes the entries that the listing lacks.
+// makeDirectories creates the missing directories in the staged tree, and removes the entries that are not in the
+// listing.
 func (b *build) makeDirectories() error {
 	for i := range b.listing {
 		d := &b.listing[i]
@@ -115,6 +127,8 @@ func (b *build) makeDirectories() error {
 	return nil
 }
 
+// tidy removes the entries of one staged directory that the listing lacks or gives another type, and creates the
+// missing subdirectories.
 func (b *build) tidy(dir directory, d *Directory) error {
 	if st, err := dir.stat("."); err != nil || b.markOf(&st) == d.Self.Verified {
 		return err
@@ -140,7 +154,8 @@ func (b *build) tidy(dir directory, d *Directory) error {
 	return err
 }
 
-// makeFiles passes the files through the steps, each of which returns those that are not right yet.
+// makeFiles brings all files of the staged tree up to date. It runs a series of steps, each of which passes on only the
+// files that are not yet correct.
 func (b *build) makeFiles() error {
 	var all []batch
 	for _, d := range b.listing {
@@ -158,7 +173,7 @@ func (b *build) makeFiles() error {
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	// From here on each write changes a file's times, also one through mmap.
+	// After the flush, every write changes a file's timestamps, even a write through mmap.
 	if err := changes.FlushDirectory(b.stage); err != nil {
 		return err
 	}
@@ -178,14 +193,14 @@ func (b *build) makeFiles() error {
 	return err
 }
 
-// site is one directory in the tree and in the place.
+// site holds the same directory, opened in both the staged tree and the live tree.
 type site struct {
 	path   string
 	staged directory
-	live   directory // its Root is nil where the place has none
+	live   directory // live has a nil Root if the live tree lacks the directory.
 }
 
-// each runs a step on all files, and returns those of which it has reported false.
+// each runs a step on all files of the batches concurrently, and returns the files for which the step returned false.
 func (b *build) each(batches []batch, step func(site, *File) (isDone bool, _ error)) ([]batch, error) {
 	left := make([]batch, len(batches))
 	var workers errgroup.Group
@@ -208,7 +223,7 @@ func (b *build) each(batches []batch, step func(site, *File) (isDone bool, _ err
 
 func (b *build) runBatch(some batch, step func(site, *File) (bool, error)) (batch, error) {
 	left := batch{path: some.path}
-	live, _ := openDirectory(b.place, some.path) // without it the files are fetched
+	live, _ := openDirectory(b.place, some.path) // Without a live directory, the files are fetched.
 	defer live.close()
 	err := inDirectory(b.tree, some.path, func(staged directory) error {
 		for _, f := range some.files {
@@ -225,7 +240,8 @@ func (b *build) runBatch(some batch, step func(site, *File) (bool, error)) (batc
 	return left, err
 }
 
-// advance counts bytes, and reports them a few times a second. It fails once a later attempt has taken the stage over.
+// advance adds to the number of processed bytes, and reports the sum to requeen a few times per second. It returns an
+// error once a later attempt has taken over the staging directory.
 func (b *build) advance(bytes int64) error {
 	sum := b.progress.Add(bytes)
 	b.mu.Lock()
@@ -240,7 +256,7 @@ func (b *build) advance(bytes int64) error {
 	return b.peer.send(message{Progress: max(sum, 1)})
 }
 
-// linkFurtherNames makes the hard links that the backup has.
+// linkFurtherNames recreates the backup's hard links in the staged tree.
 func (b *build) linkFurtherNames() error {
 	for _, d := range b.listing {
 		for _, f := range d.Files {
@@ -249,7 +265,8 @@ func (b *build) linkFurtherNames() error {
 			}
 			in := b.listing[f.FirstName.Directory]
 			err := inDirectory(b.tree, in.Path, func(dir directory) error {
-				return b.linkName(site{path: in.Path, staged: dir}, &in.Files[f.FirstName.File], path.Join(d.Path, f.Name))
+				first := &in.Files[f.FirstName.File]
+				return b.linkName(site{path: in.Path, staged: dir}, first, path.Join(d.Path, f.Name))
 			})
 			if err != nil {
 				return err
@@ -259,6 +276,7 @@ func (b *build) linkFurtherNames() error {
 	return nil
 }
 
+// linkName makes name a hard link to the staged file first, unless it already is one.
 func (b *build) linkName(at site, first *File, name string) error {
 	wanted, err := at.staged.Lstat(first.Name)
 	if present, _ := b.tree.Lstat(name); err != nil || os.SameFile(wanted, present) {
@@ -269,13 +287,13 @@ func (b *build) linkName(at site, first *File, name string) error {
 		return err
 	}
 	after, err := at.staged.stat(first.Name)
-	if b.markOf(&before) == first.Verified { // a link changes only this time
+	if b.markOf(&before) == first.Verified { // Adding a link changes only the ctime.
 		first.Verified.Changed = after.Ctim.Nano()
 	}
 	return err
 }
 
-// finishDirectories sets the metadata of the directories, the inner ones first.
+// finishDirectories sets the owner, mode, attributes and time of the staged directories, innermost first.
 func (b *build) finishDirectories() error {
 	for i := range slices.Backward(b.listing) {
 		self := &b.listing[i].Self
@@ -292,7 +310,8 @@ func (b *build) finishDirectories() error {
 	return nil
 }
 
-// claim reports whether an inode stands for no other file of the tree yet.
+// claim reserves an inode for one file of the staged tree. It returns false if another file of the tree already uses
+// that inode.
 func (b *build) claim(st *unix.Stat_t) bool {
 	if st.Nlink == 1 {
 		return true

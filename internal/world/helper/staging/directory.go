@@ -14,20 +14,20 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// directory is an open directory. An application may change the place meanwhile, so no operation follows a link out
-// of its tree.
+// directory is an open directory whose operations never follow a symbolic link out of it. That matters because an
+// application may change the live tree at any time.
 type directory struct {
 	*os.Root
 	file *os.File
 	fd   int
 }
 
-// openDirectory opens a directory below a root, which may be nil.
+// openDirectory opens a directory below root. If root is nil, it returns fs.ErrNotExist.
 func openDirectory(root *os.Root, name string) (directory, error) {
 	if root == nil {
 		return directory{}, fs.ErrNotExist
 	}
-	if info, err := root.Lstat(name); err != nil || !info.IsDir() { // to open a pipe would wait for a writer
+	if info, err := root.Lstat(name); err != nil || !info.IsDir() { // Opening a named pipe would block.
 		return directory{}, errors.Join(fmt.Errorf("%s is no directory", path.Join(root.Name(), name)), err)
 	}
 	opened, err := root.OpenRoot(name)
@@ -56,7 +56,7 @@ func inDirectory(root *os.Root, name string, use func(directory) error) error {
 	return use(dir)
 }
 
-// openDirectly opens a directory, unless its path has a link.
+// openDirectly opens a directory, and fails if its path contains a symbolic link.
 func openDirectly(name string) (*os.Root, error) {
 	root, err := os.OpenRoot(name)
 	if err != nil {
@@ -70,8 +70,9 @@ func openDirectly(name string) (*os.Root, error) {
 	return root, nil
 }
 
-// openPrivate opens the stage. The owner of the directory above may have put another in its place. A share may show
-// any owner.
+// openPrivate opens the staging directory, and verifies that it belongs to the current user: the owner of the parent
+// directory may have substituted another directory. The check is skipped on network file systems, which may report any
+// owner.
 func openPrivate(name string) (*os.Root, error) {
 	root, err := openDirectly(name)
 	if err != nil || !changes.IsLocal(name) {
@@ -88,7 +89,8 @@ func (d directory) stat(name string) (st unix.Stat_t, err error) {
 	return st, err
 }
 
-// openRegular opens a regular file. It opens none for writing that has another name.
+// openRegular opens a regular file. It refuses to open a file with several hard links for writing, because such a file
+// may be shared with the live tree.
 func (d directory) openRegular(name string, flag int) (*os.File, error) {
 	if d.Root == nil {
 		return nil, fs.ErrNotExist
@@ -98,20 +100,26 @@ func (d directory) openRegular(name string, flag int) (*os.File, error) {
 	if err == nil && (!isRegular(&st) || writesToShared) {
 		return nil, fmt.Errorf("%s was replaced meanwhile", path.Join(d.Name(), name))
 	}
-	if err == nil { // fs.protected_regular forbids O_CREAT on another user's file in a sticky directory, also to root
+	if err == nil {
+		// fs.protected_regular forbids O_CREAT on another user's file in a sticky directory, even for root.
 		flag &^= os.O_CREATE
 	}
 	return d.OpenFile(name, flag|unix.O_NONBLOCK, 0o600)
 }
 
-// makeSpecial makes a symbolic link, a pipe or a device file.
+// makeSpecial creates a symbolic link, a named pipe or a device file.
 func (d directory) makeSpecial(f *File) error {
 	if f.Mode.Type() == fs.ModeSymlink {
 		return d.Symlink(f.Target, f.Name)
 	}
-	kinds := map[fs.FileMode]uint32{fs.ModeNamedPipe: unix.S_IFIFO, fs.ModeDevice: unix.S_IFBLK, fs.ModeDevice | fs.ModeCharDevice: unix.S_IFCHR}
-	return unix.Mknod(d.pathOf(f.Name), kinds[f.Mode.Type()]|0o600, int(f.Device)) // macOS has no Mknodat
+	kinds := map[fs.FileMode]uint32{
+		fs.ModeNamedPipe:                  unix.S_IFIFO,
+		fs.ModeDevice:                     unix.S_IFBLK,
+		fs.ModeDevice | fs.ModeCharDevice: unix.S_IFCHR,
+	}
+	return unix.Mknod(d.pathOf(f.Name), kinds[f.Mode.Type()]|0o600, int(f.Device)) // macOS has no Mknodat.
 }
 
-// pathOf returns a path of an entry that no rename of a directory can redirect.
+// pathOf returns a path to an entry through the directory's file descriptor, so that renaming a parent directory can't
+// redirect the path.
 func (d directory) pathOf(name string) string { return fmt.Sprintf("/proc/self/fd/%d/%s", d.fd, name) }

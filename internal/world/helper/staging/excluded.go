@@ -18,29 +18,30 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// Exclusion selects the entries that a backup has left out, by their paths relative to the place.
+// Exclusion matches the entries that a backup has excluded, by their paths relative to the restore target.
 type Exclusion interface {
 	Matches(name string) bool
-	// MayMatchBelow is false of a directory that need not be read.
+	// MayMatchBelow reports whether any entry below dir could match. If not, the directory need not be read.
 	MayMatchBelow(dir string) bool
 }
 
-// Swap is the two trees of a restore. The excluded entries pass from the old one to the restored one by renames, and
-// only after the swap: a staged tree may be deleted at any time.
+// Swap holds the old and the restored tree of a restore, and carries the entries that the backup excluded over to the
+// restored tree. The entries are renamed only after the trees have been swapped, because a staged tree may be deleted
+// at any time.
 type Swap struct {
 	old, restored *os.Root
 	exclusion     Exclusion
-	working       map[string][]*regexp.Regexp // by directory
+	working       map[string][]*regexp.Regexp // working caches the patterns of database working files, by directory.
 }
 
-// WithSwap opens the trees for use.
+// WithSwap opens the old and the restored tree, calls use, and closes them again. The restored tree may be missing.
 func WithSwap(old, restored string, exclusion Exclusion, use func(*Swap) error) (err error) {
 	s := &Swap{exclusion: exclusion, working: map[string][]*regexp.Regexp{}}
 	if s.old, err = openDirectly(old); err != nil {
 		return err
 	}
 	defer func() { _ = s.old.Close() }()
-	if s.restored, err = openDirectly(restored); errors.Is(err, fs.ErrNotExist) { // the place was deleted since
+	if s.restored, err = openDirectly(restored); errors.Is(err, fs.ErrNotExist) { // The target has been deleted since.
 		s.restored = nil
 		return use(s)
 	} else if err != nil {
@@ -50,7 +51,7 @@ func WithSwap(old, restored string, exclusion Exclusion, use func(*Swap) error) 
 	return use(s)
 }
 
-// infoOf returns nil for an entry that a tree lacks.
+// infoOf returns the Lstat result for an entry, or nil if the tree is nil or lacks the entry.
 func infoOf(tree *os.Root, name string) fs.FileInfo {
 	if tree == nil {
 		return nil
@@ -69,13 +70,14 @@ func (s *Swap) entries(dir string) (entries []fs.DirEntry, err error) {
 		entries, err = d.file.ReadDir(-1)
 		return err
 	})
-	if errors.Is(err, fs.ErrNotExist) { // the application may still run
+	if errors.Is(err, fs.ErrNotExist) { // The application may still be running.
 		return nil, nil
 	}
 	return entries, err
 }
 
-// walk calls visit with the outermost entries below a directory of the old tree that have to stay in place.
+// walk calls visit for the outermost entries below a directory of the old tree that must be carried over to the
+// restored tree.
 func (s *Swap) walk(dir string, visit func(name string, isDir bool) error) error {
 	entries, err := s.entries(dir)
 	for _, e := range entries {
@@ -91,29 +93,41 @@ func (s *Swap) walk(dir string, visit func(name string, isDir bool) error) error
 	return err
 }
 
-// stays reports whether an entry of the old tree belongs in the place after the swap. Working files go where their database goes.
+// stays reports whether an entry of the old tree must be carried over to the restored tree. A database's journal and
+// similar files follow the decision for the main database file.
 func (s *Swap) stays(name string, isDir bool) bool {
-	if file, ok := database.MainFile(name); ok && !isDir && (hasFile(s.old, file) || hasFile(s.restored, file)) {
+	file, isSideFile := database.MainFile(name)
+	if isSideFile && !isDir && s.hasFileInEitherTree(file) {
 		name = file
 	}
 	return s.exclusion.Matches(name) && !s.isOfReplacedStore(name, isDir)
 }
 
-// isOfReplacedStore reports whether an excluded entry is a working file of a store that the restore replaces, or a
-// directory with such files. So is an entry that the backup has all the same: a database's own tool knows no patterns.
+func (s *Swap) hasFileInEitherTree(name string) bool {
+	return hasFile(s.old, name) || hasFile(s.restored, name)
+}
+
+func (s *Swap) hasFileInBothTrees(name string) bool {
+	return hasFile(s.old, name) && hasFile(s.restored, name)
+}
+
+// isOfReplacedStore reports whether an excluded entry belongs to a database that the restore replaces. That is true of
+// the database's working files and of directories that contain such files. It is also true of a file that the backup
+// contains despite the exclusion, because a database's own backup tool ignores exclusion patterns.
 func (s *Swap) isOfReplacedStore(name string, isDir bool) bool {
 	for dir := name; dir != "."; {
 		dir = path.Dir(dir)
 		relative := strings.TrimPrefix(name, dir+"/")
 		for _, working := range s.workingFiles(dir) {
-			if working.MatchString(relative) || hasFile(s.old, name) && hasFile(s.restored, name) {
+			if working.MatchString(relative) || s.hasFileInBothTrees(name) {
 				return true
 			}
 			if !isDir {
 				continue
 			}
 			inside, _ := s.entries(name)
-			if slices.ContainsFunc(inside, func(e fs.DirEntry) bool { return working.MatchString(relative + "/" + e.Name()) }) {
+			isWorkingFile := func(e fs.DirEntry) bool { return working.MatchString(relative + "/" + e.Name()) }
+			if slices.ContainsFunc(inside, isWorkingFile) {
 				return true
 			}
 		}
@@ -121,22 +135,27 @@ func (s *Swap) isOfReplacedStore(name string, isDir bool) bool {
 	return false
 }
 
-// workingFiles returns the patterns of the stores in a directory that the restore replaces. No move changes the result.
+// workingFiles returns the patterns of the working files of those databases in a directory that the restore replaces.
+// Moving excluded entries between the trees does not change the result.
 func (s *Swap) workingFiles(dir string) []*regexp.Regexp {
 	patterns, isKnown := s.working[dir]
 	if !isKnown {
 		patterns = database.WorkingFiles(func(sign string) bool {
 			sign = path.Join(dir, sign)
 			isOld, isRestored := infoOf(s.old, sign) != nil, infoOf(s.restored, sign) != nil
-			return isOld && isRestored || (isOld || isRestored) && !s.exclusion.Matches(sign)
+			if isOld && isRestored {
+				return true
+			}
+			return (isOld || isRestored) && !s.exclusion.Matches(sign)
 		})
 		s.working[dir] = patterns
 	}
 	return patterns
 }
 
-// Prepare comes before the swap, and changes only the restored tree. It fails if an entry could not stay in place. It
-// removes the backup's working files of an excluded database, since they are older than that database.
+// Prepare runs before the trees are swapped, and changes only the restored tree. It fails if an excluded entry could
+// not be carried over. If a database file is excluded, Prepare removes its journal files from the restored tree,
+// because they are older than the database.
 func (s *Swap) Prepare() error {
 	top := infoOf(s.restored, ".")
 	if top == nil {
@@ -151,9 +170,12 @@ func (s *Swap) Prepare() error {
 				return fmt.Errorf("%s lies in %s, which is no directory in the backup", name, dir)
 			}
 		}
+		if isDir {
+			return nil
+		}
 		var err error
 		for _, suffix := range database.SideFiles {
-			if !isDir && hasFile(s.restored, name+suffix) && !hasFile(s.restored, name) {
+			if hasFile(s.restored, name+suffix) && !hasFile(s.restored, name) {
 				err = errors.Join(err, s.restored.Remove(name+suffix), changes.FlushDirectory(s.restored))
 			}
 		}
@@ -163,7 +185,8 @@ func (s *Swap) Prepare() error {
 
 func statusOf(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Stat_t) }
 
-// Keep comes after the swap, and moves the excluded entries back into the place. It can be interrupted and repeated.
+// Keep runs after the trees are swapped, and moves the excluded entries from the old tree into the restored one. It can
+// be interrupted and repeated.
 func (s *Swap) Keep() error {
 	if s.restored == nil {
 		return errors.New("the restored data are gone")
@@ -171,7 +194,8 @@ func (s *Swap) Keep() error {
 	return s.walk(".", s.move)
 }
 
-// move replaces only an empty directory. A file whose name was taken since an interruption stays set aside.
+// move renames one excluded entry from the old tree into the restored tree. It replaces nothing except an empty
+// directory. If a file's name has been taken since an interruption, the file stays in the old tree.
 func (s *Swap) move(name string, isDir bool) error {
 	if taken := infoOf(s.restored, name); taken != nil {
 		if !isDir || !taken.IsDir() {
@@ -189,7 +213,8 @@ func (s *Swap) move(name string, isDir bool) error {
 	})
 }
 
-// inParent opens the directory above an entry in both trees. It makes a missing one, and keeps the time of the restored one.
+// inParent calls use with an entry's parent directory, opened in both trees. It creates the parent in the restored tree
+// if necessary, and preserves that parent's modification time.
 func (s *Swap) inParent(name string, use func(old, restored directory, base string) error) error {
 	dir := path.Dir(name)
 	if infoOf(s.restored, dir) == nil {
@@ -203,13 +228,15 @@ func (s *Swap) inParent(name string, use func(old, restored directory, base stri
 			if err != nil {
 				return err
 			}
-			defer func() { _ = restored.Chtimes(".", time.Time{}, before.ModTime()) }() // a share may refuse
+			// A network file system may refuse to set the time.
+			defer func() { _ = restored.Chtimes(".", time.Time{}, before.ModTime()) }()
 			return use(old, restored, path.Base(name))
 		})
 	})
 }
 
-// copyDirectory makes an empty directory like the old one. It gets its name last, so that none is left with another owner.
+// copyDirectory creates an empty directory in the restored tree with the metadata of the old one. It renames the
+// directory into place last, so that an interruption can't leave one with the wrong owner.
 func copyDirectory(old, restored directory, name string) error {
 	const unnamed = ".requeen-directory"
 	info, err := old.Lstat(name)
@@ -220,7 +247,7 @@ func copyDirectory(old, restored directory, name string) error {
 	if f.Attributes, err = changes.Attributes(path.Join(old.Name(), name)); err != nil {
 		return err
 	}
-	_ = restored.Remove(unnamed) // of an interrupted attempt
+	_ = restored.Remove(unnamed) // An interrupted attempt may have left this directory.
 	if err := restored.Mkdir(unnamed, 0o700); err != nil {
 		return err
 	}
@@ -230,7 +257,7 @@ func copyDirectory(old, restored directory, name string) error {
 	return restored.Rename(unnamed, name)
 }
 
-// FirstExcluded returns an excluded file that the old tree still has, or "".
+// FirstExcluded returns the path of an excluded file that is still in the old tree, or "" if there is none.
 func (s *Swap) FirstExcluded() (first string, err error) {
 	var visit func(string, bool) error
 	visit = func(name string, isDir bool) error {

@@ -19,16 +19,18 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// link reports whether the tree's file is still as it was verified. A missing one becomes a link to the place's file
-// if that looks the same. Until verify has run, Verified is the state before the content is read.
+// link reports whether a staged file is unchanged since it was last verified. If the file is missing, link first
+// hard-links the live file into the staged tree, provided that its metadata match. For a file that still needs
+// verifying, link sets f.Verified to the fingerprint from before the content is read.
 func (b *build) link(at site, f *File) (isDone bool, _ error) {
 	st, err := at.staged.stat(f.Name)
 	if errors.Is(err, fs.ErrNotExist) && b.mayLink(at, f) {
-		_ = unix.Linkat(at.live.fd, f.Name, at.staged.fd, f.Name, 0) // else the file is copied
+		_ = unix.Linkat(at.live.fd, f.Name, at.staged.fd, f.Name, 0) // If linking fails, the file is copied.
 		st, err = at.staged.stat(f.Name)
 	}
-	if isPatchable := f.earlier != nil && b.markOf(&st) == f.earlier.Verified && isRegular(&st) && st.Nlink == 1; isPatchable {
-		// The flush stores this time before the first write, so the saved mark does not match after a power failure.
+	if b.canPatchInPlace(f, &st) {
+		// The flush stores the new time before the first write, so the saved fingerprint can't match a half-patched
+		// file after a power failure.
 		return false, at.staged.Chtimes(f.Name, time.Time{}, time.Now())
 	}
 	f.earlier = nil
@@ -40,15 +42,28 @@ func (b *build) link(at site, f *File) (isDone bool, _ error) {
 	case !b.claim(&st), b.Copies && st.Nlink > 1:
 		return false, at.staged.Remove(f.Name)
 	}
-	isDone, f.Verified = b.markOf(&st) == f.Verified, b.markOf(&st)
+	current := b.markOf(&st)
+	isDone = current == f.Verified
+	f.Verified = current
 	return isDone, nil
 }
 
-// mayLink reports whether the place's file can be shared if it has the right content. A SQLite database is set aside
-// with its journal, which is of no use alone.
+// canPatchInPlace reports whether the staged file still holds a verified earlier version of f, and has no other hard
+// link, so that only the changed chunks need writing.
+func (b *build) canPatchInPlace(f *File, st *unix.Stat_t) bool {
+	if f.earlier == nil || b.markOf(st) != f.earlier.Verified {
+		return false
+	}
+	return isRegular(st) && st.Nlink == 1
+}
+
+// mayLink reports whether the live file may be hard-linked into the staged tree if its content proves correct. A SQLite
+// database is never linked, so that it remains in the old tree together with its journal, which is useless alone.
 func (b *build) mayLink(at site, f *File) bool {
-	sharesFiles := b.isLocal && !b.Copies
-	if !sharesFiles || at.live.Root == nil || !f.Mode.IsRegular() {
+	if !b.isLocal || b.Copies {
+		return false
+	}
+	if at.live.Root == nil || !f.Mode.IsRegular() {
 		return false
 	}
 	if st, err := at.live.stat(f.Name); err != nil || !f.hasStatus(&st) {
@@ -65,17 +80,17 @@ func isSQLite(dir directory, name string) bool {
 	}
 	defer func() { _ = file.Close() }()
 	head := make([]byte, database.HeadSize)
-	n, _ := file.Read(head) // a short file is no database
+	n, _ := file.Read(head) // A short file is not a database.
 	_, is := database.SQLitePart(name, head[:n])
 	return is
 }
 
-// verify reports whether the tree's file is right. A wrong one stays only if it has no other name, so that no
-// later step writes to a file of the place.
+// verify reports whether a staged file matches the backup. It removes a wrong file that has other hard links, so that
+// no later step writes to a live file.
 func (b *build) verify(at site, f *File) (isDone bool, _ error) {
 	st, err := at.staged.stat(f.Name)
 	if err != nil {
-		return false, nil //nolint:nilerr // copyChunks makes the file, or says why it can't
+		return false, nil //nolint:nilerr // copyChunks creates the file, or reports why it can't
 	}
 	if f.Mode.IsRegular() && f.hasStatus(&st) && f.hasAttributes(at.staged) {
 		if isDone, err = b.hasContent(at.staged, f); isDone || err != nil {
@@ -89,7 +104,7 @@ func (b *build) verify(at site, f *File) (isDone bool, _ error) {
 }
 
 func (b *build) hasContent(dir directory, f *File) (bool, error) {
-	file, _ := dir.openRegular(f.Name, os.O_RDONLY) // a file that can't be read has no chunk
+	file, _ := dir.openRegular(f.Name, os.O_RDONLY) // If the file can't be opened, no chunk will match.
 	defer func() { _ = file.Close() }()
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
@@ -108,24 +123,26 @@ func (b *build) hasContent(dir directory, f *File) (bool, error) {
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// readChunk reads a part of a file, and reports whether that is the chunk. The file may be nil.
+// readChunk reads the bytes at offset into buffer, and reports whether they match the chunk's digest. The file may be
+// nil.
 func readChunk(file *os.File, offset int64, c Chunk, buffer *[]byte) bool {
 	*buffer = slices.Grow((*buffer)[:0], int(c.Size))[:c.Size]
 	_, err := file.ReadAt(*buffer, offset)
 	return err == nil && IDOf(*buffer) == c.ID
 }
 
-// zeros returns the ID of the chunk into which restic divides a hole.
+// zeros returns the ID of the all-zero chunk into which restic divides the holes of sparse files.
 var zeros = sync.OnceValue(func() ChunkID { return IDOf(make([]byte, 512<<10)) })
 
-// mostSpare bounds the room that has to stay free for the running applications.
+// mostSpare caps the number of bytes that a build must leave free for the running applications.
 const mostSpare = 200 << 20
 
-// checkRoom refuses files that don't fit.
+// checkRoom returns a NoRoomError if the disk has too little free space for the files in the batches. It also counts
+// these files in b.transfer.
 func (b *build) checkRoom(batches []batch) error {
 	var needed int64
 	_, err := b.each(batches, func(at site, f *File) (bool, error) {
-		st, _ := at.staged.stat(f.Name) // a missing file has no blocks
+		st, _ := at.staged.stat(f.Name) // A missing file has no blocks.
 		size := -st.Blocks * 512
 		for _, c := range f.Chunks {
 			if c.ID != zeros() {
@@ -140,30 +157,32 @@ func (b *build) checkRoom(batches []batch) error {
 	})
 	needed += min(needed/4, mostSpare)
 	if free := changes.Free(b.stagePath); err == nil && free < needed {
-		return &NoRoomError{fmt.Sprintf("%s has %s free, and the files that differ from the backup need %s", path.Dir(b.stagePath), words.DecimalSize(free), words.DecimalSize(needed))}
+		return &NoRoomError{fmt.Sprintf("%s has %s free, and the files that differ from the backup need %s",
+			path.Dir(b.stagePath), words.DecimalSize(free), words.DecimalSize(needed))}
 	}
 	return err
 }
 
-// gap is a part of a staged file for which a chunk has to be fetched.
+// gap is a position in a staged file whose chunk must be fetched from the repository.
 type gap struct {
 	directory string
 	file      *File
 	offset    int64
 }
 
-// copyChunks makes a file from the chunks that the host has, and notes the gaps.
+// copyChunks fills a staged file with the chunks that are available on the host, and records which chunks must be
+// fetched.
 func (b *build) copyChunks(at site, f *File) (isDone bool, err error) {
 	if !f.Mode.IsRegular() {
 		return false, at.staged.makeSpecial(f)
 	}
-	before, _ := at.staged.stat(f.Name) // a missing file has no size
+	before, _ := at.staged.stat(f.Name) // A missing file has size 0.
 	staged, err := at.staged.openRegular(f.Name, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return false, err
 	}
 	defer func() { err = errors.Join(err, staged.Close()) }()
-	live, _ := at.live.openRegular(f.Name, os.O_RDONLY) // without it the chunks are fetched
+	live, _ := at.live.openRegular(f.Name, os.O_RDONLY) // Without a live file, the chunks are fetched.
 	defer func() { _ = live.Close() }()
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
@@ -190,7 +209,8 @@ func (b *build) copyChunks(at site, f *File) (isDone bool, err error) {
 	return false, err
 }
 
-// writeChunk leaves out the zeros that the file has already, so holes stay holes.
+// writeChunk writes content at an offset. It skips blocks of zeros that the file already has, so that holes are
+// preserved.
 func writeChunk(to *os.File, offset int64, content []byte) error {
 	for block := range slices.Chunk(content, len(emptyBlock)) {
 		if !bytes.Equal(block, emptyBlock[:]) || !hasEmptyBlock(to, offset) {
@@ -211,7 +231,7 @@ func hasEmptyBlock(file *os.File, offset int64) bool {
 	return err == nil && bytes.Equal(present, emptyBlock[:])
 }
 
-// fetchChunks fills the gaps.
+// fetchChunks requests the missing chunks from requeen, and writes them into the staged files.
 func (b *build) fetchChunks() error {
 	if len(b.lacks) == 0 {
 		return nil

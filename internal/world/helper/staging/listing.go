@@ -16,55 +16,58 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Directory is one directory of a backup's tree. A listing has each after its parent.
+// Directory describes one directory of a backed-up tree. In a listing, each directory comes after its parent.
 type Directory struct {
-	Path  string // relative to the top, which is "."
-	Self  File
-	Files []File   // all entries but directories
-	Below []string // the names of the directories in it
-	// Subtree is zero where a file in or below the directory has hard links.
+	Path  string   // Path is relative to the tree's root, which is ".".
+	Self  File     // Self holds the directory's own metadata.
+	Files []File   // Files lists all entries other than subdirectories.
+	Below []string // Below lists the names of the subdirectories.
+	// Subtree identifies the content of the directory and all that is below it. It is zero if any of these files has
+	// hard links.
 	Subtree Subtree
 }
 
-// Subtree identifies the content of a directory, and counts the entries of the listing that have it.
+// Subtree identifies the content of a directory and its descendants. Directories is the number of listing entries that
+// the subtree occupies.
 type Subtree struct {
 	ID          string
 	Directories int
 }
 
-// File is an entry as the backup has it.
+// File describes the metadata and content of a file, link or directory in the backup.
 type File struct {
 	Name       string
 	Mode       fs.FileMode
 	UID, GID   uint32
 	Modified   time.Time
-	Target     string // of a symbolic link
-	Device     uint64 // of a device file
+	Target     string // Target is the target of a symbolic link.
+	Device     uint64 // Device is the device number of a device file.
 	Attributes map[string][]byte
 	Chunks     []Chunk
-	// FirstName is set for each further name of a file with hard links.
+	// FirstName is set if this entry is an additional hard link to a file that comes earlier in the listing, and gives
+	// that file's position.
 	FirstName *Position
 
-	// Verified is the state in which the stage's entry was found to be right.
+	// Verified is the fingerprint that the staged entry had when it was found to match the backup.
 	Verified mark
 
-	// earlier is the entry as an earlier version had it, where that differs.
+	// earlier is the entry from the previous build's listing if that differs from this one, and otherwise nil.
 	earlier *File
 }
 
-// Position is the place of a file in a listing.
+// Position locates a file in a listing, by the index of its directory and its index in that directory's Files.
 type Position struct{ Directory, File int }
 
-// Chunk is a piece of a file.
+// Chunk identifies one piece of a file's content, as restic has split it.
 type Chunk struct {
 	ID   ChunkID
 	Size int64
 }
 
-// ChunkID is the SHA-256 digest of a chunk, as 32 bytes.
+// ChunkID is the SHA-256 digest of a chunk's content, as 32 raw bytes.
 type ChunkID string
 
-// IDOf returns the ID of a chunk.
+// IDOf returns the ID of the chunk that has the given content.
 func IDOf(content []byte) ChunkID {
 	sum := sha256.Sum256(content)
 	return ChunkID(sum[:])
@@ -77,7 +80,7 @@ func (f *File) size() (sum int64) {
 	return sum
 }
 
-// mark differs after each change of an entry.
+// mark holds the status fields of a file that change whenever the file does.
 type mark struct {
 	Inode                   uint64
 	Size, Modified, Changed int64
@@ -85,16 +88,17 @@ type mark struct {
 
 func (b *build) markOf(st *unix.Stat_t) mark {
 	m := mark{Size: st.Size, Modified: st.Mtim.Nano(), Changed: st.Ctim.Nano()}
-	if b.isLocal { // FUSE may show another inode each time
+	if b.isLocal { // FUSE may report a different inode number each time.
 		m.Inode = st.Ino
 	}
 	return m
 }
 
-// ListingName is the file in the stage that has the listing of the last build, with its marks.
+// ListingName is the name of the file in the staging directory that holds the last build's listing, with the
+// fingerprints of the verified files.
 const ListingName = "listing"
 
-// sendListing encodes one directory at a time, so that no buffer holds the whole listing.
+// sendListing encodes a listing one directory at a time, so that no buffer has to hold all of it.
 func sendListing(to *gob.Encoder, list []Directory) error {
 	err := to.Encode(len(list))
 	for i := 0; i < len(list) && err == nil; i++ {
@@ -112,7 +116,8 @@ func receiveListing(from *gob.Decoder) (list []Directory, err error) {
 	return list, err
 }
 
-// savedListing returns the listing of the last build that has ended, or nil.
+// savedListing returns the listing that the last complete build has saved, and its version. It returns nil if there is
+// no readable listing.
 func savedListing(stage *os.Root) (list []Directory, version string) {
 	f, err := stage.Open(ListingName)
 	if err != nil {
@@ -129,7 +134,8 @@ func savedListing(stage *os.Root) (list []Directory, version string) {
 	return list, version
 }
 
-// loadListing returns the listing of the requested version. Unchanged directories and marks come from the last build.
+// loadListing returns the listing of the requested version, and asks requeen for it unless the saved listing has that
+// version. Unchanged subtrees and the fingerprints of verified files are taken from the saved listing.
 func (b *build) loadListing() ([]Directory, error) {
 	saved, version := savedListing(b.stage)
 	if saved != nil && version == b.Version {
@@ -155,14 +161,20 @@ func (b *build) loadListing() ([]Directory, error) {
 	return list, err
 }
 
-// inheritMarks compares two versions of a directory's files, which are sorted by name.
+// inheritMarks compares two versions of a directory's files, both sorted by name. An unchanged file inherits its
+// earlier fingerprint, and a changed file gets a pointer to its earlier version.
 func inheritMarks(files, earlier []File) {
 	for i := range files {
 		f := &files[i]
-		at, isFound := slices.BinarySearchFunc(earlier, f.Name, func(e File, name string) int { return strings.Compare(e.Name, name) })
-		if isFound && f.FirstName == nil && f.equals(&earlier[at]) {
+		at, isFound := slices.BinarySearchFunc(earlier, f.Name, func(e File, name string) int {
+			return strings.Compare(e.Name, name)
+		})
+		if !isFound {
+			continue
+		}
+		if f.FirstName == nil && f.equals(&earlier[at]) {
 			f.Verified = earlier[at].Verified
-		} else if isFound {
+		} else {
 			f.earlier = &earlier[at]
 		}
 	}
@@ -174,14 +186,17 @@ func (f *File) equals(o *File) bool {
 	return hasSameStatus && hasSameContent && maps.EqualFunc(f.Attributes, o.Attributes, bytes.Equal)
 }
 
-// earlierChunks returns the chunks that the stage's file is known to have, by their offsets.
+// earlierChunks returns the chunks that the staged file still has from its earlier version, keyed by offset. It returns
+// nil if there is no earlier version.
 func (f *File) earlierChunks() map[int64]Chunk {
 	if f.earlier == nil {
 		return nil
 	}
-	chunks, offset := map[int64]Chunk{}, int64(0)
+	chunks := map[int64]Chunk{}
+	offset := int64(0)
 	for _, c := range f.earlier.Chunks {
-		chunks[offset], offset = c, offset+c.Size
+		chunks[offset] = c
+		offset += c.Size
 	}
 	return chunks
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// permissions returns the mode without the type, as the kernel has it.
+// permissions returns the file's permission bits, including setuid, setgid and sticky, in the kernel's format.
 func (f *File) permissions() uint32 {
 	bits := uint32(f.Mode.Perm())
 	for i, flag := range []fs.FileMode{fs.ModeSticky, fs.ModeSetgid, fs.ModeSetuid} {
@@ -24,11 +24,16 @@ func (f *File) permissions() uint32 {
 
 func isRegular(st *unix.Stat_t) bool { return st.Mode&unix.S_IFMT == unix.S_IFREG }
 
-// hasStatus reports whether an entry is a regular file with the file's size, owner, mode and time.
+// hasStatus reports whether st describes a regular file with the same size, owner, mode and modification time as f.
 func (f *File) hasStatus(st *unix.Stat_t) bool {
-	hasAccess := st.Uid == f.UID && st.Gid == f.GID && uint32(st.Mode)&^unix.S_IFMT == f.permissions() //nolint:unconvert // its type differs between systems
-	hasTime := st.Mtim.Nano() == f.Modified.UnixNano()
-	return hasAccess && hasTime && isRegular(st) && st.Size == f.size()
+	if !isRegular(st) || st.Size != f.size() {
+		return false
+	}
+	if st.Uid != f.UID || st.Gid != f.GID {
+		return false
+	}
+	mode := uint32(st.Mode) &^ unix.S_IFMT //nolint:unconvert // its type differs between systems
+	return mode == f.permissions() && st.Mtim.Nano() == f.Modified.UnixNano()
 }
 
 func (f *File) hasAttributes(dir directory) bool {
@@ -39,10 +44,12 @@ func (f *File) hasAttributes(dir directory) bool {
 	return err == nil && maps.EqualFunc(present, wanted, bytes.Equal)
 }
 
-// setMetadata gives an entry of the tree its owner, attributes, mode and time, and notes it as verified.
+// setMetadata gives a staged entry the owner, extended attributes, mode and time of f, and records the entry's
+// fingerprint in f.Verified.
 func (b *build) setMetadata(dir directory, name string, f *File) error {
 	st, err := dir.stat(name)
-	if err == nil && (st.Uid != f.UID || st.Gid != f.GID) { // first, since it takes away the setuid bit and the capabilities
+	// The owner comes first, because changing it clears the setuid bit and the capabilities.
+	if err == nil && (st.Uid != f.UID || st.Gid != f.GID) {
 		err = dir.Lchown(name, int(f.UID), int(f.GID))
 	}
 	if err == nil && (f.Mode.Type() != fs.ModeSymlink || len(f.Attributes) > 0) {
@@ -54,7 +61,7 @@ func (b *build) setMetadata(dir directory, name string, f *File) error {
 	if err != nil {
 		return err
 	}
-	modified, _ := unix.TimeToTimespec(f.Modified) // a time that the host can't hold becomes 1970
+	modified, _ := unix.TimeToTimespec(f.Modified) // A time that the host can't represent becomes 1970.
 	if err := unix.UtimesNanoAt(dir.fd, name, []unix.Timespec{modified, modified}, unix.AT_SYMLINK_NOFOLLOW); err != nil {
 		return err
 	}

@@ -17,43 +17,51 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// Request asks for one build.
+// Request holds the options for one build of a staged tree.
 type Request struct {
-	// Folder is the directory in which an interrupted restic may have left the tree.
+	// Folder is the source's folder in the snapshot. An interrupted restic may have left a partial tree under that
+	// name.
 	Folder string
-	// Version identifies the backup's tree.
+	// Version identifies the content of the backed-up tree. A build reuses the saved listing if the version is the
+	// same.
 	Version string
-	// Copies forbids hard links to the place, so that the data which are set aside stay whole.
+	// Copies forbids hard links to the live files, so that the old data remain complete when they are set aside.
 	Copies bool
-	// IsLast reports that the swap follows, so that no later build needs the listing.
+	// IsLast reports that the staged tree replaces the live one right after this build, so the listing need not be
+	// saved for a later build.
 	IsLast bool
-	// IsFile reports that the tree is a single file, which the listing has as TreeName.
+	// IsFile reports that the source is a single file, which appears in the listing under the name TreeName.
 	IsFile bool
 }
 
-// Transfer counts the files that a build has written, and the bytes that they lacked.
+// Transfer counts the files that a build had to write, and the bytes that it had to fetch for them.
 type Transfer struct{ Files, Bytes int64 }
 
-// Source is a tree in a backup.
+// Source provides the listing and the content of a directory tree in a backup.
 type Source interface {
-	// Listing may leave a subtree that is known by its path blank, but for its top's Path, Self and Subtree.
+	// Listing returns the tree's directories, each after its parent. known holds the subtrees that the host already
+	// has, by path. Listing may leave the entries of such a subtree blank, except for the Path, Self and Subtree of the
+	// subtree's root.
 	Listing(ctx context.Context, known map[string]Subtree) ([]Directory, error)
-	// Fetch calls send with each of the chunks, in any order.
+	// Fetch calls send with the content of each requested chunk, in any order.
 	Fetch(ctx context.Context, ids []ChunkID, send func(content []byte) error) error
 }
 
-// NoRoomError reports that the files which differ don't fit on the disk.
+// NoRoomError reports that the disk has too little free space for the files that differ from the backup.
 type NoRoomError struct{ Text string }
 
 func (e *NoRoomError) Error() string { return e.Text }
 
-// message goes from the host to requeen.
+// message is a progress report, a request for data or the final result, which the helper on the host sends to requeen.
 type message struct {
-	Progress     int64 // the bytes that were compared or fetched
+	Progress int64 // Progress is the number of bytes that were compared or fetched so far.
+	// NeedsListing asks requeen for the backup's listing. Known holds the subtrees that the host already has, by path.
 	NeedsListing bool
 	Known        map[string]Subtree
-	Lacks        []ChunkID
+	// Lacks asks requeen for the content of these chunks.
+	Lacks []ChunkID
 
+	// IsLast marks the final message, which carries the result of the build.
 	IsLast    bool
 	Transfer  Transfer
 	Failure   string
@@ -61,16 +69,19 @@ type message struct {
 }
 
 const (
-	// greeting comes before the first message, since a login shell may print something.
+	// greeting precedes the helper's first message, so that requeen can skip anything that a login shell prints.
 	greeting   = "requeen-stages\n"
 	bufferSize = 256 << 10
 )
 
-// ErrEnded reports that the host's side has ended before the build.
+// ErrEnded reports that the helper on the host exited before the build was complete.
 var ErrEnded = errors.New("the helper has ended")
 
-// Build has the helper at the other end of a connection carry out a request.
-func Build(ctx context.Context, q Request, source Source, answers io.Reader, requests io.Writer, progress func(bytes int64)) (none Transfer, _ error) {
+// Build asks the helper at the other end of a connection to build a staged tree, and supplies the listing and the
+// chunks that the helper requests from source.
+func Build(
+	ctx context.Context, q Request, source Source, answers io.Reader, requests io.Writer, progress func(bytes int64),
+) (none Transfer, _ error) {
 	in := bufio.NewReader(answers)
 	for line := ""; !strings.HasSuffix(line, greeting); {
 		var err error
@@ -78,8 +89,9 @@ func Build(ctx context.Context, q Request, source Source, answers io.Reader, req
 			return none, ErrEnded
 		}
 	}
-	// The helper reports its progress while it is sent chunks, and its failure ends the connection.
-	messages := make(chan message, 3) // it has two questions and one result
+	// The helper's messages need their own goroutine: the helper reports progress while it receives chunks, and closes
+	// the connection if it fails.
+	messages := make(chan message, 3) // The helper sends at most two requests and one result.
 	go func() {
 		defer close(messages)
 		for from := gob.NewDecoder(in); ; {
@@ -95,7 +107,7 @@ func Build(ctx context.Context, q Request, source Source, answers io.Reader, req
 		}
 	}()
 	out := bufio.NewWriterSize(requests, bufferSize)
-	compressor, _ := flate.NewWriter(out, flate.BestSpeed) // the level is valid
+	compressor, _ := flate.NewWriter(out, flate.BestSpeed) // The level is valid.
 	to := gob.NewEncoder(compressor)
 	for err := to.Encode(q); ; {
 		if isConnected := compressor.Flush() == nil && out.Flush() == nil; isConnected && err != nil {
@@ -121,7 +133,7 @@ func Build(ctx context.Context, q Request, source Source, answers io.Reader, req
 	}
 }
 
-// peer is requeen, as the helper sees it.
+// peer is the helper's connection to the requeen process that requested the build.
 type peer struct {
 	from *gob.Decoder
 	mu   sync.Mutex
@@ -134,7 +146,8 @@ func (p *peer) send(m message) error {
 	return p.to.Encode(m)
 }
 
-// Serve is "host-helper stage": the host's side of Build. It builds the tree as "data" in the directory stage.
+// Serve implements "host-helper stage", the host's end of Build. It builds the tree under the name TreeName in the
+// directory stage, and reuses files from the live directory place.
 func Serve(stage, place string, in io.Reader, out io.Writer) error {
 	if _, err := fmt.Fprint(out, greeting); err != nil {
 		return err
@@ -145,13 +158,19 @@ func Serve(stage, place string, in io.Reader, out io.Writer) error {
 		return err
 	}
 	err := b.run()
-	if errors.Is(err, changes.ErrNotFlushed) { // the next attempt would compare the files with memory, not with the disk
+	if errors.Is(err, changes.ErrNotFlushed) {
+		// The next attempt would verify the cached files, which may differ from what reached the disk.
 		err = errors.Join(err, os.RemoveAll(stage))
 	}
 	last := message{IsLast: true, Transfer: b.transfer}
 	if err != nil {
 		last.Failure = err.Error()
-		last.LacksRoom = errors.As(err, new(*NoRoomError)) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+		last.LacksRoom = isOutOfSpace(err)
 	}
 	return p.send(last)
+}
+
+// isOutOfSpace reports whether a build has failed because the disk is full or a quota is exceeded.
+func isOutOfSpace(err error) bool {
+	return errors.As(err, new(*NoRoomError)) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
