@@ -22,85 +22,111 @@ import (
 	"github.com/requeen/requeen/internal/world/imagetar"
 )
 
-// The incremental sources of a node are stored in four steps:
+// The incremental sources of a node are stored in four steps. A "tree" is a volume or directory that restic reads file
+// by file, and a "stream" is a source that restic gets as a single file.
 //
-//  1. The helper notes the state of each tree. Streams are written: small ones to the host's disk, others to a restic.
-//  2. One restic reads all trees and the small streams, while the applications run.
-//  3. The helper sets aside what has changed meanwhile (moment.go), and a second restic reads that, with the WAL of
-//     each PostgreSQL (postgresql.go).
-//  4. One snapshot is composed of all this, and of the images that earlier backups have.
+//  1. The helper records the state of each tree's files. Small streams are written to the host's disk, and each of
+//     the others is piped into its own restic process.
+//  2. One restic process reads all trees and the small streams, while the applications keep running.
+//  3. The helper copies the files that have changed in the meantime (pause_group.go). A second restic process reads
+//     these copies, and the WAL of each PostgreSQL server (postgresql.go).
+//  4. The results are combined into one snapshot, together with the images that earlier backups already contain.
 
-// sourcesAtOnce is how many sources of a node are prepared side by side. Each may take an ssh session.
+// sourcesAtOnce is the number of a node's sources that are prepared concurrently. Each may need its own SSH session.
 const sourcesAtOnce = 3
 
-// batch is sources of one node on their way into one snapshot.
+// batch stores several sources of one node in a single restic snapshot.
 type batch struct {
 	*Reader
 	node, machineID string
 	host            host.Machine
-	program         string // the helper's path on the host
+	program         string // program is the path of the helper binary on the host.
 	helper          *helper
 	in              *repository.Incremental
 	earlier         repository.Earlier
-	servers         func() (host.Databases, error) // asks once
+	servers         func() (host.Databases, error) // servers lists the host's database servers, and caches the result.
 	progress        func(ports.StoreProgress)
 	items           []*item
-	rendezvous      ports.Rendezvous // nil unless it is the node's first batch
-	lastHold        int              // the number of the last pause that the helper was to hold
-	foundDamage     bool             // in the restic repository, so nothing was stored
+	rendezvous      ports.Rendezvous // rendezvous synchronises pauses with other nodes. Only a node's first batch has one.
+	lastHold        int              // lastHold is the number of the most recent pause that was held for other nodes.
+	foundDamage     bool             // foundDamage reports that the restic repository is damaged, so nothing was stored.
 
-	over    chan struct{} // closed when the volumes need not stay mounted
+	over    chan struct{} // over is closed when the volumes no longer need to stay mounted.
 	holding sync.WaitGroup
-	oneRun  sync.Mutex // of restic at a time: with direct, what is new in the storage counts as that run's
-	added   int64      // under oneRun
+	// oneRun allows one restic process at a time, because with direct uploads everything new in the storage is
+	// attributed to the current process.
+	oneRun sync.Mutex
+	added  int64 // added counts the bytes that restic has added to the repository. oneRun guards it.
 
-	mu          sync.Mutex
-	room, bytes int64 // left for streams on the host's disk; read so far, with the node's earlier batches
-	total       int64 // what bytes will come to; 0 until the node's last batch has measured its sources
-	isLast      bool
+	mu     sync.Mutex
+	room   int64 // room is the disk space on the host that is still available for spooled streams.
+	bytes  int64 // bytes counts the bytes read so far, including those of the node's earlier batches.
+	total  int64 // total is the expected final byte count, or 0 until the node's last batch has measured its sources.
+	isLast bool
 }
 
-// item is a source of a batch.
+// item holds the request, the progress and the result for one source in a batch.
 type item struct {
-	req    ports.DataRequest
-	out    ports.StoredData
-	err    error
-	folder restic.Folder // its Snapshot is "" while it waits for the batch's restic
+	req ports.DataRequest
+	out ports.StoredData
+	err error
+	// folder is the source's folder in the snapshot. Its Snapshot is "" until restic has read the source.
+	folder restic.Folder
 
-	newImage *engine.Image // that no earlier backup has
+	newImage *engine.Image // newImage is set if the source is an image that no earlier backup contains.
 
-	// Of a volume or directory.
+	// The remaining fields apply only to volumes and directories.
 
-	volume          state.Volume
-	place           dataPlace
-	databases       []foundDatabase
-	stores          stores
-	lone            foundDatabase // a SQLite file whose log the helper reads in a container
-	census          *census       // of the helper's last walk
-	isTree          bool          // restic reads its files
-	hasDatabase     bool          // which needs one moment, whatever the configuration says
-	mayHaveDatabase bool          // one that did not run may start
-	hasChanged      bool          // since it was observed
-	changed         []string      // the paths that have, of a shared directory
-	vanished        string
-	beside          *item // its liveFiles, where it has become a stream
+	volume    state.Volume
+	place     dataPlace
+	databases []foundDatabase
+	stores    stores
+	// lone is set if the source is a single SQLite file whose write-ahead log the helper reads inside a container.
+	lone foundDatabase
+	// census holds the file statistics from the helper's most recent walk.
+	census *census
+	// isTree reports that restic reads the source file by file, and not as a stream.
+	isTree bool
+	// hasDatabase reports that the source contains a database that needs a point-in-time copy, regardless of the
+	// configured consistency.
+	hasDatabase bool
+	// mayHaveDatabase reports that the source contains the files of an idle database, which may become active during
+	// the backup.
+	mayHaveDatabase bool
+	// hasChanged reports that files have changed since the helper recorded their state.
+	hasChanged bool
+	// changed lists the changed paths, but only for a directory that several applications share.
+	changed []string
+	// vanished is the path of a file that was removed before restic could read it, or "".
+	vanished string
+	// beside is an additional item that stores the source's raw files for a move, if the source itself is stored as a
+	// stream.
+	beside *item
 
-	postgreSQL        *foundDatabase // whose backup is open while the tree is read
+	// postgreSQL is the server on which a base backup is open while restic reads the source, or nil.
+	postgreSQL        *foundDatabase
 	hasTriedBackupAPI bool
-	walOwners         []string // the folders of the servers whose separate WAL directories it leaves out
+	// walOwners lists the folders of the PostgreSQL sources that keep their WAL directories in this source. These
+	// directories are excluded from this source's copy.
+	walOwners []string
 }
 
-// liveFiles returns, for a move, an item that stores an observed tree as it is while it changes, and else nil. Only
-// the copy ahead and the next backup use those files, so their failure costs nothing but time.
+// liveFiles returns an additional item that stores the source's raw files without pausing anything, or nil unless the
+// backup is a move's advance copy. Only the advance copy and the next backup use these files, so a failure to store
+// them costs nothing but time.
 func (it *item) liveFiles() *item {
 	if !it.req.IsAhead {
 		return nil
 	}
-	live := &item{req: it.req, out: ports.StoredData{Data: it.out.Data}, folder: it.folder, place: it.place, isTree: true}
+	live := &item{
+		req: it.req, out: ports.StoredData{Data: it.out.Data}, folder: it.folder, place: it.place, isTree: true,
+	}
 	live.req.Pause = 0
 	return live
 }
 
+// store reads the batch's sources and commits their snapshot. The request first supplies the settings that all sources
+// share.
 func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) {
 	if b.host, err = b.doors.Host(b.node); err != nil {
 		return err
@@ -116,23 +142,27 @@ func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) 
 	if err := b.open(ctx, repo); err != nil {
 		return err
 	}
-	b.in.IsDirect, b.in.IsOneOfMany = first.Direct, first.SideBySide
+	b.in.IsDirect = first.Direct
+	b.in.IsOneOfMany = first.SideBySide
 	composition, err := b.read(ctx)
 	if err == nil && len(composition.Folders) > 0 {
 		err = b.commit(ctx, first.ID, composition)
 	}
-	if hasFailed := err != nil || len(b.good()) == 0; hasFailed && ctx.Err() == nil {
+	hasFailed := err != nil || len(b.good()) == 0
+	if hasFailed && ctx.Err() == nil {
 		b.foundDamage = b.in.IsDamaged(ctx)
 	}
 	return err
 }
 
-// open opens the node's restic repository with the password that its host keeps.
+// open opens the node's restic repository with the password that is stored on the host, and loads the earlier backups.
+// If the host has no password yet, open gives it one.
 func (b *batch) open(ctx context.Context, repo *repository.Repository) error {
 	name := repo.PasswordName(b.node)
 	password, err := b.host.ResticPassword(ctx, b.machineID, name, "")
 	if err == nil && password == "" {
-		password, err = b.host.ResticPassword(ctx, b.machineID, name, repo.Password(ctx, append([]string{b.node}, b.doors.Predecessors(b.node)...)...))
+		names := append([]string{b.node}, b.doors.Predecessors(b.node)...)
+		password, err = b.host.ResticPassword(ctx, b.machineID, name, repo.Password(ctx, names...))
 	}
 	if err == nil {
 		b.in, err = repo.OpenIncremental(ctx, b.node, password)
@@ -143,13 +173,15 @@ func (b *batch) open(ctx context.Context, repo *repository.Repository) error {
 	return err
 }
 
-// read does all that needs the host.
+// read performs every step that needs the host: it reads the sources, and makes their copies consistent. It returns the
+// description of the snapshot to compose.
 func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	defer b.holding.Wait()
 	defer close(b.over)
 	b.servers = sync.OnceValues(func() (host.Databases, error) { return b.host.Databases(ctx, "") })
 	if slices.ContainsFunc(b.items, func(it *item) bool { return usesDatabaseMethods(it.req) }) {
-		b.holding.Go(func() { _, _ = b.servers() }) // while the helper starts; each item gets the error
+		// Start the lookup while the helper starts. Each item that needs the result gets the error.
+		b.holding.Go(func() { _, _ = b.servers() })
 	}
 	if b.helper, err = startHelper(ctx, b.host, b.machineID, b.program); err != nil {
 		return nil, err
@@ -165,10 +197,11 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	stores := b.announceStores()
 	count := func(it *item) { b.recordContents(ctx, &it.out, it.place.path, it.databases) }
 	streams := lists.Filter(b.good(), func(it *item) bool { return !it.isTree })
-	var counting sync.WaitGroup // beside restic, and over before any pause
+	var counting sync.WaitGroup // Rows are counted while restic runs, and before any pause.
 	counting.Go(func() { parallel.Each(streams, sourcesAtOnce, count) })
 	err = b.readFiles(ctx)
-	if counting.Wait(); err != nil {
+	counting.Wait()
+	if err != nil {
 		return nil, err
 	}
 	b.stopBackups(ctx)
@@ -183,7 +216,8 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	if hasCopies {
 		c.Copies, err = b.readCopies(ctx)
 	}
-	if counting.Wait(); err != nil {
+	counting.Wait()
+	if err != nil {
 		return nil, err
 	}
 	b.closeBackups(ctx)
@@ -193,7 +227,8 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	return c, context.Cause(ctx)
 }
 
-// addAll adds the items. Where the disk allows, the engine saves the images while the databases are copied.
+// addAll prepares every item for the snapshot. If the disk has enough free space, the Docker daemon saves the images
+// while the databases are being copied.
 func (b *batch) addAll(ctx context.Context) {
 	add := func(it *item) {
 		k, err := kindOf(it.req.Source)
@@ -226,12 +261,14 @@ func folders(list []*item) []string {
 	return lists.Map(list, func(it *item) string { return it.folder.Name })
 }
 
-// hold finds an item's place, which stays mounted until the batch is read.
+// hold locates an item's files on the host, and keeps its volume mounted until the whole batch has been read.
 func (b *batch) hold(ctx context.Context, it *item) error {
 	held := make(chan error, 2)
 	b.holding.Go(func() {
 		held <- b.inPlace(ctx, it.req, it.volume, func(req ports.DataRequest, place dataPlace) error {
-			it.req, it.out.Data, it.place = req, req.Source, place
+			it.req = req
+			it.out.Data = req.Source
+			it.place = place
 			held <- nil
 			<-b.over
 			return nil
@@ -240,29 +277,38 @@ func (b *batch) hold(ctx context.Context, it *item) error {
 	return <-held
 }
 
-// entrySize is what an entry adds to a tar archive on average: its headers, and half a block of padding.
+// entrySize is the average overhead of one entry in a tar archive: its headers and half a block of padding.
 const entrySize = state.EntryBytes
 
-// observe makes an item a tree, whose changes the helper knows from now on.
+// observe asks the helper to record the state of an item's files and to track their changes. The item is then stored as
+// a tree, which restic reads file by file.
 func (b *batch) observe(ctx context.Context, it *item, files host.DataSource) (observed, error) {
 	d := &it.out.Data
 	d.TakenAt = b.doors.Now().UTC()
-	a, err := b.helper.call(ctx, request{Observe: &observeRequest{Folder: it.folder.Name, Source: files, MayShrink: it.req.MayShrinkFiles, Owned: d.Owned}})
+	a, err := b.helper.call(ctx, request{Observe: &observeRequest{
+		Folder: it.folder.Name, Source: files, MayShrink: it.req.MayShrinkFiles, Owned: d.Owned,
+	}})
 	if err != nil {
 		return a.Observed, it.failed(err)
 	}
-	it.isTree, it.folder.Holds, it.out.Apart = true, path.Base(a.Observed.Path), a.Observed.Apart
-	d.File, d.Estimated = a.Observed.IsFile, true
+	it.isTree = true
+	it.folder.Holds = path.Base(a.Observed.Path)
+	it.out.Apart = a.Observed.Apart
+	d.File = a.Observed.IsFile
+	d.Estimated = true
 	it.census = a.Observed.Census
 	it.measure(a.Observed.Size)
 	b.moved(1)
 	return a.Observed, nil
 }
 
-// measure notes about the size that a tar archive would have, so that it compares with those of earlier backups.
+// measure records the approximate size that the source would have as a tar archive, so that the size is comparable with
+// those of earlier backups.
 func (it *item) measure(s changes.Size) {
 	d := &it.out.Data
-	d.Files, d.Bytes, d.Allocated = s.Entries, s.Bytes+s.Entries*entrySize, 0
+	d.Files = s.Entries
+	d.Bytes = s.Bytes + s.Entries*entrySize
+	d.Allocated = 0
 	if s.Holes > 0 {
 		d.Allocated = d.Bytes - s.Holes
 	}
@@ -272,7 +318,8 @@ func (it *item) failed(err error) error {
 	return fmt.Errorf("%s: %s in %s: %w", it.req.Source.Node, it.req.Source.ID(), it.place.path, err)
 }
 
-// takeChanges gives each tree its changes, and reports whether any files were set aside.
+// takeChanges fetches the changed entries of each tree from the helper, and adds them to the tree's folder. It reports
+// whether the helper has copied any files that restic still has to read.
 func (b *batch) takeChanges(ctx context.Context) (hasCopies bool, _ error) {
 	trees := b.trees()
 	if len(trees) == 0 {
@@ -287,14 +334,17 @@ func (b *batch) takeChanges(ctx context.Context) (hasCopies bool, _ error) {
 			if !it.out.Data.File {
 				e.Path = path.Join(it.folder.Holds, e.Path)
 			}
-			it.folder.Changes, hasCopies = append(it.folder.Changes, e), hasCopies || e.Copy != ""
+			it.folder.Changes = append(it.folder.Changes, e)
+			if e.Copy != "" {
+				hasCopies = true
+			}
 		}
 	}
 	return hasCopies, err
 }
 
-// commit composes the snapshot, and makes it a part of a backup. Only a few nodes do that at a time, since each has
-// its index in memory.
+// commit composes the snapshot, and adds it to the backup with the given ID. Only a few nodes commit at a time, because
+// each holds its restic index in memory.
 func (b *batch) commit(ctx context.Context, id string, c *restic.Composition) error {
 	release, err := b.awaitCommit(ctx)
 	if err != nil {
@@ -315,15 +365,19 @@ func (b *batch) commit(ctx context.Context, id string, c *restic.Composition) er
 		case made.IsAbsent:
 			it.err = it.failed(errors.New("restic has not stored it"))
 		case made.Lacks != "" && it.limit() > 0 && !it.out.Data.Disturbed:
-			it.markFlawed(fmt.Errorf("%s was moved away and back while it was read, and is not in the copy", made.Lacks))
+			it.markFlawed(fmt.Errorf("%s was moved away and back while it was read, and is not in the copy",
+				made.Lacks))
 		}
 		it.census.describe(&it.out.Data)
-		it.out.Object, it.out.Data.Object, it.out.Data.Folder = object, object.Name, it.folder.Name
+		it.out.Object = object
+		it.out.Data.Object = object.Name
+		it.out.Data.Folder = it.folder.Name
 	}
 	return nil
 }
 
-// awaitCommit waits for the batch's turn. The wait is no stall, so it reports signs of life.
+// awaitCommit waits until the batch may commit, and returns the function that frees its slot. It reports progress while
+// it waits, so that the wait is not mistaken for a stall.
 func (b *batch) awaitCommit(ctx context.Context) (release func(), _ error) {
 	for {
 		select {

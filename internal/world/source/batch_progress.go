@@ -2,7 +2,8 @@ package source
 
 import "github.com/requeen/requeen/apply/ports"
 
-// moved reports further bytes that were read.
+// moved adds bytes to the amount that was read, and reports the progress. Callers pass 1 to show that the batch has not
+// stalled.
 func (b *batch) moved(bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -10,7 +11,8 @@ func (b *batch) moved(bytes int64) {
 	b.progress(ports.StoreProgress{Stage: StageData, Bytes: b.bytes, Total: b.total})
 }
 
-// expect reports the total, once only these items are left to read.
+// expect computes and reports the total number of bytes, given the items that are still to be read. It does nothing
+// unless this is the node's last batch.
 func (b *batch) expect(waiting []*item) {
 	if !b.isLast {
 		return
@@ -18,15 +20,17 @@ func (b *batch) expect(waiting []*item) {
 	b.mu.Lock()
 	b.total = b.bytes
 	for _, it := range waiting {
-		if b.total += it.out.Data.Bytes; it.isTree {
-			b.total -= it.out.Data.Files * entrySize // restic counts the content alone
+		b.total += it.out.Data.Bytes
+		if it.isTree {
+			b.total -= it.out.Data.Files * entrySize // restic counts only the content of files.
 		}
 	}
 	b.mu.Unlock()
 	b.moved(0)
 }
 
-// counter returns the function for the growing count of one restic.
+// counter returns a progress callback for one restic process. The callback takes restic's running total of bytes, and
+// adds the increase to the batch's progress.
 func (b *batch) counter() func(int64) {
 	var counted int64
 	return func(n int64) {

@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// readFiles has one restic read the trees, and the streams that wait for it. A file that it can't read costs only
-// its own source the backup, and none if the file has vanished.
+// readFiles runs one restic process that reads all trees and spooled streams. An unreadable file fails only its own
+// source, and a file that has vanished fails none.
 func (b *batch) readFiles(ctx context.Context) error {
 	waiting := lists.Filter(b.good(), func(it *item) bool { return it.folder.Snapshot == "" })
 	if len(waiting) == 0 {
@@ -31,13 +31,17 @@ func (b *batch) readFiles(ctx context.Context) error {
 		it.walOwners = laidOut.WithoutWAL[it.folder.Name]
 	}
 	parent := b.earlier.Parent(lists.Map(waiting, func(it *item) state.BackupData { return it.req.Source }))
-	if len(b.openBackups()) == 0 { // the snapshot of an interrupted run does not mark the files that changed during it
+	// An open PostgreSQL backup can't build on the snapshot of an interrupted run, because that snapshot does not mark
+	// the files that changed during the run.
+	if len(b.openBackups()) == 0 {
 		parent = cmp.Or(parent, b.in.Parent)
 	}
 	snapshot, unread, err := b.runRestic(ctx, parent)
 	if err != nil {
-		if trees := b.trees(); ctx.Err() == nil { // restic ends where the directory around a source is removed
-			if (&moment{batch: b, items: trees}).step(ctx, settleRequest{}); len(b.trees()) < len(trees) {
+		// restic fails if a source's parent directory is removed. Find such sources, and retry without them.
+		if trees := b.trees(); ctx.Err() == nil {
+			(&moment{batch: b, items: trees}).step(ctx, settleRequest{})
+			if len(b.trees()) < len(trees) {
 				return b.readFiles(ctx)
 			}
 		}
@@ -49,14 +53,15 @@ func (b *batch) readFiles(ctx context.Context) error {
 	if len(unread) == 0 {
 		return nil
 	}
-	located, err := b.helper.call(ctx, request{Locate: lists.Map(unread, func(u restic.Unread) string { return u.Path })})
+	paths := lists.Map(unread, func(u restic.Unread) string { return u.Path })
+	located, err := b.helper.call(ctx, request{Locate: paths})
 	for i, at := range located.Located {
 		switch n := slices.Index(folders(waiting), at.Folder); {
 		case n < 0:
 			return fmt.Errorf("%s: restic can't read %s: %s", b.node, unread[i].Path, unread[i].Cause)
 		case at.IsOfOpenBackup:
 			waiting[n].noteUnreadData(at, unread[i].HasVanished(), unread[i].Cause)
-		case waiting[n].isTree && (unread[i].HasVanished() || unread[i].Cause == "" && at.HasChanged):
+		case waiting[n].isTree && wasRemovedDuringRead(unread[i], at):
 			waiting[n].vanished = at.Path
 		case waiting[n].err == nil:
 			waiting[n].err = waiting[n].failed(unreadError(at.Path, unread[i].Cause))
@@ -65,7 +70,17 @@ func (b *batch) readFiles(ctx context.Context) error {
 	return err
 }
 
-// readCopies returns the snapshot of the files that were set aside.
+// wasRemovedDuringRead reports whether restic missed a file because the file vanished. If restic gives no cause, any
+// change to the file counts as such.
+func wasRemovedDuringRead(unread restic.Unread, at located) bool {
+	if unread.HasVanished() {
+		return true
+	}
+	return unread.Cause == "" && at.HasChanged
+}
+
+// readCopies runs restic on the copies of the changed files and on the WAL of open PostgreSQL backups, and returns the
+// ID of the snapshot.
 func (b *batch) readCopies(ctx context.Context) (string, error) {
 	snapshot, unread, err := b.runRestic(ctx, "")
 	for _, u := range unread {
@@ -78,11 +93,13 @@ func (b *batch) readCopies(ctx context.Context) (string, error) {
 	return snapshot, err
 }
 
-// runRestic has the host's restic read what the helper has laid out.
+// runRestic runs the host's restic on the paths that the helper has prepared. It returns the ID of the snapshot, and
+// the files that restic could not read.
 func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, unread []restic.Unread, err error) {
 	report := restic.Report{Progress: b.counter()}
 	snapshot, err = b.serve(ctx, parent, func(ctx context.Context, link host.ResticLink) error {
-		isIncomplete, err := b.host.BackUp(ctx, host.ResticBackup{MachineID: b.machineID, From: b.helper.dir, Parent: parent, Lines: report.Line}, link)
+		backup := host.ResticBackup{MachineID: b.machineID, From: b.helper.dir, Parent: parent, Lines: report.Line}
+		isIncomplete, err := b.host.BackUp(ctx, backup, link)
 		switch {
 		case report.Failure != "":
 			return errors.New(report.Failure)
@@ -94,7 +111,8 @@ func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, 
 	return snapshot, report.Unread, err
 }
 
-// serve lets the restic that run starts add one snapshot.
+// serve serves the repository to the restic process that run starts, and returns the ID of the one snapshot that the
+// process may add.
 func (b *batch) serve(ctx context.Context, parent string, run func(context.Context, host.ResticLink) error) (string, error) {
 	b.oneRun.Lock()
 	defer b.oneRun.Unlock()

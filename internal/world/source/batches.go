@@ -16,19 +16,22 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// storeIncremental returns a result for each request. If the node's restic repository turns out to be damaged, all
-// sources are read once more, into a new one.
-func (r *Reader) storeIncremental(ctx context.Context, list []ports.DataRequest, progress func(ports.StoreProgress)) []ports.DataResult {
+// storeIncremental stores sources of one node with restic, and returns a result for each request. If the node's restic
+// repository turns out to be damaged, all sources are read again into a new one.
+func (r *Reader) storeIncremental(
+	ctx context.Context, list []ports.DataRequest, progress func(ports.StoreProgress),
+) []ports.DataResult {
 	items := lists.Map(list, newItem)
 	if foundDamage := r.storeBatches(ctx, items, list[0].Rendezvous, progress); foundDamage {
 		items = lists.Map(list, newItem)
 		r.storeBatches(ctx, items, nil, progress)
 	}
-	var again []*item // with pg_basebackup
+	var again []*item // These sources are read again with pg_basebackup.
 	for i, it := range items {
 		if failure, hasFailed := errors.AsType[*backupAPIError](it.err); hasFailed && ctx.Err() == nil {
 			items[i] = newItem(list[i])
-			items[i].hasTriedBackupAPI, items[i].out.Fallbacks = true, []string{failure.Error()}
+			items[i].hasTriedBackupAPI = true
+			items[i].out.Fallbacks = []string{failure.Error()}
 			again = append(again, items[i])
 		}
 	}
@@ -41,13 +44,14 @@ func newItem(req ports.DataRequest) *item {
 	return &item{req: req, out: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
 }
 
-// storeBatches gives each item its result. A volume that is mounted only while a container uses it takes
-// a connection to the engine all the while, and may hang. So its moment gets a batch of its own.
+// storeBatches stores the items in batches, and sets each item's result. Most items share one batch. A volume that is
+// mounted only while a container uses it occupies a connection to the Docker daemon and may hang, so it gets a separate
+// batch, together with the sources that share its pause.
 func (r *Reader) storeBatches(ctx context.Context, items []*item, rendezvous ports.Rendezvous,
 	progress func(ports.StoreProgress)) (foundDamage bool) {
 	parallel.Each(items, sourcesAtOnce, func(it *item) { it.volume, it.err = r.volumeOf(ctx, it.req) })
 	readable := lists.Filter(items, func(it *item) bool { return it.err == nil })
-	batchOf := map[int]int{} // by moment; 0 is the common one
+	batchOf := map[int]int{} // This maps a pause group's number to its batch. Batch 0 is the shared one.
 	for _, it := range readable {
 		if it.req.Source.Kind == state.DataVolume && it.volume.Directory() == "" {
 			batchOf[it.req.Moment] = it.req.Moment + 1
@@ -55,16 +59,27 @@ func (r *Reader) storeBatches(ctx context.Context, items []*item, rendezvous por
 	}
 	var bytes int64
 	batches := words.Alike(readable, func(it *item) string { return strconv.Itoa(batchOf[it.req.Moment]) })
-	slices.SortStableFunc(batches, func(a, b []*item) int { return batchOf[a[0].req.Moment] - batchOf[b[0].req.Moment] })
+	slices.SortStableFunc(batches, func(a, b []*item) int {
+		return batchOf[a[0].req.Moment] - batchOf[b[0].req.Moment]
+	})
 	for i, some := range batches {
 		first := some[0].req
-		b := &batch{Reader: r, node: first.Source.Node, machineID: first.Host.MachineID, items: some, progress: progress, over: make(chan struct{}),
-			bytes: bytes, isLast: i == len(batches)-1}
+		b := &batch{
+			Reader:    r,
+			node:      first.Source.Node,
+			machineID: first.Host.MachineID,
+			items:     some,
+			progress:  progress,
+			over:      make(chan struct{}),
+			bytes:     bytes,
+			isLast:    i == len(batches)-1,
+		}
 		if i == 0 {
 			b.rendezvous = rendezvous
 		}
 		err := b.store(ctx, first)
-		bytes, foundDamage = b.bytes, foundDamage || b.foundDamage
+		bytes = b.bytes
+		foundDamage = foundDamage || b.foundDamage
 		for _, it := range some {
 			it.err = cmp.Or(it.err, err)
 		}

@@ -12,27 +12,30 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// saveLimit bounds a save before a stop. A server that hangs must not prevent its own restore.
+// saveLimit limits how long an in-memory database may take to save its data before it is stopped. A server that hangs
+// must not prevent its own restore.
 const saveLimit = 3 * time.Minute
 
-// MemoryServer is a running server that keeps its data in memory, and is about to be stopped.
+// MemoryServer controls a running database server that keeps its data in memory, such as Redis, so that the server can
+// be stopped without losing writes.
 type MemoryServer struct {
-	Name string // of its service or container
+	Name string // Name is the name of the server's service or container.
 
 	reader *Reader
 	node   string
 	server state.LocalDatabase
-	login  *database.Login // nil before Save
-	since  string          // the engine's time before the save
-	saved  time.Time       // zero unless Save has blocked the writes
+	login  *database.Login // login is nil until Save has looked up the credentials.
+	since  string          // since is the Docker daemon's time just before the save.
+	saved  time.Time       // saved is the time at which Save blocked the writes, or zero if it has not.
 }
 
-// MemoryServer returns a server of a node. Nothing is contacted.
+// MemoryServer returns a controller for an in-memory database server on a node. It makes no connection.
 func (r *Reader) MemoryServer(node, name string, server state.LocalDatabase) *MemoryServer {
 	return &MemoryServer{Name: name, reader: r, node: node, server: server}
 }
 
-// Save has the server write its data, and acknowledge no further write: clients that are not stopped may still send some.
+// Save makes the server write its data to disk and block further writes, since clients that are not being stopped may
+// still send some.
 func (m *MemoryServer) Save(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, saveLimit)
 	defer cancel()
@@ -53,8 +56,9 @@ func (m *MemoryServer) Save(ctx context.Context) error {
 	return m.loss(err)
 }
 
-// End shuts a saved server down once the engine stops its container. Below a shell no signal reaches the server, and
-// the engine would wait for the whole grace period. A server that ended any sooner would be restarted.
+// End waits until the Docker daemon signals the container to stop, and then shuts down a server that Save has saved. A
+// server that runs under a shell never gets the signal, so the daemon would wait for the whole grace period. A server
+// that exited any earlier would be restarted.
 func (m *MemoryServer) End(ctx context.Context) error {
 	if m.saved.IsZero() {
 		return nil
@@ -63,7 +67,7 @@ func (m *MemoryServer) End(ctx context.Context) error {
 		return c.AwaitSignal(ctx, m.server.Container, m.since)
 	})
 	if err == nil {
-		_ = m.run(ctx, m.login.ShutdownCommand()) // the command ends with its container
+		_ = m.run(ctx, m.login.ShutdownCommand()) // The command is killed with its container.
 	}
 	if err != nil || time.Since(m.saved) > database.WriteBlock {
 		return m.loss(errors.New("it was not seen to stop while its writes were blocked"))
@@ -71,7 +75,7 @@ func (m *MemoryServer) End(ctx context.Context) error {
 	return nil
 }
 
-// Unblock lets a server that is not stopped after all accept writes again.
+// Unblock lets the server accept writes again, in case it is not stopped after all.
 func (m *MemoryServer) Unblock(ctx context.Context) error {
 	if m.login == nil {
 		return nil
@@ -82,14 +86,17 @@ func (m *MemoryServer) Unblock(ctx context.Context) error {
 }
 
 func (m *MemoryServer) run(ctx context.Context, command []string) error {
-	_, err := m.reader.inDatabase(ctx, m.node, m.server, engine.Exec{Args: command, Env: m.login.Env, Stdout: io.Discard})
+	e := engine.Exec{Args: command, Env: m.login.Env, Stdout: io.Discard}
+	_, err := m.reader.inDatabase(ctx, m.node, m.server, e)
 	return err
 }
 
-// loss names the server in an error. It returns nil for a server whose log has its writes.
+// loss wraps err in an error which says that the server could not save its latest writes. It returns nil if err is nil,
+// or if the server's append-only log already holds the writes.
 func (m *MemoryServer) loss(err error) error {
 	if err == nil || m.server.AppendOnly {
 		return nil
 	}
-	return fmt.Errorf("%s could not save its latest writes: %w", state.Database{Kind: m.server.Kind, Name: m.Name}.Words(), err)
+	db := state.Database{Kind: m.server.Kind, Name: m.Name}
+	return fmt.Errorf("%s could not save its latest writes: %w", db.Words(), err)
 }

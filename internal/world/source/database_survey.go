@@ -14,23 +14,28 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// survey notes what the copy of a database will lack. A pause needs no shell in the container, so only a tool fails by it.
+// survey asks a database server what its copy will lack, and records the answer in db. A failure is an error only if
+// the database's own tool makes the copy, because a copy during a pause needs no shell in the container.
 func (r *Reader) survey(ctx context.Context, node string, db *foundDatabase) error {
 	kind := database.Named(db.Kind)
 	if kind.Omissions == nil || db.Method == state.ByReading {
 		return nil
 	}
 	var output strings.Builder
-	_, err := r.inDatabase(ctx, node, db.server, engine.Exec{Args: kind.SurveyCommand(db.server.Directory), Stdout: &output})
+	e := engine.Exec{Args: kind.SurveyCommand(db.server.Directory), Stdout: &output}
+	_, err := r.inDatabase(ctx, node, db.server, e)
 	if err != nil && db.IsByTool() {
 		return err
 	}
 	db.survey = kind.ParseSurvey(output.String(), db.Method)
-	db.Lacks, db.Libraries, db.Role = db.survey.Words(), db.survey.Libraries, db.survey.Role
+	db.Lacks = db.survey.Words()
+	db.Libraries = db.survey.Libraries
+	db.Role = db.survey.Role
 	return nil
 }
 
-// lackNotes names what the copy lacks. The names are of the data, so no manifest has them.
+// lackNotes returns a message for each kind of object that the database's copy lacks. The messages include object
+// names, which are user data and therefore appear in no manifest.
 func (db foundDatabase) lackNotes() (notes []string) {
 	for _, lack := range db.survey.Lacks {
 		note := fmt.Sprintf("the copy of %s lacks %s", db.Words(), lack.Words)
@@ -42,7 +47,8 @@ func (db foundDatabase) lackNotes() (notes []string) {
 	return notes
 }
 
-// linkAdder passes on the entries of a tool's copy, and then adds the symbolic links that the tool has skipped.
+// linkAdder forwards the tar entries of a copy that a database's tool has made, and afterwards adds the symbolic links
+// that the tool has skipped.
 type linkAdder struct {
 	EntryWriter
 	dir   string
@@ -50,17 +56,22 @@ type linkAdder struct {
 	last  tar.Header
 }
 
-// WriteHeader begins an entry. The tool makes a directory of some links.
+// WriteHeader forwards an entry's header, and drops any pending link with the same path, because the tool stores some
+// links as directories.
 func (a *linkAdder) WriteHeader(h *tar.Header) error {
 	a.last = *h
-	a.links = slices.DeleteFunc(a.links, func(l database.Link) bool { return path.Join(a.dir, l.Path) == path.Clean(h.Name) })
+	a.links = slices.DeleteFunc(a.links, func(l database.Link) bool {
+		return path.Join(a.dir, l.Path) == path.Clean(h.Name)
+	})
 	return a.EntryWriter.WriteHeader(h)
 }
 
 func (a *linkAdder) addLinks() error {
 	for _, l := range a.links {
-		link := tar.Header{Typeflag: tar.TypeSymlink, Name: a.dir + "/" + path.Clean(l.Path), Linkname: l.Target, Mode: 0o777,
-			Uid: a.last.Uid, Gid: a.last.Gid, ModTime: a.last.ModTime, Format: tar.FormatPAX}
+		link := tar.Header{
+			Typeflag: tar.TypeSymlink, Name: a.dir + "/" + path.Clean(l.Path), Linkname: l.Target, Mode: 0o777,
+			Uid: a.last.Uid, Gid: a.last.Gid, ModTime: a.last.ModTime, Format: tar.FormatPAX,
+		}
 		if err := a.EntryWriter.WriteHeader(&link); err != nil {
 			return err
 		}

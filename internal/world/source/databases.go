@@ -22,31 +22,33 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// The archive of a source with databases begins with a consistent copy of each. The rest of the source follows,
-// as the host's tar reads it. So it is restored like any other.
+// The archive of a source that contains databases begins with a consistent copy of each database. The rest of the
+// source follows, as the host's tar reads it. Such an archive is therefore restored like any other.
 
 const (
-	// pauseLimit is how long containers may be paused, and MostPaused for how many bytes that is tried.
+	// pauseLimit is how long containers may stay paused while a database's files are copied.
 	pauseLimit = 30 * time.Second
+	// MostPaused is the largest number of bytes that requeen tries to copy while containers are paused.
 	MostPaused = 8 << 30
-	// mostSQLite is how many SQLite files are copied one by one. With more, all of the source is.
+	// mostSQLite is the largest number of SQLite files that are copied individually during a pause. If a source has
+	// more, the whole source is copied during the pause.
 	mostSQLite = 200
 )
 
-// foundDatabase is a database in a source that is being read.
+// foundDatabase describes a database that was detected in a source during a backup, with what is needed to copy it.
 type foundDatabase struct {
 	state.Database
-	server     state.LocalDatabase // empty for SQLite
+	server     state.LocalDatabase // server is the running server. It is empty for SQLite.
 	started    engine.Started
 	survey     database.Survey
-	paths      []string        // of its files, relative to the source
-	sqlite     []string        // the main files among them
-	containers []string        // that write to them
-	targets    []string        // of a saver: where its container mounts the source
-	mounted    changes.Mounted // of a SQLite file that is mounted alone, by one container that runs
+	paths      []string        // paths lists the database's files and directories, relative to the source.
+	sqlite     []string        // sqlite lists the main SQLite files, without their journals.
+	containers []string        // containers lists the containers that write to the database's files.
+	targets    []string        // targets lists the source's mount points in the container of a server that saves on request.
+	mounted    changes.Mounted // mounted is set for a SQLite file that is mounted on its own into one running container.
 }
 
-// copyError is the failure of a method. The next one may work.
+// copyError reports that one method of copying a database has failed. A fallback method may still work.
 type copyError struct {
 	db  foundDatabase
 	err error
@@ -56,7 +58,8 @@ func (e *copyError) Error() string {
 	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), database.MethodWords(e.db.Method), causeOf(e.err))
 }
 
-// causeOf returns an error's text. Of a host's refusal it leaves out the title and the remedy, which are for an outdated plan.
+// causeOf returns an error's message. If a guard on the host has refused, causeOf returns only the detail, because the
+// title and the remedy assume an outdated plan.
 func causeOf(err error) string {
 	var refusal *ssh.Error
 	if errors.Is(err, host.ErrGuard) && errors.As(err, &refusal) {
@@ -65,8 +68,10 @@ func causeOf(err error) string {
 	return err.Error()
 }
 
-// storeWithDatabases is storePlace for a source that may hold databases.
-func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (out ports.StoredData, err error) {
+// storeWithDatabases stores a volume or directory as a full archive, with a consistent copy of each database in it.
+func (r *Reader) storeWithDatabases(
+	ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress),
+) (out ports.StoredData, err error) {
 	var held stores
 	var began time.Time
 	var markers []string
@@ -78,7 +83,9 @@ func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, 
 		}
 		list, isIdle, err := r.databasesOf(ctx, req, place, found)
 		markers = found.Markers
-		if held, began = storesOf(found, list, req.Source.Exclude), cmp.Or(began, found.At); err == nil {
+		held = storesOf(found, list, req.Source.Exclude)
+		began = cmp.Or(began, found.At)
+		if err == nil {
 			list, err = r.withBusyStores(ctx, req, place, list, held, began)
 		}
 		return list, isIdle, err
@@ -88,22 +95,29 @@ func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, 
 		if out, err = r.storeOnce(ctx, req, place, list, progress); err == nil && isIdle {
 			err = r.stayedIdle(ctx, req, place)
 		}
-		if tries++; err == nil && r.checkStores(ctx, &out, list, held) && tries == 1 {
+		tries++
+		if err != nil {
+			return err
+		}
+		isTorn := r.checkStores(ctx, &out, list, held)
+		if isTorn && tries == 1 {
 			return errStoreChanged
 		}
-		if err == nil {
-			r.recordContents(ctx, &out, place.path, list)
-			out.Data.Member = r.memberOf(ctx, req, list, markers)
-		}
-		return err
+		r.recordContents(ctx, &out, place.path, list)
+		out.Data.Member = r.memberOf(ctx, req, list, markers)
+		return nil
 	})
 	return out, err
 }
 
-// byMethods calls store with the databases of a source, and describes them in out. Where a database's own tools
-// fail, it is paused. Where that fails too, its files are read as they are, and the copy is marked as disturbed.
-func (r *Reader) byMethods(ctx context.Context, node string, out *ports.StoredData, find func() (_ []foundDatabase, isIdle bool, _ error),
-	store func(_ []foundDatabase, isIdle bool) error) error {
+// byMethods finds the databases of a source and calls store with them, retrying with a fallback method whenever one
+// can't be copied. If a database's own tool fails, its containers are paused instead. If that fails too, its files are
+// read as they are, and the copy is marked as disturbed. The databases and the failures are recorded in out.
+func (r *Reader) byMethods(
+	ctx context.Context, node string, out *ports.StoredData,
+	find func() (_ []foundDatabase, isIdle bool, _ error),
+	store func(_ []foundDatabase, isIdle bool) error,
+) error {
 	var failures []*copyError
 	hasStarted := false
 	for {
@@ -120,14 +134,16 @@ func (r *Reader) byMethods(ctx context.Context, node string, out *ports.StoredDa
 			err = store(list, isIdle)
 		}
 		var failure *copyError
-		if errors.As(err, &failure) && ctx.Err() == nil && len(failures) <= 2*len(list) {
+		mayRetry := ctx.Err() == nil && len(failures) <= 2*len(list)
+		if mayRetry && errors.As(err, &failure) {
 			failures = append(failures, failure)
 			continue
 		}
-		if errors.Is(err, errStoreChanged) { // now it counts as busy
+		if errors.Is(err, errStoreChanged) { // The store now counts as busy, so the next try pauses it.
 			continue
 		}
-		if errors.Is(err, errStarted) && !hasStarted { // as after a crash: now it can be copied by its method
+		// A server has started, for example after a crash. The next try can copy it with its own method.
+		if errors.Is(err, errStarted) && !hasStarted {
 			hasStarted = true
 			continue
 		}
@@ -136,13 +152,14 @@ func (r *Reader) byMethods(ctx context.Context, node string, out *ports.StoredDa
 	}
 }
 
-// giveUp takes the next method, if a failure is of this database's.
+// giveUp switches db to its fallback method if failed is the same database.
 func (db *foundDatabase) giveUp(failed foundDatabase) {
 	if db.Kind == failed.Kind && db.Name == failed.Name {
 		db.Method = db.attempt().MethodAfter(failed.attempt())
 	}
 }
 
+// describeDatabases adds the databases, their omissions and the failed methods to the result of a source.
 func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*copyError) {
 	for _, failure := range failures {
 		out.Fallbacks = append(out.Fallbacks, failure.Error())
@@ -158,7 +175,7 @@ func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*
 
 var errStarted = errors.New("a database has started")
 
-// stayedIdle is an error where a database has started on files that were read as those of a stopped one.
+// stayedIdle returns an error if a server has started on files that were read as those of a stopped database.
 func (r *Reader) stayedIdle(ctx context.Context, req ports.DataRequest, place dataPlace) error {
 	_, isIdle, err := r.databasesIn(ctx, req, place)
 	if err == nil && !isIdle {
@@ -167,9 +184,11 @@ func (r *Reader) stayedIdle(ctx context.Context, req ports.DataRequest, place da
 	return err
 }
 
-// databasesIn returns the databases in a place that may be written to. isIdle reports that it has the files of a
-// database, and that no known server runs on them.
-func (r *Reader) databasesIn(ctx context.Context, req ports.DataRequest, place dataPlace) (list []foundDatabase, isIdle bool, err error) {
+// databasesIn returns the databases in a volume or directory that a running container may write to. isIdle reports that
+// the source contains database files on which no recognised server is running.
+func (r *Reader) databasesIn(
+	ctx context.Context, req ports.DataRequest, place dataPlace,
+) (list []foundDatabase, isIdle bool, err error) {
 	found, err := r.searchPlace(ctx, req.Source, place)
 	if err != nil {
 		return nil, false, err
@@ -177,6 +196,7 @@ func (r *Reader) databasesIn(ctx context.Context, req ports.DataRequest, place d
 	return r.databasesOf(ctx, req, place, found)
 }
 
+// searchPlace asks the host for the database servers and database files in a volume or directory.
 func (r *Reader) searchPlace(ctx context.Context, d state.BackupData, place dataPlace) (found host.Databases, _ error) {
 	h, err := r.doors.Host(d.Node)
 	if err != nil {
@@ -188,13 +208,19 @@ func (r *Reader) searchPlace(ctx context.Context, d state.BackupData, place data
 	return found, err
 }
 
-// databasesOf is databasesIn for what a host has found.
-func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place dataPlace, found host.Databases) (list []foundDatabase, isIdle bool, err error) {
+// databasesOf turns the servers and SQLite files that a host has found into the list of databases to copy, with the
+// containers that write to them. isIdle reports that the source contains database files on which no recognised server
+// is running.
+func (r *Reader) databasesOf(
+	ctx context.Context, req ports.DataRequest, place dataPlace, found host.Databases,
+) (list []foundDatabase, isIdle bool, err error) {
 	d := req.Source
 	servers := slices.DeleteFunc(slices.Clone(found.Servers), func(s state.LocalDatabase) bool {
 		return s.In(found.Directory) == "" || host.IsExcluded(s.In(found.Directory), d.Exclude)
 	})
-	files := slices.DeleteFunc(slices.Clone(found.SQLite), func(file string) bool { return file == "." || host.IsExcluded(file, d.Exclude) })
+	files := slices.DeleteFunc(slices.Clone(found.SQLite), func(file string) bool {
+		return file == "." || host.IsExcluded(file, d.Exclude)
+	})
 	isIdle = len(found.Markers) > 0 && len(servers) == 0
 	outside, err := r.keptOutside(ctx, req, place, found)
 	if err != nil || len(servers)+len(files) == 0 {
@@ -208,7 +234,8 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 			}
 			db := state.Database{Kind: s.Kind, Name: cmp.Or(started.Service, started.Name), Method: s.Method(),
 				Image: started.Image, Program: s.Program, User: s.User, Directory: s.In(found.Directory)}
-			list = append(list, foundDatabase{Database: db, server: s, started: started, paths: []string{s.In(found.Directory)}, containers: []string{s.Container}})
+			list = append(list, foundDatabase{Database: db, server: s, started: started,
+				paths: []string{s.In(found.Directory)}, containers: []string{s.Container}})
 		}
 		if len(files) == 0 {
 			return nil
@@ -221,7 +248,7 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 		}
 		if len(users) > 0 {
 			db := sqliteFiles(files, users, len(servers) == 0)
-			started, _ := c.Started(ctx, users[0].Name) // only a drill needs it
+			started, _ := c.Started(ctx, users[0].Name) // Only a drill needs the image.
 			db.Image = started.Image
 			list = append(list, db)
 		}
@@ -231,9 +258,11 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 	return append(list, outside...), isIdle, err
 }
 
-// sqliteFiles returns the SQLite files of a source as one database. isAlone reports that the source has no other.
+// sqliteFiles returns the SQLite files of a source as a single database that is copied during a pause. isAlone reports
+// that the source contains no other database.
 func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabase {
-	db := foundDatabase{Database: state.Database{Kind: state.SQLite, Name: cmp.Or(users[0].Service, users[0].Name), Method: state.ByPause}, sqlite: files}
+	name := cmp.Or(users[0].Service, users[0].Name)
+	db := foundDatabase{Database: state.Database{Kind: state.SQLite, Name: name, Method: state.ByPause}, sqlite: files}
 	db.containers = lists.Map(users, func(u engine.User) string { return u.Name })
 	if len(files) > mostSQLite && isAlone {
 		db.paths = []string{"."}
@@ -245,12 +274,14 @@ func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabas
 	return db
 }
 
-// readyDatabases does what their methods need before the files are read.
+// readyDatabases prepares each database for its copy method: it checks that the method applies, records what the copy
+// will lack, and makes in-memory servers save their data.
 func (r *Reader) readyDatabases(ctx context.Context, node string, list []foundDatabase) error {
 	for i := range list {
 		db := &list[i]
 		if !db.server.CanBeCopiedBy(db.Method) {
-			return &copyError{*db, errors.New("some of its files lie outside of its data directory, such as its log or a tablespace")}
+			return &copyError{*db, errors.New("some of its files lie outside of its data directory, " +
+				"such as its log or a tablespace")}
 		}
 		if err := r.survey(ctx, node, db); err != nil {
 			return &copyError{*db, err}
@@ -266,20 +297,27 @@ func (r *Reader) readyDatabases(ctx context.Context, node string, list []foundDa
 	return nil
 }
 
-// copiedApart returns the databases that come first in a source's archive, and the patterns of their files.
+// copiedApart returns the databases that are copied separately from the rest of their source, by a tool or during a
+// pause. It also returns the patterns that exclude their files from the rest.
 func copiedApart(list []foundDatabase) (copied []foundDatabase, patterns []string) {
 	for _, db := range list {
 		if db.IsByTool() || db.Method == state.ByPause {
-			copied, patterns = append(copied, db), append(patterns, db.patterns()...)
+			copied = append(copied, db)
+			patterns = append(patterns, db.patterns()...)
 		}
 	}
 	return copied, patterns
 }
 
-// storeOnce stores a place as a full archive, with each database copied by its method.
-func (r *Reader) storeOnce(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	var copied []foundDatabase
-	if copied, place.copied = copiedApart(list); len(copied) == 0 {
+// storeOnce makes one attempt to store a volume or directory as a full archive, with each database copied by its
+// current method.
+func (r *Reader) storeOnce(
+	ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase,
+	progress func(ports.StoreProgress),
+) (ports.StoredData, error) {
+	copied, patterns := copiedApart(list)
+	place.copied = patterns
+	if len(copied) == 0 {
 		return r.storePlace(ctx, req, place, progress)
 	}
 	call, cancel := context.WithCancel(ctx)
@@ -296,14 +334,14 @@ func (r *Reader) storeOnce(ctx context.Context, req ports.DataRequest, place dat
 	select {
 	case failed := <-ended:
 		return out, cmp.Or(failed, err)
-	default: // the repository has failed
+	default: // The repository failed before all databases were written.
 		cancel()
 		_ = head.Close()
 		return out, cmp.Or(err, <-ended)
 	}
 }
 
-// patterns returns those that leave the database's files out of the rest of its source.
+// patterns returns the patterns that exclude the database's files when the rest of its source is read.
 func (db foundDatabase) patterns() (list []string) {
 	for _, p := range db.paths {
 		pattern := host.LiteralPattern(path.Join("/", p))
@@ -315,8 +353,10 @@ func (db foundDatabase) patterns() (list []string) {
 	return list
 }
 
-// writeDatabases writes the beginning of a tar archive.
-func (r *Reader) writeDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, to io.Writer) error {
+// writeDatabases writes consistent copies of the databases as the beginning of a tar archive, without an end marker.
+func (r *Reader) writeDatabases(
+	ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, to io.Writer,
+) error {
 	buffered := bufio.NewWriterSize(to, 256<<10)
 	out := tar.NewWriter(buffered)
 	for _, db := range list {
@@ -329,7 +369,7 @@ func (r *Reader) writeDatabases(ctx context.Context, req ports.DataRequest, plac
 			err = r.toolCopy(ctx, req.Source.Node, db, entries)
 		} else {
 			own := req
-			if db.isStore() { // it is the last, and the others may lie inside it
+			if db.isStore() { // The file stores come last, and may contain the other databases.
 				_, others := copiedApart(list[:len(list)-1])
 				own.Source.Exclude = slices.Concat(req.Source.Exclude, others)
 			}
@@ -342,13 +382,18 @@ func (r *Reader) writeDatabases(ctx context.Context, req ports.DataRequest, plac
 	return cmp.Or(out.Flush(), buffered.Flush())
 }
 
-func (r *Reader) pausedCopy(ctx context.Context, req ports.DataRequest, place dataPlace, db foundDatabase, out EntryWriter) error {
+// pausedCopy writes a database's files to out while the containers that write to them are paused.
+func (r *Reader) pausedCopy(
+	ctx context.Context, req ports.DataRequest, place dataPlace, db foundDatabase, out EntryWriter,
+) error {
 	h, err := r.doors.Host(req.Source.Node)
 	if err != nil {
 		return err
 	}
-	archive, err := h.OpenPaused(ctx, req.Host.MachineID, host.PausedCopy{Directory: place.path, Paths: db.paths, Exclude: req.Source.Exclude,
-		Containers: db.containers, Limit: pauseLimit, MostBytes: MostPaused})
+	archive, err := h.OpenPaused(ctx, req.Host.MachineID, host.PausedCopy{
+		Directory: place.path, Paths: db.paths, Exclude: req.Source.Exclude,
+		Containers: db.containers, Limit: pauseLimit, MostBytes: MostPaused,
+	})
 	if err != nil {
 		return err
 	}

@@ -18,8 +18,10 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// storeDump streams the output of a database's command into the repository.
-func (r *Reader) storeDump(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+// storeDump runs a database's dump command, and streams the output into the repository as a full archive.
+func (r *Reader) storeDump(
+	ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress),
+) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
 	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) { o.SideBySide = req.SideBySide })
@@ -33,7 +35,9 @@ func (r *Reader) storeDump(ctx context.Context, req ports.DataRequest, progress 
 		defer func() { _ = pieces.Close() }()
 		go func() { _ = sent.CloseWithError(archive.WritePieces(sent, dump, d.TakenAt)) }()
 		listed := archive.NewListing(pieces)
-		out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) })
+		out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
+			progress(ports.StoreProgress{Stage: StageData, Bytes: n})
+		})
 		if err != nil {
 			listed.GiveUp()
 			return err
@@ -48,7 +52,8 @@ func (r *Reader) storeDump(ctx context.Context, req ports.DataRequest, progress 
 	return out, err
 }
 
-// WithDump calls use with the output of a database's command. That ends with an error unless the dump is whole.
+// WithDump runs a database's dump command, and calls use with the output. The reader ends with an error instead of EOF
+// if the command fails, or if the dump is empty or truncated.
 func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use func(io.Reader) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -61,7 +66,8 @@ func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use f
 		checked <- err
 	}()
 	go func() {
-		said, err := r.InService(ctx, node, d.Service, engine.Exec{Args: dumpCommand(d), Stdout: io.MultiWriter(sent, shown), IsStreamed: true})
+		e := engine.Exec{Args: dumpCommand(d), Stdout: io.MultiWriter(sent, shown), IsStreamed: true}
+		said, err := r.InService(ctx, node, d.Service, e)
 		_ = shown.Close()
 		if flaw := <-checked; err == nil && flaw != nil {
 			err = fmt.Errorf("%w, and its command said: %s", flaw, said)
@@ -80,7 +86,8 @@ func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use f
 	}
 }
 
-// dumpCommand returns the dump command of a block, or requeen's own for its kind.
+// dumpCommand returns requeen's built-in dump command for the kind of database, or the configured command if no kind is
+// set.
 func dumpCommand(d *state.Dump) []string {
 	if d.Kind == "" {
 		return d.Command
@@ -88,7 +95,8 @@ func dumpCommand(d *state.Dump) []string {
 	return database.Named(d.Kind).DumpCommand()
 }
 
-// RestoreCommand returns the restore command of a block, or requeen's own for its kind.
+// RestoreCommand returns requeen's built-in restore command for the dump's kind of database, or the configured command
+// if no kind is set.
 func RestoreCommand(d *state.Dump) []string {
 	if d.Kind == "" {
 		return d.Restore
@@ -96,10 +104,12 @@ func RestoreCommand(d *state.Dump) []string {
 	return database.Named(d.Kind).RestoreCommand()
 }
 
-// InService runs a command in the container of a service, as that container's user. It returns its last words.
+// InService runs a command in a service's container on a node, as the container's user. It returns the end of the
+// command's standard error, with secrets hidden. Standard output is included if e.Stdout is nil.
 func (r *Reader) InService(ctx context.Context, node, service string, e engine.Exec) (said string, err error) {
 	last := Tail{Max: LastWords}
-	if e.Stderr = &last; e.Stdout == nil {
+	e.Stderr = &last
+	if e.Stdout == nil {
 		e.Stdout = &last
 	}
 	err = r.doors.OnEngine(ctx, node, readLimit, func(ctx context.Context, c *engine.Client) (err error) {
@@ -114,14 +124,16 @@ func (r *Reader) InService(ctx context.Context, node, service string, e engine.E
 		case status == 137:
 			return fmt.Errorf("the command of %s ended with status 137: %w", service, errKilled)
 		case status != 0:
-			return fmt.Errorf("the command in the container of %s ended with status %d, and said: %s", service, status, said)
+			return fmt.Errorf("the command in the container of %s ended with status %d, and said: %s",
+				service, status, said)
 		}
 		return err
 	})
 	return said, err
 }
 
-// JoinPieces writes the dump that an archive holds. It reads that to its end, where its digest is compared.
+// JoinPieces writes out the dump that a tar archive holds in pieces. It reads the archive to EOF, because the archive's
+// digest is verified only then.
 func JoinPieces(to io.Writer, archive io.Reader) error {
 	for in := tar.NewReader(archive); ; {
 		_, err := in.Next()

@@ -12,14 +12,15 @@ import (
 	"github.com/requeen/requeen/internal/application/database"
 )
 
-// packedForms are how the output of zstd, xz, bzip2 and lz4 begins.
+// packedForms lists the magic numbers at the start of zstd, xz, bzip2 and lz4 data.
 var packedForms = []string{"\x28\xb5\x2f\xfd", "\xfd7zXZ", "BZh", "\x04\x22\x4d\x18"}
 
-// dumpEdge is how far from its beginning and from its end a dump has those words.
+// dumpEdge is the number of bytes at the start and at the end of a dump that are searched for the dump tool's header
+// and trailer.
 const dumpEdge = 200
 
-// checkDump reads a dump to its end, and refuses one that is empty or truncated. A pipe into gzip hides both
-// from the exit status.
+// checkDump reads a dump to EOF, and returns an error if the dump is empty or truncated. The command's exit status
+// hides both faults when the dump is piped into gzip.
 func checkDump(r io.Reader) error {
 	in := bufio.NewReader(r)
 	head, _ := in.Peek(dumpEdge)
@@ -35,16 +36,32 @@ func checkDump(r io.Reader) error {
 	if _, err := io.Copy(&tail, in); err != nil {
 		return fmt.Errorf("the dump is truncated: %w", err)
 	}
-	isPackedNothing := len(head) < 64 && slices.ContainsFunc(packedForms, func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) })
-	if isPackedNothing || len(bytes.TrimSpace(head)) == 0 && len(head) < dumpEdge {
+	if isEmptyDump(head) {
 		return errors.New("the dump is empty")
 	}
 	for _, kind := range database.Kinds() {
-		at := bytes.Index(head, []byte(kind.DumpMarks.Begin))
-		begins := at == 0 || at > 0 && head[at-1] == '\n'
-		if begins && !bytes.Contains(tail.Kept, []byte(kind.DumpMarks.End)) {
+		if hasLineWithPrefix(head, kind.DumpMarks.Begin) && !bytes.Contains(tail.Kept, []byte(kind.DumpMarks.End)) {
 			return fmt.Errorf("the dump is truncated: it lacks the end of a dump of %s", kind.Title)
 		}
 	}
 	return nil
+}
+
+// isEmptyDump reports whether a dump that starts with head contains only white space, or is compressed data too short
+// to have any content.
+func isEmptyDump(head []byte) bool {
+	hasMagic := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
+	if len(head) < 64 && slices.ContainsFunc(packedForms, hasMagic) {
+		return true
+	}
+	return len(bytes.TrimSpace(head)) == 0 && len(head) < dumpEdge
+}
+
+// hasLineWithPrefix reports whether the first occurrence of prefix in text is at the start of a line.
+func hasLineWithPrefix(text []byte, prefix string) bool {
+	at := bytes.Index(text, []byte(prefix))
+	if at < 0 {
+		return false
+	}
+	return at == 0 || text[at-1] == '\n'
 }

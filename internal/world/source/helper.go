@@ -18,63 +18,81 @@ import (
 	"github.com/requeen/requeen/internal/world/imagetar"
 )
 
-// requeen and "host-helper read" are the same program, and exchange gob over the helper's standard input and output.
+// requeen and "host-helper read" exchange gob messages over the helper's standard input and output. The helper may be
+// another release of the same program, and gob matches fields by name, so the fields of these messages must keep their
+// names.
 
-// greeting comes before the first answer: a login shell may print.
+// greeting precedes the helper's first answer, so that requeen can skip anything that a login shell prints.
 const greeting = "requeen-reads\n"
 
-// request has one of its fields beside ID set.
+// request asks the helper on a host for one operation. Exactly one field besides ID is set.
 type request struct {
-	ID      int
+	ID int
+	// Observe records the state of a source's files before restic reads them.
 	Observe *observeRequest
-	Spool   *spoolRequest
-	Images  *imagesRequest
-	LayOut  []string // the folders that restic is to read
-	Locate  []string // paths as restic names them
-	Settle  *settleRequest
-	Pause   *pauseRequest
-	Changes []string // the folders whose changes are wanted; restic is to read their copies
-	// AwaitHold is answered once the pause with that Hold has begun. EndHold lets that pause end.
+	// Spool writes a stream to the host's disk.
+	Spool *spoolRequest
+	// Images saves several images to the host's disk.
+	Images *imagesRequest
+	// LayOut lists the source folders to prepare for restic.
+	LayOut []string
+	// Locate lists paths from restic's messages, which the helper maps back to their sources.
+	Locate []string
+	// Settle checks sources for changed files, and optionally copies them.
+	Settle *settleRequest
+	// Pause does the same as Settle while containers are paused.
+	Pause *pauseRequest
+	// Changes lists the source folders whose changed entries the helper returns. It also prepares the copies of these
+	// entries for restic.
+	Changes []string
+	// AwaitHold and EndHold refer to a pause by its Hold number. AwaitHold is answered once that pause has begun, and
+	// EndHold allows the pause to end.
 	AwaitHold, EndHold int
-	// StartBackup opens a backup on the PostgreSQL of an observed tree. StopBackup and CloseBackup name that folder.
-	StartBackup             *startBackupRequest
+	// StartBackup starts a base backup on the PostgreSQL server of an observed source.
+	StartBackup *startBackupRequest
+	// StopBackup and CloseBackup name the folder of a source whose PostgreSQL base backup is to be stopped or closed.
 	StopBackup, CloseBackup string
 }
 
 type observeRequest struct {
 	Folder    string
 	Source    host.DataSource
-	MayShrink []string // patterns of files
+	MayShrink []string // MayShrink lists the patterns of the files that are declared as logs or caches.
 	Owned     []state.OwnedPath
 }
 
 type spoolRequest struct {
 	Folder, File string
-	Order        []byte // a streamOrder
+	Order        []byte // Order is a streamOrder, encoded as JSON.
 }
 
+// settleRequest asks the helper to check sources for changed files, and optionally to copy these files.
 type settleRequest struct {
-	Folders             []string
+	Folders []string
+	// SetsAside asks for copies of the changed files. IsPaused reports that all of their writers are paused.
 	SetsAside, IsPaused bool
-	Limit               time.Duration              // for the copies
-	Mounted             map[string]changes.Mounted // by folder
+	// Limit is how long the copying may take.
+	Limit time.Duration
+	// Mounted locates the SQLite files that are mounted on their own, by source folder.
+	Mounted map[string]changes.Mounted
 }
 
-// pauseRequest is a settleRequest during a pause. The helper begins and ends the pause, so no pause waits for the
-// network or for requeen's machine, but for one with a Hold, up to holdLimit.
+// pauseRequest asks the helper to copy changed files while containers are paused. The helper itself pauses and unpauses
+// them, so the pause never waits for the network or for requeen's machine. Only a pause with a Hold does, for at most
+// holdLimit.
 type pauseRequest struct {
 	Settle                  settleRequest
 	Node, MachineID, Socket string
-	Containers              []string // their IDs
-	Hold                    int
+	Containers              []string // Containers lists the IDs of the containers to pause.
+	Hold                    int      // Hold numbers a pause that must last until requeen ends it. It is 0 for other pauses.
 }
 
-// pauseOutcome is what came of a pause. After an error the containers were not paused all the while.
+// pauseOutcome is the result of pausing containers. If Error is set, the containers were not paused for the whole time.
 type pauseOutcome struct {
 	Took      time.Duration
 	Error     string
 	IsAtLimit bool
-	WasHeld   bool // until its EndHold
+	WasHeld   bool // WasHeld reports that the pause lasted until requeen sent EndHold.
 }
 
 func (p pauseOutcome) failure() error {
@@ -87,51 +105,61 @@ func (p pauseOutcome) failure() error {
 	return nil
 }
 
-// answer has the fields that its request asks for. The first has the ID 0, and describes the helper.
+// answer is the helper's response to a request, and has only the fields that the request asks for. The first answer has
+// the ID 0, and describes the helper's work directory.
 type answer struct {
 	ID       int
 	Error    string
-	Dir      string // that restic reads
-	Free     int64  // bytes there
+	Dir      string // Dir is the helper's work directory, which restic reads.
+	Free     int64  // Free is the number of free bytes on the disk of Dir.
 	Observed observed
-	Outcome  []byte                      // a streamOutcome
-	Archives map[string]imagetar.Archive // by folder
+	Outcome  []byte                      // Outcome is a streamOutcome, encoded as JSON.
+	Archives map[string]imagetar.Archive // Archives holds the saved images, by source folder.
 	Located  []located
-	Trees    []treeAnswer // none where a pause has not begun
+	Trees    []treeAnswer // Trees has one result for each requested folder. It is empty if a pause could not begin.
 	Pause    pauseOutcome
 
 	HasStartedBackup bool
-	WithoutWAL       map[string][]string // for a folder that lacks separate WAL directories, the folders of their servers
+	// WithoutWAL maps each source folder from which WAL directories were excluded to the folders of the PostgreSQL
+	// servers that own them.
+	WithoutWAL map[string][]string
 }
 
+// observed describes a volume or directory as the helper found it on its first walk.
 type observed struct {
-	Path                   string // without links
+	Path                   string // Path is the source's path on the host, with symbolic links resolved.
 	IsFile                 bool
-	At                     time.Time // before the walk
+	At                     time.Time // At is the host's time just before the walk.
 	Apart, SQLite, Markers []string
 	Size                   changes.Size
 	Census                 *census
 }
 
+// located describes a file that restic could not read: its source, its path on the host and its current state.
 type located struct {
 	Folder, Path       string
 	HasChanged, IsGone bool
-	IsOfOpenBackup     bool // it is in the data directory of a PostgreSQL whose backup is open
+	// IsOfOpenBackup reports that the file is in the data directory of a PostgreSQL server with an open base backup.
+	IsOfOpenBackup bool
 }
 
+// treeAnswer is the result of checking one source for changed files.
 type treeAnswer struct {
+	// IsStill reports that the source's copy now shows a single point in time. IsTooSlow reports that copying the
+	// changed files exceeded the time limit.
 	IsStill, IsTooSlow bool
-	HasChanged         bool     // since it was observed
-	Changed            []string // the paths that have, of a shared directory
-	Error, CopyError   string
-	Size               changes.Size
-	Census             *census
-	Changes            []changes.Entry
+	HasChanged         bool // HasChanged reports that files have changed since the first walk.
+	// Changed lists the changed paths, but only for a directory that several applications share.
+	Changed          []string
+	Error, CopyError string
+	Size             changes.Size
+	Census           *census
+	Changes          []changes.Entry
 }
 
 func (a treeAnswer) hasFailed() bool { return a.IsTooSlow || a.Error != "" || a.CopyError != "" }
 
-// helper is "host-helper read" on a host. Its methods may be called from several goroutines.
+// helper is the client for a "host-helper read" process on a host. It is safe for concurrent use.
 type helper struct {
 	dir  string
 	free int64
@@ -139,7 +167,7 @@ type helper struct {
 	input io.Closer
 	kill  context.CancelFunc
 	ended chan struct{}
-	err   error // why it has ended
+	err   error // err is the reason why the helper process has ended.
 
 	sending  sync.Mutex
 	requests *gob.Encoder
@@ -149,14 +177,22 @@ type helper struct {
 }
 
 func startHelper(ctx context.Context, h host.Machine, machineID, program string) (*helper, error) {
-	session, kill := context.WithCancel(context.WithoutCancel(ctx)) // it removes its files once its input ends
+	// Cancelling ctx must not kill the helper, which removes its files once its input ends.
+	session, kill := context.WithCancel(context.WithoutCancel(ctx))
 	stdin, input := io.Pipe()
 	output, stdout := io.Pipe()
 	first := make(chan answer, 1)
-	c := &helper{input: input, kill: kill, ended: make(chan struct{}), requests: gob.NewEncoder(input), waiting: map[int]chan answer{0: first}}
+	c := &helper{
+		input:    input,
+		kill:     kill,
+		ended:    make(chan struct{}),
+		requests: gob.NewEncoder(input),
+		waiting:  map[int]chan answer{0: first},
+	}
 	go func() {
 		err := h.RunReadHelper(session, machineID, program, stdin, stdout)
-		c.err = cmp.Or(err, fmt.Errorf("%s: requeen's helper has ended there: it was killed, or RQ_HELPER names another version", h.Target().Name))
+		c.err = cmp.Or(err, fmt.Errorf("%s: requeen's helper has ended there: "+
+			"it was killed, or RQ_HELPER names another version", h.Target().Name))
 		_, _ = stdin.CloseWithError(c.err), stdout.Close()
 		close(c.ended)
 	}()
@@ -197,24 +233,35 @@ func (c *helper) call(ctx context.Context, q request) (answer, error) {
 	answered := make(chan answer, 1)
 	c.mu.Lock()
 	c.lastID++
-	q.ID, c.waiting[c.lastID] = c.lastID, answered
+	q.ID = c.lastID
+	c.waiting[q.ID] = answered
 	c.mu.Unlock()
-	go func() { // a host that hangs takes no input
+	go func() { // Sending blocks if the host hangs.
 		c.sending.Lock()
 		defer c.sending.Unlock()
-		_ = c.requests.Encode(q) // which fails only once the helper ends
+		_ = c.requests.Encode(q) // Encoding fails only once the helper has ended.
 	}()
 	a, err := c.await(ctx, answered)
-	wanted := len(q.Changes)
+	if err != nil {
+		return a, err
+	}
+	if len(a.Trees) != expectedTreeCount(q, a) || len(a.Located) != len(q.Locate) {
+		return answer{}, errors.New("requeen's helper has answered another question: " +
+			"RQ_HELPER may name another version")
+	}
+	return a, nil
+}
+
+// expectedTreeCount returns the number of per-source results that the answer to a request must contain.
+func expectedTreeCount(q request, a answer) int {
 	if q.Settle != nil {
-		wanted = len(q.Settle.Folders)
-	} else if q.Pause != nil && (a.Pause.Error == "" || a.Trees != nil) {
-		wanted = len(q.Pause.Settle.Folders)
+		return len(q.Settle.Folders)
 	}
-	if err == nil && (len(a.Trees) != wanted || len(a.Located) != len(q.Locate)) {
-		return answer{}, errors.New("requeen's helper has answered another question: RQ_HELPER may name another version")
+	pauseFailedToBegin := a.Pause.Error != "" && a.Trees == nil
+	if q.Pause != nil && !pauseFailedToBegin {
+		return len(q.Pause.Settle.Folders)
 	}
-	return a, err
+	return len(q.Changes)
 }
 
 func (c *helper) await(ctx context.Context, answered chan answer) (answer, error) {
@@ -231,7 +278,8 @@ func (c *helper) await(ctx context.Context, answered chan answer) (answer, error
 	}
 }
 
-// cleanupPatience is how long a helper may take to remove its files. The next one removes what is left.
+// cleanupPatience is how long a helper may take to remove its files before it is killed. The next helper removes
+// whatever is left.
 const cleanupPatience = 10 * time.Second
 
 func (c *helper) close() {

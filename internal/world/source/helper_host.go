@@ -30,28 +30,29 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// hostHelper is the side of the helper that runs on the host. It lays the sources out in a directory, each in its
-// folder: that of a tree is a link to the directory around the source, which restic follows on its way to a path.
+// hostHelper serves the requests of "host-helper read" on a host. It gives each source a folder in its work directory,
+// for restic to read. For a volume or directory, the folder is a symbolic link to the source's parent directory, which
+// restic follows to reach the source.
 type hostHelper struct {
 	doors   func(*host.Pool) Doors
 	dir     string
-	pausing sync.Mutex // held during a pause
+	pausing sync.Mutex // pausing is locked while containers are paused.
 
 	mu      sync.Mutex
-	trees   map[string]*hostTree // by folder
+	trees   map[string]*hostTree // trees holds the observed volumes and directories, by source folder.
 	holds   map[int]hold
-	streams map[string]string // the path of each one's file or pieces, by folder
+	streams map[string]string // streams maps each stream's source folder to the path of its file or image pieces.
 }
 
 type hostTree struct {
 	*changes.Tree
 	place   host.OwnPlace
-	counter *fileCounter // of the last walk
-	backup  *openBackup  // of the PostgreSQL in it, or nil
+	counter *fileCounter // counter holds the file statistics of the most recent walk.
+	backup  *openBackup  // backup is the open base backup of the PostgreSQL server in this source, or nil.
 }
 
-// RunReadHelper is what "requeen host-helper read DIR" does on a host: it answers requests until its input ends, and
-// then removes its files. It returns the exit status.
+// RunReadHelper implements "requeen host-helper read DIR" on a host. It answers requests until its input ends, and then
+// removes its files. It returns the exit status.
 func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reader, stdout, stderr io.Writer) int {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 	dir, remove, err := newWorkDirectory(stateDir)
@@ -60,8 +61,14 @@ func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reade
 		return 1
 	}
 	defer remove()
-	h := &hostHelper{doors: doors, dir: dir, trees: map[string]*hostTree{}, streams: map[string]string{}, holds: map[int]hold{}}
-	defer h.pausing.Lock() // the containers run again before the helper ends
+	h := &hostHelper{
+		doors:   doors,
+		dir:     dir,
+		trees:   map[string]*hostTree{},
+		streams: map[string]string{},
+		holds:   map[int]hold{},
+	}
+	defer h.pausing.Lock() // Wait until any paused containers run again before the helper exits.
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var sending sync.Mutex
@@ -70,7 +77,7 @@ func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reade
 	send := func(a answer) {
 		sending.Lock()
 		defer sending.Unlock()
-		_ = answers.Encode(a) // where nobody listens, the input ends too
+		_ = answers.Encode(a) // If requeen is gone, the input ends too.
 	}
 	send(answer{Dir: dir, Free: changes.Free(dir)})
 	for requests := gob.NewDecoder(stdin); ; {
@@ -80,7 +87,8 @@ func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reade
 		}
 		go func() {
 			a, err := h.answer(ctx, q)
-			if a.ID = q.ID; err != nil {
+			a.ID = q.ID
+			if err != nil {
 				a.Error = err.Error()
 			}
 			send(a)
@@ -88,7 +96,8 @@ func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reade
 	}
 }
 
-// newWorkDirectory makes a directory that is locked while this process lives, and removes those of dead ones.
+// newWorkDirectory creates a work directory that stays locked while this process lives. It also removes the work
+// directories of helpers that have died.
 func newWorkDirectory(stateDir string) (dir string, remove func(), err error) {
 	all := path.Join(stateDir, "reading")
 	if err = os.MkdirAll(all, 0o700); err == nil {
@@ -139,7 +148,7 @@ func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error
 		a.Archives, err = h.saveImages(ctx, *q.Images)
 	case q.LayOut != nil:
 		a.WithoutWAL, err = h.layOut(q.LayOut)
-		debug.FreeOSMemory() // restic runs next
+		debug.FreeOSMemory() // Leave the memory to restic, which runs next.
 	case q.Locate != nil:
 		a.Located = lists.Map(q.Locate, h.locate)
 	case q.Settle != nil:
@@ -166,14 +175,17 @@ func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error
 	return a, err
 }
 
-// layOutChanges returns the changes of some trees, and makes their contents ready for restic.
+// layOutChanges returns the changed entries of the given sources, and prepares the copies of these entries for restic
+// to read.
 func (h *hostHelper) layOutChanges(folders []string) (trees []treeAnswer, _ error) {
 	paths := []string{restic.CopiesDir}
 	for _, folder := range folders {
 		t := h.tree(folder)
 		a := treeAnswer{Size: t.Size, Changes: t.Changes()}
-		if b := t.backup; b != nil { // the census of its first walk stays, which has the omitted files
-			a.Changes, paths = append(a.Changes, b.added...), append(paths, b.walPaths...)
+		if b := t.backup; b != nil {
+			// Keep the statistics of the first walk, which still included the files that the backup omits.
+			a.Changes = append(a.Changes, b.added...)
+			paths = append(paths, b.walPaths...)
 			a.Size.Entries += b.size.Entries
 			a.Size.Bytes += b.size.Bytes
 		} else {
@@ -190,6 +202,8 @@ func (h *hostHelper) tree(folder string) *hostTree {
 	return h.trees[folder]
 }
 
+// observe records the state of a source's files, and searches the source for SQLite files and for files that indicate a
+// database.
 func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed, _ error) {
 	place, err := host.FindOwnPlace(ctx, q.Source, "/proc/self/mountinfo")
 	if err != nil {
@@ -200,7 +214,8 @@ func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed,
 	}
 	var mu sync.Mutex
 	candidates := map[string]bool{}
-	s, own := place.Source(), &hostTree{place: place}
+	s := place.Source()
+	own := &hostTree{place: place}
 	s.BeginCount = func() func(changes.File) {
 		own.counter = newFileCounter(q.MayShrink, q.Owned...)
 		return own.counter.addFile
@@ -210,7 +225,8 @@ func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed,
 		if _, isMarker := database.StoreOf(relative); mayBe || isMarker {
 			mu.Lock()
 			defer mu.Unlock()
-			if candidates[file] = candidates[file] || mayBe; isMarker {
+			candidates[file] = candidates[file] || mayBe
+			if isMarker {
 				o.Markers = append(o.Markers, relative)
 			}
 		}
@@ -220,16 +236,21 @@ func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed,
 	if err != nil {
 		return o, err
 	}
-	for _, file := range slices.Sorted(maps.Keys(candidates)) {
-		if candidates[file] && !t.IsFile() && isSQLite(path.Join(place.Path, file)) {
-			o.SQLite = append(o.SQLite, "./"+file)
+	if !t.IsFile() {
+		for _, file := range slices.Sorted(maps.Keys(candidates)) {
+			if candidates[file] && isSQLite(path.Join(place.Path, file)) {
+				o.SQLite = append(o.SQLite, "./"+file)
+			}
 		}
-	}
-	if t.IsFile() && isSQLite(place.Path) {
+	} else if isSQLite(place.Path) {
 		o.SQLite = []string{"."}
 	}
-	o.Path, o.IsFile, o.Apart, o.Size = place.Path, t.IsFile(), place.Apart, t.Size
-	own.Tree, o.Census = t, own.counter.resultIn(t.Path)
+	o.Path = place.Path
+	o.IsFile = t.IsFile()
+	o.Apart = place.Apart
+	o.Size = t.Size
+	o.Census = own.counter.resultIn(t.Path)
+	own.Tree = t
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.trees[q.Folder] = own
@@ -247,7 +268,8 @@ func isSQLite(file string) bool {
 	return err == nil && database.IsSQLite(head)
 }
 
-// spool writes a stream into its folder. It takes the place of the source's tree.
+// spool writes a stream to a file in the source's folder, and returns the outcome as JSON. restic then reads that file
+// instead of the source's own files.
 func (h *hostHelper) spool(ctx context.Context, q spoolRequest) ([]byte, error) {
 	var order streamOrder
 	dir := path.Join(h.dir, q.Folder)
@@ -261,7 +283,7 @@ func (h *hostHelper) spool(ctx context.Context, q spoolRequest) ([]byte, error) 
 	buffered := bufio.NewWriterSize(file, 256<<10)
 	read, err := order.write(ctx, h.doors, buffered)
 	if err = cmp.Or(err, buffered.Flush(), file.Close()); err != nil {
-		_ = os.RemoveAll(dir) // the next method may need its name
+		_ = os.RemoveAll(dir) // The fallback method may need the same folder name.
 		return json.Marshal(order.outcome(read, err))
 	}
 	h.mu.Lock()
@@ -270,7 +292,8 @@ func (h *hostHelper) spool(ctx context.Context, q spoolRequest) ([]byte, error) 
 	return json.Marshal(order.outcome(read, nil))
 }
 
-// layOut makes the folders ready for restic.
+// layOut links the sources into the work directory, flushes their file systems and writes restic's arguments. It
+// returns, for each folder, the folders of the PostgreSQL servers whose WAL directories were excluded from it.
 func (h *hostHelper) layOut(folders []string) (withoutWAL map[string][]string, _ error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -283,17 +306,22 @@ func (h *hostHelper) layOut(folders []string) (withoutWAL map[string][]string, _
 			continue
 		}
 		t := h.trees[folder]
-		if err := os.Symlink(path.Dir(t.Path), path.Join(h.dir, folder)); err != nil && !errors.Is(err, fs.ErrExist) {
+		err := os.Symlink(path.Dir(t.Path), path.Join(h.dir, folder))
+		if err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, err
 		}
 		withoutWAL[folder] = h.omitSeparateWAL(t)
-		top := path.Join(folder, path.Base(t.Path)) // by its name: of "." restic would not keep the owner and the mode
-		options, paths, trees = append(options, t.place.ResticOptions(path.Join(h.dir, top))...), append(paths, top), append(trees, t.Tree)
+		// Pass the source by its name, because restic would not store the owner and mode of ".".
+		top := path.Join(folder, path.Base(t.Path))
+		options = append(options, t.place.ResticOptions(path.Join(h.dir, top))...)
+		paths = append(paths, top)
+		trees = append(trees, t.Tree)
 	}
 	return withoutWAL, cmp.Or(changes.Flush(trees), host.WriteResticArguments(h.dir, options, paths))
 }
 
-// locate finds the source of a path that restic names: from the top of the snapshot, or in the helper's directory.
+// locate maps a path that restic could not read back to its source and its path on the host. restic names the path
+// either from the snapshot's root or within the helper's work directory.
 func (h *hostHelper) locate(named string) located {
 	folder, below, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(named, h.dir), "/"), "/")
 	t := h.tree(folder)
@@ -307,10 +335,17 @@ func (h *hostHelper) locate(named string) located {
 	}
 	file := path.Join(path.Dir(t.Path), below)
 	_, err := os.Lstat(file)
-	return located{Folder: folder, Path: file, HasChanged: t.NoteUnread(relative), IsGone: errors.Is(err, fs.ErrNotExist),
-		IsOfOpenBackup: t.holdsOpenBackup(relative)}
+	return located{
+		Folder:         folder,
+		Path:           file,
+		HasChanged:     t.NoteUnread(relative),
+		IsGone:         errors.Is(err, fs.ErrNotExist),
+		IsOfOpenBackup: t.holdsOpenBackup(relative),
+	}
 }
 
+// settle checks the requested sources for changed files concurrently, and copies these files if the request asks for
+// that.
 func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
 	step := changes.Step{IsPaused: q.IsPaused}
 	if q.SetsAside {
@@ -331,14 +366,15 @@ func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
 		case err != nil:
 			a.Error = err.Error()
 		}
-		if a.HasChanged = t.HasChanged(); len(t.counter.census.Owned) > 0 {
+		a.HasChanged = t.HasChanged()
+		if len(t.counter.census.Owned) > 0 {
 			a.Changed = t.ChangedPaths()
 		}
 		return a
 	})
 }
 
-// settlePaused is settle while containers are paused.
+// settlePaused pauses the requested containers, copies the sources' changed files, and unpauses the containers.
 func (h *hostHelper) settlePaused(ctx context.Context, q pauseRequest) (trees []treeAnswer, p pauseOutcome, _ error) {
 	h.pausing.Lock()
 	defer h.pausing.Unlock()
@@ -347,16 +383,18 @@ func (h *hostHelper) settlePaused(ctx context.Context, q pauseRequest) (trees []
 		return nil, p, err
 	}
 	defer func() { _ = pool.Close() }()
-	own, _ := pool.Host(q.Node) // the pool's only one
+	own, _ := pool.Host(q.Node) // The pool has exactly this host.
 	var began time.Time
 	err = own.WhilePaused(ctx, q.MachineID, q.Containers, q.Settle.Limit, func() {
-		if began = time.Now(); q.Hold != 0 {
+		began = time.Now()
+		if q.Hold != 0 {
 			close(h.hold(q.Hold).begun)
 			defer func() { p.WasHeld = h.hold(q.Hold).awaitEnd(ctx, began) }()
 		}
 		trees = h.settle(ctx, q.Settle)
 		isMoving := func(a treeAnswer) bool { return !a.IsStill && !a.hasFailed() }
-		if !q.Settle.IsPaused && slices.ContainsFunc(trees, isMoving) { // a writer runs on, so only a further comparison shows a quiet instant
+		// Some writers are still running, so only another comparison can show that nothing changed during the copy.
+		if !q.Settle.IsPaused && slices.ContainsFunc(trees, isMoving) {
 			h.compareAgain(ctx, q.Settle, trees)
 		}
 	})
@@ -364,12 +402,14 @@ func (h *hostHelper) settlePaused(ctx context.Context, q pauseRequest) (trees []
 		p.Took = min(time.Since(began), q.Settle.Limit)
 	}
 	if err != nil {
-		p.Error, p.IsAtLimit = causeOf(err), errors.Is(err, host.ErrPauseLimit)
+		p.Error = causeOf(err)
+		p.IsAtLimit = errors.Is(err, host.ErrPauseLimit)
 	}
 	return trees, p, nil
 }
 
-// compareAgain replaces the answers of the trees that have not failed.
+// compareAgain checks each source that has not failed for changes once more, without copying, and replaces its result
+// in trees.
 func (h *hostHelper) compareAgain(ctx context.Context, q settleRequest, trees []treeAnswer) {
 	parallel.Indexes(len(trees), parallel.All, func(i int) {
 		if !trees[i].hasFailed() {

@@ -21,16 +21,19 @@ import (
 )
 
 const (
-	// imageSilence is how long no byte of an image may move. An engine writes all of it to a temporary
-	// directory before it sends any, and unpacks it after the last byte.
+	// imageSilence is how long an image transfer may make no progress. It is long because the Docker daemon writes the
+	// whole image to a temporary directory before it sends any of it, and unpacks a loaded image only after the last
+	// byte.
 	imageSilence = 30 * time.Minute
-	// imageLimit bounds the transfer of one image.
+	// imageLimit limits the total time for the transfer of one image.
 	imageLimit = 24 * time.Hour
 )
 
-// storeImage is StoreData of an image. One that a good backup of the repository holds is not read from its
-// node again, and need not be there any more.
-func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+// storeImage stores an image as a full archive. If a good backup in the repository already contains the image, the
+// image is not read from its node again, and need not exist there any more.
+func (r *Reader) storeImage(
+	ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress),
+) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
 	there, err := r.describeImage(ctx, d)
@@ -45,7 +48,8 @@ func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress
 		}
 	}
 	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) {
-		o.SideBySide, o.Reads = req.SideBySide, report(ports.StageCheck)
+		o.SideBySide = req.SideBySide
+		o.Reads = report(ports.StageCheck)
 		o.Measure = func(context.Context, bool) int64 { return there.Bytes }
 	})
 	if err != nil {
@@ -70,13 +74,15 @@ func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress
 	return out, err
 }
 
-// describeImage adds to an image what its engine knows, and returns that. Its ID is "" where the engine lacks the image.
+// describeImage inspects an image on its node, and adds the platform and the kind of image store to d. The returned
+// image has an empty ID if the node does not have the image.
 func (r *Reader) describeImage(ctx context.Context, d *state.BackupData) (there engine.Image, err error) {
 	if d.Image == nil || !state.IsImageID(d.Image.ID) {
 		return there, fmt.Errorf("%s: the ID of %s is not known", d.Node, d.ID())
 	}
 	image := *d.Image
-	d.Image, d.TakenAt = &image, r.doors.Now().UTC()
+	d.Image = &image
+	d.TakenAt = r.doors.Now().UTC()
 	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
 		if there, err = c.Image(ctx, image.ID); err != nil {
 			return err
@@ -88,7 +94,8 @@ func (r *Reader) describeImage(ctx context.Context, d *state.BackupData) (there 
 	return there, err
 }
 
-// imageStore asks each node once: the engine takes long to answer.
+// imageStore returns the kind of image store that a node's Docker daemon uses. It caches the result, because the daemon
+// is slow to answer.
 func (r *Reader) imageStore(ctx context.Context, c *engine.Client, node string) (store string, err error) {
 	r.mu.Lock()
 	store = r.stores[node]
@@ -102,8 +109,11 @@ func (r *Reader) imageStore(ctx context.Context, c *engine.Client, node string) 
 	return store, err
 }
 
-// currentImage returns the planned image. If a deployment has removed that since, d becomes the one that has its tag now.
-func (r *Reader) currentImage(ctx context.Context, d *state.BackupData, planned engine.Image) (there engine.Image, err error) {
+// currentImage returns the planned image if the node still has it. If a deployment has removed that image, currentImage
+// returns the image that now has the same tag, and updates d to match.
+func (r *Reader) currentImage(
+	ctx context.Context, d *state.BackupData, planned engine.Image,
+) (there engine.Image, err error) {
 	if planned.ID != "" {
 		return planned, nil
 	}
@@ -112,26 +122,34 @@ func (r *Reader) currentImage(ctx context.Context, d *state.BackupData, planned 
 		return err
 	})
 	if there.ID == "" {
-		return there, cmp.Or(err, fmt.Errorf("%s: the engine no longer has the image %s (%s)", d.Node, d.Image.Reference, state.ShortDigest(d.Image.ID)))
+		return there, cmp.Or(err, fmt.Errorf("%s: the engine no longer has the image %s (%s)",
+			d.Node, d.Image.Reference, state.ShortDigest(d.Image.ID)))
 	}
 	d.Image.ID, d.Image.Platform = there.ID, there.Platform
 	return there, err
 }
 
-// MovesImage is onEngine for a transfer, which lasts as long as moved changes.
-func (r *Reader) MovesImage(ctx context.Context, node string, moved func() int64, f func(context.Context, *engine.Client) error) error {
+// MovesImage calls f with a client of the node's Docker daemon, to save or load an image. It cancels the transfer if
+// the counter that moved returns stops changing for too long.
+func (r *Reader) MovesImage(
+	ctx context.Context, node string, moved func() int64, f func(context.Context, *engine.Client) error,
+) error {
 	call, end := wait.WhileItMoves(ctx, imageSilence, moved)
 	defer end()
 	err := r.doors.OnEngine(call, node, imageLimit, f)
-	if err != nil && call.Err() != nil && ctx.Err() == nil {
+	hasStalled := call.Err() != nil && ctx.Err() == nil
+	if err != nil && hasStalled {
 		return fmt.Errorf("%s: the transfer of the image was given up: %w", node, context.Cause(call))
 	}
 	return err
 }
 
-// putImage stores what an engine saves. An archive that no engine could load ends with an error in place of
-// io.EOF, so that nothing of it is stored.
-func putImage(ctx context.Context, repo *repository.Repository, id string, out *ports.StoredData, saved io.Reader, progress func(int64)) error {
+// putImage stores the output of "docker save" in the repository. If Docker could not load that archive, the upload gets
+// an error instead of io.EOF, so that nothing is stored.
+func putImage(
+	ctx context.Context, repo *repository.Repository, id string, out *ports.StoredData, saved io.Reader,
+	progress func(int64),
+) error {
 	checked, checking := io.Pipe()
 	defer func() { _ = checked.Close() }()
 	outcome := make(chan error, 1)
@@ -140,13 +158,14 @@ func putImage(ctx context.Context, repo *repository.Repository, id string, out *
 		outcome <- err
 		_ = checking.CloseWithError(err)
 	}()
-	d, listed := &out.Data, archive.NewListing(checked)
+	d := &out.Data
+	listed := archive.NewListing(checked)
 	stored, err := repo.PutImage(ctx, id, d.Name, listed, progress)
 	if err != nil {
 		listed.GiveUp()
 		select {
 		case unfit := <-outcome:
-			if unfit != nil { // no fault of the repository
+			if unfit != nil { // The image is at fault, not the repository.
 				return fmt.Errorf("%s: %w", d.ID(), unfit)
 			}
 		default:
@@ -156,15 +175,16 @@ func putImage(ctx context.Context, repo *repository.Repository, id string, out *
 	if d.Files, d.Bytes, err = listed.End(); err != nil {
 		return fmt.Errorf("%s: %w", d.ID(), err)
 	}
-	out.Object, d.Object = stored, stored.Name
+	out.Object = stored
+	d.Object = stored.Name
 	return nil
 }
 
-// mostImageManifest bounds the manifest.json in an image's archive, in bytes.
+// mostImageManifest is the largest accepted size of the manifest.json in an image's archive, in bytes.
 const mostImageManifest = 4 << 20
 
-// checkImage reads an image's archive to its end, and returns an error unless it has every file that its
-// manifest names. The containerd store leaves out the layers of which it has only the unpacked form.
+// checkImage reads an image's archive to EOF, and returns an error unless the archive contains every file that its
+// manifest names. The containerd image store omits layers that it has only in unpacked form.
 func checkImage(archive io.Reader) error {
 	var images []struct {
 		Config string
@@ -187,7 +207,8 @@ func checkImage(archive io.Reader) error {
 	if _, err := io.Copy(io.Discard, archive); err != nil {
 		return fmt.Errorf("the archive that the engine saves can't be read to its end: %w", err)
 	}
-	const remedy = ", so no engine could load it: build the image again on that node, or fetch a pulled one with ctr -n moby content fetch"
+	const remedy = ", so no engine could load it: build the image again on that node, " +
+		"or fetch a pulled one with ctr -n moby content fetch"
 	if len(images) == 0 {
 		return errors.New("the engine saved an archive without an image" + remedy)
 	}

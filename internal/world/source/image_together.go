@@ -18,22 +18,24 @@ import (
 	"github.com/requeen/requeen/internal/world/imagetar"
 )
 
-// The new images of a node are saved in one call, so that the engine and restic read a shared layer once. The helper
-// splits that archive into pieces on the host's disk. The snapshot joins them to one archive for each image.
+// A node's new images are saved in one call, so that the Docker daemon and restic read each shared layer only once. The
+// helper splits the resulting archive into pieces on the host's disk, and the snapshot joins the pieces into one
+// archive for each image.
 
-// piecesDir is the helper's directory for the pieces.
+// piecesDir is the subdirectory of the helper's work directory that holds the pieces of saved images.
 const piecesDir = "pieces"
 
-// togetherLimit bounds the sum of the sizes of images that are saved in one call, which reports no progress.
+// togetherLimit limits the total size of the images that are saved in one call, because that call reports no progress.
 const togetherLimit = 16 << 30
 
-// imagesRequest asks the helper for the pieces of images.
+// imagesRequest asks the helper to save several images in one call, and to split them into pieces on the host's disk.
 type imagesRequest struct {
 	Node, Socket string
-	IDs          map[string]string // by folder
+	IDs          map[string]string // IDs maps each source folder to the ID of its image.
 }
 
-// hasRoomToSpare reports whether saving images leaves most of the host's disk to the databases' tools.
+// hasRoomToSpare reports whether the images need less than a tenth of the host's free disk space, so that they can be
+// saved while the databases' tools use the disk too.
 func (b *batch) hasRoomToSpare(images []*item) bool {
 	share := (b.helper.free - changes.Reserve) / 10
 	for _, it := range images {
@@ -42,16 +44,19 @@ func (b *batch) hasRoomToSpare(images []*item) bool {
 	return share > 0
 }
 
-// saveTogether saves those images in one call that find room on the host's disk, and returns their archives by folder.
+// saveTogether saves as many of the images as fit on the host's disk in one call, and returns their archives by source
+// folder. It returns nil if the call fails.
 func (b *batch) saveTogether(ctx context.Context, images []*item) map[string]imagetar.Archive {
 	if len(images) == 0 {
 		return nil
 	}
-	room := min(togetherLimit, (b.helper.free-changes.Reserve)/4) // the classic store takes as much again
+	// The classic image store needs the same amount of space again for its temporary files.
+	room := min(togetherLimit, (b.helper.free-changes.Reserve)/4)
 	q := imagesRequest{Node: b.node, IDs: map[string]string{}}
 	for _, it := range images {
 		if it.newImage.Bytes <= room {
-			room, q.IDs[it.folder.Name] = room-it.newImage.Bytes, it.newImage.ID
+			room -= it.newImage.Bytes
+			q.IDs[it.folder.Name] = it.newImage.ID
 		}
 	}
 	var saved answer
@@ -62,8 +67,8 @@ func (b *batch) saveTogether(ctx context.Context, images []*item) map[string]ima
 	return saved.Archives
 }
 
-// addImages adds the images that no earlier backup has. Those that saveTogether has not brought are saved one by one.
-// So a faulty image costs only itself the backup.
+// addImages adds the images that no earlier backup contains to the batch. Any image that is missing from saved is saved
+// on its own, so a faulty image fails only its own backup.
 func (b *batch) addImages(ctx context.Context, images []*item, saved map[string]imagetar.Archive) {
 	parallel.Each(images, sourcesAtOnce, func(it *item) {
 		a, isSaved := saved[it.folder.Name]
@@ -71,13 +76,17 @@ func (b *batch) addImages(ctx context.Context, images []*item, saved map[string]
 			it.err = b.addStream(ctx, it, stream{Request: it.req}, it.newImage.Bytes)
 			return
 		}
-		it.folder.From, it.folder.Holds, it.folder.Pieces = piecesDir, restic.StreamName, a.Pieces
-		it.out.Data.Stream, it.out.Data.Files, it.out.Data.Bytes = true, a.Files, a.Bytes
+		it.folder.From = piecesDir
+		it.folder.Holds = restic.StreamName
+		it.folder.Pieces = a.Pieces
+		it.out.Data.Stream = true
+		it.out.Data.Files, it.out.Data.Bytes = a.Files, a.Bytes
 		b.moved(1)
 	})
 }
 
-// saveImages returns the archives of images, by their folders.
+// saveImages saves the requested images in one call, and splits the result into pieces on the host's disk. It returns
+// the archives of the complete images, by source folder.
 func (h *hostHelper) saveImages(ctx context.Context, q imagesRequest) (map[string]imagetar.Archive, error) {
 	pool, err := host.NewOwnPool(q.Node, q.Socket)
 	if err != nil {
@@ -115,7 +124,8 @@ func (h *hostHelper) saveImages(ctx context.Context, q imagesRequest) (map[strin
 	archives := map[string]imagetar.Archive{}
 	for folder, id := range q.IDs {
 		if a, isWhole := byID[id]; isWhole {
-			archives[folder], h.streams[folder] = a, piecesDir
+			archives[folder] = a
+			h.streams[folder] = piecesDir
 		}
 	}
 	return archives, nil

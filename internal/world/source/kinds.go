@@ -12,11 +12,11 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// kind is how one kind of source is stored.
+// kind implements the storage of one kind of source: files, images or database dumps.
 type kind interface {
-	// archive stores the source as a full archive.
+	// archive stores the source as a full tar archive, without restic.
 	archive(context.Context, *Reader, ports.DataRequest, func(ports.StoreProgress)) (ports.StoredData, error)
-	// add makes the source a part of its node's snapshot, by one of the batch's add methods.
+	// add prepares the source for inclusion in its node's restic snapshot.
 	add(context.Context, *batch, *item) error
 }
 
@@ -27,8 +27,12 @@ var kinds = map[string]kind{
 	state.DataDatabase:  dumpKind{},
 }
 
-// StoreTogether stores sources of one node, which are all incremental or all not. progress gets the index of one.
-func (r *Reader) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) (results []ports.DataResult) {
+// StoreTogether stores several sources of one node, and returns a result for each. The requests must be either all
+// incremental or all full. If the helper can't run on the node, incremental sources are stored as full archives. The
+// first argument of progress is the index of a request.
+func (r *Reader) StoreTogether(
+	ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress),
+) (results []ports.DataResult) {
 	var notes []string
 	if list[0].Incremental {
 		results := r.storeIncremental(ctx, list, func(p ports.StoreProgress) { progress(0, p) })
@@ -37,18 +41,22 @@ func (r *Reader) StoreTogether(ctx context.Context, list []ports.DataRequest, pr
 			return results
 		}
 		node := list[0].Source.Node
-		notes = []string{fmt.Sprintf("the data of %s are stored as full archives, since requeen can't run there: %s", node, unfit.Reason())}
+		notes = []string{fmt.Sprintf("the data of %s are stored as full archives, since requeen can't run there: %s",
+			node, unfit.Reason())}
 	}
 	for i, req := range list {
 		result := ports.DataResult{Stored: ports.StoredData{Data: req.Source}}
 		k, err := kindOf(req.Source)
-		if req.Incremental, result.Err = false, err; err == nil {
+		req.Incremental = false
+		result.Err = err
+		if err == nil {
 			result.Stored, result.Err = k.archive(ctx, r, req, func(p ports.StoreProgress) { progress(i, p) })
 		}
 		if d := &result.Stored.Data; d.Consistency == state.DataPaused {
-			d.Consistency = state.DataLive // only its databases are of one moment
+			d.Consistency = state.DataLive // In a full archive, only the databases are point-in-time copies.
 		}
-		result.Stored.Fallbacks, notes = append(notes, result.Stored.Fallbacks...), nil
+		result.Stored.Fallbacks = append(notes, result.Stored.Fallbacks...)
+		notes = nil
 		results = append(results, result)
 	}
 	return results
@@ -63,7 +71,9 @@ func kindOf(d state.BackupData) (kind, error) {
 
 type dumpKind struct{}
 
-func (dumpKind) archive(ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (dumpKind) archive(
+	ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress),
+) (ports.StoredData, error) {
 	return r.storeDump(ctx, req, progress)
 }
 
@@ -73,11 +83,14 @@ func (dumpKind) add(ctx context.Context, b *batch, it *item) error {
 
 type imageKind struct{}
 
-func (imageKind) archive(ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (imageKind) archive(
+	ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress),
+) (ports.StoredData, error) {
 	return r.storeImage(ctx, req, progress)
 }
 
-// add reads no image that a recent backup has, and such an image need not be on its node any more.
+// add reuses an image from a recent backup, in which case the image need not be on its node any more. Otherwise it
+// marks the image as new, for the batch to save later.
 func (imageKind) add(ctx context.Context, b *batch, it *item) error {
 	d := &it.out.Data
 	there, err := b.describeImage(ctx, d)
@@ -85,24 +98,31 @@ func (imageKind) add(ctx context.Context, b *batch, it *item) error {
 		return err
 	}
 	if held, found := b.earlier.FindImage(d); found {
-		it.folder.Snapshot, it.folder.From, it.folder.Holds, d.Stream = held.ID, held.Folder, restic.StreamName, true
+		it.folder.Snapshot = held.ID
+		it.folder.From = held.Folder
+		it.folder.Holds = restic.StreamName
+		d.Stream = true
 		return nil
 	}
 	if there, err = b.currentImage(ctx, d, there); err != nil {
 		return err
 	}
-	it.req.Source, it.newImage = *d, &there
+	it.req.Source = *d
+	it.newImage = &there
 	return nil
 }
 
-// filesKind is that of volumes and directories.
+// filesKind stores volumes and directories.
 type filesKind struct{}
 
-func (filesKind) archive(ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (filesKind) archive(
+	ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress),
+) (ports.StoredData, error) {
 	return r.storeFiles(ctx, req, progress)
 }
 
-// add makes a stream of a source with a database that its own tool copies, and a tree of any other.
+// add prepares a volume or directory for the snapshot. A source with a database that its own tool must copy becomes a
+// stream. restic reads any other source file by file.
 func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 	if err := b.hold(ctx, it); err != nil {
 		return err
@@ -115,16 +135,24 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 	servers := b.servers
 	find := func() ([]foundDatabase, bool, error) {
 		found, err := servers()
-		servers = func() (host.Databases, error) { return b.host.Databases(ctx, "") } // after a failure another task may run
+		// Any retry asks the host again, because another task may be running after a failure.
+		servers = func() (host.Databases, error) { return b.host.Databases(ctx, "") }
 		if err != nil {
-			return nil, false, fmt.Errorf("%s: it is not known whether %s holds a database: %w", b.node, it.req.Source.ID(), err)
+			return nil, false, fmt.Errorf("%s: it is not known whether %s holds a database: %w",
+				b.node, it.req.Source.ID(), err)
 		}
-		found.Directory, found.SQLite, found.Markers, found.At = seen.Path, seen.SQLite, seen.Markers, seen.At
+		found.Directory = seen.Path
+		found.SQLite = seen.SQLite
+		found.Markers = seen.Markers
+		found.At = seen.At
 		list, isIdle, err := b.databasesOf(ctx, it.req, it.place, found)
 		if !seen.IsFile {
 			it.stores = storesOf(found, list, it.req.Source.Exclude)
-		} else if len(list) == 1 && list[0].mounted.Root != "" { // the helper applies its log to the copy
-			it.lone, it.out.Data.HasLogInContainer, list = list[0], true, nil
+		} else if len(list) == 1 && list[0].mounted.Root != "" {
+			// The helper applies the write-ahead log to the copy of this SQLite file.
+			it.lone = list[0]
+			it.out.Data.HasLogInContainer = true
+			list = nil
 		}
 		if err == nil && slices.ContainsFunc(list, foundDatabase.IsByTool) {
 			list, err = b.withBusyStores(ctx, it.req, it.place, list, it.stores, seen.At)
@@ -135,12 +163,14 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		if list, isIdle, err := find(); err == nil {
 			return list, isIdle, nil
 		}
-		return find() // its container may be gone since the batch has begun
+		return find() // A server's container may have gone since the batch began.
 	}
 	return b.byMethods(ctx, b.node, &it.out, findAnew, func(list []foundDatabase, isIdle bool) error {
-		it.databases, it.out.Data.Member = list, b.memberOf(ctx, it.req, list, seen.Markers)
+		it.databases = list
+		it.out.Data.Member = b.memberOf(ctx, it.req, list, seen.Markers)
 		if !slices.ContainsFunc(list, foundDatabase.IsByTool) {
-			it.hasDatabase = it.out.Data.HasLogInContainer || slices.ContainsFunc(list, func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() })
+			needsPause := func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() }
+			it.hasDatabase = it.out.Data.HasLogInContainer || slices.ContainsFunc(list, needsPause)
 			it.mayHaveDatabase = isIdle || len(it.stores.dirs) > 0
 			return nil
 		}
@@ -149,17 +179,21 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		}
 		copied, patterns := copiedApart(list)
 		rest := files
-		rest.Exclude, rest.IsSteady = slices.Concat(files.Exclude, patterns), true
-		size, live := it.out.Data.Bytes, it.liveFiles()
+		rest.Exclude = slices.Concat(files.Exclude, patterns)
+		rest.IsSteady = true
+		size := it.out.Data.Bytes
+		live := it.liveFiles()
 		if live != nil {
-			size = 0 // the helper has one folder for the source, which the files take
+			size = 0 // The stream can't be spooled, because the raw files occupy the source's only folder on the host.
 		}
 		if err := b.addStream(ctx, it, stream{Request: it.req, Rest: rest, Databases: copied}, size); err != nil {
 			return err
 		}
 		b.checkStores(ctx, &it.out, list, it.stores)
 		it.beside = live
-		it.isTree, it.out.Data.Estimated, it.out.Data.Allocated = false, false, 0
+		it.isTree = false
+		it.out.Data.Estimated = false
+		it.out.Data.Allocated = 0
 		it.readWithoutPause()
 		return nil
 	})

@@ -18,46 +18,64 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// oldFileAge is the age of the files in state.Lasting.Old. Files that a weekly job makes anew never reach it.
+// oldFileAge is the age above which a file counts towards state.Lasting.Old. Files that a weekly job recreates never
+// reach this age.
 const oldFileAge = 7*24*time.Hour + 12*time.Hour
 
-// census is what the files of a source show, for the comparison with its last good copy.
+// census holds statistics about the files of a source. A backup compares them with those of the source's last good copy
+// to detect lost data.
 type census struct {
-	Lasting     state.Lasting
-	Owned       map[string]state.Lasting // by state.OwnedPath.Path
+	// Lasting counts the files other than logs and caches.
+	Lasting state.Lasting
+	// Owned holds the same counts for each path that another application owns, keyed by state.OwnedPath.Path.
+	Owned       map[string]state.Lasting
 	Instances   []state.Instance
-	HasDatabase bool // also one without an identifier
-	HasStore    bool // see isStoreFile
-	RabbitNodes int  // see state.BackupData
+	HasDatabase bool // HasDatabase reports that the source has database files, even if they hold no instance identifier.
+	HasStore    bool // HasStore reports that the source has a data store's marker file or write-ahead log.
+	RabbitNodes int  // RabbitNodes is the largest number of RabbitMQ node folders in one directory.
 }
 
-// describe writes the census into a source's record, whose MayShrink is as it was declared. A nil census writes nothing.
+// describe copies the statistics into a source's record, and decides whether the source may shrink without an alarm.
+// d.MayShrink must still have its declared value. If c is nil, describe does nothing.
 func (c *census) describe(d *state.BackupData) {
-	if c != nil {
-		d.Lasting, d.Instances = &c.Lasting, c.Instances
-		d.Owned = slices.Clone(d.Owned)
-		for i, o := range d.Owned {
-			d.Owned[i].Lasting = new(c.Owned[o.Path])
-		}
-		d.RabbitNodes = c.RabbitNodes
-		if d.Durability == state.LogOrCache && (c.HasDatabase || c.HasStore) {
-			d.Durability = state.DurableStore
-		}
-		isRotated := d.HasLogOrCacheName() && !c.HasDatabase && d.Durability != state.DeclaredDurable // as a write-ahead log is
-		d.MayShrink = d.MayShrink || d.Durability.IsDisposable() || isRotated
+	if c == nil {
+		return
+	}
+	d.Lasting = &c.Lasting
+	d.Instances = c.Instances
+	d.Owned = slices.Clone(d.Owned)
+	for i, o := range d.Owned {
+		d.Owned[i].Lasting = new(c.Owned[o.Path])
+	}
+	d.RabbitNodes = c.RabbitNodes
+	hasDatabaseOrStore := c.HasDatabase || c.HasStore
+	if d.Durability == state.LogOrCache && hasDatabaseOrStore {
+		d.Durability = state.DurableStore
+	}
+	if d.Durability.IsDisposable() || c.looksRotated(d) {
+		d.MayShrink = true
 	}
 }
 
-// fileCounter takes a census of the entries of an archive, or of one walk of the helper.
+// looksRotated reports whether a source's name suggests files that are rotated, as logs and write-ahead logs are, and
+// neither a database in the source nor its declaration contradicts that.
+func (c *census) looksRotated(d *state.BackupData) bool {
+	if c.HasDatabase || d.Durability == state.DeclaredDurable {
+		return false
+	}
+	return d.HasLogOrCacheName()
+}
+
+// fileCounter collects file statistics from the entries of an archive, or from one directory walk by the helper.
 type fileCounter struct {
-	mayShrink []string // patterns of files
+	mayShrink []string // mayShrink lists the patterns of the files that are declared as logs or caches.
 
 	mu          sync.Mutex
 	census      census
 	finder      database.InstanceFinder
-	linked      map[changes.FileID]bool // counted, and with further names
-	identifying []string                // of a walk: the files that finder still needs
-	rabbitNodes []string                // their folders
+	linked      map[changes.FileID]bool // linked holds the hard-linked files that have already been counted.
+	identifying []string                // identifying lists the files from a walk that finder has yet to read.
+	rabbitNodes []string                // rabbitNodes lists the folders of the RabbitMQ nodes found so far.
 }
 
 func newFileCounter(mayShrink []string, owned ...state.OwnedPath) *fileCounter {
@@ -65,16 +83,23 @@ func newFileCounter(mayShrink []string, owned ...state.OwnedPath) *fileCounter {
 	for _, o := range owned {
 		sizes[o.Path] = state.Lasting{}
 	}
-	return &fileCounter{mayShrink: mayShrink, linked: map[changes.FileID]bool{}, census: census{Owned: sizes, Lasting: state.Lasting{Rule: ruleMark(mayShrink)}}}
+	return &fileCounter{
+		mayShrink: mayShrink,
+		linked:    map[changes.FileID]bool{},
+		census:    census{Owned: sizes, Lasting: state.Lasting{Rule: ruleMark(mayShrink)}},
+	}
 }
 
-// count notes a regular file, and reports whether it may hold a database's identifier. Several goroutines may call it.
+// count adds a regular file to the statistics, and reports whether the file may hold a database's instance identifier.
+// It is safe for concurrent use.
 func (c *fileCounter) count(f changes.File) (mayIdentify bool) {
-	isScratch := strings.Contains(f.Path, path.Base(database.Scratch)+"/")
-	if !isScratch && isStoreFile(f.Path) {
+	if strings.Contains(f.Path, path.Base(database.Scratch)+"/") {
+		return false
+	}
+	if isStoreFile(f.Path) {
 		c.addStoreFile(f.Path)
 	}
-	if isScratch || len(c.mayShrink) > 0 && host.IsExcluded(f.Path, c.mayShrink) {
+	if len(c.mayShrink) > 0 && host.IsExcluded(f.Path, c.mayShrink) {
 		return false
 	}
 	lower := strings.ToLower(f.Path)
@@ -86,10 +111,12 @@ func (c *fileCounter) count(f changes.File) (mayIdentify bool) {
 		c.census.HasDatabase = c.census.HasDatabase || isOfDatabase
 		for p := f.Path; len(c.census.Owned) > 0 && p != path.Dir(p); p = path.Dir(p) {
 			if size, isOwned := c.census.Owned[p]; isOwned {
-				c.census.Owned[p] = state.Lasting{Files: size.Files + 1, Bytes: size.Bytes + f.Size, Sample: size.Sample.Offer(sampled)}
+				c.census.Owned[p] = state.Lasting{
+					Files: size.Files + 1, Bytes: size.Bytes + f.Size, Sample: size.Sample.Offer(sampled),
+				}
 			}
 		}
-		if !c.linked[f.Linked] { // an archive has its content once, too
+		if !c.linked[f.Linked] { // Count a hard-linked file once, as a tar archive does.
 			c.census.Lasting.Files++
 			c.census.Lasting.Bytes += f.Size
 			c.census.Lasting.Sample = c.census.Lasting.Sample.Offer(sampled)
@@ -115,14 +142,15 @@ func (c *fileCounter) addStoreFile(file string) {
 	}
 }
 
-// addEntry counts a regular file of an archive.
+// addEntry counts a regular file from an archive, and reads its content if the file may identify a database.
 func (c *fileCounter) addEntry(e archive.Entry, content io.Reader) {
 	if c.count(changes.File{Path: e.Name, Size: e.Size, Modified: e.ModTime}) {
 		c.identify(e.Name, content)
 	}
 }
 
-// addFile counts a file of a walk. It reads none, since containers may be paused.
+// addFile counts a regular file from a directory walk. It postpones reading any content, because containers may be
+// paused during the walk.
 func (c *fileCounter) addFile(f changes.File) {
 	if c.count(f) {
 		c.mu.Lock()
@@ -137,10 +165,11 @@ func (c *fileCounter) identify(file string, content io.Reader) {
 	}
 }
 
-// resultIn returns the census of a walk of a directory.
+// resultIn returns the statistics of a walk of dir, after reading the files that may identify a database.
 func (c *fileCounter) resultIn(dir string) *census {
 	for _, file := range c.identifying {
-		if f, err := os.OpenFile(path.Join(dir, file), os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0); err == nil {
+		f, err := os.OpenFile(path.Join(dir, file), os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
+		if err == nil {
 			c.identify(file, f)
 			_ = f.Close()
 		}
@@ -152,7 +181,8 @@ func (c *fileCounter) resultIn(dir string) *census {
 func (c *fileCounter) result() *census {
 	result := c.census
 	for _, i := range c.finder.Instances() {
-		result.Instances, result.HasDatabase = append(result.Instances, state.Instance(i)), true
+		result.Instances = append(result.Instances, state.Instance(i))
+		result.HasDatabase = true
 	}
 	return &result
 }

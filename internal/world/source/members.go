@@ -16,11 +16,14 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// memberPatience bounds the question to one member.
+// memberPatience limits how long one member of a replicated store may take to report its status.
 const memberPatience = 20 * time.Second
 
-// memberOf returns how a source with some databases and markers of stores may be a member of a store, nil for not at all.
-func (r *Reader) memberOf(ctx context.Context, req ports.DataRequest, list []foundDatabase, markers []string) *state.Membership {
+// memberOf returns a source's membership in a replicated store, such as an etcd cluster, judging by the source's
+// databases and marker files. It returns nil if the source can't be a member.
+func (r *Reader) memberOf(
+	ctx context.Context, req ports.DataRequest, list []foundDatabase, markers []string,
+) *state.Membership {
 	if req.Member == nil {
 		return nil
 	}
@@ -28,13 +31,17 @@ func (r *Reader) memberOf(ctx context.Context, req ports.DataRequest, list []fou
 	if db := lists.Find(list, func(db foundDatabase) bool { return db.IsAskedAtBackup() }); db.Kind != "" {
 		m.Kind, m.Service = db.Kind, db.Name
 	} else {
-		m.Kind = database.ReplicatedKind(lists.Filter(markers, func(file string) bool { return !host.IsExcluded(file, req.Source.Exclude) }))
+		isIncluded := func(file string) bool { return !host.IsExcluded(file, req.Source.Exclude) }
+		m.Kind = database.ReplicatedKind(lists.Filter(markers, isIncluded))
 	}
 	if m.Kind == "" && m.Label == "" {
 		return nil
 	}
 	if standing, err := r.AskMember(ctx, req.Source.Node, m); err == nil {
-		m.Group, m.Shard, m.Position, m.IsAlone = standing.Group, standing.Shard, standing.Position, standing.IsAlone
+		m.Group = standing.Group
+		m.Shard = standing.Shard
+		m.Position = standing.Position
+		m.IsAlone = standing.IsAlone
 		if standing.Fault == "" {
 			m.Role = standing.Role
 		}
@@ -42,7 +49,8 @@ func (r *Reader) memberOf(ctx context.Context, req ports.DataRequest, list []fou
 	return &m
 }
 
-// AskMember asks the member of a store on a node for its standing, by the store's own client in the member's container.
+// AskMember returns the role and replication status of one member of a replicated store. It runs the store's own client
+// in the member's container.
 func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
 	h, err := r.doors.Host(node)
 	if err != nil {
@@ -73,7 +81,8 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 		if err != nil {
 			return database.Standing{}, err
 		}
-		if e.Args = kind.MemberCommand(); kind.IsInMemory() {
+		e.Args = kind.MemberCommand()
+		if kind.IsInMemory() {
 			login := r.login(ctx, node, server, started)
 			e.Args, e.Env = login.MemberCommand(), login.Env
 		}
@@ -81,27 +90,36 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 			return database.Standing{}, err
 		}
 		standing, err := database.ParseStanding(output.String())
-		if lacksSettings := standing.IsAlone && m.Role == database.Secondary; lacksSettings && h.Target().Sandbox != nil {
-			return database.Standing{}, fmt.Errorf("%w in a drill: the copy of %s has no replication settings", ports.ErrNotAskable, m.Service)
+		if h.Target().Sandbox == nil {
+			return standing, err
 		}
-		isOutsideGroup := m.Kind == database.MySQL && standing.Role == database.Peer && standing.Fault != ""
-		if isOutsideGroup && h.Target().Sandbox != nil {
-			return database.Standing{}, fmt.Errorf("%w in a drill: the group of %s has to be bootstrapped by hand", ports.ErrNotAskable, m.Service)
+		if standing.IsAlone && m.Role == database.Secondary {
+			return database.Standing{}, fmt.Errorf("%w in a drill: the copy of %s has no replication settings",
+				ports.ErrNotAskable, m.Service)
+		}
+		isOutsideGroup := standing.Role == database.Peer && standing.Fault != ""
+		if m.Kind == database.MySQL && isOutsideGroup {
+			return database.Standing{}, fmt.Errorf("%w in a drill: the group of %s has to be bootstrapped by hand",
+				ports.ErrNotAskable, m.Service)
 		}
 		return standing, err
 	}
 	return database.Standing{}, ports.ErrNotAskable
 }
 
-// serverOf returns the server of a member on a host.
-func (r *Reader) serverOf(ctx context.Context, h host.Machine, m state.Membership) (state.LocalDatabase, engine.Started, error) {
+// serverOf finds the running server of a replicated store's member on a host, and returns it with the details of its
+// container.
+func (r *Reader) serverOf(
+	ctx context.Context, h host.Machine, m state.Membership,
+) (state.LocalDatabase, engine.Started, error) {
 	found, err := h.Databases(ctx, "")
 	for _, server := range lists.Filter(found.Servers, func(s state.LocalDatabase) bool { return s.Kind == m.Kind }) {
 		var started engine.Started
-		err = errors.Join(err, r.doors.OnEngine(ctx, h.Target().Name, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
+		inspect := func(ctx context.Context, c *engine.Client) (err error) {
 			started, err = c.Started(ctx, server.Container)
 			return err
-		}))
+		}
+		err = errors.Join(err, r.doors.OnEngine(ctx, h.Target().Name, askLimit, inspect))
 		if cmp.Or(started.Service, started.Name) == m.Service {
 			return server, started, nil
 		}

@@ -4,13 +4,13 @@ import (
 	"bytes"
 )
 
-// commandOutput is how much of what a command wrote is told.
+// commandOutput is the number of bytes that are kept from the beginning of a command's output, for use in messages.
 const commandOutput = 2 << 10
 
-// Head keeps the beginning of what is written to it.
+// Head is a writer that keeps only the first 2 KiB of what is written to it.
 type Head struct{ bytes.Buffer }
 
-// Write takes all of p and keeps as much as there is room for.
+// Write keeps as much of p as fits, and always reports that all of p was written.
 func (b *Head) Write(p []byte) (int, error) {
 	if room := commandOutput - b.Len(); room > 0 {
 		b.Buffer.Write(p[:min(room, len(p))])
@@ -18,18 +18,18 @@ func (b *Head) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Tail keeps the last Max bytes that were written to it.
+// Tail is a writer that keeps only the last Max bytes that were written to it, in Kept.
 type Tail struct {
 	Max  int
 	Kept []byte
 }
 
-// Write takes all of p.
+// Write appends p, and discards all but the last Max bytes. It never fails.
 func (t *Tail) Write(p []byte) (int, error) {
 	t.Kept = append(t.Kept, p[max(0, len(p)-t.Max):]...)
 	t.Kept = t.Kept[max(0, len(t.Kept)-t.Max):]
 	return len(p), nil
 }
 
-// LastWords is how many bytes are kept of what a command says.
+// LastWords is the number of bytes that are kept from the end of a command's output, for use in error messages.
 const LastWords = 600

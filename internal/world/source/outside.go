@@ -17,9 +17,11 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// keptOutside returns the databases that keep writes for a place outside their mounts: in memory, or in the log of
-// a SQLite file that is mounted alone.
-func (r *Reader) keptOutside(ctx context.Context, req ports.DataRequest, place dataPlace, found host.Databases) (list []foundDatabase, err error) {
+// keptOutside returns the databases whose latest writes are not in the source's files. These writes are either in a
+// server's memory, or in the write-ahead log of a SQLite file that is mounted on its own, which is inside the container.
+func (r *Reader) keptOutside(
+	ctx context.Context, req ports.DataRequest, place dataPlace, found host.Databases,
+) (list []foundDatabase, err error) {
 	d := req.Source
 	hasFiles := len(found.SQLite) > 0 && d.Kind == state.DataDirectory
 	if !hasFiles && len(found.Savers) == 0 {
@@ -27,7 +29,8 @@ func (r *Reader) keptOutside(ctx context.Context, req ports.DataRequest, place d
 	}
 	isSQLite := func(source string) bool {
 		return slices.ContainsFunc(found.SQLite, func(file string) bool {
-			return (source == path.Join(place.path, file) || source == path.Join(found.Directory, file)) && !host.IsExcluded(file, d.Exclude)
+			isSameFile := source == path.Join(place.path, file) || source == path.Join(found.Directory, file)
+			return isSameFile && !host.IsExcluded(file, d.Exclude)
 		})
 	}
 	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
@@ -47,33 +50,49 @@ func (r *Reader) keptOutside(ctx context.Context, req ports.DataRequest, place d
 			if err != nil {
 				return err
 			}
-			mounted = changes.Mounted{Root: fmt.Sprintf("/proc/%d/root", started.PID), Path: strings.TrimSuffix(logs[0].Path[1:], "-wal")}
+			mounted = changes.Mounted{
+				Root: fmt.Sprintf("/proc/%d/root", started.PID),
+				Path: strings.TrimSuffix(logs[0].Path[1:], "-wal"),
+			}
 		}
-		for _, name := range lists.Set(lists.Map(logs, func(l engine.FileLog) string { return cmp.Or(l.Service, l.Name) })) {
-			list = append(list, foundDatabase{Database: state.Database{Kind: state.SQLite, Name: name, Method: state.ByFileAlone}, mounted: mounted})
+		names := lists.Map(logs, func(l engine.FileLog) string { return cmp.Or(l.Service, l.Name) })
+		for _, name := range lists.Set(names) {
+			db := state.Database{Kind: state.SQLite, Name: name, Method: state.ByFileAlone}
+			list = append(list, foundDatabase{Database: db, mounted: mounted})
 		}
 		return err
 	})
 	return list, err
 }
 
-// saversOf returns those of the savers that may write to a place.
-func (r *Reader) saversOf(ctx context.Context, c *engine.Client, req ports.DataRequest, place dataPlace, savers []state.LocalDatabase) (list []foundDatabase, _ error) {
+// saversOf returns the servers among savers whose containers may write to a source. A saver is a server, such as
+// Mosquitto, that is only asked to save its memory to disk before its files are read.
+func (r *Reader) saversOf(
+	ctx context.Context, c *engine.Client, req ports.DataRequest, place dataPlace, savers []state.LocalDatabase,
+) (list []foundDatabase, _ error) {
 	writers, err := c.Writers(ctx, req.Source.Volume, place.path, r.beside(req))
 	for _, w := range writers {
-		if saver := lists.Pointer(savers, func(s *state.LocalDatabase) bool { return s.Container == w.ID }); saver != nil {
-			started, err := c.Started(ctx, w.ID)
-			if err != nil {
-				return nil, err
-			}
-			list = append(list, foundDatabase{Database: state.Database{Kind: saver.Kind, Name: cmp.Or(started.Service, started.Name), Method: state.BySnapshot},
-				server: *saver, targets: w.Targets, containers: []string{w.ID}})
+		saver := lists.Pointer(savers, func(s *state.LocalDatabase) bool { return s.Container == w.ID })
+		if saver == nil {
+			continue
 		}
+		started, err := c.Started(ctx, w.ID)
+		if err != nil {
+			return nil, err
+		}
+		db := state.Database{Kind: saver.Kind, Name: cmp.Or(started.Service, started.Name), Method: state.BySnapshot}
+		list = append(list, foundDatabase{Database: db, server: *saver, targets: w.Targets, containers: []string{w.ID}})
 	}
 	return list, err
 }
 
 func (db foundDatabase) isSaver() bool { return database.Named(db.Kind).Saver != "" }
 
-// isUnlisted reports whether no manifest lists the database: nothing can count its rows, or start it alone.
-func (db foundDatabase) isUnlisted() bool { return db.isStore() || db.isSaver() && !db.IsFlawed() }
+// isUnlisted reports whether the database is left out of the backup's manifest, because requeen can neither count its
+// rows nor start it on its own. A server that only saves on request is listed only if its copy is flawed.
+func (db foundDatabase) isUnlisted() bool {
+	if db.isStore() {
+		return true
+	}
+	return db.isSaver() && !db.IsFlawed()
+}

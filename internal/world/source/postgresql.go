@@ -13,20 +13,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// A PostgreSQL primary stays a tree, so restic skips its unchanged files. The helper holds a backup open on the server
-// while the batch is read (postgresql_host.go). If that fails, the source is read again with pg_basebackup.
+// restic reads a PostgreSQL primary file by file, so that it can skip unchanged files. The helper holds a base backup
+// open on the server while the batch is read (postgresql_host.go). If that fails, the source is read again with
+// pg_basebackup.
 
-// backupAPIError is the failure of a backup that had started.
+// backupAPIError reports that a backup through PostgreSQL's low-level API failed after it had started, so the source
+// must be read again with pg_basebackup.
 type backupAPIError struct{ *copyError }
 
-// startPostgreSQL reports whether the databases of an observed tree are one PostgreSQL, whose backup is now open.
+// startPostgreSQL starts a base backup through the low-level API if the only database to copy from a source is a
+// PostgreSQL server. It reports whether the backup is now open.
 //
-// The tree was observed before the backup's checkpoint, which waits for the server's writes in progress. So a file
-// that is still as it was observed when the read is over has been read with all of its content.
+// The state of the files was recorded before the backup's checkpoint, which waits for the server's writes in progress.
+// A file that still has that state after restic has finished was therefore read with all of its content.
 func (b *batch) startPostgreSQL(ctx context.Context, it *item, list []foundDatabase) bool {
 	copied, _ := copiedApart(list)
 	isOnlyDatabase := len(copied) == 1 && copied[0].Method == database.ByBaseBackup
-	if !isOnlyDatabase || it.hasTriedBackupAPI || slices.ContainsFunc(list, foundDatabase.IsFlawed) {
+	if !isOnlyDatabase || it.hasTriedBackupAPI {
+		return false
+	}
+	if slices.ContainsFunc(list, foundDatabase.IsFlawed) {
 		return false
 	}
 	it.hasTriedBackupAPI = true
@@ -36,8 +42,10 @@ func (b *batch) startPostgreSQL(ctx context.Context, it *item, list []foundDatab
 	var a answer
 	socket, err := b.doors.EngineSocket(ctx, b.node)
 	if err == nil {
-		a, err = b.helper.call(ctx, request{StartBackup: &startBackupRequest{Folder: it.folder.Name, Node: b.node,
-			Socket: socket, Server: db.server, PID: db.started.PID, Directory: db.Directory, Exclude: it.req.Source.Exclude}})
+		a, err = b.helper.call(ctx, request{StartBackup: &startBackupRequest{
+			Folder: it.folder.Name, Node: b.node, Socket: socket, Server: db.server,
+			PID: db.started.PID, Directory: db.Directory, Exclude: it.req.Source.Exclude,
+		}})
 	}
 	b.moved(1)
 	if err != nil {
@@ -46,12 +54,14 @@ func (b *batch) startPostgreSQL(ctx context.Context, it *item, list []foundDatab
 	if !a.HasStartedBackup {
 		return false
 	}
-	*db, it.postgreSQL = attempt, db
+	*db = attempt
+	it.postgreSQL = db
 	it.readWithoutPause()
 	return true
 }
 
-// readWithoutPause keeps a tree from pausing its containers, since only its databases need to be of one moment.
+// readWithoutPause disables the pause of the item's containers. Only the item's databases need a point-in-time copy,
+// and their own methods provide it.
 func (it *item) readWithoutPause() {
 	it.req.Pause = 0
 	if d := &it.out.Data; d.Consistency == state.DataPaused {
@@ -67,14 +77,16 @@ func (it *item) failBackupAPI(err error) {
 	it.err = &backupAPIError{&copyError{*it.postgreSQL, err}}
 }
 
-// noteUnreadData handles a file of the server that restic has not read. The WAL makes up only for one that was removed.
+// noteUnreadData fails the PostgreSQL backup because restic could not read a file of the data directory, unless the
+// file was removed. Replaying the WAL makes up only for removed files.
 func (it *item) noteUnreadData(at located, hasVanished bool, cause string) {
 	if !hasVanished && !at.IsGone {
 		it.failBackupAPI(unreadError(at.Path, cause))
 	}
 }
 
-// stopBackups ends the open backups, and adds their labels and WAL to the trees.
+// stopBackups stops the open PostgreSQL backups, and adds each one's backup_label and WAL files to the copy of its
+// source.
 func (b *batch) stopBackups(ctx context.Context) {
 	parallel.Each(b.openBackups(), sourcesAtOnce, func(it *item) {
 		if _, err := b.helper.call(ctx, request{StopBackup: it.folder.Name}); err != nil {
@@ -84,13 +96,13 @@ func (b *batch) stopBackups(ctx context.Context) {
 		}
 	})
 	for _, it := range b.items {
-		if it.postgreSQL != nil && it.err != nil { // its server need not keep any more WAL
+		if it.postgreSQL != nil && it.err != nil { // Release the server's WAL early.
 			_, _ = b.helper.call(ctx, request{CloseBackup: it.folder.Name})
 		}
 	}
 }
 
-// closeBackups checks the WAL that restic has read, and releases it.
+// closeBackups verifies that the WAL which restic has read is complete, and closes the open PostgreSQL backups.
 func (b *batch) closeBackups(ctx context.Context) {
 	parallel.Each(b.openBackups(), sourcesAtOnce, func(it *item) {
 		if _, err := b.helper.call(ctx, request{CloseBackup: it.folder.Name}); err != nil {
@@ -102,23 +114,27 @@ func (b *batch) closeBackups(ctx context.Context) {
 	}
 }
 
-// followWALOwners has a tree read again if a server's WAL was left out of it, and that server's own copy has failed.
+// followWALOwners records which PostgreSQL sources keep their WAL in this item, whose copy excludes that WAL. If the
+// backup of such a server has failed, the item is marked to be read again.
 func (b *batch) followWALOwners(it *item) {
 	for _, owner := range b.items {
 		if owner.postgreSQL == nil || !slices.Contains(it.walOwners, owner.folder.Name) {
 			continue
 		}
 		if owner.err != nil {
-			it.err = &backupAPIError{&copyError{*owner.postgreSQL, fmt.Errorf("its WAL in %s is read again", it.req.Source.ID())}}
+			cause := fmt.Errorf("its WAL in %s is read again", it.req.Source.ID())
+			it.err = &backupAPIError{&copyError{*owner.postgreSQL, cause}}
 		}
 		it.out.Data.WALOf = lists.AppendNew(it.out.Data.WALOf, owner.req.Source.ID())
-		if hasOnlyWAL := it.census.Lasting.Files == 0; hasOnlyWAL { // a copy made while the server was stopped is larger
+		if hasOnlyWAL := it.census.Lasting.Files == 0; hasOnlyWAL {
+			// A copy from a time when the server was stopped includes the WAL, and is larger.
 			it.out.Data.MayShrink = true
 		}
 	}
 }
 
-// ownerOfWAL returns the item whose WAL directory has a path that restic names, or nil.
+// ownerOfWAL returns the PostgreSQL item whose WAL directory contains a path from restic's messages, or nil if there is
+// none.
 func (b *batch) ownerOfWAL(named string) *item {
 	return lists.Find(b.items, func(it *item) bool {
 		return it.postgreSQL != nil && path.Base(path.Dir(named)) == walLink(it.folder.Name)

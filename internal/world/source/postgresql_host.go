@@ -25,34 +25,37 @@ import (
 type startBackupRequest struct {
 	Folder, Node, Socket string
 	Server               state.LocalDatabase
-	PID                  int      // of its container
-	Directory            string   // of its data, relative to the source
-	Exclude              []string // the source's patterns
+	PID                  int      // PID is the process ID of the server's container on the host.
+	Directory            string   // Directory is the server's data directory, relative to the source.
+	Exclude              []string // Exclude lists the source's exclusion patterns.
 }
 
-// openBackup is the helper's side of a PostgreSQL backup.
+// openBackup is the helper's state for a PostgreSQL base backup in progress.
 type openBackup struct {
 	*pgbackup.Backup
 	request startBackupRequest
-	wal     *os.File // restic reaches the WAL directory through this descriptor
+	wal     *os.File // wal is the open WAL directory, which restic reaches through this file descriptor.
 
-	// These are set once the backup is stopped.
+	// The following fields are set once the backup is stopped. They describe the files that are added to the copy of
+	// the data directory.
 
 	added    []changes.Entry
 	size     changes.Size
-	walPaths []string // for restic, in the helper's directory
+	walPaths []string // walPaths lists the WAL files for restic to read, relative to the helper's work directory.
 }
 
-// walLink is the name of the link to a source's WAL directory, in the helper's directory.
+// walLink returns the name of the symbolic link in the helper's work directory that leads to a source's WAL directory.
 func walLink(folder string) string { return fmt.Sprintf("wal-%x", sha256.Sum256([]byte(folder))) }
 
 func descriptorPath(f *os.File) string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd()) }
 
-// startBackup reports false for a server that is left to pg_basebackup.
+// startBackup starts a base backup on a source's PostgreSQL server. It returns false without an error if the low-level
+// API can't be used, so that pg_basebackup has to copy the server.
 func (h *hostHelper) startBackup(ctx context.Context, q startBackupRequest) (hasStarted bool, _ error) {
 	t := h.tree(q.Folder)
 	dir := path.Join(t.Path, q.Directory)
-	if !changes.IsLocal(dir) || !t.readsAllOf(q) { // on a share, file times do not show every write
+	// On a network file system, timestamps do not show every write.
+	if !changes.IsLocal(dir) || !t.readsAllOf(q) {
 		return false, nil
 	}
 	client := func(stdin io.Reader, stdout io.Writer) error {
@@ -65,7 +68,8 @@ func (h *hostHelper) startBackup(ctx context.Context, q startBackupRequest) (has
 		_, err = New(h.doors(pool)).inDatabase(ctx, q.Node, q.Server, psql)
 		return err
 	}
-	backup, err := pgbackup.Start(pgbackup.Server{DataDirectory: dir, Root: fmt.Sprintf("/proc/%d/root", q.PID), Client: client})
+	server := pgbackup.Server{DataDirectory: dir, Root: fmt.Sprintf("/proc/%d/root", q.PID), Client: client}
+	backup, err := pgbackup.Start(server)
 	if errors.Is(err, pgbackup.ErrUnsupported) {
 		return false, nil
 	}
@@ -83,7 +87,8 @@ func (h *hostHelper) startBackup(ctx context.Context, q startBackupRequest) (has
 	return true, nil
 }
 
-// readsAllOf reports whether neither a mount nor a pattern of the source hides a file of a data directory.
+// readsAllOf reports whether restic will read every file of the PostgreSQL data directory, because neither another
+// mount nor an exclusion pattern hides any of them.
 func (t *hostTree) readsAllOf(q startBackupRequest) bool {
 	dir := path.Join(t.Path, q.Directory)
 	overlaps := func(mount string) bool { return state.Within(mount, dir) || state.Within(dir, mount) }
@@ -95,7 +100,8 @@ func (t *hostTree) readsAllOf(q startBackupRequest) bool {
 	}
 	isComplete := true
 	_ = fs.WalkDir(os.DirFS(t.Path), path.Clean(q.Directory), func(file string, _ fs.DirEntry, err error) error {
-		if isUnknown := err != nil && !errors.Is(err, fs.ErrNotExist); isUnknown || host.IsExcluded(file, q.Exclude) {
+		isUnknown := err != nil && !errors.Is(err, fs.ErrNotExist)
+		if isUnknown || host.IsExcluded(file, q.Exclude) {
 			isComplete = false
 			return fs.SkipAll
 		}
@@ -104,7 +110,7 @@ func (t *hostTree) readsAllOf(q startBackupRequest) bool {
 	return isComplete
 }
 
-// omit leaves files of a directory out of restic's read, and out of the following walks.
+// omit excludes the files that match the patterns under dir, both from restic's read and from later walks.
 func (t *hostTree) omit(dir string, patterns ...string) {
 	for _, pattern := range patterns {
 		t.place.Exclude = append(t.place.Exclude, path.Join("/", host.LiteralPattern(dir), pattern))
@@ -112,16 +118,20 @@ func (t *hostTree) omit(dir string, patterns ...string) {
 	t.IsExcluded = t.place.Source().IsExcluded
 }
 
-// omitSeparateWAL leaves the WAL directories of the open backups out of a tree, since each copy of a data directory
-// gets its own WAL. It returns the other trees' folders that have those copies. The caller holds h.mu.
+// omitSeparateWAL excludes the WAL directories of all open PostgreSQL backups from a source, because each copy of a
+// data directory gets its own WAL. It returns the folders of the other sources whose WAL it has excluded. The caller
+// must hold h.mu.
 func (h *hostHelper) omitSeparateWAL(t *hostTree) (owners []string) {
 	for folder, owner := range h.trees {
 		if owner.backup == nil {
 			continue
 		}
 		dir, isInside := t.PathOf(owner.backup.wal)
+		if !isInside {
+			continue
+		}
 		isSecondCopy := owner != t && state.Within(path.Join(owner.Path, owner.backup.request.Directory), t.Path)
-		if !isInside || isSecondCopy || t.IsExcluded(dir) {
+		if isSecondCopy || t.IsExcluded(dir) {
 			continue
 		}
 		t.omit(dir, "*")
@@ -133,9 +143,13 @@ func (h *hostHelper) omitSeparateWAL(t *hostTree) (owners []string) {
 	return owners
 }
 
-// holdsOpenBackup reports whether a path of the tree is in the data directory of its open backup.
+// holdsOpenBackup reports whether a path in the source lies in the data directory of a PostgreSQL server with an open
+// base backup.
 func (t *hostTree) holdsOpenBackup(relative string) bool {
-	return t.backup != nil && state.Within(path.Join(t.Path, relative), path.Join(t.Path, t.backup.request.Directory))
+	if t.backup == nil {
+		return false
+	}
+	return state.Within(path.Join(t.Path, relative), path.Join(t.Path, t.backup.request.Directory))
 }
 
 func (h *hostHelper) stopBackup(folder string) error {
@@ -181,7 +195,8 @@ func (h *hostHelper) writeCopy(content []byte) (name string, _ error) {
 	return path.Base(file.Name()), cmp.Or(err, file.Close())
 }
 
-// add adds an entry to the copy of the data directory. A directory lists the entries that were added before it.
+// add adds an entry to the copy of the data directory, with the owner, mode and time of like. A directory must be added
+// after its entries, because it lists only the entries that were added before it.
 func (b *openBackup) add(file string, like fs.FileInfo, copyName string, size int64) {
 	e := changes.Entry{Path: path.Join(b.request.Directory, file), Mode: like.Mode(), Modified: like.ModTime(),
 		Links: 1, Copy: copyName}

@@ -13,52 +13,55 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// Doors lead to the hosts, engines and repositories of a run.
+// Doors gives a Reader access to the hosts, Docker daemons and repositories of a run.
 type Doors interface {
 	Host(node string) (host.Machine, error)
-	// Predecessors returns the names of the nodes that a node has replaced.
+	// Predecessors returns the names of the earlier nodes that a node has replaced.
 	Predecessors(node string) []string
 	EngineSocket(ctx context.Context, node string) (string, error)
-	// OnEngine calls f with a client of the node's engine, for limit at most.
+	// OnEngine calls f with a client of the node's Docker daemon, and cancels the call after limit.
 	OnEngine(ctx context.Context, node string, limit time.Duration, f func(context.Context, *engine.Client) error) error
 	Repository(ctx context.Context, name string, set func(*repository.Options)) (*repository.Repository, error)
 	Volume(ctx context.Context, node, name string) (state.Volume, error)
-	// InVolume calls use with the directory of a volume's files, which stays mounted until use returns.
+	// InVolume calls use with the directory that holds a volume's files. The volume stays mounted until use returns.
 	InVolume(ctx context.Context, node string, v state.Volume, use func(path string, mounted host.MountedVolume) error) error
-	// WithholdOptions returns the options of a volume without their values, which no journal may have.
+	// WithholdOptions returns a volume's driver options without their values, which may be secret and must not reach a
+	// journal.
 	WithholdOptions(node string, v state.Volume) map[string]string
 	Now() time.Time
 }
 
-// Reader reads sources. Its methods may be called from several goroutines.
+// Reader reads the sources of a backup from their hosts, and stores them in repositories. It is safe for concurrent
+// use.
 type Reader struct {
 	doors      Doors
-	committing chan struct{} // has an element for each batch that composes and checks its snapshot
+	committing chan struct{} // committing is a semaphore that limits how many batches compose and check a snapshot at once.
 
 	mu     sync.Mutex
-	stores map[string]string // of images, by node
+	stores map[string]string // stores caches the kind of image store that each node uses.
 }
 
-// New returns a Reader. Nothing is contacted.
+// New returns a Reader. It makes no connection.
 func New(doors Doors) *Reader {
 	return &Reader{doors: doors, committing: make(chan struct{}, restic.ChecksAtOnce()+1), stores: map[string]string{}}
 }
 
 const (
-	// askLimit bounds a question to an engine.
+	// askLimit is the timeout for a short query to a Docker daemon.
 	askLimit = time.Minute
-	// readLimit is longer than any reading may take.
+	// readLimit is the timeout for reading data through a Docker daemon. It is longer than any read should take.
 	readLimit = 30 * 24 * time.Hour
 )
 
-// StageData is the stage of progress in which data are read.
+// StageData is the stage that progress reports name while a source's data are being read.
 const StageData = "data"
 
 func (r *Reader) repository(ctx context.Context, name string) (*repository.Repository, error) {
 	return r.doors.Repository(ctx, name, func(*repository.Options) {})
 }
 
-// beside asks the host of a request which directories are the same.
+// beside returns a function that asks the request's host to normalise directory paths, so that paths to the same
+// directory compare equal regardless of links and mounts.
 func (r *Reader) beside(req ports.DataRequest) engine.Beside {
 	return func(ctx context.Context, place string, dirs []string) (map[string]string, error) {
 		h, err := r.doors.Host(req.Source.Node)

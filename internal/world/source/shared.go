@@ -9,7 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// busyAmong returns the writers of an item that has changed. Of a shared directory it returns the owners of the changed paths.
+// busyAmong returns the writers that may have changed the item's files, or none if nothing has changed. In a directory
+// that several applications share, these are only the owners of the changed paths.
 func (it *item) busyAmong(writers []engine.Writer) []engine.Writer {
 	if it.hasChanged && len(it.changed) == 0 {
 		return writers
@@ -17,7 +18,8 @@ func (it *item) busyAmong(writers []engine.Writer) []engine.Writer {
 	return ownersOf(writers, it.place.path, it.changed)
 }
 
-// ownersOf returns the writers that have the innermost mount around one of some files in a directory.
+// ownersOf returns the containers that own the given files in dir. A file's owners are the writers whose mount is the
+// innermost one that contains the file.
 func ownersOf(writers []engine.Writer, dir string, files []string) (owners []engine.Writer) {
 	byMount := map[string][]engine.Writer{}
 	for _, w := range writers {
@@ -32,20 +34,22 @@ func ownersOf(writers []engine.Writer, dir string, files []string) (owners []eng
 			p = path.Dir(p)
 		}
 		if !isListed[p] {
-			isListed[p], owners = true, append(owners, byMount[p]...)
+			isListed[p] = true
+			owners = append(owners, byMount[p]...)
 		}
 	}
 	return owners
 }
 
-// usersOfFiles returns the users of a directory that can write to some of its files, the owners first. If none can,
-// it returns all.
+// usersOfFiles returns the containers among users that can write to any of the given files in dir, with the files'
+// owners first. If none can, it returns all users.
 func usersOfFiles(users []engine.User, writers []engine.Writer, dir string, files []string) (own []engine.User) {
 	reaches := func(mount string) bool {
 		return slices.ContainsFunc(files, func(file string) bool { return state.Within(path.Join(dir, file), mount) })
 	}
 	for _, w := range slices.Concat(ownersOf(writers, dir, files), writers) {
-		own = lists.AppendNew(own, lists.Filter(users, func(u engine.User) bool { return u.Name == w.Name && slices.ContainsFunc(w.Paths, reaches) })...)
+		isWriterOfFiles := func(u engine.User) bool { return u.Name == w.Name && slices.ContainsFunc(w.Paths, reaches) }
+		own = lists.AppendNew(own, lists.Filter(users, isWriterOfFiles)...)
 	}
 	if len(own) == 0 {
 		return users

@@ -17,7 +17,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// RefillStandby fills the PostgreSQL of a service or container from its primary, if it is a standby and runs on the request's source.
+// RefillStandby refills a PostgreSQL standby from its primary. name is the standby's service or container, and req
+// names the source that holds its data directory. A server that is not a standby is left unchanged.
 func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name string) error {
 	v, err := r.volumeOf(ctx, req)
 	if err != nil {
@@ -27,7 +28,8 @@ func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name 
 		servers, err := r.awaitServers(ctx, req, place, name)
 		for _, db := range servers {
 			if !db.server.Spread {
-				_, unfilled := r.inDatabase(ctx, req.Source.Node, db.server, engine.Exec{Args: database.StandbyCommand(db.server.Directory, true), Stdout: io.Discard})
+				e := engine.Exec{Args: database.StandbyCommand(db.server.Directory, true), Stdout: io.Discard}
+				_, unfilled := r.inDatabase(ctx, req.Source.Node, db.server, e)
 				err = cmp.Or(err, unfilled)
 			}
 		}
@@ -35,14 +37,19 @@ func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name 
 	})
 }
 
-// serverPatience is how long a container may run before it starts its server. That of a standby often waits for its primary.
+// serverPatience is how long to wait for a running container to start its PostgreSQL server. A standby's container
+// often waits for the primary first.
 const serverPatience = time.Minute
 
-// awaitServers returns the PostgreSQL servers of a service or container in a place, once there is one.
-func (r *Reader) awaitServers(ctx context.Context, req ports.DataRequest, place dataPlace, name string) ([]foundDatabase, error) {
+// awaitServers waits until the named service or container runs a PostgreSQL server on a source, and returns these
+// servers. It returns ports.ErrNoServer if none starts in time.
+func (r *Reader) awaitServers(
+	ctx context.Context, req ports.DataRequest, place dataPlace, name string,
+) ([]foundDatabase, error) {
 	for end := time.Now().Add(serverPatience); time.Now().Before(end); {
 		list, _, err := r.databasesIn(ctx, req, place)
-		if list = lists.Filter(list, func(db foundDatabase) bool { return db.Kind == state.PostgreSQL && db.Name == name }); err != nil || len(list) > 0 {
+		list = lists.Filter(list, func(db foundDatabase) bool { return db.Kind == state.PostgreSQL && db.Name == name })
+		if err != nil || len(list) > 0 {
 			return list, err
 		}
 		if wait.Sleep(ctx, time.Second) != nil {
@@ -52,20 +59,25 @@ func (r *Reader) awaitServers(ctx context.Context, req ports.DataRequest, place 
 	return nil, ports.ErrNoServer
 }
 
-// askPostgreSQL returns the standing of a server that had a role at its backup.
-// In a drill, a standby whose primary is outside the sandbox can't be asked.
-func (r *Reader) askPostgreSQL(ctx context.Context, h host.Machine, server state.LocalDatabase, role string) (database.Standing, error) {
+// askPostgreSQL returns the current role and replication status of a PostgreSQL server. role is the role that the server
+// had when it was backed up. In a drill, a standby whose primary is outside the sandbox yields ports.ErrNotAskable.
+func (r *Reader) askPostgreSQL(
+	ctx context.Context, h host.Machine, server state.LocalDatabase, role string,
+) (database.Standing, error) {
 	var output strings.Builder
-	_, err := r.inDatabase(ctx, h.Target().Name, server, engine.Exec{Args: database.StandbyCommand(server.Directory, false), Stdout: &output})
+	e := engine.Exec{Args: database.StandbyCommand(server.Directory, false), Stdout: &output}
+	_, err := r.inDatabase(ctx, h.Target().Name, server, e)
 	switch {
 	case err == nil:
 		return database.ParseStanding(output.String())
 	case h.Target().Sandbox != nil && output.String() == database.Unreachable:
 		return database.Standing{}, ports.ErrNotAskable
 	case output.String() == database.Unknown:
-		return database.Standing{}, fmt.Errorf("%w without a login to its standby (%s)", ports.ErrNotAskable, causeOf(err))
-	case role == database.Primary: // it may answer the next time
+		return database.Standing{}, fmt.Errorf("%w without a login to its standby (%s)",
+			ports.ErrNotAskable, causeOf(err))
+	case role == database.Primary: // A primary may answer the next time.
 		return database.Standing{}, err
 	}
-	return database.Standing{Role: database.Secondary, IsFinal: true, Fault: "it does not follow its primary (" + causeOf(err) + ")"}, nil
+	fault := "it does not follow its primary (" + causeOf(err) + ")"
+	return database.Standing{Role: database.Secondary, IsFinal: true, Fault: fault}, nil
 }

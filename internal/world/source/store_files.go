@@ -11,12 +11,14 @@ import (
 var (
 	markerNames = newNamePatterns(lists.Map(database.Markers(), path.Base)...)
 
-	// writeAheadLogs are files without which a store does not start, or loses its last writes.
+	// writeAheadLogs matches the names of log files without which a data store does not start, or loses its latest
+	// writes.
 	writeAheadLogs = newNamePatterns("0000"+strings.Repeat("[0-9A-F]", 20), "ib_logfile*", "#ib_redo*", "WiredTigerLog.*",
 		"*bin.[0-9][0-9][0-9][0-9][0-9][0-9]", "binlog.[0-9]*", "*.wal", "*.ldf", "CommitLog-*")
 )
 
-// isStoreFile reports whether a regular file shows that its source belongs to a store, whatever the source is called.
+// isStoreFile reports whether a regular file is a data store's marker file or write-ahead log. Such a file shows that
+// its source holds durable data, whatever the source is named.
 func isStoreFile(file string) bool {
 	if name := path.Base(file); !markerNames.match(name) {
 		return writeAheadLogs.match(name)
@@ -25,7 +27,8 @@ func isStoreFile(file string) bool {
 	return isMarker
 }
 
-// rabbitNodeOf returns the folder NAME@HOSTNAME of the RabbitMQ node that a file marks, or "".
+// rabbitNodeOf returns the RabbitMQ node folder (NAME@HOSTNAME) to which a .vhost file belongs. It returns "" for any
+// other file.
 func rabbitNodeOf(file string) string {
 	if path.Base(file) != ".vhost" {
 		return ""

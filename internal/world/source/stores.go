@@ -17,29 +17,33 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// A store is a database that is known only by its files. Its copy is whole if it was paused, or has not changed while
-// it was read. No manifest lists it, since nothing can count its rows or start it alone.
+// A file store is a database that requeen recognises only by its files. Its copy is consistent if its writers were
+// paused, or if it did not change while it was read. No manifest lists a file store, because requeen can neither count
+// its rows nor start it on its own.
 
 const (
-	// storeKind is the kind of the foundDatabase that stands for the busy stores of an archive.
+	// storeKind is the Kind of the foundDatabase that represents all recently changed file stores of a source in a full
+	// archive.
 	storeKind = "store"
-	// busyFor is how long a store counts as busy after a change. An archive needs that decision before it is read.
+	// busyFor is how long a file store (a database known only by its files) counts as busy after a change. A full
+	// archive needs this estimate, because the decision to pause is made before the source is read.
 	busyFor = 10 * time.Minute
 )
 
-// stores are the stores of one source.
+// stores describes the databases in one source that requeen recognises only by their files.
 type stores struct {
-	top     string    // the source's path on its host
-	dirs    []string  // relative to top, such as ./data; none lies in another
-	ignored []string  // patterns of the files that are excluded, or are of another database
-	since   time.Time // before the source was read, by the host's clock
+	top     string    // top is the source's path on its host.
+	dirs    []string  // dirs lists the stores' directories relative to the source, such as ./data. They are not nested.
+	ignored []string  // ignored lists the patterns of the files that are excluded or belong to a recognised database.
+	since   time.Time // since is the host's time just before the source was read.
 }
 
-// storesOf returns the stores that a host has found, without the known databases.
+// storesOf returns the file stores that a host's marker files indicate, leaving out excluded files and those of the
+// known databases.
 func storesOf(found host.Databases, known []foundDatabase, exclude []string) stores {
 	s := stores{top: found.Directory, since: found.At, ignored: slices.Clone(exclude)}
 	for _, db := range known {
-		if database.Named(db.Kind).IsInMemory() { // it may share its directory
+		if database.Named(db.Kind).IsInMemory() { // An in-memory server may share its directory with a store.
 			s.ignored = append(s.ignored, "*.aof")
 		} else {
 			s.ignored = append(s.ignored, db.patterns()...)
@@ -62,24 +66,30 @@ func storesOf(found host.Databases, known []foundDatabase, exclude []string) sto
 	return s
 }
 
-// changedStores returns the directories of the stores that have changed after a time.
+// changedStores returns the directories of the file stores that have changed after the given time. If the host can't
+// answer, it returns all of them.
 func (r *Reader) changedStores(ctx context.Context, node string, s stores, after time.Time) []string {
 	h, err := r.doors.Host(node)
 	if err != nil || len(s.dirs) == 0 {
 		return s.dirs
 	}
 	files, err := h.ChangedFiles(ctx, s.top, s.dirs, after)
-	if err != nil { // as when a file vanishes meanwhile
+	if err != nil { // For example, a file has vanished during the search.
 		return s.dirs
 	}
 	files = slices.DeleteFunc(files, database.IsHousekeeping)
 	return lists.Filter(s.dirs, func(dir string) bool {
-		return slices.ContainsFunc(files, func(file string) bool { return state.Within(file, dir) && !host.IsExcluded(file, s.ignored) })
+		return slices.ContainsFunc(files, func(file string) bool {
+			return state.Within(file, dir) && !host.IsExcluded(file, s.ignored)
+		})
 	})
 }
 
-// withBusyStores adds the stores that have changed lately to the databases of an archive, to be copied in one pause.
-func (r *Reader) withBusyStores(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, s stores, after time.Time) ([]foundDatabase, error) {
+// withBusyStores appends one entry to list for all file stores that have changed recently, so that a full archive copies
+// them during a single pause. It appends nothing if no container writes to them.
+func (r *Reader) withBusyStores(
+	ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, s stores, after time.Time,
+) ([]foundDatabase, error) {
 	d := req.Source
 	db := foundDatabase{Database: state.Database{Kind: storeKind, Name: d.ID(), Method: state.ByPause}}
 	if db.paths = r.changedStores(ctx, d.Node, s, after.Add(-busyFor)); len(db.paths) == 0 {
@@ -94,7 +104,8 @@ func (r *Reader) withBusyStores(ctx context.Context, req ports.DataRequest, plac
 			if err != nil {
 				return err
 			}
-			db.containers = lists.AppendNew(db.containers, lists.Map(writers, func(w engine.Writer) string { return w.ID })...)
+			ids := lists.Map(writers, func(w engine.Writer) string { return w.ID })
+			db.containers = lists.AppendNew(db.containers, ids...)
 		}
 		return nil
 	})
@@ -106,33 +117,40 @@ func (r *Reader) withBusyStores(ctx context.Context, req ports.DataRequest, plac
 
 var errStoreChanged = errors.New("a store has changed while it was read")
 
-// checkStores marks an archive as torn if a store has changed that was not paused, and reports whether one has.
-func (r *Reader) checkStores(ctx context.Context, out *ports.StoredData, list []foundDatabase, s stores) (isTorn bool) {
+// checkStores reports whether a file store that was not paused has changed while its source was read. If so, it marks
+// the copy as disturbed.
+func (r *Reader) checkStores(
+	ctx context.Context, out *ports.StoredData, list []foundDatabase, s stores,
+) (isTorn bool) {
 	d := &out.Data
 	if db := lists.Find(list, foundDatabase.isStore); db.Method == state.ByPause {
 		s.dirs = lists.Filter(s.dirs, func(dir string) bool { return !slices.Contains(db.paths, dir) })
 		out.Fallbacks = append(out.Fallbacks, db.Words()+" was copied "+db.MethodWords())
 	}
-	torn := lists.Map(r.changedStores(ctx, d.Node, s, s.since), func(dir string) string { return path.Join(s.top, dir) })
+	changed := r.changedStores(ctx, d.Node, s, s.since)
+	torn := lists.Map(changed, func(dir string) string { return path.Join(s.top, dir) })
 	if len(torn) > 0 {
 		d.Disturbed = true
-		out.Fallbacks = append(out.Fallbacks, fmt.Sprintf("%s is not of one moment: %s, in %s", d.ID(), errStoreChanged, words.Few(torn, 3)))
+		out.Fallbacks = append(out.Fallbacks,
+			fmt.Sprintf("%s is not of one moment: %s, in %s", d.ID(), errStoreChanged, words.Few(torn, 3)))
 	}
 	return len(torn) > 0
 }
 
-// noteBusyStores treats each tree whose store has changed as one with a database.
+// noteBusyStores marks each item whose file store has changed during the backup as containing a database, so that it
+// needs a point-in-time copy.
 func (b *batch) noteBusyStores(ctx context.Context, trees []*item) {
 	for _, it := range trees {
 		if !it.hasDatabase && len(b.changedStores(ctx, b.node, it.stores, it.stores.since)) > 0 {
-			it.hasDatabase, it.out.Data.Busy = true, false
+			it.hasDatabase = true
+			it.out.Data.Busy = false
 		}
 	}
 }
 
 func (db foundDatabase) isStore() bool { return db.Kind == storeKind }
 
-// Words returns the database as a message names it.
+// Words returns the name of the database for use in messages.
 func (db foundDatabase) Words() string {
 	if db.isStore() {
 		return "the store in " + db.Name

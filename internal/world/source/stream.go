@@ -14,29 +14,34 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// stream is an incremental source that restic gets as one file: an image, a dump, or the archive of a place that
-// begins with the copies of its databases. The helper writes it on the host.
+// stream describes an incremental source that restic receives as a single file: an image, a dump, or the tar archive of
+// a volume or directory that begins with copies of its databases. The helper writes the stream on the host.
 type stream struct {
 	Request   ports.DataRequest
-	Rest      host.DataSource // of a place: all but the files of its databases
+	Rest      host.DataSource // Rest selects the files of a volume or directory other than those of its databases.
 	Databases []foundDatabase `json:"-"`
 }
 
-// streamed is what is known of a stream that was written to its end.
+// streamed summarises a stream that was written completely.
 type streamed struct {
-	Size         int64
-	Files, Bytes int64 // of its archive
-	Changed      string
-	Apart        []string
+	Size         int64    // Size is the number of bytes that were written.
+	Files, Bytes int64    // Files and Bytes are the entry count and the size of the stream's tar archive.
+	Changed      string   // Changed is tar's message about files that changed while they were read, or "".
+	Apart        []string // Apart lists the subdirectories whose content was left out, such as other mounts.
 }
 
-// writeStream writes a stream, and lists its archive on the way. What it wrote is whole only if it returns no error.
+// writeStream writes a stream, and counts the entries of its archive as it goes. The output is complete only if the
+// error is nil.
 func (r *Reader) writeStream(ctx context.Context, s stream, to io.Writer) (read streamed, err error) {
-	d, sent, listed := s.Request.Source, &countingWriter{w: to}, archive.NewListing(nil)
+	d := s.Request.Source
+	sent := &countingWriter{w: to}
+	listed := archive.NewListing(nil)
 	switch {
 	case d.Kind == state.DataImage:
 		err = r.writeImage(ctx, d, io.MultiWriter(sent, listed), sent.n.Load)
-	case d.Dump != nil: // without the headers of its pieces, which would stand at other rows each night
+	case d.Dump != nil:
+		// restic gets the dump without the tar headers of its pieces. The headers would fall between different rows in
+		// each backup, and defeat deduplication.
 		err = r.WithDump(ctx, d.Node, d.Dump, func(dump io.Reader) error {
 			return archive.WritePieces(listed, io.TeeReader(dump, sent), d.TakenAt)
 		})

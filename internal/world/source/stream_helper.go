@@ -18,14 +18,14 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// streamOrder is a stream as the helper gets it.
+// streamOrder is the JSON request that asks the helper on a host to write a stream.
 type streamOrder struct {
 	Stream    stream
-	Socket    string // of the host's engine
+	Socket    string // Socket is the path of the Docker daemon's socket on the host.
 	Databases []orderedDatabase
 }
 
-// orderedDatabase is what it takes to copy a foundDatabase.
+// orderedDatabase is the JSON form of a foundDatabase, with only the fields that the helper needs to copy the database.
 type orderedDatabase struct {
 	Database          state.Database
 	Server            state.LocalDatabase
@@ -33,18 +33,19 @@ type orderedDatabase struct {
 	Survey            database.Survey
 }
 
-// streamOutcome is the helper's last line, behind outcomeWord.
+// streamOutcome is the result of writing a stream. The helper prints it as JSON on its last line, after outcomePrefix.
 type streamOutcome struct {
 	Read     streamed
 	Error    string
-	Database *int // the index of the one whose method has failed
+	Database *int // Database is the index of the database whose copy method has failed, or nil.
 }
 
-// outcomeWord may stand in the middle of a line: restic writes to the same place.
+// outcomeWord precedes the helper's result on standard error. It may appear in the middle of a line, because restic
+// writes to standard error too.
 const outcomeWord = "requeen-streamed "
 
-// RunStreamHelper is what "requeen host-helper stream" does on a host: it reads an order, writes that stream, and
-// reports the outcome on stderr. It returns the exit status.
+// RunStreamHelper implements "requeen host-helper stream" on a host. It reads a request from stdin, writes the
+// requested stream to stdout, and reports the outcome on stderr. It returns the exit status.
 func RunStreamHelper(doors func(*host.Pool) Doors, stdin io.Reader, stdout, stderr io.Writer) int {
 	var order streamOrder
 	err := json.NewDecoder(stdin).Decode(&order)
@@ -52,7 +53,7 @@ func RunStreamHelper(doors func(*host.Pool) Doors, stdin io.Reader, stdout, stde
 	if err == nil {
 		outcome = order.outcome(order.write(context.Background(), doors, stdout))
 	}
-	line, _ := json.Marshal(outcome) // of texts and numbers
+	line, _ := json.Marshal(outcome) // Encoding these types can't fail.
 	_, _ = fmt.Fprintf(stderr, "%s%s\n", outcomeWord, line)
 	if outcome.Error != "" {
 		return 1
@@ -63,15 +64,19 @@ func RunStreamHelper(doors func(*host.Pool) Doors, stdin io.Reader, stdout, stde
 func (o streamOrder) outcome(read streamed, err error) streamOutcome {
 	outcome := streamOutcome{Read: read}
 	if failure := new(copyError); errors.As(err, &failure) {
-		at := slices.IndexFunc(o.Databases, func(db orderedDatabase) bool { return slices.Equal(db.Paths, failure.db.paths) })
-		outcome.Error, outcome.Database = causeOf(failure.err), &at
+		at := slices.IndexFunc(o.Databases, func(db orderedDatabase) bool {
+			return slices.Equal(db.Paths, failure.db.paths)
+		})
+		outcome.Error = causeOf(failure.err)
+		outcome.Database = &at
 	} else if err != nil {
 		outcome.Error = err.Error()
 	}
 	return outcome
 }
 
-// failure returns the error of a stream that the helper could not write.
+// failure returns the error that the helper has reported for a stream, or nil. If a database's copy method has failed,
+// the error is a copyError.
 func (o streamOutcome) failure(s stream) error {
 	if at := o.Database; at != nil && *at >= 0 && *at < len(s.Databases) {
 		return &copyError{s.Databases[*at], errors.New(o.Error)}
@@ -89,7 +94,9 @@ func (o streamOrder) write(ctx context.Context, doors func(*host.Pool) Doors, to
 	}
 	defer func() { _ = pool.Close() }()
 	for _, db := range o.Databases {
-		o.Stream.Databases = append(o.Stream.Databases, foundDatabase{Database: db.Database, server: db.Server, paths: db.Paths, containers: db.Containers, survey: db.Survey})
+		o.Stream.Databases = append(o.Stream.Databases, foundDatabase{
+			Database: db.Database, server: db.Server, paths: db.Paths, containers: db.Containers, survey: db.Survey,
+		})
 	}
 	if o.Stream.Request.Source.Dump == nil {
 		to = &restic.SwapWriter{To: to}
@@ -97,21 +104,25 @@ func (o streamOrder) write(ctx context.Context, doors func(*host.Pool) Doors, to
 	return New(doors(pool)).writeStream(ctx, o.Stream, to)
 }
 
-// order returns the line for the helper.
+// order returns the JSON request that asks the helper to write the stream.
 func (s stream) order(socket string) ([]byte, error) {
-	s.Request = ports.DataRequest{Source: s.Request.Source, Host: state.Host{MachineID: s.Request.Host.MachineID}, Incremental: true}
+	s.Request = ports.DataRequest{
+		Source: s.Request.Source, Host: state.Host{MachineID: s.Request.Host.MachineID}, Incremental: true,
+	}
 	o := streamOrder{Stream: s, Socket: socket}
 	for _, db := range s.Databases {
-		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.paths, db.containers, database.Survey{Links: db.survey.Links}})
+		survey := database.Survey{Links: db.survey.Links}
+		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.paths, db.containers, survey})
 	}
 	return json.Marshal(o)
 }
 
-// spoolLimit is how many bytes of streams may wait on a host's disk for the restic that reads its files.
+// spoolLimit is the largest number of bytes of streams that may be written to a host's disk, to be read by the restic
+// process that reads the host's files.
 const spoolLimit = 2 << 30
 
-// addStream makes a stream a part of the batch. One of a known, small size waits on the host's disk, which spares
-// it a restic of its own. size is 0 where it is not known.
+// addStream adds a stream to the batch. A stream that is known to be small is spooled to the host's disk, which saves
+// starting a separate restic process. size is 0 if the size is unknown.
 func (b *batch) addStream(ctx context.Context, it *item, s stream, size int64) error {
 	socket, err := b.doors.EngineSocket(ctx, b.node)
 	if err != nil {
@@ -121,22 +132,29 @@ func (b *batch) addStream(ctx context.Context, it *item, s stream, size int64) e
 	if err != nil {
 		return err
 	}
-	d, file := &it.out.Data, repository.StreamFile(it.out.Data)
+	d := &it.out.Data
+	file := repository.StreamFile(it.out.Data)
 	d.TakenAt = b.doors.Now().UTC()
 	var read streamed
 	if size > 0 && b.takeRoom(size) {
 		read, err = b.spool(ctx, s, spoolRequest{Folder: it.folder.Name, File: file, Order: order})
 	} else {
 		it.folder.From = ""
-		it.folder.Snapshot, read, err = b.feedRestic(ctx, s, host.ResticStream{MachineID: b.machineID, Helper: b.program, Order: order, File: file})
+		run := host.ResticStream{MachineID: b.machineID, Helper: b.program, Order: order, File: file}
+		it.folder.Snapshot, read, err = b.feedRestic(ctx, s, run)
 	}
 	if err != nil {
-		it.folder.Snapshot, it.folder.From = "", it.folder.Name
+		it.folder.Snapshot = ""
+		it.folder.From = it.folder.Name
 		return err
 	}
-	it.folder.Holds, d.Stream, d.Files, d.Bytes, it.out.Apart = file, true, read.Files, read.Bytes, read.Apart
+	it.folder.Holds = file
+	it.out.Apart = read.Apart
+	d.Stream = true
+	d.Files, d.Bytes = read.Files, read.Bytes
 	if read.Changed != "" {
-		d.Changed, d.Failure = true, read.Changed
+		d.Changed = true
+		d.Failure = read.Changed
 	}
 	return nil
 }
@@ -157,20 +175,23 @@ func (b *batch) spool(ctx context.Context, s stream, q spoolRequest) (streamed, 
 	if err == nil {
 		err = json.Unmarshal(spooled.Outcome, &outcome)
 	}
-	b.moved(1) // a sign of life; the stream's bytes count when restic reads them
+	b.moved(1) // This only shows activity. The stream's bytes count when restic reads them.
 	return outcome.Read, cmp.Or(err, outcome.failure(s))
 }
 
-// feedRestic has the helper feed a restic of the stream's own, and returns the snapshot.
+// feedRestic runs a separate restic process on the host, into which the helper pipes the stream. It returns the ID of
+// the snapshot.
 func (b *batch) feedRestic(ctx context.Context, s stream, run host.ResticStream) (string, streamed, error) {
 	report := streamReport{restic: restic.Report{Progress: b.counter()}}
 	run.Lines = report.line
-	snapshot, err := b.serve(ctx, "", func(ctx context.Context, link host.ResticLink) error { return b.host.BackUpStream(ctx, run, link) })
+	snapshot, err := b.serve(ctx, "", func(ctx context.Context, link host.ResticLink) error {
+		return b.host.BackUpStream(ctx, run, link)
+	})
 	read, err := report.result(s, err)
 	return snapshot, read, err
 }
 
-// streamReport collects the lines of the helper and of the restic that it feeds.
+// streamReport collects the output of the helper that writes a stream, and of the restic process that stores it.
 type streamReport struct {
 	restic  restic.Report
 	outcome *streamOutcome
@@ -189,8 +210,9 @@ func (r *streamReport) line(line string) bool {
 	return true
 }
 
-// result is an error unless the helper has written all of the stream, and restic has stored as many bytes.
-// failed is restic's error, which may only follow from the helper's.
+// result returns the stream's summary, or an error unless the helper has written the whole stream and restic has stored
+// the same number of bytes. failed is restic's error. The helper's error takes precedence, because it may have caused
+// restic's.
 func (r *streamReport) result(s stream, failed error) (streamed, error) {
 	o, d := r.outcome, s.Request.Source
 	switch {
@@ -201,9 +223,11 @@ func (r *streamReport) result(s stream, failed error) (streamed, error) {
 	case failed != nil:
 		return streamed{}, failed
 	case o == nil:
-		return streamed{}, fmt.Errorf("%s: requeen's helper has ended there before the end of %s: it was killed, or RQ_HELPER names another version", d.Node, d.ID())
+		return streamed{}, fmt.Errorf("%s: requeen's helper has ended there before the end of %s: "+
+			"it was killed, or RQ_HELPER names another version", d.Node, d.ID())
 	case o.Read.Size != r.restic.Content:
-		return streamed{}, fmt.Errorf("%s: restic has stored %d of the %d bytes of %s", d.Node, r.restic.Content, o.Read.Size, d.ID())
+		return streamed{}, fmt.Errorf("%s: restic has stored %d of the %d bytes of %s",
+			d.Node, r.restic.Content, o.Read.Size, d.ID())
 	}
 	return o.Read, nil
 }

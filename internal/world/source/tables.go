@@ -17,12 +17,14 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// Rows are counted after their copy is made. So a table that is emptied in between never passes for a full one.
+// A database's rows are counted after its copy is made, so a table that is emptied in between is never recorded as
+// full.
 
-// countTime bounds the count of one database.
+// countTime limits the time for counting the rows of one database.
 const countTime = 30 * time.Second
 
-// CountRunning counts the tables of the databases that run now on a source's volume or path, or in a dump's service.
+// CountRunning returns the row counts of the tables in the databases that are running now on a source's volume or
+// directory, or in a dump's service.
 func (r *Reader) CountRunning(ctx context.Context, req ports.DataRequest) (contents []state.Contents, err error) {
 	if req.Source.Dump != nil {
 		return r.count(ctx, req.Source, "", nil)
@@ -41,7 +43,8 @@ func (r *Reader) CountRunning(ctx context.Context, req ports.DataRequest) (conte
 	return contents, err
 }
 
-// recordContents counts the tables of a source that was copied. A failure is only noted.
+// recordContents counts the rows of the databases in a source that was copied, and adds the counts to out. A failure
+// only adds a note, and does not fail the backup.
 func (r *Reader) recordContents(ctx context.Context, out *ports.StoredData, dir string, list []foundDatabase) {
 	if os.Getenv("RQ_COUNT_ROWS") == "off" {
 		return
@@ -52,14 +55,20 @@ func (r *Reader) recordContents(ctx context.Context, out *ports.StoredData, dir 
 	}
 }
 
-// count returns the contents of a dump or of the databases in a directory, as far as they can be counted.
-func (r *Reader) count(ctx context.Context, d state.BackupData, dir string, list []foundDatabase) (contents []state.Contents, failed error) {
-	if d.Dump != nil && d.Dump.Kind != "" { // a block's own command may dump any part of a server
+// count returns the row counts for a dump's database, or for the listed databases in dir. It continues after a failure,
+// and returns the errors together with the other counts.
+func (r *Reader) count(
+	ctx context.Context, d state.BackupData, dir string, list []foundDatabase,
+) (contents []state.Contents, failed error) {
+	// A user's own dump command may cover any part of a server, so only the built-in commands get counts.
+	if d.Dump != nil && d.Dump.Kind != "" {
 		list = []foundDatabase{{Database: state.Database{Kind: d.Dump.Kind, Name: d.Dump.Service}}}
 	}
 	for _, db := range list {
-		hasReplica := slices.ContainsFunc(list, func(o foundDatabase) bool { return o.Words() == db.Words() && o.Directory < db.Directory })
-		if db.isUnlisted() || db.Method == state.ByNothing || db.IsStale() || hasReplica {
+		hasReplica := slices.ContainsFunc(list, func(o foundDatabase) bool {
+			return o.Words() == db.Words() && o.Directory < db.Directory
+		})
+		if !db.isCountable() || hasReplica {
 			continue
 		}
 		counts, err := r.countDatabase(ctx, d, dir, db)
@@ -72,7 +81,8 @@ func (r *Reader) count(ctx context.Context, d state.BackupData, dir string, list
 			t := state.NewTable(name, count.Rows)
 			t.Estimated, t.Unknown = count.Estimated, count.Unknown
 			if file, _, _ := strings.Cut(strings.ToLower(name), ":"); db.Kind == state.SQLite && !t.Transient {
-				t.Transient = isTransient(file) || state.NewTable(strings.TrimSuffix(path.Base(file), path.Ext(file)), 0).Transient
+				base := strings.TrimSuffix(path.Base(file), path.Ext(file))
+				t.Transient = isTransient(file) || state.NewTable(base, 0).Transient
 			}
 			tables = append(tables, t)
 		}
@@ -81,7 +91,17 @@ func (r *Reader) count(ctx context.Context, d state.BackupData, dir string, list
 	return contents, failed
 }
 
-func (r *Reader) countDatabase(ctx context.Context, d state.BackupData, dir string, db foundDatabase) (_ database.Counts, err error) {
+// isCountable reports whether the manifest lists the database with a current copy, for which row counts make sense.
+func (db foundDatabase) isCountable() bool {
+	if db.isUnlisted() {
+		return false
+	}
+	return db.Method != state.ByNothing && !db.IsStale()
+}
+
+func (r *Reader) countDatabase(
+	ctx context.Context, d state.BackupData, dir string, db foundDatabase,
+) (_ database.Counts, err error) {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
 	var output strings.Builder
@@ -91,7 +111,8 @@ func (r *Reader) countDatabase(ctx context.Context, d state.BackupData, dir stri
 		login := r.login(ctx, d.Node, db.server, db.started)
 		e.Args, e.Env = login.CountCommand(), login.Env
 	}
-	// A file of another name is found only while it has a log, so its tables would come and go.
+	// A SQLite file with any other extension is detected only while it has a journal, so its tables would appear in
+	// some backups and not in others.
 	files := lists.Filter(db.sqlite, func(file string) bool {
 		return slices.Contains(database.SQLiteExtensions, strings.ToLower(path.Ext(file)))
 	})
