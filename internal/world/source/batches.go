@@ -26,31 +26,33 @@ func (r *Reader) storeIncremental(
 		items = lists.Map(list, newItem)
 		r.storeBatches(ctx, items, nil, progress)
 	}
-	var again []*item // These sources are read again with pg_basebackup.
+	var again []*batchItem // These sources are read again with pg_basebackup.
 	for i, it := range items {
 		if failure, hasFailed := errors.AsType[*backupAPIError](it.err); hasFailed && ctx.Err() == nil {
 			items[i] = newItem(list[i])
 			items[i].hasTriedBackupAPI = true
-			items[i].out.Fallbacks = []string{failure.Error()}
+			items[i].result.Fallbacks = []string{failure.Error()}
 			again = append(again, items[i])
 		}
 	}
 	r.storeBatches(ctx, again, nil, progress)
-	return lists.Map(items, func(it *item) ports.DataResult { return ports.DataResult{Stored: it.out, Err: it.err} })
+	return lists.Map(items, func(it *batchItem) ports.DataResult {
+		return ports.DataResult{Stored: it.result, Err: it.err}
+	})
 }
 
-func newItem(req ports.DataRequest) *item {
+func newItem(req ports.DataRequest) *batchItem {
 	name := repository.Folder(req.Source)
-	return &item{req: req, out: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
+	return &batchItem{req: req, result: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
 }
 
 // storeBatches stores the items in batches, and sets each item's result. Most items share one batch. A volume that is
 // mounted only while a container uses it occupies a connection to the Docker daemon and may hang, so it gets a separate
 // batch, together with the sources that share its pause.
-func (r *Reader) storeBatches(ctx context.Context, items []*item, rendezvous ports.Rendezvous,
+func (r *Reader) storeBatches(ctx context.Context, items []*batchItem, rendezvous ports.Rendezvous,
 	progress func(ports.StoreProgress)) (foundDamage bool) {
-	parallel.Each(items, sourcesAtOnce, func(it *item) { it.volume, it.err = r.volumeOf(ctx, it.req) })
-	readable := lists.Filter(items, func(it *item) bool { return it.err == nil })
+	parallel.Each(items, maxConcurrentSources, func(it *batchItem) { it.volume, it.err = r.inspectVolume(ctx, it.req) })
+	readable := lists.Filter(items, func(it *batchItem) bool { return it.err == nil })
 	batchOf := map[int]int{} // This maps a pause group's number to its batch. Batch 0 is the shared one.
 	for _, it := range readable {
 		if it.req.Source.Kind == state.DataVolume && it.volume.Directory() == "" {
@@ -58,28 +60,28 @@ func (r *Reader) storeBatches(ctx context.Context, items []*item, rendezvous por
 		}
 	}
 	var bytes int64
-	batches := words.Alike(readable, func(it *item) string { return strconv.Itoa(batchOf[it.req.Moment]) })
-	slices.SortStableFunc(batches, func(a, b []*item) int {
+	batches := words.Alike(readable, func(it *batchItem) string { return strconv.Itoa(batchOf[it.req.Moment]) })
+	slices.SortStableFunc(batches, func(a, b []*batchItem) int {
 		return batchOf[a[0].req.Moment] - batchOf[b[0].req.Moment]
 	})
 	for i, some := range batches {
 		first := some[0].req
 		b := &batch{
-			Reader:    r,
-			node:      first.Source.Node,
-			machineID: first.Host.MachineID,
-			items:     some,
-			progress:  progress,
-			over:      make(chan struct{}),
-			bytes:     bytes,
-			isLast:    i == len(batches)-1,
+			Reader:       r,
+			node:         first.Source.Node,
+			machineID:    first.Host.MachineID,
+			items:        some,
+			progress:     progress,
+			readingDone:  make(chan struct{}),
+			bytesRead:    bytes,
+			isLastOfNode: i == len(batches)-1,
 		}
 		if i == 0 {
 			b.rendezvous = rendezvous
 		}
 		err := b.store(ctx, first)
-		bytes = b.bytes
-		foundDamage = foundDamage || b.foundDamage
+		bytes = b.bytesRead
+		foundDamage = foundDamage || b.foundRepositoryDamage
 		for _, it := range some {
 			it.err = cmp.Or(it.err, err)
 		}

@@ -12,21 +12,21 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// saveLimit limits how long an in-memory database may take to save its data before it is stopped. A server that hangs
-// must not prevent its own restore.
-const saveLimit = 3 * time.Minute
+// memorySaveTimeout limits how long an in-memory database may take to save its data before it is stopped. A server that
+// hangs must not prevent its own restore.
+const memorySaveTimeout = 3 * time.Minute
 
 // MemoryServer controls a running database server that keeps its data in memory, such as Redis, so that the server can
 // be stopped without losing writes.
 type MemoryServer struct {
 	Name string // Name is the name of the server's service or container.
 
-	reader *Reader
-	node   string
-	server state.LocalDatabase
-	login  *database.Login // login is nil until Save has looked up the credentials.
-	since  string          // since is the Docker daemon's time just before the save.
-	saved  time.Time       // saved is the time at which Save blocked the writes, or zero if it has not.
+	reader               *Reader
+	node                 string
+	server               state.LocalDatabase
+	login                *database.Login // login is nil until Save has looked up the credentials.
+	daemonTimeBeforeSave string          // daemonTimeBeforeSave is the Docker daemon's time just before the save.
+	savedAt              time.Time       // savedAt is the time at which Save blocked the writes, or zero if it has not.
 }
 
 // MemoryServer returns a controller for an in-memory database server on a node. It makes no connection.
@@ -37,40 +37,40 @@ func (r *Reader) MemoryServer(node, name string, server state.LocalDatabase) *Me
 // Save makes the server write its data to disk and block further writes, since clients that are not being stopped may
 // still send some.
 func (m *MemoryServer) Save(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, saveLimit)
+	ctx, cancel := context.WithTimeout(ctx, memorySaveTimeout)
 	defer cancel()
 	var started engine.Started
-	err := m.reader.doors.OnEngine(ctx, m.node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
-		if m.since, err = c.SystemTime(ctx); err == nil {
+	err := m.reader.access.OnEngine(ctx, m.node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+		if m.daemonTimeBeforeSave, err = c.SystemTime(ctx); err == nil {
 			started, err = c.Started(ctx, m.server.Container)
 		}
 		return err
 	})
 	if err == nil {
-		m.login = m.reader.login(ctx, m.node, m.server, started)
-		err = m.run(ctx, m.login.SaveCommand())
+		m.login = m.reader.findLogin(ctx, m.node, m.server, started)
+		err = m.execInContainer(ctx, m.login.SaveCommand())
 	}
 	if err == nil {
-		m.saved = time.Now()
+		m.savedAt = time.Now()
 	}
-	return m.loss(err)
+	return m.lostWritesError(err)
 }
 
 // End waits until the Docker daemon signals the container to stop, and then shuts down a server that Save has saved. A
 // server that runs under a shell never gets the signal, so the daemon would wait for the whole grace period. A server
 // that exited any earlier would be restarted.
 func (m *MemoryServer) End(ctx context.Context) error {
-	if m.saved.IsZero() {
+	if m.savedAt.IsZero() {
 		return nil
 	}
-	err := m.reader.doors.OnEngine(ctx, m.node, readLimit, func(ctx context.Context, c *engine.Client) error {
-		return c.AwaitSignal(ctx, m.server.Container, m.since)
+	err := m.reader.access.OnEngine(ctx, m.node, engineReadTimeout, func(ctx context.Context, c *engine.Client) error {
+		return c.AwaitSignal(ctx, m.server.Container, m.daemonTimeBeforeSave)
 	})
 	if err == nil {
-		_ = m.run(ctx, m.login.ShutdownCommand()) // The command is killed with its container.
+		_ = m.execInContainer(ctx, m.login.ShutdownCommand()) // The command is killed with its container.
 	}
-	if err != nil || time.Since(m.saved) > database.WriteBlock {
-		return m.loss(errors.New("it was not seen to stop while its writes were blocked"))
+	if err != nil || time.Since(m.savedAt) > database.WriteBlock {
+		return m.lostWritesError(errors.New("it was not seen to stop while its writes were blocked"))
 	}
 	return nil
 }
@@ -82,18 +82,18 @@ func (m *MemoryServer) Unblock(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	return m.run(ctx, m.login.UnblockCommand())
+	return m.execInContainer(ctx, m.login.UnblockCommand())
 }
 
-func (m *MemoryServer) run(ctx context.Context, command []string) error {
+func (m *MemoryServer) execInContainer(ctx context.Context, command []string) error {
 	e := engine.Exec{Args: command, Env: m.login.Env, Stdout: io.Discard}
-	_, err := m.reader.inDatabase(ctx, m.node, m.server, e)
+	_, err := m.reader.execInDatabaseContainer(ctx, m.node, m.server, e)
 	return err
 }
 
-// loss wraps err in an error which says that the server could not save its latest writes. It returns nil if err is nil,
-// or if the server's append-only log already holds the writes.
-func (m *MemoryServer) loss(err error) error {
+// lostWritesError wraps err in an error which says that the server could not save its latest writes. It returns nil if
+// err is nil, or if the server's append-only log already holds the writes.
+func (m *MemoryServer) lostWritesError(err error) error {
 	if err == nil || m.server.AppendOnly {
 		return nil
 	}

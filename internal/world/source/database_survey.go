@@ -14,16 +14,16 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// survey asks a database server what its copy will lack, and records the answer in db. A failure is an error only if
-// the database's own tool makes the copy, because a copy during a pause needs no shell in the container.
-func (r *Reader) survey(ctx context.Context, node string, db *foundDatabase) error {
+// surveyDatabase asks a database server what its copy will lack, and records the answer in db. A failure is an error
+// only if the database's own tool makes the copy, because a copy during a pause needs no shell in the container.
+func (r *Reader) surveyDatabase(ctx context.Context, node string, db *foundDatabase) error {
 	kind := database.Named(db.Kind)
 	if kind.Omissions == nil || db.Method == state.ByReading {
 		return nil
 	}
 	var output strings.Builder
 	e := engine.Exec{Args: kind.SurveyCommand(db.server.Directory), Stdout: &output}
-	_, err := r.inDatabase(ctx, node, db.server, e)
+	_, err := r.execInDatabaseContainer(ctx, node, db.server, e)
 	if err != nil && db.IsByTool() {
 		return err
 	}
@@ -34,9 +34,9 @@ func (r *Reader) survey(ctx context.Context, node string, db *foundDatabase) err
 	return nil
 }
 
-// lackNotes returns a message for each kind of object that the database's copy lacks. The messages include object
-// names, which are user data and therefore appear in no manifest.
-func (db foundDatabase) lackNotes() (notes []string) {
+// omissionMessages returns a message for each kind of object that the database's copy lacks. The messages include
+// object names, which are user data and therefore appear in no manifest.
+func (db foundDatabase) omissionMessages() (notes []string) {
 	for _, lack := range db.survey.Lacks {
 		note := fmt.Sprintf("the copy of %s lacks %s", db.Words(), lack.Words)
 		if len(lack.Names) > 0 {
@@ -47,30 +47,30 @@ func (db foundDatabase) lackNotes() (notes []string) {
 	return notes
 }
 
-// linkAdder forwards the tar entries of a copy that a database's tool has made, and afterwards adds the symbolic links
-// that the tool has skipped.
-type linkAdder struct {
+// symlinkAppender forwards the tar entries of a copy that a database's tool has made, and afterwards adds the symbolic
+// links that the tool has skipped.
+type symlinkAppender struct {
 	EntryWriter
-	dir   string
-	links []database.Link
-	last  tar.Header
+	dir          string
+	pendingLinks []database.Link
+	lastHeader   tar.Header
 }
 
 // WriteHeader forwards an entry's header, and drops any pending link with the same path, because the tool stores some
 // links as directories.
-func (a *linkAdder) WriteHeader(h *tar.Header) error {
-	a.last = *h
-	a.links = slices.DeleteFunc(a.links, func(l database.Link) bool {
+func (a *symlinkAppender) WriteHeader(h *tar.Header) error {
+	a.lastHeader = *h
+	a.pendingLinks = slices.DeleteFunc(a.pendingLinks, func(l database.Link) bool {
 		return path.Join(a.dir, l.Path) == path.Clean(h.Name)
 	})
 	return a.EntryWriter.WriteHeader(h)
 }
 
-func (a *linkAdder) addLinks() error {
-	for _, l := range a.links {
+func (a *symlinkAppender) addLinks() error {
+	for _, l := range a.pendingLinks {
 		link := tar.Header{
 			Typeflag: tar.TypeSymlink, Name: a.dir + "/" + path.Clean(l.Path), Linkname: l.Target, Mode: 0o777,
-			Uid: a.last.Uid, Gid: a.last.Gid, ModTime: a.last.ModTime, Format: tar.FormatPAX,
+			Uid: a.lastHeader.Uid, Gid: a.lastHeader.Gid, ModTime: a.lastHeader.ModTime, Format: tar.FormatPAX,
 		}
 		if err := a.EntryWriter.WriteHeader(&link); err != nil {
 			return err

@@ -26,41 +26,45 @@ import (
 // source follows, as the host's tar reads it. Such an archive is therefore restored like any other.
 
 const (
-	// pauseLimit is how long containers may stay paused while a database's files are copied.
-	pauseLimit = 30 * time.Second
+	// databasePauseLimit is how long containers may stay paused while a database's files are copied.
+	databasePauseLimit = 30 * time.Second
 	// MostPaused is the largest number of bytes that requeen tries to copy while containers are paused.
 	MostPaused = 8 << 30
-	// mostSQLite is the largest number of SQLite files that are copied individually during a pause. If a source has
+	// maxSQLiteFiles is the largest number of SQLite files that are copied individually during a pause. If a source has
 	// more, the whole source is copied during the pause.
-	mostSQLite = 200
+	maxSQLiteFiles = 200
 )
 
 // foundDatabase describes a database that was detected in a source during a backup, with what is needed to copy it.
 type foundDatabase struct {
 	state.Database
-	server     state.LocalDatabase // server is the running server. It is empty for SQLite.
-	started    engine.Started
-	survey     database.Survey
-	paths      []string        // paths lists the database's files and directories, relative to the source.
-	sqlite     []string        // sqlite lists the main SQLite files, without their journals.
-	containers []string        // containers lists the containers that write to the database's files.
-	targets    []string        // targets lists the source's mount points in the container of a server that saves on request.
-	mounted    changes.Mounted // mounted is set for a SQLite file that is mounted on its own into one running container.
+	server        state.LocalDatabase // server is the running server. It is empty for SQLite.
+	containerInfo engine.Started
+	survey        database.Survey
+	// paths lists the database's files and directories, relative to the source.
+	paths           []string
+	sqliteMainFiles []string // sqliteMainFiles lists the main SQLite files, without their journals.
+	// writerContainers lists the containers that write to the database's files.
+	writerContainers []string
+	// mountTargets lists the source's mount points in the container of a server that saves on request.
+	mountTargets []string
+	// mountedSQLite is set for a SQLite file that is mounted on its own into one running container.
+	mountedSQLite changes.MountedSQLiteFile
 }
 
-// copyError reports that one method of copying a database has failed. A fallback method may still work.
-type copyError struct {
+// databaseCopyError reports that one method of copying a database has failed. A fallback method may still work.
+type databaseCopyError struct {
 	db  foundDatabase
 	err error
 }
 
-func (e *copyError) Error() string {
-	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), database.MethodWords(e.db.Method), causeOf(e.err))
+func (e *databaseCopyError) Error() string {
+	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), database.MethodWords(e.db.Method), errorDetail(e.err))
 }
 
-// causeOf returns an error's message. If a guard on the host has refused, causeOf returns only the detail, because the
-// title and the remedy assume an outdated plan.
-func causeOf(err error) string {
+// errorDetail returns an error's message. If a guard on the host has refused, errorDetail returns only the detail,
+// because the title and the remedy assume an outdated plan.
+func errorDetail(err error) string {
 	var refusal *ssh.Error
 	if errors.Is(err, host.ErrGuard) && errors.As(err, &refusal) {
 		return refusal.Diagnostic.Detail
@@ -70,55 +74,56 @@ func causeOf(err error) string {
 
 // storeWithDatabases stores a volume or directory as a full archive, with a consistent copy of each database in it.
 func (r *Reader) storeWithDatabases(
-	ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress),
+	ctx context.Context, req ports.DataRequest, place dataLocation, progress func(ports.StoreProgress),
 ) (out ports.StoredData, err error) {
-	var held stores
+	var foundStores fileStores
 	var began time.Time
 	var markers []string
 	tries := 0
 	find := func() ([]foundDatabase, bool, error) {
-		found, err := r.searchPlace(ctx, req.Source, place)
+		found, err := r.scanForDatabases(ctx, req.Source, place)
 		if err != nil {
 			return nil, false, err
 		}
-		list, isIdle, err := r.databasesOf(ctx, req, place, found)
+		list, isIdle, err := r.databasesFromScan(ctx, req, place, found)
 		markers = found.Markers
-		held = storesOf(found, list, req.Source.Exclude)
+		foundStores = findFileStores(found, list, req.Source.Exclude)
 		began = cmp.Or(began, found.At)
 		if err == nil {
-			list, err = r.withBusyStores(ctx, req, place, list, held, began)
+			list, err = r.appendBusyFileStores(ctx, req, place, list, foundStores, began)
 		}
 		return list, isIdle, err
 	}
 	out.Data = req.Source
-	err = r.byMethods(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
-		if out, err = r.storeOnce(ctx, req, place, list, progress); err == nil && isIdle {
-			err = r.stayedIdle(ctx, req, place)
+	err = r.storeWithMethodFallback(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
+		if out, err = r.tryStoreWithDatabases(ctx, req, place, list, progress); err == nil && isIdle {
+			err = r.checkNoDatabaseStarted(ctx, req, place)
 		}
 		tries++
 		if err != nil {
 			return err
 		}
-		isTorn := r.checkStores(ctx, &out, list, held)
+		isTorn := r.markIfFileStoreChanged(ctx, &out, list, foundStores)
 		if isTorn && tries == 1 {
-			return errStoreChanged
+			return errFileStoreChanged
 		}
-		r.recordContents(ctx, &out, place.path, list)
-		out.Data.Member = r.memberOf(ctx, req, list, markers)
+		r.recordRowCounts(ctx, &out, place.path, list)
+		out.Data.Member = r.detectStoreMembership(ctx, req, list, markers)
 		return nil
 	})
 	return out, err
 }
 
-// byMethods finds the databases of a source and calls store with them, retrying with a fallback method whenever one
-// can't be copied. If a database's own tool fails, its containers are paused instead. If that fails too, its files are
-// read as they are, and the copy is marked as disturbed. The databases and the failures are recorded in out.
-func (r *Reader) byMethods(
+// storeWithMethodFallback finds the databases of a source and calls store with them, retrying with a fallback method
+// whenever one can't be copied. If a database's own tool fails, its containers are paused instead. If that fails too,
+// its files are read as they are, and the copy is marked as disturbed. The databases and the failures are recorded in
+// out.
+func (r *Reader) storeWithMethodFallback(
 	ctx context.Context, node string, out *ports.StoredData,
 	find func() (_ []foundDatabase, isIdle bool, _ error),
 	store func(_ []foundDatabase, isIdle bool) error,
 ) error {
-	var failures []*copyError
+	var failures []*databaseCopyError
 	hasStarted := false
 	for {
 		list, isIdle, err := find()
@@ -127,45 +132,45 @@ func (r *Reader) byMethods(
 		}
 		for i := range list {
 			for _, failure := range failures {
-				list[i].giveUp(failure.db)
+				list[i].fallBackAfterFailure(failure.db)
 			}
 		}
-		if err = r.readyDatabases(ctx, node, list); err == nil {
+		if err = r.prepareDatabasesForCopy(ctx, node, list); err == nil {
 			err = store(list, isIdle)
 		}
-		var failure *copyError
+		var failure *databaseCopyError
 		mayRetry := ctx.Err() == nil && len(failures) <= 2*len(list)
 		if mayRetry && errors.As(err, &failure) {
 			failures = append(failures, failure)
 			continue
 		}
-		if errors.Is(err, errStoreChanged) { // The store now counts as busy, so the next try pauses it.
+		if errors.Is(err, errFileStoreChanged) { // The store now counts as busy, so the next try pauses it.
 			continue
 		}
 		// A server has started, for example after a crash. The next try can copy it with its own method.
-		if errors.Is(err, errStarted) && !hasStarted {
+		if errors.Is(err, errDatabaseStarted) && !hasStarted {
 			hasStarted = true
 			continue
 		}
-		describeDatabases(out, list, failures)
+		recordDatabaseResults(out, list, failures)
 		return err
 	}
 }
 
-// giveUp switches db to its fallback method if failed is the same database.
-func (db *foundDatabase) giveUp(failed foundDatabase) {
+// fallBackAfterFailure switches db to its fallback method if failed is the same database.
+func (db *foundDatabase) fallBackAfterFailure(failed foundDatabase) {
 	if db.Kind == failed.Kind && db.Name == failed.Name {
-		db.Method = db.attempt().MethodAfter(failed.attempt())
+		db.Method = db.copyAttempt().MethodAfter(failed.copyAttempt())
 	}
 }
 
-// describeDatabases adds the databases, their omissions and the failed methods to the result of a source.
-func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*copyError) {
+// recordDatabaseResults adds the databases, their omissions and the failed methods to the result of a source.
+func recordDatabaseResults(out *ports.StoredData, list []foundDatabase, failures []*databaseCopyError) {
 	for _, failure := range failures {
 		out.Fallbacks = append(out.Fallbacks, failure.Error())
 	}
-	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isUnlisted) {
-		out.Fallbacks = append(out.Fallbacks, db.lackNotes()...)
+	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isOmittedFromManifest) {
+		out.Fallbacks = append(out.Fallbacks, db.omissionMessages()...)
 		out.Data.Databases = append(out.Data.Databases, db.Database)
 		if db.IsFlawed() {
 			out.Data.Disturbed = true
@@ -173,32 +178,35 @@ func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*
 	}
 }
 
-var errStarted = errors.New("a database has started")
+var errDatabaseStarted = errors.New("a database has started")
 
-// stayedIdle returns an error if a server has started on files that were read as those of a stopped database.
-func (r *Reader) stayedIdle(ctx context.Context, req ports.DataRequest, place dataPlace) error {
-	_, isIdle, err := r.databasesIn(ctx, req, place)
+// checkNoDatabaseStarted returns an error if a server has started on files that were read as those of a stopped
+// database.
+func (r *Reader) checkNoDatabaseStarted(ctx context.Context, req ports.DataRequest, place dataLocation) error {
+	_, isIdle, err := r.findDatabases(ctx, req, place)
 	if err == nil && !isIdle {
-		err = fmt.Errorf("%s: %w in %s while that was read", req.Source.Node, errStarted, req.Source.ID())
+		err = fmt.Errorf("%s: %w in %s while that was read", req.Source.Node, errDatabaseStarted, req.Source.ID())
 	}
 	return err
 }
 
-// databasesIn returns the databases in a volume or directory that a running container may write to. isIdle reports that
-// the source contains database files on which no recognised server is running.
-func (r *Reader) databasesIn(
-	ctx context.Context, req ports.DataRequest, place dataPlace,
+// findDatabases returns the databases in a volume or directory that a running container may write to. isIdle reports
+// that the source contains database files on which no recognised server is running.
+func (r *Reader) findDatabases(
+	ctx context.Context, req ports.DataRequest, place dataLocation,
 ) (list []foundDatabase, isIdle bool, err error) {
-	found, err := r.searchPlace(ctx, req.Source, place)
+	found, err := r.scanForDatabases(ctx, req.Source, place)
 	if err != nil {
 		return nil, false, err
 	}
-	return r.databasesOf(ctx, req, place, found)
+	return r.databasesFromScan(ctx, req, place, found)
 }
 
-// searchPlace asks the host for the database servers and database files in a volume or directory.
-func (r *Reader) searchPlace(ctx context.Context, d state.BackupData, place dataPlace) (found host.Databases, _ error) {
-	h, err := r.doors.Host(d.Node)
+// scanForDatabases asks the host for the database servers and database files in a volume or directory.
+func (r *Reader) scanForDatabases(
+	ctx context.Context, d state.BackupData, place dataLocation,
+) (found host.Databases, _ error) {
+	h, err := r.access.Host(d.Node)
 	if err != nil {
 		return found, err
 	}
@@ -208,11 +216,11 @@ func (r *Reader) searchPlace(ctx context.Context, d state.BackupData, place data
 	return found, err
 }
 
-// databasesOf turns the servers and SQLite files that a host has found into the list of databases to copy, with the
-// containers that write to them. isIdle reports that the source contains database files on which no recognised server
-// is running.
-func (r *Reader) databasesOf(
-	ctx context.Context, req ports.DataRequest, place dataPlace, found host.Databases,
+// databasesFromScan turns the servers and SQLite files that a host has found into the list of databases to copy, with
+// the containers that write to them. isIdle reports that the source contains database files on which no recognised
+// server is running.
+func (r *Reader) databasesFromScan(
+	ctx context.Context, req ports.DataRequest, place dataLocation, found host.Databases,
 ) (list []foundDatabase, isIdle bool, err error) {
 	d := req.Source
 	servers := slices.DeleteFunc(slices.Clone(found.Servers), func(s state.LocalDatabase) bool {
@@ -222,11 +230,11 @@ func (r *Reader) databasesOf(
 		return file == "." || host.IsExcluded(file, d.Exclude)
 	})
 	isIdle = len(found.Markers) > 0 && len(servers) == 0
-	outside, err := r.keptOutside(ctx, req, place, found)
+	outside, err := r.databasesWithWritesElsewhere(ctx, req, place, found)
 	if err != nil || len(servers)+len(files) == 0 {
 		return outside, isIdle, err
 	}
-	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) error {
+	err = r.access.OnEngine(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
 		for _, s := range servers {
 			started, err := c.Started(ctx, s.Container)
 			if err != nil {
@@ -234,20 +242,20 @@ func (r *Reader) databasesOf(
 			}
 			db := state.Database{Kind: s.Kind, Name: cmp.Or(started.Service, started.Name), Method: s.Method(),
 				Image: started.Image, Program: s.Program, User: s.User, Directory: s.In(found.Directory)}
-			list = append(list, foundDatabase{Database: db, server: s, started: started,
-				paths: []string{s.In(found.Directory)}, containers: []string{s.Container}})
+			list = append(list, foundDatabase{Database: db, server: s, containerInfo: started,
+				paths: []string{s.In(found.Directory)}, writerContainers: []string{s.Container}})
 		}
 		if len(files) == 0 {
 			return nil
 		}
-		users, err := c.Users(ctx, d.Volume, place.path, r.beside(req))
+		users, err := c.Users(ctx, d.Volume, place.path, r.pathNormaliser(req))
 		if d.HasPathsOfOthers() && err == nil {
 			var writers []engine.Writer
-			writers, err = c.Writers(ctx, d.Volume, place.path, r.beside(req))
-			users = usersOfFiles(users, writers, place.path, files)
+			writers, err = c.Writers(ctx, d.Volume, place.path, r.pathNormaliser(req))
+			users = containersWritingFiles(users, writers, place.path, files)
 		}
 		if len(users) > 0 {
-			db := sqliteFiles(files, users, len(servers) == 0)
+			db := newSQLiteDatabase(files, users, len(servers) == 0)
 			started, _ := c.Started(ctx, users[0].Name) // Only a drill needs the image.
 			db.Image = started.Image
 			list = append(list, db)
@@ -258,13 +266,16 @@ func (r *Reader) databasesOf(
 	return append(list, outside...), isIdle, err
 }
 
-// sqliteFiles returns the SQLite files of a source as a single database that is copied during a pause. isAlone reports
-// that the source contains no other database.
-func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabase {
+// newSQLiteDatabase returns the SQLite files of a source as a single database that is copied during a pause. isAlone
+// reports that the source contains no other database.
+func newSQLiteDatabase(files []string, users []engine.User, isAlone bool) foundDatabase {
 	name := cmp.Or(users[0].Service, users[0].Name)
-	db := foundDatabase{Database: state.Database{Kind: state.SQLite, Name: name, Method: state.ByPause}, sqlite: files}
-	db.containers = lists.Map(users, func(u engine.User) string { return u.Name })
-	if len(files) > mostSQLite && isAlone {
+	db := foundDatabase{
+		Database:        state.Database{Kind: state.SQLite, Name: name, Method: state.ByPause},
+		sqliteMainFiles: files,
+	}
+	db.writerContainers = lists.Map(users, func(u engine.User) string { return u.Name })
+	if len(files) > maxSQLiteFiles && isAlone {
 		db.paths = []string{"."}
 		return db
 	}
@@ -274,22 +285,22 @@ func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabas
 	return db
 }
 
-// readyDatabases prepares each database for its copy method: it checks that the method applies, records what the copy
-// will lack, and makes in-memory servers save their data.
-func (r *Reader) readyDatabases(ctx context.Context, node string, list []foundDatabase) error {
+// prepareDatabasesForCopy prepares each database for its copy method: it checks that the method applies, records what
+// the copy will lack, and makes in-memory servers save their data.
+func (r *Reader) prepareDatabasesForCopy(ctx context.Context, node string, list []foundDatabase) error {
 	for i := range list {
 		db := &list[i]
 		if !db.server.CanBeCopiedBy(db.Method) {
-			return &copyError{*db, errors.New("some of its files lie outside of its data directory, " +
+			return &databaseCopyError{*db, errors.New("some of its files lie outside of its data directory, " +
 				"such as its log or a tablespace")}
 		}
-		if err := r.survey(ctx, node, db); err != nil {
-			return &copyError{*db, err}
+		if err := r.surveyDatabase(ctx, node, db); err != nil {
+			return &databaseCopyError{*db, err}
 		}
 		if db.Method == state.BySnapshot {
-			method, err := r.snapshot(ctx, node, *db)
+			method, err := r.saveMemoryToDisk(ctx, node, *db)
 			if err != nil {
-				return &copyError{*db, err}
+				return &databaseCopyError{*db, err}
 			}
 			db.Method = method
 		}
@@ -297,28 +308,28 @@ func (r *Reader) readyDatabases(ctx context.Context, node string, list []foundDa
 	return nil
 }
 
-// copiedApart returns the databases that are copied separately from the rest of their source, by a tool or during a
-// pause. It also returns the patterns that exclude their files from the rest.
-func copiedApart(list []foundDatabase) (copied []foundDatabase, patterns []string) {
+// separatelyCopiedDatabases returns the databases that are copied separately from the rest of their source, by a tool
+// or during a pause. It also returns the patterns that exclude their files from the rest.
+func separatelyCopiedDatabases(list []foundDatabase) (copied []foundDatabase, patterns []string) {
 	for _, db := range list {
 		if db.IsByTool() || db.Method == state.ByPause {
 			copied = append(copied, db)
-			patterns = append(patterns, db.patterns()...)
+			patterns = append(patterns, db.excludePatterns()...)
 		}
 	}
 	return copied, patterns
 }
 
-// storeOnce makes one attempt to store a volume or directory as a full archive, with each database copied by its
-// current method.
-func (r *Reader) storeOnce(
-	ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase,
+// tryStoreWithDatabases makes one attempt to store a volume or directory as a full archive, with each database copied
+// by its current method.
+func (r *Reader) tryStoreWithDatabases(
+	ctx context.Context, req ports.DataRequest, place dataLocation, list []foundDatabase,
 	progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
-	copied, patterns := copiedApart(list)
-	place.copied = patterns
+	copied, patterns := separatelyCopiedDatabases(list)
+	place.copiedPatterns = patterns
 	if len(copied) == 0 {
-		return r.storePlace(ctx, req, place, progress)
+		return r.storeTarArchive(ctx, req, place, progress)
 	}
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -329,8 +340,8 @@ func (r *Reader) storeOnce(
 		ended <- err
 		_ = sent.CloseWithError(err)
 	}()
-	place.head = head
-	out, err := r.storePlace(ctx, req, place, progress)
+	place.archiveHead = head
+	out, err := r.storeTarArchive(ctx, req, place, progress)
 	select {
 	case failed := <-ended:
 		return out, cmp.Or(failed, err)
@@ -341,8 +352,8 @@ func (r *Reader) storeOnce(
 	}
 }
 
-// patterns returns the patterns that exclude the database's files when the rest of its source is read.
-func (db foundDatabase) patterns() (list []string) {
+// excludePatterns returns the patterns that exclude the database's files when the rest of its source is read.
+func (db foundDatabase) excludePatterns() (list []string) {
 	for _, p := range db.paths {
 		pattern := host.LiteralPattern(path.Join("/", p))
 		if isDirectory := db.Kind != state.SQLite || p == "."; isDirectory {
@@ -355,44 +366,44 @@ func (db foundDatabase) patterns() (list []string) {
 
 // writeDatabases writes consistent copies of the databases as the beginning of a tar archive, without an end marker.
 func (r *Reader) writeDatabases(
-	ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, to io.Writer,
+	ctx context.Context, req ports.DataRequest, place dataLocation, list []foundDatabase, to io.Writer,
 ) error {
 	buffered := bufio.NewWriterSize(to, 256<<10)
 	out := tar.NewWriter(buffered)
 	for _, db := range list {
 		var entries EntryWriter = out
 		if tool, _ := database.ToolOf(db.Method); req.Incremental && tool.UsesScratch {
-			entries = timeless{out}
+			entries = fixedTimeTarWriter{out}
 		}
 		var err error
 		if db.IsByTool() {
-			err = r.toolCopy(ctx, req.Source.Node, db, entries)
+			err = r.copyWithDatabaseTool(ctx, req.Source.Node, db, entries)
 		} else {
 			own := req
-			if db.isStore() { // The file stores come last, and may contain the other databases.
-				_, others := copiedApart(list[:len(list)-1])
+			if db.isFileStore() { // The file stores come last, and may contain the other databases.
+				_, others := separatelyCopiedDatabases(list[:len(list)-1])
 				own.Source.Exclude = slices.Concat(req.Source.Exclude, others)
 			}
-			err = r.pausedCopy(ctx, own, place, db, entries)
+			err = r.copyWhilePaused(ctx, own, place, db, entries)
 		}
 		if err != nil {
-			return &copyError{db, err}
+			return &databaseCopyError{db, err}
 		}
 	}
 	return cmp.Or(out.Flush(), buffered.Flush())
 }
 
-// pausedCopy writes a database's files to out while the containers that write to them are paused.
-func (r *Reader) pausedCopy(
-	ctx context.Context, req ports.DataRequest, place dataPlace, db foundDatabase, out EntryWriter,
+// copyWhilePaused writes a database's files to out while the containers that write to them are paused.
+func (r *Reader) copyWhilePaused(
+	ctx context.Context, req ports.DataRequest, place dataLocation, db foundDatabase, out EntryWriter,
 ) error {
-	h, err := r.doors.Host(req.Source.Node)
+	h, err := r.access.Host(req.Source.Node)
 	if err != nil {
 		return err
 	}
 	archive, err := h.OpenPaused(ctx, req.Host.MachineID, host.PausedCopy{
 		Directory: place.path, Paths: db.paths, Exclude: req.Source.Exclude,
-		Containers: db.containers, Limit: pauseLimit, MostBytes: MostPaused,
+		Containers: db.writerContainers, Limit: databasePauseLimit, MostBytes: MostPaused,
 	})
 	if err != nil {
 		return err

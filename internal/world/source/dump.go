@@ -24,12 +24,12 @@ func (r *Reader) storeDump(
 ) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) { o.SideBySide = req.SideBySide })
+	repo, err := r.access.Repository(ctx, req.Repository, func(o *repository.Options) { o.SideBySide = req.SideBySide })
 	if err != nil {
 		return out, err
 	}
 	defer func() { _ = repo.Close() }()
-	d.TakenAt = r.doors.Now().UTC()
+	d.TakenAt = r.access.Now().UTC()
 	err = r.WithDump(ctx, d.Node, d.Dump, func(dump io.Reader) (err error) {
 		pieces, sent := io.Pipe()
 		defer func() { _ = pieces.Close() }()
@@ -47,7 +47,7 @@ func (r *Reader) storeDump(
 		return err
 	})
 	if err == nil {
-		r.recordContents(ctx, &out, "", nil)
+		r.recordRowCounts(ctx, &out, "", nil)
 	}
 	return out, err
 }
@@ -67,10 +67,10 @@ func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use f
 	}()
 	go func() {
 		e := engine.Exec{Args: dumpCommand(d), Stdout: io.MultiWriter(sent, shown), IsStreamed: true}
-		said, err := r.InService(ctx, node, d.Service, e)
+		output, err := r.InService(ctx, node, d.Service, e)
 		_ = shown.Close()
 		if flaw := <-checked; err == nil && flaw != nil {
-			err = fmt.Errorf("%w, and its command said: %s", flaw, said)
+			err = fmt.Errorf("%w, and its command said: %s", flaw, output)
 		}
 		ended <- err
 		_ = sent.CloseWithError(err)
@@ -106,18 +106,18 @@ func RestoreCommand(d *state.Dump) []string {
 
 // InService runs a command in a service's container on a node, as the container's user. It returns the end of the
 // command's standard error, with secrets hidden. Standard output is included if e.Stdout is nil.
-func (r *Reader) InService(ctx context.Context, node, service string, e engine.Exec) (said string, err error) {
+func (r *Reader) InService(ctx context.Context, node, service string, e engine.Exec) (output string, err error) {
 	last := Tail{Max: LastWords}
 	e.Stderr = &last
 	if e.Stdout == nil {
 		e.Stdout = &last
 	}
-	err = r.doors.OnEngine(ctx, node, readLimit, func(ctx context.Context, c *engine.Client) (err error) {
+	err = r.access.OnEngine(ctx, node, engineReadTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 		if e.Container, _, err = c.ServiceContainer(ctx, service); err != nil {
 			return err
 		}
 		status, err := c.Exec(ctx, e)
-		said = diag.Hide(cmp.Or(strings.Join(strings.Fields(string(last.Kept)), " "), "nothing"))
+		output = diag.Hide(cmp.Or(strings.Join(strings.Fields(string(last.Kept)), " "), "nothing"))
 		switch {
 		case len(last.Kept) == 0 && (status == 126 || status == 127):
 			return fmt.Errorf("the container of %s has no sh", service)
@@ -125,11 +125,11 @@ func (r *Reader) InService(ctx context.Context, node, service string, e engine.E
 			return fmt.Errorf("the command of %s ended with status 137: %w", service, errKilled)
 		case status != 0:
 			return fmt.Errorf("the command in the container of %s ended with status %d, and said: %s",
-				service, status, said)
+				service, status, output)
 		}
 		return err
 	})
-	return said, err
+	return output, err
 }
 
 // JoinPieces writes out the dump that a tar archive holds in pieces. It reads the archive to EOF, because the archive's

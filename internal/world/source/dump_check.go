@@ -12,18 +12,18 @@ import (
 	"github.com/requeen/requeen/internal/application/database"
 )
 
-// packedForms lists the magic numbers at the start of zstd, xz, bzip2 and lz4 data.
-var packedForms = []string{"\x28\xb5\x2f\xfd", "\xfd7zXZ", "BZh", "\x04\x22\x4d\x18"}
+// compressionMagicNumbers lists the magic numbers at the start of zstd, xz, bzip2 and lz4 data.
+var compressionMagicNumbers = []string{"\x28\xb5\x2f\xfd", "\xfd7zXZ", "BZh", "\x04\x22\x4d\x18"}
 
-// dumpEdge is the number of bytes at the start and at the end of a dump that are searched for the dump tool's header
-// and trailer.
-const dumpEdge = 200
+// dumpMarkerWindow is the number of bytes at the start and at the end of a dump that are searched for the dump tool's
+// header and trailer.
+const dumpMarkerWindow = 200
 
 // checkDump reads a dump to EOF, and returns an error if the dump is empty or truncated. The command's exit status
 // hides both faults when the dump is piped into gzip.
 func checkDump(r io.Reader) error {
 	in := bufio.NewReader(r)
-	head, _ := in.Peek(dumpEdge)
+	head, _ := in.Peek(dumpMarkerWindow)
 	if bytes.HasPrefix(head, []byte{0x1f, 0x8b, 8}) {
 		plain, err := gzip.NewReader(in)
 		if err != nil {
@@ -32,7 +32,7 @@ func checkDump(r io.Reader) error {
 		return checkDump(plain)
 	}
 	head = bytes.Clone(head)
-	tail := Tail{Max: dumpEdge}
+	tail := Tail{Max: dumpMarkerWindow}
 	if _, err := io.Copy(&tail, in); err != nil {
 		return fmt.Errorf("the dump is truncated: %w", err)
 	}
@@ -51,10 +51,10 @@ func checkDump(r io.Reader) error {
 // to have any content.
 func isEmptyDump(head []byte) bool {
 	hasMagic := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
-	if len(head) < 64 && slices.ContainsFunc(packedForms, hasMagic) {
+	if len(head) < 64 && slices.ContainsFunc(compressionMagicNumbers, hasMagic) {
 		return true
 	}
-	return len(bytes.TrimSpace(head)) == 0 && len(head) < dumpEdge
+	return len(bytes.TrimSpace(head)) == 0 && len(head) < dumpMarkerWindow
 }
 
 // hasLineWithPrefix reports whether the first occurrence of prefix in text is at the start of a line.

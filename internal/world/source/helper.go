@@ -22,24 +22,24 @@ import (
 // another release of the same program, and gob matches fields by name, so the fields of these messages must keep their
 // names.
 
-// greeting precedes the helper's first answer, so that requeen can skip anything that a login shell prints.
-const greeting = "requeen-reads\n"
+// protocolGreeting precedes the helper's first answer, so that requeen can skip anything that a login shell prints.
+const protocolGreeting = "requeen-reads\n"
 
-// request asks the helper on a host for one operation. Exactly one field besides ID is set.
-type request struct {
+// helperRequest asks the helper on a host for one operation. Exactly one field besides ID is set.
+type helperRequest struct {
 	ID int
 	// Observe records the state of a source's files before restic reads them.
 	Observe *observeRequest
 	// Spool writes a stream to the host's disk.
 	Spool *spoolRequest
 	// Images saves several images to the host's disk.
-	Images *imagesRequest
+	Images *saveImagesRequest
 	// LayOut lists the source folders to prepare for restic.
 	LayOut []string
 	// Locate lists paths from restic's messages, which the helper maps back to their sources.
 	Locate []string
 	// Settle checks sources for changed files, and optionally copies them.
-	Settle *settleRequest
+	Settle *changeCheckRequest
 	// Pause does the same as Settle while containers are paused.
 	Pause *pauseRequest
 	// Changes lists the source folders whose changed entries the helper returns. It also prepares the copies of these
@@ -66,25 +66,26 @@ type spoolRequest struct {
 	Order        []byte // Order is a streamOrder, encoded as JSON.
 }
 
-// settleRequest asks the helper to check sources for changed files, and optionally to copy these files.
-type settleRequest struct {
+// changeCheckRequest asks the helper to check sources for changed files, and optionally to copy these files.
+type changeCheckRequest struct {
 	Folders []string
 	// SetsAside asks for copies of the changed files. IsPaused reports that all of their writers are paused.
 	SetsAside, IsPaused bool
 	// Limit is how long the copying may take.
 	Limit time.Duration
 	// Mounted locates the SQLite files that are mounted on their own, by source folder.
-	Mounted map[string]changes.Mounted
+	Mounted map[string]changes.MountedSQLiteFile
 }
 
 // pauseRequest asks the helper to copy changed files while containers are paused. The helper itself pauses and unpauses
 // them, so the pause never waits for the network or for requeen's machine. Only a pause with a Hold does, for at most
-// holdLimit.
+// maxHeldPause.
 type pauseRequest struct {
-	Settle                  settleRequest
+	Settle                  changeCheckRequest
 	Node, MachineID, Socket string
 	Containers              []string // Containers lists the IDs of the containers to pause.
-	Hold                    int      // Hold numbers a pause that must last until requeen ends it. It is 0 for other pauses.
+	// Hold numbers a pause that must last until requeen ends it. It is 0 for other pauses.
+	Hold int
 }
 
 // pauseOutcome is the result of pausing containers. If Error is set, the containers were not paused for the whole time.
@@ -95,7 +96,7 @@ type pauseOutcome struct {
 	WasHeld   bool // WasHeld reports that the pause lasted until requeen sent EndHold.
 }
 
-func (p pauseOutcome) failure() error {
+func (p pauseOutcome) err() error {
 	switch {
 	case p.IsAtLimit:
 		return host.ErrPauseLimit
@@ -105,19 +106,20 @@ func (p pauseOutcome) failure() error {
 	return nil
 }
 
-// answer is the helper's response to a request, and has only the fields that the request asks for. The first answer has
-// the ID 0, and describes the helper's work directory.
-type answer struct {
+// helperResponse is the helper's response to a request, and has only the fields that the request asks for. The first
+// answer has the ID 0, and describes the helper's work directory.
+type helperResponse struct {
 	ID       int
 	Error    string
 	Dir      string // Dir is the helper's work directory, which restic reads.
 	Free     int64  // Free is the number of free bytes on the disk of Dir.
-	Observed observed
+	Observed sourceObservation
 	Outcome  []byte                      // Outcome is a streamOutcome, encoded as JSON.
 	Archives map[string]imagetar.Archive // Archives holds the saved images, by source folder.
-	Located  []located
-	Trees    []treeAnswer // Trees has one result for each requested folder. It is empty if a pause could not begin.
-	Pause    pauseOutcome
+	Located  []unreadFileLocation
+	// Trees has one result for each requested folder. It is empty if a pause could not begin.
+	Trees []changeCheckResult
+	Pause pauseOutcome
 
 	HasStartedBackup bool
 	// WithoutWAL maps each source folder from which WAL directories were excluded to the folders of the PostgreSQL
@@ -125,26 +127,27 @@ type answer struct {
 	WithoutWAL map[string][]string
 }
 
-// observed describes a volume or directory as the helper found it on its first walk.
-type observed struct {
+// sourceObservation describes a volume or directory as the helper found it on its first walk.
+type sourceObservation struct {
 	Path                   string // Path is the source's path on the host, with symbolic links resolved.
 	IsFile                 bool
 	At                     time.Time // At is the host's time just before the walk.
 	Apart, SQLite, Markers []string
 	Size                   changes.Size
-	Census                 *census
+	Census                 *fileStats
 }
 
-// located describes a file that restic could not read: its source, its path on the host and its current state.
-type located struct {
+// unreadFileLocation describes a file that restic could not read: its source, its path on the host and its current
+// state.
+type unreadFileLocation struct {
 	Folder, Path       string
 	HasChanged, IsGone bool
 	// IsOfOpenBackup reports that the file is in the data directory of a PostgreSQL server with an open base backup.
 	IsOfOpenBackup bool
 }
 
-// treeAnswer is the result of checking one source for changed files.
-type treeAnswer struct {
+// changeCheckResult is the result of checking one source for changed files.
+type changeCheckResult struct {
 	// IsStill reports that the source's copy now shows a single point in time. IsTooSlow reports that copying the
 	// changed files exceeded the time limit.
 	IsStill, IsTooSlow bool
@@ -153,41 +156,41 @@ type treeAnswer struct {
 	Changed          []string
 	Error, CopyError string
 	Size             changes.Size
-	Census           *census
+	Census           *fileStats
 	Changes          []changes.Entry
 }
 
-func (a treeAnswer) hasFailed() bool { return a.IsTooSlow || a.Error != "" || a.CopyError != "" }
+func (a changeCheckResult) hasFailed() bool { return a.IsTooSlow || a.Error != "" || a.CopyError != "" }
 
-// helper is the client for a "host-helper read" process on a host. It is safe for concurrent use.
-type helper struct {
-	dir  string
-	free int64
+// helperClient is the client for a "host-helper read" process on a host. It is safe for concurrent use.
+type helperClient struct {
+	workDir   string
+	freeBytes int64
 
 	input io.Closer
 	kill  context.CancelFunc
 	ended chan struct{}
 	err   error // err is the reason why the helper process has ended.
 
-	sending  sync.Mutex
-	requests *gob.Encoder
-	mu       sync.Mutex
-	waiting  map[int]chan answer
-	lastID   int
+	sendMu       sync.Mutex
+	requests     *gob.Encoder
+	mu           sync.Mutex
+	pendingCalls map[int]chan helperResponse
+	lastID       int
 }
 
-func startHelper(ctx context.Context, h host.Machine, machineID, program string) (*helper, error) {
+func startHelper(ctx context.Context, h host.Machine, machineID, program string) (*helperClient, error) {
 	// Cancelling ctx must not kill the helper, which removes its files once its input ends.
 	session, kill := context.WithCancel(context.WithoutCancel(ctx))
 	stdin, input := io.Pipe()
 	output, stdout := io.Pipe()
-	first := make(chan answer, 1)
-	c := &helper{
-		input:    input,
-		kill:     kill,
-		ended:    make(chan struct{}),
-		requests: gob.NewEncoder(input),
-		waiting:  map[int]chan answer{0: first},
+	first := make(chan helperResponse, 1)
+	c := &helperClient{
+		input:        input,
+		kill:         kill,
+		ended:        make(chan struct{}),
+		requests:     gob.NewEncoder(input),
+		pendingCalls: map[int]chan helperResponse{0: first},
 	}
 	go func() {
 		err := h.RunReadHelper(session, machineID, program, stdin, stdout)
@@ -196,64 +199,64 @@ func startHelper(ctx context.Context, h host.Machine, machineID, program string)
 		_, _ = stdin.CloseWithError(c.err), stdout.Close()
 		close(c.ended)
 	}()
-	go c.receive(output)
-	a, err := c.await(ctx, first)
+	go c.receiveResponses(output)
+	a, err := c.awaitResponse(ctx, first)
 	if err != nil {
 		c.close()
 		return nil, err
 	}
-	c.dir, c.free = a.Dir, a.Free
+	c.workDir, c.freeBytes = a.Dir, a.Free
 	return c, nil
 }
 
-func (c *helper) receive(output *io.PipeReader) {
+func (c *helperClient) receiveResponses(output *io.PipeReader) {
 	defer func() { _, _ = c.input.Close(), output.Close() }()
 	in := bufio.NewReader(output)
-	for line := ""; !strings.HasSuffix(line, greeting); {
+	for line := ""; !strings.HasSuffix(line, protocolGreeting); {
 		var err error
 		if line, err = in.ReadString('\n'); err != nil {
 			return
 		}
 	}
 	for answers := gob.NewDecoder(in); ; {
-		var a answer
+		var a helperResponse
 		if answers.Decode(&a) != nil {
 			return
 		}
 		c.mu.Lock()
-		if to := c.waiting[a.ID]; to != nil {
+		if to := c.pendingCalls[a.ID]; to != nil {
 			to <- a
 		}
-		delete(c.waiting, a.ID)
+		delete(c.pendingCalls, a.ID)
 		c.mu.Unlock()
 	}
 }
 
-func (c *helper) call(ctx context.Context, q request) (answer, error) {
-	answered := make(chan answer, 1)
+func (c *helperClient) call(ctx context.Context, q helperRequest) (helperResponse, error) {
+	answered := make(chan helperResponse, 1)
 	c.mu.Lock()
 	c.lastID++
 	q.ID = c.lastID
-	c.waiting[q.ID] = answered
+	c.pendingCalls[q.ID] = answered
 	c.mu.Unlock()
 	go func() { // Sending blocks if the host hangs.
-		c.sending.Lock()
-		defer c.sending.Unlock()
+		c.sendMu.Lock()
+		defer c.sendMu.Unlock()
 		_ = c.requests.Encode(q) // Encoding fails only once the helper has ended.
 	}()
-	a, err := c.await(ctx, answered)
+	a, err := c.awaitResponse(ctx, answered)
 	if err != nil {
 		return a, err
 	}
 	if len(a.Trees) != expectedTreeCount(q, a) || len(a.Located) != len(q.Locate) {
-		return answer{}, errors.New("requeen's helper has answered another question: " +
+		return helperResponse{}, errors.New("requeen's helper has answered another question: " +
 			"RQ_HELPER may name another version")
 	}
 	return a, nil
 }
 
 // expectedTreeCount returns the number of per-source results that the answer to a request must contain.
-func expectedTreeCount(q request, a answer) int {
+func expectedTreeCount(q helperRequest, a helperResponse) int {
 	if q.Settle != nil {
 		return len(q.Settle.Folders)
 	}
@@ -264,29 +267,29 @@ func expectedTreeCount(q request, a answer) int {
 	return len(q.Changes)
 }
 
-func (c *helper) await(ctx context.Context, answered chan answer) (answer, error) {
+func (c *helperClient) awaitResponse(ctx context.Context, answered chan helperResponse) (helperResponse, error) {
 	select {
 	case a := <-answered:
 		if a.Error != "" {
-			return answer{}, errors.New(a.Error)
+			return helperResponse{}, errors.New(a.Error)
 		}
 		return a, nil
 	case <-c.ended:
-		return answer{}, c.err
+		return helperResponse{}, c.err
 	case <-ctx.Done():
-		return answer{}, context.Cause(ctx)
+		return helperResponse{}, context.Cause(ctx)
 	}
 }
 
-// cleanupPatience is how long a helper may take to remove its files before it is killed. The next helper removes
+// helperCleanupTimeout is how long a helper may take to remove its files before it is killed. The next helper removes
 // whatever is left.
-const cleanupPatience = 10 * time.Second
+const helperCleanupTimeout = 10 * time.Second
 
-func (c *helper) close() {
+func (c *helperClient) close() {
 	_ = c.input.Close()
 	defer c.kill()
 	select {
 	case <-c.ended:
-	case <-time.After(cleanupPatience):
+	case <-time.After(helperCleanupTimeout):
 	}
 }

@@ -30,25 +30,29 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// hostHelper serves the requests of "host-helper read" on a host. It gives each source a folder in its work directory,
-// for restic to read. For a volume or directory, the folder is a symbolic link to the source's parent directory, which
-// restic follows to reach the source.
-type hostHelper struct {
-	doors   func(*host.Pool) Doors
-	dir     string
-	pausing sync.Mutex // pausing is locked while containers are paused.
+// helperServer serves the requests of "host-helper read" on a host. It gives each source a folder in its work
+// directory, for restic to read. For a volume or directory, the folder is a symbolic link to the source's parent
+// directory, which restic follows to reach the source.
+type helperServer struct {
+	newAccess func(*host.Pool) Doors
+	workDir   string
+	pauseMu   sync.Mutex // pauseMu is locked while containers are paused.
 
-	mu      sync.Mutex
-	trees   map[string]*hostTree // trees holds the observed volumes and directories, by source folder.
-	holds   map[int]hold
-	streams map[string]string // streams maps each stream's source folder to the path of its file or image pieces.
+	mu sync.Mutex
+	// trackedSources holds the observed volumes and directories, by source folder.
+	trackedSources map[string]*trackedSource
+	heldPauses     map[int]heldPause
+	// streamPaths maps each stream's source folder to the path of its file or image pieces.
+	streamPaths map[string]string
 }
 
-type hostTree struct {
+// trackedSource is a volume or directory whose changes the helper tracks during a backup.
+type trackedSource struct {
 	*changes.Tree
-	place   host.OwnPlace
-	counter *fileCounter // counter holds the file statistics of the most recent walk.
-	backup  *openBackup  // backup is the open base backup of the PostgreSQL server in this source, or nil.
+	place        host.OwnPlace
+	statsCounter *fileStatsCounter // statsCounter holds the file statistics of the most recent walk.
+	// postgresBackup is the open base backup of the PostgreSQL server in this source, or nil.
+	postgresBackup *postgresBackup
 }
 
 // RunReadHelper implements "requeen host-helper read DIR" on a host. It answers requests until its input ends, and then
@@ -61,32 +65,32 @@ func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reade
 		return 1
 	}
 	defer remove()
-	h := &hostHelper{
-		doors:   doors,
-		dir:     dir,
-		trees:   map[string]*hostTree{},
-		streams: map[string]string{},
-		holds:   map[int]hold{},
+	h := &helperServer{
+		newAccess:      doors,
+		workDir:        dir,
+		trackedSources: map[string]*trackedSource{},
+		streamPaths:    map[string]string{},
+		heldPauses:     map[int]heldPause{},
 	}
-	defer h.pausing.Lock() // Wait until any paused containers run again before the helper exits.
+	defer h.pauseMu.Lock() // Wait until any paused containers run again before the helper exits.
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var sending sync.Mutex
-	_, _ = io.WriteString(stdout, greeting)
+	_, _ = io.WriteString(stdout, protocolGreeting)
 	answers := gob.NewEncoder(stdout)
-	send := func(a answer) {
+	send := func(a helperResponse) {
 		sending.Lock()
 		defer sending.Unlock()
 		_ = answers.Encode(a) // If requeen is gone, the input ends too.
 	}
-	send(answer{Dir: dir, Free: changes.Free(dir)})
+	send(helperResponse{Dir: dir, Free: changes.Free(dir)})
 	for requests := gob.NewDecoder(stdin); ; {
-		var q request
+		var q helperRequest
 		if requests.Decode(&q) != nil {
 			return 0
 		}
 		go func() {
-			a, err := h.answer(ctx, q)
+			a, err := h.handleRequest(ctx, q)
 			a.ID = q.ID
 			if err != nil {
 				a.Error = err.Error()
@@ -106,11 +110,11 @@ func newWorkDirectory(stateDir string) (dir string, remove func(), err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	turn, err := lockDirectory(all, 0)
+	parentLock, err := lockDirectory(all, 0)
 	if err != nil {
 		return "", nil, err
 	}
-	defer func() { _ = turn.Close() }()
+	defer func() { _ = parentLock.Close() }()
 	others, _ := os.ReadDir(all)
 	for _, other := range others {
 		if dead, err := lockDirectory(path.Join(all, other.Name()), syscall.LOCK_NB); err == nil {
@@ -138,89 +142,89 @@ func lockDirectory(dir string, how int) (*os.File, error) {
 	return f, nil
 }
 
-func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error) {
+func (h *helperServer) handleRequest(ctx context.Context, q helperRequest) (a helperResponse, err error) {
 	switch {
 	case q.Observe != nil:
-		a.Observed, err = h.observe(ctx, *q.Observe)
+		a.Observed, err = h.startTrackingChanges(ctx, *q.Observe)
 	case q.Spool != nil:
-		a.Outcome, err = h.spool(ctx, *q.Spool)
+		a.Outcome, err = h.writeStreamToDisk(ctx, *q.Spool)
 	case q.Images != nil:
 		a.Archives, err = h.saveImages(ctx, *q.Images)
 	case q.LayOut != nil:
-		a.WithoutWAL, err = h.layOut(q.LayOut)
+		a.WithoutWAL, err = h.prepareSourcesForRestic(q.LayOut)
 		debug.FreeOSMemory() // Leave the memory to restic, which runs next.
 	case q.Locate != nil:
-		a.Located = lists.Map(q.Locate, h.locate)
+		a.Located = lists.Map(q.Locate, h.locateUnreadFile)
 	case q.Settle != nil:
-		a.Trees = h.settle(ctx, *q.Settle)
+		a.Trees = h.checkForChanges(ctx, *q.Settle)
 	case q.Pause != nil:
-		a.Trees, a.Pause, err = h.settlePaused(ctx, *q.Pause)
+		a.Trees, a.Pause, err = h.copyChangesWhilePaused(ctx, *q.Pause)
 	case q.AwaitHold != 0:
 		select {
-		case <-h.hold(q.AwaitHold).begun:
+		case <-h.heldPause(q.AwaitHold).begun:
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
 	case q.EndHold != 0:
-		close(h.hold(q.EndHold).ended)
+		close(h.heldPause(q.EndHold).ended)
 	case q.Changes != nil:
-		a.Trees, err = h.layOutChanges(q.Changes)
+		a.Trees, err = h.prepareChangesForRestic(q.Changes)
 	case q.StartBackup != nil:
-		a.HasStartedBackup, err = h.startBackup(ctx, *q.StartBackup)
+		a.HasStartedBackup, err = h.startPostgresBackup(ctx, *q.StartBackup)
 	case q.StopBackup != "":
-		err = h.stopBackup(q.StopBackup)
+		err = h.stopPostgresBackup(q.StopBackup)
 	case q.CloseBackup != "":
-		err = h.closeBackup(q.CloseBackup)
+		err = h.closePostgresBackup(q.CloseBackup)
 	}
 	return a, err
 }
 
-// layOutChanges returns the changed entries of the given sources, and prepares the copies of these entries for restic
-// to read.
-func (h *hostHelper) layOutChanges(folders []string) (trees []treeAnswer, _ error) {
+// prepareChangesForRestic returns the changed entries of the given sources, and prepares the copies of these entries
+// for restic to read.
+func (h *helperServer) prepareChangesForRestic(folders []string) (trees []changeCheckResult, _ error) {
 	paths := []string{restic.CopiesDir}
 	for _, folder := range folders {
-		t := h.tree(folder)
-		a := treeAnswer{Size: t.Size, Changes: t.Changes()}
-		if b := t.backup; b != nil {
+		t := h.trackedSource(folder)
+		a := changeCheckResult{Size: t.Size, Changes: t.Changes()}
+		if b := t.postgresBackup; b != nil {
 			// Keep the statistics of the first walk, which still included the files that the backup omits.
-			a.Changes = append(a.Changes, b.added...)
+			a.Changes = append(a.Changes, b.addedEntries...)
 			paths = append(paths, b.walPaths...)
-			a.Size.Entries += b.size.Entries
-			a.Size.Bytes += b.size.Bytes
+			a.Size.Entries += b.addedSize.Entries
+			a.Size.Bytes += b.addedSize.Bytes
 		} else {
-			a.Census = t.counter.resultIn(t.Path)
+			a.Census = t.statsCounter.finishWalk(t.Path)
 		}
 		trees = append(trees, a)
 	}
-	return trees, host.WriteResticArguments(h.dir, nil, paths)
+	return trees, host.WriteResticArguments(h.workDir, nil, paths)
 }
 
-func (h *hostHelper) tree(folder string) *hostTree {
+func (h *helperServer) trackedSource(folder string) *trackedSource {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.trees[folder]
+	return h.trackedSources[folder]
 }
 
-// observe records the state of a source's files, and searches the source for SQLite files and for files that indicate a
-// database.
-func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed, _ error) {
+// startTrackingChanges records the state of a source's files, and searches the source for SQLite files and for files
+// that indicate a database.
+func (h *helperServer) startTrackingChanges(ctx context.Context, q observeRequest) (o sourceObservation, _ error) {
 	place, err := host.FindOwnPlace(ctx, q.Source, "/proc/self/mountinfo")
 	if err != nil {
 		return o, err
 	}
-	if own, isInside := strings.CutPrefix(path.Dir(h.dir), place.Path+"/"); isInside {
+	if own, isInside := strings.CutPrefix(path.Dir(h.workDir), place.Path+"/"); isInside {
 		place.Exclude = append(place.Exclude, "/"+host.LiteralPattern(own))
 	}
 	var mu sync.Mutex
 	candidates := map[string]bool{}
 	s := place.Source()
-	own := &hostTree{place: place}
-	s.BeginCount = func() func(changes.File) {
-		own.counter = newFileCounter(q.MayShrink, q.Owned...)
-		return own.counter.addFile
+	own := &trackedSource{place: place}
+	s.NewWalkCounter = func() func(changes.File) {
+		own.statsCounter = newFileStatsCounter(q.MayShrink, q.Owned...)
+		return own.statsCounter.countWalkedFile
 	}
-	s.Visit = func(relative string) {
+	s.OnFirstWalkFile = func(relative string) {
 		file, mayBe := database.MayBeSQLite(relative)
 		if _, isMarker := database.StoreOf(relative); mayBe || isMarker {
 			mu.Lock()
@@ -249,11 +253,11 @@ func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed,
 	o.IsFile = t.IsFile()
 	o.Apart = place.Apart
 	o.Size = t.Size
-	o.Census = own.counter.resultIn(t.Path)
+	o.Census = own.statsCounter.finishWalk(t.Path)
 	own.Tree = t
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.trees[q.Folder] = own
+	h.trackedSources[q.Folder] = own
 	return o, nil
 }
 
@@ -268,11 +272,11 @@ func isSQLite(file string) bool {
 	return err == nil && database.IsSQLite(head)
 }
 
-// spool writes a stream to a file in the source's folder, and returns the outcome as JSON. restic then reads that file
-// instead of the source's own files.
-func (h *hostHelper) spool(ctx context.Context, q spoolRequest) ([]byte, error) {
+// writeStreamToDisk writes a stream to a file in the source's folder, and returns the outcome as JSON. restic then
+// reads that file instead of the source's own files.
+func (h *helperServer) writeStreamToDisk(ctx context.Context, q spoolRequest) ([]byte, error) {
 	var order streamOrder
-	dir := path.Join(h.dir, q.Folder)
+	dir := path.Join(h.workDir, q.Folder)
 	if err := errors.Join(json.Unmarshal(q.Order, &order), os.Mkdir(dir, 0o700)); err != nil {
 		return nil, err
 	}
@@ -281,52 +285,53 @@ func (h *hostHelper) spool(ctx context.Context, q spoolRequest) ([]byte, error) 
 		return nil, err
 	}
 	buffered := bufio.NewWriterSize(file, 256<<10)
-	read, err := order.write(ctx, h.doors, buffered)
+	read, err := order.writeStream(ctx, h.newAccess, buffered)
 	if err = cmp.Or(err, buffered.Flush(), file.Close()); err != nil {
 		_ = os.RemoveAll(dir) // The fallback method may need the same folder name.
-		return json.Marshal(order.outcome(read, err))
+		return json.Marshal(order.newOutcome(read, err))
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.streams[q.Folder] = path.Join(q.Folder, q.File)
-	return json.Marshal(order.outcome(read, nil))
+	h.streamPaths[q.Folder] = path.Join(q.Folder, q.File)
+	return json.Marshal(order.newOutcome(read, nil))
 }
 
-// layOut links the sources into the work directory, flushes their file systems and writes restic's arguments. It
-// returns, for each folder, the folders of the PostgreSQL servers whose WAL directories were excluded from it.
-func (h *hostHelper) layOut(folders []string) (withoutWAL map[string][]string, _ error) {
+// prepareSourcesForRestic links the sources into the work directory, flushes their file systems and writes restic's
+// arguments. It returns, for each folder, the folders of the PostgreSQL servers whose WAL directories were excluded
+// from it.
+func (h *helperServer) prepareSourcesForRestic(folders []string) (withoutWAL map[string][]string, _ error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var options, paths []string
 	var trees []*changes.Tree
 	withoutWAL = map[string][]string{}
 	for _, folder := range folders {
-		if file, isStream := h.streams[folder]; isStream {
+		if file, isStream := h.streamPaths[folder]; isStream {
 			paths = lists.AppendNew(paths, file)
 			continue
 		}
-		t := h.trees[folder]
-		err := os.Symlink(path.Dir(t.Path), path.Join(h.dir, folder))
+		t := h.trackedSources[folder]
+		err := os.Symlink(path.Dir(t.Path), path.Join(h.workDir, folder))
 		if err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, err
 		}
-		withoutWAL[folder] = h.omitSeparateWAL(t)
+		withoutWAL[folder] = h.excludeWALDirectories(t)
 		// Pass the source by its name, because restic would not store the owner and mode of ".".
 		top := path.Join(folder, path.Base(t.Path))
-		options = append(options, t.place.ResticOptions(path.Join(h.dir, top))...)
+		options = append(options, t.place.ResticOptions(path.Join(h.workDir, top))...)
 		paths = append(paths, top)
 		trees = append(trees, t.Tree)
 	}
-	return withoutWAL, cmp.Or(changes.Flush(trees), host.WriteResticArguments(h.dir, options, paths))
+	return withoutWAL, cmp.Or(changes.Flush(trees), host.WriteResticArguments(h.workDir, options, paths))
 }
 
-// locate maps a path that restic could not read back to its source and its path on the host. restic names the path
-// either from the snapshot's root or within the helper's work directory.
-func (h *hostHelper) locate(named string) located {
-	folder, below, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(named, h.dir), "/"), "/")
-	t := h.tree(folder)
+// locateUnreadFile maps a path that restic could not read back to its source and its path on the host. restic names the
+// path either from the snapshot's root or within the helper's work directory.
+func (h *helperServer) locateUnreadFile(named string) unreadFileLocation {
+	folder, below, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(named, h.workDir), "/"), "/")
+	t := h.trackedSource(folder)
 	if t == nil {
-		return located{Folder: folder, Path: named}
+		return unreadFileLocation{Folder: folder, Path: named}
 	}
 	relative := below
 	if !t.IsFile() {
@@ -335,49 +340,52 @@ func (h *hostHelper) locate(named string) located {
 	}
 	file := path.Join(path.Dir(t.Path), below)
 	_, err := os.Lstat(file)
-	return located{
+	return unreadFileLocation{
 		Folder:         folder,
 		Path:           file,
-		HasChanged:     t.NoteUnread(relative),
+		HasChanged:     t.RecordUnreadPath(relative),
 		IsGone:         errors.Is(err, fs.ErrNotExist),
-		IsOfOpenBackup: t.holdsOpenBackup(relative),
+		IsOfOpenBackup: t.isInOpenPostgresBackup(relative),
 	}
 }
 
-// settle checks the requested sources for changed files concurrently, and copies these files if the request asks for
-// that.
-func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
+// checkForChanges checks the requested sources for changed files concurrently, and copies these files if the request
+// asks for that.
+func (h *helperServer) checkForChanges(ctx context.Context, q changeCheckRequest) []changeCheckResult {
 	step := changes.Step{IsPaused: q.IsPaused}
 	if q.SetsAside {
-		step.Into = path.Join(h.dir, restic.CopiesDir)
+		step.Into = path.Join(h.workDir, restic.CopiesDir)
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, q.Limit)
 		defer cancel()
 	}
-	return parallel.Map(q.Folders, parallel.All, func(folder string) (a treeAnswer) {
+	return parallel.Map(q.Folders, parallel.All, func(folder string) (a changeCheckResult) {
 		var err error
-		t := h.tree(folder)
-		t.Mounted = q.Mounted[folder]
+		t := h.trackedSource(folder)
+		t.MountedSQLite = q.Mounted[folder]
 		switch a.IsStill, err = t.Settle(ctx, step); {
 		case errors.Is(err, context.DeadlineExceeded):
 			a.IsTooSlow = true
-		case errors.Is(err, changes.ErrCopy):
+		case errors.Is(err, changes.ErrCopyFailed):
 			a.CopyError = err.Error()
 		case err != nil:
 			a.Error = err.Error()
 		}
 		a.HasChanged = t.HasChanged()
-		if len(t.counter.census.Owned) > 0 {
+		if len(t.statsCounter.stats.Owned) > 0 {
 			a.Changed = t.ChangedPaths()
 		}
 		return a
 	})
 }
 
-// settlePaused pauses the requested containers, copies the sources' changed files, and unpauses the containers.
-func (h *hostHelper) settlePaused(ctx context.Context, q pauseRequest) (trees []treeAnswer, p pauseOutcome, _ error) {
-	h.pausing.Lock()
-	defer h.pausing.Unlock()
+// copyChangesWhilePaused pauses the requested containers, copies the sources' changed files, and unpauses the
+// containers.
+func (h *helperServer) copyChangesWhilePaused(
+	ctx context.Context, q pauseRequest,
+) (trees []changeCheckResult, p pauseOutcome, _ error) {
+	h.pauseMu.Lock()
+	defer h.pauseMu.Unlock()
 	pool, err := host.NewOwnPool(q.Node, q.Socket)
 	if err != nil {
 		return nil, p, err
@@ -388,32 +396,32 @@ func (h *hostHelper) settlePaused(ctx context.Context, q pauseRequest) (trees []
 	err = own.WhilePaused(ctx, q.MachineID, q.Containers, q.Settle.Limit, func() {
 		began = time.Now()
 		if q.Hold != 0 {
-			close(h.hold(q.Hold).begun)
-			defer func() { p.WasHeld = h.hold(q.Hold).awaitEnd(ctx, began) }()
+			close(h.heldPause(q.Hold).begun)
+			defer func() { p.WasHeld = h.heldPause(q.Hold).awaitEnd(ctx, began) }()
 		}
-		trees = h.settle(ctx, q.Settle)
-		isMoving := func(a treeAnswer) bool { return !a.IsStill && !a.hasFailed() }
+		trees = h.checkForChanges(ctx, q.Settle)
+		isMoving := func(a changeCheckResult) bool { return !a.IsStill && !a.hasFailed() }
 		// Some writers are still running, so only another comparison can show that nothing changed during the copy.
 		if !q.Settle.IsPaused && slices.ContainsFunc(trees, isMoving) {
-			h.compareAgain(ctx, q.Settle, trees)
+			h.recheckForChanges(ctx, q.Settle, trees)
 		}
 	})
 	if !began.IsZero() {
 		p.Took = min(time.Since(began), q.Settle.Limit)
 	}
 	if err != nil {
-		p.Error = causeOf(err)
+		p.Error = errorDetail(err)
 		p.IsAtLimit = errors.Is(err, host.ErrPauseLimit)
 	}
 	return trees, p, nil
 }
 
-// compareAgain checks each source that has not failed for changes once more, without copying, and replaces its result
-// in trees.
-func (h *hostHelper) compareAgain(ctx context.Context, q settleRequest, trees []treeAnswer) {
+// recheckForChanges checks each source that has not failed for changes once more, without copying, and replaces its
+// result in trees.
+func (h *helperServer) recheckForChanges(ctx context.Context, q changeCheckRequest, trees []changeCheckResult) {
 	parallel.Indexes(len(trees), parallel.All, func(i int) {
 		if !trees[i].hasFailed() {
-			trees[i] = h.settle(ctx, settleRequest{Folders: q.Folders[i : i+1], Mounted: q.Mounted})[0]
+			trees[i] = h.checkForChanges(ctx, changeCheckRequest{Folders: q.Folders[i : i+1], Mounted: q.Mounted})[0]
 		}
 	})
 }

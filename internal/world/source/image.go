@@ -21,12 +21,12 @@ import (
 )
 
 const (
-	// imageSilence is how long an image transfer may make no progress. It is long because the Docker daemon writes the
-	// whole image to a temporary directory before it sends any of it, and unpacks a loaded image only after the last
-	// byte.
-	imageSilence = 30 * time.Minute
-	// imageLimit limits the total time for the transfer of one image.
-	imageLimit = 24 * time.Hour
+	// imageIdleTimeout is how long an image transfer may make no progress. It is long because the Docker daemon writes
+	// the whole image to a temporary directory before it sends any of it, and unpacks a loaded image only after the
+	// last byte.
+	imageIdleTimeout = 30 * time.Minute
+	// imageTransferTimeout limits the total time for the transfer of one image.
+	imageTransferTimeout = 24 * time.Hour
 )
 
 // storeImage stores an image as a full archive. If a good backup in the repository already contains the image, the
@@ -36,7 +36,7 @@ func (r *Reader) storeImage(
 ) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	there, err := r.describeImage(ctx, d)
+	image, err := r.inspectImage(ctx, d)
 	if err != nil {
 		return out, err
 	}
@@ -47,10 +47,10 @@ func (r *Reader) storeImage(
 			progress(ports.StoreProgress{Stage: stage, Bytes: n})
 		}
 	}
-	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) {
+	repo, err := r.access.Repository(ctx, req.Repository, func(o *repository.Options) {
 		o.SideBySide = req.SideBySide
 		o.Reads = report(ports.StageCheck)
-		o.Measure = func(context.Context, bool) int64 { return there.Bytes }
+		o.Measure = func(context.Context, bool) int64 { return image.Bytes }
 	})
 	if err != nil {
 		return out, err
@@ -60,7 +60,7 @@ func (r *Reader) storeImage(
 	if out.Object, found, err = repo.FindImage(ctx, d); found || err != nil {
 		return out, err
 	}
-	if there, err = r.currentImage(ctx, d, there); err != nil {
+	if image, err = r.resolveCurrentImage(ctx, d, image); err != nil {
 		return out, err
 	}
 	err = r.MovesImage(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
@@ -74,59 +74,59 @@ func (r *Reader) storeImage(
 	return out, err
 }
 
-// describeImage inspects an image on its node, and adds the platform and the kind of image store to d. The returned
+// inspectImage inspects an image on its node, and adds the platform and the kind of image store to d. The returned
 // image has an empty ID if the node does not have the image.
-func (r *Reader) describeImage(ctx context.Context, d *state.BackupData) (there engine.Image, err error) {
+func (r *Reader) inspectImage(ctx context.Context, d *state.BackupData) (inspected engine.Image, err error) {
 	if d.Image == nil || !state.IsImageID(d.Image.ID) {
-		return there, fmt.Errorf("%s: the ID of %s is not known", d.Node, d.ID())
+		return inspected, fmt.Errorf("%s: the ID of %s is not known", d.Node, d.ID())
 	}
 	image := *d.Image
 	d.Image = &image
-	d.TakenAt = r.doors.Now().UTC()
-	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
-		if there, err = c.Image(ctx, image.ID); err != nil {
+	d.TakenAt = r.access.Now().UTC()
+	err = r.access.OnEngine(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+		if inspected, err = c.Image(ctx, image.ID); err != nil {
 			return err
 		}
-		image.Platform = there.Platform
-		image.Store, err = r.imageStore(ctx, c, d.Node)
+		image.Platform = inspected.Platform
+		image.Store, err = r.imageStoreKind(ctx, c, d.Node)
 		return err
 	})
-	return there, err
+	return inspected, err
 }
 
-// imageStore returns the kind of image store that a node's Docker daemon uses. It caches the result, because the daemon
-// is slow to answer.
-func (r *Reader) imageStore(ctx context.Context, c *engine.Client, node string) (store string, err error) {
+// imageStoreKind returns the kind of image store that a node's Docker daemon uses. It caches the result, because the
+// daemon is slow to answer.
+func (r *Reader) imageStoreKind(ctx context.Context, c *engine.Client, node string) (store string, err error) {
 	r.mu.Lock()
-	store = r.stores[node]
+	store = r.imageStoreByNode[node]
 	r.mu.Unlock()
 	if store == "" {
 		store, err = c.ImageStore(ctx)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.stores[node] = store
+	r.imageStoreByNode[node] = store
 	return store, err
 }
 
-// currentImage returns the planned image if the node still has it. If a deployment has removed that image, currentImage
-// returns the image that now has the same tag, and updates d to match.
-func (r *Reader) currentImage(
+// resolveCurrentImage returns the planned image if the node still has it. If a deployment has removed that image,
+// resolveCurrentImage returns the image that now has the same tag, and updates d to match.
+func (r *Reader) resolveCurrentImage(
 	ctx context.Context, d *state.BackupData, planned engine.Image,
-) (there engine.Image, err error) {
+) (current engine.Image, err error) {
 	if planned.ID != "" {
 		return planned, nil
 	}
-	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
-		there, err = c.Image(ctx, d.Image.Reference)
+	err = r.access.OnEngine(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+		current, err = c.Image(ctx, d.Image.Reference)
 		return err
 	})
-	if there.ID == "" {
-		return there, cmp.Or(err, fmt.Errorf("%s: the engine no longer has the image %s (%s)",
+	if current.ID == "" {
+		return current, cmp.Or(err, fmt.Errorf("%s: the engine no longer has the image %s (%s)",
 			d.Node, d.Image.Reference, state.ShortDigest(d.Image.ID)))
 	}
-	d.Image.ID, d.Image.Platform = there.ID, there.Platform
-	return there, err
+	d.Image.ID, d.Image.Platform = current.ID, current.Platform
+	return current, err
 }
 
 // MovesImage calls f with a client of the node's Docker daemon, to save or load an image. It cancels the transfer if
@@ -134,9 +134,9 @@ func (r *Reader) currentImage(
 func (r *Reader) MovesImage(
 	ctx context.Context, node string, moved func() int64, f func(context.Context, *engine.Client) error,
 ) error {
-	call, end := wait.WhileItMoves(ctx, imageSilence, moved)
+	call, end := wait.WhileItMoves(ctx, imageIdleTimeout, moved)
 	defer end()
-	err := r.doors.OnEngine(call, node, imageLimit, f)
+	err := r.access.OnEngine(call, node, imageTransferTimeout, f)
 	hasStalled := call.Err() != nil && ctx.Err() == nil
 	if err != nil && hasStalled {
 		return fmt.Errorf("%s: the transfer of the image was given up: %w", node, context.Cause(call))
@@ -154,7 +154,7 @@ func putImage(
 	defer func() { _ = checked.Close() }()
 	outcome := make(chan error, 1)
 	go func() {
-		err := checkImage(io.TeeReader(saved, checking))
+		err := checkImageArchive(io.TeeReader(saved, checking))
 		outcome <- err
 		_ = checking.CloseWithError(err)
 	}()
@@ -164,9 +164,9 @@ func putImage(
 	if err != nil {
 		listed.GiveUp()
 		select {
-		case unfit := <-outcome:
-			if unfit != nil { // The image is at fault, not the repository.
-				return fmt.Errorf("%s: %w", d.ID(), unfit)
+		case invalid := <-outcome:
+			if invalid != nil { // The image is at fault, not the repository.
+				return fmt.Errorf("%s: %w", d.ID(), invalid)
 			}
 		default:
 		}
@@ -180,12 +180,12 @@ func putImage(
 	return nil
 }
 
-// mostImageManifest is the largest accepted size of the manifest.json in an image's archive, in bytes.
-const mostImageManifest = 4 << 20
+// maxImageManifestSize is the largest accepted size of the manifest.json in an image's archive, in bytes.
+const maxImageManifestSize = 4 << 20
 
-// checkImage reads an image's archive to EOF, and returns an error unless the archive contains every file that its
-// manifest names. The containerd image store omits layers that it has only in unpacked form.
-func checkImage(archive io.Reader) error {
+// checkImageArchive reads an image's archive to EOF, and returns an error unless the archive contains every file that
+// its manifest names. The containerd image store omits layers that it has only in unpacked form.
+func checkImageArchive(archive io.Reader) error {
 	var images []struct {
 		Config string
 		Layers []string
@@ -197,7 +197,7 @@ func checkImage(archive io.Reader) error {
 			break
 		}
 		if err == nil && path.Clean(header.Name) == "manifest.json" {
-			err = json.NewDecoder(io.LimitReader(in, mostImageManifest)).Decode(&images)
+			err = json.NewDecoder(io.LimitReader(in, maxImageManifestSize)).Decode(&images)
 		}
 		if err != nil {
 			return fmt.Errorf("the archive that the engine saves can't be read: %w", err)

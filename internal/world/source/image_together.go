@@ -22,85 +22,87 @@ import (
 // helper splits the resulting archive into pieces on the host's disk, and the snapshot joins the pieces into one
 // archive for each image.
 
-// piecesDir is the subdirectory of the helper's work directory that holds the pieces of saved images.
-const piecesDir = "pieces"
+// imagePiecesDir is the subdirectory of the helper's work directory that holds the pieces of saved images.
+const imagePiecesDir = "pieces"
 
-// togetherLimit limits the total size of the images that are saved in one call, because that call reports no progress.
-const togetherLimit = 16 << 30
+// maxJointImageSaveBytes limits the total size of the images that are saved in one call, because that call reports no
+// progress.
+const maxJointImageSaveBytes = 16 << 30
 
-// imagesRequest asks the helper to save several images in one call, and to split them into pieces on the host's disk.
-type imagesRequest struct {
+// saveImagesRequest asks the helper to save several images in one call, and to split them into pieces on the host's
+// disk.
+type saveImagesRequest struct {
 	Node, Socket string
 	IDs          map[string]string // IDs maps each source folder to the ID of its image.
 }
 
-// hasRoomToSpare reports whether the images need less than a tenth of the host's free disk space, so that they can be
+// hasAmpleSpaceFor reports whether the images need less than a tenth of the host's free disk space, so that they can be
 // saved while the databases' tools use the disk too.
-func (b *batch) hasRoomToSpare(images []*item) bool {
-	share := (b.helper.free - changes.Reserve) / 10
+func (b *batch) hasAmpleSpaceFor(images []*batchItem) bool {
+	share := (b.helper.freeBytes - changes.FreeSpaceReserve) / 10
 	for _, it := range images {
 		share -= it.newImage.Bytes
 	}
 	return share > 0
 }
 
-// saveTogether saves as many of the images as fit on the host's disk in one call, and returns their archives by source
-// folder. It returns nil if the call fails.
-func (b *batch) saveTogether(ctx context.Context, images []*item) map[string]imagetar.Archive {
+// saveImagesTogether saves as many of the images as fit on the host's disk in one call, and returns their archives by
+// source folder. It returns nil if the call fails.
+func (b *batch) saveImagesTogether(ctx context.Context, images []*batchItem) map[string]imagetar.Archive {
 	if len(images) == 0 {
 		return nil
 	}
 	// The classic image store needs the same amount of space again for its temporary files.
-	room := min(togetherLimit, (b.helper.free-changes.Reserve)/4)
-	q := imagesRequest{Node: b.node, IDs: map[string]string{}}
+	spaceLeft := min(maxJointImageSaveBytes, (b.helper.freeBytes-changes.FreeSpaceReserve)/4)
+	q := saveImagesRequest{Node: b.node, IDs: map[string]string{}}
 	for _, it := range images {
-		if it.newImage.Bytes <= room {
-			room -= it.newImage.Bytes
+		if it.newImage.Bytes <= spaceLeft {
+			spaceLeft -= it.newImage.Bytes
 			q.IDs[it.folder.Name] = it.newImage.ID
 		}
 	}
-	var saved answer
-	if socket, err := b.doors.EngineSocket(ctx, b.node); err == nil && len(q.IDs) > 0 {
+	var saved helperResponse
+	if socket, err := b.access.EngineSocket(ctx, b.node); err == nil && len(q.IDs) > 0 {
 		q.Socket = socket
-		saved, _ = b.helper.call(ctx, request{Images: &q})
+		saved, _ = b.helper.call(ctx, helperRequest{Images: &q})
 	}
 	return saved.Archives
 }
 
 // addImages adds the images that no earlier backup contains to the batch. Any image that is missing from saved is saved
 // on its own, so a faulty image fails only its own backup.
-func (b *batch) addImages(ctx context.Context, images []*item, saved map[string]imagetar.Archive) {
-	parallel.Each(images, sourcesAtOnce, func(it *item) {
+func (b *batch) addImages(ctx context.Context, images []*batchItem, saved map[string]imagetar.Archive) {
+	parallel.Each(images, maxConcurrentSources, func(it *batchItem) {
 		a, isSaved := saved[it.folder.Name]
 		if !isSaved {
 			it.err = b.addStream(ctx, it, stream{Request: it.req}, it.newImage.Bytes)
 			return
 		}
-		it.folder.From = piecesDir
+		it.folder.From = imagePiecesDir
 		it.folder.Holds = restic.StreamName
 		it.folder.Pieces = a.Pieces
-		it.out.Data.Stream = true
-		it.out.Data.Files, it.out.Data.Bytes = a.Files, a.Bytes
-		b.moved(1)
+		it.result.Data.Stream = true
+		it.result.Data.Files, it.result.Data.Bytes = a.Files, a.Bytes
+		b.addProgress(1)
 	})
 }
 
 // saveImages saves the requested images in one call, and splits the result into pieces on the host's disk. It returns
 // the archives of the complete images, by source folder.
-func (h *hostHelper) saveImages(ctx context.Context, q imagesRequest) (map[string]imagetar.Archive, error) {
+func (h *helperServer) saveImages(ctx context.Context, q saveImagesRequest) (map[string]imagetar.Archive, error) {
 	pool, err := host.NewOwnPool(q.Node, q.Socket)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = pool.Close() }()
-	dir := path.Join(h.dir, piecesDir)
+	dir := path.Join(h.workDir, imagePiecesDir)
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
 	}
 	ids := slices.Compact(slices.Sorted(maps.Values(q.IDs)))
 	var byID map[string]imagetar.Archive
 	var moved atomic.Int64
-	err = New(h.doors(pool)).MovesImage(ctx, q.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
+	err = New(h.newAccess(pool)).MovesImage(ctx, q.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
 		saved, err := c.SaveImage(ctx, ids...)
 		if err != nil {
 			return err
@@ -125,7 +127,7 @@ func (h *hostHelper) saveImages(ctx context.Context, q imagesRequest) (map[strin
 	for folder, id := range q.IDs {
 		if a, isWhole := byID[id]; isWhole {
 			archives[folder] = a
-			h.streams[folder] = piecesDir
+			h.streamPaths[folder] = imagePiecesDir
 		}
 	}
 	return archives, nil

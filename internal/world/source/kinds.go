@@ -12,15 +12,15 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// kind implements the storage of one kind of source: files, images or database dumps.
-type kind interface {
-	// archive stores the source as a full tar archive, without restic.
-	archive(context.Context, *Reader, ports.DataRequest, func(ports.StoreProgress)) (ports.StoredData, error)
-	// add prepares the source for inclusion in its node's restic snapshot.
-	add(context.Context, *batch, *item) error
+// sourceKind implements the storage of one kind of source: files, images or database dumps.
+type sourceKind interface {
+	// storeFullArchive stores the source as a full tar archive, without restic.
+	storeFullArchive(context.Context, *Reader, ports.DataRequest, func(ports.StoreProgress)) (ports.StoredData, error)
+	// addToBatch prepares the source for inclusion in its node's restic snapshot.
+	addToBatch(context.Context, *batch, *batchItem) error
 }
 
-var kinds = map[string]kind{
+var sourceKinds = map[string]sourceKind{
 	state.DataVolume:    filesKind{},
 	state.DataDirectory: filesKind{},
 	state.DataImage:     imageKind{},
@@ -36,13 +36,14 @@ func (r *Reader) StoreTogether(
 	var notes []string
 	if list[0].Incremental {
 		results := r.storeIncremental(ctx, list, func(p ports.StoreProgress) { progress(0, p) })
-		unfit := new(host.HelperError)
-		if !slices.ContainsFunc(results, func(result ports.DataResult) bool { return errors.As(result.Err, &unfit) }) {
+		helperErr := new(host.HelperError)
+		isHelperFailure := func(result ports.DataResult) bool { return errors.As(result.Err, &helperErr) }
+		if !slices.ContainsFunc(results, isHelperFailure) {
 			return results
 		}
 		node := list[0].Source.Node
 		notes = []string{fmt.Sprintf("the data of %s are stored as full archives, since requeen can't run there: %s",
-			node, unfit.Reason())}
+			node, helperErr.Reason())}
 	}
 	for i, req := range list {
 		result := ports.DataResult{Stored: ports.StoredData{Data: req.Source}}
@@ -50,7 +51,7 @@ func (r *Reader) StoreTogether(
 		req.Incremental = false
 		result.Err = err
 		if err == nil {
-			result.Stored, result.Err = k.archive(ctx, r, req, func(p ports.StoreProgress) { progress(i, p) })
+			result.Stored, result.Err = k.storeFullArchive(ctx, r, req, func(p ports.StoreProgress) { progress(i, p) })
 		}
 		if d := &result.Stored.Data; d.Consistency == state.DataPaused {
 			d.Consistency = state.DataLive // In a full archive, only the databases are point-in-time copies.
@@ -62,8 +63,8 @@ func (r *Reader) StoreTogether(
 	return results
 }
 
-func kindOf(d state.BackupData) (kind, error) {
-	if k, isKnown := kinds[d.Kind]; isKnown {
+func kindOf(d state.BackupData) (sourceKind, error) {
+	if k, isKnown := sourceKinds[d.Kind]; isKnown {
 		return k, nil
 	}
 	return nil, fmt.Errorf("%s is of a kind that this requeen can't store", d.ID())
@@ -71,68 +72,68 @@ func kindOf(d state.BackupData) (kind, error) {
 
 type dumpKind struct{}
 
-func (dumpKind) archive(
+func (dumpKind) storeFullArchive(
 	ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
 	return r.storeDump(ctx, req, progress)
 }
 
-func (dumpKind) add(ctx context.Context, b *batch, it *item) error {
+func (dumpKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error {
 	return b.addStream(ctx, it, stream{Request: it.req}, 0)
 }
 
 type imageKind struct{}
 
-func (imageKind) archive(
+func (imageKind) storeFullArchive(
 	ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
 	return r.storeImage(ctx, req, progress)
 }
 
-// add reuses an image from a recent backup, in which case the image need not be on its node any more. Otherwise it
-// marks the image as new, for the batch to save later.
-func (imageKind) add(ctx context.Context, b *batch, it *item) error {
-	d := &it.out.Data
-	there, err := b.describeImage(ctx, d)
+// addToBatch reuses an image from a recent backup, in which case the image need not be on its node any more. Otherwise
+// it marks the image as new, for the batch to save later.
+func (imageKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error {
+	d := &it.result.Data
+	image, err := b.inspectImage(ctx, d)
 	if err != nil {
 		return err
 	}
-	if held, found := b.earlier.FindImage(d); found {
-		it.folder.Snapshot = held.ID
-		it.folder.From = held.Folder
+	if stored, found := b.earlierBackups.FindImage(d); found {
+		it.folder.Snapshot = stored.ID
+		it.folder.From = stored.Folder
 		it.folder.Holds = restic.StreamName
 		d.Stream = true
 		return nil
 	}
-	if there, err = b.currentImage(ctx, d, there); err != nil {
+	if image, err = b.resolveCurrentImage(ctx, d, image); err != nil {
 		return err
 	}
 	it.req.Source = *d
-	it.newImage = &there
+	it.newImage = &image
 	return nil
 }
 
 // filesKind stores volumes and directories.
 type filesKind struct{}
 
-func (filesKind) archive(
+func (filesKind) storeFullArchive(
 	ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
 	return r.storeFiles(ctx, req, progress)
 }
 
-// add prepares a volume or directory for the snapshot. A source with a database that its own tool must copy becomes a
-// stream. restic reads any other source file by file.
-func (filesKind) add(ctx context.Context, b *batch, it *item) error {
-	if err := b.hold(ctx, it); err != nil {
+// addToBatch prepares a volume or directory for the snapshot. A source with a database that its own tool must copy
+// becomes a stream. restic reads any other source file by file.
+func (filesKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error {
+	if err := b.locateAndKeepMounted(ctx, it); err != nil {
 		return err
 	}
-	files := host.DataSource{Path: it.place.path, Exclude: it.req.Source.Exclude, Witness: it.place.mounted.Witness}
-	seen, err := b.observe(ctx, it, files)
+	files := host.DataSource{Path: it.location.path, Exclude: it.req.Source.Exclude, Witness: it.location.mounted.Witness}
+	seen, err := b.startTrackingChanges(ctx, it, files)
 	if err != nil || !usesDatabaseMethods(it.req) {
 		return err
 	}
-	servers := b.servers
+	servers := b.listDatabaseServers
 	find := func() ([]foundDatabase, bool, error) {
 		found, err := servers()
 		// Any retry asks the host again, because another task may be running after a failure.
@@ -145,56 +146,56 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		found.SQLite = seen.SQLite
 		found.Markers = seen.Markers
 		found.At = seen.At
-		list, isIdle, err := b.databasesOf(ctx, it.req, it.place, found)
+		list, isIdle, err := b.databasesFromScan(ctx, it.req, it.location, found)
 		if !seen.IsFile {
-			it.stores = storesOf(found, list, it.req.Source.Exclude)
-		} else if len(list) == 1 && list[0].mounted.Root != "" {
+			it.fileStores = findFileStores(found, list, it.req.Source.Exclude)
+		} else if len(list) == 1 && list[0].mountedSQLite.Root != "" {
 			// The helper applies the write-ahead log to the copy of this SQLite file.
-			it.lone = list[0]
-			it.out.Data.HasLogInContainer = true
+			it.mountedSQLite = list[0]
+			it.result.Data.HasLogInContainer = true
 			list = nil
 		}
 		if err == nil && slices.ContainsFunc(list, foundDatabase.IsByTool) {
-			list, err = b.withBusyStores(ctx, it.req, it.place, list, it.stores, seen.At)
+			list, err = b.appendBusyFileStores(ctx, it.req, it.location, list, it.fileStores, seen.At)
 		}
 		return list, isIdle, err
 	}
-	findAnew := func() ([]foundDatabase, bool, error) {
+	findWithRetry := func() ([]foundDatabase, bool, error) {
 		if list, isIdle, err := find(); err == nil {
 			return list, isIdle, nil
 		}
 		return find() // A server's container may have gone since the batch began.
 	}
-	return b.byMethods(ctx, b.node, &it.out, findAnew, func(list []foundDatabase, isIdle bool) error {
+	return b.storeWithMethodFallback(ctx, b.node, &it.result, findWithRetry, func(list []foundDatabase, isIdle bool) error {
 		it.databases = list
-		it.out.Data.Member = b.memberOf(ctx, it.req, list, seen.Markers)
+		it.result.Data.Member = b.detectStoreMembership(ctx, it.req, list, seen.Markers)
 		if !slices.ContainsFunc(list, foundDatabase.IsByTool) {
 			needsPause := func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() }
-			it.hasDatabase = it.out.Data.HasLogInContainer || slices.ContainsFunc(list, needsPause)
-			it.mayHaveDatabase = isIdle || len(it.stores.dirs) > 0
+			it.hasDatabase = it.result.Data.HasLogInContainer || slices.ContainsFunc(list, needsPause)
+			it.mayHaveDatabase = isIdle || len(it.fileStores.dirs) > 0
 			return nil
 		}
-		if b.startPostgreSQL(ctx, it, list) {
+		if b.startPostgresBackup(ctx, it, list) {
 			return nil
 		}
-		copied, patterns := copiedApart(list)
+		copied, patterns := separatelyCopiedDatabases(list)
 		rest := files
 		rest.Exclude = slices.Concat(files.Exclude, patterns)
 		rest.IsSteady = true
-		size := it.out.Data.Bytes
-		live := it.liveFiles()
+		size := it.result.Data.Bytes
+		live := it.newRawFilesItem()
 		if live != nil {
 			size = 0 // The stream can't be spooled, because the raw files occupy the source's only folder on the host.
 		}
 		if err := b.addStream(ctx, it, stream{Request: it.req, Rest: rest, Databases: copied}, size); err != nil {
 			return err
 		}
-		b.checkStores(ctx, &it.out, list, it.stores)
-		it.beside = live
-		it.isTree = false
-		it.out.Data.Estimated = false
-		it.out.Data.Allocated = 0
-		it.readWithoutPause()
+		b.markIfFileStoreChanged(ctx, &it.result, list, it.fileStores)
+		it.rawFilesItem = live
+		it.isReadFileByFile = false
+		it.result.Data.Estimated = false
+		it.result.Data.Allocated = 0
+		it.disablePause()
 		return nil
 	})
 }

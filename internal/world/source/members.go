@@ -16,12 +16,12 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// memberPatience limits how long one member of a replicated store may take to report its status.
-const memberPatience = 20 * time.Second
+// memberQueryTimeout limits how long one member of a replicated store may take to report its status.
+const memberQueryTimeout = 20 * time.Second
 
-// memberOf returns a source's membership in a replicated store, such as an etcd cluster, judging by the source's
-// databases and marker files. It returns nil if the source can't be a member.
-func (r *Reader) memberOf(
+// detectStoreMembership returns a source's membership in a replicated store, such as an etcd cluster, judging by the
+// source's databases and marker files. It returns nil if the source can't be a member.
+func (r *Reader) detectStoreMembership(
 	ctx context.Context, req ports.DataRequest, list []foundDatabase, markers []string,
 ) *state.Membership {
 	if req.Member == nil {
@@ -52,18 +52,18 @@ func (r *Reader) memberOf(
 // AskMember returns the role and replication status of one member of a replicated store. It runs the store's own client
 // in the member's container.
 func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
-	h, err := r.doors.Host(node)
+	h, err := r.access.Host(node)
 	if err != nil {
 		return database.Standing{}, err
 	}
 	if m.Kind == state.PostgreSQL {
-		server, _, err := r.serverOf(ctx, h, m)
+		server, _, err := r.findMemberServer(ctx, h, m)
 		if err != nil {
 			return database.Standing{}, err
 		}
-		return r.askPostgreSQL(ctx, h, server, m.Role)
+		return r.queryPostgresReplication(ctx, h, server, m.Role)
 	}
-	ctx, cancel := context.WithTimeout(ctx, memberPatience)
+	ctx, cancel := context.WithTimeout(ctx, memberQueryTimeout)
 	defer cancel()
 	var output strings.Builder
 	e := engine.Exec{Stdout: &output}
@@ -77,16 +77,16 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 		}
 		return database.ParseEtcdStanding(output.String())
 	case kind.HasMembers:
-		server, started, err := r.serverOf(ctx, h, m)
+		server, started, err := r.findMemberServer(ctx, h, m)
 		if err != nil {
 			return database.Standing{}, err
 		}
 		e.Args = kind.MemberCommand()
 		if kind.IsInMemory() {
-			login := r.login(ctx, node, server, started)
+			login := r.findLogin(ctx, node, server, started)
 			e.Args, e.Env = login.MemberCommand(), login.Env
 		}
-		if _, err := r.inDatabase(ctx, node, server, e); err != nil {
+		if _, err := r.execInDatabaseContainer(ctx, node, server, e); err != nil {
 			return database.Standing{}, err
 		}
 		standing, err := database.ParseStanding(output.String())
@@ -107,9 +107,9 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 	return database.Standing{}, ports.ErrNotAskable
 }
 
-// serverOf finds the running server of a replicated store's member on a host, and returns it with the details of its
-// container.
-func (r *Reader) serverOf(
+// findMemberServer finds the running server of a replicated store's member on a host, and returns it with the details
+// of its container.
+func (r *Reader) findMemberServer(
 	ctx context.Context, h host.Machine, m state.Membership,
 ) (state.LocalDatabase, engine.Started, error) {
 	found, err := h.Databases(ctx, "")
@@ -119,7 +119,7 @@ func (r *Reader) serverOf(
 			started, err = c.Started(ctx, server.Container)
 			return err
 		}
-		err = errors.Join(err, r.doors.OnEngine(ctx, h.Target().Name, askLimit, inspect))
+		err = errors.Join(err, r.access.OnEngine(ctx, h.Target().Name, engineQueryTimeout, inspect))
 		if cmp.Or(started.Service, started.Name) == m.Service {
 			return server, started, nil
 		}

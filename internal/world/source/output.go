@@ -4,16 +4,17 @@ import (
 	"bytes"
 )
 
-// commandOutput is the number of bytes that are kept from the beginning of a command's output, for use in messages.
-const commandOutput = 2 << 10
+// maxOutputHeadBytes is the number of bytes that are kept from the beginning of a command's output, for use in
+// messages.
+const maxOutputHeadBytes = 2 << 10
 
 // Head is a writer that keeps only the first 2 KiB of what is written to it.
 type Head struct{ bytes.Buffer }
 
 // Write keeps as much of p as fits, and always reports that all of p was written.
 func (b *Head) Write(p []byte) (int, error) {
-	if room := commandOutput - b.Len(); room > 0 {
-		b.Buffer.Write(p[:min(room, len(p))])
+	if spaceLeft := maxOutputHeadBytes - b.Len(); spaceLeft > 0 {
+		b.Buffer.Write(p[:min(spaceLeft, len(p))])
 	}
 	return len(p), nil
 }

@@ -24,7 +24,9 @@ type Doors interface {
 	Repository(ctx context.Context, name string, set func(*repository.Options)) (*repository.Repository, error)
 	Volume(ctx context.Context, node, name string) (state.Volume, error)
 	// InVolume calls use with the directory that holds a volume's files. The volume stays mounted until use returns.
-	InVolume(ctx context.Context, node string, v state.Volume, use func(path string, mounted host.MountedVolume) error) error
+	InVolume(
+		ctx context.Context, node string, v state.Volume, use func(path string, mounted host.MountedVolume) error,
+	) error
 	// WithholdOptions returns a volume's driver options without their values, which may be secret and must not reach a
 	// journal.
 	WithholdOptions(node string, v state.Volume) map[string]string
@@ -34,37 +36,43 @@ type Doors interface {
 // Reader reads the sources of a backup from their hosts, and stores them in repositories. It is safe for concurrent
 // use.
 type Reader struct {
-	doors      Doors
-	committing chan struct{} // committing is a semaphore that limits how many batches compose and check a snapshot at once.
+	access Doors
+	// commitSlots is a semaphore that limits how many batches compose and check a snapshot at once.
+	commitSlots chan struct{}
 
-	mu     sync.Mutex
-	stores map[string]string // stores caches the kind of image store that each node uses.
+	mu               sync.Mutex
+	imageStoreByNode map[string]string // imageStoreByNode caches the kind of image store that each node uses.
 }
 
 // New returns a Reader. It makes no connection.
 func New(doors Doors) *Reader {
-	return &Reader{doors: doors, committing: make(chan struct{}, restic.ChecksAtOnce()+1), stores: map[string]string{}}
+	return &Reader{
+		access:           doors,
+		commitSlots:      make(chan struct{}, restic.ChecksAtOnce()+1),
+		imageStoreByNode: map[string]string{},
+	}
 }
 
 const (
-	// askLimit is the timeout for a short query to a Docker daemon.
-	askLimit = time.Minute
-	// readLimit is the timeout for reading data through a Docker daemon. It is longer than any read should take.
-	readLimit = 30 * 24 * time.Hour
+	// engineQueryTimeout is the timeout for a short query to a Docker daemon.
+	engineQueryTimeout = time.Minute
+	// engineReadTimeout is the timeout for reading data through a Docker daemon. It is longer than any read should
+	// take.
+	engineReadTimeout = 30 * 24 * time.Hour
 )
 
 // StageData is the stage that progress reports name while a source's data are being read.
 const StageData = "data"
 
-func (r *Reader) repository(ctx context.Context, name string) (*repository.Repository, error) {
-	return r.doors.Repository(ctx, name, func(*repository.Options) {})
+func (r *Reader) openRepository(ctx context.Context, name string) (*repository.Repository, error) {
+	return r.access.Repository(ctx, name, func(*repository.Options) {})
 }
 
-// beside returns a function that asks the request's host to normalise directory paths, so that paths to the same
-// directory compare equal regardless of links and mounts.
-func (r *Reader) beside(req ports.DataRequest) engine.Beside {
+// pathNormaliser returns a function that asks the request's host to normalise directory paths, so that paths to the
+// same directory compare equal regardless of links and mounts.
+func (r *Reader) pathNormaliser(req ports.DataRequest) engine.Beside {
 	return func(ctx context.Context, place string, dirs []string) (map[string]string, error) {
-		h, err := r.doors.Host(req.Source.Node)
+		h, err := r.access.Host(req.Source.Node)
 		if err != nil {
 			return nil, err
 		}

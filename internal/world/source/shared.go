@@ -9,18 +9,18 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// busyAmong returns the writers that may have changed the item's files, or none if nothing has changed. In a directory
-// that several applications share, these are only the owners of the changed paths.
-func (it *item) busyAmong(writers []engine.Writer) []engine.Writer {
-	if it.hasChanged && len(it.changed) == 0 {
+// writersOfChangedFiles returns the writers that may have changed the item's files, or none if nothing has changed. In
+// a directory that several applications share, these are only the owners of the changed paths.
+func (it *batchItem) writersOfChangedFiles(writers []engine.Writer) []engine.Writer {
+	if it.hasChanged && len(it.changedPaths) == 0 {
 		return writers
 	}
-	return ownersOf(writers, it.place.path, it.changed)
+	return containersOwningFiles(writers, it.location.path, it.changedPaths)
 }
 
-// ownersOf returns the containers that own the given files in dir. A file's owners are the writers whose mount is the
-// innermost one that contains the file.
-func ownersOf(writers []engine.Writer, dir string, files []string) (owners []engine.Writer) {
+// containersOwningFiles returns the containers that own the given files in dir. A file's owners are the writers whose
+// mount is the innermost one that contains the file.
+func containersOwningFiles(writers []engine.Writer, dir string, files []string) (owners []engine.Writer) {
 	byMount := map[string][]engine.Writer{}
 	for _, w := range writers {
 		for _, p := range w.Paths {
@@ -41,13 +41,15 @@ func ownersOf(writers []engine.Writer, dir string, files []string) (owners []eng
 	return owners
 }
 
-// usersOfFiles returns the containers among users that can write to any of the given files in dir, with the files'
-// owners first. If none can, it returns all users.
-func usersOfFiles(users []engine.User, writers []engine.Writer, dir string, files []string) (own []engine.User) {
+// containersWritingFiles returns the containers among users that can write to any of the given files in dir, with the
+// files' owners first. If none can, it returns all users.
+func containersWritingFiles(
+	users []engine.User, writers []engine.Writer, dir string, files []string,
+) (own []engine.User) {
 	reaches := func(mount string) bool {
 		return slices.ContainsFunc(files, func(file string) bool { return state.Within(path.Join(dir, file), mount) })
 	}
-	for _, w := range slices.Concat(ownersOf(writers, dir, files), writers) {
+	for _, w := range slices.Concat(containersOwningFiles(writers, dir, files), writers) {
 		isWriterOfFiles := func(u engine.User) bool { return u.Name == w.Name && slices.ContainsFunc(w.Paths, reaches) }
 		own = lists.AppendNew(own, lists.Filter(users, isWriterOfFiles)...)
 	}

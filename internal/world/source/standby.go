@@ -20,34 +20,34 @@ import (
 // RefillStandby refills a PostgreSQL standby from its primary. name is the standby's service or container, and req
 // names the source that holds its data directory. A server that is not a standby is left unchanged.
 func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name string) error {
-	v, err := r.volumeOf(ctx, req)
+	v, err := r.inspectVolume(ctx, req)
 	if err != nil {
 		return err
 	}
-	return r.inPlace(ctx, req, v, func(req ports.DataRequest, place dataPlace) error {
-		servers, err := r.awaitServers(ctx, req, place, name)
+	return r.withDataLocation(ctx, req, v, func(req ports.DataRequest, place dataLocation) error {
+		servers, err := r.awaitPostgresServers(ctx, req, place, name)
 		for _, db := range servers {
 			if !db.server.Spread {
 				e := engine.Exec{Args: database.StandbyCommand(db.server.Directory, true), Stdout: io.Discard}
-				_, unfilled := r.inDatabase(ctx, req.Source.Node, db.server, e)
-				err = cmp.Or(err, unfilled)
+				_, refillErr := r.execInDatabaseContainer(ctx, req.Source.Node, db.server, e)
+				err = cmp.Or(err, refillErr)
 			}
 		}
 		return err
 	})
 }
 
-// serverPatience is how long to wait for a running container to start its PostgreSQL server. A standby's container
+// serverStartTimeout is how long to wait for a running container to start its PostgreSQL server. A standby's container
 // often waits for the primary first.
-const serverPatience = time.Minute
+const serverStartTimeout = time.Minute
 
-// awaitServers waits until the named service or container runs a PostgreSQL server on a source, and returns these
-// servers. It returns ports.ErrNoServer if none starts in time.
-func (r *Reader) awaitServers(
-	ctx context.Context, req ports.DataRequest, place dataPlace, name string,
+// awaitPostgresServers waits until the named service or container runs a PostgreSQL server on a source, and returns
+// these servers. It returns ports.ErrNoServer if none starts in time.
+func (r *Reader) awaitPostgresServers(
+	ctx context.Context, req ports.DataRequest, place dataLocation, name string,
 ) ([]foundDatabase, error) {
-	for end := time.Now().Add(serverPatience); time.Now().Before(end); {
-		list, _, err := r.databasesIn(ctx, req, place)
+	for end := time.Now().Add(serverStartTimeout); time.Now().Before(end); {
+		list, _, err := r.findDatabases(ctx, req, place)
 		list = lists.Filter(list, func(db foundDatabase) bool { return db.Kind == state.PostgreSQL && db.Name == name })
 		if err != nil || len(list) > 0 {
 			return list, err
@@ -59,14 +59,15 @@ func (r *Reader) awaitServers(
 	return nil, ports.ErrNoServer
 }
 
-// askPostgreSQL returns the current role and replication status of a PostgreSQL server. role is the role that the server
-// had when it was backed up. In a drill, a standby whose primary is outside the sandbox yields ports.ErrNotAskable.
-func (r *Reader) askPostgreSQL(
+// queryPostgresReplication returns the current role and replication status of a PostgreSQL server. role is the role
+// that the server had when it was backed up. In a drill, a standby whose primary is outside the sandbox yields
+// ports.ErrNotAskable.
+func (r *Reader) queryPostgresReplication(
 	ctx context.Context, h host.Machine, server state.LocalDatabase, role string,
 ) (database.Standing, error) {
 	var output strings.Builder
 	e := engine.Exec{Args: database.StandbyCommand(server.Directory, false), Stdout: &output}
-	_, err := r.inDatabase(ctx, h.Target().Name, server, e)
+	_, err := r.execInDatabaseContainer(ctx, h.Target().Name, server, e)
 	switch {
 	case err == nil:
 		return database.ParseStanding(output.String())
@@ -74,10 +75,10 @@ func (r *Reader) askPostgreSQL(
 		return database.Standing{}, ports.ErrNotAskable
 	case output.String() == database.Unknown:
 		return database.Standing{}, fmt.Errorf("%w without a login to its standby (%s)",
-			ports.ErrNotAskable, causeOf(err))
+			ports.ErrNotAskable, errorDetail(err))
 	case role == database.Primary: // A primary may answer the next time.
 		return database.Standing{}, err
 	}
-	fault := "it does not follow its primary (" + causeOf(err) + ")"
+	fault := "it does not follow its primary (" + errorDetail(err) + ")"
 	return database.Standing{Role: database.Secondary, IsFinal: true, Fault: fault}, nil
 }

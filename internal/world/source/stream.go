@@ -46,7 +46,7 @@ func (r *Reader) writeStream(ctx context.Context, s stream, to io.Writer) (read 
 			return archive.WritePieces(listed, io.TeeReader(dump, sent), d.TakenAt)
 		})
 	default:
-		read, err = r.writePlace(ctx, s, io.MultiWriter(sent, listed))
+		read, err = r.writeFilesArchive(ctx, s, io.MultiWriter(sent, listed))
 	}
 	if err != nil {
 		listed.GiveUp()
@@ -64,20 +64,20 @@ func (r *Reader) writeImage(ctx context.Context, d state.BackupData, to io.Write
 			return err
 		}
 		defer func() { _ = saved.Close() }()
-		if err := checkImage(io.TeeReader(saved, to)); err != nil {
+		if err := checkImageArchive(io.TeeReader(saved, to)); err != nil {
 			return fmt.Errorf("%s: %w", d.ID(), err)
 		}
 		return nil
 	})
 }
 
-func (r *Reader) writePlace(ctx context.Context, s stream, to io.Writer) (streamed, error) {
+func (r *Reader) writeFilesArchive(ctx context.Context, s stream, to io.Writer) (streamed, error) {
 	d := s.Request.Source
-	h, err := r.doors.Host(d.Node)
+	h, err := r.access.Host(d.Node)
 	if err != nil {
 		return streamed{}, err
 	}
-	if err := r.writeDatabases(ctx, s.Request, dataPlace{path: s.Rest.Path}, s.Databases, to); err != nil {
+	if err := r.writeDatabases(ctx, s.Request, dataLocation{path: s.Rest.Path}, s.Databases, to); err != nil {
 		return streamed{}, err
 	}
 	rest, err := h.OpenSource(ctx, s.Request.Host.MachineID, s.Rest)

@@ -40,34 +40,34 @@ type streamOutcome struct {
 	Database *int // Database is the index of the database whose copy method has failed, or nil.
 }
 
-// outcomeWord precedes the helper's result on standard error. It may appear in the middle of a line, because restic
+// outcomePrefix precedes the helper's result on standard error. It may appear in the middle of a line, because restic
 // writes to standard error too.
-const outcomeWord = "requeen-streamed "
+const outcomePrefix = "requeen-streamed "
 
 // RunStreamHelper implements "requeen host-helper stream" on a host. It reads a request from stdin, writes the
 // requested stream to stdout, and reports the outcome on stderr. It returns the exit status.
 func RunStreamHelper(doors func(*host.Pool) Doors, stdin io.Reader, stdout, stderr io.Writer) int {
 	var order streamOrder
 	err := json.NewDecoder(stdin).Decode(&order)
-	outcome := order.outcome(streamed{}, err)
+	outcome := order.newOutcome(streamed{}, err)
 	if err == nil {
-		outcome = order.outcome(order.write(context.Background(), doors, stdout))
+		outcome = order.newOutcome(order.writeStream(context.Background(), doors, stdout))
 	}
 	line, _ := json.Marshal(outcome) // Encoding these types can't fail.
-	_, _ = fmt.Fprintf(stderr, "%s%s\n", outcomeWord, line)
+	_, _ = fmt.Fprintf(stderr, "%s%s\n", outcomePrefix, line)
 	if outcome.Error != "" {
 		return 1
 	}
 	return 0
 }
 
-func (o streamOrder) outcome(read streamed, err error) streamOutcome {
+func (o streamOrder) newOutcome(read streamed, err error) streamOutcome {
 	outcome := streamOutcome{Read: read}
-	if failure := new(copyError); errors.As(err, &failure) {
+	if failure := new(databaseCopyError); errors.As(err, &failure) {
 		at := slices.IndexFunc(o.Databases, func(db orderedDatabase) bool {
 			return slices.Equal(db.Paths, failure.db.paths)
 		})
-		outcome.Error = causeOf(failure.err)
+		outcome.Error = errorDetail(failure.err)
 		outcome.Database = &at
 	} else if err != nil {
 		outcome.Error = err.Error()
@@ -75,11 +75,11 @@ func (o streamOrder) outcome(read streamed, err error) streamOutcome {
 	return outcome
 }
 
-// failure returns the error that the helper has reported for a stream, or nil. If a database's copy method has failed,
-// the error is a copyError.
-func (o streamOutcome) failure(s stream) error {
+// errorFor returns the error that the helper has reported for a stream, or nil. If a database's copy method has failed,
+// the error is a databaseCopyError.
+func (o streamOutcome) errorFor(s stream) error {
 	if at := o.Database; at != nil && *at >= 0 && *at < len(s.Databases) {
-		return &copyError{s.Databases[*at], errors.New(o.Error)}
+		return &databaseCopyError{s.Databases[*at], errors.New(o.Error)}
 	}
 	if o.Error != "" {
 		return errors.New(o.Error)
@@ -87,7 +87,7 @@ func (o streamOutcome) failure(s stream) error {
 	return nil
 }
 
-func (o streamOrder) write(ctx context.Context, doors func(*host.Pool) Doors, to io.Writer) (streamed, error) {
+func (o streamOrder) writeStream(ctx context.Context, doors func(*host.Pool) Doors, to io.Writer) (streamed, error) {
 	pool, err := host.NewOwnPool(o.Stream.Request.Source.Node, o.Socket)
 	if err != nil {
 		return streamed{}, err
@@ -95,7 +95,7 @@ func (o streamOrder) write(ctx context.Context, doors func(*host.Pool) Doors, to
 	defer func() { _ = pool.Close() }()
 	for _, db := range o.Databases {
 		o.Stream.Databases = append(o.Stream.Databases, foundDatabase{
-			Database: db.Database, server: db.Server, paths: db.Paths, containers: db.Containers, survey: db.Survey,
+			Database: db.Database, server: db.Server, paths: db.Paths, writerContainers: db.Containers, survey: db.Survey,
 		})
 	}
 	if o.Stream.Request.Source.Dump == nil {
@@ -104,44 +104,44 @@ func (o streamOrder) write(ctx context.Context, doors func(*host.Pool) Doors, to
 	return New(doors(pool)).writeStream(ctx, o.Stream, to)
 }
 
-// order returns the JSON request that asks the helper to write the stream.
-func (s stream) order(socket string) ([]byte, error) {
+// encodeHelperRequest returns the JSON request that asks the helper to write the stream.
+func (s stream) encodeHelperRequest(socket string) ([]byte, error) {
 	s.Request = ports.DataRequest{
 		Source: s.Request.Source, Host: state.Host{MachineID: s.Request.Host.MachineID}, Incremental: true,
 	}
 	o := streamOrder{Stream: s, Socket: socket}
 	for _, db := range s.Databases {
 		survey := database.Survey{Links: db.survey.Links}
-		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.paths, db.containers, survey})
+		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.paths, db.writerContainers, survey})
 	}
 	return json.Marshal(o)
 }
 
-// spoolLimit is the largest number of bytes of streams that may be written to a host's disk, to be read by the restic
-// process that reads the host's files.
-const spoolLimit = 2 << 30
+// maxSpooledBytes is the largest number of bytes of streams that may be written to a host's disk, to be read by the
+// restic process that reads the host's files.
+const maxSpooledBytes = 2 << 30
 
 // addStream adds a stream to the batch. A stream that is known to be small is spooled to the host's disk, which saves
 // starting a separate restic process. size is 0 if the size is unknown.
-func (b *batch) addStream(ctx context.Context, it *item, s stream, size int64) error {
-	socket, err := b.doors.EngineSocket(ctx, b.node)
+func (b *batch) addStream(ctx context.Context, it *batchItem, s stream, size int64) error {
+	socket, err := b.access.EngineSocket(ctx, b.node)
 	if err != nil {
 		return err
 	}
-	order, err := s.order(socket)
+	order, err := s.encodeHelperRequest(socket)
 	if err != nil {
 		return err
 	}
-	d := &it.out.Data
-	file := repository.StreamFile(it.out.Data)
-	d.TakenAt = b.doors.Now().UTC()
+	d := &it.result.Data
+	file := repository.StreamFile(it.result.Data)
+	d.TakenAt = b.access.Now().UTC()
 	var read streamed
-	if size > 0 && b.takeRoom(size) {
-		read, err = b.spool(ctx, s, spoolRequest{Folder: it.folder.Name, File: file, Order: order})
+	if size > 0 && b.reserveSpoolSpace(size) {
+		read, err = b.spoolStreamOnHost(ctx, s, spoolRequest{Folder: it.folder.Name, File: file, Order: order})
 	} else {
 		it.folder.From = ""
-		run := host.ResticStream{MachineID: b.machineID, Helper: b.program, Order: order, File: file}
-		it.folder.Snapshot, read, err = b.feedRestic(ctx, s, run)
+		run := host.ResticStream{MachineID: b.machineID, Helper: b.helperPath, Order: order, File: file}
+		it.folder.Snapshot, read, err = b.pipeStreamToRestic(ctx, s, run)
 	}
 	if err != nil {
 		it.folder.Snapshot = ""
@@ -149,7 +149,7 @@ func (b *batch) addStream(ctx context.Context, it *item, s stream, size int64) e
 		return err
 	}
 	it.folder.Holds = file
-	it.out.Apart = read.Apart
+	it.result.Apart = read.Apart
 	d.Stream = true
 	d.Files, d.Bytes = read.Files, read.Bytes
 	if read.Changed != "" {
@@ -159,32 +159,32 @@ func (b *batch) addStream(ctx context.Context, it *item, s stream, size int64) e
 	return nil
 }
 
-func (b *batch) takeRoom(bytes int64) bool {
+func (b *batch) reserveSpoolSpace(bytes int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if bytes > b.room {
+	if bytes > b.spoolSpaceLeft {
 		return false
 	}
-	b.room -= bytes
+	b.spoolSpaceLeft -= bytes
 	return true
 }
 
-func (b *batch) spool(ctx context.Context, s stream, q spoolRequest) (streamed, error) {
-	spooled, err := b.helper.call(ctx, request{Spool: &q})
+func (b *batch) spoolStreamOnHost(ctx context.Context, s stream, q spoolRequest) (streamed, error) {
+	spooled, err := b.helper.call(ctx, helperRequest{Spool: &q})
 	var outcome streamOutcome
 	if err == nil {
 		err = json.Unmarshal(spooled.Outcome, &outcome)
 	}
-	b.moved(1) // This only shows activity. The stream's bytes count when restic reads them.
-	return outcome.Read, cmp.Or(err, outcome.failure(s))
+	b.addProgress(1) // This only shows activity. The stream's bytes count when restic reads them.
+	return outcome.Read, cmp.Or(err, outcome.errorFor(s))
 }
 
-// feedRestic runs a separate restic process on the host, into which the helper pipes the stream. It returns the ID of
-// the snapshot.
-func (b *batch) feedRestic(ctx context.Context, s stream, run host.ResticStream) (string, streamed, error) {
-	report := streamReport{restic: restic.Report{Progress: b.counter()}}
-	run.Lines = report.line
-	snapshot, err := b.serve(ctx, "", func(ctx context.Context, link host.ResticLink) error {
+// pipeStreamToRestic runs a separate restic process on the host, into which the helper pipes the stream. It returns the
+// ID of the snapshot.
+func (b *batch) pipeStreamToRestic(ctx context.Context, s stream, run host.ResticStream) (string, streamed, error) {
+	report := streamReport{restic: restic.Report{Progress: b.newProgressCallback()}}
+	run.Lines = report.parseLine
+	snapshot, err := b.serveRepository(ctx, "", func(ctx context.Context, link host.ResticLink) error {
 		return b.host.BackUpStream(ctx, run, link)
 	})
 	read, err := report.result(s, err)
@@ -197,8 +197,8 @@ type streamReport struct {
 	outcome *streamOutcome
 }
 
-func (r *streamReport) line(line string) bool {
-	_, text, is := strings.Cut(line, outcomeWord)
+func (r *streamReport) parseLine(line string) bool {
+	_, text, is := strings.Cut(line, outcomePrefix)
 	if !is {
 		return r.restic.Line(line)
 	}
@@ -217,7 +217,7 @@ func (r *streamReport) result(s stream, failed error) (streamed, error) {
 	o, d := r.outcome, s.Request.Source
 	switch {
 	case o != nil && o.Error != "":
-		return streamed{}, o.failure(s)
+		return streamed{}, o.errorFor(s)
 	case failed != nil && r.restic.Failure != "":
 		return streamed{}, fmt.Errorf("%w: %s", failed, r.restic.Failure)
 	case failed != nil:

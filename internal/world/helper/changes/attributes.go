@@ -27,18 +27,18 @@ func SetAttributes(path string, wanted map[string][]byte) error {
 			continue
 		}
 		if _, isWanted := wanted[name]; !isWanted {
-			err = errors.Join(err, ifSupported(unix.Lremovexattr(path, name)))
+			err = errors.Join(err, ignoreUnsupported(unix.Lremovexattr(path, name)))
 		}
 	}
 	for name, value := range wanted {
 		if name != SELinuxLabel {
-			err = errors.Join(err, ifSupported(unix.Lsetxattr(path, name, value, 0)))
+			err = errors.Join(err, ignoreUnsupported(unix.Lsetxattr(path, name, value, 0)))
 		}
 	}
 	return err
 }
 
-func ifSupported(err error) error {
+func ignoreUnsupported(err error) error {
 	if errors.Is(err, unix.ENOTSUP) {
 		return nil
 	}

@@ -15,40 +15,40 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Mounted locates a SQLite file that is bind-mounted on its own, as a container's process sees it. The write-ahead log
-// with the latest writes is next to that path, inside the container.
-type Mounted struct {
+// MountedSQLiteFile locates a SQLite file that is bind-mounted on its own, as a container's process sees it. The
+// write-ahead log with the latest writes is next to that path, inside the container.
+type MountedSQLiteFile struct {
 	Root string // Root is the host's path to the root directory of the container's process.
 	Path string // Path is the SQLite file's path, relative to Root.
 }
 
-// openLog opens the write-ahead log of a SQLite file that is mounted on its own. It returns nil if the tree is not such
-// a file, or if the log does not exist.
-func (t *Tree) openLog() (*os.File, error) {
-	if t.Mounted == (Mounted{}) {
+// openSQLiteWAL opens the write-ahead log of a SQLite file that is mounted on its own. It returns nil if the tree is
+// not such a file, or if the log does not exist.
+func (t *Tree) openSQLiteWAL() (*os.File, error) {
+	if t.MountedSQLite == (MountedSQLiteFile{}) {
 		return nil, nil
 	}
-	root, err := os.OpenRoot(t.Mounted.Root)
+	root, err := os.OpenRoot(t.MountedSQLite.Root)
 	if err != nil {
-		return nil, fmt.Errorf("the process that has the log of %s has ended", t.file)
+		return nil, fmt.Errorf("the process that has the log of %s has ended", t.singleFileName)
 	}
 	defer func() { _ = root.Close() }()
-	own, _ := t.root.Stat(t.file)
-	if seen, err := root.Stat(t.Mounted.Path); err != nil || !os.SameFile(own, seen) {
+	own, _ := t.root.Stat(t.singleFileName)
+	if seen, err := root.Stat(t.MountedSQLite.Path); err != nil || !os.SameFile(own, seen) {
 		return nil, fmt.Errorf("%s is not the file at /%s in its container, so its log can't be read. "+
-			"Mount its directory instead", t.file, t.Mounted.Path)
+			"Mount its directory instead", t.singleFileName, t.MountedSQLite.Path)
 	}
-	log, err := root.OpenFile(t.Mounted.Path+"-wal", os.O_RDONLY|unix.O_NONBLOCK, 0)
+	log, err := root.OpenFile(t.MountedSQLite.Path+"-wal", os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	return log, err
 }
 
-// logMark returns a fingerprint that changes with every write to the write-ahead log of a SQLite file that is mounted
-// on its own. It returns 0 only if there is no log.
-func (t *Tree) logMark() mark {
-	log, err := t.openLog()
+// walFingerprint returns a fingerprint that changes with every write to the write-ahead log of a SQLite file that is
+// mounted on its own. It returns 0 only if there is no log.
+func (t *Tree) walFingerprint() fingerprint {
+	log, err := t.openSQLiteWAL()
 	if log == nil && err == nil {
 		return 0
 	}
@@ -57,20 +57,20 @@ func (t *Tree) logMark() mark {
 		_ = unix.Fstat(int(log.Fd()), &st) // Copying the file reports any error.
 		_ = log.Close()
 	}
-	return t.mark(t.file+"-wal", &st)
+	return t.fingerprintOf(t.singleFileName+"-wal", &st)
 }
 
 // These constants describe SQLite's write-ahead log: the sizes of the file header and of each frame's header, and the
 // magic number of a log with little-endian checksums.
 const (
-	logHeader, frameHeader = 32, 24
-	logMagic               = 0x377f0682
+	walHeaderSize, walFrameHeaderSize = 32, 24
+	walMagic                          = 0x377f0682
 )
 
-// applyLog writes the committed pages from the write-ahead log of a mounted SQLite file into the file's copy, as SQLite
-// does after a crash. It does nothing if there is no log.
-func (t *Tree) applyLog(ctx context.Context, e *entry, to *os.File) error {
-	log, err := t.openLog()
+// applySQLiteWAL writes the committed pages from the write-ahead log of a mounted SQLite file into the file's copy, as
+// SQLite does after a crash. It does nothing if there is no log.
+func (t *Tree) applySQLiteWAL(ctx context.Context, e *changedEntry, to *os.File) error {
+	log, err := t.openSQLiteWAL()
 	if log == nil {
 		return err
 	}
@@ -78,14 +78,14 @@ func (t *Tree) applyLog(ctx context.Context, e *entry, to *os.File) error {
 	// New timestamps keep later backups and restores from mistaking the file on the disk for this copy.
 	e.Modified, e.Changed = time.Now(), time.Now()
 	word := binary.BigEndian.Uint32
-	head := make([]byte, logHeader)
+	head := make([]byte, walHeaderSize)
 	if _, err := log.ReadAt(head, 0); err != nil {
-		return unlessEOF(err)
+		return ignoreEOF(err)
 	}
 	var sum [2]uint32
-	add := func(data []byte) {
+	addToChecksum := func(data []byte) {
 		order := binary.ByteOrder(binary.BigEndian)
-		if word(head) == logMagic {
+		if word(head) == walMagic {
 			order = binary.LittleEndian
 		}
 		for ; len(data) > 0; data = data[8:] {
@@ -93,36 +93,36 @@ func (t *Tree) applyLog(ctx context.Context, e *entry, to *os.File) error {
 			sum[1] += order.Uint32(data[4:]) + sum[0]
 		}
 	}
-	add(head[:24])
+	addToChecksum(head[:24])
 	size := int64(word(head[8:]))
-	if word(head)&^1 != logMagic || !isValidPageSize(size) {
+	if word(head)&^1 != walMagic || !isValidPageSize(size) {
 		return nil
 	}
 	if sum != [2]uint32{word(head[24:]), word(head[28:])} {
 		return nil
 	}
-	frame := make([]byte, frameHeader+size)
+	frame := make([]byte, walFrameHeaderSize+size)
 	pending := map[int64]int64{} // This maps each uncommitted page's offset in the file to its offset in the log.
-	for at := int64(logHeader); ctx.Err() == nil; at += frameHeader + size {
+	for at := int64(walHeaderSize); ctx.Err() == nil; at += walFrameHeaderSize + size {
 		if _, err := log.ReadAt(frame, at); err != nil {
-			return unlessEOF(err)
+			return ignoreEOF(err)
 		}
-		add(frame[:8])
-		add(frame[frameHeader:])
+		addToChecksum(frame[:8])
+		addToChecksum(frame[walFrameHeaderSize:])
 		hasLogSalt := bytes.Equal(frame[8:16], head[16:24])
 		hasValidChecksum := sum == [2]uint32{word(frame[16:]), word(frame[20:])}
 		if word(frame) == 0 || !hasLogSalt || !hasValidChecksum {
 			return nil
 		}
-		pending[int64(word(frame)-1)*size] = at + frameHeader
+		pending[int64(word(frame)-1)*size] = at + walFrameHeaderSize
 		// Only the last frame of a transaction holds the size of the database, in pages.
 		pages := int64(word(frame[4:]))
 		if pages == 0 {
 			continue
 		}
-		for place, from := range pending {
-			page := io.NewSectionReader(log, from, size)
-			if _, err := io.CopyBuffer(io.NewOffsetWriter(to, place), page, frame); err != nil {
+		for fileOffset, logOffset := range pending {
+			page := io.NewSectionReader(log, logOffset, size)
+			if _, err := io.CopyBuffer(io.NewOffsetWriter(to, fileOffset), page, frame); err != nil {
 				return err
 			}
 		}
@@ -138,7 +138,7 @@ func (t *Tree) applyLog(ctx context.Context, e *entry, to *os.File) error {
 func isValidPageSize(size int64) bool {
 	return size >= 512 && size <= 65536 && bits.OnesCount64(uint64(size)) == 1
 }
-func unlessEOF(err error) error {
+func ignoreEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil
 	}

@@ -31,7 +31,7 @@ func TestTheLogOfAMountedFileIsInItsCopy(t *testing.T) {
 	tree, err := Observe(Source{Path: host + "/notes.db"})
 	must(t, err)
 	t.Cleanup(tree.Close)
-	tree.Mounted = Mounted{Root: root, Path: "app.db"}
+	tree.MountedSQLite = MountedSQLiteFile{Root: root, Path: "app.db"}
 
 	const insert = "insert into notes select randomblob(1000) from generate_series(1, 500)"
 	for _, c := range [][2]string{
@@ -51,9 +51,9 @@ func TestTheLogOfAMountedFileIsInItsCopy(t *testing.T) {
 		}
 	}
 	for _, other := range []string{root + "/gone", host} {
-		tree.Mounted.Root = other
+		tree.MountedSQLite.Root = other
 		run(insert + "; pragma wal_checkpoint")
-		if _, err := tree.Settle(t.Context(), step); !errors.Is(err, ErrCopy) {
+		if _, err := tree.Settle(t.Context(), step); !errors.Is(err, ErrCopyFailed) {
 			t.Errorf("without the process: %v", err)
 		}
 	}

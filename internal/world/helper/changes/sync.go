@@ -9,37 +9,39 @@ import (
 	"time"
 )
 
-// ErrNotFlushed reports that a file system could not write cached data to its disk. Linux reports each such failure
+// ErrSyncFailed reports that a file system could not write cached data to its disk. Linux reports each such failure
 // only once.
-var ErrNotFlushed = errors.New("the data can't be synced to the disk")
+var ErrSyncFailed = errors.New("the data can't be synced to the disk")
 
-// syncLimit is how long a file system may take to write out its cache.
-const syncLimit = 10 * time.Minute
+// syncTimeout is how long a file system may take to write out its cache.
+const syncTimeout = 10 * time.Minute
 
-// failureFile returns the path of the file whose modification time records the last failed sync. The script sync.sh
-// uses the same file. Tests choose another directory with the environment variable records_dir.
-func failureFile() string {
+// syncFailureFilePath returns the path of the file whose modification time records the last failed sync. The script
+// sync.sh uses the same file. Tests choose another directory with the environment variable records_dir.
+func syncFailureFilePath() string {
 	return filepath.Join(cmp.Or(os.Getenv("records_dir"), "/var/lib/requeen"), "sync-failed")
 }
 
-// LastFailure returns the time of the last failed sync on this host in Unix nanoseconds, or 0 if none has failed. Data
-// that were written before that time and not yet synced may be lost.
-func LastFailure() int64 {
-	info, err := os.Stat(failureFile())
+// LastSyncFailure returns the time of the last failed sync on this host in Unix nanoseconds, or 0 if none has failed.
+// Data that were written before that time and not yet synced may be lost.
+func LastSyncFailure() int64 {
+	info, err := os.Stat(syncFailureFilePath())
 	if err != nil {
 		return 0
 	}
 	return info.ModTime().UnixNano()
 }
 
-// SyncDisk syncs the whole file system that contains a directory. The helper must do all such syncs through SyncDisk,
-// which records failures: the failed write may belong to another process, whose own sync would then succeed.
-func SyncDisk(dir *os.File) error {
-	return syncWithin(syncLimit, func() error { return flushFileSystem(dir) })
+// SyncFileSystem syncs the whole file system that contains a directory. The helper must do all such syncs through
+// SyncFileSystem, which records failures: the failed write may belong to another process, whose own sync would then
+// succeed.
+func SyncFileSystem(dir *os.File) error {
+	return syncWithTimeout(syncTimeout, func() error { return flushFileSystem(dir) })
 }
 
-// syncWithin runs sync, and gives up after limit. A failure or a timeout is recorded in the host's sync failure file.
-func syncWithin(limit time.Duration, sync func() error) (err error) {
+// syncWithTimeout runs sync, and gives up after limit. A failure or a timeout is recorded in the host's sync failure
+// file.
+func syncWithTimeout(limit time.Duration, sync func() error) (err error) {
 	ended := make(chan error, 1)
 	go func() { ended <- sync() }()
 	select {
@@ -47,10 +49,10 @@ func syncWithin(limit time.Duration, sync func() error) (err error) {
 		if err == nil {
 			return nil
 		}
-		err = fmt.Errorf("%w: %w", ErrNotFlushed, err)
+		err = fmt.Errorf("%w: %w", ErrSyncFailed, err)
 	case <-time.After(limit):
 		err = errors.New("the data can't be synced: the disk does not answer")
 	}
 	now := time.Now()
-	return errors.Join(err, os.WriteFile(failureFile(), nil, 0o600), os.Chtimes(failureFile(), now, now))
+	return errors.Join(err, os.WriteFile(syncFailureFilePath(), nil, 0o600), os.Chtimes(syncFailureFilePath(), now, now))
 }

@@ -9,16 +9,16 @@ import (
 
 func TestASyncThatFailsOrHangsIsRecorded(t *testing.T) {
 	t.Setenv("records_dir", t.TempDir())
-	if err := syncWithin(time.Hour, func() error { return nil }); err != nil || LastFailure() != 0 {
+	if err := syncWithTimeout(time.Hour, func() error { return nil }); err != nil || LastSyncFailure() != 0 {
 		t.Fatalf("a good sync: %v", err)
 	}
-	err := syncWithin(time.Hour, func() error { return syscall.EIO })
-	first := LastFailure()
-	if !errors.Is(err, ErrNotFlushed) || first == 0 {
+	err := syncWithTimeout(time.Hour, func() error { return syscall.EIO })
+	first := LastSyncFailure()
+	if !errors.Is(err, ErrSyncFailed) || first == 0 {
 		t.Errorf("a failed sync: %v", err)
 	}
-	err = syncWithin(time.Millisecond, func() error { <-t.Context().Done(); return nil })
-	if err == nil || errors.Is(err, ErrNotFlushed) || LastFailure() == first {
+	err = syncWithTimeout(time.Millisecond, func() error { <-t.Context().Done(); return nil })
+	if err == nil || errors.Is(err, ErrSyncFailed) || LastSyncFailure() == first {
 		t.Errorf("a sync that hangs: %v", err)
 	}
 }

@@ -14,20 +14,20 @@ const (
 	bcachefsMagic = 0xca451a4e
 )
 
-// clockOf returns which machine's clock sets the file timestamps at a path, judging by the file system's type.
-func clockOf(path string) clock {
+// timestampSourceOf returns which machine's clock sets the file timestamps at a path, judging by the file system's type.
+func timestampSourceOf(path string) timestampSource {
 	var st unix.Statfs_t
 	if unix.Statfs(path, &st) != nil {
-		return unknownClock
+		return unknownTimestampSource
 	}
 	switch uint32(st.Type) {
 	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC,
 		unix.OVERLAYFS_SUPER_MAGIC, unix.TMPFS_MAGIC, zfsMagic, bcachefsMagic:
-		return ownClock
+		return localClock
 	case unix.NFS_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC:
-		return serverClock
+		return fileServerClock
 	}
-	return unknownClock
+	return unknownTimestampSource
 }
 
 // IsSubvolume reports whether a directory is the root of a btrfs subvolume.

@@ -25,19 +25,19 @@ type Source struct {
 	// Apart lists the subdirectories whose content is left out, such as mount points of other file systems. The paths
 	// are relative to the source's root.
 	Apart []string
-	// Visit is called for each regular file of the first walk, from several goroutines. It may be nil.
-	Visit func(relative string)
-	// BeginCount is called before each walk, unless it is nil. The walk calls the returned function for each regular
-	// file, from several goroutines.
-	BeginCount func() func(File)
+	// OnFirstWalkFile is called for each regular file of the first walk, from several goroutines. It may be nil.
+	OnFirstWalkFile func(relative string)
+	// NewWalkCounter is called before each walk, unless it is nil. The walk calls the returned function for each
+	// regular file, from several goroutines.
+	NewWalkCounter func() func(File)
 }
 
 // File describes a regular file that a walk has found.
 type File struct {
-	Path     string // Path is relative to the source's root. For a single file, it is the file's name.
-	Size     int64
-	Modified time.Time
-	Linked   FileID // Linked identifies a file that has several hard links. It is zero for other files.
+	Path       string // Path is relative to the source's root. For a single file, it is the file's name.
+	Size       int64
+	Modified   time.Time
+	HardLinkID FileID // HardLinkID identifies a file that has several hard links. It is zero for other files.
 }
 
 // FileID identifies a file by its device and inode, so all hard links to a file have the same FileID.
@@ -54,33 +54,39 @@ type Size struct {
 type Tree struct {
 	Source
 	Size // Size is the source's size at the most recent walk.
-	// Mounted is set if the source is a single SQLite file whose write-ahead log is inside a container. The caller sets
-	// it before calling Settle.
-	Mounted Mounted
-	// Emptied lists the directories whose whole content is excluded. A new entry in such a directory does not count as
-	// a change.
-	Emptied []string
+	// MountedSQLite is set if the source is a single SQLite file whose write-ahead log is inside a container. The
+	// caller sets it before calling Settle.
+	MountedSQLite MountedSQLiteFile
+	// DirsWithExcludedContent lists the directories whose whole content is excluded. A new entry in such a directory
+	// does not count as a change.
+	DirsWithExcludedContent []string
 
-	root  *os.Root // root is the source directory, or the parent directory of a single file.
-	file  string   // file is the name of a source that is a single file, and "" for a directory.
-	clock clock
-	tick  time.Duration // tick is the time within which two writes may leave the same timestamps.
+	root *os.Root // root is the source directory, or the parent directory of a single file.
+	// singleFileName is the name of a source that is a single file, and "" for a directory.
+	singleFileName  string
+	timestampSource timestampSource
+	// timestampResolution is the time within which two writes may leave the same timestamps.
+	timestampResolution time.Duration
 
 	mu       sync.Mutex
-	baseline map[string]*directory // baseline maps each directory's relative path to its original state.
+	baseline map[string]*directoryBaseline // baseline maps each directory's relative path to its original state.
 
-	differing map[string]*entry // differing holds the entries that differed from the baseline at the last walk.
-	aside     map[string]*entry // aside holds the changed entries that have been copied, by relative path.
-	isWhole   bool              // isWhole reports that every changed entry of one walk has been copied.
+	// changedEntries holds the entries that differed from the baseline at the last walk.
+	changedEntries map[string]*changedEntry
+	// copiedEntries holds the changed entries that have been copied, by relative path.
+	copiedEntries map[string]*changedEntry
+	// allChangesCopied reports that every changed entry of one walk has been copied.
+	allChangesCopied bool
 }
 
-// directory is the state of one directory before restic read it. Each file costs only the eight bytes of its
+// directoryBaseline is the state of one directory before restic read it. Each file costs only the eight bytes of its
 // fingerprint.
-type directory struct {
-	inode uint64
-	own   mark
-	files []mark // files holds the sorted fingerprints of all entries other than subdirectories.
-	logs  map[string]logSize
+type directoryBaseline struct {
+	inode           uint64
+	selfFingerprint fingerprint
+	// fileFingerprints holds the sorted fingerprints of all entries other than subdirectories.
+	fileFingerprints []fingerprint
+	logSizes         map[string]logSize
 }
 
 type logSize struct {
@@ -88,27 +94,28 @@ type logSize struct {
 	bytes int64
 }
 
-// mark is a hash of a file's name, inode, size and timestamps, so it changes whenever the file does.
-type mark uint64
+// fingerprint is a hash of a file's name, inode, size and timestamps, so it changes whenever the file does.
+type fingerprint uint64
 
-var seed = maphash.MakeSeed()
+var fingerprintSeed = maphash.MakeSeed()
 
-func (t *Tree) mark(name string, st *unix.Stat_t) mark {
-	var log mark
-	if name == t.file {
-		log = t.logMark()
+func (t *Tree) fingerprintOf(name string, st *unix.Stat_t) fingerprint {
+	var log fingerprint
+	if name == t.singleFileName {
+		log = t.walFingerprint()
 	}
-	return log ^ mark(maphash.Comparable(seed, struct {
+	return log ^ fingerprint(maphash.Comparable(fingerprintSeed, struct {
 		name              string
 		inode             uint64
 		size              int64
 		modified, changed unix.Timespec
-	}{name, t.inode(st), st.Size, st.Mtim, st.Ctim}))
+	}{name, t.stableInode(st), st.Size, st.Mtim, st.Ctim}))
 }
 
-// inode returns a file's inode number, or 0 on file systems such as FUSE that may report a different number each time.
-func (t *Tree) inode(st *unix.Stat_t) uint64 {
-	if t.clock == unknownClock {
+// stableInode returns a file's inode number, or 0 on file systems such as FUSE that may report a different number each
+// time.
+func (t *Tree) stableInode(st *unix.Stat_t) uint64 {
+	if t.timestampSource == unknownTimestampSource {
 		return 0
 	}
 	return st.Ino
@@ -116,22 +123,27 @@ func (t *Tree) inode(st *unix.Stat_t) uint64 {
 
 // Observe records the baseline state of a source's files. The caller must call Flush before the files are read.
 func Observe(s Source) (*Tree, error) {
-	var top unix.Stat_t
-	if err := unix.Stat(s.Path, &top); err != nil {
+	var rootStat unix.Stat_t
+	if err := unix.Stat(s.Path, &rootStat); err != nil {
 		return nil, fmt.Errorf("%s can't be read: %w", s.Path, err)
 	}
-	t := &Tree{Source: s, clock: clockOf(s.Path), tick: tickOf(&top), baseline: map[string]*directory{}}
+	t := &Tree{
+		Source:              s,
+		timestampSource:     timestampSourceOf(s.Path),
+		timestampResolution: timestampResolutionOf(&rootStat),
+		baseline:            map[string]*directoryBaseline{},
+	}
 	dir := s.Path
-	if isRegular(&top) {
-		dir, t.file = path.Split(s.Path)
-	} else if !isDirectory(&top) {
+	if isRegular(&rootStat) {
+		dir, t.singleFileName = path.Split(s.Path)
+	} else if !isDirectory(&rootStat) {
 		return nil, fmt.Errorf("%s is no directory and no regular file", s.Path)
 	}
 	var err error
 	if t.root, err = os.OpenRoot(dir); err != nil {
 		return nil, err
 	}
-	if err := t.walk(t.note); err != nil {
+	if err := t.walk(t.addToBaseline); err != nil {
 		t.Close()
 		return nil, err
 	}
@@ -142,11 +154,11 @@ func Observe(s Source) (*Tree, error) {
 func (t *Tree) Close() { _ = t.root.Close() }
 
 // IsFile reports whether the source is a single file.
-func (t *Tree) IsFile() bool { return t.file != "" }
+func (t *Tree) IsFile() bool { return t.singleFileName != "" }
 
-// PathOf returns the path of an open directory, relative to the source's root. isInside is false if the tree's baseline
-// does not contain the directory.
-func (t *Tree) PathOf(dir *os.File) (relative string, isInside bool) {
+// RelativePathOf returns the path of an open directory, relative to the source's root. isInside is false if the tree's
+// baseline does not contain the directory.
+func (t *Tree) RelativePathOf(dir *os.File) (relative string, isInside bool) {
 	var wanted, found unix.Stat_t
 	if unix.Fstat(int(dir.Fd()), &wanted) != nil {
 		return "", false
@@ -162,33 +174,37 @@ func (t *Tree) PathOf(dir *os.File) (relative string, isInside bool) {
 	return "", false
 }
 
-func (t *Tree) note(l listing) {
-	d := &directory{inode: t.inode(&l.stat), own: t.mark("", &l.stat), files: make([]mark, 0, len(l.files))}
+func (t *Tree) addToBaseline(l directoryListing) {
+	d := &directoryBaseline{
+		inode:            t.stableInode(&l.stat),
+		selfFingerprint:  t.fingerprintOf("", &l.stat),
+		fileFingerprints: make([]fingerprint, 0, len(l.files)),
+	}
 	for i := range l.files {
 		f := &l.files[i]
-		d.files = append(d.files, t.mark(f.name, &f.stat))
+		d.fileFingerprints = append(d.fileFingerprints, t.fingerprintOf(f.name, &f.stat))
 		if !isRegular(&f.stat) {
 			continue
 		}
-		if isLog(f.name) {
-			if d.logs == nil {
-				d.logs = map[string]logSize{}
+		if isLogFileName(f.name) {
+			if d.logSizes == nil {
+				d.logSizes = map[string]logSize{}
 			}
-			d.logs[f.name] = logSize{t.inode(&f.stat), f.stat.Size}
+			d.logSizes[f.name] = logSize{t.stableInode(&f.stat), f.stat.Size}
 		}
-		if t.Visit != nil {
-			t.Visit(path.Join(l.path, f.name))
+		if t.OnFirstWalkFile != nil {
+			t.OnFirstWalkFile(path.Join(l.path, f.name))
 		}
 	}
-	slices.Sort(d.files)
+	slices.Sort(d.fileFingerprints)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.baseline[l.path] = d
 }
 
-// isLog reports whether a file name looks like that of a log file. Names such as 000012.log do not count, because
-// LevelDB, RocksDB and Kafka keep their data in such files.
-func isLog(name string) bool {
+// isLogFileName reports whether a file name looks like that of a log file. Names such as 000012.log do not count,
+// because LevelDB, RocksDB and Kafka keep their data in such files.
+func isLogFileName(name string) bool {
 	if strings.HasSuffix(name, "access_log") || strings.HasSuffix(name, "error_log") {
 		return true
 	}
@@ -197,29 +213,29 @@ func isLog(name string) bool {
 	return hasExtension && !isNumbered
 }
 
-// forPeople matches the paths of plain text logs, on which no other file depends. Any other log file may be the journal
-// of a database.
-var forPeople = regexp.MustCompile(`(^|[/_.-])logs?/|(access|error|debug)[^/]*$`)
+// textLogPattern matches the paths of plain text logs, on which no other file depends. Any other log file may be the
+// journal of a database.
+var textLogPattern = regexp.MustCompile(`(^|[/_.-])logs?/|(access|error|debug)[^/]*$`)
 
-// mostJournal is the size above which a log file is assumed not to be a database journal, because databases start a new
-// journal before they reach this size.
-const mostJournal = 256 << 20
+// maxJournalSize is the size above which a log file is assumed not to be a database journal, because databases start a
+// new journal before they reach this size.
+const maxJournalSize = 256 << 20
 
-// hasOnlyGrown reports whether a file is a log that has only grown since the baseline, so that restic has read a valid
+// isAppendedLog reports whether a file is a log that has only grown since the baseline, so that restic has read a valid
 // prefix of the log.
-func (t *Tree) hasOnlyGrown(d *directory, f *file) bool {
-	was, isLog := d.logs[f.name]
-	if !isLog || was.inode != t.inode(&f.stat) {
+func (t *Tree) isAppendedLog(d *directoryBaseline, f *file) bool {
+	was, isLog := d.logSizes[f.name]
+	if !isLog || was.inode != t.stableInode(&f.stat) {
 		return false
 	}
 	return f.stat.Size > was.bytes
 }
 
-// NoteUnread records that restic failed to read a path. It reports whether the path has vanished or differs from the
-// baseline.
-func (t *Tree) NoteUnread(relative string) (hasChanged bool) {
+// RecordUnreadPath records that restic failed to read a path. It reports whether the path has vanished or differs from
+// the baseline.
+func (t *Tree) RecordUnreadPath(relative string) (hasChanged bool) {
 	if d := t.baseline[path.Dir(relative)]; d != nil {
-		delete(d.logs, path.Base(relative))
+		delete(d.logSizes, path.Base(relative))
 	}
 	name := path.Join(t.root.Name(), relative)
 	var st unix.Stat_t
@@ -228,29 +244,29 @@ func (t *Tree) NoteUnread(relative string) (hasChanged bool) {
 	}
 	if isDirectory(&st) {
 		d := t.baseline[relative]
-		return d == nil || d.inode != t.inode(&st)
+		return d == nil || d.inode != t.stableInode(&st)
 	}
 	d := t.baseline[path.Dir(relative)]
 	if d == nil {
 		return true
 	}
-	_, has := slices.BinarySearch(d.files, t.mark(path.Base(relative), &st))
+	_, has := slices.BinarySearch(d.fileFingerprints, t.fingerprintOf(path.Base(relative), &st))
 	return !has
 }
 
 // Flush writes out the dirty pages of the trees' file systems, and waits until any further write would change a file's
-// timestamps. Flush ignores ErrNotFlushed, because the failed write may concern any file on the disk, and must not
+// timestamps. Flush ignores ErrSyncFailed, because the failed write may concern any file on the disk, and must not
 // prevent the whole backup.
 func Flush(trees []*Tree) error {
-	if err := flush(trees); !errors.Is(err, ErrNotFlushed) {
+	if err := flushAndWait(trees); !errors.Is(err, ErrSyncFailed) {
 		return err
 	}
 	return nil
 }
 
-// flush syncs each file system of the trees once, and waits for the coarsest timestamp resolution among them. It
-// continues after ErrNotFlushed, and returns that error at the end.
-func flush(trees []*Tree) (failed error) {
+// flushAndWait syncs each file system of the trees once, and waits for the coarsest timestamp resolution among them. It
+// continues after ErrSyncFailed, and returns that error at the end.
+func flushAndWait(trees []*Tree) (failed error) {
 	flushed := map[uint64]bool{}
 	tick := time.Duration(0)
 	for _, t := range trees {
@@ -259,52 +275,55 @@ func flush(trees []*Tree) (failed error) {
 			return err
 		}
 		var st unix.Stat_t
-		if err = unix.Fstat(int(dir.Fd()), &st); err == nil && !flushed[device(&st)] {
-			flushed[device(&st)] = true
-			err = SyncDisk(dir)
+		if err = unix.Fstat(int(dir.Fd()), &st); err == nil && !flushed[deviceID(&st)] {
+			flushed[deviceID(&st)] = true
+			err = SyncFileSystem(dir)
 		}
 		_ = dir.Close()
-		if err != nil && !errors.Is(err, ErrNotFlushed) {
+		if err != nil && !errors.Is(err, ErrSyncFailed) {
 			return err
 		}
 		failed = cmp.Or(failed, err)
-		tick = max(tick, t.tick)
+		tick = max(tick, t.timestampResolution)
 	}
 	time.Sleep(tick)
 	return failed
 }
 
 // FlushDirectory writes out the dirty pages of a directory's file system, and waits until any further write would
-// change a file's timestamps. Unlike Flush, it returns ErrNotFlushed.
+// change a file's timestamps. Unlike Flush, it returns ErrSyncFailed.
 func FlushDirectory(dir *os.Root) error {
 	var st unix.Stat_t
 	if err := unix.Stat(dir.Name(), &st); err != nil {
 		return err
 	}
-	return flush([]*Tree{{root: dir, tick: tickOf(&st)}})
+	return flushAndWait([]*Tree{{root: dir, timestampResolution: timestampResolutionOf(&st)}})
 }
 
-// tickOf returns the time within which two writes may leave the same timestamps, on the file system of the given entry.
-func tickOf(st *unix.Stat_t) time.Duration {
+// timestampResolutionOf returns the time within which two writes may leave the same timestamps, on the file system of
+// the given entry.
+func timestampResolutionOf(st *unix.Stat_t) time.Duration {
 	if st.Ctim.Nsec == 0 {
 		return 2 * time.Second
 	}
 	return 20 * time.Millisecond
 }
 
-// IsLocal reports whether a path is on a local file system, where timestamps reflect each write immediately.
-func IsLocal(path string) bool { return clockOf(path) == ownClock }
+// IsOnLocalFileSystem reports whether a path is on a local file system, where timestamps reflect each write
+// immediately.
+func IsOnLocalFileSystem(path string) bool { return timestampSourceOf(path) == localClock }
 
-func device(st *unix.Stat_t) uint64 { return uint64(st.Dev) } //nolint:unconvert // its type differs between systems
+func deviceID(st *unix.Stat_t) uint64 { return uint64(st.Dev) } //nolint:unconvert // its type differs between systems
 
 func isDirectory(st *unix.Stat_t) bool { return st.Mode&unix.S_IFMT == unix.S_IFDIR }
 func isRegular(st *unix.Stat_t) bool   { return st.Mode&unix.S_IFMT == unix.S_IFREG }
 
-// clock identifies which machine sets the timestamps on a file system: this host, a file server, or an unknown one.
-type clock int
+// timestampSource identifies which machine sets the timestamps on a file system: this host, a file server, or an
+// unknown one.
+type timestampSource int
 
 const (
-	unknownClock clock = iota
-	ownClock
-	serverClock
+	unknownTimestampSource timestampSource = iota
+	localClock
+	fileServerClock
 )

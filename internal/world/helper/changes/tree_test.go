@@ -98,7 +98,7 @@ func TestWritesThroughMmapAreSeen(t *testing.T) {
 func TestHolesAreMeasured(t *testing.T) {
 	dir := t.TempDir()
 	must(t, errors.Join(os.WriteFile(dir+"/small", []byte("small"), 0o600), os.WriteFile(dir+"/sparse", nil, 0o600), os.Truncate(dir+"/sparse", 1<<30)))
-	if s := observed(t, dir).Size; s.Entries != 3 || s.Bytes != 1<<30+5 || s.Holes < 1<<30-leastHole || s.Holes > 1<<30 {
+	if s := observed(t, dir).Size; s.Entries != 3 || s.Bytes != 1<<30+5 || s.Holes < 1<<30-minCountedHoleBytes || s.Holes > 1<<30 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -109,7 +109,7 @@ func TestACopyThatFailsLeavesWhatWasRead(t *testing.T) {
 	must(t, os.WriteFile(dir+"/new", []byte("new"), 0o600))
 	late, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := tree.Settle(late, Step{Into: t.TempDir()}); !errors.Is(err, ErrCopy) {
+	if _, err := tree.Settle(late, Step{Into: t.TempDir()}); !errors.Is(err, ErrCopyFailed) {
 		t.Fatal(err)
 	}
 	if list := tree.Changes(); len(list) != 1 || !list[0].IsStale || isStill(t, tree, Step{}) {
@@ -158,7 +158,7 @@ func TestHolesAreNotCopied(t *testing.T) {
 	must(t, err)
 	from, err := os.Open(f.Name())
 	must(t, err)
-	must(t, copyData(t.Context(), copied, from, size))
+	must(t, copySparseData(t.Context(), copied, from, size))
 	page := make([]byte, 5)
 	_, err = copied.ReadAt(page, far)
 	var st syscall.Stat_t

@@ -14,11 +14,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// walkers is the number of directories that a walk reads concurrently.
-const walkers = 4
+// walkConcurrency is the number of directories that a walk reads concurrently.
+const walkConcurrency = 4
 
-// listing is the content of one directory, as a walk saw it.
-type listing struct {
+// directoryListing is the content of one directory, as a walk saw it.
+type directoryListing struct {
 	path  string // path is relative to the source's root, which is ".".
 	stat  unix.Stat_t
 	names []string // names lists every entry of the directory that the backup stores.
@@ -30,29 +30,29 @@ type file struct {
 	stat unix.Stat_t
 }
 
-// leastHole is the number of bytes that a file's holes must reach before they are counted. A small file may be stored
-// in its inode, and then has no blocks although it is not sparse.
-const leastHole = 1 << 20
+// minCountedHoleBytes is the number of bytes that a file's holes must reach before they are counted. A small file may
+// be stored in its inode, and then has no blocks although it is not sparse.
+const minCountedHoleBytes = 1 << 20
 
-func (s *Size) add(l listing) {
+func (s *Size) addDirectory(l directoryListing) {
 	s.Entries += int64(len(l.names))
 	for i := range l.files {
 		if st := &l.files[i].stat; isRegular(st) {
 			s.Bytes += st.Size
-			if holes := st.Size - st.Blocks*512; holes >= leastHole {
+			if holes := st.Size - st.Blocks*512; holes >= minCountedHoleBytes {
 				s.Holes += holes
 			}
 		}
 	}
 }
 
-// regularFiles calls count for each regular file in the directory.
-func (l listing) regularFiles(count func(File)) {
+// forEachRegularFile calls count for each regular file in the directory.
+func (l directoryListing) forEachRegularFile(count func(File)) {
 	for i := range l.files {
 		if st := &l.files[i].stat; isRegular(st) {
 			f := File{Path: path.Join(l.path, l.files[i].name), Size: st.Size, Modified: time.Unix(st.Mtim.Unix())}
 			if st.Nlink > 1 {
-				f.Linked = FileID{device(st), st.Ino}
+				f.HardLinkID = FileID{deviceID(st), st.Ino}
 			}
 			count(f)
 		}
@@ -61,7 +61,7 @@ func (l listing) regularFiles(count func(File)) {
 
 // walk calls visit for each directory, from several goroutines, and updates t.Size. It skips subdirectories that vanish
 // during the walk.
-func (t *Tree) walk(visit func(listing)) error {
+func (t *Tree) walk(visit func(directoryListing)) error {
 	var (
 		running  sync.WaitGroup
 		mu       sync.Mutex
@@ -70,29 +70,29 @@ func (t *Tree) walk(visit func(listing)) error {
 		descend  func(string)
 		count    func(File)
 	)
-	if t.BeginCount != nil {
-		count = t.BeginCount()
+	if t.NewWalkCounter != nil {
+		count = t.NewWalkCounter()
 	}
-	free := make(chan struct{}, walkers-1)
+	workerSlots := make(chan struct{}, walkConcurrency-1)
 	descend = func(dir string) {
-		l, below, err := t.list(dir)
+		l, subdirs, err := t.readDirectory(dir)
 		if err == nil {
 			visit(l)
 		}
 		if count != nil {
-			l.regularFiles(count)
+			l.forEachRegularFile(count)
 		}
 		hasVanished := dir != "." && isGone(err) // The source's root must not vanish.
 		mu.Lock()
 		if err != nil && !hasVanished && failures == nil {
 			failures = fmt.Errorf("%s can't be read: %w", path.Join(t.root.Name(), dir), err)
 		}
-		size.add(l)
+		size.addDirectory(l)
 		mu.Unlock()
-		for _, next := range below {
+		for _, next := range subdirs {
 			select {
-			case free <- struct{}{}:
-				running.Go(func() { descend(next); <-free })
+			case workerSlots <- struct{}{}:
+				running.Go(func() { descend(next); <-workerSlots })
 			default:
 				descend(next)
 			}
@@ -107,33 +107,33 @@ func (t *Tree) walk(visit func(listing)) error {
 	if failures != nil {
 		return failures
 	}
-	return t.isInPlace()
+	return t.checkRootStillExists()
 }
 
-// isInPlace returns an error if the source's path no longer leads to the directory that was walked.
-func (t *Tree) isInPlace() error {
+// checkRootStillExists returns an error if the source's path no longer leads to the directory that was walked.
+func (t *Tree) checkRootStillExists() error {
 	named, err := os.Stat(t.Path)
 	if t.IsFile() && err == nil {
 		return nil
 	}
-	held, unknown := t.root.Stat(".")
-	if cmp.Or(err, unknown) != nil || !os.SameFile(named, held) {
+	held, statErr := t.root.Stat(".")
+	if cmp.Or(err, statErr) != nil || !os.SameFile(named, held) {
 		return fmt.Errorf("%s was removed while it was read, as docker volume prune may do while no container uses it",
 			t.Path)
 	}
 	return nil
 }
 
-// list reads one directory, and also returns the relative paths of its subdirectories.
-func (t *Tree) list(dir string) (l listing, below []string, _ error) {
+// readDirectory reads one directory, and also returns the relative paths of its subdirectories.
+func (t *Tree) readDirectory(dir string) (l directoryListing, subdirs []string, _ error) {
 	l.path = dir
 	f, err := t.root.OpenFile(dir, os.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {
-		return l, nil, t.goneIfReplaced(dir, err)
+		return l, nil, t.notExistIfReplaced(dir, err)
 	}
 	defer func() { _ = f.Close() }()
 	fd := int(f.Fd())
-	names := []string{t.file}
+	names := []string{t.singleFileName}
 	if !t.IsFile() { // The parent directory of a single file is not part of the source.
 		if err = unix.Fstat(fd, &l.stat); err == nil {
 			names, err = f.Readdirnames(-1)
@@ -162,13 +162,13 @@ func (t *Tree) list(dir string) (l listing, below []string, _ error) {
 			return l, nil, err
 		case isDirectory(&next.stat):
 			l.names = append(l.names, name)
-			below = append(below, relative)
+			subdirs = append(subdirs, relative)
 		case next.stat.Mode&unix.S_IFMT != unix.S_IFSOCK: // restic does not store sockets.
 			l.names = append(l.names, name)
 			l.files = append(l.files, next)
 		}
 	}
-	return l, below, nil
+	return l, subdirs, nil
 }
 
 // excludes reports whether the source's patterns exclude a path. A source that is a single file is never excluded.
@@ -176,10 +176,10 @@ func (t *Tree) excludes(relative string) bool {
 	return !t.IsFile() && t.IsExcluded != nil && t.IsExcluded(relative)
 }
 
-// goneIfReplaced returns fs.ErrNotExist if a symbolic link or a file has replaced the directory dir, and otherwise
+// notExistIfReplaced returns fs.ErrNotExist if a symbolic link or a file has replaced the directory dir, and otherwise
 // returns err.
-func (t *Tree) goneIfReplaced(dir string, err error) error {
-	if info, unknown := t.root.Lstat(dir); unknown == nil && !info.IsDir() {
+func (t *Tree) notExistIfReplaced(dir string, err error) error {
+	if info, statErr := t.root.Lstat(dir); statErr == nil && !info.IsDir() {
 		return fs.ErrNotExist
 	}
 	return err

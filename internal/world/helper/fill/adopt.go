@@ -9,16 +9,16 @@ import (
 	"strings"
 )
 
-// Adopt moves each requested advance copy that holds the wanted content next to its restore target, and records the
-// restore as unpacked. It removes the other requested copies, because their restores need the disk space. It returns
-// the copies that it has moved.
-func (s Copies) Adopt(orders []Copy) (adopted []Copy, err error) {
-	others := s.unfinished()
+// MoveIntoRestores moves each requested advance copy that holds the wanted content next to its restore target, and
+// records the restore as unpacked. It removes the other requested copies, because their restores need the disk space.
+// It returns the copies that it has moved.
+func (s AdvanceCopies) MoveIntoRestores(requests []Copy) (adopted []Copy, err error) {
+	others := s.unfinishedRestoresByPath()
 	var places []Place
-	for _, c := range orders {
-		recorded := s.read(c.Key)
+	for _, c := range requests {
+		recorded := s.readRecord(c.Key)
 		hasOtherRestore := slices.ContainsFunc(others[c.Place.Path], func(id string) bool { return id != c.Place.ID })
-		if recorded.holds(c.Wanted) && !hasOtherRestore && s.adopt(recorded.data(), c) {
+		if recorded.hasVersion(c.Wanted) && !hasOtherRestore && s.moveIntoRestore(recorded.dataPath(), c) {
 			adopted = append(adopted, Copy{Key: c.Key, Place: c.Place})
 			places = append(places, c.Place)
 		}
@@ -27,30 +27,30 @@ func (s Copies) Adopt(orders []Copy) (adopted []Copy, err error) {
 	return adopted, errors.Join(err, s.syncRecords(places))
 }
 
-// adopt renames the data of one advance copy to the path where its restore expects unpacked data, and reports whether
-// it succeeded.
-func (s Copies) adopt(data string, c Copy) bool {
+// moveIntoRestore renames the data of one advance copy to the path where its restore expects unpacked data, and reports
+// whether it succeeded.
+func (s AdvanceCopies) moveIntoRestore(data string, c Copy) bool {
 	p := c.Place
-	unpacked := p.unpacked()
+	unpacked := p.unpackedPath()
 	isMountPoint := slices.Contains(s.Mounts.Mounted, p.Path)
 	if isMountPoint { // This is the layout that restore_inside.sh expects.
 		p.Meta += "\ninside=1"
-		unpacked = filepath.Join(p.Path, ownPrefix+p.ID+".new")
+		unpacked = filepath.Join(p.Path, internalNamePrefix+p.ID+".new")
 	}
-	if isBehindLink(p.Path) || s.Mounts.areInsideOrMissing(p.Path) {
+	if hasSymlinkAncestor(p.Path) || s.Mounts.hasNestedOrMissingMount(p.Path) {
 		return false
 	}
-	if !s.record(p).canBegin(p.Meta) {
+	if !s.recordFor(p).canBegin(p.Meta) {
 		return false
 	}
-	placeWas, isKnown := contentOf(p, isMountPoint)
+	occupancy, isKnown := targetOccupancy(p, isMountPoint)
 	if !isKnown {
 		return false
 	}
-	if placeWas == wasFilled && !c.Replaces {
+	if occupancy == targetHadData && !c.Replaces {
 		return false
 	}
-	if s.record(p).create(p.Meta, placeWas) != nil || makeParents(filepath.Dir(p.Path)) != nil {
+	if s.recordFor(p).create(p.Meta, occupancy) != nil || makeParents(filepath.Dir(p.Path)) != nil {
 		return false
 	}
 	if os.Rename(data, unpacked) != nil {
@@ -59,34 +59,34 @@ func (s Copies) adopt(data string, c Copy) bool {
 	if syncAll([]string{filepath.Dir(unpacked), filepath.Dir(data)}) != nil {
 		return false
 	}
-	return s.mark([]Place{p}, phaseUnpacked, "") == nil
+	return s.recordPhase([]Place{p}, phaseUnpacked, "") == nil
 }
 
-// contentOf returns wasEmpty or wasFilled, depending on whether a restore target holds data. isKnown is false if the
-// target can't be read, or if its type (file or directory) conflicts with the data to restore.
-func contentOf(p Place, isMountPoint bool) (_ string, isKnown bool) {
+// targetOccupancy returns targetWasEmpty or targetHadData, depending on whether a restore target holds data. isKnown is
+// false if the target can't be read, or if its type (file or directory) conflicts with the data to restore.
+func targetOccupancy(p Place, isMountPoint bool) (_ string, isKnown bool) {
 	info, err := os.Lstat(p.Path)
 	if err != nil {
-		return wasEmpty, errors.Is(err, fs.ErrNotExist)
+		return targetWasEmpty, errors.Is(err, fs.ErrNotExist)
 	}
 	if !info.IsDir() {
 		if !p.IsFile || isMountPoint {
-			return wasFilled, false
+			return targetHadData, false
 		}
-		return wasFilled, info.Mode().IsRegular()
+		return targetHadData, info.Mode().IsRegular()
 	}
 	entries, err := os.ReadDir(p.Path)
 	isData := func(e os.DirEntry) bool {
 		if !isMountPoint {
 			return true
 		}
-		return e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), ownPrefix)
+		return e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), internalNamePrefix)
 	}
 	if slices.ContainsFunc(entries, isData) {
-		return wasFilled, !p.IsFile
+		return targetHadData, !p.IsFile
 	}
 	if p.IsFile && isMountPoint {
-		return wasEmpty, false
+		return targetWasEmpty, false
 	}
-	return wasEmpty, err == nil
+	return targetWasEmpty, err == nil
 }

@@ -26,8 +26,8 @@ import (
 // belongs to root, on the same mount as its restore target, so that a rename can move the data into place. Package
 // staging builds the content of that directory.
 
-// Copies manages the advance copies that a host keeps for a move into one cluster.
-type Copies struct {
+// AdvanceCopies manages the advance copies that a host keeps for a move into one cluster.
+type AdvanceCopies struct {
 	Host
 	Cluster string
 }
@@ -42,7 +42,7 @@ type Copy struct {
 	Holds []byte
 	// Attempt identifies the only attempt that may build the copy.
 	Attempt string `json:",omitempty"`
-	// Failure is the time of the host's last failed sync when the build began, as changes.LastFailure returned it.
+	// Failure is the time of the host's last failed sync when the build began, as changes.LastSyncFailure returned it.
 	Failure int64 `json:",omitempty"`
 
 	// The remaining fields belong to requests, and are not stored in the record.
@@ -60,19 +60,21 @@ type Copy struct {
 const CopiesDir = "ahead"
 
 const (
-	ownPrefix    = ".requeen-" // restore_inside.sh does not count entries with this prefix as data.
-	dataName     = staging.TreeName
-	recordSuffix = ".json"
+	internalNamePrefix = ".requeen-" // restore_inside.sh does not count entries with this prefix as data.
+	dataDirName        = staging.TreeName
+	recordSuffix       = ".json"
 )
 
-func (c Copy) data() string { return filepath.Join(c.Dir, dataName) }
+func (c Copy) dataPath() string { return filepath.Join(c.Dir, dataDirName) }
 
-func (s Copies) recordsDir() string { return filepath.Join(s.Dir, CopiesDir, s.Cluster) }
+func (s AdvanceCopies) recordsDir() string { return filepath.Join(s.StateDir, CopiesDir, s.Cluster) }
 
-func (s Copies) recordFile(c Copy) string { return filepath.Join(s.recordsDir(), c.Key+recordSuffix) }
+func (s AdvanceCopies) recordFile(c Copy) string {
+	return filepath.Join(s.recordsDir(), c.Key+recordSuffix)
+}
 
-// write stores the record of an advance copy atomically.
-func (s Copies) write(c Copy) error {
+// writeRecord stores the record of an advance copy atomically.
+func (s AdvanceCopies) writeRecord(c Copy) error {
 	stored := Copy{Key: c.Key, Dir: c.Dir, Holds: c.Holds, Attempt: c.Attempt, Failure: c.Failure}
 	text, _ := json.Marshal(stored) // Encoding these types can't fail.
 	if err := os.MkdirAll(s.recordsDir(), 0o700); err != nil {
@@ -81,9 +83,9 @@ func (s Copies) write(c Copy) error {
 	return atomicfile.Write(s.recordFile(c), text)
 }
 
-// read returns the record of an advance copy. If there is no valid record, only Key is set. Holds is nil if the copy's
-// data are missing.
-func (s Copies) read(key string) Copy {
+// readRecord returns the record of an advance copy. If there is no valid record, only Key is set. Holds is nil if the
+// copy's data are missing.
+func (s AdvanceCopies) readRecord(key string) Copy {
 	var c Copy
 	text, _ := os.ReadFile(s.recordFile(Copy{Key: key}))
 	if json.Unmarshal(text, &c) != nil {
@@ -92,43 +94,44 @@ func (s Copies) read(key string) Copy {
 	if c.Key != key || !strings.HasSuffix(c.Dir, filepath.Join(CopiesDir, s.Cluster, key)) {
 		return Copy{Key: key}
 	}
-	if _, err := os.Lstat(c.data()); err != nil {
+	if _, err := os.Lstat(c.dataPath()); err != nil {
 		c.Holds = nil
 	}
 	return c
 }
 
-// Keep removes all of the cluster's advance copies except the given ones.
-func (s Copies) Keep(some []Copy) (err error) {
+// RemoveAllExcept removes all of the cluster's advance copies except the given ones.
+func (s AdvanceCopies) RemoveAllExcept(keep []Copy) (err error) {
 	entries, _ := os.ReadDir(s.recordsDir())
 	for _, entry := range entries {
 		key, isRecord := strings.CutSuffix(entry.Name(), recordSuffix)
-		if isRecord && !slices.ContainsFunc(some, func(c Copy) bool { return c.Key == key }) {
-			err = errors.Join(err, s.remove(s.read(key)))
+		if isRecord && !slices.ContainsFunc(keep, func(c Copy) bool { return c.Key == key }) {
+			err = errors.Join(err, s.remove(s.readRecord(key)))
 		}
 	}
 	return err
 }
 
 // remove deletes an advance copy and its record, and any of their parent directories that become empty.
-func (s Copies) remove(c Copy) error {
-	around := []string{s.recordsDir()}
+func (s AdvanceCopies) remove(c Copy) error {
+	parents := []string{s.recordsDir()}
 	c.Holds = nil
 	if c.Dir != "" {
 		// Renaming the data invalidates the record even on a full disk, where the record could not be rewritten.
-		if err := os.Rename(c.data(), c.data()+ownPrefix+CopiesDir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := os.Rename(c.dataPath(), c.dataPath()+internalNamePrefix+CopiesDir)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		if err := os.RemoveAll(c.Dir); err != nil {
 			return err
 		}
-		around = append(around, filepath.Dir(c.Dir))
+		parents = append(parents, filepath.Dir(c.Dir))
 	}
 	if err := os.RemoveAll(s.recordFile(c)); err != nil {
 		return err
 	}
-	for _, dir := range around {
-		_ = removeEmpty(dir) && removeEmpty(filepath.Dir(dir))
+	for _, dir := range parents {
+		_ = removeIfEmptyDir(dir) && removeIfEmptyDir(filepath.Dir(dir))
 	}
 	return nil
 }
@@ -139,31 +142,32 @@ func (s Copies) remove(c Copy) error {
 //
 // isLast reports that the applications are stopped, so Prepare saves time: it measures no copy, and rebuilds none
 // merely to get a listing.
-func (s Copies) Prepare(attempt string, orders []Copy, isLast bool) (prepared []Copy, _ error) {
+func (s AdvanceCopies) Prepare(attempt string, requests []Copy, isLast bool) (prepared []Copy, _ error) {
 	needed := map[string]int64{}
-	for _, c := range orders {
-		recorded := s.read(c.Key)
+	for _, c := range requests {
+		recorded := s.readRecord(c.Key)
 		// A copy from an earlier release has no saved listing.
-		_, unlisted := os.Lstat(filepath.Join(recorded.Dir, staging.ListingName))
-		if recorded.holds(c.Wanted) && (isLast || unlisted == nil) {
+		_, listingErr := os.Lstat(filepath.Join(recorded.Dir, staging.ListingName))
+		if recorded.hasVersion(c.Wanted) && (isLast || listingErr == nil) {
 			prepared = append(prepared, recorded)
 			continue
 		}
 		c.Dir = s.directoryFor(c)
 		c.Attempt = attempt
-		c.Failure = changes.LastFailure()
+		c.Failure = changes.LastSyncFailure()
 		if c.canReuseDataOf(recorded) {
-			c.Place.Bytes = c.growth(isLast)
+			c.Place.Bytes = c.additionalBytesNeeded(isLast)
 		} else if err := s.remove(recorded); err != nil {
 			return nil, err
 		}
 		if c.Dir == "" {
 			continue
 		}
-		if err := s.makeDirectory(c); err != nil {
+		if err := s.prepareCopyDirectory(c); err != nil {
 			return nil, err
 		}
-		if isSameDevice(c.Dir, nearestPath(c.Place.Path)) { // The devices differ if a btrfs subvolume is in between.
+		// The devices differ if a btrfs subvolume is in between.
+		if isSameDevice(c.Dir, nearestExistingPath(c.Place.Path)) {
 			needed[filepath.Dir(c.Dir)] += c.Place.Bytes
 			prepared = append(prepared, c)
 		} else if err := s.remove(c); err != nil {
@@ -181,7 +185,7 @@ func (s Copies) Prepare(attempt string, orders []Copy, isLast bool) (prepared []
 
 // canReuseDataOf reports whether the build of c can start from the files of an earlier, recorded copy.
 func (c Copy) canReuseDataOf(recorded Copy) bool {
-	info, err := os.Lstat(c.data())
+	info, err := os.Lstat(c.dataPath())
 	if err != nil || recorded.Dir != c.Dir {
 		return false
 	}
@@ -191,14 +195,14 @@ func (c Copy) canReuseDataOf(recorded Copy) bool {
 	return info.IsDir() != c.Place.IsFile
 }
 
-// growth returns the number of bytes by which the source is larger than its existing copy. For the last build it
-// returns 0 without measuring, and leaves the check of the free space to that build.
-func (c Copy) growth(isLast bool) int64 {
+// additionalBytesNeeded returns the number of bytes by which the source is larger than its existing copy. For the last
+// build it returns 0 without measuring, and leaves the check of the free space to that build.
+func (c Copy) additionalBytesNeeded(isLast bool) int64 {
 	if isLast {
 		return 0
 	}
 	size := c.Place.Bytes
-	_ = filepath.Walk(c.data(), func(_ string, info fs.FileInfo, err error) error {
+	_ = filepath.Walk(c.dataPath(), func(_ string, info fs.FileInfo, err error) error {
 		if err == nil {
 			size -= max(info.Size(), info.Sys().(*syscall.Stat_t).Blocks*512)
 		}
@@ -207,23 +211,23 @@ func (c Copy) growth(isLast bool) int64 {
 	return max(size, 0)
 }
 
-func (c Copy) holds(wanted []byte) bool { return c.Holds != nil && bytes.Equal(c.Holds, wanted) }
+func (c Copy) hasVersion(wanted []byte) bool { return c.Holds != nil && bytes.Equal(c.Holds, wanted) }
 
 // directoryFor returns the directory for an advance copy, on the same mount as the restore target. It returns "" if no
 // safe directory exists.
-func (s Copies) directoryFor(c Copy) string {
-	own, err := filepath.EvalSymlinks(s.Dir)
+func (s AdvanceCopies) directoryFor(c Copy) string {
+	own, err := filepath.EvalSymlinks(s.StateDir)
 	if err != nil {
 		return ""
 	}
-	if isBehindLink(c.Place.Path) || s.Mounts.areInsideOrMissing(c.Place.Path) {
+	if hasSymlinkAncestor(c.Place.Path) || s.Mounts.hasNestedOrMissingMount(c.Place.Path) {
 		return ""
 	}
-	mount := cmp.Or(s.Mounts.of(c.Place.Path), "/")
-	if mount == cmp.Or(s.Mounts.of(own), "/") {
+	mount := cmp.Or(s.Mounts.mountPointOf(c.Place.Path), "/")
+	if mount == cmp.Or(s.Mounts.mountPointOf(own), "/") {
 		return filepath.Join(own, CopiesDir, s.Cluster, c.Key)
 	}
-	top := filepath.Join(mount, ownPrefix+CopiesDir)
+	top := filepath.Join(mount, internalNamePrefix+CopiesDir)
 	if _, err := os.Lstat(top); err == nil && !isPrivate(top, 0o077) {
 		return ""
 	}
@@ -243,23 +247,25 @@ func isPrivate(dir string, forbidden fs.FileMode) bool {
 	return info.Mode()&forbidden == 0 && int(info.Sys().(*syscall.Stat_t).Uid) == os.Geteuid()
 }
 
-// nearestPath returns the given path if it exists, and otherwise its nearest existing ancestor.
-func nearestPath(place string) string { return nearestDirectory(filepath.Join(place, dataName)) }
+// nearestExistingPath returns the given path if it exists, and otherwise its nearest existing ancestor.
+func nearestExistingPath(place string) string {
+	return nearestExistingAncestor(filepath.Join(place, dataDirName))
+}
 
 func isSameDevice(a, b string) bool {
 	var one, other syscall.Stat_t
 	return syscall.Lstat(a, &one) == nil && syscall.Lstat(b, &other) == nil && one.Dev == other.Dev
 }
 
-// makeDirectory writes a copy's record and then creates the copy's directory. It also removes anything that interrupted
-// transfers have left in that directory.
-func (s Copies) makeDirectory(c Copy) error {
-	if err := s.write(c); err != nil {
+// prepareCopyDirectory writes a copy's record and then creates the copy's directory. It also removes anything that
+// interrupted transfers have left in that directory.
+func (s AdvanceCopies) prepareCopyDirectory(c Copy) error {
+	if err := s.writeRecord(c); err != nil {
 		return err
 	}
 	entries, _ := os.ReadDir(c.Dir)
 	for _, entry := range entries {
-		if entry.Name() != dataName && entry.Name() != staging.ListingName {
+		if entry.Name() != dataDirName && entry.Name() != staging.ListingName {
 			if err := os.RemoveAll(filepath.Join(c.Dir, entry.Name())); err != nil {
 				return err
 			}
@@ -271,20 +277,20 @@ func (s Copies) makeDirectory(c Copy) error {
 // Build runs the staging protocol on in and out to build a prepared copy, without the host's lock. The process must
 // exit when Build returns. Only the exit stops a build whose connection hangs, and releases the copy to an attempt that
 // has taken it over.
-func (s Copies) Build(c Copy, in io.Reader, out io.Writer) error {
+func (s AdvanceCopies) Build(c Copy, in io.Reader, out io.Writer) error {
 	dir, err := syscall.Open(c.Dir, syscall.O_RDONLY, 0)
 	if err == nil {
-		err = errors.Join(syscall.Flock(dir, syscall.LOCK_EX), s.checkAttempt(c))
+		err = errors.Join(syscall.Flock(dir, syscall.LOCK_EX), s.checkNotTakenOver(c))
 	}
 	if err == nil && !c.Place.IsFile {
-		err = os.MkdirAll(c.data(), 0o700)
+		err = os.MkdirAll(c.dataPath(), 0o700)
 	}
 	if err != nil {
 		return err
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- staging.Serve(c.Dir, "", in, out) }()
-	for ; err == nil; err = s.checkAttempt(c) {
+	for ; err == nil; err = s.checkNotTakenOver(c) {
 		select {
 		case err := <-ended:
 			return err
@@ -294,26 +300,26 @@ func (s Copies) Build(c Copy, in io.Reader, out io.Writer) error {
 	return err
 }
 
-// checkAttempt returns an error if another attempt has taken over the copy.
-func (s Copies) checkAttempt(c Copy) error {
-	if s.read(c.Key).Attempt != c.Attempt {
+// checkNotTakenOver returns an error if another attempt has taken over the copy.
+func (s AdvanceCopies) checkNotTakenOver(c Copy) error {
+	if s.readRecord(c.Key).Attempt != c.Attempt {
 		return fmt.Errorf("another run has changed the copy of %s", c.Place.Path)
 	}
 	return nil
 }
 
 // Finish syncs the copies that were built, and records which version of the data each one holds.
-func (s Copies) Finish(built []Copy) error {
-	if err := errors.Join(lists.Map(built, s.checkAttempt)...); err != nil {
+func (s AdvanceCopies) Finish(built []Copy) error {
+	if err := errors.Join(lists.Map(built, s.checkNotTakenOver)...); err != nil {
 		return err
 	}
 	parents := lists.Set(lists.Map(built, func(c Copy) string { return filepath.Dir(c.Dir) }))
-	if err := syncEach(parents, changes.SyncDisk); err != nil {
+	if err := syncEach(parents, changes.SyncFileSystem); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(built, func(c Copy) bool { return c.Failure != changes.LastFailure() }) {
-		return fmt.Errorf("%w: a write has failed meanwhile", changes.ErrNotFlushed)
+	if slices.ContainsFunc(built, func(c Copy) bool { return c.Failure != changes.LastSyncFailure() }) {
+		return fmt.Errorf("%w: a write has failed meanwhile", changes.ErrSyncFailed)
 	}
-	recordAsBuilt := func(c Copy) error { return s.write(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Wanted}) }
+	recordAsBuilt := func(c Copy) error { return s.writeRecord(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Wanted}) }
 	return errors.Join(lists.Map(built, recordAsBuilt)...)
 }

@@ -24,33 +24,34 @@ type Place struct {
 	// Snapshot and Folder locate the data in a restic snapshot. They are set if one restic run can unpack this target
 	// together with others from that snapshot.
 	Snapshot, Folder string
-	// Stage is the ID of the target next to which this target's data are unpacked. Begin sets Stage, unless an
+	// Stage is the ID of the target next to which this target's data are unpacked. BeginRestores sets Stage, unless an
 	// interrupted run has already unpacked the data.
 	Stage string
 }
 
-func (p Place) beside() string             { return p.Path + ".requeen-" + p.ID }
-func (p Place) unpacked() string           { return p.beside() + ".new" }
-func (p Place) part(attempt string) string { return p.beside() + ".part." + attempt }
+func (p Place) siblingPathPrefix() string        { return p.Path + ".requeen-" + p.ID }
+func (p Place) unpackedPath() string             { return p.siblingPathPrefix() + ".new" }
+func (p Place) attemptDir(attempt string) string { return p.siblingPathPrefix() + ".part." + attempt }
 
 // Host restores data into targets on the local machine. The caller must hold the host's lock.
 type Host struct {
-	Dir    string // Dir is requeen's state directory, which holds the restore records.
-	Mounts Mounts
+	StateDir string // StateDir is requeen's state directory, which holds the restore records.
+	Mounts   Mounts
 }
 
-// mostSpare caps the number of bytes that a restore must leave free for the Docker daemon and the other applications.
-const mostSpare = 160_000_000
+// maxFreeSpaceReserve caps the number of bytes that a restore must leave free for the Docker daemon and the other
+// applications.
+const maxFreeSpaceReserve = 160_000_000
 
-// Begin creates the restore records and the temporary directories for the targets that are empty and need no special
-// handling. It returns these targets, and any that an interrupted run has already unpacked or filled.
-func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
-	keepFetched(places)
-	others := h.unfinished()
+// BeginRestores creates the restore records and the temporary directories for the targets that are empty and need no
+// special handling. It returns these targets, and any that an interrupted run has already unpacked or filled.
+func (h Host) BeginRestores(attempt string, places []Place) (begun []Place, err error) {
+	keepPartialDownloads(places)
+	others := h.unfinishedRestoresByPath()
 	stages := map[[2]string]string{}
 	needed := map[string]int64{}
 	for _, p := range places {
-		if h.isLaid(p) || h.isFilled(p) {
+		if h.isReadyToFill(p) || h.isAlreadyFilled(p) {
 			begun = append(begun, p)
 			continue
 		}
@@ -58,19 +59,20 @@ func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 		if hasOtherRestore {
 			continue
 		}
-		if !h.record(p).canBegin(p.Meta) || !h.isVacant(p) {
+		if !h.recordFor(p).canBegin(p.Meta) || !h.isEmptyAndReplaceable(p) {
 			continue
 		}
-		if p.isWorthKeeping() && len(p.parts()) > 0 {
+		if p.isWorthResuming() && len(p.listAttemptDirs()) > 0 {
 			continue
 		}
-		mount := h.Mounts.of(p.Path)
-		if sum := needed[mount] + p.Bytes; sum+min(sum/4, mostSpare) > changes.Free(nearestDirectory(p.Path)) {
+		mount := h.Mounts.mountPointOf(p.Path)
+		sum := needed[mount] + p.Bytes
+		if sum+min(sum/4, maxFreeSpaceReserve) > changes.Free(nearestExistingAncestor(p.Path)) {
 			continue
 		}
 		key := [2]string{mount, cmp.Or(p.Snapshot, p.ID)}
 		p.Stage = cmp.Or(stages[key], p.ID)
-		if h.begin(attempt, p) == nil {
+		if h.beginRestore(attempt, p) == nil {
 			stages[key] = p.Stage
 			begun = append(begun, p)
 			needed[mount] += p.Bytes
@@ -79,83 +81,85 @@ func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 	return begun, h.syncRecords(begun)
 }
 
-// isLaid reports whether the data are completely unpacked next to the restore target, and the target is still empty.
-func (h Host) isLaid(p Place) bool {
-	if _, err := os.Lstat(p.unpacked()); err != nil {
+// isReadyToFill reports whether the data are completely unpacked next to the restore target, and the target is still
+// empty.
+func (h Host) isReadyToFill(p Place) bool {
+	if _, err := os.Lstat(p.unpackedPath()); err != nil {
 		return false
 	}
-	r := h.record(p)
-	if !r.describes(p.Meta) || r.phase() != phaseUnpacked {
+	r := h.recordFor(p)
+	if !r.hasMeta(p.Meta) || r.lastPhase() != phaseUnpacked {
 		return false
 	}
-	return !r.needsComparing() && h.isVacant(p)
+	return !r.mayShareLiveFiles() && h.isEmptyAndReplaceable(p)
 }
 
-// isFilled reports whether an earlier call of Fill has moved the data into the restore target.
-func (h Host) isFilled(p Place) bool {
-	r := h.record(p)
-	status, _ := os.ReadFile(r.status())
-	if !r.describes(p.Meta) || r.phase() != phaseRestored {
+// isAlreadyFilled reports whether an earlier call of FillEmptyTargets has moved the data into the restore target.
+func (h Host) isAlreadyFilled(p Place) bool {
+	r := h.recordFor(p)
+	status, _ := os.ReadFile(r.statusPath())
+	if !r.hasMeta(p.Meta) || r.lastPhase() != phaseRestored {
 		return false
 	}
-	return strings.HasSuffix(string(status), " "+nothingAside+"\n")
+	return strings.HasSuffix(string(status), " "+statusNothingSetAside+"\n")
 }
 
-// begin removes the leftovers of earlier attempts, and creates the restore record of one target. It also creates the
-// temporary directory, unless the target shares that of another target.
-func (h Host) begin(attempt string, p Place) error {
-	for _, leftOver := range append(p.parts(), p.unpacked()) {
+// beginRestore removes the leftovers of earlier attempts, and creates the restore record of one target. It also creates
+// the temporary directory, unless the target shares that of another target.
+func (h Host) beginRestore(attempt string, p Place) error {
+	for _, leftOver := range append(p.listAttemptDirs(), p.unpackedPath()) {
 		if err := os.RemoveAll(leftOver); err != nil {
 			return err
 		}
 	}
-	if err := h.record(p).create(p.Meta, wasEmpty); err != nil {
+	if err := h.recordFor(p).create(p.Meta, targetWasEmpty); err != nil {
 		return err
 	}
 	if err := makeParents(filepath.Dir(p.Path)); err != nil || p.Stage != p.ID {
 		return err
 	}
-	return errors.Join(os.Mkdir(p.part(attempt), 0o700), os.Mkdir(p.part(attempt)+"/data", 0o700))
+	return errors.Join(os.Mkdir(p.attemptDir(attempt), 0o700), os.Mkdir(p.attemptDir(attempt)+"/data", 0o700))
 }
 
-// Lay moves the data of each target whose ID is in whole from the temporary directory to a path next to the target, and
-// returns the moved targets. It then removes the temporary directories, except those of large targets that were
-// unpacked only in part.
-func (h Host) Lay(attempt string, places []Place, whole []string) (laid []Place, err error) {
+// MoveUnpackedNextToTargets moves the data of each target whose ID is in completeIDs from the temporary directory to a
+// path next to the target, and returns the moved targets. It then removes the temporary directories, except those of
+// large targets that were unpacked only in part.
+func (h Host) MoveUnpackedNextToTargets(attempt string, places []Place, completeIDs []string) (moved []Place, err error) {
 	parts := map[string]string{}
 	for _, p := range places {
-		parts[p.ID] = p.part(attempt)
+		parts[p.ID] = p.attemptDir(attempt)
 	}
 	for _, p := range places {
-		if !slices.Contains(whole, p.ID) || h.record(p).phase() != phaseBegun {
+		if !slices.Contains(completeIDs, p.ID) || h.recordFor(p).lastPhase() != phaseBegun {
 			continue
 		}
-		if top, err := topOf(parts[p.Stage]+"/data", p); err == nil && os.Rename(top, p.unpacked()) == nil {
-			laid = append(laid, p)
+		top, err := unpackedRootPath(parts[p.Stage]+"/data", p)
+		if err == nil && os.Rename(top, p.unpackedPath()) == nil {
+			moved = append(moved, p)
 		}
 	}
-	failed := lists.Filter(places, func(p Place) bool { return !slices.Contains(whole, p.ID) })
-	keepFetched(failed)
+	failed := lists.Filter(places, func(p Place) bool { return !slices.Contains(completeIDs, p.ID) })
+	keepPartialDownloads(failed)
 	var disks []string
 	for _, p := range places {
-		isKept := p.isWorthKeeping() && slices.Contains(failed, p)
+		isKept := p.isWorthResuming() && slices.Contains(failed, p)
 		if p.Stage == p.ID && !isKept {
 			err = errors.Join(err, os.RemoveAll(parts[p.ID]))
 			disks = append(disks, filepath.Dir(p.Path))
 		}
 	}
-	if err != nil || len(laid) == 0 {
+	if err != nil || len(moved) == 0 {
 		return nil, err
 	}
-	if err := syncEach(disks, changes.SyncDisk); err != nil {
+	if err := syncEach(disks, changes.SyncFileSystem); err != nil {
 		return nil, err
 	}
-	return laid, h.mark(laid, phaseUnpacked, "")
+	return moved, h.recordPhase(moved, phaseUnpacked, "")
 }
 
-// topOf returns the unpacked directory or file that will become the restore target. An archive unpacks to a directory's
-// content, while a snapshot's folder contains the directory itself.
-func topOf(data string, p Place) (string, error) {
+// unpackedRootPath returns the unpacked directory or file that will become the restore target. An archive unpacks to a
+// directory's content, while a snapshot's folder contains the directory itself.
+func unpackedRootPath(data string, p Place) (string, error) {
 	if p.Folder == "" && !p.IsFile {
 		return data, nil
 	}
@@ -164,30 +168,30 @@ func topOf(data string, p Place) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(entries) != 1 || !isOfKind(entries[0], p) {
+	if len(entries) != 1 || !matchesTargetType(entries[0], p) {
 		return "", fmt.Errorf("%s holds something else than %s", folder, p.Path)
 	}
 	return filepath.Join(folder, entries[0].Name()), nil
 }
 
-func isOfKind(entry os.DirEntry, p Place) bool {
+func matchesTargetType(entry os.DirEntry, p Place) bool {
 	if p.IsFile {
 		return entry.Type().IsRegular()
 	}
 	return entry.IsDir()
 }
 
-// Fill renames the unpacked data into the restore targets that are still empty. It returns these targets, and any that
-// an interrupted run has already filled.
-func (h Host) Fill(places []Place) (filled []Place, err error) {
-	before := lists.Filter(places, h.isFilled)
-	places = lists.Filter(places, h.isLaid)
-	if err := h.mark(places, phaseSwapping, ""); err != nil {
+// FillEmptyTargets renames the unpacked data into the restore targets that are still empty. It returns these targets,
+// and any that an interrupted run has already filled.
+func (h Host) FillEmptyTargets(places []Place) (filled []Place, err error) {
+	before := lists.Filter(places, h.isAlreadyFilled)
+	places = lists.Filter(places, h.isReadyToFill)
+	if err := h.recordPhase(places, phaseSwapping, ""); err != nil {
 		return nil, err
 	}
 	var paths, parents []string
 	for _, p := range places {
-		if removeEmpty(p.Path) && os.Rename(p.unpacked(), p.Path) == nil {
+		if removeIfEmptyDir(p.Path) && os.Rename(p.unpackedPath(), p.Path) == nil {
 			filled = append(filled, p)
 			paths = append(paths, p.Path)
 			parents = append(parents, filepath.Dir(p.Path))
@@ -200,8 +204,8 @@ func (h Host) Fill(places []Place) (filled []Place, err error) {
 		// Only hosts with SELinux have restorecon.
 		_ = exec.Command("restorecon", append([]string{"-R"}, paths...)...).Run()
 	}
-	if err := h.noteDirectories(filled); err != nil {
+	if err := h.recordDirectoryIdentities(filled); err != nil {
 		return nil, err
 	}
-	return slices.Concat(before, filled), h.mark(filled, phaseRestored, nothingAside)
+	return slices.Concat(before, filled), h.recordPhase(filled, phaseRestored, statusNothingSetAside)
 }

@@ -28,61 +28,61 @@ func ReadMounts() (Mounts, error) {
 
 // ParseMounts parses a mountinfo file, an fstab, and systemd's list of mount units.
 func ParseMounts(table, fstab, units string) Mounts {
-	m := Mounts{Mounted: column(table, 4), Declared: column(fstab, 1)}
+	m := Mounts{Mounted: absolutePathsInColumn(table, 4), Declared: absolutePathsInColumn(fstab, 1)}
 	for line := range strings.Lines(units) {
 		if name, _, is := strings.Cut(line, ".mount "); is {
-			point := unescaped(strings.TrimPrefix(strings.ReplaceAll(name, "-", "/"), "/"))
+			point := unescapeMountPath(strings.TrimPrefix(strings.ReplaceAll(name, "-", "/"), "/"))
 			m.Declared = append(m.Declared, "/"+point)
 		}
 	}
 	return m
 }
 
-// column returns the absolute paths in column n of a whitespace-separated table. It skips comment lines.
-func column(table string, n int) (paths []string) {
+// absolutePathsInColumn returns the absolute paths in column n of a whitespace-separated table. It skips comment lines.
+func absolutePathsInColumn(table string, n int) (paths []string) {
 	for line := range strings.Lines(table) {
 		fields := strings.Fields(line)
 		if len(fields) <= n || fields[0][0] == '#' {
 			continue
 		}
 		if fields[n][0] == '/' {
-			paths = append(paths, "/"+strings.Trim(unescaped(fields[n]), "/"))
+			paths = append(paths, "/"+strings.Trim(unescapeMountPath(fields[n]), "/"))
 		}
 	}
 	return paths
 }
 
-var escape = regexp.MustCompile(`\\([0-7]{3}|x[0-9a-f]{2})`)
+var escapeSequence = regexp.MustCompile(`\\([0-7]{3}|x[0-9a-f]{2})`)
 
-func unescaped(text string) string {
-	return escape.ReplaceAllStringFunc(text, func(code string) string {
+func unescapeMountPath(text string) string {
+	return escapeSequence.ReplaceAllStringFunc(text, func(code string) string {
 		char, _ := strconv.Unquote(`"` + code + `"`)
 		return char
 	})
 }
 
-func within(path, dir string) bool { return dir == "/" || strings.HasPrefix(path+"/", dir+"/") }
+func isWithin(path, dir string) bool { return dir == "/" || strings.HasPrefix(path+"/", dir+"/") }
 
-// of returns the innermost active mount point that contains a path, or "" if there is none.
-func (m Mounts) of(path string) (point string) {
+// mountPointOf returns the innermost active mount point that contains a path, or "" if there is none.
+func (m Mounts) mountPointOf(path string) (point string) {
 	for _, p := range m.Mounted {
-		if within(path, p) && len(p) > len(point) {
+		if isWithin(path, p) && len(p) > len(point) {
 			point = p
 		}
 	}
 	return point
 }
 
-// areInTheWay reports whether mounts prevent replacing a path by a rename: the path is or contains a mount point, or
+// preventRename reports whether mounts prevent replacing a path by a rename: the path is or contains a mount point, or
 // lies under a declared mount that is not active.
-func (m Mounts) areInTheWay(place string) bool {
-	return slices.Contains(m.Mounted, place) || m.areInsideOrMissing(place)
+func (m Mounts) preventRename(place string) bool {
+	return slices.Contains(m.Mounted, place) || m.hasNestedOrMissingMount(place)
 }
 
-// areInsideOrMissing reports whether a mount point lies below a path, or the path lies under a declared mount that is
-// not active. The path itself may be an active mount point.
-func (m Mounts) areInsideOrMissing(place string) bool {
-	isInside := func(point string) bool { return point != place && within(point, place) }
-	isMissingAbove := func(point string) bool { return within(place, point) && !slices.Contains(m.Mounted, point) }
+// hasNestedOrMissingMount reports whether a mount point lies below a path, or the path lies under a declared mount that
+// is not active. The path itself may be an active mount point.
+func (m Mounts) hasNestedOrMissingMount(place string) bool {
+	isInside := func(point string) bool { return point != place && isWithin(point, place) }
+	isMissingAbove := func(point string) bool { return isWithin(place, point) && !slices.Contains(m.Mounted, point) }
 	return slices.ContainsFunc(m.Mounted, isInside) || slices.ContainsFunc(m.Declared, isMissingAbove)
 }

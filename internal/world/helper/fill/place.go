@@ -10,10 +10,10 @@ import (
 	"syscall"
 )
 
-// isVacant reports whether a restore target is missing or is an empty directory, and no symbolic link or mount prevents
-// replacing it.
-func (h Host) isVacant(p Place) bool {
-	if isBehindLink(p.Path) || h.Mounts.areInTheWay(p.Path) {
+// isEmptyAndReplaceable reports whether a restore target is missing or is an empty directory, and no symbolic link or
+// mount prevents replacing it.
+func (h Host) isEmptyAndReplaceable(p Place) bool {
+	if hasSymlinkAncestor(p.Path) || h.Mounts.preventRename(p.Path) {
 		return false
 	}
 	info, err := os.Lstat(p.Path)
@@ -29,14 +29,14 @@ func (h Host) isVacant(p Place) bool {
 	return errors.Is(err, io.EOF)
 }
 
-func isBehindLink(place string) bool {
-	above := nearestDirectory(place)
+func hasSymlinkAncestor(place string) bool {
+	above := nearestExistingAncestor(place)
 	resolved, err := filepath.EvalSymlinks(above)
 	return err != nil || resolved != above
 }
 
-// nearestDirectory returns the nearest existing ancestor of a path.
-func nearestDirectory(place string) string {
+// nearestExistingAncestor returns the nearest existing ancestor of a path.
+func nearestExistingAncestor(place string) string {
 	for {
 		place = filepath.Dir(place)
 		if _, err := os.Lstat(place); err == nil || place == filepath.Dir(place) {
@@ -45,7 +45,7 @@ func nearestDirectory(place string) string {
 	}
 }
 
-func isPartOf(name string, p Place) bool { return strings.HasPrefix(name, p.part("")) }
+func isAttemptDirOf(name string, p Place) bool { return strings.HasPrefix(name, p.attemptDir("")) }
 
 // makeParents creates dir and its missing parents with mode 0755, regardless of the umask.
 func makeParents(dir string) error {
@@ -58,8 +58,8 @@ func makeParents(dir string) error {
 	return errors.Join(os.Mkdir(dir, 0o755), os.Chmod(dir, 0o755))
 }
 
-// removeEmpty removes path if it is an empty directory, and reports whether nothing exists at path afterwards.
-func removeEmpty(path string) bool {
+// removeIfEmptyDir removes path if it is an empty directory, and reports whether nothing exists at path afterwards.
+func removeIfEmptyDir(path string) bool {
 	err := syscall.Rmdir(path)
 	return err == nil || errors.Is(err, fs.ErrNotExist)
 }

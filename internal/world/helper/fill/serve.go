@@ -11,7 +11,7 @@ import (
 // advance copies.
 type Act string
 
-// Each of these operations calls the corresponding method of Host or Copies.
+// Each of these operations calls the corresponding method of Host or AdvanceCopies.
 const (
 	Begin Act = "begin"
 	Lay   Act = "lay"
@@ -43,30 +43,30 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 	if err := json.NewDecoder(in).Decode(&q); err != nil {
 		return err
 	}
-	h := Host{Dir: q.Dir}
+	h := Host{StateDir: q.Dir}
 	if slices.Contains([]Act{Begin, Fill, PrepareCopies, AdoptCopies}, q.Act) {
 		if h.Mounts, err = ReadMounts(); err != nil {
 			return fmt.Errorf("the host's mounts are not known: %w", err)
 		}
 	}
-	var passed any
-	switch copies := (Copies{Host: h, Cluster: q.Cluster}); q.Act {
+	var result any
+	switch copies := (AdvanceCopies{Host: h, Cluster: q.Cluster}); q.Act {
 	case Begin:
-		passed, err = h.Begin(q.Attempt, q.Places)
+		result, err = h.BeginRestores(q.Attempt, q.Places)
 	case Lay:
-		passed, err = h.Lay(q.Attempt, q.Places, q.Whole)
+		result, err = h.MoveUnpackedNextToTargets(q.Attempt, q.Places, q.Whole)
 	case Fill:
-		passed, err = h.Fill(q.Places)
+		result, err = h.FillEmptyTargets(q.Places)
 	case KeepCopies:
-		err = copies.Keep(q.Copies)
+		err = copies.RemoveAllExcept(q.Copies)
 	case PrepareCopies:
-		passed, err = copies.Prepare(q.Attempt, q.Copies, q.IsLast)
+		result, err = copies.Prepare(q.Attempt, q.Copies, q.IsLast)
 	case BuildCopy:
 		return copies.Build(q.Copies[0], in, out)
 	case FinishCopies:
 		err = copies.Finish(q.Copies)
 	case AdoptCopies:
-		passed, err = copies.Adopt(q.Copies)
+		result, err = copies.MoveIntoRestores(q.Copies)
 	default:
 		err = fmt.Errorf("%q is no stage of a restore", q.Act)
 	}
@@ -74,5 +74,5 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 		return err
 	}
 	_, _ = fmt.Fprintln(out) // A login shell may have printed an unterminated line.
-	return json.NewEncoder(out).Encode(passed)
+	return json.NewEncoder(out).Encode(result)
 }

@@ -4,5 +4,5 @@ package packs
 
 import "syscall"
 
-// childAttributes returns nil. All hosts run Linux, so this stub only lets requeen compile for other systems.
-func childAttributes() *syscall.SysProcAttr { return nil }
+// killWithParentAttributes returns nil. All hosts run Linux, so this stub only lets requeen compile for other systems.
+func killWithParentAttributes() *syscall.SysProcAttr { return nil }

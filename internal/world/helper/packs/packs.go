@@ -40,23 +40,23 @@ func Run(ctx context.Context, conn io.ReadWriter, output io.Writer, restic strin
 	if err != nil {
 		return err
 	}
-	p := newProxy(&pipeConn{ReadWriter: conn, end: end}, rand.Text())
-	web := &http.Server{Handler: p, ReadHeaderTimeout: time.Minute, ErrorLog: silent}
+	p := newProxy(&pipeConn{ReadWriter: conn, cancel: end}, rand.Text())
+	web := &http.Server{Handler: p, ReadHeaderTimeout: time.Minute, ErrorLog: discardLogger}
 	go func() { _ = web.Serve(listener) }() // Serve returns when the server is closed.
 	defer func() { _ = web.Close() }()
-	go p.reportUntilDone(ctx)
+	go p.reportProgressUntilDone(ctx)
 	cmd := exec.CommandContext(ctx, restic, args...)
 	repository := fmt.Sprintf("RESTIC_REPOSITORY=rest:http://requeen:%s@%s/", p.secret, listener.Addr())
 	cmd.Env = append(os.Environ(), repository)
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.WaitDelay = time.Second
-	cmd.SysProcAttr = childAttributes()
+	cmd.SysProcAttr = killWithParentAttributes()
 	runtime.LockOSThread() // Linux sends Pdeathsig when the thread that started restic exits.
 	defer runtime.UnlockOSThread()
 	if err := cmd.Run(); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	p.report(ctx)
+	p.reportFetchedBytes(ctx)
 	return nil
 }
 
@@ -66,20 +66,20 @@ var errConnectionEnded = errors.New("the connection to requeen has ended")
 type pipeConn struct {
 	io.ReadWriter
 	net.Conn // Conn is nil, since HTTP/2 calls only the methods that pipeConn defines itself.
-	end      context.CancelCauseFunc
-	dialed   sync.Once
+	cancel   context.CancelCauseFunc
+	dialOnce sync.Once
 }
 
 func (c *pipeConn) dial(context.Context, string, string) (conn net.Conn, err error) {
 	err = errConnectionEnded
-	c.dialed.Do(func() { conn, err = c, nil })
+	c.dialOnce.Do(func() { conn, err = c, nil })
 	return conn, err
 }
 
 func (c *pipeConn) Read(p []byte) (int, error) {
 	n, err := c.ReadWriter.Read(p)
 	if err != nil {
-		c.end(errConnectionEnded)
+		c.cancel(errConnectionEnded)
 	}
 	return n, err
 }
@@ -87,7 +87,7 @@ func (c *pipeConn) Read(p []byte) (int, error) {
 func (c *pipeConn) Write(p []byte) (int, error) { return c.ReadWriter.Write(p) }
 
 func (c *pipeConn) Close() error {
-	c.end(errConnectionEnded)
+	c.cancel(errConnectionEnded)
 	return nil
 }
 

@@ -17,17 +17,19 @@ import (
 )
 
 const (
-	// reachPatience limits the time to connect to the storage, because firewalls often drop packets silently.
-	reachPatience = 5 * time.Second
-	// storageSilence is how long the storage may send no data before a download from it is abandoned.
-	storageSilence = 20 * time.Second
-	// window is the HTTP/2 flow control window: the number of bytes of one response that may be in flight from requeen.
-	window     = 4<<20 - 1
-	bufferSize = 256 << 10
+	// storageConnectTimeout limits the time to connect to the storage, because firewalls often drop packets silently.
+	storageConnectTimeout = 5 * time.Second
+	// storageIdleTimeout is how long the storage may send no data before a download from it is abandoned.
+	storageIdleTimeout = 20 * time.Second
+	// http2StreamWindow is the HTTP/2 flow control window: the number of bytes of one response that may be in flight
+	// from requeen.
+	http2StreamWindow = 4<<20 - 1
+	bufferSize        = 256 << 10
 )
 
-// silent discards the HTTP server's messages about closed connections, because restic's own error gives the cause.
-var silent = log.New(io.Discard, "", 0)
+// discardLogger discards the HTTP server's messages about closed connections, because restic's own error gives the
+// cause.
+var discardLogger = log.New(io.Discard, "", 0)
 
 var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
@@ -35,11 +37,14 @@ var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 // storage.
 type proxy struct {
 	secret           string // secret is restic's password for the proxy, which keeps the host's other users out.
-	requeen, storage *http.Transport
-	trust            sync.Once // trust sets up TLS for the storage before the first request.
+	requeenTransport *http.Transport
+	storageTransport *http.Transport
+	storageTLSOnce   sync.Once // storageTLSOnce sets up TLS for the storage before the first request.
 
-	hasLinkFailed atomic.Bool  // hasLinkFailed is set once a signed URL fails. All data then come from requeen.
-	unreported    atomic.Int64 // unreported counts the bytes from signed URLs that requeen does not know of yet.
+	// hasSignedURLFailed is set once a signed URL fails. All data then come from requeen.
+	hasSignedURLFailed atomic.Bool
+	// unreportedBytes counts the bytes from signed URLs that requeen does not know of yet.
+	unreportedBytes atomic.Int64
 }
 
 func newProxy(conn *pipeConn, secret string) *proxy {
@@ -48,17 +53,17 @@ func newProxy(conn *pipeConn, secret string) *proxy {
 		Protocols:          new(http.Protocols),
 		DisableCompression: true,
 		MaxConnsPerHost:    1,
-		HTTP2:              &http.HTTP2Config{MaxReadFrameSize: bufferSize, MaxReceiveBufferPerStream: window},
+		HTTP2:              &http.HTTP2Config{MaxReadFrameSize: bufferSize, MaxReceiveBufferPerStream: http2StreamWindow},
 	}
 	requeen.Protocols.SetUnencryptedHTTP2(true)
 	storage := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         (&net.Dialer{Timeout: reachPatience}).DialContext,
-		TLSHandshakeTimeout: reachPatience,
+		DialContext:         (&net.Dialer{Timeout: storageConnectTimeout}).DialContext,
+		TLSHandshakeTimeout: storageConnectTimeout,
 		DisableCompression:  true,
 		MaxIdleConnsPerHost: 16,
 	}
-	return &proxy{secret: secret, requeen: requeen, storage: storage}
+	return &proxy{secret: secret, requeenTransport: requeen, storageTransport: storage}
 }
 
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -68,17 +73,17 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
-	if p.answer(w, r) != nil {
+	if p.respond(w, r) != nil {
 		panic(http.ErrAbortHandler) // Part of the response may already have been sent.
 	}
 }
 
-// answer writes the response to one of restic's requests. If requeen redirects to a signed URL, answer downloads the
+// respond writes the response to one of restic's requests. If requeen redirects to a signed URL, answer downloads the
 // range from the storage, and requests from requeen whatever the storage fails to send.
-func (p *proxy) answer(w http.ResponseWriter, r *http.Request) error {
+func (p *proxy) respond(w http.ResponseWriter, r *http.Request) error {
 	var first, last int64
-	_, noRange := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-%d", &first, &last)
-	answer, err := p.ask(r, r.Header.Get("Range"), noRange == nil && !p.hasLinkFailed.Load())
+	_, rangeErr := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-%d", &first, &last)
+	answer, err := p.forwardToRequeen(r, r.Header.Get("Range"), rangeErr == nil && !p.hasSignedURLFailed.Load())
 	if err != nil {
 		return err
 	}
@@ -93,13 +98,13 @@ func (p *proxy) answer(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Content-Length", fmt.Sprint(last-first+1))
 	w.Header().Set("Content-Range", fmt.Sprintf("bytes %d-%d/*", first, last))
 	w.WriteHeader(http.StatusPartialContent)
-	sent, err := p.fetch(r.Context(), w, answer.Header.Get("Location"), first, last)
+	sent, err := p.copyFromSignedURL(r.Context(), w, answer.Header.Get("Location"), first, last)
 	first += sent
 	if err != nil || first > last {
 		return err
 	}
-	p.hasLinkFailed.Store(true)
-	rest, err := p.ask(r, byteRange(first, last), false)
+	p.hasSignedURLFailed.Store(true)
+	rest, err := p.forwardToRequeen(r, formatRangeHeader(first, last), false)
 	if err != nil {
 		return err
 	}
@@ -110,32 +115,34 @@ func (p *proxy) answer(w http.ResponseWriter, r *http.Request) error {
 	return copyAll(w, rest.Body)
 }
 
-func byteRange(first, last int64) string { return fmt.Sprintf("bytes=%d-%d", first, last) }
+func formatRangeHeader(first, last int64) string { return fmt.Sprintf("bytes=%d-%d", first, last) }
 
-// ask forwards one of restic's requests to requeen, with the given Range header. If takesLink is set, requeen may
-// answer with a signed URL.
-func (p *proxy) ask(r *http.Request, bytes string, takesLink bool) (*http.Response, error) {
+// forwardToRequeen forwards one of restic's requests to requeen, with the given Range header. If acceptsSignedURL is
+// set, requeen may answer with a signed URL.
+func (p *proxy) forwardToRequeen(r *http.Request, rangeHeader string, acceptsSignedURL bool) (*http.Response, error) {
 	q, err := http.NewRequestWithContext(r.Context(), r.Method, "http://requeen"+r.URL.EscapedPath(), nil)
 	if err != nil {
 		return nil, err
 	}
-	if bytes != "" {
-		q.Header.Set("Range", bytes)
+	if rangeHeader != "" {
+		q.Header.Set("Range", rangeHeader)
 	}
-	if takesLink {
+	if acceptsSignedURL {
 		q.Header.Set(LinkHeader, "1")
 	}
-	return p.requeen.RoundTrip(q)
+	return p.requeenTransport.RoundTrip(q)
 }
 
-// fetch copies a byte range from a signed URL for as long as the storage sends data, and returns the number of bytes
-// copied. It returns an error only if the connection to restic fails.
-func (p *proxy) fetch(ctx context.Context, to io.Writer, link string, first, last int64) (sent int64, _ error) {
+// copyFromSignedURL copies a byte range from a signed URL for as long as the storage sends data, and returns the number
+// of bytes copied. It returns an error only if the connection to restic fails.
+func (p *proxy) copyFromSignedURL(
+	ctx context.Context, to io.Writer, signedURL string, first, last int64,
+) (sent int64, _ error) {
 	fetching, cancel := context.WithCancel(ctx)
 	defer cancel()
-	quiet := time.AfterFunc(storageSilence, cancel)
-	defer quiet.Stop()
-	body, isOpen := p.open(fetching, link, first, last)
+	idleTimer := time.AfterFunc(storageIdleTimeout, cancel)
+	defer idleTimer.Stop()
+	body, isOpen := p.openSignedURL(fetching, signedURL, first, last)
 	if !isOpen {
 		return 0, ctx.Err()
 	}
@@ -143,32 +150,34 @@ func (p *proxy) fetch(ctx context.Context, to io.Writer, link string, first, las
 	buffer, _ := buffers.Get().(*[bufferSize]byte)
 	defer buffers.Put(buffer)
 	for {
-		n, ended := body.Read(buffer[:])
-		quiet.Stop() // A slow restic must not count against the storage.
+		n, readErr := body.Read(buffer[:])
+		idleTimer.Stop() // A slow restic must not count against the storage.
 		if _, err := to.Write(buffer[:n]); err != nil {
 			return sent, err
 		}
-		p.unreported.Add(int64(n))
+		p.unreportedBytes.Add(int64(n))
 		sent += int64(n)
-		if ended != nil {
+		if readErr != nil {
 			return sent, ctx.Err()
 		}
-		quiet.Reset(storageSilence)
+		idleTimer.Reset(storageIdleTimeout)
 	}
 }
 
-// open requests a byte range from a signed URL, and returns the response body. isOpen is false if the storage fails or
-// answers with a different range.
-func (p *proxy) open(ctx context.Context, link string, first, last int64) (_ io.ReadCloser, isOpen bool) {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, link, nil)
+// openSignedURL requests a byte range from a signed URL, and returns the response body. isOpen is false if the storage
+// fails or answers with a different range.
+func (p *proxy) openSignedURL(ctx context.Context, signedURL string, first, last int64) (_ io.ReadCloser, isOpen bool) {
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, signedURL, nil)
 	if err != nil {
 		return nil, false
 	}
-	q.Header.Set("Range", byteRange(first, last))
-	p.trust.Do(func() {
-		p.storage.TLSClientConfig = &tls.Config{RootCAs: p.authorities(ctx), MinVersion: tls.VersionTLS12}
+	q.Header.Set("Range", formatRangeHeader(first, last))
+	p.storageTLSOnce.Do(func() {
+		p.storageTransport.TLSClientConfig = &tls.Config{
+			RootCAs: p.certificateAuthorities(ctx), MinVersion: tls.VersionTLS12,
+		}
 	})
-	answer, err := p.storage.RoundTrip(q)
+	answer, err := p.storageTransport.RoundTrip(q)
 	if err != nil {
 		return nil, false
 	}
@@ -182,15 +191,15 @@ func (p *proxy) open(ctx context.Context, link string, first, last int64) (_ io.
 // containsExactRange reports whether a response holds exactly the bytes from first to last.
 func containsExactRange(response *http.Response, first, last int64) bool {
 	var from int64
-	_, noRange := fmt.Sscanf(response.Header.Get("Content-Range"), "bytes %d-", &from)
-	if response.StatusCode != http.StatusPartialContent || noRange != nil {
+	_, rangeErr := fmt.Sscanf(response.Header.Get("Content-Range"), "bytes %d-", &from)
+	if response.StatusCode != http.StatusPartialContent || rangeErr != nil {
 		return false
 	}
 	return from == first && response.ContentLength == last-first+1
 }
 
-// authorities returns the host's certificate authorities, plus the ones that requeen trusts for the storage.
-func (p *proxy) authorities(ctx context.Context) *x509.CertPool {
+// certificateAuthorities returns the host's certificate authorities, plus the ones that requeen trusts for the storage.
+func (p *proxy) certificateAuthorities(ctx context.Context) *x509.CertPool {
 	pool, err := x509.SystemCertPool()
 	if err != nil {
 		pool = x509.NewCertPool()
@@ -199,7 +208,7 @@ func (p *proxy) authorities(ctx context.Context) *x509.CertPool {
 	if err != nil {
 		return pool
 	}
-	if answer, err := p.requeen.RoundTrip(q); err == nil {
+	if answer, err := p.requeenTransport.RoundTrip(q); err == nil {
 		// If the certificates can't be read, the signed URL fails, and requeen sends the data itself.
 		bundle, _ := io.ReadAll(answer.Body)
 		_ = answer.Body.Close()
@@ -215,8 +224,8 @@ func copyAll(to io.Writer, from io.Reader) error {
 	return err
 }
 
-func (p *proxy) reportUntilDone(ctx context.Context) {
-	for tick := time.Tick(time.Second / 2); ; p.report(ctx) {
+func (p *proxy) reportProgressUntilDone(ctx context.Context) {
+	for tick := time.Tick(time.Second / 2); ; p.reportFetchedBytes(ctx) {
 		select {
 		case <-tick:
 		case <-ctx.Done():
@@ -225,10 +234,10 @@ func (p *proxy) reportUntilDone(ctx context.Context) {
 	}
 }
 
-// report sends requeen the number of bytes that were fetched directly from the storage since the last report, so that
-// the progress display includes them.
-func (p *proxy) report(ctx context.Context) {
-	bytes := p.unreported.Swap(0)
+// reportFetchedBytes sends requeen the number of bytes that were fetched directly from the storage since the last
+// report, so that the progress display includes them.
+func (p *proxy) reportFetchedBytes(ctx context.Context) {
+	bytes := p.unreportedBytes.Swap(0)
 	if bytes == 0 {
 		return
 	}
@@ -237,7 +246,7 @@ func (p *proxy) report(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	if answer, err := p.requeen.RoundTrip(q); err == nil {
+	if answer, err := p.requeenTransport.RoundTrip(q); err == nil {
 		_ = answer.Body.Close()
 	}
 }

@@ -16,23 +16,23 @@ var ErrUnsupported = errors.New("the low-level backup API does not cover it")
 // Server describes how the host reaches a running PostgreSQL server and its files.
 type Server struct {
 	DataDirectory string // DataDirectory is the path of the server's data directory on the host.
-	Root          string // Root is the host's path to the container's root directory.
+	ContainerRoot string // ContainerRoot is the host's path to the container's root directory.
 	Client        Client
 }
 
 // Backup is a PostgreSQL base backup in progress. It is not safe for concurrent use.
 type Backup struct {
-	// Omitted lists the patterns of the files that the caller must not copy, relative to the data directory.
-	Omitted []string
-	// WAL is the server's pg_wal directory, which may be on another volume.
-	WAL *os.Root
+	// ExcludePatterns lists the patterns of the files that the caller must not copy, relative to the data directory.
+	ExcludePatterns []string
+	// WALDir is the server's pg_wal directory, which may be on another volume.
+	WALDir *os.Root
 
-	session  *session
-	dataPath string // dataPath is the path of the data directory on the host.
-	data     *os.Root
-	settings settings
-	control  []byte
-	needed   walRange
+	session            *session
+	dataPath           string // dataPath is the path of the data directory on the host.
+	dataDir            *os.Root
+	settings           settings
+	controlFileContent []byte
+	requiredWAL        walRange
 }
 
 type settings struct {
@@ -46,23 +46,23 @@ type settings struct {
 }
 
 const (
-	slotName = `'requeen_' || pg_backend_pid()`
+	slotNameSQL = `'requeen_' || pg_backend_pid()`
 
-	// disableTimeouts turns off the session's timeouts, because a checkpoint may take a long time, and the session is
-	// idle while the files are read.
-	disableTimeouts = `select count(set_config(name, '0', false)) from pg_settings
+	// disableTimeoutsSQL turns off the session's timeouts, because a checkpoint may take a long time, and the session
+	// is idle while the files are read.
+	disableTimeoutsSQL = `select count(set_config(name, '0', false)) from pg_settings
 		where name in ('statement_timeout', 'idle_session_timeout', 'transaction_timeout')`
 
-	selectSettings = `select current_setting('server_version_num')::int as version,
+	selectSettingsSQL = `select current_setting('server_version_num')::int as version,
 		current_setting('is_superuser')::bool as is_superuser, pg_is_in_recovery() as is_standby,
 		(select count(*) from pg_tablespace where spcname not in ('pg_default', 'pg_global')) as tablespaces,
 		pg_size_bytes(current_setting('wal_segment_size')) as segment_size,
 		current_setting('wal_block_size')::int as page_size`
 )
 
-// calls returns the SQL function calls for this server version that start and stop a non-exclusive backup. The start
-// requests an immediate checkpoint, and the stop does not wait for the server's archive_command.
-func (s settings) calls() (start, stop string) {
+// startAndStopCalls returns the SQL function calls for this server version that start and stop a non-exclusive backup.
+// The start requests an immediate checkpoint, and the stop does not wait for the server's archive_command.
+func (s settings) startAndStopCalls() (start, stop string) {
 	if s.Version < 150000 {
 		return "pg_start_backup('requeen', true, false)", "pg_stop_backup(false, false)"
 	}
@@ -83,41 +83,41 @@ func (b *Backup) start(server Server) (err error) {
 	if err := b.openDirectories(server); err != nil {
 		return err
 	}
-	if _, err := query[struct{}](b.session, disableTimeouts); err != nil {
+	if _, err := query[struct{}](b.session, disableTimeoutsSQL); err != nil {
 		return err
 	}
 	if err := b.readSettings(); err != nil {
 		return err
 	}
-	start, _ := b.settings.calls()
-	for _, call := range []string{"pg_create_physical_replication_slot(" + slotName + ", true, true)", start} {
+	start, _ := b.settings.startAndStopCalls()
+	for _, call := range []string{"pg_create_physical_replication_slot(" + slotNameSQL + ", true, true)", start} {
 		if _, err := query[struct{}](b.session, "select * from "+call); err != nil {
 			return err
 		}
 	}
-	if b.control, err = readControlFile(b.data.FS()); err != nil {
+	if b.controlFileContent, err = readControlFile(b.dataDir.FS()); err != nil {
 		return err
 	}
-	b.Omitted, err = omittedFiles(b.data.FS())
+	b.ExcludePatterns, err = excludePatterns(b.dataDir.FS())
 	return err
 }
 
 // openDirectories opens the server's data and WAL directories, whose paths the client prints as its first two lines.
 func (b *Backup) openDirectories(server Server) error {
-	dataPath, dataErr := b.session.line()
-	walPath, walErr := b.session.line()
+	dataPath, dataErr := b.session.readLine()
+	walPath, walErr := b.session.readLine()
 	if err := cmp.Or(dataErr, walErr); err != nil {
 		return err
 	}
-	root, err := os.OpenRoot(server.Root)
+	root, err := os.OpenRoot(server.ContainerRoot)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = root.Close() }()
-	if b.data, err = root.OpenRoot(path.Join(".", dataPath)); err != nil {
+	if b.dataDir, err = root.OpenRoot(path.Join(".", dataPath)); err != nil {
 		return err
 	}
-	if b.WAL, err = root.OpenRoot(path.Join(".", walPath)); err != nil {
+	if b.WALDir, err = root.OpenRoot(path.Join(".", walPath)); err != nil {
 		return err
 	}
 	return b.checkDataPath()
@@ -125,7 +125,7 @@ func (b *Backup) openDirectories(server Server) error {
 
 // checkDataPath returns ErrUnsupported unless the host directory that the caller reads is the server's data directory.
 func (b *Backup) checkDataPath() error {
-	inContainer, containerErr := b.data.Stat(".")
+	inContainer, containerErr := b.dataDir.Stat(".")
 	onHost, hostErr := os.Stat(b.dataPath)
 	if cmp.Or(containerErr, hostErr) != nil || !os.SameFile(inContainer, onHost) {
 		return fmt.Errorf("%w: its data directory is not %s", ErrUnsupported, b.dataPath)
@@ -135,7 +135,7 @@ func (b *Backup) checkDataPath() error {
 
 // readSettings queries the server's settings, and returns ErrUnsupported if they rule out the low-level backup API.
 func (b *Backup) readSettings() (err error) {
-	switch b.settings, err = query[settings](b.session, selectSettings); {
+	switch b.settings, err = query[settings](b.session, selectSettingsSQL); {
 	case err != nil:
 		return err
 	case b.settings.IsStandby:
@@ -148,20 +148,20 @@ func (b *Backup) readSettings() (err error) {
 	return nil
 }
 
-// Additions lists the files that must be added to a copy of the data directory to make the copy consistent.
-type Additions struct {
+// ExtraFiles lists the files that must be added to a copy of the data directory to make the copy consistent.
+type ExtraFiles struct {
 	// Contents holds the content of small files such as backup_label, keyed by their paths in the data directory.
 	Contents map[string][]byte
-	// WALFiles names the files in Backup.WAL that must be copied into pg_wal. The server no longer writes to them.
+	// WALFiles names the files in Backup.WALDir that must be copied into pg_wal. The server no longer writes to them.
 	WALFiles []string
-	// File and Directory supply the owner and mode for the added files and directories.
-	File, Directory fs.FileInfo
+	// FileTemplate and DirectoryTemplate supply the owner and mode for the added files and directories.
+	FileTemplate, DirectoryTemplate fs.FileInfo
 }
 
 // Stop ends the backup, and returns the files that make the copy consistent. It fails if the connection to the server
 // was lost at any time since Start.
-func (b *Backup) Stop() (a Additions, _ error) {
-	_, stop := b.settings.calls()
+func (b *Backup) Stop() (a ExtraFiles, _ error) {
+	_, stop := b.settings.startAndStopCalls()
 	stopped, err := query[struct{ LSN, LabelFile string }](b.session, "select * from "+stop)
 	if err != nil {
 		return a, err
@@ -169,44 +169,44 @@ func (b *Backup) Stop() (a Additions, _ error) {
 	if err := cmp.Or(b.checkDataPath(), b.readSettings()); err != nil { // A tablespace may have been added.
 		return a, err
 	}
-	if b.needed, err = parseRange(stopped.LabelFile, stopped.LSN, b.settings); err != nil {
+	if b.requiredWAL, err = parseWALRange(stopped.LabelFile, stopped.LSN, b.settings); err != nil {
 		return a, err
 	}
-	entries, err := fs.ReadDir(b.WAL.FS(), ".")
+	entries, err := fs.ReadDir(b.WALDir.FS(), ".")
 	if err != nil {
 		return a, err
 	}
-	a.WALFiles = b.needed.segmentNames()
+	a.WALFiles = b.requiredWAL.segmentNames()
 	for _, entry := range entries {
 		if strings.HasSuffix(entry.Name(), ".history") {
 			a.WALFiles = append(a.WALFiles, entry.Name())
 		}
 	}
-	a.Contents = map[string][]byte{"backup_label": []byte(stopped.LabelFile), controlFile: b.control}
+	a.Contents = map[string][]byte{"backup_label": []byte(stopped.LabelFile), controlFile: b.controlFileContent}
 	for _, name := range a.WALFiles { // A restored server must not archive these files again.
 		a.Contents["pg_wal/archive_status/"+name+".done"] = nil
 	}
-	if a.File, err = b.data.Stat(controlFile); err != nil {
+	if a.FileTemplate, err = b.dataDir.Stat(controlFile); err != nil {
 		return a, err
 	}
-	a.Directory, err = b.data.Stat(path.Dir(controlFile))
+	a.DirectoryTemplate, err = b.dataDir.Stat(path.Dir(controlFile))
 	return a, err
 }
 
-// Verify checks that the server still has every page of the WAL that the backup needs. A finished segment keeps its
+// VerifyWAL checks that the server still has every page of the WAL that the backup needs. A finished segment keeps its
 // content as long as it keeps its name, so success also proves that the WAL which the caller read after Stop is
 // complete.
-func (b *Backup) Verify() error {
-	if b.needed == (walRange{}) {
+func (b *Backup) VerifyWAL() error {
+	if b.requiredWAL == (walRange{}) {
 		return errors.New("the backup was not stopped")
 	}
-	return b.needed.verify(b.WAL.FS())
+	return b.requiredWAL.verify(b.WALDir.FS())
 }
 
 // Close ends the database session, which drops the replication slot and aborts the backup unless Stop has ended it.
 func (b *Backup) Close() {
 	b.session.close()
-	for _, dir := range []*os.Root{b.data, b.WAL} {
+	for _, dir := range []*os.Root{b.dataDir, b.WALDir} {
 		if dir != nil {
 			_ = dir.Close()
 		}

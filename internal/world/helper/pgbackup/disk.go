@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// diskReserve is the number of bytes that must stay free on the disk of the server's WAL. On a fuller disk, the reserve
-// is half of the space that was free at the start.
-const diskReserve = 512 << 20
+// walFreeSpaceReserve is the number of bytes that must stay free on the disk of the server's WAL. On a fuller disk, the
+// reserve is half of the space that was free at the start.
+const walFreeSpaceReserve = 512 << 20
 
 var errDiskFull = errors.New("the disk of its WAL is nearly full, so the server can't keep more WAL for the backup")
 
-// GuardDisk aborts the backup before the WAL that the replication slot retains fills the disk, which would stop the
-// server. The function free returns the free bytes on that disk. GuardDisk may run concurrently with the other methods,
-// and returns when the session ends.
-func (b *Backup) GuardDisk(free func() int64) {
-	for reserve := min(diskReserve, free()/2); free() >= reserve; {
+// AbortIfDiskFills aborts the backup before the WAL that the replication slot retains fills the disk, which would stop
+// the server. The function free returns the free bytes on that disk. AbortIfDiskFills may run concurrently with the
+// other methods, and returns when the session ends.
+func (b *Backup) AbortIfDiskFills(free func() int64) {
+	for reserve := min(walFreeSpaceReserve, free()/2); free() >= reserve; {
 		select {
 		case <-b.session.ended:
 			return

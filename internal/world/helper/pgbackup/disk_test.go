@@ -15,12 +15,12 @@ func TestFillingDiskEndsTheSession(t *testing.T) {
 		})}
 		const step = 100 << 20
 		free := int64(10 << 30)
-		b.GuardDisk(func() int64 {
+		b.AbortIfDiskFills(func() int64 {
 			free -= step
 			return free
 		})
 		<-b.session.ended
-		if _, err := b.Stop(); !errors.Is(err, errDiskFull) || free >= diskReserve || free < diskReserve-step {
+		if _, err := b.Stop(); !errors.Is(err, errDiskFull) || free >= walFreeSpaceReserve || free < walFreeSpaceReserve-step {
 			t.Errorf("the session has ended with %d bytes free: %v", free, err)
 		}
 	})

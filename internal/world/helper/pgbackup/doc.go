@@ -2,10 +2,11 @@
 // server's host, and copies no table itself. Its caller takes these steps:
 //
 //  1. Start reserves the WAL with a temporary replication slot, and starts a non-exclusive backup.
-//  2. The caller reads the data directory, except for Backup.Omitted. Files may change, shrink or vanish meanwhile.
+//  2. The caller reads the data directory, except for the files that match Backup.ExcludePatterns. Files may
+//     change, shrink or vanish meanwhile.
 //  3. Stop ends the backup, and returns the files that make the copy consistent.
 //  4. The caller reads the WAL files that Stop has listed from the server's own WAL directory.
-//  5. Verify checks that the WAL was complete until now, and Close releases the slot.
+//  5. VerifyWAL checks that the WAL was complete until now, and Close releases the slot.
 //
 // The slot and the backup belong to one session, so the server discards both if this process dies.
 package pgbackup

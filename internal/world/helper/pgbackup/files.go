@@ -12,9 +12,9 @@ import (
 
 const controlFile = "global/pg_control"
 
-// alwaysOmitted lists the patterns of the files that no base backup copies: the files that Stop replaces, and those
-// that PostgreSQL's manual says to leave out.
-var alwaysOmitted = []string{
+// alwaysExcludedPatterns lists the patterns of the files that no base backup copies: the files that Stop replaces, and
+// those that PostgreSQL's manual says to leave out.
+var alwaysExcludedPatterns = []string{
 	controlFile, "pg_wal", "backup_label", "tablespace_map", "backup_manifest",
 	"postmaster.pid", "postmaster.opts", "postgresql.auto.conf.tmp", "current_logfiles.tmp",
 	"pg_replslot/*", "pg_dynshmem/*", "pg_notify/*", "pg_serial/*", "pg_snapshots/*", "pg_stat_tmp/*", "pg_subtrans/*",
@@ -22,16 +22,16 @@ var alwaysOmitted = []string{
 	"base/*/t[0-9]*_[0-9]*", // These are temporary tables.
 }
 
-// maxUnlogged limits how many unlogged relations get an exclusion pattern, since every file is matched against every
-// pattern. Any further unlogged relations are copied, which does no harm.
-const maxUnlogged = 100
+// maxUnloggedRelations limits how many unlogged relations get an exclusion pattern, since every file is matched against
+// every pattern. Any further unlogged relations are copied, which does no harm.
+const maxUnloggedRelations = 100
 
-// omittedFiles returns the patterns of the files to leave out of the backup. Besides alwaysOmitted, these cover the
-// content of unlogged relations, which a restored server replaces with their init forks.
-func omittedFiles(data fs.FS) ([]string, error) {
+// excludePatterns returns the patterns of the files to leave out of the backup. Besides alwaysExcludedPatterns, these
+// cover the content of unlogged relations, which a restored server replaces with their init forks.
+func excludePatterns(data fs.FS) ([]string, error) {
 	initForks, err := fs.Glob(data, "base/[0-9]*/[0-9]*_init")
-	patterns := slices.Clone(alwaysOmitted)
-	for _, fork := range initForks[:min(len(initForks), maxUnlogged)] {
+	patterns := slices.Clone(alwaysExcludedPatterns)
+	for _, fork := range initForks[:min(len(initForks), maxUnloggedRelations)] {
 		relation := strings.TrimSuffix(fork, "_init")
 		// The pattern matches further segments, _fsm and _vm.
 		patterns = append(patterns, relation, relation+"[._][0-9fv]*")

@@ -18,7 +18,7 @@ func TestOnlyUnloggedAndTemporaryRelationsAreOmitted(t *testing.T) {
 	for _, file := range slices.Concat(kept, omitted) {
 		data[file] = &fstest.MapFile{}
 	}
-	patterns, err := omittedFiles(data)
+	patterns, err := excludePatterns(data)
 	if err != nil {
 		t.Fatal(err)
 	}

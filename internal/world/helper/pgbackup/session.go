@@ -36,7 +36,7 @@ func connect(client Client) *session {
 	return s
 }
 
-func (s *session) line() (string, error) {
+func (s *session) readLine() (string, error) {
 	line, err := s.output.ReadString('\n')
 	return strings.TrimSuffix(line, "\n"), err
 }
@@ -45,7 +45,7 @@ func (s *session) line() (string, error) {
 func query[Row any](s *session, statement string) (row Row, _ error) {
 	// A write fails only once the session has ended, and the read then returns the cause.
 	_, _ = fmt.Fprintf(s.input, "select row_to_json(result) from (%s) result;\n", statement)
-	line, err := s.line()
+	line, err := s.readLine()
 	if err != nil {
 		return row, err
 	}

@@ -16,9 +16,9 @@ type walRange struct {
 	segmentSize, pageSize uint64
 }
 
-// parseRange returns the WAL range of a backup. It takes the start from the content of backup_label, and the end from a
-// WAL position such as 1/A0000F8.
-func parseRange(label, end string, s settings) (walRange, error) {
+// parseWALRange returns the WAL range of a backup. It takes the start from the content of backup_label, and the end
+// from a WAL position such as 1/A0000F8.
+func parseWALRange(label, end string, s settings) (walRange, error) {
 	r := walRange{segmentSize: s.SegmentSize, pageSize: s.PageSize}
 	var startHigh, startLow, endHigh, endLow uint64
 	_, startErr := fmt.Sscanf(label, "START WAL LOCATION: %X/%X (file %8X", &startHigh, &startLow, &r.timeline)
@@ -32,8 +32,8 @@ func parseRange(label, end string, s settings) (walRange, error) {
 	return r, nil
 }
 
-// segments returns the WAL position at which each of the range's segment files starts.
-func (r walRange) segments() (positions []uint64) {
+// segmentStartPositions returns the WAL position at which each of the range's segment files starts.
+func (r walRange) segmentStartPositions() (positions []uint64) {
 	for position := r.start - r.start%r.segmentSize; position < r.end; position += r.segmentSize {
 		positions = append(positions, position)
 	}
@@ -45,7 +45,7 @@ func (r walRange) segmentName(position uint64) string {
 }
 
 func (r walRange) segmentNames() (names []string) {
-	for _, position := range r.segments() {
+	for _, position := range r.segmentStartPositions() {
 		names = append(names, r.segmentName(position))
 	}
 	return names
@@ -56,7 +56,7 @@ func (r walRange) segmentNames() (names []string) {
 const pageAddressStart, pageAddressEnd = 8, 16
 
 func (r walRange) verify(wal fs.FS) error {
-	for _, position := range r.segments() {
+	for _, position := range r.segmentStartPositions() {
 		err := r.verifySegment(wal, position)
 		if errors.Is(err, fs.ErrNotExist) {
 			err = errors.New("the server has removed it, as it does beyond max_slot_wal_keep_size")

@@ -11,7 +11,7 @@ import (
 func rangeOf(t *testing.T, start, end string, megabytes uint64) walRange {
 	t.Helper()
 	label := "START WAL LOCATION: " + start + " (file 0000000A0000000000000000)\nLABEL: requeen\n"
-	r, err := parseRange(label, end, settings{SegmentSize: megabytes << 20, PageSize: 8192})
+	r, err := parseWALRange(label, end, settings{SegmentSize: megabytes << 20, PageSize: 8192})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestSegmentNames(t *testing.T) {
 }
 
 func TestUnknownLabelIsRefused(t *testing.T) {
-	if _, err := parseRange("LABEL: requeen\n", "0/100", settings{SegmentSize: 1 << 20, PageSize: 8192}); err == nil {
+	if _, err := parseWALRange("LABEL: requeen\n", "0/100", settings{SegmentSize: 1 << 20, PageSize: 8192}); err == nil {
 		t.Error("a label without a start was accepted")
 	}
 }
@@ -60,7 +60,7 @@ func TestIncompleteWALIsRefused(t *testing.T) {
 		"short":               {func(wal fstest.MapFS) { wal[names[2]].Data = wal[names[2]].Data[:65536] }, "not a file of"},
 	} {
 		wal := fstest.MapFS{}
-		for i, first := range r.segments() {
+		for i, first := range r.segmentStartPositions() {
 			data := make([]byte, r.segmentSize)
 			for offset := uint64(0); offset < r.segmentSize; offset += r.pageSize {
 				binary.NativeEndian.PutUint64(data[offset+8:], first+offset)

@@ -21,53 +21,55 @@ import (
 // merge moves the unpacked files from the staging directory into the restore target. It compares all files before it
 // moves the first one. Files that already match the backup are left alone, so an interrupted attempt can be repeated.
 type merge struct {
-	*place
-	staged *os.Root
-	answer Answer
+	*restoreTarget
+	stagingRoot *os.Root
+	answer      Answer
 
-	moves       []move
-	directories []directory // directories lists the requested directories that already exist, innermost first.
+	moves []move
+	// existingDirs lists the requested directories that already exist, innermost first.
+	existingDirs []existingDirectory
 }
 
 // move is a planned rename of one file or directory from the staging directory into the restore target.
 type move struct {
-	name     string
-	files    int
-	replaces bool
+	name             string
+	fileCount        int
+	replacesExisting bool
 }
 
-type directory struct {
+type existingDirectory struct {
 	name string
 	fs.FileInfo
 }
 
-// finish moves the unpacked files from the staging directory into the restore target, and syncs the disk.
-func (p *place) finish() (Answer, error) {
-	staged, err := p.openOwn(p.stage())
+// mergeStagedFiles moves the unpacked files from the staging directory into the restore target, and syncs the disk.
+func (p *restoreTarget) mergeStagedFiles() (Answer, error) {
+	staged, err := p.openVerifiedDir(p.stagingDirName())
 	if err != nil {
 		return Answer{}, err
 	}
 	defer func() { _ = staged.Close() }()
-	m := &merge{place: p, staged: staged}
-	if err := m.compareAll("."); err != nil {
+	m := &merge{restoreTarget: p, stagingRoot: staged}
+	if err := m.compareDirectory("."); err != nil {
 		return m.answer, fmt.Errorf("%w. Nothing was changed", err)
 	}
 	if err = m.moveAll(); err == nil {
-		err = m.setDirectories()
+		err = m.restoreDirectoryMetadata()
 	}
-	return m.answer, errors.Join(err, syncDisk(p.data))
+	return m.answer, errors.Join(err, syncFileSystem(p.targetRoot))
 }
 
-func syncDisk(root *os.Root) error {
+func syncFileSystem(root *os.Root) error {
 	f, err := openDirectory(root, ".")
 	if err != nil {
 		return err
 	}
-	return errors.Join(changes.SyncDisk(f), f.Close())
+	return errors.Join(changes.SyncFileSystem(f), f.Close())
 }
 
-// names returns the sorted names of a directory's entries. Unlike io/fs, it accepts names that are not valid UTF-8.
-func names(root *os.Root, dir string) ([]string, error) {
+// sortedEntryNames returns the sorted names of a directory's entries. Unlike io/fs, it accepts names that are not valid
+// UTF-8.
+func sortedEntryNames(root *os.Root, dir string) ([]string, error) {
 	f, err := openDirectory(root, dir)
 	if err != nil {
 		return nil, err
@@ -78,43 +80,44 @@ func names(root *os.Root, dir string) ([]string, error) {
 	return list, err
 }
 
-func (m *merge) compareAll(dir string) error {
-	list, err := names(m.staged, dir)
+func (m *merge) compareDirectory(dir string) error {
+	list, err := sortedEntryNames(m.stagingRoot, dir)
 	for _, name := range list {
 		if err == nil {
-			err = m.compare(path.Join(dir, name))
+			err = m.compareEntry(path.Join(dir, name))
 		}
 	}
 	return err
 }
 
-// compare compares one unpacked entry with its counterpart in the restore target, and plans the moves that are needed.
-func (m *merge) compare(name string) error {
-	wanted, err := m.staged.Lstat(name)
+// compareEntry compares one unpacked entry with its counterpart in the restore target, and plans the moves that are
+// needed.
+func (m *merge) compareEntry(name string) error {
+	wanted, err := m.stagingRoot.Lstat(name)
 	if err != nil {
 		return err
 	}
-	present, err := m.data.Lstat(name)
-	isAsked := slices.ContainsFunc(m.Paths, func(p string) bool { return isWithin(name, p) })
+	present, err := m.targetRoot.Lstat(name)
+	isRequested := slices.ContainsFunc(m.Paths, func(p string) bool { return isWithin(name, p) })
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return m.plan(move{name: name})
+		return m.planMove(move{name: name})
 	case err != nil:
 		return err
 	case wanted.IsDir() && present.IsDir():
-		err := m.compareAll(name)
-		if isAsked {
-			m.directories = append(m.directories, directory{name, wanted})
+		err := m.compareDirectory(name)
+		if isRequested {
+			m.existingDirs = append(m.existingDirs, existingDirectory{name, wanted})
 		}
 		return err
-	case !isAsked:
+	case !isRequested:
 		return fmt.Errorf("%s is a directory in the backup, and a link or a file now. "+
 			"To set that aside too, name it in -files", path.Join(m.path, name))
 	case m.isUnchanged(name, wanted, present):
 		m.answer.Unchanged++
 		return nil
 	}
-	return m.plan(move{name: name, replaces: true})
+	return m.planMove(move{name: name, replacesExisting: true})
 }
 
 func (m *merge) isUnchanged(name string, a, b fs.FileInfo) bool {
@@ -122,18 +125,18 @@ func (m *merge) isUnchanged(name string, a, b fs.FileInfo) bool {
 		return false
 	}
 	if !a.Mode().IsRegular() {
-		wanted, _ := m.staged.Readlink(name)
-		present, _ := m.data.Readlink(name)
-		return wanted == present && stat(a).Rdev == stat(b).Rdev
+		wanted, _ := m.stagingRoot.Readlink(name)
+		present, _ := m.targetRoot.Readlink(name)
+		return wanted == present && sysStat(a).Rdev == sysStat(b).Rdev
 	}
 	wanted, present := sha256.New(), sha256.New()
-	err := errors.Join(copyFile(wanted, m.staged, name, a.Size()), copyFile(present, m.data, name, a.Size()))
+	err := errors.Join(copyFile(wanted, m.stagingRoot, name, a.Size()), copyFile(present, m.targetRoot, name, a.Size()))
 	return err == nil && bytes.Equal(wanted.Sum(nil), present.Sum(nil))
 }
 
 // hasSameMetadata reports whether two entries have the same owner, mode, size and modification time.
 func hasSameMetadata(a, b fs.FileInfo) bool {
-	if stat(a).Uid != stat(b).Uid || stat(a).Gid != stat(b).Gid {
+	if sysStat(a).Uid != sysStat(b).Uid || sysStat(a).Gid != sysStat(b).Gid {
 		return false
 	}
 	return a.Mode() == b.Mode() && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
@@ -153,17 +156,17 @@ func copyFile(to io.Writer, root *os.Root, name string, size int64) error {
 	return err
 }
 
-// plan adds a move to the merge. It returns an error if a mount point is in the way, or if the file belongs to a SQLite
-// database.
-func (m *merge) plan(mv move) error {
+// planMove adds a move to the merge. It returns an error if a mount point is in the way, or if the file belongs to a
+// SQLite database.
+func (m *merge) planMove(mv move) error {
 	target := path.Join(m.path, mv.name)
-	for _, point := range m.mounts {
+	for _, point := range m.mountPoints {
 		overlapsTarget := isWithin(target, point) || isWithin(point, target)
 		if strings.HasPrefix(point, m.path+"/") && overlapsTarget {
 			return fmt.Errorf("something is mounted on %s, so %s can't be renamed", point, target)
 		}
 	}
-	for _, root := range []*os.Root{m.staged, m.data} {
+	for _, root := range []*os.Root{m.stagingRoot, m.targetRoot} {
 		var head bytes.Buffer
 		_ = copyFile(&head, root, mv.name, database.HeadSize) // A missing or short file is not a database.
 		if _, is := database.SQLitePart(mv.name, head.Bytes()); is {
@@ -171,16 +174,16 @@ func (m *merge) plan(mv move) error {
 			return fmt.Errorf("%s is a file of a SQLite database", target)
 		}
 	}
-	mv.files = m.countFiles(mv.name)
+	mv.fileCount = m.countFiles(mv.name)
 	m.moves = append(m.moves, mv)
 	return nil
 }
 
 func (m *merge) countFiles(name string) (n int) {
-	if info, err := m.staged.Lstat(name); err != nil || !info.IsDir() {
+	if info, err := m.stagingRoot.Lstat(name); err != nil || !info.IsDir() {
 		return 1
 	}
-	list, _ := names(m.staged, name) // The count appears only in a message.
+	list, _ := sortedEntryNames(m.stagingRoot, name) // The count appears only in a message.
 	for _, inner := range list {
 		n += m.countFiles(path.Join(name, inner))
 	}
@@ -189,54 +192,55 @@ func (m *merge) countFiles(name string) (n int) {
 
 func (m *merge) moveAll() (err error) {
 	var aside *os.Root
-	if slices.ContainsFunc(m.moves, func(mv move) bool { return mv.replaces }) {
-		if aside, err = m.newAside(); err != nil {
+	if slices.ContainsFunc(m.moves, func(mv move) bool { return mv.replacesExisting }) {
+		if aside, err = m.newDirForReplacedFiles(); err != nil {
 			return err
 		}
 		defer func() { _ = aside.Close() }()
 	}
 	for _, mv := range m.moves {
 		count := &m.answer.Added
-		if mv.replaces {
+		if mv.replacesExisting {
 			count = &m.answer.Replaced
-			err = m.replace(aside, mv.name)
+			err = m.replaceEntry(aside, mv.name)
 		} else {
-			err = between(m.staged, m.data, mv.name, renameToNew)
+			err = renameBetweenRoots(m.stagingRoot, m.targetRoot, mv.name, renameNoReplace)
 		}
 		if err != nil {
 			return fmt.Errorf("%s can't be put back: %w", path.Join(m.path, mv.name), err)
 		}
-		*count += mv.files
+		*count += mv.fileCount
 	}
 	return nil
 }
 
-// replace swaps a live file for the restored one, and leaves the old file in the directory aside. The swap is atomic if
-// the file system allows, so the application never finds the file missing. The old file never passes through the
-// staging directory, which is deleted afterwards.
-func (m *merge) replace(aside *os.Root, name string) error {
+// replaceEntry swaps a live file for the restored one, and leaves the old file in the directory aside. The swap is
+// atomic if the file system allows, so the application never finds the file missing. The old file never passes through
+// the staging directory, which is deleted afterwards.
+func (m *merge) replaceEntry(aside *os.Root, name string) error {
 	if err := aside.MkdirAll(path.Dir(name), 0o700); err != nil {
 		return err
 	}
-	if err := between(m.staged, aside, name, renameToNew); err != nil {
+	if err := renameBetweenRoots(m.stagingRoot, aside, name, renameNoReplace); err != nil {
 		return err
 	}
-	err := between(aside, m.data, name, exchange)
+	err := renameBetweenRoots(aside, m.targetRoot, name, renameExchange)
 	if err == nil {
 		return nil
 	}
-	if back := between(aside, m.staged, name, renameToNew); back != nil || !errors.Is(err, errors.ErrUnsupported) {
+	back := renameBetweenRoots(aside, m.stagingRoot, name, renameNoReplace)
+	if back != nil || !errors.Is(err, errors.ErrUnsupported) {
 		return errors.Join(err, back)
 	}
-	if err := between(m.data, aside, name, renameToNew); err != nil {
+	if err := renameBetweenRoots(m.targetRoot, aside, name, renameNoReplace); err != nil {
 		return err
 	}
-	return between(m.staged, m.data, name, renameToNew)
+	return renameBetweenRoots(m.stagingRoot, m.targetRoot, name, renameNoReplace)
 }
 
-// between renames an entry from one directory tree to the same path in another. Symbolic links can't redirect the
-// source or the destination out of its tree.
-func between(from, to *os.Root, name string, rename func(from, to int, base string) error) error {
+// renameBetweenRoots renames an entry from one directory tree to the same path in another. Symbolic links can't
+// redirect the source or the destination out of its tree.
+func renameBetweenRoots(from, to *os.Root, name string, rename func(from, to int, base string) error) error {
 	source, err := openDirectory(from, path.Dir(name))
 	if err != nil {
 		return err
@@ -254,16 +258,17 @@ func openDirectory(root *os.Root, name string) (*os.File, error) {
 	return root.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
 }
 
-// setDirectories gives the existing directories the owner, mode and modification time that they have in the backup.
-func (m *merge) setDirectories() error {
-	for _, d := range m.directories {
-		f, err := openDirectory(m.data, d.name)
+// restoreDirectoryMetadata gives the existing directories the owner, mode and modification time that they have in the
+// backup.
+func (m *merge) restoreDirectoryMetadata() error {
+	for _, d := range m.existingDirs {
+		f, err := openDirectory(m.targetRoot, d.name)
 		if err == nil {
 			err = errors.Join(
-				f.Chown(int(stat(d).Uid), int(stat(d).Gid)),
+				f.Chown(int(sysStat(d).Uid), int(sysStat(d).Gid)),
 				f.Chmod(d.Mode()),
 				f.Close(),
-				m.data.Chtimes(d.name, time.Time{}, d.ModTime()),
+				m.targetRoot.Chtimes(d.name, time.Time{}, d.ModTime()),
 			)
 		}
 		if err != nil {

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func renameWith(from, to int, base string, flags uint) error {
+func renameWithFlags(from, to int, base string, flags uint) error {
 	err := unix.Renameat2(from, base, to, base, flags)
 	if errors.Is(err, unix.EINVAL) { // NFS, for example, rejects the flags.
 		return errors.ErrUnsupported
@@ -14,14 +14,14 @@ func renameWith(from, to int, base string, flags uint) error {
 	return err
 }
 
-func exchange(from, to int, base string) error {
-	return renameWith(from, to, base, unix.RENAME_EXCHANGE)
+func renameExchange(from, to int, base string) error {
+	return renameWithFlags(from, to, base, unix.RENAME_EXCHANGE)
 }
 
-// renameToNew moves an entry between two open directories. It fails if the destination exists, as when the application
-// has created a file of that name in the meantime.
-func renameToNew(from, to int, base string) error {
-	if err := renameWith(from, to, base, unix.RENAME_NOREPLACE); !errors.Is(err, errors.ErrUnsupported) {
+// renameNoReplace moves an entry between two open directories. It fails if the destination exists, as when the
+// application has created a file of that name in the meantime.
+func renameNoReplace(from, to int, base string) error {
+	if err := renameWithFlags(from, to, base, unix.RENAME_NOREPLACE); !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
 	if unix.Fstatat(to, base, new(unix.Stat_t), unix.AT_SYMLINK_NOFOLLOW) == nil {

@@ -6,5 +6,5 @@ import "errors"
 
 // All hosts run Linux. These stubs only let requeen compile for the other systems on which users run it.
 
-func exchange(int, int, string) error    { return errors.ErrUnsupported }
-func renameToNew(int, int, string) error { return errors.ErrUnsupported }
+func renameExchange(int, int, string) error  { return errors.ErrUnsupported }
+func renameNoReplace(int, int, string) error { return errors.ErrUnsupported }

@@ -68,22 +68,22 @@ func Serve(in io.Reader, out io.Writer) error {
 
 // Do executes the request. After an error, the answer still describes what was done before the error.
 func (q Request) Do(mounts fill.Mounts) (a Answer, err error) {
-	p, err := openPlace(q, mounts)
+	p, err := openRestoreTarget(q, mounts)
 	if err != nil {
 		return a, err
 	}
 	defer p.close()
 	switch q.Act {
 	case Begin:
-		a.Stage, err = p.begin()
+		a.Stage, err = p.createStagingDir()
 		return a, err
 	case Finish:
-		a, err = p.finish()
+		a, err = p.mergeStagedFiles()
 	case Drop:
 	default:
 		return a, fmt.Errorf("%q is no stage of a restore", q.Act)
 	}
-	asides, endErr := p.end()
+	asides, endErr := p.cleanUp()
 	a.Asides = asides
 	if err == nil {
 		err = endErr

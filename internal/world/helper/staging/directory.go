@@ -47,7 +47,7 @@ func (d directory) close() {
 	}
 }
 
-func inDirectory(root *os.Root, name string, use func(directory) error) error {
+func withDirectory(root *os.Root, name string, use func(directory) error) error {
 	dir, err := openDirectory(root, name)
 	if err != nil {
 		return err
@@ -56,8 +56,8 @@ func inDirectory(root *os.Root, name string, use func(directory) error) error {
 	return use(dir)
 }
 
-// openDirectly opens a directory, and fails if its path contains a symbolic link.
-func openDirectly(name string) (*os.Root, error) {
+// openWithoutSymlinks opens a directory, and fails if its path contains a symbolic link.
+func openWithoutSymlinks(name string) (*os.Root, error) {
 	root, err := os.OpenRoot(name)
 	if err != nil {
 		return nil, err
@@ -70,12 +70,12 @@ func openDirectly(name string) (*os.Root, error) {
 	return root, nil
 }
 
-// openPrivate opens the staging directory, and verifies that it belongs to the current user: the owner of the parent
+// openStagingDir opens the staging directory, and verifies that it belongs to the current user: the owner of the parent
 // directory may have substituted another directory. The check is skipped on network file systems, which may report any
 // owner.
-func openPrivate(name string) (*os.Root, error) {
-	root, err := openDirectly(name)
-	if err != nil || !changes.IsLocal(name) {
+func openStagingDir(name string) (*os.Root, error) {
+	root, err := openWithoutSymlinks(name)
+	if err != nil || !changes.IsOnLocalFileSystem(name) {
 		return root, err
 	}
 	if info, err := root.Stat("."); err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
@@ -107,8 +107,8 @@ func (d directory) openRegular(name string, flag int) (*os.File, error) {
 	return d.OpenFile(name, flag|unix.O_NONBLOCK, 0o600)
 }
 
-// makeSpecial creates a symbolic link, a named pipe or a device file.
-func (d directory) makeSpecial(f *File) error {
+// createSpecialFile creates a symbolic link, a named pipe or a device file.
+func (d directory) createSpecialFile(f *File) error {
 	if f.Mode.Type() == fs.ModeSymlink {
 		return d.Symlink(f.Target, f.Name)
 	}
@@ -117,9 +117,11 @@ func (d directory) makeSpecial(f *File) error {
 		fs.ModeDevice:                     unix.S_IFBLK,
 		fs.ModeDevice | fs.ModeCharDevice: unix.S_IFCHR,
 	}
-	return unix.Mknod(d.pathOf(f.Name), kinds[f.Mode.Type()]|0o600, int(f.Device)) // macOS has no Mknodat.
+	return unix.Mknod(d.procFDPath(f.Name), kinds[f.Mode.Type()]|0o600, int(f.Device)) // macOS has no Mknodat.
 }
 
-// pathOf returns a path to an entry through the directory's file descriptor, so that renaming a parent directory can't
-// redirect the path.
-func (d directory) pathOf(name string) string { return fmt.Sprintf("/proc/self/fd/%d/%s", d.fd, name) }
+// procFDPath returns a path to an entry through the directory's file descriptor, so that renaming a parent directory
+// can't redirect the path.
+func (d directory) procFDPath(name string) string {
+	return fmt.Sprintf("/proc/self/fd/%d/%s", d.fd, name)
+}

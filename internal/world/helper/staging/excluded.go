@@ -31,17 +31,19 @@ type Exclusion interface {
 type Swap struct {
 	old, restored *os.Root
 	exclusion     Exclusion
-	working       map[string][]*regexp.Regexp // working caches the patterns of database working files, by directory.
+	// workingFilePatterns caches the patterns of database working files, by directory.
+	workingFilePatterns map[string][]*regexp.Regexp
 }
 
 // WithSwap opens the old and the restored tree, calls use, and closes them again. The restored tree may be missing.
 func WithSwap(old, restored string, exclusion Exclusion, use func(*Swap) error) (err error) {
-	s := &Swap{exclusion: exclusion, working: map[string][]*regexp.Regexp{}}
-	if s.old, err = openDirectly(old); err != nil {
+	s := &Swap{exclusion: exclusion, workingFilePatterns: map[string][]*regexp.Regexp{}}
+	if s.old, err = openWithoutSymlinks(old); err != nil {
 		return err
 	}
 	defer func() { _ = s.old.Close() }()
-	if s.restored, err = openDirectly(restored); errors.Is(err, fs.ErrNotExist) { // The target has been deleted since.
+	if s.restored, err = openWithoutSymlinks(restored); errors.Is(err, fs.ErrNotExist) {
+		// The target has been deleted since.
 		s.restored = nil
 		return use(s)
 	} else if err != nil {
@@ -51,8 +53,8 @@ func WithSwap(old, restored string, exclusion Exclusion, use func(*Swap) error) 
 	return use(s)
 }
 
-// infoOf returns the Lstat result for an entry, or nil if the tree is nil or lacks the entry.
-func infoOf(tree *os.Root, name string) fs.FileInfo {
+// lstatOrNil returns the Lstat result for an entry, or nil if the tree is nil or lacks the entry.
+func lstatOrNil(tree *os.Root, name string) fs.FileInfo {
 	if tree == nil {
 		return nil
 	}
@@ -60,13 +62,13 @@ func infoOf(tree *os.Root, name string) fs.FileInfo {
 	return info
 }
 
-func hasFile(tree *os.Root, name string) bool {
-	info := infoOf(tree, name)
+func hasRegularFile(tree *os.Root, name string) bool {
+	info := lstatOrNil(tree, name)
 	return info != nil && info.Mode().IsRegular()
 }
 
-func (s *Swap) entries(dir string) (entries []fs.DirEntry, err error) {
-	err = inDirectory(s.old, dir, func(d directory) error {
+func (s *Swap) readOldDir(dir string) (entries []fs.DirEntry, err error) {
+	err = withDirectory(s.old, dir, func(d directory) error {
 		entries, err = d.file.ReadDir(-1)
 		return err
 	})
@@ -76,56 +78,56 @@ func (s *Swap) entries(dir string) (entries []fs.DirEntry, err error) {
 	return entries, err
 }
 
-// walk calls visit for the outermost entries below a directory of the old tree that must be carried over to the
+// walkExcluded calls visit for the outermost entries below a directory of the old tree that must be carried over to the
 // restored tree.
-func (s *Swap) walk(dir string, visit func(name string, isDir bool) error) error {
-	entries, err := s.entries(dir)
+func (s *Swap) walkExcluded(dir string, visit func(name string, isDir bool) error) error {
+	entries, err := s.readOldDir(dir)
 	for _, e := range entries {
 		switch name := path.Join(dir, e.Name()); {
 		case err != nil:
 			return err
-		case s.stays(name, e.IsDir()):
+		case s.mustCarryOver(name, e.IsDir()):
 			err = visit(name, e.IsDir())
 		case e.IsDir() && s.exclusion.MayMatchBelow(name):
-			err = s.walk(name, visit)
+			err = s.walkExcluded(name, visit)
 		}
 	}
 	return err
 }
 
-// stays reports whether an entry of the old tree must be carried over to the restored tree. A database's journal and
-// similar files follow the decision for the main database file.
-func (s *Swap) stays(name string, isDir bool) bool {
+// mustCarryOver reports whether an entry of the old tree must be carried over to the restored tree. A database's
+// journal and similar files follow the decision for the main database file.
+func (s *Swap) mustCarryOver(name string, isDir bool) bool {
 	file, isSideFile := database.MainFile(name)
 	if isSideFile && !isDir && s.hasFileInEitherTree(file) {
 		name = file
 	}
-	return s.exclusion.Matches(name) && !s.isOfReplacedStore(name, isDir)
+	return s.exclusion.Matches(name) && !s.belongsToReplacedDatabase(name, isDir)
 }
 
 func (s *Swap) hasFileInEitherTree(name string) bool {
-	return hasFile(s.old, name) || hasFile(s.restored, name)
+	return hasRegularFile(s.old, name) || hasRegularFile(s.restored, name)
 }
 
 func (s *Swap) hasFileInBothTrees(name string) bool {
-	return hasFile(s.old, name) && hasFile(s.restored, name)
+	return hasRegularFile(s.old, name) && hasRegularFile(s.restored, name)
 }
 
-// isOfReplacedStore reports whether an excluded entry belongs to a database that the restore replaces. That is true of
-// the database's working files and of directories that contain such files. It is also true of a file that the backup
-// contains despite the exclusion, because a database's own backup tool ignores exclusion patterns.
-func (s *Swap) isOfReplacedStore(name string, isDir bool) bool {
+// belongsToReplacedDatabase reports whether an excluded entry belongs to a database that the restore replaces. That is
+// true of the database's working files and of directories that contain such files. It is also true of a file that the
+// backup contains despite the exclusion, because a database's own backup tool ignores exclusion patterns.
+func (s *Swap) belongsToReplacedDatabase(name string, isDir bool) bool {
 	for dir := name; dir != "."; {
 		dir = path.Dir(dir)
 		relative := strings.TrimPrefix(name, dir+"/")
-		for _, working := range s.workingFiles(dir) {
+		for _, working := range s.replacedWorkingFiles(dir) {
 			if working.MatchString(relative) || s.hasFileInBothTrees(name) {
 				return true
 			}
 			if !isDir {
 				continue
 			}
-			inside, _ := s.entries(name)
+			inside, _ := s.readOldDir(name)
 			isWorkingFile := func(e fs.DirEntry) bool { return working.MatchString(relative + "/" + e.Name()) }
 			if slices.ContainsFunc(inside, isWorkingFile) {
 				return true
@@ -135,20 +137,20 @@ func (s *Swap) isOfReplacedStore(name string, isDir bool) bool {
 	return false
 }
 
-// workingFiles returns the patterns of the working files of those databases in a directory that the restore replaces.
-// Moving excluded entries between the trees does not change the result.
-func (s *Swap) workingFiles(dir string) []*regexp.Regexp {
-	patterns, isKnown := s.working[dir]
+// replacedWorkingFiles returns the patterns of the working files of those databases in a directory that the restore
+// replaces. Moving excluded entries between the trees does not change the result.
+func (s *Swap) replacedWorkingFiles(dir string) []*regexp.Regexp {
+	patterns, isKnown := s.workingFilePatterns[dir]
 	if !isKnown {
 		patterns = database.WorkingFiles(func(sign string) bool {
 			sign = path.Join(dir, sign)
-			isOld, isRestored := infoOf(s.old, sign) != nil, infoOf(s.restored, sign) != nil
+			isOld, isRestored := lstatOrNil(s.old, sign) != nil, lstatOrNil(s.restored, sign) != nil
 			if isOld && isRestored {
 				return true
 			}
 			return (isOld || isRestored) && !s.exclusion.Matches(sign)
 		})
-		s.working[dir] = patterns
+		s.workingFilePatterns[dir] = patterns
 	}
 	return patterns
 }
@@ -157,16 +159,16 @@ func (s *Swap) workingFiles(dir string) []*regexp.Regexp {
 // not be carried over. If a database file is excluded, Prepare removes its journal files from the restored tree,
 // because they are older than the database.
 func (s *Swap) Prepare() error {
-	top := infoOf(s.restored, ".")
+	top := lstatOrNil(s.restored, ".")
 	if top == nil {
 		return errors.New("the unpacked data are gone")
 	}
-	return s.walk(".", func(name string, isDir bool) error {
-		if parent := infoOf(s.old, path.Dir(name)); parent != nil && statusOf(parent).Dev != statusOf(top).Dev {
+	return s.walkExcluded(".", func(name string, isDir bool) error {
+		if parent := lstatOrNil(s.old, path.Dir(name)); parent != nil && sysStat(parent).Dev != sysStat(top).Dev {
 			return fmt.Errorf("%s lies in a subvolume that the restore replaces", name)
 		}
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-			if info := infoOf(s.restored, dir); info != nil && !info.IsDir() {
+			if info := lstatOrNil(s.restored, dir); info != nil && !info.IsDir() {
 				return fmt.Errorf("%s lies in %s, which is no directory in the backup", name, dir)
 			}
 		}
@@ -175,7 +177,7 @@ func (s *Swap) Prepare() error {
 		}
 		var err error
 		for _, suffix := range database.SideFiles {
-			if hasFile(s.restored, name+suffix) && !hasFile(s.restored, name) {
+			if hasRegularFile(s.restored, name+suffix) && !hasRegularFile(s.restored, name) {
 				err = errors.Join(err, s.restored.Remove(name+suffix), changes.FlushDirectory(s.restored))
 			}
 		}
@@ -183,7 +185,7 @@ func (s *Swap) Prepare() error {
 	})
 }
 
-func statusOf(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Stat_t) }
+func sysStat(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Stat_t) }
 
 // Keep runs after the trees are swapped, and moves the excluded entries from the old tree into the restored one. It can
 // be interrupted and repeated.
@@ -191,21 +193,21 @@ func (s *Swap) Keep() error {
 	if s.restored == nil {
 		return errors.New("the restored data are gone")
 	}
-	return s.walk(".", s.move)
+	return s.walkExcluded(".", s.moveToRestored)
 }
 
-// move renames one excluded entry from the old tree into the restored tree. It replaces nothing except an empty
-// directory. If a file's name has been taken since an interruption, the file stays in the old tree.
-func (s *Swap) move(name string, isDir bool) error {
-	if taken := infoOf(s.restored, name); taken != nil {
+// moveToRestored renames one excluded entry from the old tree into the restored tree. It replaces nothing except an
+// empty directory. If a file's name has been taken since an interruption, the file stays in the old tree.
+func (s *Swap) moveToRestored(name string, isDir bool) error {
+	if taken := lstatOrNil(s.restored, name); taken != nil {
 		if !isDir || !taken.IsDir() {
 			return nil
 		}
 		if s.restored.Remove(name) != nil {
-			return s.walk(name, s.move)
+			return s.walkExcluded(name, s.moveToRestored)
 		}
 	}
-	return s.inParent(name, func(from, to directory, base string) error {
+	return s.withParentDirs(name, func(from, to directory, base string) error {
 		if err := unix.Renameat(from.fd, base, to.fd, base); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -213,17 +215,17 @@ func (s *Swap) move(name string, isDir bool) error {
 	})
 }
 
-// inParent calls use with an entry's parent directory, opened in both trees. It creates the parent in the restored tree
-// if necessary, and preserves that parent's modification time.
-func (s *Swap) inParent(name string, use func(old, restored directory, base string) error) error {
+// withParentDirs calls use with an entry's parent directory, opened in both trees. It creates the parent in the
+// restored tree if necessary, and preserves that parent's modification time.
+func (s *Swap) withParentDirs(name string, use func(old, restored directory, base string) error) error {
 	dir := path.Dir(name)
-	if infoOf(s.restored, dir) == nil {
-		if err := s.inParent(dir, copyDirectory); err != nil {
+	if lstatOrNil(s.restored, dir) == nil {
+		if err := s.withParentDirs(dir, cloneEmptyDirectory); err != nil {
 			return err
 		}
 	}
-	return inDirectory(s.old, dir, func(old directory) error {
-		return inDirectory(s.restored, dir, func(restored directory) error {
+	return withDirectory(s.old, dir, func(old directory) error {
+		return withDirectory(s.restored, dir, func(restored directory) error {
 			before, err := restored.Stat(".")
 			if err != nil {
 				return err
@@ -235,15 +237,15 @@ func (s *Swap) inParent(name string, use func(old, restored directory, base stri
 	})
 }
 
-// copyDirectory creates an empty directory in the restored tree with the metadata of the old one. It renames the
+// cloneEmptyDirectory creates an empty directory in the restored tree with the metadata of the old one. It renames the
 // directory into place last, so that an interruption can't leave one with the wrong owner.
-func copyDirectory(old, restored directory, name string) error {
+func cloneEmptyDirectory(old, restored directory, name string) error {
 	const unnamed = ".requeen-directory"
 	info, err := old.Lstat(name)
 	if err != nil {
 		return err
 	}
-	f := File{Mode: info.Mode(), UID: statusOf(info).Uid, GID: statusOf(info).Gid, Modified: info.ModTime()}
+	f := File{Mode: info.Mode(), UID: sysStat(info).Uid, GID: sysStat(info).Gid, Modified: info.ModTime()}
 	if f.Attributes, err = changes.Attributes(path.Join(old.Name(), name)); err != nil {
 		return err
 	}
@@ -262,12 +264,12 @@ func (s *Swap) FirstExcluded() (first string, err error) {
 	var visit func(string, bool) error
 	visit = func(name string, isDir bool) error {
 		if isDir {
-			return s.walk(name, visit)
+			return s.walkExcluded(name, visit)
 		}
 		first = name
 		return fs.SkipAll
 	}
-	if err = s.walk(".", visit); first != "" {
+	if err = s.walkExcluded(".", visit); first != "" {
 		return first, nil
 	}
 	return "", err

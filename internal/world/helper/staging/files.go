@@ -19,12 +19,12 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// link reports whether a staged file is unchanged since it was last verified. If the file is missing, link first
-// hard-links the live file into the staged tree, provided that its metadata match. For a file that still needs
+// reuseExistingFile reports whether a staged file is unchanged since it was last verified. If the file is missing, link
+// first hard-links the live file into the staged tree, provided that its metadata match. For a file that still needs
 // verifying, link sets f.Verified to the fingerprint from before the content is read.
-func (b *build) link(at site, f *File) (isDone bool, _ error) {
+func (b *build) reuseExistingFile(at directoryPair, f *File) (isDone bool, _ error) {
 	st, err := at.staged.stat(f.Name)
-	if errors.Is(err, fs.ErrNotExist) && b.mayLink(at, f) {
+	if errors.Is(err, fs.ErrNotExist) && b.mayHardLinkLiveFile(at, f) {
 		_ = unix.Linkat(at.live.fd, f.Name, at.staged.fd, f.Name, 0) // If linking fails, the file is copied.
 		st, err = at.staged.stat(f.Name)
 	}
@@ -33,16 +33,16 @@ func (b *build) link(at site, f *File) (isDone bool, _ error) {
 		// file after a power failure.
 		return false, at.staged.Chtimes(f.Name, time.Time{}, time.Now())
 	}
-	f.earlier = nil
+	f.previousVersion = nil
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return false, nil
 	case err != nil:
 		return false, err
-	case !b.claim(&st), b.Copies && st.Nlink > 1:
+	case !b.claimInode(&st), b.Copies && st.Nlink > 1:
 		return false, at.staged.Remove(f.Name)
 	}
-	current := b.markOf(&st)
+	current := b.fingerprintOf(&st)
 	isDone = current == f.Verified
 	f.Verified = current
 	return isDone, nil
@@ -51,22 +51,23 @@ func (b *build) link(at site, f *File) (isDone bool, _ error) {
 // canPatchInPlace reports whether the staged file still holds a verified earlier version of f, and has no other hard
 // link, so that only the changed chunks need writing.
 func (b *build) canPatchInPlace(f *File, st *unix.Stat_t) bool {
-	if f.earlier == nil || b.markOf(st) != f.earlier.Verified {
+	if f.previousVersion == nil || b.fingerprintOf(st) != f.previousVersion.Verified {
 		return false
 	}
 	return isRegular(st) && st.Nlink == 1
 }
 
-// mayLink reports whether the live file may be hard-linked into the staged tree if its content proves correct. A SQLite
-// database is never linked, so that it remains in the old tree together with its journal, which is useless alone.
-func (b *build) mayLink(at site, f *File) bool {
+// mayHardLinkLiveFile reports whether the live file may be hard-linked into the staged tree if its content proves
+// correct. A SQLite database is never linked, so that it remains in the old tree together with its journal, which is
+// useless alone.
+func (b *build) mayHardLinkLiveFile(at directoryPair, f *File) bool {
 	if !b.isLocal || b.Copies {
 		return false
 	}
 	if at.live.Root == nil || !f.Mode.IsRegular() {
 		return false
 	}
-	if st, err := at.live.stat(f.Name); err != nil || !f.hasStatus(&st) {
+	if st, err := at.live.stat(f.Name); err != nil || !f.matchesStat(&st) {
 		return false
 	}
 	const smallestPage = 512
@@ -85,15 +86,15 @@ func isSQLite(dir directory, name string) bool {
 	return is
 }
 
-// verify reports whether a staged file matches the backup. It removes a wrong file that has other hard links, so that
-// no later step writes to a live file.
-func (b *build) verify(at site, f *File) (isDone bool, _ error) {
+// verifyStagedFile reports whether a staged file matches the backup. It removes a wrong file that has other hard links,
+// so that no later step writes to a live file.
+func (b *build) verifyStagedFile(at directoryPair, f *File) (isDone bool, _ error) {
 	st, err := at.staged.stat(f.Name)
 	if err != nil {
-		return false, nil //nolint:nilerr // copyChunks creates the file, or reports why it can't
+		return false, nil //nolint:nilerr // copyLocalChunks creates the file, or reports why it can't
 	}
-	if f.Mode.IsRegular() && f.hasStatus(&st) && f.hasAttributes(at.staged) {
-		if isDone, err = b.hasContent(at.staged, f); isDone || err != nil {
+	if f.Mode.IsRegular() && f.matchesStat(&st) && f.matchesExtendedAttributes(at.staged) {
+		if isDone, err = b.hasExpectedContent(at.staged, f); isDone || err != nil {
 			return isDone, err
 		}
 	}
@@ -103,17 +104,17 @@ func (b *build) verify(at site, f *File) (isDone bool, _ error) {
 	return false, nil
 }
 
-func (b *build) hasContent(dir directory, f *File) (bool, error) {
+func (b *build) hasExpectedContent(dir directory, f *File) (bool, error) {
 	file, _ := dir.openRegular(f.Name, os.O_RDONLY) // If the file can't be opened, no chunk will match.
 	defer func() { _ = file.Close() }()
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
 	var offset int64
 	for _, c := range f.Chunks {
-		if !readChunk(file, offset, c, buffer) {
+		if !readAndVerifyChunk(file, offset, c, buffer) {
 			return false, nil
 		}
-		if err := b.advance(c.Size); err != nil {
+		if err := b.reportProgress(c.Size); err != nil {
 			return false, err
 		}
 		offset += c.Size
@@ -123,29 +124,29 @@ func (b *build) hasContent(dir directory, f *File) (bool, error) {
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// readChunk reads the bytes at offset into buffer, and reports whether they match the chunk's digest. The file may be
-// nil.
-func readChunk(file *os.File, offset int64, c Chunk, buffer *[]byte) bool {
+// readAndVerifyChunk reads the bytes at offset into buffer, and reports whether they match the chunk's digest. The file
+// may be nil.
+func readAndVerifyChunk(file *os.File, offset int64, c Chunk, buffer *[]byte) bool {
 	*buffer = slices.Grow((*buffer)[:0], int(c.Size))[:c.Size]
 	_, err := file.ReadAt(*buffer, offset)
 	return err == nil && IDOf(*buffer) == c.ID
 }
 
-// zeros returns the ID of the all-zero chunk into which restic divides the holes of sparse files.
-var zeros = sync.OnceValue(func() ChunkID { return IDOf(make([]byte, 512<<10)) })
+// zeroChunkID returns the ID of the all-zero chunk into which restic divides the holes of sparse files.
+var zeroChunkID = sync.OnceValue(func() ChunkID { return IDOf(make([]byte, 512<<10)) })
 
-// mostSpare caps the number of bytes that a build must leave free for the running applications.
-const mostSpare = 200 << 20
+// maxFreeSpaceReserve caps the number of bytes that a build must leave free for the running applications.
+const maxFreeSpaceReserve = 200 << 20
 
-// checkRoom returns a NoRoomError if the disk has too little free space for the files in the batches. It also counts
-// these files in b.transfer.
-func (b *build) checkRoom(batches []batch) error {
+// checkFreeSpace returns a NoRoomError if the disk has too little free space for the files in the batches. It also
+// counts these files in b.transfer.
+func (b *build) checkFreeSpace(batches []fileBatch) error {
 	var needed int64
-	_, err := b.each(batches, func(at site, f *File) (bool, error) {
+	_, err := b.runStepOnFiles(batches, func(at directoryPair, f *File) (bool, error) {
 		st, _ := at.staged.stat(f.Name) // A missing file has no blocks.
 		size := -st.Blocks * 512
 		for _, c := range f.Chunks {
-			if c.ID != zeros() {
+			if c.ID != zeroChunkID() {
 				size += c.Size
 			}
 		}
@@ -155,26 +156,26 @@ func (b *build) checkRoom(batches []batch) error {
 		b.transfer.Files++
 		return true, nil
 	})
-	needed += min(needed/4, mostSpare)
-	if free := changes.Free(b.stagePath); err == nil && free < needed {
+	needed += min(needed/4, maxFreeSpaceReserve)
+	if free := changes.Free(b.stagingPath); err == nil && free < needed {
 		return &NoRoomError{fmt.Sprintf("%s has %s free, and the files that differ from the backup need %s",
-			path.Dir(b.stagePath), words.DecimalSize(free), words.DecimalSize(needed))}
+			path.Dir(b.stagingPath), words.DecimalSize(free), words.DecimalSize(needed))}
 	}
 	return err
 }
 
-// gap is a position in a staged file whose chunk must be fetched from the repository.
-type gap struct {
+// missingChunkLocation is a position in a staged file whose chunk must be fetched from the repository.
+type missingChunkLocation struct {
 	directory string
 	file      *File
 	offset    int64
 }
 
-// copyChunks fills a staged file with the chunks that are available on the host, and records which chunks must be
+// copyLocalChunks fills a staged file with the chunks that are available on the host, and records which chunks must be
 // fetched.
-func (b *build) copyChunks(at site, f *File) (isDone bool, err error) {
+func (b *build) copyLocalChunks(at directoryPair, f *File) (isDone bool, err error) {
 	if !f.Mode.IsRegular() {
-		return false, at.staged.makeSpecial(f)
+		return false, at.staged.createSpecialFile(f)
 	}
 	before, _ := at.staged.stat(f.Name) // A missing file has size 0.
 	staged, err := at.staged.openRegular(f.Name, os.O_RDWR|os.O_CREATE)
@@ -187,20 +188,21 @@ func (b *build) copyChunks(at site, f *File) (isDone bool, err error) {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
 	var offset int64
-	present := f.earlierChunks()
+	present := f.previousChunksByOffset()
 	err = staged.Truncate(f.size())
 	for _, c := range f.Chunks {
 		switch {
 		case err != nil:
 			return false, err
 		case present[offset] == c:
-		case offset >= before.Size && c.ID == zeros(), offset < before.Size && readChunk(staged, offset, c, buffer):
-			err = b.advance(c.Size)
-		case readChunk(live, offset, c, buffer):
-			err = errors.Join(writeChunk(staged, offset, *buffer), b.advance(c.Size))
+		case offset >= before.Size && c.ID == zeroChunkID(),
+			offset < before.Size && readAndVerifyChunk(staged, offset, c, buffer):
+			err = b.reportProgress(c.Size)
+		case readAndVerifyChunk(live, offset, c, buffer):
+			err = errors.Join(writeChunk(staged, offset, *buffer), b.reportProgress(c.Size))
 		default:
 			b.mu.Lock()
-			b.lacks[c.ID] = append(b.lacks[c.ID], gap{at.path, f, offset})
+			b.missingChunks[c.ID] = append(b.missingChunks[c.ID], missingChunkLocation{at.path, f, offset})
 			b.transfer.Bytes += c.Size
 			b.mu.Unlock()
 		}
@@ -212,8 +214,8 @@ func (b *build) copyChunks(at site, f *File) (isDone bool, err error) {
 // writeChunk writes content at an offset. It skips blocks of zeros that the file already has, so that holes are
 // preserved.
 func writeChunk(to *os.File, offset int64, content []byte) error {
-	for block := range slices.Chunk(content, len(emptyBlock)) {
-		if !bytes.Equal(block, emptyBlock[:]) || !hasEmptyBlock(to, offset) {
+	for block := range slices.Chunk(content, len(zeroBlock)) {
+		if !bytes.Equal(block, zeroBlock[:]) || !hasZeroBlockAt(to, offset) {
 			if _, err := to.WriteAt(block, offset); err != nil {
 				return err
 			}
@@ -223,42 +225,42 @@ func writeChunk(to *os.File, offset int64, content []byte) error {
 	return nil
 }
 
-var emptyBlock [64 << 10]byte
+var zeroBlock [64 << 10]byte
 
-func hasEmptyBlock(file *os.File, offset int64) bool {
-	present := make([]byte, len(emptyBlock))
+func hasZeroBlockAt(file *os.File, offset int64) bool {
+	present := make([]byte, len(zeroBlock))
 	_, err := file.ReadAt(present, offset)
-	return err == nil && bytes.Equal(present, emptyBlock[:])
+	return err == nil && bytes.Equal(present, zeroBlock[:])
 }
 
-// fetchChunks requests the missing chunks from requeen, and writes them into the staged files.
-func (b *build) fetchChunks() error {
-	if len(b.lacks) == 0 {
+// fetchMissingChunks requests the missing chunks from requeen, and writes them into the staged files.
+func (b *build) fetchMissingChunks() error {
+	if len(b.missingChunks) == 0 {
 		return nil
 	}
-	if err := b.peer.send(message{Lacks: slices.Collect(maps.Keys(b.lacks))}); err != nil {
+	if err := b.requeen.send(helperMessage{Lacks: slices.Collect(maps.Keys(b.missingChunks))}); err != nil {
 		return err
 	}
-	for content := []byte{}; len(b.lacks) > 0; {
-		if err := b.peer.from.Decode(&content); err != nil {
+	for content := []byte{}; len(b.missingChunks) > 0; {
+		if err := b.requeen.decoder.Decode(&content); err != nil {
 			return err
 		}
 		id := IDOf(content)
-		if b.lacks[id] == nil {
+		if b.missingChunks[id] == nil {
 			return errors.New("a chunk has arrived with other bytes than were asked for")
 		}
-		for _, g := range b.lacks[id] {
-			if err := errors.Join(b.advance(int64(len(content))), b.fill(g, content)); err != nil {
+		for _, g := range b.missingChunks[id] {
+			if err := errors.Join(b.reportProgress(int64(len(content))), b.writeFetchedChunk(g, content)); err != nil {
 				return err
 			}
 		}
-		delete(b.lacks, id)
+		delete(b.missingChunks, id)
 	}
 	return nil
 }
 
-func (b *build) fill(g gap, content []byte) error {
-	return inDirectory(b.tree, g.directory, func(dir directory) error {
+func (b *build) writeFetchedChunk(g missingChunkLocation, content []byte) error {
+	return withDirectory(b.stagedTree, g.directory, func(dir directory) error {
 		file, err := dir.openRegular(g.file.Name, os.O_RDWR)
 		if err != nil {
 			return err
@@ -267,6 +269,6 @@ func (b *build) fill(g gap, content []byte) error {
 	})
 }
 
-func (b *build) finishFile(at site, f *File) (isDone bool, _ error) {
+func (b *build) setFileMetadata(at directoryPair, f *File) (isDone bool, _ error) {
 	return true, b.setMetadata(at.staged, f.Name, f)
 }

@@ -49,10 +49,10 @@ type File struct {
 	FirstName *Position
 
 	// Verified is the fingerprint that the staged entry had when it was found to match the backup.
-	Verified mark
+	Verified fingerprint
 
-	// earlier is the entry from the previous build's listing if that differs from this one, and otherwise nil.
-	earlier *File
+	// previousVersion is the entry from the previous build's listing if that differs from this one, and otherwise nil.
+	previousVersion *File
 }
 
 // Position locates a file in a listing, by the index of its directory and its index in that directory's Files.
@@ -80,14 +80,14 @@ func (f *File) size() (sum int64) {
 	return sum
 }
 
-// mark holds the status fields of a file that change whenever the file does.
-type mark struct {
+// fingerprint holds the status fields of a file that change whenever the file does.
+type fingerprint struct {
 	Inode                   uint64
 	Size, Modified, Changed int64
 }
 
-func (b *build) markOf(st *unix.Stat_t) mark {
-	m := mark{Size: st.Size, Modified: st.Mtim.Nano(), Changed: st.Ctim.Nano()}
+func (b *build) fingerprintOf(st *unix.Stat_t) fingerprint {
+	m := fingerprint{Size: st.Size, Modified: st.Mtim.Nano(), Changed: st.Ctim.Nano()}
 	if b.isLocal { // FUSE may report a different inode number each time.
 		m.Inode = st.Ino
 	}
@@ -116,9 +116,9 @@ func receiveListing(from *gob.Decoder) (list []Directory, err error) {
 	return list, err
 }
 
-// savedListing returns the listing that the last complete build has saved, and its version. It returns nil if there is
-// no readable listing.
-func savedListing(stage *os.Root) (list []Directory, version string) {
+// readSavedListing returns the listing that the last complete build has saved, and its version. It returns nil if there
+// is no readable listing.
+func readSavedListing(stage *os.Root) (list []Directory, version string) {
 	f, err := stage.Open(ListingName)
 	if err != nil {
 		return nil, ""
@@ -137,7 +137,7 @@ func savedListing(stage *os.Root) (list []Directory, version string) {
 // loadListing returns the listing of the requested version, and asks requeen for it unless the saved listing has that
 // version. Unchanged subtrees and the fingerprints of verified files are taken from the saved listing.
 func (b *build) loadListing() ([]Directory, error) {
-	saved, version := savedListing(b.stage)
+	saved, version := readSavedListing(b.stagingRoot)
 	if saved != nil && version == b.Version {
 		return saved, nil
 	}
@@ -145,25 +145,25 @@ func (b *build) loadListing() ([]Directory, error) {
 	for i, d := range saved {
 		known[d.Path], positions[d.Path] = d.Subtree, i
 	}
-	if err := b.peer.send(message{NeedsListing: true, Known: known}); err != nil {
+	if err := b.requeen.send(helperMessage{NeedsListing: true, Known: known}); err != nil {
 		return nil, err
 	}
-	list, err := receiveListing(b.peer.from)
+	list, err := receiveListing(b.requeen.decoder)
 	for i := 0; i < len(list); i++ {
 		d := list[i]
 		if at, isSaved := positions[d.Path]; d.Subtree.ID != "" && d.Subtree == known[d.Path] {
 			saved[at].Self = d.Self
 			i += copy(list[i:], saved[at:at+d.Subtree.Directories]) - 1
 		} else if isSaved {
-			inheritMarks(d.Files, saved[at].Files)
+			inheritFingerprints(d.Files, saved[at].Files)
 		}
 	}
 	return list, err
 }
 
-// inheritMarks compares two versions of a directory's files, both sorted by name. An unchanged file inherits its
+// inheritFingerprints compares two versions of a directory's files, both sorted by name. An unchanged file inherits its
 // earlier fingerprint, and a changed file gets a pointer to its earlier version.
-func inheritMarks(files, earlier []File) {
+func inheritFingerprints(files, earlier []File) {
 	for i := range files {
 		f := &files[i]
 		at, isFound := slices.BinarySearchFunc(earlier, f.Name, func(e File, name string) int {
@@ -175,7 +175,7 @@ func inheritMarks(files, earlier []File) {
 		if f.FirstName == nil && f.equals(&earlier[at]) {
 			f.Verified = earlier[at].Verified
 		} else {
-			f.earlier = &earlier[at]
+			f.previousVersion = &earlier[at]
 		}
 	}
 }
@@ -186,15 +186,15 @@ func (f *File) equals(o *File) bool {
 	return hasSameStatus && hasSameContent && maps.EqualFunc(f.Attributes, o.Attributes, bytes.Equal)
 }
 
-// earlierChunks returns the chunks that the staged file still has from its earlier version, keyed by offset. It returns
-// nil if there is no earlier version.
-func (f *File) earlierChunks() map[int64]Chunk {
-	if f.earlier == nil {
+// previousChunksByOffset returns the chunks that the staged file still has from its earlier version, keyed by offset.
+// It returns nil if there is no earlier version.
+func (f *File) previousChunksByOffset() map[int64]Chunk {
+	if f.previousVersion == nil {
 		return nil
 	}
 	chunks := map[int64]Chunk{}
 	offset := int64(0)
-	for _, c := range f.earlier.Chunks {
+	for _, c := range f.previousVersion.Chunks {
 		chunks[offset] = c
 		offset += c.Size
 	}

@@ -24,8 +24,8 @@ func (f *File) permissions() uint32 {
 
 func isRegular(st *unix.Stat_t) bool { return st.Mode&unix.S_IFMT == unix.S_IFREG }
 
-// hasStatus reports whether st describes a regular file with the same size, owner, mode and modification time as f.
-func (f *File) hasStatus(st *unix.Stat_t) bool {
+// matchesStat reports whether st describes a regular file with the same size, owner, mode and modification time as f.
+func (f *File) matchesStat(st *unix.Stat_t) bool {
 	if !isRegular(st) || st.Size != f.size() {
 		return false
 	}
@@ -36,7 +36,7 @@ func (f *File) hasStatus(st *unix.Stat_t) bool {
 	return mode == f.permissions() && st.Mtim.Nano() == f.Modified.UnixNano()
 }
 
-func (f *File) hasAttributes(dir directory) bool {
+func (f *File) matchesExtendedAttributes(dir directory) bool {
 	present, err := changes.Attributes(path.Join(dir.Name(), f.Name))
 	wanted := maps.Clone(f.Attributes)
 	delete(present, changes.SELinuxLabel)
@@ -53,7 +53,7 @@ func (b *build) setMetadata(dir directory, name string, f *File) error {
 		err = dir.Lchown(name, int(f.UID), int(f.GID))
 	}
 	if err == nil && (f.Mode.Type() != fs.ModeSymlink || len(f.Attributes) > 0) {
-		err = changes.SetAttributes(dir.pathOf(name), f.Attributes)
+		err = changes.SetAttributes(dir.procFDPath(name), f.Attributes)
 	}
 	if err == nil && f.Mode.Type() != fs.ModeSymlink {
 		err = dir.Chmod(name, f.Mode)
@@ -66,6 +66,6 @@ func (b *build) setMetadata(dir directory, name string, f *File) error {
 		return err
 	}
 	st, err = dir.stat(name)
-	f.Verified = b.markOf(&st)
+	f.Verified = b.fingerprintOf(&st)
 	return err
 }

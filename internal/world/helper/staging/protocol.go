@@ -52,8 +52,9 @@ type NoRoomError struct{ Text string }
 
 func (e *NoRoomError) Error() string { return e.Text }
 
-// message is a progress report, a request for data or the final result, which the helper on the host sends to requeen.
-type message struct {
+// helperMessage is a progress report, a request for data or the final result, which the helper on the host sends to
+// requeen.
+type helperMessage struct {
 	Progress int64 // Progress is the number of bytes that were compared or fetched so far.
 	// NeedsListing asks requeen for the backup's listing. Known holds the subtrees that the host already has, by path.
 	NeedsListing bool
@@ -69,9 +70,10 @@ type message struct {
 }
 
 const (
-	// greeting precedes the helper's first message, so that requeen can skip anything that a login shell prints.
-	greeting   = "requeen-stages\n"
-	bufferSize = 256 << 10
+	// protocolGreeting precedes the helper's first message, so that requeen can skip anything that a login shell
+	// prints.
+	protocolGreeting = "requeen-stages\n"
+	bufferSize       = 256 << 10
 )
 
 // ErrEnded reports that the helper on the host exited before the build was complete.
@@ -83,7 +85,7 @@ func Build(
 	ctx context.Context, q Request, source Source, answers io.Reader, requests io.Writer, progress func(bytes int64),
 ) (none Transfer, _ error) {
 	in := bufio.NewReader(answers)
-	for line := ""; !strings.HasSuffix(line, greeting); {
+	for line := ""; !strings.HasSuffix(line, protocolGreeting); {
 		var err error
 		if line, err = in.ReadString('\n'); err != nil {
 			return none, ErrEnded
@@ -91,11 +93,11 @@ func Build(
 	}
 	// The helper's messages need their own goroutine: the helper reports progress while it receives chunks, and closes
 	// the connection if it fails.
-	messages := make(chan message, 3) // The helper sends at most two requests and one result.
+	messages := make(chan helperMessage, 3) // The helper sends at most two requests and one result.
 	go func() {
 		defer close(messages)
 		for from := gob.NewDecoder(in); ; {
-			var m message
+			var m helperMessage
 			switch {
 			case from.Decode(&m) != nil:
 				return
@@ -133,36 +135,39 @@ func Build(
 	}
 }
 
-// peer is the helper's connection to the requeen process that requested the build.
-type peer struct {
-	from *gob.Decoder
-	mu   sync.Mutex
-	to   *gob.Encoder
+// requeenConnection is the helper's connection to the requeen process that requested the build.
+type requeenConnection struct {
+	decoder *gob.Decoder
+	mu      sync.Mutex
+	encoder *gob.Encoder
 }
 
-func (p *peer) send(m message) error {
+func (p *requeenConnection) send(m helperMessage) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.to.Encode(m)
+	return p.encoder.Encode(m)
 }
 
 // Serve implements "host-helper stage", the host's end of Build. It builds the tree under the name TreeName in the
-// directory stage, and reuses files from the live directory place.
-func Serve(stage, place string, in io.Reader, out io.Writer) error {
-	if _, err := fmt.Fprint(out, greeting); err != nil {
+// directory stagingDir, and reuses files from the live directory liveDir.
+func Serve(stagingDir, liveDir string, in io.Reader, out io.Writer) error {
+	if _, err := fmt.Fprint(out, protocolGreeting); err != nil {
 		return err
 	}
-	p := &peer{from: gob.NewDecoder(flate.NewReader(bufio.NewReaderSize(in, bufferSize))), to: gob.NewEncoder(out)}
-	b := &build{peer: p, stagePath: stage, placePath: place, reportedAt: time.Now()}
-	if err := p.from.Decode(&b.Request); err != nil {
+	p := &requeenConnection{
+		decoder: gob.NewDecoder(flate.NewReader(bufio.NewReaderSize(in, bufferSize))),
+		encoder: gob.NewEncoder(out),
+	}
+	b := &build{requeen: p, stagingPath: stagingDir, livePath: liveDir, lastReportTime: time.Now()}
+	if err := p.decoder.Decode(&b.Request); err != nil {
 		return err
 	}
 	err := b.run()
-	if errors.Is(err, changes.ErrNotFlushed) {
+	if errors.Is(err, changes.ErrSyncFailed) {
 		// The next attempt would verify the cached files, which may differ from what reached the disk.
-		err = errors.Join(err, os.RemoveAll(stage))
+		err = errors.Join(err, os.RemoveAll(stagingDir))
 	}
-	last := message{IsLast: true, Transfer: b.transfer}
+	last := helperMessage{IsLast: true, Transfer: b.transfer}
 	if err != nil {
 		last.Failure = err.Error()
 		last.LacksRoom = isOutOfSpace(err)

@@ -20,44 +20,44 @@ import (
 // A database's rows are counted after its copy is made, so a table that is emptied in between is never recorded as
 // full.
 
-// countTime limits the time for counting the rows of one database.
-const countTime = 30 * time.Second
+// rowCountTimeout limits the time for counting the rows of one database.
+const rowCountTimeout = 30 * time.Second
 
 // CountRunning returns the row counts of the tables in the databases that are running now on a source's volume or
 // directory, or in a dump's service.
 func (r *Reader) CountRunning(ctx context.Context, req ports.DataRequest) (contents []state.Contents, err error) {
 	if req.Source.Dump != nil {
-		return r.count(ctx, req.Source, "", nil)
+		return r.countRows(ctx, req.Source, "", nil)
 	}
-	v, err := r.volumeOf(ctx, req)
+	v, err := r.inspectVolume(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	err = r.inPlace(ctx, req, v, func(req ports.DataRequest, place dataPlace) error {
-		list, _, err := r.databasesIn(ctx, req, place)
+	err = r.withDataLocation(ctx, req, v, func(req ports.DataRequest, place dataLocation) error {
+		list, _, err := r.findDatabases(ctx, req, place)
 		if err == nil {
-			contents, err = r.count(ctx, req.Source, place.path, list)
+			contents, err = r.countRows(ctx, req.Source, place.path, list)
 		}
 		return err
 	})
 	return contents, err
 }
 
-// recordContents counts the rows of the databases in a source that was copied, and adds the counts to out. A failure
+// recordRowCounts counts the rows of the databases in a source that was copied, and adds the counts to out. A failure
 // only adds a note, and does not fail the backup.
-func (r *Reader) recordContents(ctx context.Context, out *ports.StoredData, dir string, list []foundDatabase) {
+func (r *Reader) recordRowCounts(ctx context.Context, out *ports.StoredData, dir string, list []foundDatabase) {
 	if os.Getenv("RQ_COUNT_ROWS") == "off" {
 		return
 	}
 	var err error
-	if out.Data.Contents, err = r.count(ctx, out.Data, dir, list); err != nil {
+	if out.Data.Contents, err = r.countRows(ctx, out.Data, dir, list); err != nil {
 		out.Fallbacks = append(out.Fallbacks, strings.Split(err.Error(), "\n")...)
 	}
 }
 
-// count returns the row counts for a dump's database, or for the listed databases in dir. It continues after a failure,
-// and returns the errors together with the other counts.
-func (r *Reader) count(
+// countRows returns the row counts for a dump's database, or for the listed databases in dir. It continues after a
+// failure, and returns the errors together with the other counts.
+func (r *Reader) countRows(
 	ctx context.Context, d state.BackupData, dir string, list []foundDatabase,
 ) (contents []state.Contents, failed error) {
 	// A user's own dump command may cover any part of a server, so only the built-in commands get counts.
@@ -71,7 +71,7 @@ func (r *Reader) count(
 		if !db.isCountable() || hasReplica {
 			continue
 		}
-		counts, err := r.countDatabase(ctx, d, dir, db)
+		counts, err := r.countRowsOfDatabase(ctx, d, dir, db)
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("the rows of %s are not counted: %w", db.Words(), err))
 			continue
@@ -82,7 +82,7 @@ func (r *Reader) count(
 			t.Estimated, t.Unknown = count.Estimated, count.Unknown
 			if file, _, _ := strings.Cut(strings.ToLower(name), ":"); db.Kind == state.SQLite && !t.Transient {
 				base := strings.TrimSuffix(path.Base(file), path.Ext(file))
-				t.Transient = isTransient(file) || state.NewTable(base, 0).Transient
+				t.Transient = isLogOrCacheFile(file) || state.NewTable(base, 0).Transient
 			}
 			tables = append(tables, t)
 		}
@@ -93,34 +93,34 @@ func (r *Reader) count(
 
 // isCountable reports whether the manifest lists the database with a current copy, for which row counts make sense.
 func (db foundDatabase) isCountable() bool {
-	if db.isUnlisted() {
+	if db.isOmittedFromManifest() {
 		return false
 	}
 	return db.Method != state.ByNothing && !db.IsStale()
 }
 
-func (r *Reader) countDatabase(
+func (r *Reader) countRowsOfDatabase(
 	ctx context.Context, d state.BackupData, dir string, db foundDatabase,
 ) (_ database.Counts, err error) {
-	ctx, cancel := context.WithTimeout(ctx, countTime)
+	ctx, cancel := context.WithTimeout(ctx, rowCountTimeout)
 	defer cancel()
 	var output strings.Builder
 	kind := database.Named(db.Kind)
 	e := engine.Exec{Args: kind.CountCommand(state.CountLimit, db.server.Directory), Stdout: &output, IsStreamed: true}
 	if kind.IsInMemory() {
-		login := r.login(ctx, d.Node, db.server, db.started)
+		login := r.findLogin(ctx, d.Node, db.server, db.containerInfo)
 		e.Args, e.Env = login.CountCommand(), login.Env
 	}
 	// A SQLite file with any other extension is detected only while it has a journal, so its tables would appear in
 	// some backups and not in others.
-	files := lists.Filter(db.sqlite, func(file string) bool {
+	files := lists.Filter(db.sqliteMainFiles, func(file string) bool {
 		return slices.Contains(database.SQLiteExtensions, strings.ToLower(path.Ext(file)))
 	})
 	switch {
-	case db.Kind == state.SQLite && (len(files) == 0 || len(files) > mostSQLite):
-		return nil, fmt.Errorf("that needs 1 to %d files with a usual ending, such as .db", mostSQLite)
+	case db.Kind == state.SQLite && (len(files) == 0 || len(files) > maxSQLiteFiles):
+		return nil, fmt.Errorf("that needs 1 to %d files with a usual ending, such as .db", maxSQLiteFiles)
 	case db.Kind == state.SQLite:
-		h, err := r.doors.Host(d.Node)
+		h, err := r.access.Host(d.Node)
 		if err != nil {
 			return nil, err
 		}
@@ -128,7 +128,7 @@ func (r *Reader) countDatabase(
 	case d.Dump != nil:
 		_, err = r.InService(ctx, d.Node, db.Name, e)
 	default:
-		_, err = r.inDatabase(ctx, d.Node, db.server, e)
+		_, err = r.execInDatabaseContainer(ctx, d.Node, db.server, e)
 	}
 	if err != nil {
 		return nil, err

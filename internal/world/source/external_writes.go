@@ -17,10 +17,11 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// keptOutside returns the databases whose latest writes are not in the source's files. These writes are either in a
-// server's memory, or in the write-ahead log of a SQLite file that is mounted on its own, which is inside the container.
-func (r *Reader) keptOutside(
-	ctx context.Context, req ports.DataRequest, place dataPlace, found host.Databases,
+// databasesWithWritesElsewhere returns the databases whose latest writes are not in the source's files. These writes
+// are either in a server's memory, or in the write-ahead log of a SQLite file that is mounted on its own, which is
+// inside the container.
+func (r *Reader) databasesWithWritesElsewhere(
+	ctx context.Context, req ports.DataRequest, place dataLocation, found host.Databases,
 ) (list []foundDatabase, err error) {
 	d := req.Source
 	hasFiles := len(found.SQLite) > 0 && d.Kind == state.DataDirectory
@@ -33,9 +34,9 @@ func (r *Reader) keptOutside(
 			return isSameFile && !host.IsExcluded(file, d.Exclude)
 		})
 	}
-	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
+	err = r.access.OnEngine(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 		if len(found.Savers) > 0 {
-			if list, err = r.saversOf(ctx, c, req, place, found.Savers); err != nil {
+			if list, err = r.findSaveOnRequestServers(ctx, c, req, place, found.Savers); err != nil {
 				return err
 			}
 		}
@@ -44,13 +45,13 @@ func (r *Reader) keptOutside(
 		}
 		logs, err := c.FileLogs(ctx, isSQLite, "-wal")
 		logs = lists.Filter(logs, func(l engine.FileLog) bool { return l.IsUp || slices.Contains(d.Containers, l.Name) })
-		var mounted changes.Mounted
+		var mounted changes.MountedSQLiteFile
 		if len(logs) == 1 && logs[0].IsUp {
 			started, err := c.Started(ctx, logs[0].Container)
 			if err != nil {
 				return err
 			}
-			mounted = changes.Mounted{
+			mounted = changes.MountedSQLiteFile{
 				Root: fmt.Sprintf("/proc/%d/root", started.PID),
 				Path: strings.TrimSuffix(logs[0].Path[1:], "-wal"),
 			}
@@ -58,19 +59,19 @@ func (r *Reader) keptOutside(
 		names := lists.Map(logs, func(l engine.FileLog) string { return cmp.Or(l.Service, l.Name) })
 		for _, name := range lists.Set(names) {
 			db := state.Database{Kind: state.SQLite, Name: name, Method: state.ByFileAlone}
-			list = append(list, foundDatabase{Database: db, mounted: mounted})
+			list = append(list, foundDatabase{Database: db, mountedSQLite: mounted})
 		}
 		return err
 	})
 	return list, err
 }
 
-// saversOf returns the servers among savers whose containers may write to a source. A saver is a server, such as
-// Mosquitto, that is only asked to save its memory to disk before its files are read.
-func (r *Reader) saversOf(
-	ctx context.Context, c *engine.Client, req ports.DataRequest, place dataPlace, savers []state.LocalDatabase,
+// findSaveOnRequestServers returns the servers among savers whose containers may write to a source. A saver is a
+// server, such as Mosquitto, that is only asked to save its memory to disk before its files are read.
+func (r *Reader) findSaveOnRequestServers(
+	ctx context.Context, c *engine.Client, req ports.DataRequest, place dataLocation, savers []state.LocalDatabase,
 ) (list []foundDatabase, _ error) {
-	writers, err := c.Writers(ctx, req.Source.Volume, place.path, r.beside(req))
+	writers, err := c.Writers(ctx, req.Source.Volume, place.path, r.pathNormaliser(req))
 	for _, w := range writers {
 		saver := lists.Pointer(savers, func(s *state.LocalDatabase) bool { return s.Container == w.ID })
 		if saver == nil {
@@ -81,18 +82,20 @@ func (r *Reader) saversOf(
 			return nil, err
 		}
 		db := state.Database{Kind: saver.Kind, Name: cmp.Or(started.Service, started.Name), Method: state.BySnapshot}
-		list = append(list, foundDatabase{Database: db, server: *saver, targets: w.Targets, containers: []string{w.ID}})
+		list = append(list, foundDatabase{
+			Database: db, server: *saver, mountTargets: w.Targets, writerContainers: []string{w.ID},
+		})
 	}
 	return list, err
 }
 
-func (db foundDatabase) isSaver() bool { return database.Named(db.Kind).Saver != "" }
+func (db foundDatabase) onlySavesOnRequest() bool { return database.Named(db.Kind).Saver != "" }
 
-// isUnlisted reports whether the database is left out of the backup's manifest, because requeen can neither count its
-// rows nor start it on its own. A server that only saves on request is listed only if its copy is flawed.
-func (db foundDatabase) isUnlisted() bool {
-	if db.isStore() {
+// isOmittedFromManifest reports whether the database is left out of the backup's manifest, because requeen can neither
+// count its rows nor start it on its own. A server that only saves on request is listed only if its copy is flawed.
+func (db foundDatabase) isOmittedFromManifest() bool {
+	if db.isFileStore() {
 		return true
 	}
-	return db.isSaver() && !db.IsFlawed()
+	return db.onlySavesOnRequest() && !db.IsFlawed()
 }

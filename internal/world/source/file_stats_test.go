@@ -26,7 +26,7 @@ func TestLogsAndCachesAreRecognised(t *testing.T) {
 			topic-0/00000000000000000000.log logs/topic-0/00000000000000000042.log logs/events.ibd base/5/16384 aria_log_control`,
 	} {
 		for file := range strings.FieldsSeq(files) {
-			c := newFileCounter([]string{"/spool", "*.part"})
+			c := newFileStatsCounter([]string{"/spool", "*.part"})
 			if c.count(changes.File{Path: file}); c.result().Lasting.Files != want {
 				t.Errorf("%s is not counted as %d lasting files", file, want)
 			}
@@ -35,7 +35,7 @@ func TestLogsAndCachesAreRecognised(t *testing.T) {
 }
 
 func TestTheRuleMarkFollowsThePatterns(t *testing.T) {
-	if ruleMark([]string{"a", "b"}) != ruleMark([]string{"b", "a", "b"}) || ruleMark([]string{"a"}) == ruleMark(nil) {
+	if logAndCacheRuleDigest([]string{"a", "b"}) != logAndCacheRuleDigest([]string{"b", "a", "b"}) || logAndCacheRuleDigest([]string{"a"}) == logAndCacheRuleDigest(nil) {
 		t.Error("the mark has to differ exactly where the set of patterns does")
 	}
 }
@@ -59,9 +59,9 @@ func TestASourceMayShrinkByItsNameUnlessItHasADatabase(t *testing.T) {
 		{state.BackupData{Kind: state.DataVolume, Name: "web:/var/cache/nginx@w1", Volume: "0a1b", Anonymous: "0a1b"}, "a", true},
 		{state.BackupData{Kind: state.DataVolume, Volume: "test_db", MayShrink: true}, "ibdata1", true},
 	} {
-		counter := newFileCounter(nil)
+		counter := newFileStatsCounter(nil)
 		counter.count(changes.File{Path: c.file})
-		if counter.result().describe(&c.source); c.source.MayShrink != c.want {
+		if counter.result().applyTo(&c.source); c.source.MayShrink != c.want {
 			t.Errorf("%s%s with %s: MayShrink is not %v", c.source.Volume, c.source.Path, c.file, c.want)
 		}
 	}
@@ -73,16 +73,16 @@ func TestTheFilesOfAStoreMakeALogDurable(t *testing.T) {
 		"000000010000000000000002": state.DurableStore, "a-0/00000000000000000000.log": state.DurableStore,
 		"mysql-bin.000007": state.DurableStore, "member/snap/db": state.DurableStore,
 	} {
-		counter, d := newFileCounter(nil), state.BackupData{Kind: state.DataVolume, Volume: "logs", Durability: state.LogOrCache}
+		counter, d := newFileStatsCounter(nil), state.BackupData{Kind: state.DataVolume, Volume: "logs", Durability: state.LogOrCache}
 		counter.count(changes.File{Path: file})
-		if counter.result().describe(&d); d.Durability != want {
+		if counter.result().applyTo(&d); d.Durability != want {
 			t.Errorf("with %s the volume is %q, want %q", file, d.Durability, want)
 		}
 	}
 }
 
 func TestRabbitNodesAreCountedPerDirectory(t *testing.T) {
-	counter := newFileCounter(nil)
+	counter := newFileStatsCounter(nil)
 	for _, node := range []string{"a/rabbit@x", "a/rabbit@x", "a/rabbit@x-upgrade-backup", "a/rabbit@y", "b/rabbit@z"} {
 		counter.count(changes.File{Path: node + "/msg_stores/vhosts/628W/.vhost"})
 	}
@@ -105,10 +105,10 @@ func TestAWalkAndAnArchiveHaveTheSameCensus(t *testing.T) {
 	}
 	check(os.Link(at("upload"), at("again")), os.Symlink("upload", at("link")), os.Truncate(at("db/global/pg_control"), 200_000))
 
-	var walked *fileCounter
-	tree, err := changes.Observe(changes.Source{Path: dir, BeginCount: func() func(changes.File) {
-		walked = newFileCounter(nil)
-		return walked.addFile
+	var walked *fileStatsCounter
+	tree, err := changes.Observe(changes.Source{Path: dir, NewWalkCounter: func() func(changes.File) {
+		walked = newFileStatsCounter(nil)
+		return walked.countWalkedFile
 	}})
 	check(err, os.Remove(at("deleted"))) // while restic reads
 	defer tree.Close()
@@ -117,13 +117,13 @@ func TestAWalkAndAnArchiveHaveTheSameCensus(t *testing.T) {
 
 	packed, err := exec.CommandContext(t.Context(), "tar", "--create", "--file=-", "--format=posix", "--sparse", "-C", dir, ".").Output()
 	check(err)
-	listed := newFileCounter(nil)
-	listing := archive.NewFileListing(bytes.NewReader(packed), listed.addEntry)
+	listed := newFileStatsCounter(nil)
+	listing := archive.NewFileListing(bytes.NewReader(packed), listed.countArchiveEntry)
 	_, err = io.Copy(io.Discard, listing)
 	_, _, ended := listing.End()
 	check(err, ended)
 
-	got := walked.resultIn(dir)
+	got := walked.finishWalk(dir)
 	if !reflect.DeepEqual(got, listed.result()) {
 		t.Errorf("the walk has %+v, and the archive %+v", got, listed.result())
 	}

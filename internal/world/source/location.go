@@ -15,42 +15,42 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// dataPlace is the location of a volume's or directory's files on a host.
-type dataPlace struct {
+// dataLocation is the location of a volume's or directory's files on a host.
+type dataLocation struct {
 	path    string
 	mounted host.MountedVolume // mounted is set while a temporary container keeps the volume mounted at path.
 
 	// The following fields are set if the source's databases are copied separately.
 
-	head   io.Reader // head is the beginning of the source's archive, with the copies of the databases.
-	copied []string  // copied lists the patterns of the files that head replaces.
+	archiveHead    io.Reader // archiveHead is the beginning of the source's archive, with the copies of the databases.
+	copiedPatterns []string  // copiedPatterns lists the patterns of the files that archiveHead replaces.
 }
 
-// volumeOf inspects the Docker volume of a request, and returns an error if the volume does not exist. It returns the
-// zero value for other kinds of source.
-func (r *Reader) volumeOf(ctx context.Context, req ports.DataRequest) (v state.Volume, err error) {
+// inspectVolume inspects the Docker volume of a request, and returns an error if the volume does not exist. It returns
+// the zero value for other kinds of source.
+func (r *Reader) inspectVolume(ctx context.Context, req ports.DataRequest) (v state.Volume, err error) {
 	if d := req.Source; d.Kind == state.DataVolume {
-		if v, err = r.doors.Volume(ctx, d.Node, d.Volume); err == nil && v.Looked == state.Absent {
+		if v, err = r.access.Volume(ctx, d.Node, d.Volume); err == nil && v.Looked == state.Absent {
 			err = fmt.Errorf("%s: the engine has no volume %s", d.Node, d.Volume)
 		}
 	}
 	return v, err
 }
 
-// inPlace calls use with the location of a volume's or directory's files, which stays mounted until use returns. For a
-// volume, the request that use gets also has the volume's driver, labels and option names.
-func (r *Reader) inPlace(
-	ctx context.Context, req ports.DataRequest, v state.Volume, use func(ports.DataRequest, dataPlace) error,
+// withDataLocation calls use with the location of a volume's or directory's files, which stays mounted until use
+// returns. For a volume, the request that use gets also has the volume's driver, labels and option names.
+func (r *Reader) withDataLocation(
+	ctx context.Context, req ports.DataRequest, v state.Volume, use func(ports.DataRequest, dataLocation) error,
 ) error {
 	d := &req.Source
 	if d.Kind != state.DataVolume {
-		return use(req, dataPlace{path: d.Path})
+		return use(req, dataLocation{path: d.Path})
 	}
 	d.Driver = v.Driver
 	d.Labels = v.Labels
-	d.Options = r.doors.WithholdOptions(d.Node, v)
-	return r.doors.InVolume(ctx, d.Node, v, func(path string, mounted host.MountedVolume) error {
-		return use(req, dataPlace{path: path, mounted: mounted})
+	d.Options = r.access.WithholdOptions(d.Node, v)
+	return r.access.InVolume(ctx, d.Node, v, func(path string, mounted host.MountedVolume) error {
+		return use(req, dataLocation{path: path, mounted: mounted})
 	})
 }
 
@@ -62,8 +62,8 @@ func usesDatabaseMethods(req ports.DataRequest) bool {
 	if d.Found {
 		return true
 	}
-	hasOwnWay := d.Consistency == state.DataQuiesced || d.Consistency == state.DataCommands
-	return d.Application != "" && !hasOwnWay
+	hasOwnMethod := d.Consistency == state.DataQuiesced || d.Consistency == state.DataCommands
+	return d.Application != "" && !hasOwnMethod
 }
 
 // storeFiles stores a volume or directory as a full archive, with or without special handling of its databases.
@@ -71,53 +71,53 @@ func (r *Reader) storeFiles(
 	ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (out ports.StoredData, err error) {
 	out.Data = req.Source
-	v, err := r.volumeOf(ctx, req)
+	v, err := r.inspectVolume(ctx, req)
 	if err != nil {
 		return out, err
 	}
-	err = r.inPlace(ctx, req, v, func(req ports.DataRequest, place dataPlace) (err error) {
+	err = r.withDataLocation(ctx, req, v, func(req ports.DataRequest, place dataLocation) (err error) {
 		if usesDatabaseMethods(req) {
 			out, err = r.storeWithDatabases(ctx, req, place, progress)
 		} else {
-			out, err = r.storePlace(ctx, req, place, progress)
+			out, err = r.storeTarArchive(ctx, req, place, progress)
 		}
 		return err
 	})
 	return out, err
 }
 
-// storePlace streams the host's tar archive of a volume or directory into the repository, preceded by place.head if
-// that is set.
-func (r *Reader) storePlace(
-	ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress),
+// storeTarArchive streams the host's tar archive of a volume or directory into the repository, preceded by
+// place.archiveHead if that is set.
+func (r *Reader) storeTarArchive(
+	ctx context.Context, req ports.DataRequest, place dataLocation, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	h, err := r.doors.Host(d.Node)
+	h, err := r.access.Host(d.Node)
 	if err != nil {
 		return out, err
 	}
-	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) {
+	repo, err := r.access.Repository(ctx, req.Repository, func(o *repository.Options) {
 		o.SideBySide = req.SideBySide
-		o.Measure = measure(h, place.path, len(d.Exclude) > 0)
+		o.Measure = newSizeEstimator(h, place.path, len(d.Exclude) > 0)
 	})
 	if err != nil {
 		return out, err
 	}
 	defer func() { _ = repo.Close() }()
 	stream, err := h.OpenSource(ctx, req.Host.MachineID, host.DataSource{
-		Path: place.path, Exclude: slices.Concat(d.Exclude, place.copied), Witness: place.mounted.Witness,
+		Path: place.path, Exclude: slices.Concat(d.Exclude, place.copiedPatterns), Witness: place.mounted.Witness,
 	})
 	if err != nil {
 		return out, err
 	}
-	d.TakenAt = r.doors.Now().UTC()
+	d.TakenAt = r.access.Now().UTC()
 	var whole io.Reader = stream
-	if place.head != nil {
-		whole = io.MultiReader(place.head, stream)
+	if place.archiveHead != nil {
+		whole = io.MultiReader(place.archiveHead, stream)
 	}
-	counter := newFileCounter(req.MayShrinkFiles, d.Owned...)
-	listed := archive.NewFileListing(whole, counter.addEntry)
+	counter := newFileStatsCounter(req.MayShrinkFiles, d.Owned...)
+	listed := archive.NewFileListing(whole, counter.countArchiveEntry)
 	out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
 		progress(ports.StoreProgress{Stage: "data", Bytes: n})
 	})
@@ -133,7 +133,7 @@ func (r *Reader) storePlace(
 	}
 	d.Object = out.Object.Name
 	d.File = stream.File()
-	counter.result().describe(d)
+	counter.result().applyTo(d)
 	if text := stream.Changed(); text != "" {
 		d.Changed = true
 		d.Failure = text
@@ -142,10 +142,10 @@ func (r *Reader) storePlace(
 	return out, nil
 }
 
-// measure returns the function with which a repository estimates the size of a directory. Services may be stopped in
-// the meantime, so the host gets a long time limit only if no earlier archive shows the size. The host's figure
-// includes excluded files, so a source with exclusions is measured only the first time.
-func measure(h host.Machine, path string, hasExcludes bool) func(context.Context, bool) int64 {
+// newSizeEstimator returns the function with which a repository estimates the size of a directory. Services may be
+// stopped in the meantime, so the host gets a long time limit only if no earlier archive shows the size. The host's
+// figure includes excluded files, so a source with exclusions is measured only the first time.
+func newSizeEstimator(h host.Machine, path string, hasExcludes bool) func(context.Context, bool) int64 {
 	return func(ctx context.Context, isFirst bool) int64 {
 		if isFirst {
 			return h.DiskUsage(ctx, path, 2*time.Minute)

@@ -12,31 +12,31 @@ import (
 )
 
 // Unshare implements "host-helper unshare". After the restored tree has replaced the old one, it removes from the old
-// tree (aside) the files that are hard-linked with the restored tree (place), because the application's next writes
+// tree the files that are hard-linked with the restored tree, because the application's next writes
 // would change both. The files that differed remain.
-func Unshare(aside, place string) error {
-	if !changes.IsLocal(place) { // Builds create hard links only on local file systems.
+func Unshare(oldTree, restoredTree string) error {
+	if !changes.IsOnLocalFileSystem(restoredTree) { // Builds create hard links only on local file systems.
 		return nil
 	}
-	old, err := openDirectly(aside)
+	old, err := openWithoutSymlinks(oldTree)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = old.Close() }()
-	restored, err := openDirectly(place)
+	restored, err := openWithoutSymlinks(restoredTree)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = restored.Close() }()
-	if unshare(old, restored, ".", make(chan struct{}, 3)) {
-		return os.Remove(aside)
+	if removeSharedFiles(old, restored, ".", make(chan struct{}, 3)) {
+		return os.Remove(oldTree)
 	}
 	return nil
 }
 
-// unshare removes the files in one directory of the old tree that are hard-linked with the restored tree, recursively.
-// It reports whether the directory is empty afterwards. Entries that can't be removed remain.
-func unshare(oldParent, parent *os.Root, name string, workers chan struct{}) (isEmpty bool) {
+// removeSharedFiles removes the files in one directory of the old tree that are hard-linked with the restored tree,
+// recursively. It reports whether the directory is empty afterwards. Entries that can't be removed remain.
+func removeSharedFiles(oldParent, parent *os.Root, name string, workers chan struct{}) (isEmpty bool) {
 	old, oldErr := openDirectory(oldParent, name)
 	defer old.close()
 	restored, err := openDirectory(parent, name)
@@ -58,7 +58,8 @@ func unshare(oldParent, parent *os.Root, name string, workers chan struct{}) (is
 			continue
 		}
 		descend := func() {
-			if unshare(old.Root, restored.Root, name, workers) && unix.Unlinkat(old.fd, name, unix.AT_REMOVEDIR) == nil {
+			becameEmpty := removeSharedFiles(old.Root, restored.Root, name, workers)
+			if becameEmpty && unix.Unlinkat(old.fd, name, unix.AT_REMOVEDIR) == nil {
 				removed.Add(1)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	markerNames = newNamePatterns(lists.Map(database.Markers(), path.Base)...)
+	storeMarkerNames = newNamePatterns(lists.Map(database.Markers(), path.Base)...)
 
 	// writeAheadLogs matches the names of log files without which a data store does not start, or loses its latest
 	// writes.
@@ -17,19 +17,19 @@ var (
 		"*bin.[0-9][0-9][0-9][0-9][0-9][0-9]", "binlog.[0-9]*", "*.wal", "*.ldf", "CommitLog-*")
 )
 
-// isStoreFile reports whether a regular file is a data store's marker file or write-ahead log. Such a file shows that
-// its source holds durable data, whatever the source is named.
-func isStoreFile(file string) bool {
-	if name := path.Base(file); !markerNames.match(name) {
+// indicatesDataStore reports whether a regular file is a data store's marker file or write-ahead log. Such a file shows
+// that its source holds durable data, whatever the source is named.
+func indicatesDataStore(file string) bool {
+	if name := path.Base(file); !storeMarkerNames.match(name) {
 		return writeAheadLogs.match(name)
 	}
 	_, isMarker := database.StoreOf(file)
 	return isMarker
 }
 
-// rabbitNodeOf returns the RabbitMQ node folder (NAME@HOSTNAME) to which a .vhost file belongs. It returns "" for any
-// other file.
-func rabbitNodeOf(file string) string {
+// rabbitMQNodeFolder returns the RabbitMQ node folder (NAME@HOSTNAME) to which a .vhost file belongs. It returns "" for
+// any other file.
+func rabbitMQNodeFolder(file string) string {
 	if path.Base(file) != ".vhost" {
 		return ""
 	}

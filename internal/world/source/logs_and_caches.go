@@ -16,13 +16,13 @@ import (
 // These patterns recognise logs and caches by their paths, in lower case. docs/reference/sources.md summarises the
 // rule.
 var (
-	transientDirectories = append(state.LogAndCacheNames(),
+	logAndCacheDirectories = append(state.LogAndCacheNames(),
 		"pg_wal", "pg_xlog", "pg_stat", "pg_stat_tmp", "pg_subtrans", "pg_replslot", "pgsql_tmp",
 		"#innodb_redo", "#innodb_temp", "#clone", "diagnostic.data", "wal", "translog",
 		"performance_schema", // These are most of a small MySQL's files, and a clone and its restore lack them.
 	)
 
-	transientFiles = newNamePatterns(
+	logAndCacheFiles = newNamePatterns(
 		"*[._]log", "*[._]log.[0-9]*", "*[._]log-[0-9]*", "*.log.gz", "*.log.xz", "*.log.zst", "*.log.bz2", "*.log.zip",
 		"*.log.old", "*.err", "*.tmp", "*.pid", "sess_*", "sessionid*",
 		"pg_internal.init", "postmaster.opts", "backup_label*", "tablespace_map*",
@@ -40,25 +40,25 @@ var (
 // looseGitObject matches the paths of loose Git objects, which disappear when git gc moves them into a pack.
 var looseGitObject = regexp.MustCompile(`(^|/)objects/[0-9a-f]{2}/[0-9a-f]{38,62}$`)
 
-// isTransient reports whether a regular file is a log or a cache, judging by its relative path in lower case. It does
-// not apply the exception for databaseFiles.
-func isTransient(file string) bool {
+// isLogOrCacheFile reports whether a regular file is a log or a cache, judging by its relative path in lower case. It
+// does not apply the exception for databaseFiles.
+func isLogOrCacheFile(file string) bool {
 	dir, name := path.Split(file)
 	for part := range strings.SplitSeq(dir, "/") {
-		if slices.Contains(transientDirectories, part) {
+		if slices.Contains(logAndCacheDirectories, part) {
 			return true
 		}
 	}
-	if transientFiles.match(name) || strings.HasSuffix(dir, "framework/sessions/") {
+	if logAndCacheFiles.match(name) || strings.HasSuffix(dir, "framework/sessions/") {
 		return true
 	}
 	return len(name) >= 38 && looseGitObject.MatchString(file)
 }
 
-// ruleMark returns a short digest of the built-in patterns for logs and caches, together with a source's own patterns.
-// Counts of files are comparable only if they were made under the same digest.
-func ruleMark(patterns []string) string {
-	rule := fmt.Appendf(nil, "%q %q %q %q", transientDirectories, transientFiles, databaseFiles, lists.Set(patterns))
+// logAndCacheRuleDigest returns a short digest of the built-in patterns for logs and caches, together with a source's
+// own patterns. Counts of files are comparable only if they were made under the same digest.
+func logAndCacheRuleDigest(patterns []string) string {
+	rule := fmt.Appendf(nil, "%q %q %q %q", logAndCacheDirectories, logAndCacheFiles, databaseFiles, lists.Set(patterns))
 	sum := sha256.Sum256(rule)
 	return hex.EncodeToString(sum[:4])
 }

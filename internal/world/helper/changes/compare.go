@@ -1,0 +1,301 @@
+package changes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Entry describes a file or directory that has changed since Observe recorded the baseline.
+type Entry struct {
+	// Path is relative to the source's root, which is ".". If the source is a single file, Path is the file's name.
+	Path string
+	// IsStale reports that the changed file was not copied, so the backup keeps the version that restic has read. Only
+	// Path is set in that case.
+	IsStale bool
+
+	Mode                 fs.FileMode
+	UID, GID             uint32
+	Modified, Changed    time.Time
+	Inode, Device, Links uint64
+	Number               uint64 // Number is the device number of a device file.
+	Target               string // Target is the target of a symbolic link.
+	Attributes           map[string][]byte
+	Names                []string // Names lists the entries of a directory.
+	Copy                 string   // Copy is the file name of a regular file's copy.
+}
+
+// changedEntry is a changed file or directory, together with the status and fingerprint that a walk saw.
+type changedEntry struct {
+	Entry
+	stat        unix.Stat_t
+	fingerprint fingerprint
+}
+
+// walkAndCompare walks the tree and records which entries differ from the baseline. It reports whether nothing has
+// changed since the changed files were last copied, or since the baseline if none were copied yet.
+func (t *Tree) walkAndCompare() (isSame bool, _ error) {
+	found, journals := map[string]*changedEntry{}, map[string]*changedEntry{}
+	err := t.walk(func(l directoryListing) {
+		d := t.baseline[l.path]
+		if d == nil || d.inode != t.stableInode(&l.stat) { // A directory that was moved here brings files with old times.
+			d = &directoryBaseline{}
+		}
+		add := func(in map[string]*changedEntry, e *changedEntry) {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			in[e.Path] = e
+		}
+		own := t.fingerprintOf("", &l.stat)
+		if own != d.selfFingerprint && !slices.Contains(t.DirsWithExcludedContent, l.path) {
+			add(found, &changedEntry{Entry{Path: l.path, Names: l.names}, l.stat, own})
+		}
+		for i := range l.files {
+			f := &l.files[i]
+			now := t.fingerprintOf(f.name, &f.stat)
+			if _, isUnchanged := slices.BinarySearch(d.fileFingerprints, now); isUnchanged {
+				continue
+			}
+			e := &changedEntry{Entry{Path: path.Join(l.path, f.name)}, f.stat, now}
+			if !t.isAppendedLog(d, f) {
+				add(found, e)
+			} else if f.stat.Size <= maxJournalSize && !textLogPattern.MatchString(path.Join(t.root.Name(), e.Path)) {
+				add(journals, e)
+			}
+		}
+	})
+	if len(found) > 0 { // A database journal must not be older than the files next to it.
+		maps.Copy(found, journals)
+	}
+	if err != nil {
+		return false, err
+	}
+	t.changedEntries = found
+	isComplete := t.allChangesCopied || t.copiedEntries == nil
+	isSameVersion := func(a, b *changedEntry) bool { return a.fingerprint == b.fingerprint }
+	return isComplete && maps.EqualFunc(found, t.copiedEntries, isSameVersion), nil
+}
+
+// HasChanged reports whether the most recent comparison found any entry that differs from the baseline.
+func (t *Tree) HasChanged() bool { return len(t.changedEntries) > 0 }
+
+// ChangedPaths returns the paths that differed from the baseline in the most recent comparison, relative to the
+// source's root.
+func (t *Tree) ChangedPaths() []string { return slices.Collect(maps.Keys(t.changedEntries)) }
+
+// Step holds the options for one attempt to bring the backup of a tree to a single point in time.
+type Step struct {
+	// Into is the directory that receives the copies of changed files. If Into is "", the tree is only compared.
+	Into string
+	// IsPaused reports that the containers that write to the tree were paused before this attempt began.
+	IsPaused bool
+}
+
+// ErrCopyFailed reports that a changed file can't be copied. The data that restic has already read remain usable.
+var ErrCopyFailed = errors.New("its changed files can't be set aside")
+
+// Settle reports whether the files that restic has read, together with the copies of changed files, show the tree at a
+// single point in time. If the tree has changed again and options.Into is set, Settle copies the newly changed files.
+func (t *Tree) Settle(ctx context.Context, options Step) (isConsistent bool, _ error) {
+	began := time.Now()
+	isSame, err := t.walkAndCompare()
+	if isSame || err != nil {
+		return isSame, err
+	}
+	if options.Into == "" {
+		return false, nil
+	}
+	if !options.IsPaused {
+		time.Sleep(t.timestampResolution) // Any write after the copy will then change the file's timestamps.
+	}
+	isUntouched, err := t.copyChangedEntries(ctx, options)
+	if err != nil {
+		return false, fmt.Errorf("%w: %w", ErrCopyFailed, err)
+	}
+	if !options.IsPaused || !isUntouched {
+		return false, nil
+	}
+	// On a local disk the timestamps reveal any writer that is not paused, so the pause needs no second walk.
+	isLate := func(e *changedEntry) bool { return time.Unix(e.stat.Ctim.Unix()).After(began) }
+	if t.timestampSource == localClock && !slices.ContainsFunc(slices.Collect(maps.Values(t.changedEntries)), isLate) {
+		return true, nil
+	}
+	return t.walkAndCompare()
+}
+
+// copyChangedEntries copies the changed entries that have no current copy, and deletes outdated copies. It reports
+// whether all of the files stayed unchanged while they were copied.
+func (t *Tree) copyChangedEntries(ctx context.Context, options Step) (isUntouched bool, err error) {
+	former := t.copiedEntries
+	t.copiedEntries = map[string]*changedEntry{}
+	t.allChangesCopied = false
+	isUntouched = true
+	for name, e := range former {
+		if now := t.changedEntries[name]; now != nil && now.fingerprint == e.fingerprint {
+			t.copiedEntries[name] = e
+		} else if e.Copy != "" {
+			_ = os.Remove(path.Join(options.Into, e.Copy)) // The whole directory is removed at the end anyway.
+		}
+	}
+	for name, e := range t.changedEntries {
+		if t.copiedEntries[name] != nil {
+			continue
+		}
+		isSame, err := t.captureEntry(ctx, e, options)
+		if err == nil {
+			t.copiedEntries[name] = e
+		} else if !isGone(err) {
+			return false, err
+		}
+		isUntouched = isUntouched && isSame
+	}
+	t.allChangesCopied = len(t.copiedEntries) == len(t.changedEntries)
+	return isUntouched, nil
+}
+
+// captureEntry fills in an entry's metadata, and copies the content of a regular file. It reports whether the file
+// still has the state that the walk saw.
+func (t *Tree) captureEntry(ctx context.Context, e *changedEntry, options Step) (isSame bool, err error) {
+	info, err := t.root.Lstat(e.Path)
+	if err != nil {
+		return false, err
+	}
+	if info.IsDir() != isDirectory(&e.stat) || info.Mode().IsRegular() != isRegular(&e.stat) {
+		return false, fs.ErrNotExist
+	}
+	st := &e.stat
+	fullPath := path.Join(t.root.Name(), e.Path)
+	e.Mode = info.Mode()
+	e.UID, e.GID = st.Uid, st.Gid
+	e.Modified, e.Changed = time.Unix(st.Mtim.Unix()), time.Unix(st.Ctim.Unix())
+	e.Inode, e.Device = st.Ino, deviceID(st)
+	e.Links, e.Number = uint64(st.Nlink), uint64(st.Rdev) //nolint:unconvert // their types differ between systems
+	if e.Attributes, err = attributes(fullPath); err != nil {
+		return false, err
+	}
+	name := path.Base(e.Path)
+	switch {
+	case info.IsDir():
+		name = ""
+	case info.Mode().IsRegular():
+		e.Copy, err = t.copyFile(ctx, e, options)
+	case info.Mode()&fs.ModeSymlink != 0:
+		e.Target, err = t.root.Readlink(e.Path)
+	}
+	if err != nil {
+		return false, err
+	}
+	var after unix.Stat_t
+	return unix.Lstat(fullPath, &after) == nil && t.fingerprintOf(name, &after) == e.fingerprint, nil
+}
+
+// FreeSpaceReserve is the number of bytes that must stay free on the disk that receives the copies of changed files.
+const FreeSpaceReserve = 512 << 20
+
+// copyChunkSize is the number of bytes that are copied between two checks for a cancelled context.
+const copyChunkSize = 32 << 20
+
+// copyFile copies a regular file into the directory options.Into, and returns the copy's file name. If the file is a
+// SQLite database that is mounted on its own, the copy also gets the transactions from the write-ahead log.
+func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options Step) (name string, err error) {
+	from, err := t.root.OpenFile(e.Path, os.O_RDONLY|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = from.Close() }()
+	if !options.IsPaused {
+		_ = from.Sync() // A file system without fsync has no usable mmap either.
+	}
+	to, err := os.CreateTemp(options.Into, "")
+	if err != nil {
+		//nolint:errorlint // a wrapped ErrNotExist would be mistaken for a source file that has vanished
+		return "", fmt.Errorf("no file can be made in %s: %v", options.Into, err)
+	}
+	defer func() {
+		if err == nil {
+			err = t.applySQLiteWAL(ctx, e, to)
+		}
+		if err = errors.Join(err, to.Close()); err != nil {
+			_ = os.Remove(to.Name())
+		}
+	}()
+	if err := context.Cause(ctx); err != nil || cloneFile(to, from) {
+		return path.Base(to.Name()), err
+	}
+	needed := min(e.stat.Size, e.stat.Blocks*512)
+	if free := Free(options.Into); needed > 0 && free < needed+FreeSpaceReserve {
+		return "", fmt.Errorf("%s has %d MB free, and %s needs %d MB there. Make room, or exclude that file",
+			options.Into, free/1e6, e.Path, (needed+FreeSpaceReserve)/1e6)
+	}
+	return path.Base(to.Name()), copySparseData(ctx, to, from, e.stat.Size)
+}
+
+// copySparseData copies size bytes, and preserves the holes of a sparse file. If the source has shrunk, the copy is
+// padded with zeros; the source's fingerprint reveals that change.
+func copySparseData(ctx context.Context, to, from *os.File, size int64) error {
+	for at := int64(0); at < size; {
+		begin, end := nextDataRange(from, at, size)
+		at = min(end, begin+copyChunkSize)
+		_, fromErr := from.Seek(begin, io.SeekStart)
+		_, toErr := to.Seek(begin, io.SeekStart)
+		if err := cmp.Or(fromErr, toErr, context.Cause(ctx)); err != nil {
+			return err
+		}
+		if _, err := io.CopyN(to, from, at-begin); err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+	}
+	return to.Truncate(size)
+}
+
+// nextDataRange returns the next byte range between at and size that is not a hole. If the file system can't report
+// holes, nextDataRange returns the whole rest of the file.
+func nextDataRange(f *os.File, at, size int64) (begin, end int64) {
+	begin, err := f.Seek(at, unix.SEEK_DATA)
+	if errors.Is(err, unix.ENXIO) {
+		return size, size
+	}
+	if err == nil {
+		end, err = f.Seek(begin, unix.SEEK_HOLE)
+	}
+	if err != nil || end <= begin {
+		return at, size
+	}
+	return min(begin, size), min(end, size)
+}
+
+// Free returns the number of free bytes on a directory's file system, or 0 if that number is unknown.
+func Free(dir string) int64 {
+	var st unix.Statfs_t
+	if unix.Statfs(dir, &st) != nil {
+		return 0
+	}
+	return int64(st.Bavail) * int64(st.Bsize) //nolint:unconvert // its type differs between systems
+}
+
+// Changes returns the changed entries with their copies. If any copy is missing, Changes instead returns every changed
+// regular file with IsStale set.
+func (t *Tree) Changes() (list []Entry) {
+	if t.allChangesCopied {
+		for _, e := range t.copiedEntries {
+			list = append(list, e.Entry)
+		}
+		return list
+	}
+	for name, e := range t.changedEntries {
+		if isRegular(&e.stat) {
+			list = append(list, Entry{Path: name, IsStale: true})
+		}
+	}
+	return list
+}
