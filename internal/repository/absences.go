@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	// absentDir has the notes on absent backups. A note's name says all, so the listing of the backups reads it.
+	// absentDir is the directory of the records that explain why a backup no longer exists. A record's name holds all
+	// of its data, so listing the backups also reads the records.
 	absentDir = "absent/"
-	// prunedNotes is how many notes of retention stay.
+	// prunedNotes is the maximum number of absence records that are kept for backups which retention has removed.
 	prunedNotes = 100
 )
 
@@ -26,7 +27,7 @@ func (r *Repository) absenceKey(a state.Absence) string {
 	return r.clusterPrefix() + absentDir + a.SeenAt.UTC().Format(state.IDTime) + "." + a.ID + "." + a.Cause
 }
 
-// absencesIn returns the notes in a listing, the oldest first.
+// absencesIn parses the records of removed and lost backups from a listing of the cluster's objects, oldest first.
 func (r *Repository) absencesIn(objects []store.Object) (list []state.Absence) {
 	for _, o := range objects {
 		parts := strings.Split(strings.TrimPrefix(o.Key, r.clusterPrefix()+absentDir), ".")
@@ -42,8 +43,9 @@ func (r *Repository) noteAbsence(ctx context.Context, a state.Absence) error {
 	return store.WriteAll(ctx, r.store, r.absenceKey(a), []byte(a.Cause+"\n"))
 }
 
-// NoteRemoval records for all machines that requeen removed a backup. failure is the removal's error, after
-// which the backup may still exist. A note that can't be written costs at most a false alarm.
+// NoteRemoval records in the repository that requeen has removed a backup, so that no machine reports it as lost.
+// failure is the removal's error; if it is not nil, the record is written only if the backup is really gone. A failure
+// to write the record is ignored, because it causes at most a false alarm.
 func (r *Repository) NoteRemoval(ctx context.Context, id, cause string, failure error) {
 	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
@@ -55,7 +57,8 @@ func (r *Repository) NoteRemoval(ctx context.Context, id, cause string, failure 
 	_ = r.noteAbsence(ctx, state.Absence{ID: id, Cause: cause, SeenAt: r.clock.Now()})
 }
 
-// UpdateAbsences writes those of the wanted notes that an observation lacks, and removes its outdated ones.
+// UpdateAbsences stores those of the wanted records of absent backups that the observation seen lacks. It then deletes
+// the records that are outdated, and those whose backups have reappeared.
 func (r *Repository) UpdateAbsences(ctx context.Context, seen *state.Repository, wanted []state.Absence) error {
 	has := func(list []state.Absence, a state.Absence) bool {
 		return slices.ContainsFunc(list, func(o state.Absence) bool { return o.ID == a.ID && o.Cause == a.Cause })

@@ -12,32 +12,32 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Cache holds the parts of a backup that each of its sources needs: the manifest, the list of its data, restic's
-// passwords and the places of images. It is in memory only, and holds nothing that was faulty. It misses later
-// changes of the storage, so it is for restores, which compare the data that they read, not for checks or removals.
-// The zero value is ready, and several goroutines may use it.
+// Cache keeps the parts of a backup that are needed again for each of its sources: the manifest, the list of its data,
+// restic's passwords and the locations of images. It lives in memory, and never keeps a failed or damaged read. It does
+// not notice later changes in the storage, so it suits restores, which verify the data that they read, but not checks
+// or removals. The zero value is ready to use, and is safe for concurrent use.
 type Cache struct {
 	backups memo[state.Backup]
 	objects memo[[]byte]
 	images  memo[*restic.Streams]
 }
 
-// cacheKey names a backup, or one of its objects.
+// cacheKey identifies a cached value, such as a backup or one of its objects. Fields that don't apply are empty.
 type cacheKey struct{ url, cluster, backup, objectSHA256 string }
 
-// memo has values that are read once. Who needs one that is being read waits for it.
+// memo is a cache that loads each value only once. Concurrent callers for the same key wait for the running load.
 type memo[V any] struct {
 	mu      sync.Mutex
 	entries map[cacheKey]*memoEntry[V]
 }
 
 type memoEntry[V any] struct {
-	turn    chan struct{}
+	turn    chan struct{} // a mutex for which callers can stop waiting when their context is done
 	value   V
 	isKnown bool
 }
 
-// get calls read unless the value is known. read reports whether its value may be used again.
+// get returns the cached value for key, or calls read to load it. The value is cached only if read reports isGood.
 func (m *memo[V]) get(ctx context.Context, key cacheKey, read func() (_ V, isGood bool, _ error)) (value V, err error) {
 	m.mu.Lock()
 	if m.entries == nil {
@@ -61,35 +61,42 @@ func (m *memo[V]) get(ctx context.Context, key cacheKey, read func() (_ V, isGoo
 	return e.value, err
 }
 
-// WithNewCache returns the repository with an empty Cache and without Manifests: it reads all that it uses, once.
-// It needs no Close of its own.
+// WithNewCache returns a copy of the repository that has an empty Cache and no manifest cache, so it reads everything
+// from the storage exactly once. The copy shares r's connection, and need not be closed.
 func (r *Repository) WithNewCache() *Repository {
 	cached := *r
 	cached.opts.Cache, cached.opts.Manifests = new(Cache), nil
 	return &cached
 }
 
-// Get returns one backup as List does. A manifest that is not there is ErrNotFound, one that can't be read
-// ErrManifest. With a Cache, callers share the backup's lists and must not change them.
+// Get returns one backup, in the same form as List. It returns ErrNotFound if the manifest does not exist, and
+// ErrManifest if it is invalid. With a Cache, the backup's slices are shared between callers, who must not modify them.
 func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
 	if r.opts.Cache == nil {
 		return r.get(ctx, id)
 	}
-	return r.opts.Cache.backups.get(ctx, cacheKey{url: r.opts.URL, cluster: r.cluster, backup: id}, func() (state.Backup, bool, error) {
+	key := cacheKey{url: r.opts.URL, cluster: r.cluster, backup: id}
+	return r.opts.Cache.backups.get(ctx, key, func() (state.Backup, bool, error) {
 		b, err := r.get(ctx, id)
 		return b, err == nil && b.Problem == nil, err
 	})
 }
 
-// largestCached bounds the plain bytes of an object in a Cache.
+// largestCached is the size in bytes of the largest decoded object that a Cache holds.
 const largestCached = 32 << 20
 
-// openArchive decrypts and decompresses an object's own bytes.
-func (r *Repository) openArchive(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (io.ReadCloser, error) {
-	if isCommon := o.InRestic() || layout.PlainName(o.Name) == state.DataObject; r.opts.Cache == nil || !isCommon {
+// openArchive returns the decrypted and decompressed content of a stored object. For an object that refers to a restic
+// snapshot, that is the password archive and not the snapshot's data. Password archives and the list of a backup's data
+// come from the Cache, if there is one.
+func (r *Repository) openArchive(
+	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
+) (io.ReadCloser, error) {
+	isCacheable := o.InRestic() || layout.PlainName(o.Name) == state.DataObject
+	if r.opts.Cache == nil || !isCacheable {
 		return r.decodeAnyCopy(ctx, id, o, plain, recipients)
 	}
-	content, err := r.opts.Cache.objects.get(ctx, cacheKey{r.opts.URL, r.cluster, id, o.SHA256}, func() ([]byte, bool, error) {
+	key := cacheKey{r.opts.URL, r.cluster, id, o.SHA256}
+	content, err := r.opts.Cache.objects.get(ctx, key, func() ([]byte, bool, error) {
 		in, err := r.decodeAnyCopy(ctx, id, o, plain, recipients)
 		if err != nil {
 			return nil, false, err
@@ -97,7 +104,8 @@ func (r *Repository) openArchive(ctx context.Context, id string, o state.StoredO
 		defer func() { _ = in.Close() }()
 		content, err := io.ReadAll(io.LimitReader(in, largestCached+1))
 		if len(content) > largestCached {
-			err = r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" is too long", "requeen writes no such object", "use another backup", nil)
+			err = r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" is too long",
+				"requeen writes no such object", "use another backup", nil)
 		}
 		return content, err == nil, err
 	})

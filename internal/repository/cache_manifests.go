@@ -10,31 +10,35 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Manifests holds the manifests that a run has read. One is read again when a listing shows another size or time.
-// The zero value is ready, and several goroutines may use it.
+// Manifests caches the manifest files that a run has read. A manifest is read again if a listing shows a different size
+// or modification time. The zero value is ready to use, and is safe for concurrent use.
 type Manifests struct {
 	mu    sync.Mutex
 	known map[manifestVersion][]byte
 	bytes int
 }
 
+// manifestVersion identifies one version of a manifest file by its location, size and modification time.
 type manifestVersion struct {
 	url, key       string
 	size, modified int64
 }
 
 const (
-	// mostManifests bounds the bytes in Manifests.
+	// mostManifests is the maximum total size in bytes of the cached manifest files.
 	mostManifests = 32 << 20
-	// timeStep is the coarsest step of a storage's times. A younger manifest could change again and keep its time.
+	// timeStep is the coarsest resolution of modification times among the storages. A manifest that is younger than
+	// this is not cached, because it could change again and keep its modification time.
 	timeStep = 2 * time.Second
 )
 
-// readManifest returns the bytes of a manifest. there is a new listing of its backup.
+// readManifest returns the content of a backup's manifest, from the cache if it is unchanged. there must be a fresh
+// listing of the backup's objects.
 func (r *Repository) readManifest(ctx context.Context, id string, there []store.Object) ([]byte, error) {
 	m, key := r.opts.Manifests, r.key(id, layout.ManifestName)
 	at := slices.IndexFunc(there, func(o store.Object) bool { return o.Key == key })
-	if m == nil || at < 0 || there[at].Modified.IsZero() || r.clock.Now().Sub(there[at].Modified) < timeStep {
+	isCacheable := m != nil && at >= 0 && r.hasStableTimestamp(there[at])
+	if !isCacheable {
 		return store.ReadAll(ctx, r.store, key, manifestLimit)
 	}
 	version := manifestVersion{r.opts.URL, key, there[at].Size, there[at].Modified.UnixNano()}
@@ -51,7 +55,14 @@ func (r *Repository) readManifest(ctx context.Context, id string, there []store.
 		m.known = map[manifestVersion][]byte{}
 	}
 	if err == nil && int64(len(data)) == version.size && m.bytes+len(data) <= mostManifests {
-		m.known[version], m.bytes = data, m.bytes+len(data)
+		m.known[version] = data
+		m.bytes += len(data)
 	}
 	return data, err
+}
+
+// hasStableTimestamp reports whether an object's modification time is known, and is old enough that any further write
+// would change it.
+func (r *Repository) hasStableTimestamp(o store.Object) bool {
+	return !o.Modified.IsZero() && r.clock.Now().Sub(o.Modified) >= timeStep
 }

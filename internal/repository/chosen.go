@@ -11,15 +11,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// CopyChosen writes some files of a backup's volume or directory as a tar archive, which is whole only if there is
-// no error. With a nil writer it only counts them in the choice. Of an incremental backup it reads just these
-// files; an archive or a stream is read to its end.
-func (r *Repository) CopyChosen(ctx context.Context, id string, d state.BackupData, choice *archive.Choice, to io.Writer) error {
+// CopyChosen writes the files that choice selects from a backed-up volume or directory as a tar archive. The archive is
+// complete only if the error is nil. If to is nil, the files are only counted in choice. From a restic snapshot only
+// the selected files are read, but a source that is stored as one archive is read to its end.
+func (r *Repository) CopyChosen(
+	ctx context.Context, id string, d state.BackupData, choice *archive.Choice, to io.Writer,
+) error {
 	b, o, err := r.object(ctx, id, d.Object)
 	if err != nil {
 		return err
 	}
-	if o.Snapshot = o.Snapshot.Of(d); !o.InRestic() || o.Snapshot.Stream {
+	o.Snapshot = o.Snapshot.Of(d)
+	if !o.InRestic() || o.Snapshot.Stream {
 		stream, err := r.OpenSource(ctx, id, d)
 		if err != nil {
 			return err
@@ -39,7 +42,9 @@ func (r *Repository) CopyChosen(ctx context.Context, id string, d state.BackupDa
 		choice.OnlyCounts = to == nil
 		chosen, err := repo.Choose(ctx, snapshot, o.Snapshot.Folder, choice)
 		if err == nil && choice.Err() == nil && to != nil {
-			err = chosen.WriteArchive(ctx, out, func(in io.Reader) io.Reader { return &wait.Reader{Ctx: ctx, R: in, Report: r.opts.Reads} })
+			err = chosen.WriteArchive(ctx, out, func(in io.Reader) io.Reader {
+				return &wait.Reader{Ctx: ctx, R: in, Report: r.opts.Reads}
+			})
 		}
 		if err != nil {
 			return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, err)

@@ -24,63 +24,73 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Each node has a restic repository in <cluster>.restic/, named node-<name>.<mark of its password>.<ID>. In place of
-// archives a backup has a small object with that password, and the manifest names the snapshot, in which each source
-// has a folder. In format 3 each source had such a repository. The manifests are the only record of who needs a snapshot.
+// Each node has a restic repository in <cluster>.restic/, named node-<name>.<password fingerprint>.<ID>. Instead of
+// archives, an incremental backup has a small object that holds the password, and its manifest refers to a snapshot
+// with one folder for each source. In format 3, each source had its own restic repository. The manifests are the only
+// record of which snapshots are still needed.
 
-// nodeKind is how the names of nodes' restic repositories begin.
+// nodeKind is the first word in the name of a restic repository that belongs to a node.
 const nodeKind = "node"
 
+// isOfNode reports whether an object refers to a snapshot in a node's restic repository, as opposed to the per-source
+// repositories of format 3.
 func isOfNode(o state.StoredObject) bool {
 	return strings.HasPrefix(o.Snapshot.Repository, nodeKind+"-")
 }
 
-// Folder returns the name of a source's directory in a snapshot.
+// Folder returns the name of the top-level directory that holds a source in a restic snapshot.
 func Folder(d state.BackupData) string {
 	return strings.TrimSuffix(state.DataArchive(d.Kind, d.Name), ".tar")
 }
 
 var isFolder = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+$`).MatchString
 
+// passwordFile is the name of the tar entry in which a backup stores the password of a restic repository.
 const passwordFile = "password"
 
 var resticName = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+\.[0-9a-f]{8}\.[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$`)
 
+// isSnapshot reports whether s has a well-formed restic repository name and snapshot ID.
 func isSnapshot(s state.Snapshot) bool {
 	return resticName.MatchString(s.Repository) && restic.IsID(s.ID)
 }
 
 func (r *Repository) resticPrefix() string { return r.cluster + layout.ResticSuffix + "/" }
 
+// restic returns the cluster's restic repository with the given name. password may be "" for operations that decrypt
+// nothing.
 func (r *Repository) restic(name, password string) restic.Repository {
 	return restic.Repository{Store: r.store, Prefix: r.resticPrefix() + name + "/", Password: password}
 }
 
-// resticStem returns how the names of a node's restic repositories begin.
+// resticStem returns the prefix that the names of a node's restic repositories share: "node-<name>.".
 func resticStem(node string) string {
 	return strings.TrimSuffix(state.DataArchive(nodeKind, node), "tar")
 }
 
+// mark returns a fingerprint of the texts: the first eight hexadecimal digits of their SHA-256.
 func mark(texts ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(texts, "\x00")))
 	return hex.EncodeToString(sum[:4])
 }
 
-// PasswordName returns the name under which a host keeps its node's password. It changes with the recipients:
-// an identity that was replaced knows the old password, and must not open new backups.
+// PasswordName returns the name of the file in which a host keeps its node's restic password. The name depends on the
+// recipients, so changing them leads to a new password: a replaced identity knows the old password, and must not open
+// new backups.
 func (r *Repository) PasswordName(node string) string {
 	return resticStem(node) + mark(append([]string{r.cluster}, slices.Sorted(slices.Values(r.recipients.Texts))...)...)
 }
 
-// Password returns the password for a host that has none. nodes are its node, and then those that it replaces. It is
-// that of their newest backup if the identity opens it, as after a recovery or a move; else a new one. A restic
-// repository belongs to the node that wrote to it last, whichever node it is named after.
+// Password returns the restic password for a host that has none stored. nodes lists the host's node, followed by the
+// nodes that it replaces. The password of their newest backup is reused if the identity can decrypt it, as after a
+// recovery or a move. Otherwise a new one is generated. A restic repository belongs to the node that wrote to it last,
+// regardless of its name.
 func (r *Repository) Password(ctx context.Context, nodes ...string) string {
 	all, err := r.newestFirst(ctx)
-	if err != nil { // the next write reports the storage
+	if err != nil { // the next write reports the storage's failure
 		return restic.NewPassword()
 	}
-	var others []string // the marks of other nodes' passwords
+	var others []string // the password fingerprints of other nodes' newer backups
 	for b := range all {
 		for _, o := range b.Stored {
 			if b.Problem != nil || !o.InRestic() || !isOfNode(o) {
@@ -94,7 +104,8 @@ func (r *Repository) Password(ctx context.Context, nodes ...string) string {
 				others = append(others, passwordMark)
 				continue
 			}
-			if !slices.Contains(others, passwordMark) && r.takesAsIs(b) && !r.isForeign(ctx, o) {
+			isReusable := !slices.Contains(others, passwordMark) && r.takesAsIs(b) && !r.isForeign(ctx, o)
+			if isReusable {
 				if password, err := r.password(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
 					return password
 				}
@@ -105,9 +116,10 @@ func (r *Repository) Password(ctx context.Context, nodes ...string) string {
 	return restic.NewPassword()
 }
 
-// newestSnapshot returns the newest good backup with a snapshot that is wanted.
+// newestSnapshot returns the newest backup without a Problem that has a restic snapshot which wanted accepts, and the
+// object that refers to that snapshot. It returns false if there is none, or if the storage can't be listed.
 func (r *Repository) newestSnapshot(ctx context.Context, wanted func(holder) bool) (state.Backup, state.StoredObject, bool) {
-	if all, err := r.newestFirst(ctx); err == nil { // else the next write reports the storage
+	if all, err := r.newestFirst(ctx); err == nil { // otherwise the next write reports the storage's failure
 		for b := range all {
 			at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && wanted(holder{&b, o}) })
 			if at >= 0 && b.Problem == nil {
@@ -118,14 +130,16 @@ func (r *Repository) newestSnapshot(ctx context.Context, wanted func(holder) boo
 	return state.Backup{}, state.StoredObject{}, false
 }
 
-// decodePassword decrypts the password that a backup holds in an object.
-func (r *Repository) decodePassword(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (string, error) {
+// decodePassword decrypts a backup's password object, and returns the restic password in it.
+func (r *Repository) decodePassword(
+	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
+) (string, error) {
 	in, err := r.openArchive(ctx, id, o, plain, recipients)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = in.Close() }()
-	content, err := io.ReadAll(io.LimitReader(in, manifestLimit)) // the digest is compared at its end
+	content, err := io.ReadAll(io.LimitReader(in, manifestLimit)) // the digest is only verified at the end of the object
 	if err != nil {
 		return "", err
 	}
@@ -135,32 +149,38 @@ func (r *Repository) decodePassword(ctx context.Context, id string, o state.Stor
 			return password, nil
 		}
 	}
-	return "", r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" holds no password", "Its data can't be read", "use another backup", nil)
+	return "", r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" holds no password",
+		"Its data can't be read", "use another backup", nil)
 }
 
-// Incremental is the restic repository of one node, opened to add to it.
+// Incremental is one node's restic repository, opened for adding snapshots.
 type Incremental struct {
-	// Parent is the node's snapshot in its newest backup, or "". restic reads only files that differ from it.
+	// Parent is the ID of the repository's snapshot in the newest backup, or "" if there is none. restic reads only the
+	// files that differ from this snapshot.
 	Parent string
-	// IsDirect lets the hosts of Serve write to the storage themselves, with all rights of its credentials.
+	// IsDirect makes Serve hand the storage's credentials to the host, which then uploads directly and has all their
+	// permissions.
 	IsDirect bool
-	// IsOneOfMany reports that other hosts are served at the same time.
+	// IsOneOfMany is set if other hosts upload at the same time. Packs are then spooled to disk to save memory.
 	IsOneOfMany bool
 
 	repo   *Repository
 	node   string
-	stem   string // of its name
+	stem   string // the prefix of the name that a new restic repository gets
 	name   string
 	restic restic.Repository
 }
 
-// OpenIncremental opens the newest restic repository that has a node's password, or makes one. It may be named after
-// a node that this one has replaced.
+// OpenIncremental opens the newest usable restic repository that has the node's password, or creates one. An existing
+// repository may be named after a node that this one has replaced.
 func (r *Repository) OpenIncremental(ctx context.Context, node, password string) (*Incremental, error) {
 	if !restic.IsPassword(password) {
-		return nil, fmt.Errorf("the password that %s keeps for restic is damaged: remove /var/lib/requeen/restic/%s there", node, r.PasswordName(node))
+		return nil, fmt.Errorf("the password that %s keeps for restic is damaged: remove /var/lib/requeen/restic/%s there",
+			node, r.PasswordName(node))
 	}
-	in := &Incremental{repo: r, node: node, stem: resticStem(node) + mark(password) + ".", restic: restic.Repository{Password: password}}
+	in := &Incremental{
+		repo: r, node: node, stem: resticStem(node) + mark(password) + ".", restic: restic.Repository{Password: password},
+	}
 	if err := in.open(ctx); err != nil {
 		return nil, r.resticFailed("opening the restic repository of "+node, err)
 	}
@@ -189,9 +209,10 @@ func (in *Incremental) open(ctx context.Context) error {
 	return in.create(ctx, r.clock.Now())
 }
 
-// create makes a new restic repository, which the node uses from now on.
+// create initializes a new restic repository for the node, and marks it as having an upload in progress.
 func (in *Incremental) create(ctx context.Context, at time.Time) error {
-	in.name, in.Parent = in.stem+layout.NewID(at, rand.Reader), ""
+	in.name = in.stem + layout.NewID(at, rand.Reader)
+	in.Parent = ""
 	in.restic = in.repo.restic(in.name, in.restic.Password)
 	if err := in.restic.Create(ctx); err != nil {
 		return err
@@ -199,26 +220,29 @@ func (in *Incremental) create(ctx context.Context, at time.Time) error {
 	return in.restic.Set(ctx, restic.Uploading, in.node)
 }
 
-// Serve lets the restic that run starts on a host add one snapshot. It sees no other than parent, and can remove nothing.
+// Serve lets the restic that run starts on a host add one snapshot, and returns that snapshot. Unless IsDirect is set,
+// that restic sees only the snapshot parent, and can't delete anything.
 func (in *Incremental) Serve(ctx context.Context, parent string, run restic.Remote) (state.Snapshot, error) {
-	var failed error // of the host
+	var failed error // the error of the host, as opposed to the storage
 	serve := in.restic.Direct
 	if !in.IsDirect {
 		serve = func(ctx context.Context, run restic.Remote) (restic.Added, error) {
-			return in.restic.Serve(ctx, restic.Access{MayAdd: true, Snapshots: []string{parent}, IsOneOfMany: in.IsOneOfMany}, run)
+			access := restic.Access{MayAdd: true, Snapshots: []string{parent}, IsOneOfMany: in.IsOneOfMany}
+			return in.restic.Serve(ctx, access, run)
 		}
 	}
 	added, err := serve(ctx, func(ctx context.Context, password string, conn io.ReadWriter) error {
 		failed = run(ctx, password, conn)
 		return failed
 	})
-	if err != nil && err == failed { //nolint:errorlint // the very error: the storage has not failed
+	if err != nil && err == failed { //nolint:errorlint // the identical error means that the storage has not failed
 		return state.Snapshot{}, err
 	}
 	return in.snapshot(added, err)
 }
 
-// StreamFile returns the name of the one file in the snapshot of a stream, by its source.
+// StreamFile returns the name of the file in which a snapshot holds a streamed source, which is either a database dump
+// or a tar archive.
 func StreamFile(d state.BackupData) string {
 	if d.Dump != nil {
 		return restic.DumpName
@@ -226,13 +250,15 @@ func StreamFile(d state.BackupData) string {
 	return restic.StreamName
 }
 
-// Compose makes a snapshot of parts of others.
+// Compose assembles a new snapshot from parts of existing ones, as c describes. It records any damage that it finds.
 func (in *Incremental) Compose(ctx context.Context, c *restic.Composition) (state.Snapshot, error) {
 	in.restic.Recent = new(restic.Recent)
 	added, err := in.restic.Compose(ctx, c)
 	return in.snapshot(added, in.noteDamage(ctx, err))
 }
 
+// snapshot returns the single snapshot that restic has added. It returns an error for the user if err is not nil, or if
+// restic has not added exactly one.
 func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, error) {
 	if err == nil && len(added.Snapshots) != 1 {
 		err = fmt.Errorf("restic has stored %d snapshots in place of one", len(added.Snapshots))
@@ -243,11 +269,13 @@ func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, 
 	return state.Snapshot{Repository: in.name, ID: added.Snapshots[0], Added: added.Bytes}, nil
 }
 
-// PutAhead checks a snapshot, and makes it a part of a backup that is still to be made, as Repository.PutAhead does.
+// PutAhead checks a snapshot, and stores the object with its password under the ID of a backup that is not yet
+// committed. Repository.Continue later adds that object to the backup.
 func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
 	store.Refresh(ctx, in.repo.store, in.restic.Prefix)
 	err := in.noteDamage(ctx, in.restic.Check(ctx, s.ID))
-	if in.restic.Recent = nil; err != nil {
+	in.restic.Recent = nil
+	if err != nil {
 		return state.StoredObject{}, in.repo.resticFailed("checking the new snapshot of "+in.node, err)
 	}
 	var small bytes.Buffer
@@ -265,7 +293,7 @@ func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot
 	return stored, err
 }
 
-// snapshotObject returns an object of a backup, and the password of its snapshot.
+// snapshotObject returns the named object of a backup, and the password of the restic snapshot that it refers to.
 func (r *Repository) snapshotObject(ctx context.Context, id, name string) (o state.StoredObject, password string, _ error) {
 	b, o, err := r.object(ctx, id, name)
 	if err == nil {
@@ -274,15 +302,17 @@ func (r *Repository) snapshotObject(ctx context.Context, id, name string) (o sta
 	return o, password, err
 }
 
-// ServeSnapshot lets the restic that run starts on a host read the snapshot of a backup's object.
+// ServeSnapshot lets the restic that run starts on a host read the snapshot to which a backup's object name refers.
+// reads is called with the bytes read so far.
 func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads func(int64), run restic.Remote) error {
 	o, password, err := r.snapshotObject(ctx, id, name)
 	if err != nil {
 		return err
 	}
-	var failed error // of the host
+	var failed error // the first error of the host, as opposed to the storage
 	serve := func(mayUseLinks bool) (restic.Added, error) {
-		return r.restic(o.Snapshot.Repository, password).Serve(ctx, restic.Access{Snapshots: []string{o.Snapshot.ID}, Reads: reads, MayUseLinks: mayUseLinks},
+		access := restic.Access{Snapshots: []string{o.Snapshot.ID}, Reads: reads, MayUseLinks: mayUseLinks}
+		return r.restic(o.Snapshot.Repository, password).Serve(ctx, access,
 			func(ctx context.Context, password string, conn io.ReadWriter) error {
 				err := run(ctx, password, conn)
 				failed = cmp.Or(failed, err)
@@ -290,18 +320,20 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 			})
 	}
 	served, err := serve(true)
-	if err != nil && served.HasLinks && ctx.Err() == nil { // a proxy between the host and the storage may have sent other bytes
+	// Retry without presigned URLs, because a proxy between the host and the storage may have altered the bytes.
+	if err != nil && served.HasLinks && ctx.Err() == nil {
 		if _, again := serve(false); again == nil || errors.Is(again, restic.ErrDamaged) {
 			err = again
 		}
 	}
-	if err == nil || err == failed { //nolint:errorlint // the very error: the storage has not failed
+	if err == nil || err == failed { //nolint:errorlint // the identical error means that the storage has not failed
 		return err
 	}
 	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, r.noteUnreadable(ctx, o.Snapshot.Repository, err))
 }
 
-// ShareSnapshot is ServeSnapshot for a host that reads from the storage itself, with all rights of its credentials.
+// ShareSnapshot is like ServeSnapshot, but hands the storage's credentials to the host, which then downloads directly
+// and has all their permissions. written is called with the bytes restored so far.
 func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, written func(int64), run restic.Remote) error {
 	o, password, err := r.snapshotObject(ctx, id, name)
 	if err != nil {
@@ -310,8 +342,10 @@ func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, written
 	return r.restic(o.Snapshot.Repository, password).Share(ctx, written, run)
 }
 
-// openSnapshot returns the data that restic holds for an object, as a tar archive.
-func (r *Repository) openSnapshot(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (io.ReadCloser, error) {
+// openSnapshot returns the data of the restic snapshot that an object refers to, as a tar archive.
+func (r *Repository) openSnapshot(
+	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
+) (io.ReadCloser, error) {
 	password, err := r.password(ctx, id, o, plain, recipients)
 	if err != nil {
 		return nil, err
@@ -326,14 +360,19 @@ func (r *Repository) openSnapshot(ctx context.Context, id string, o state.Stored
 	}}, nil
 }
 
+// readSnapshot returns the folder s.Folder of a snapshot in repo as a tar archive. A database dump is split into tar
+// entries that have the time of the backup id.
 func (r *Repository) readSnapshot(ctx context.Context, repo restic.Repository, id string, s state.Snapshot) io.ReadCloser {
 	if !s.Dump {
 		return repo.Archive(ctx, s.ID, s.Folder, s.Stream, r.opts.Reads)
 	}
-	at, _ := layout.ParseID(id) // the backup was found by it
-	return repo.Dump(ctx, s.ID, s.Folder, r.opts.Reads, func(to io.Writer, dump io.Reader) error { return archive.WritePieces(to, dump, at) })
+	at, _ := layout.ParseID(id) // the ID is valid, because the backup was found by it
+	return repo.Dump(ctx, s.ID, s.Folder, r.opts.Reads, func(to io.Writer, dump io.Reader) error {
+		return archive.WritePieces(to, dump, at)
+	})
 }
 
+// snapshotReader is a reader that passes every error except io.EOF through explain.
 type snapshotReader struct {
 	io.ReadCloser
 	explain func(error) error
@@ -341,20 +380,26 @@ type snapshotReader struct {
 
 func (s snapshotReader) Read(p []byte) (int, error) {
 	n, err := s.ReadCloser.Read(p)
-	if err != nil && err != io.EOF { //nolint:errorlint // only the very value is the end of a stream
+	if err != nil && err != io.EOF { //nolint:errorlint // only an unwrapped io.EOF is the end of a stream
 		err = s.explain(err)
 	}
 	return n, err
 }
 
-// resticFailed explains an error of restic, or of the storage below it.
+// resticFailed wraps an error of restic or of its storage in an error for the user, with a remedy. doing describes the
+// action that has failed, such as "reading X".
 func (r *Repository) resticFailed(doing string, err error) error {
 	switch {
 	case errors.Is(err, restic.ErrNoProgram):
-		return r.refuse(repoerr.ErrUnavailable, doing+" needs restic on this machine", "requeen reads and checks incremental backups with it",
+		return r.refuse(repoerr.ErrUnavailable, doing+" needs restic on this machine",
+			"requeen reads and checks incremental backups with it",
 			"name the program in RQ_RESTIC, or install it: sudo apt install restic", nil)
 	case errors.Is(err, restic.ErrDamaged):
-		return r.refuse(repoerr.ErrDigest, doing+" failed", "Other backups of this node may share the damage. The next one begins a new restic repository", "find out what changed the repository. A restore still brings back every file that can be read, also without an index", err)
+		return r.refuse(repoerr.ErrDigest, doing+" failed",
+			"Other backups of this node may share the damage. The next one begins a new restic repository",
+			"find out what changed the repository. "+
+				"A restore still brings back every file that can be read, also without an index", err)
 	}
-	return repoerr.Failed(r.url, doing+" failed", "Earlier backups stay as they are", "fix what the message names, then run it again", err)
+	return repoerr.Failed(r.url, doing+" failed", "Earlier backups stay as they are",
+		"fix what the message names, then run it again", err)
 }

@@ -10,10 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// The copy of a snapshot lies in a restic repository of the same name and key, under the same ID. So one manifest
-// is valid in both places, though each has packs of its own and is pruned by itself.
+// A snapshot is copied under the same ID into a restic repository with the same name and key. One manifest is therefore
+// valid in both storages, although each has its own packs and is pruned separately.
 
-// copySnapshots stores the snapshots of another repository's backup.
+// copySnapshots copies all restic snapshots of the backup b from the repository from into r. It records damage in
+// whichever repository has it.
 func (r *Repository) copySnapshots(ctx context.Context, from *Repository, b state.Backup, progress func(CopyProgress)) error {
 	for _, o := range b.Stored {
 		if !o.InRestic() {
@@ -22,7 +23,8 @@ func (r *Repository) copySnapshots(ctx context.Context, from *Repository, b stat
 		h, name := holder{&b, o}, o.Snapshot.Repository
 		password := from.anyPassword(ctx, []holder{h})
 		if password == "" {
-			return from.refuse(repoerr.ErrNoIdentity, "the password of "+name+" is not at hand", "restic needs it to copy backup "+b.ID,
+			return from.refuse(repoerr.ErrNoIdentity, "the password of "+name+" is not at hand",
+				"restic needs it to copy backup "+b.ID,
 				"set identity in the repository block, or make sure that "+h.node()+" answers", ctx.Err())
 		}
 		source, target := from.restic(name, password), r.restic(name, password)
@@ -35,13 +37,16 @@ func (r *Repository) copySnapshots(ctx context.Context, from *Repository, b stat
 			if own := from.markDamage(ctx, name, password, source.ReadAll(ctx, o.Snapshot.ID, "", reads)); own != nil {
 				return from.resticFailed("reading "+name+" for backup "+b.ID, own)
 			}
-			if exit := new(restic.ExitError); errors.As(err, &exit) { // restic may have failed for another cause
+			// restic may have failed for a reason other than damage
+			if exit := new(restic.ExitError); errors.As(err, &exit) {
 				err = cmp.Or(target.CheckAll(ctx, []string{o.Snapshot.ID}), error(exit))
 			}
 			err = r.markDamage(ctx, name, password, err)
 		}
-		if marks, _ := target.Marks(ctx); marks.IsClosed() { // the name is the same, so both have to begin anew
-			_ = source.Set(ctx, restic.Retired, "its copy in "+r.name+" is closed") // one that is read-only gets no backups
+		// Both restic repositories have the same name, so a new copy can only start if the original is retired too.
+		if marks, _ := target.Marks(ctx); marks.IsClosed() {
+			// A failure is harmless, because a read-only source gets no new backups anyway.
+			_ = source.Set(ctx, restic.Retired, "its copy in "+r.name+" is closed")
 		}
 		if err != nil {
 			return r.resticFailed("copying "+name+" for backup "+b.ID, err)
@@ -50,6 +55,8 @@ func (r *Repository) copySnapshots(ctx context.Context, from *Repository, b stat
 	return nil
 }
 
+// copySnapshot copies the snapshot of h from source to target, which it creates if necessary. It then verifies the
+// copy, and reads back the portion of target's files that is due today.
 func (r *Repository) copySnapshot(ctx context.Context, source, target restic.Repository, h holder, reads func(int64)) error {
 	marks, err := source.Marks(ctx)
 	if err != nil {
@@ -80,13 +87,15 @@ func (r *Repository) copySnapshot(ctx context.Context, source, target restic.Rep
 	})
 }
 
-// isForeign reports whether earlier recipients may know the password of an object.
+// isForeign reports whether former recipients may know the password of the restic repository that an object refers to.
+// It also returns true if the repository's markers can't be read.
 func (r *Repository) isForeign(ctx context.Context, o state.StoredObject) bool {
 	marks, err := r.restic(o.Snapshot.Repository, "").Marks(ctx)
 	return err != nil || marks.Has(restic.Foreign)
 }
 
-// keepSnapshot has an object that was encrypted anew stand for the snapshot of its original.
+// keepSnapshot makes the stored object name refer to the snapshot s. A copy needs this after it has re-encrypted a
+// password object.
 func (w *Writer) keepSnapshot(name string, s state.Snapshot) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -6,13 +6,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Earlier are the newest good backups that have a snapshot in a node's restic repository, the newest first.
+// Earlier holds the most recent undamaged backups, so that a new backup can find data to reuse in a node's restic
+// repository.
 type Earlier struct {
-	name    string
-	backups []state.Backup
+	name    string         // the name of the node's restic repository
+	backups []state.Backup // newest first
 }
 
-// Earlier reads the manifests of the last few backups.
+// Earlier returns the undamaged ones among the last few backups. The result is empty if no backup uses the node's
+// restic repository yet.
 func (in *Incremental) Earlier(ctx context.Context) (Earlier, error) {
 	e := Earlier{name: in.name}
 	if in.Parent == "" {
@@ -27,18 +29,20 @@ func (in *Incremental) Earlier(ctx context.Context) (Earlier, error) {
 		if b.Problem == nil && !b.StoredDamaged() {
 			e.backups = append(e.backups, b)
 		}
-		if b.IsPartial() { // the last copies of other sources lie further back
+		if b.IsPartial() { // a partial backup does not count, because the last copies of other sources are older
 			continue
 		}
-		if seen++; seen == recentPlaces-1 {
+		seen++
+		if seen == recentPlaces-1 {
 			break
 		}
 	}
 	return e, ctx.Err()
 }
 
-// Parent returns a recent snapshot that holds most of some sources' files, or "". A node has
-// several snapshots in a backup that stops services for some of its sources.
+// Parent returns the ID of the best parent snapshot for backing up sources, or "" if there is none. That is a recent
+// snapshot which holds the most of their bytes. The choice is needed because a node has several snapshots in a backup
+// that stops services for some of its sources.
 func (e Earlier) Parent(sources []state.BackupData) (parent string) {
 	most := int64(0)
 	for _, b := range e.backups {
@@ -49,7 +53,8 @@ func (e Earlier) Parent(sources []state.BackupData) (parent string) {
 				continue
 			}
 			id := b.SnapshotOf(*held).ID
-			if bytes[id] += held.Bytes; bytes[id] > 2*most {
+			bytes[id] += held.Bytes
+			if bytes[id] > 2*most {
 				parent, most = id, bytes[id]
 			}
 		}
@@ -57,7 +62,8 @@ func (e Earlier) Parent(sources []state.BackupData) (parent string) {
 	return parent
 }
 
-// FindImage returns where one of the backups has the image d, and fills in what that backup records of it.
+// FindImage returns a snapshot in the node's restic repository that already holds the Docker image d. If it finds one,
+// it copies that backup's metadata of the image into d.
 func (e Earlier) FindImage(d *state.BackupData) (_ state.Snapshot, found bool) {
 	for _, b := range e.backups {
 		for _, held := range b.Data {
@@ -70,7 +76,7 @@ func (e Earlier) FindImage(d *state.BackupData) (_ state.Snapshot, found bool) {
 	return state.Snapshot{}, false
 }
 
-// takeImage fills in what a backup records of the same image.
+// takeImage copies the metadata and sizes of an already stored image, held, into d. d keeps its own image reference.
 func takeImage(d *state.BackupData, held state.BackupData) {
 	image := *held.Image
 	image.Reference = d.Image.Reference

@@ -21,59 +21,66 @@ import (
 )
 
 const (
-	// An upload that was interrupted is left alone for so long after its last write, for the next try to continue.
-	uploadPatience      = time.Hour
+	// uploadPatience is how long after the last write of an interrupted upload its data is protected from pruning, so that
+	// the next attempt can continue the upload.
+	uploadPatience = time.Hour
+	// firstUploadPatience replaces uploadPatience for a restic repository that no backup refers to yet.
 	firstUploadPatience = 7 * 24 * time.Hour
 
-	// strayLimit is how many snapshots without a backup a restic repository may have before a backup prunes it.
+	// strayLimit is the number of snapshots that belong to no backup at which a restic repository is pruned, even if no
+	// backup was removed.
 	strayLimit = 30
 
-	// retainedUse is the longest time for which a source adds to a restic repository under a retention policy.
+	// retainedUse is the longest time for which new snapshots are added to a restic repository whose storage has a
+	// retention policy.
 	retainedUse = 30 * 24 * time.Hour
 )
 
-// need is what the manifests need of a restic repository.
+// need lists the references from backups' manifests to the snapshots of one restic repository.
 type need struct {
-	holders []holder // the newest first
+	holders []holder // newest first
 }
 
-// named returns the snapshots that hold the data of backups.
+// named returns the IDs of the snapshots that hold the backups' data.
 func (n need) named() (snapshots []string) {
 	return lists.Map(n.holders, func(h holder) string { return h.object.Snapshot.ID })
 }
 
-// kept returns those, and the parent that a backup of format 3 names for the next one.
+// kept returns the IDs of the snapshots that a prune must keep: those of the backups, and the parent snapshot that the
+// newest backup records for its successor if it is of format 3.
 func (n need) kept() []string { return append(n.named(), n.holders[0].object.Snapshot.Parent) }
 
-// holder is a backup's object that stands for a snapshot.
+// holder is a reference to a restic snapshot: a backup, and the stored object in its manifest that names the snapshot.
 type holder struct {
 	backup *state.Backup
 	object state.StoredObject
 }
 
-// stemOf returns how a restic repository's name begins, and the mark of its password.
+// stemOf splits the name of a restic repository into its prefix, such as "node-<name>.", and the fingerprint of its
+// password.
 func stemOf(name string) (stem, passwordMark string) {
 	parts := strings.Split(name, ".")
 	return strings.Join(parts[:len(parts)-2], ".") + ".", parts[len(parts)-2]
 }
 
-// pruning is one pass over the restic repositories.
+// pruning holds the state of one pruning pass over all restic repositories of a cluster.
 type pruning struct {
 	*Repository
-	released bool // backups were removed
+	released bool // the caller has just removed backups
 	now      time.Time
-	needs    map[string]need // by the restic repository's name
-	ahead    map[string]bool // the names of the objects that unfinished backups have stored
+	needs    map[string]need // keyed by the name of the restic repository
+	ahead    map[string]bool // the names of the objects of backups that have no manifest yet
 	notes    []string
 }
 
-// PruneSnapshots removes what restic holds and no manifest names. The caller has the lock. Unless backups
-// were released, restic runs only where many snapshots without a backup have gathered. The notes say what
-// has to wait, and what is damaged.
+// PruneSnapshots removes the restic snapshots and data that no manifest refers to. The caller must hold the
+// repository's lock. released reports that backups were just removed; otherwise restic prune runs only where many
+// unreferenced snapshots have accumulated. The notes tell the user what was postponed and what is damaged.
 func (r *Repository) PruneSnapshots(ctx context.Context, released bool) (notes []string, _ error) {
 	p := &pruning{Repository: r, released: released, now: r.clock.Now(), needs: map[string]need{}, ahead: map[string]bool{}}
 	if err := r.daily(fmt.Sprint("prune ", released), func() error { return p.run(ctx) }); err != nil {
-		return p.notes, repoerr.Failed(r.url, "data that no backup needs can't be removed", "They take room, and no backup is harmed",
+		return p.notes, repoerr.Failed(r.url, "data that no backup needs can't be removed",
+			"They take room, and no backup is harmed",
 			"fix what the message names; the next removal of a backup tries again", err)
 	}
 	return p.notes, nil
@@ -85,7 +92,8 @@ func (p *pruning) notef(format string, args ...any) {
 
 func (p *pruning) run(ctx context.Context) error {
 	names, err := p.store.Names(ctx, p.resticPrefix())
-	if names = slices.DeleteFunc(names, func(name string) bool { return !resticName.MatchString(name) }); err != nil || len(names) == 0 {
+	names = slices.DeleteFunc(names, func(name string) bool { return !resticName.MatchString(name) })
+	if err != nil || len(names) == 0 {
 		return err
 	}
 	if known, err := p.readNeeds(ctx); err != nil || !known {
@@ -100,13 +108,17 @@ func (p *pruning) run(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	if parts, has := store.As[store.PartSweeper](p.store); has { // as far as the credentials may
-		_, _ = parts.SweepParts(ctx, p.resticPrefix(), func(_ string, begun time.Time) bool { return p.now.Sub(begun) > longUpload })
+	if parts, has := store.As[store.PartSweeper](p.store); has {
+		// Errors are ignored, because the credentials may not permit aborting multipart uploads.
+		_, _ = parts.SweepParts(ctx, p.resticPrefix(), func(_ string, begun time.Time) bool {
+			return p.now.Sub(begun) > longUpload
+		})
 	}
 	return errors.Join(failures...)
 }
 
-// readNeeds reads all manifests, and reports whether each of them is known to say what it needs.
+// readNeeds reads all manifests, and records which snapshots they refer to. It returns false if a manifest is
+// unreadable or not validly signed. Nothing may be pruned then, because that backup could need any snapshot.
 func (p *pruning) readNeeds(ctx context.Context) (known bool, _ error) {
 	objects, err := p.store.List(ctx, p.clusterPrefix())
 	if err != nil {
@@ -123,8 +135,11 @@ func (p *pruning) readNeeds(ctx context.Context) (known bool, _ error) {
 	list := p.readEach(ctx, places, shared)
 	sortNewestFirst(list)
 	for i, b := range list {
-		if isUnknown := len(b.Stored) == 0 || b.Problem != nil && b.Problem.Code == diag.BackupNotSigned; isUnknown {
-			p.notef("no incremental data are removed from %s while backup %s may need any: %s%s", p.name, b.ID, b.Problem.Text, p.removalAdvice(list))
+		isUnreadable := len(b.Stored) == 0
+		isUnsigned := b.Problem != nil && b.Problem.Code == diag.BackupNotSigned
+		if isUnreadable || isUnsigned {
+			p.notef("no incremental data are removed from %s while backup %s may need any: %s%s",
+				p.name, b.ID, b.Problem.Text, p.removalAdvice(list))
 			return false, ctx.Err()
 		}
 		for _, o := range b.Stored {
@@ -136,6 +151,8 @@ func (p *pruning) readNeeds(ctx context.Context) (known bool, _ error) {
 	return true, ctx.Err()
 }
 
+// prune prunes one restic repository, or deletes it if no backup refers to it. It adds a note instead if the repository
+// is damaged, and skips one that an unfinished upload may need.
 func (p *pruning) prune(ctx context.Context, name string) error {
 	repo := p.restic(name, "")
 	n, isNamed := p.needs[name]
@@ -164,14 +181,16 @@ func (p *pruning) prune(ctx context.Context, name string) error {
 		err = p.pruneNamed(ctx, name, c)
 	}
 	if errors.Is(err, restic.ErrDamaged) {
-		p.notef("%s: %v. New backups go into a new restic repository. The damaged one is deleted with its last backup. To check its newest backup: requeen backup verify -repository %s %s",
+		p.notef("%s: %v. New backups go into a new restic repository. The damaged one is deleted with its last backup. "+
+			"To check its newest backup: requeen backup verify -repository %s %s",
 			name, err, p.name, n.holders[0].backup.ID)
 		return nil
 	}
 	return err
 }
 
-// isInUse reports whether a backup or a copy that has no manifest yet may need what lies in a restic repository.
+// isInUse reports whether an unfinished backup or copy, which has no manifest yet, may need the data in a restic
+// repository.
 func (p *pruning) isInUse(name string, c restic.Contents) bool {
 	patience := firstUploadPatience
 	if _, isNamed := p.needs[name]; isNamed {
@@ -180,16 +199,23 @@ func (p *pruning) isInUse(name string, c restic.Contents) bool {
 	stem, _ := stemOf(name)
 	isUploading := c.Marks.Has(restic.Uploading) && !c.Marks.IsClosed() && p.now.Sub(c.Written) < patience
 	object := "password-" + stem
-	if strings.HasPrefix(stem, state.DataImage+"-") { // an image's object goes by its tag, so any may be of this repository
+	// An image's object is named after its tag, so the object of any image may refer to this repository.
+	if strings.HasPrefix(stem, state.DataImage+"-") {
 		object = "password-" + state.DataImage + "-"
 	}
-	return isUploading || slices.ContainsFunc(slices.Collect(maps.Keys(p.ahead)), func(name string) bool { return strings.HasPrefix(name, object) })
+	return isUploading || slices.ContainsFunc(slices.Collect(maps.Keys(p.ahead)), func(name string) bool {
+		return strings.HasPrefix(name, object)
+	})
 }
 
+// pruneNamed removes the unreferenced snapshots and their data from a restic repository that backups still use, if a
+// prune is due.
 func (p *pruning) pruneNamed(ctx context.Context, name string, c restic.Contents) error {
 	repo, n := p.restic(name, ""), p.needs[name]
 	strays := len(c.Unneeded(n.kept()))
-	if isDue := strays >= strayLimit || p.released && (strays > 0 || c.IsHalfPruned()); !isDue {
+	hasUnusedData := strays > 0 || c.IsHalfPruned()
+	isDue := strays >= strayLimit || p.released && hasUnusedData
+	if !isDue {
 		return nil
 	}
 	err := repo.Release(ctx, c, n.kept())
@@ -201,20 +227,22 @@ func (p *pruning) pruneNamed(ctx context.Context, name string, c restic.Contents
 		return nil
 	}
 	if err = repo.Prune(ctx, c, n.kept(), p.opts.Reads); errors.As(err, new(*restic.ExitError)) {
-		err = cmp.Or(repo.CheckAll(ctx, n.kept()), err) // damage, or another cause
+		err = cmp.Or(repo.CheckAll(ctx, n.kept()), err) // the check shows whether damage was the cause
 	}
 	return p.markDamage(ctx, name, repo.Password, err)
 }
 
+// node returns the name of the node whose data the snapshot holds, or "" if the manifest does not record it.
 func (h holder) node() string {
 	return lists.Find(h.backup.Data, func(d state.BackupData) bool { return d.Object == h.object.Name }).Node
 }
 
-// anyPassword returns the password of the holders' restic repository: by the identity, else from a host
-// that had the source. It returns "" if neither has it.
+// anyPassword returns the password of the restic repository that holders refer to. It decrypts the password with the
+// identity, or else asks the hosts that made the backups. It returns "" if both fail.
 func (r *Repository) anyPassword(ctx context.Context, holders []holder) string {
 	newest := holders[0]
-	if password, err := r.password(ctx, newest.backup.ID, newest.object, newest.backup.PlainStored, newest.backup.Recipients); err == nil {
+	password, err := r.password(ctx, newest.backup.ID, newest.object, newest.backup.PlainStored, newest.backup.Recipients)
+	if err == nil {
 		return password
 	}
 	stem, wanted := stemOf(newest.object.Snapshot.Repository)
@@ -224,7 +252,7 @@ func (r *Repository) anyPassword(ctx context.Context, holders []holder) string {
 			continue
 		}
 		asked[h.node()] = true
-		if isOfNode(h.object) { // a successor keeps the password under its own name
+		if isOfNode(h.object) { // a replacement node keeps the password under its own name
 			stem = resticStem(h.node())
 		}
 		for _, password := range r.opts.HostPasswords(ctx, h.node(), stem) {
@@ -236,9 +264,10 @@ func (r *Repository) anyPassword(ctx context.Context, holders []holder) string {
 	return ""
 }
 
-// retireIfRetained ends the use of a restic repository that a retention policy protects. The policy counts
-// from each file's upload, and lets nothing be pruned: so a source starts afresh after half of the policy's
-// time, or after retainedUse. declined is what the storage has answered to the removal of a new file.
+// retireIfRetained retires a restic repository once it has been used long enough under a storage's retention policy.
+// Such a policy protects each file only for a time after its upload, and prevents pruning. The node therefore starts a
+// new restic repository after half of the retention period, or after retainedUse if that is shorter. declined is the
+// error with which the storage has refused to delete a new file.
 func (r *Repository) retireIfRetained(ctx context.Context, repo restic.Repository, declined error) {
 	if !errors.Is(declined, store.ErrProtected) {
 		return
@@ -249,16 +278,19 @@ func (r *Repository) retireIfRetained(ctx context.Context, repo restic.Repositor
 		use = min(use, c.Key.Kept.Sub(c.Key.Modified)/2)
 	}
 	if err == nil && r.clock.Now().Sub(c.Key.Modified) >= use {
-		_ = repo.Set(ctx, restic.Retired, "a retention policy counts from the upload of its first files") // else the next backup does
+		// If this fails, the next backup tries again.
+		_ = repo.Set(ctx, restic.Retired, "a retention policy counts from the upload of its first files")
 	}
 }
 
-// finishUploads notes that a manifest names these snapshots now. A mark that stays only delays a prune.
+// finishUploads removes the marker Uploading from the restic repositories of stored, once a manifest refers to their
+// snapshots. A marker that can't be removed only delays pruning.
 func (r *Repository) finishUploads(ctx context.Context, stored []state.StoredObject) {
 	for _, o := range stored {
 		if o.InRestic() {
 			repo := r.restic(o.Snapshot.Repository, "")
-			if marks, err := repo.Marks(ctx); err == nil && !marks.Has(restic.Uploading) { // a bucket would keep a delete marker
+			// Deleting a marker that does not exist would leave a delete marker in a versioned bucket.
+			if marks, err := repo.Marks(ctx); err == nil && !marks.Has(restic.Uploading) {
 				continue
 			}
 			if err := repo.Clear(ctx, restic.Uploading); err != nil {

@@ -9,8 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// OpenStream is OpenSource that reads a stream without the restic program, and then also has the method Skip. Its errors are not
-// explained, and mark no damage: OpenSource does both.
+// OpenStream returns a source's tar archive, like OpenSource. If restic stores the source as one tar stream, OpenStream
+// reads it without running restic, and the reader also has a Skip method. Unlike those of OpenSource, that reader's
+// errors have no remedy for the user, and record no damage.
 func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupData) (io.ReadCloser, error) {
 	b, o, err := r.object(ctx, id, d.Object)
 	if err != nil {
@@ -24,7 +25,8 @@ func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupDa
 		return nil, err
 	}
 	repo := r.restic(o.Snapshot.Repository, password)
-	streams, err := cmp.Or(r.opts.Cache, new(Cache)).images.get(ctx, cacheKey{r.opts.URL, r.cluster, id, o.SHA256}, func() (*restic.Streams, bool, error) {
+	key := cacheKey{r.opts.URL, r.cluster, id, o.SHA256}
+	streams, err := cmp.Or(r.opts.Cache, new(Cache)).images.get(ctx, key, func() (*restic.Streams, bool, error) {
 		var folders []string
 		for _, held := range b.Data {
 			if held.Object == o.Name && isStreamOf(o, held) {
@@ -44,7 +46,8 @@ func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupDa
 	return stream, nil
 }
 
-// isStreamOf reports whether an object's snapshot holds all of a source as one archive.
+// isStreamOf reports whether the restic snapshot of o stores the source d as a single tar archive, which contains
+// nothing else.
 func isStreamOf(o state.StoredObject, d state.BackupData) bool {
 	isWholeArchive := d.Dump == nil && d.Inside == nil
 	return o.InRestic() && o.Snapshot.Of(d).Stream && isWholeArchive

@@ -12,19 +12,23 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/staging"
 )
 
-// Tree returns the files of a source that restic has stored. Nothing is read until they are asked for.
+// Tree returns a reader of the directories and chunks of the source d, which the backup id stores in restic. It
+// accesses the storage only when it is first used.
 func (r *Repository) Tree(id string, d state.BackupData) staging.Source {
 	return &sourceTree{repo: r, id: id, held: d}
 }
 
-// Tree is Repository.Tree of the readable files.
+// Tree returns a reader of the directories and chunks of the source d that could be salvaged.
 func (s *Salvaged) Tree(d state.BackupData) staging.Source {
 	return &sourceTree{repo: s.repo, id: s.backup.ID, held: d, salvaged: s}
 }
 
-// Trees is Tree for sources of one object, which may be read side by side. A source's version differs after each change
-// of its files, and is nil where the backup has only its stream.
-func (r *Repository) Trees(ctx context.Context, id string, list []state.BackupData) (trees []staging.Source, versions [][]byte, err error) {
+// Trees is like Tree for several sources in the same snapshot. The trees share one index, and may be read concurrently.
+// versions has an opaque value for each source, which changes whenever its files do. That value is nil if the backup
+// holds the source only as a tar stream.
+func (r *Repository) Trees(
+	ctx context.Context, id string, list []state.BackupData,
+) (trees []staging.Source, versions [][]byte, err error) {
 	first := &sourceTree{repo: r, id: id, held: list[0]}
 	err = first.read(ctx, func() error {
 		for _, d := range list {
@@ -34,20 +38,22 @@ func (r *Repository) Trees(ctx context.Context, id string, list []state.BackupDa
 			if err != nil {
 				return err
 			}
-			trees, versions = append(trees, &sourceTree{repo: r, id: id, held: d, opened: opened, object: first.object}), append(versions, version)
+			trees = append(trees, &sourceTree{repo: r, id: id, held: d, opened: opened, object: first.object})
+			versions = append(versions, version)
 		}
 		return nil
 	})
 	return trees, versions, err
 }
 
+// sourceTree implements staging.Source for one source of a backup. It opens the restic snapshot on first use.
 type sourceTree struct {
-	salvaged *Salvaged // nil for an undamaged source
+	salvaged *Salvaged // nil unless the source is read from a salvaged snapshot
 	repo     *Repository
 	id       string
 	held     state.BackupData
 	opened   *restic.Tree
-	object   state.StoredObject // once it is opened
+	object   state.StoredObject // set when the snapshot is opened
 }
 
 func (t *sourceTree) Listing(ctx context.Context, known map[string]staging.Subtree) (list []staging.Directory, err error) {
@@ -65,7 +71,8 @@ func (t *sourceTree) Fetch(ctx context.Context, ids []staging.ChunkID, send func
 	return t.read(ctx, func() error { return t.opened.Fetch(ctx, ids, send) })
 }
 
-// read calls use once the tree is opened.
+// read opens the snapshot if necessary, and then calls use. It converts a failure into an error for the user, and makes
+// the next call open the snapshot again.
 func (t *sourceTree) read(ctx context.Context, use func() error) (err error) {
 	if t.opened == nil {
 		var b state.Backup
@@ -85,7 +92,8 @@ func (t *sourceTree) read(ctx context.Context, use func() error) (err error) {
 	if err == nil {
 		err = use()
 	}
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) { // a pack is missing or short
+	isPackMissingOrShort := errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF)
+	if isPackMissingOrShort {
 		err = fmt.Errorf("%w: %w", restic.ErrDamaged, err)
 	}
 	if err != nil {

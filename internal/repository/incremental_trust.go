@@ -8,18 +8,20 @@ import (
 	"github.com/requeen/requeen/internal/repository/restic"
 )
 
-// Distrust makes every node begin a new restic repository, and every new host choose a new password. An intruder
-// may have changed the files that are there, and knows their passwords.
+// Distrust retires all restic repositories of the cluster after a break-in. Every node then starts a new one, and every
+// new host gets a new password. An intruder may have changed the existing files, and knows their passwords.
 func (r *Repository) Distrust(ctx context.Context) error {
 	return r.markAll(ctx, "the cluster was recovered with -as-of", restic.Retired, restic.Foreign)
 }
 
-// Suspect lets no backup build on the present restic repositories until they were read back in full.
+// Suspect marks all restic repositories of the cluster as possibly overwritten. No new backup builds on one until all
+// of its files have been read back.
 func (r *Repository) Suspect(ctx context.Context) error {
 	r.opts.Upkeep.reset()
 	return r.markAll(ctx, "backups have vanished, or were restored with -as-of", restic.Suspect)
 }
 
+// markAll sets the markers in every restic repository of the cluster, with why as their content.
 func (r *Repository) markAll(ctx context.Context, why string, marks ...restic.Mark) error {
 	names, err := r.store.Names(ctx, r.resticPrefix())
 	for _, name := range lists.Filter(names, resticName.MatchString) {
@@ -30,14 +32,15 @@ func (r *Repository) markAll(ctx context.Context, why string, marks ...restic.Ma
 	return err
 }
 
-// readIfSuspect reads all files of a restic repository that has the mark Suspect, and clears the mark if they are whole.
+// readIfSuspect verifies all files of a restic repository that has the marker Suspect, and removes the marker if they
+// are intact. It does nothing for any other repository.
 func (r *Repository) readIfSuspect(ctx context.Context, repo restic.Repository) error {
 	marks, err := repo.Marks(ctx)
 	if err != nil || !marks.Has(restic.Suspect) {
 		return err
 	}
 	if _, err = repo.ReadBack(ctx, r.clock.Now(), 1, func(int64) int64 { return 1 }, r.opts.Reads); err == nil {
-		_ = repo.Clear(ctx, restic.Suspect) // if the mark stays, the node begins a new restic repository
+		_ = repo.Clear(ctx, restic.Suspect) // if the marker stays, the node starts a new restic repository
 	}
 	return err
 }

@@ -17,11 +17,14 @@ import (
 )
 
 const (
-	// A check reads a restic repository of up to smallRestic bytes in full, and a larger one in checkShares days.
+	// smallRestic is the size in bytes up to which a check reads a restic repository or a source completely.
 	smallRestic = 1 << 30
+	// checkShares is the number of daily portions into which VerifySnapshots divides a larger restic repository.
 	checkShares = 8
 )
 
+// sharesOfCheck returns the number of daily portions in which VerifySnapshots reads a restic repository of a given
+// size.
 func sharesOfCheck(bytes int64) int64 {
 	if bytes <= smallRestic {
 		return 1
@@ -29,33 +32,45 @@ func sharesOfCheck(bytes int64) int64 {
 	return checkShares
 }
 
-// readDueShares reads today's share back, and those of up to a month of days without a backup.
+// readDueShares reads back today's portion of a restic repository's files. It also makes up for the days since the last
+// regular backup in that repository, up to a month.
 func (r *Repository) readDueShares(ctx context.Context, repo restic.Repository, name string) error {
-	now, days := r.clock.Now(), int64(1)
-	if b, _, found := r.newestSnapshot(ctx, func(h holder) bool { return h.object.Snapshot.Repository == name && h.backup.Kind == state.KindRegular }); found {
-		days = min(max(int64(now.Sub(b.TakenAt.Add(-b.Duration()).Truncate(24*time.Hour)).Hours())/24, 1), 31)
+	now := r.clock.Now()
+	days := int64(1)
+	b, _, found := r.newestSnapshot(ctx, func(h holder) bool {
+		return h.object.Snapshot.Repository == name && h.backup.Kind == state.KindRegular
+	})
+	if found {
+		lastBackupDay := b.TakenAt.Add(-b.Duration()).Truncate(24 * time.Hour)
+		days = min(max(int64(now.Sub(lastBackupDay).Hours())/24, 1), 31)
 	}
 	_, err := repo.ReadBack(ctx, now, days, state.CheckDays, r.opts.Reads)
 	return err
 }
 
-// SnapshotCheck is what a check has proved of a source that restic holds.
+// SnapshotCheck is the result of verifying one restic snapshot of a backup.
 type SnapshotCheck struct {
-	Source string `json:"source"` // such as volume.pgdata, or "12 sources of m1"
-	// Share is which of Shares parts of its restic repository was read back. Each day has the next.
-	Share  int64 `json:"share"`
+	// Source names the data in the snapshot, such as "volume.pgdata" or "12 sources of m1".
+	Source string `json:"source"`
+	// Share is the number of the portion of the restic repository that was read back, from 1 to Shares. Each day reads
+	// the next portion.
+	Share int64 `json:"share"`
+	// Shares is the number of portions into which the restic repository is divided.
 	Shares int64 `json:"shares"`
-	Bytes  int64 `json:"bytes"` // of that part
-	// Opened reports that restic has found every chunk in the index, and every pack. It needs the identity.
+	// Bytes is the size of the portion that was read back.
+	Bytes int64 `json:"bytes"`
+	// Opened reports that restic has checked that the index lists every chunk and that every pack exists. This check
+	// needs the identity.
 	Opened bool `json:"opened"`
-	// Decrypted reports that all data of the snapshot were read and decrypted.
+	// Decrypted reports that all data of the snapshot was read and decrypted.
 	Decrypted bool `json:"decrypted"`
-	// Damage is that of its restic repository, where the snapshot is whole all the same.
+	// Damage describes damage that was found in the restic repository. The snapshot itself may still be intact.
 	Damage string `json:"damage,omitempty"`
 }
 
-// VerifySnapshots checks the sources that restic holds of a backup: the day's share of their files, or all of
-// them. With opens it uses the identity too.
+// VerifySnapshots verifies the restic snapshots of a backup. It reads today's portion of each restic repository's
+// files, or all files if all is set. If opens is set, it also decrypts the passwords with the identity, and checks each
+// snapshot's structure.
 func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all bool) ([]SnapshotCheck, error) {
 	b, err := r.getTrusted(ctx, id)
 	if err != nil {
@@ -75,11 +90,12 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all 
 		}
 		held := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Object == o.Name })
 		check, err := r.verifySnapshot(ctx, r.restic(o.Snapshot.Repository, password), o.Snapshot.ID, all)
-		if err == nil && check.Damage != "" { // other backups may have lost data
+		if err == nil && check.Damage != "" { // this snapshot is intact, but other backups may have lost data
 			_ = r.markDamage(ctx, o.Snapshot.Repository, password, r.restic(o.Snapshot.Repository, "").Damage(ctx))
 		}
 		if err != nil {
-			faults = append(faults, r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, r.withDamagedSources(ctx, r.restic(o.Snapshot.Repository, password), o, held, err)))
+			damage := r.withDamagedSources(ctx, r.restic(o.Snapshot.Repository, password), o, held, err)
+			faults = append(faults, r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, damage))
 		}
 		if len(held) == 1 {
 			check.Source = held[0].ID()
@@ -91,8 +107,11 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all 
 	return checks, errors.Join(faults...)
 }
 
-// withDamagedSources marks the damage of a node's snapshot, and adds to it which of its sources can't be read.
-func (r *Repository) withDamagedSources(ctx context.Context, repo restic.Repository, o state.StoredObject, held []state.BackupData, found error) error {
+// withDamagedSources records the damage found in a node's snapshot, and returns found with the names of the unreadable
+// sources among held appended. Without the password it can't identify those sources, and appends nothing.
+func (r *Repository) withDamagedSources(
+	ctx context.Context, repo restic.Repository, o state.StoredObject, held []state.BackupData, found error,
+) error {
 	if !errors.Is(found, restic.ErrDamaged) || repo.Password == "" || !isOfNode(o) {
 		return r.markDamage(ctx, o.Snapshot.Repository, repo.Password, found)
 	}
@@ -100,7 +119,8 @@ func (r *Repository) withDamagedSources(ctx context.Context, repo restic.Reposit
 	var causes []error
 	for _, d := range held {
 		if err := repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, nil); err != nil {
-			names, causes = append(names, d.ID()), append(causes, err)
+			names = append(names, d.ID())
+			causes = append(causes, err)
 		}
 	}
 	found = r.markDamage(ctx, o.Snapshot.Repository, repo.Password, found, causes...)
@@ -110,8 +130,9 @@ func (r *Repository) withDamagedSources(ctx context.Context, repo restic.Reposit
 	return fmt.Errorf("%w. %d of its %d sources can't be read: %s", found, len(names), len(held), strings.Join(names, ", "))
 }
 
-// VerifySource checks one source before it is restored, with the identity. It reads a small source to its end. Of a
-// large one it checks the structure, unless damage is known: the day's share would be that of the whole node.
+// VerifySource verifies one source in restic before it is restored, which needs the identity. It reads a small source
+// completely. For a large source it only checks the snapshot's structure, unless damage is known. It does not read the
+// daily portion of files, because that covers the whole node.
 func (r *Repository) VerifySource(ctx context.Context, id string, d state.BackupData) error {
 	o, password, err := r.snapshotObject(ctx, id, d.Object)
 	if err != nil {
@@ -129,8 +150,12 @@ func (r *Repository) VerifySource(ctx context.Context, id string, d state.Backup
 	return nil
 }
 
-// verifySnapshot counts damage of the restic repository against the snapshot, unless all of that can be decrypted.
-func (r *Repository) verifySnapshot(ctx context.Context, repo restic.Repository, snapshot string, all bool) (SnapshotCheck, error) {
+// verifySnapshot verifies one snapshot and today's portion of its restic repository, or all files if all is set. Damage
+// anywhere in the restic repository is an error, unless the password is known and all data of this snapshot can still
+// be decrypted.
+func (r *Repository) verifySnapshot(
+	ctx context.Context, repo restic.Repository, snapshot string, all bool,
+) (SnapshotCheck, error) {
 	shares := sharesOfCheck
 	if all {
 		shares = func(int64) int64 { return 1 }
@@ -140,21 +165,27 @@ func (r *Repository) verifySnapshot(ctx context.Context, repo restic.Repository,
 	if !check.Opened {
 		return check, err
 	}
-	if err == nil && repo.Check(ctx, snapshot) != nil { // once more: a prune may have run meanwhile
+	// check again, because a concurrent prune may have caused the failure
+	if err == nil && repo.Check(ctx, snapshot) != nil {
 		err = repo.NoteDamage(ctx, repo.Check(ctx, snapshot))
 	}
 	if errors.Is(err, restic.ErrDamaged) {
-		check.Damage, all, err = err.Error(), true, nil
+		check.Damage = err.Error()
+		all = true // only decrypting everything shows whether the damage affects this snapshot
+		err = nil
 	}
-	if check.Decrypted = all; all && err == nil {
+	check.Decrypted = all
+	if all && err == nil {
 		err = repo.NoteDamage(ctx, repo.ReadAll(ctx, snapshot, "", r.opts.Reads))
 	}
 	return check, err
 }
 
-// readBack checks a snapshot's file and the day's share of its restic repository. Damage that was found
-// earlier counts, since it may lie in another share.
-func (r *Repository) readBack(ctx context.Context, repo restic.Repository, snapshot string, shares func(int64) int64) (share restic.Share, err error) {
+// readBack verifies a snapshot's file and today's portion of its restic repository, without needing the password. It
+// also fails for damage that was recorded earlier, because that may be in another portion.
+func (r *Repository) readBack(
+	ctx context.Context, repo restic.Repository, snapshot string, shares func(int64) int64,
+) (share restic.Share, err error) {
 	if err = repo.Damage(ctx); err == nil {
 		err = repo.Holds(ctx, snapshot)
 	}
@@ -164,32 +195,37 @@ func (r *Repository) readBack(ctx context.Context, repo restic.Repository, snaps
 	return share, repo.NoteDamage(ctx, err)
 }
 
-// holds is the part of a check that reads next to nothing.
+// holds verifies the key files and the snapshot file that an object refers to, and records any damage. It reads almost
+// no data, and returns nil for an object that is not in restic.
 func (r *Repository) holds(ctx context.Context, id string, o state.StoredObject) error {
 	if !o.InRestic() {
 		return nil
 	}
 	repo := r.restic(o.Snapshot.Repository, "")
 	if err := repo.Holds(ctx, o.Snapshot.ID); err != nil {
-		return r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, r.markDamage(ctx, o.Snapshot.Repository, "", err))
+		err = r.markDamage(ctx, o.Snapshot.Repository, "", err)
+		return r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, err)
 	}
 	return nil
 }
 
-// holdsAhead checks a snapshot that is to become a part of a backup.
+// holdsAhead verifies that the snapshot of an object which was uploaded before its backup's commit still exists, and
+// that its restic repository is not marked as damaged.
 func (r *Repository) holdsAhead(ctx context.Context, o state.StoredObject) error {
 	if !o.InRestic() {
 		return nil
 	}
 	repo := r.restic(o.Snapshot.Repository, "")
-	if err := cmp.Or(repo.Holds(ctx, o.Snapshot.ID), repo.Damage(ctx)); err != nil { // it may have been pruned since, which is no damage of the others
+	// A failure is not recorded as damage: the snapshot may have been pruned since, which harms no other backup.
+	if err := cmp.Or(repo.Holds(ctx, o.Snapshot.ID), repo.Damage(ctx)); err != nil {
 		return r.resticFailed("reading "+o.Snapshot.Repository+" back", err)
 	}
 	return nil
 }
 
-// resume reports whether the node can go on with its restic repository, and marks the start of an upload.
-// After a try that has not ended in a backup restic checks it first: damage may have been the cause.
+// resume reports whether the node can keep using the restic repository in.name. If so, it sets in.Parent and marks the
+// start of an upload. If the previous upload did not result in a backup, restic checks the repository first, because
+// damage may have been the cause.
 func (in *Incremental) resume(ctx context.Context) (bool, error) {
 	store.Refresh(ctx, in.repo.store, in.restic.Prefix)
 	store.Refresh(ctx, in.repo.store, in.repo.clusterPrefix())
@@ -198,7 +234,8 @@ func (in *Incremental) resume(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	_, o, hasParent := in.repo.newestSnapshot(ctx, func(h holder) bool { return h.object.Snapshot.Repository == in.name })
-	if in.Parent = o.Snapshot.ID; hasParent {
+	in.Parent = o.Snapshot.ID
+	if hasParent {
 		err = in.restic.Holds(ctx, in.Parent)
 	}
 	if err == nil && marks.Has(restic.Uploading) {
@@ -213,14 +250,17 @@ func (in *Incremental) resume(ctx context.Context) (bool, error) {
 	return true, in.repo.markUpload(ctx, in.restic, in.node)
 }
 
-// markUpload sets the mark Uploading. A frequent schedule does so once a day: a bucket keeps two versions of each mark.
+// markUpload sets the marker Uploading in a restic repository. A schedule with several runs a day sets it only once a
+// day, because a versioned bucket keeps two versions for each time that it is set and removed.
 func (r *Repository) markUpload(ctx context.Context, repo restic.Repository, text string) error {
 	return r.daily("mark "+repo.Prefix, func() error { return repo.Set(ctx, restic.Uploading, text) })
 }
 
-// noteLost gives a Problem to the backups that name a restic repository which is not there.
+// noteLost sets the Problem of each backup in list that refers to a missing restic repository. If the restic
+// repositories can't be listed, it marks those backups as unread instead of damaged.
 func (r *Repository) noteLost(ctx context.Context, list []state.Backup) {
-	if !slices.ContainsFunc(list, func(b state.Backup) bool { return slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) }) {
+	usesRestic := func(b state.Backup) bool { return slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) }
+	if !slices.ContainsFunc(list, usesRestic) {
 		return
 	}
 	names, err := r.store.Names(ctx, r.resticPrefix())
@@ -230,14 +270,21 @@ func (r *Repository) noteLost(ctx context.Context, list []state.Backup) {
 	}
 	for i := range list {
 		b := &list[i]
-		at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && !isThere[o.Snapshot.Repository] })
+		at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool {
+			return o.InRestic() && !isThere[o.Snapshot.Repository]
+		})
 		switch {
 		case at < 0 || b.Problem != nil:
 		case err != nil:
-			b.Problem = &state.Problem{Code: diag.BackupUnread, Text: r.resticPrefix() + " can't be listed now: " + err.Error(), Remedy: diag.Remedy(diag.BackupUnread)}
+			b.Problem = &state.Problem{
+				Code: diag.BackupUnread, Text: r.resticPrefix() + " can't be listed now: " + err.Error(),
+				Remedy: diag.Remedy(diag.BackupUnread),
+			}
 		default:
-			b.Problem = &state.Problem{Code: diag.BackupDamaged, Text: r.resticPrefix() + b.Stored[at].Snapshot.Repository + " is missing",
-				Remedy: "don't rely on this backup; find out what changed the repository"}
+			b.Problem = &state.Problem{
+				Code: diag.BackupDamaged, Text: r.resticPrefix() + b.Stored[at].Snapshot.Repository + " is missing",
+				Remedy: "don't rely on this backup; find out what changed the repository",
+			}
 		}
 	}
 }

@@ -10,31 +10,43 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// MeasureOwned returns those of the paths that a backup's directory has as a file or folder, with their sizes.
-func (r *Repository) MeasureOwned(ctx context.Context, id string, outer state.BackupData, paths []state.OwnedPath) (held []state.OwnedPath, err error) {
+// MeasureOwned returns those of paths that exist as a file or directory within the backed-up directory outer, with
+// their type, entry count and size filled in.
+func (r *Repository) MeasureOwned(
+	ctx context.Context, id string, outer state.BackupData, paths []state.OwnedPath,
+) (held []state.OwnedPath, err error) {
 	choice := archive.NewChoice(lists.Map(paths, func(o state.OwnedPath) string { return o.Path }))
 	err = r.CopyChosen(ctx, id, outer, choice, nil)
 	if err != nil && !errors.As(err, new(*archive.MissingError)) && !errors.As(err, new(*archive.UnlinkedError)) {
 		return nil, err
 	}
 	for i, o := range paths {
-		if size := choice.Sizes[i]; size.Entries > 0 && size.Kind != archive.EntryLink && size.Kind != archive.EntryOther {
-			o.File, o.Files, o.Bytes = size.Kind == archive.EntryFile || size.Kind == archive.EntrySame, size.Entries, size.Bytes
-			held = append(held, o)
+		size := choice.Sizes[i]
+		if size.Entries <= 0 || size.Kind == archive.EntryLink || size.Kind == archive.EntryOther {
+			continue
 		}
+		o.File = size.Kind == archive.EntryFile || size.Kind == archive.EntrySame
+		o.Files, o.Bytes = size.Entries, size.Bytes
+		held = append(held, o)
 	}
 	return held, nil
 }
 
-// openInner returns the archive of an inner source. Closing it ends the reading.
+// openInner returns the tar archive of an inner source, which is a path within a larger backed-up directory that is
+// restored on its own. Closing the reader stops the download.
 func (r *Repository) openInner(ctx context.Context, id string, d state.BackupData) io.ReadCloser {
 	top := d.Inside.Path
-	d.Kind, d.Name, d.File, d.Inside = d.Inside.OuterKind(), d.Inside.Source, false, nil
+	d.Kind, d.Name = d.Inside.OuterKind(), d.Inside.Source
+	d.File = false
+	d.Inside = nil
 	chosen, toChosen := io.Pipe()
 	renamed, toRenamed := io.Pipe()
 	go func() {
 		_ = toChosen.CloseWithError(r.CopyChosen(ctx, id, d, archive.NewChoice([]string{top}), toChosen))
 	}()
-	go func() { _, _ = toRenamed.CloseWithError(archive.CopySubtree(toRenamed, chosen, top)), chosen.Close() }()
+	go func() {
+		_ = toRenamed.CloseWithError(archive.CopySubtree(toRenamed, chosen, top))
+		_ = chosen.Close()
+	}()
 	return renamed
 }

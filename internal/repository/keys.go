@@ -12,10 +12,11 @@ func (r *Repository) clusterPrefix() string { return r.cluster + "/" }
 
 func (r *Repository) backupPrefix(id string) string { return r.cluster + "/" + id + "/" }
 
+// key returns the storage key of the file name in the directory of the backup id.
 func (r *Repository) key(id, name string) string { return r.backupPrefix(id) + name }
 
-// ownObjects leaves out what lies under a backup's ID and is nothing that requeen stores: a NAS
-// and a desktop put files of their own beside any other.
+// ownObjects returns the manifest, the archives and the temporary files from a listing of a backup's directory. It
+// drops all other files, such as those that a NAS or a desktop adds.
 func ownObjects(prefix string, there []store.Object) []store.Object {
 	return slices.DeleteFunc(slices.Clone(there), func(o store.Object) bool {
 		name := strings.TrimPrefix(o.Key, prefix)

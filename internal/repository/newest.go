@@ -10,16 +10,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recentPlaces is how many of the newest backups newestFirst reads one by one. The one that is being made counts.
+// recentPlaces is the number of newest backups that newestFirst reads individually before it lists all of them. A
+// backup in progress counts as one.
 const recentPlaces = 4
 
-// newestFirst is backups for a search that each source makes, and that usually ends at the last backup: only
-// beyond the newest few does it list the whole cluster. It may leave out what can't be read, so nothing may
-// be removed because of it.
+// newestFirst returns an iterator over the backups, newest first. It is optimized for searches that run once per source
+// and usually end at the latest backup: it lists all of the cluster's objects only after the newest few. It may skip
+// unreadable backups, so its result must never justify a deletion.
 func (r *Repository) newestFirst(ctx context.Context) (iter.Seq[state.Backup], error) {
 	names, err := r.store.Names(ctx, r.clusterPrefix())
 	if err != nil {
-		return nil, repoerr.Failed(r.url, "it can't be listed", "What its backups hold is unknown", "fix what the message names, then run it again", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "What its backups hold is unknown",
+			"fix what the message names, then run it again", err)
 	}
 	ids := slices.DeleteFunc(names, func(name string) bool { return !layout.IsBackup(name) })
 	slices.Sort(ids)

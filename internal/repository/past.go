@@ -19,21 +19,27 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// LeftOut as Options.AsOf makes a repository look empty. Its present may hold backups that an intruder has made.
+// LeftOut is the value of Options.AsOf that makes a repository appear empty. It keeps a recovery from using the
+// repository's current content, which may include backups that an intruder has made.
 const LeftOut = "none"
 
+// errPast is the error for any attempt to change a repository that was opened with -as-of.
 var errPast = repoerr.Plain("-as-of only reads", "run it without -as-of", syscall.EROFS)
 
-// viewURL is the URL by which caches know a repository. Each past has its own.
+// viewURL returns the URL that identifies the repository in caches. It includes AsOf, so that different points in time
+// are cached separately.
 func (o Options) viewURL() string { return strings.TrimSuffix(o.URL+"#"+o.AsOf, "#") }
 
-// pastStore is a store as it was: a snapshot's directory, or a bucket's versions. It changes nothing, shows no lock,
-// and has none of the optional interfaces, so no host can read around it.
+// pastStore is a read-only view of a store at an earlier time, which comes from a file system snapshot or from a
+// bucket's object versions. It hides the lock. It implements none of the optional store interfaces, so no host can
+// bypass it and read the current objects.
 type pastStore struct {
 	store.Store
 	o Options
 }
 
+// openPast returns the read-only view that o.AsOf selects. If that is the path of a file system snapshot, live must
+// already point to it.
 func openPast(live store.Store, o Options) store.Store {
 	if path.IsAbs(o.AsOf) {
 		return pastStore{live, o}
@@ -53,38 +59,46 @@ func (p pastStore) List(ctx context.Context, prefix string) ([]store.Object, err
 		return nil, nil
 	}
 	objects, err := p.Store.List(ctx, prefix)
-	if err == nil && prefix == p.o.Cluster+"/" && !slices.ContainsFunc(objects, func(o store.Object) bool { return path.Base(o.Key) == layout.ManifestName }) {
+	isManifest := func(o store.Object) bool { return path.Base(o.Key) == layout.ManifestName }
+	if err == nil && prefix == p.o.Cluster+"/" && !slices.ContainsFunc(objects, isManifest) {
 		err = p.o.emptyPast()
 	}
 	return objects, err
 }
 
-// emptyPast returns the error for a past without backups, and nil if no past is read.
+// emptyPast returns the error for an -as-of view that contains no backups. It returns nil if AsOf is unset or LeftOut.
 func (o Options) emptyPast() error {
 	switch {
 	case o.AsOf == "" || o.AsOf == LeftOut:
 		return nil
 	case path.IsAbs(o.AsOf):
-		return o.pastError("the snapshot "+o.AsOf+" holds no backup", "name the repository's own directory within the snapshot", nil)
+		return o.pastError("the snapshot "+o.AsOf+" holds no backup",
+			"name the repository's own directory within the snapshot", nil)
 	}
-	return o.pastError("it held no backup at "+o.AsOf+", or those versions have expired", "choose another time. Without -as-of, requeen suggests one if backups were lost", nil)
+	return o.pastError("it held no backup at "+o.AsOf+", or those versions have expired",
+		"choose another time. Without -as-of, requeen suggests one if backups were lost", nil)
 }
 
 func (o Options) pastError(what, remedy string, cause error) error {
-	return &repoerr.Error{Kind: repoerr.ErrUnavailable, Code: diag.PastUnreadable, URL: redact(o.URL), What: what, Remedy: remedy, Cause: cause}
+	return &repoerr.Error{
+		Kind: repoerr.ErrUnavailable, Code: diag.PastUnreadable, URL: redact(o.URL), What: what, Remedy: remedy, Cause: cause,
+	}
 }
 
-// versionsAt reads the versions that were current at the end of a second.
+// versionsAt is a store that reads, from a versioned bucket, the object versions that were current at the end of the
+// second at.
 type versionsAt struct {
 	store.Store
 	o  Options
 	at time.Time
 }
 
-// pastListings has the listing of each top directory for the whole process, since the past does not change.
+// pastListings caches the -as-of listing of each top-level directory for the life of the process, because the past does
+// not change.
 var pastListings memo[map[string]store.Version]
 
-// around returns the objects in the top directory of a key. Credentials may be good for no more than that.
+// around returns the versions that were current at v.at of all objects in the same top-level directory as key. It lists
+// no more than that directory, because the credentials may be restricted to it.
 func (v versionsAt) around(ctx context.Context, key string) (map[string]store.Version, error) {
 	bucket, ok := v.Store.(store.Versioned)
 	if !ok || v.o.AsOf == LeftOut {
@@ -95,22 +109,35 @@ func (v versionsAt) around(ctx context.Context, key string) (map[string]store.Ve
 		all, err := bucket.Versions(ctx, top)
 		then, hasVersions := map[string]store.Version{}, false
 		for key, versions := range all {
-			hasVersions = hasVersions || len(versions) > 1 || versions[0].ID != store.Unversioned && versions[0].ID != ""
+			hasVersions = hasVersions || showsVersioning(versions)
 			i := slices.IndexFunc(versions, func(o store.Version) bool { return o.Modified.Unix() <= v.at.Unix() })
 			if i >= 0 && !versions[i].IsDeletion {
 				then[key] = versions[i]
 			}
 		}
-		if isOfManifests := top == "" || top == v.o.Cluster+"/"; err == nil && isOfManifests && !hasVersions {
-			err = v.o.pastError("the bucket has kept no versions there", "check the URL. If the bucket has no versioning, leave out -as-of", nil)
+		containsManifests := top == "" || top == v.o.Cluster+"/"
+		if err == nil && containsManifests && !hasVersions {
+			err = v.o.pastError("the bucket has kept no versions there",
+				"check the URL. If the bucket has no versioning, leave out -as-of", nil)
 		}
 		return then, err == nil, v.explain(err)
 	})
 }
 
+// showsVersioning reports whether the listed versions of one object prove that the bucket keeps old versions.
+func showsVersioning(versions []store.Version) bool {
+	if len(versions) > 1 {
+		return true
+	}
+	return versions[0].ID != store.Unversioned && versions[0].ID != ""
+}
+
+// explain replaces a permission error with one that names the S3 permissions for reading old versions. It returns any
+// other error unchanged.
 func (v versionsAt) explain(err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return v.o.pastError("this key may not read old versions", "use a key with the rights s3:ListBucketVersions and s3:GetObjectVersion", err)
+		return v.o.pastError("this key may not read old versions",
+			"use a key with the rights s3:ListBucketVersions and s3:GetObjectVersion", err)
 	}
 	return err
 }

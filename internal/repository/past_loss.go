@@ -15,30 +15,41 @@ import (
 )
 
 const (
+	// lossSearchTime is the time limit for searching a bucket's old versions for lost backups.
 	lossSearchTime = 30 * time.Second
-	incidentLength = 24 * time.Hour // losses within this time count as one
-	recentBackup   = 2 * time.Hour  // an hourly schedule, whose bucket has very many versions, always has a younger backup
+	// incidentLength is the period before the latest loss of a backup in which other losses count as the same incident.
+	incidentLength = 24 * time.Hour
+	// recentBackup is the age below which a backup lets an otherwise healthy repository skip the search for lost backups.
+	// An hourly schedule, whose bucket has very many versions to list, always has such a backup.
+	recentBackup = 2 * time.Hour
 )
 
-// TimeBeforeLoss returns the value for -as-of that shows the backups which the bucket has lost, or "" if it has no
-// such versions. A backup that requeen removed, or whose loss was accepted, is not lost.
+// TimeBeforeLoss returns the time to pass to -as-of in order to see the backups that a versioned bucket has lost. It
+// returns "" if the bucket has no old versions of lost backups. A backup that requeen has removed, or whose loss the
+// user has accepted, does not count as lost.
 func (r *Repository) TimeBeforeLoss(ctx context.Context) string {
 	return timeBeforeLoss(ctx, r.store, r.clusterPrefix(), r.clock.Now(), r.ListWithAbsences)
 }
 
-// TimeBeforeEmptied is TimeBeforeLoss for a URL at which no cluster is left.
+// TimeBeforeEmptied returns the time to pass to -as-of for a bucket URL under which no cluster has any backups left. It
+// returns "" if the bucket has no old versions of backups.
 func TimeBeforeEmptied(ctx context.Context, url string) string {
 	s, err := openStore(Options{URL: url})
 	if err != nil {
 		return ""
 	}
 	defer func() { _ = s.Close() }()
-	return timeBeforeLoss(ctx, s, "", time.Now(), func(context.Context) ([]state.Backup, []state.Absence, error) { return nil, nil, nil })
+	noBackups := func(context.Context) ([]state.Backup, []state.Absence, error) { return nil, nil, nil }
+	return timeBeforeLoss(ctx, s, "", time.Now(), noBackups)
 }
 
-// timeBeforeLoss returns when the last backup before the loss was stored. The moment before the first manifest was
-// lost would be too late: its data may have gone minutes earlier.
-func timeBeforeLoss(ctx context.Context, s store.Store, prefix string, now time.Time, list func(context.Context) ([]state.Backup, []state.Absence, error)) string {
+// timeBeforeLoss returns, in RFC 3339, when the last backup before the latest loss was stored, or "" if it finds no
+// loss. The moment just before the first manifest disappeared would be too late, because the backup's data may have
+// been deleted minutes earlier. list returns the current backups and the records of absent ones.
+func timeBeforeLoss(
+	ctx context.Context, s store.Store, prefix string, now time.Time,
+	list func(context.Context) ([]state.Backup, []state.Absence, error),
+) string {
 	bucket, ok := store.As[store.Versioned](s)
 	if !ok {
 		return ""
@@ -56,17 +67,21 @@ func timeBeforeLoss(ctx context.Context, s store.Store, prefix string, now time.
 	}
 	whole := lists.Filter(present, func(b state.Backup) bool { return b.Problem == nil || b.Problem.Code != diag.BackupDamaged })
 	hasRecent := slices.ContainsFunc(whole, func(b state.Backup) bool { return now.Sub(b.TakenAt) < recentBackup })
-	if isHealthy := hasRecent && len(whole) == len(present) && len(isLost) == 0; err != nil || isHealthy {
+	isHealthy := hasRecent && len(whole) == len(present) && len(isLost) == 0
+	if err != nil || isHealthy {
 		return ""
 	}
-	all, _ := bucket.Versions(ctx, prefix) // without them there is no advice
+	all, _ := bucket.Versions(ctx, prefix) // if the versions can't be listed, no time is suggested
+	// These maps hold, by backup ID, when a manifest was first stored, when it last changed, and whether it is deleted.
 	stored, changed, isDeleted := map[string]time.Time{}, map[string]time.Time{}, map[string]bool{}
 	for key, versions := range all {
 		id, first := path.Base(path.Dir(key)), versions[len(versions)-1]
 		isKept := !first.IsDeletion && (len(versions) > 1 || first.ID != store.Unversioned)
 		if taken, err := layout.ParseID(id); err == nil && path.Base(key) == layout.ManifestName && isKept {
 			isDeleted[id] = versions[0].IsDeletion
-			if stored[id], changed[id] = first.Modified, versions[0].Modified; first.Modified.IsZero() {
+			stored[id] = first.Modified
+			changed[id] = versions[0].Modified
+			if first.Modified.IsZero() {
 				stored[id] = taken
 			}
 		}
@@ -80,19 +95,21 @@ func timeBeforeLoss(ctx context.Context, s store.Store, prefix string, now time.
 		return last
 	}
 	var losses []time.Time
-	var lastBroken string // the newest backup up to which none is whole
+	var lastBroken string // the newest backup ID at or before which no intact backup exists
 	for id, at := range changed {
 		if isRemoved[id] {
 			continue
 		}
 		isPastNewest := len(whole) > 0 && !slices.ContainsFunc(present, func(b state.Backup) bool { return b.ID >= id })
-		hasVanished := isDeleted[id] && (isLost[id] || isPastNewest && lastStored(at).Equal(stored[id]))
-		isGarbage := at.After(stored[id]) && slices.ContainsFunc(present, func(b state.Backup) bool { return b.ID == id && b.TakenAt.IsZero() })
+		wasNewestWhenChanged := func() bool { return lastStored(at).Equal(stored[id]) }
+		hasVanished := isDeleted[id] && (isLost[id] || isPastNewest && wasNewestWhenChanged())
+		isGarbage := at.After(stored[id]) &&
+			slices.ContainsFunc(present, func(b state.Backup) bool { return b.ID == id && b.TakenAt.IsZero() })
 		if isGarbage || hasVanished {
 			losses = append(losses, at)
 		}
 		hasWhole := slices.ContainsFunc(whole, func(b state.Backup) bool { return b.ID <= id })
-		if !hasWhole && lastStored(at).Equal(stored[id]) { // pruning never removes the newest backup
+		if !hasWhole && wasNewestWhenChanged() { // pruning never removes the newest backup
 			lastBroken = max(lastBroken, id)
 		}
 	}
@@ -103,15 +120,19 @@ func timeBeforeLoss(ctx context.Context, s store.Store, prefix string, now time.
 		return ""
 	}
 	end := slices.MaxFunc(losses, time.Time.Compare)
-	begin := slices.MinFunc(lists.Filter(losses, func(at time.Time) bool { return end.Sub(at) < incidentLength }), time.Time.Compare)
+	incident := lists.Filter(losses, func(at time.Time) bool { return end.Sub(at) < incidentLength })
+	begin := slices.MinFunc(incident, time.Time.Compare)
 	return lastStored(begin).UTC().Format(time.RFC3339)
 }
 
-// removalAdvice returns the end of a sentence with the command that removes the backups whose manifests are garbage, or "".
+// removalAdvice returns a sentence to append to a message, with the command that removes the backups whose manifests
+// can't be parsed. It returns "" if list has no such backup.
 func (r *Repository) removalAdvice(list []state.Backup) string {
-	ids := lists.Map(lists.Filter(list, func(b state.Backup) bool { return b.TakenAt.IsZero() }), func(b state.Backup) string { return b.ID })
+	unparsable := lists.Filter(list, func(b state.Backup) bool { return b.TakenAt.IsZero() })
+	ids := lists.Map(unparsable, func(b state.Backup) string { return b.ID })
 	if len(ids) == 0 {
 		return ""
 	}
-	return ". If the manifests were overwritten: requeen backup remove -auto-approve -repository " + r.name + " " + strings.Join(ids, " ")
+	return ". If the manifests were overwritten: requeen backup remove -auto-approve -repository " + r.name + " " +
+		strings.Join(ids, " ")
 }

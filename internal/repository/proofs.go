@@ -19,17 +19,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// The results of drills are in <cluster>/proofs/<number>-<random>.json. A writer adds a file with all results under
-// the next number, and removes those that it has read. So no object is replaced, and writers need no lock.
+// The results of application drills (proofs) are stored in <cluster>/proofs/<number>-<random>.json. A writer adds a
+// file with all results under the next number, and then removes the files that it has read. No object is ever replaced,
+// so writers need no lock.
 
 const (
-	proofFilesRead = 4              // where the storage removes none; more writers than this don't meet
-	proofHistory   = 48 * time.Hour // in which every result stays, for the schedule's budget
+	// proofFilesRead is the number of newest result files that are read. The limit matters on storages that forbid
+	// deletions. No more writers than this are expected at the same time.
+	proofFilesRead = 4
+	// proofHistory is the period for which every drill result is kept. A schedule computes its budget for drills from them.
+	proofHistory = 48 * time.Hour
 )
 
 func (r *Repository) proofPrefix() string { return r.clusterPrefix() + "proofs/" }
 
-// proofNumber returns the number of a file of results, and 0 for any other object.
+// proofNumber returns the sequence number in the name of a file of drill results, or 0 for any other object.
 func (r *Repository) proofNumber(o store.Object) int {
 	text, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.proofPrefix()), "-")
 	if n, err := strconv.Atoi(text); err == nil && strings.HasSuffix(o.Key, ".json") {
@@ -38,7 +42,7 @@ func (r *Repository) proofNumber(o store.Object) int {
 	return 0
 }
 
-// Proofs returns the results of the applications' drills, the newest first.
+// Proofs returns the stored results of application drills, newest first.
 func (r *Repository) Proofs(ctx context.Context) ([]state.Proof, error) {
 	proofs, _, err := r.readProofs(ctx)
 	if errors.Is(err, fs.ErrNotExist) { // a writer has replaced a file since the listing
@@ -50,6 +54,7 @@ func (r *Repository) Proofs(ctx context.Context) ([]state.Proof, error) {
 	return proofs, nil
 }
 
+// readProofs returns the merged drill results of the newest result files, and those files.
 func (r *Repository) readProofs(ctx context.Context) (proofs []state.Proof, files []store.Object, err error) {
 	if files, err = r.store.List(ctx, r.proofPrefix()); err != nil {
 		return nil, nil, err
@@ -62,16 +67,18 @@ func (r *Repository) readProofs(ctx context.Context) (proofs []state.Proof, file
 			return nil, nil, err
 		}
 		var some []state.Proof
-		if json.Unmarshal(data, &some) == nil { // after damage the applications are proved anew
+		if json.Unmarshal(data, &some) == nil { // a corrupt file is skipped, so its applications are drilled again
 			proofs = append(some, proofs...)
 		}
 	}
 	return relevantProofs(proofs), files, nil
 }
 
-// RecordProof stores the result of a drill, without its log. It replaces a result of the same application and time.
+// RecordProof stores the result of an application drill, without its log. It replaces any result with the same
+// application and time.
 func (r *Repository) RecordProof(ctx context.Context, p state.Proof) error {
-	p.Log, p.At = nil, p.At.UTC()
+	p.Log = nil
+	p.At = p.At.UTC()
 	proofs, files, err := r.readProofs(ctx)
 	if err == nil {
 		number := 1
@@ -79,19 +86,21 @@ func (r *Repository) RecordProof(ctx context.Context, p state.Proof) error {
 			number += r.proofNumber(files[len(files)-1])
 		}
 		proofs = lists.Filter(proofs, func(o state.Proof) bool { return o.At.Sub(p.At) < wrongClock })
-		data, _ := json.Marshal(relevantProofs(slices.Insert(proofs, 0, p))) // of this type it never fails
+		data, _ := json.Marshal(relevantProofs(slices.Insert(proofs, 0, p))) // this type always encodes
 		err = store.WriteAll(ctx, r.store, fmt.Sprintf("%s%010d-%s.json", r.proofPrefix(), number, rand.Text()[:8]), data)
 	}
 	if err != nil {
-		return repoerr.Failed(r.url, "the result of the drill can't be stored", "status does not know it", "fix what the message names, then run the drill again", err)
+		return repoerr.Failed(r.url, "the result of the drill can't be stored", "status does not know it",
+			"fix what the message names, then run the drill again", err)
 	}
 	for _, o := range files {
-		_ = r.store.Remove(ctx, o.Key) // one that stays repeats the new one
+		_ = r.store.Remove(ctx, o.Key) // a file that can't be removed only duplicates results of the new one
 	}
 	return nil
 }
 
-// relevantProofs returns the recent results, and of each application the last two of each kind, the newest first.
+// relevantProofs returns the drill results that are worth keeping, newest first and without duplicates. These are all
+// results within proofHistory of the newest, and each application's last two results of each outcome.
 func relevantProofs(proofs []state.Proof) []state.Proof {
 	order := func(a, b state.Proof) int {
 		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Application, b.Application))

@@ -15,18 +15,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// errOtherForm is for a manifest that this program would write otherwise.
+// errOtherForm reports a manifest that this version of requeen can't re-encode byte for byte, and therefore must not
+// rewrite.
 var errOtherForm = errors.New("it was written by another version of requeen, and is left as it is")
 
-// record changes what a manifest says of later looks at its backup; what was said
-// when it was made, and its signature, stay. The manifest is replaced in one effect:
-// whoever reads it meanwhile has the old or the new one, and after an error the old
-// one.
+// record updates the check results in a backup's manifest by applying change, which reports whether it has modified
+// anything. The fields from the backup's creation and the signature stay the same. The manifest is replaced atomically:
+// a concurrent reader sees the old or the new one, and after an error the old one remains.
 //
-// Two may do so at once, and who writes last would undo what the other one has written
-// since the manifest was read. So each leaves a note beside it before it reads it to
-// write it, and looks for notes afterwards: where there is a new one it writes again, with
-// what that tells.
+// Two processes may do this at once, and the later write would undo the earlier one. Each process therefore stores its
+// results in a note next to the manifest, before it reads the manifest for rewriting. After writing it lists the notes,
+// and if there is a new one, it writes the manifest again with that note's results.
 func (r *Repository) record(ctx context.Context, id string, change func(*state.Backup) bool) error {
 	if r.opts.AsOf != "" {
 		return errPast
@@ -40,20 +39,21 @@ func (r *Repository) record(ctx context.Context, id string, change func(*state.B
 		return nil
 	}
 	w.takeBack(ctx)
-	return repoerr.Failed(r.url, "the manifest of backup "+id+" can't be changed", "It is as it was, and status does not know the result", "fix what the message names, then verify it again", err)
+	return repoerr.Failed(r.url, "the manifest of backup "+id+" can't be changed",
+		"It is as it was, and status does not know the result", "fix what the message names, then verify it again", err)
 }
 
-// recorder is a change of what a manifest says of later looks.
+// recorder holds the state of one update of the check results in a backup's manifest.
 type recorder struct {
 	repo   *Repository
 	id     string
 	change func(*state.Backup) bool
-	there  []store.Object // what lay under the ID before the manifest was read
-	note   string         // the key of its own note, "" before it has one
-	told   []byte         // what that says
+	there  []store.Object // the backup's objects, as listed just before the manifest was last read
+	note   string         // the key of this update's note, or "" if none is written yet
+	told   []byte         // the content of this update's note
 }
 
-// begin leaves the note, where the change is one.
+// begin stores this update's note if the change modifies the manifest, and reports whether it does.
 func (w *recorder) begin(ctx context.Context) (changed bool, err error) {
 	_, c, changed, err := w.read(ctx)
 	if err != nil || !changed {
@@ -62,8 +62,8 @@ func (w *recorder) begin(ctx context.Context) (changed bool, err error) {
 	return true, w.tell(ctx, c)
 }
 
-// read gives the manifest with what the notes of others tell and with the change, what a note says of that,
-// and whether the change is one.
+// read returns the manifest with the notes of other processes and w.change applied. It also returns the resulting check
+// results for this update's note, and whether w.change has modified anything.
 func (w *recorder) read(ctx context.Context) (m state.Backup, c laterChecks, changed bool, err error) {
 	if w.there, err = w.repo.store.List(ctx, w.repo.backupPrefix(w.id)); err != nil {
 		return m, c, false, err
@@ -91,18 +91,21 @@ func (w *recorder) read(ctx context.Context) (m state.Backup, c laterChecks, cha
 	return m, c, changed, nil
 }
 
-// tell leaves a note that is newer than all others.
+// tell stores the check results in a note that is newer than all existing ones. It does nothing if this update's
+// previous note has the same content.
 func (w *recorder) tell(ctx context.Context, c laterChecks) error {
 	text, err := c.encode()
 	if err != nil || bytes.Equal(text, w.told) {
 		return err
 	}
-	w.note, w.told = w.repo.key(w.id, w.repo.newNote(w.id, w.there)), text
+	w.note = w.repo.key(w.id, w.repo.newNote(w.id, w.there))
+	w.told = text
 	return store.WriteAll(ctx, w.repo.store, w.note, text)
 }
 
-// write writes the manifest, and tells whether somebody else has left a note since it was read. Where the
-// storage keeps it as it is the newest note tells all.
+// write rewrites the manifest, and reports whether it must be called again because another process has added a note
+// since the manifest was read. If the storage forbids replacing the manifest, write stores all results in a note
+// instead.
 func (w *recorder) write(ctx context.Context) (again bool, err error) {
 	prefix := w.repo.backupPrefix(w.id)
 	m, c, _, err := w.read(ctx)
@@ -121,7 +124,8 @@ func (w *recorder) write(ctx context.Context) (again bool, err error) {
 		return false, err
 	}
 	now, err := w.repo.store.List(ctx, prefix)
-	if err == nil && w.repo.holdsAny(w.there, m) && !w.repo.holdsAny(now, m) { // somebody has removed it meanwhile
+	wasRemovedMeanwhile := err == nil && w.repo.holdsAny(w.there, m) && !w.repo.holdsAny(now, m)
+	if wasRemovedMeanwhile { // the manifest that was just written must not revive the backup
 		err = errors.Join(w.repo.store.Remove(ctx, prefix+layout.ManifestName), fs.ErrNotExist)
 	}
 	if err != nil {
@@ -129,10 +133,9 @@ func (w *recorder) write(ctx context.Context) (again bool, err error) {
 	}
 	for _, o := range notes(prefix, now) {
 		known := slices.ContainsFunc(w.there, func(t store.Object) bool { return t.Key == o.Key })
-		again = again || !known && o.Key != w.note
-	}
-	if again {
-		return true, nil
+		if !known && o.Key != w.note {
+			return true, nil
+		}
 	}
 	if err := w.repo.store.Settle(ctx, prefix); err != nil || kept {
 		return false, err
@@ -141,7 +144,8 @@ func (w *recorder) write(ctx context.Context) (again bool, err error) {
 	return false, nil
 }
 
-// takeBack removes the note of a change that failed, and the place of a backup that is not there any more.
+// takeBack removes the note of a failed update. It also removes the backup's directory if that is now empty, because
+// the backup was deleted.
 func (w *recorder) takeBack(ctx context.Context) {
 	if w.note == "" {
 		return
@@ -153,7 +157,7 @@ func (w *recorder) takeBack(ctx context.Context) {
 	}
 }
 
-// holdsAny tells whether any object of a backup is there.
+// holdsAny reports whether the listing there contains at least one of the backup's stored objects.
 func (r *Repository) holdsAny(there []store.Object, b state.Backup) bool {
 	return slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool {
 		return slices.ContainsFunc(there, func(t store.Object) bool { return t.Key == r.key(b.ID, o.Name) })

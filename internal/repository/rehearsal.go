@@ -10,13 +10,14 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// A probe shows that two machines have the same repository: one writes it, the other finds it. It is a small
-// object among the cluster's own, named by the backup block and a random word. Each has a new name, since a
-// storage may refuse to replace an object.
+// A probe shows that two machines reach the same repository: one writes it, and the other finds it. It is a small
+// object in the cluster's directory, named after the backup block and a random token. Every probe has a new name,
+// because a storage may refuse to replace an object.
 
 func probePrefix(backup string) string { return ".requeen-rehearsal=" + backup + "=" }
 
-// PutProbe writes a probe for the schedule of a backup block.
+// PutProbe stores a probe object with the random token word, so that the host which runs the schedule of a backup block
+// can confirm that it reaches the same repository.
 func (r *Repository) PutProbe(ctx context.Context, backup, word string) error {
 	if err := store.WriteAll(ctx, r.store, r.clusterPrefix()+probePrefix(backup)+word, []byte(word)); err != nil {
 		return repoerr.Failed(r.url, "nothing can be stored there", "", "fix what the message names", err)
@@ -24,7 +25,8 @@ func (r *Repository) PutProbe(ctx context.Context, backup, word string) error {
 	return nil
 }
 
-// HasProbe reports whether a probe is there. It creates nothing. A directory whose disk is not mounted has none.
+// HasProbe reports whether the probe that PutProbe has stored with these arguments exists. It creates nothing, and
+// returns false for a directory whose disk is not mounted.
 func (r *Repository) HasProbe(ctx context.Context, backup, word string) (bool, error) {
 	text, err := store.ReadAll(ctx, r.store, r.clusterPrefix()+probePrefix(backup)+word, store.RecordLimit)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, repoerr.ErrNotMounted) {
@@ -33,7 +35,8 @@ func (r *Repository) HasProbe(ctx context.Context, backup, word string) (bool, e
 	return err == nil && string(text) == word, nil
 }
 
-// DropProbes removes the probes of a backup block, also those of interrupted runs. One that stays does no harm.
+// DropProbes removes all probe objects of a backup block, including those of interrupted runs. It ignores errors,
+// because a leftover probe is harmless.
 func (r *Repository) DropProbes(ctx context.Context, backup string) {
 	names, _ := r.store.Names(ctx, r.clusterPrefix())
 	for _, name := range names {

@@ -10,15 +10,15 @@ import (
 
 const roomTimeout = 5 * time.Second
 
-// Room returns the size and the free space of the repository's file system. It is nil for a bucket, and where
-// the storage does not answer.
+// Room returns the size and the free space of the repository's file system. It returns nil for a bucket, and if the
+// storage does not answer in time.
 func (r *Repository) Room(ctx context.Context) *state.Room {
 	files, ok := store.As[store.Directory](r.store)
 	if !ok {
 		return nil
 	}
 	timeout := roomTimeout
-	if end, isLimited := ctx.Deadline(); isLimited { // the caller needs time to return what else it has read
+	if end, isLimited := ctx.Deadline(); isLimited { // leave the caller time to return its other results
 		timeout = min(timeout, time.Until(end)/2)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -8,15 +8,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// safetyProber is a store that tries, on the object key, whether files in dirs can be destroyed.
+// safetyProber is a store that can test whether its credentials could permanently destroy the files in dirs. It uses a
+// test object with the given key.
 type safetyProber interface {
 	ProbeSafety(ctx context.Context, key string, dirs ...string) state.Safety
 }
 
-// ProbeSafety finds out whether this process's credentials can destroy the cluster's backups.
+// ProbeSafety tests whether this process's credentials could permanently destroy the cluster's backups. The result is
+// unknown if the storage has no such test.
 func (r *Repository) ProbeSafety(ctx context.Context) state.Safety {
 	prober, ok := store.As[safetyProber](r.store)
-	if !ok || r.opts.AsOf != "" { // a view of the past writes nothing
+	if !ok || r.opts.AsOf != "" { // the test writes an object, which -as-of forbids
 		return state.Safety{Result: state.SafetyUnknown}
 	}
 	return prober.ProbeSafety(ctx, r.cluster+"/.requeen-versions", r.cluster+"/", r.cluster+layout.ResticSuffix+"/")

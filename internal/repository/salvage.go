@@ -13,34 +13,39 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Salvage lets readers get past damage, with other copies and other backups. It does nothing until a read has failed.
-// Checks and drills have none, since they have to report damage. Several goroutines may use it.
+// Salvage lets reads work around damage, by using copies in other repositories and data of other backups. It does
+// nothing until a read has failed. Checks and drills don't use it, because they must report damage. It is safe for
+// concurrent use.
 type Salvage struct {
-	Copies []Options    // the repositories that may have the same backups; the reader's own may be among them
-	Notify func(string) // gets a line for each damaged repository, and for each archive that another one replaces
+	Copies []Options    // the repositories that may hold the same backups; may include the one being read
+	Notify func(string) // gets one message for each damaged repository and each replaced archive; may be nil
 
-	opened    memo[*Repository] // these outlive the reader that has needed them first
+	opened    memo[*Repository] // these stay open after the read that first needed them
 	salvagers memo[*restic.Salvager]
 	notified  sync.Map
 	traced    sync.Map // the restic repositories whose damage was traced to their backups
 }
 
-// WithSalvage returns the repository for a reader that gets past damage. It needs no Close of its own.
+// WithSalvage returns a copy of the repository whose reads use s to work around damage. The copy shares r's connection,
+// and need not be closed.
 func (r *Repository) WithSalvage(s *Salvage) *Repository {
 	with := *r
 	with.opts.Salvage = s
 	return &with
 }
 
+// open returns the repository that o describes, for reading only. Each URL is opened once.
 func (s *Salvage) open(ctx context.Context, o Options) (*Repository, error) {
 	return s.opened.get(ctx, cacheKey{url: o.URL}, func() (*Repository, bool, error) {
-		o.Salvage, o.Cache, o.Reads, o.NoNewBackups = nil, nil, nil, true
+		o.Salvage, o.Cache, o.Reads = nil, nil, nil
+		o.NoNewBackups = true
 		r, err := Open(ctx, o)
 		return r, err == nil, err
 	})
 }
 
-// otherCopies returns the other repositories. It contacts none.
+// otherCopies returns the other repositories that may hold the same backups, without contacting them. It returns nil if
+// salvaging is off.
 func (r *Repository) otherCopies(ctx context.Context) (list []*Repository) {
 	if r.opts.Salvage == nil {
 		return nil
@@ -49,14 +54,15 @@ func (r *Repository) otherCopies(ctx context.Context) (list []*Repository) {
 		if o.viewURL() == r.opts.URL {
 			continue
 		}
-		if other, err := r.opts.Salvage.open(ctx, o); err == nil { // a plan reports the others
+		if other, err := r.opts.Salvage.open(ctx, o); err == nil { // planning reports repositories that can't be opened
 			list = append(list, other)
 		}
 	}
 	return list
 }
 
-// notify reports damage once for each subject.
+// notify tells the user that the repository is damaged, with the formatted details. It does so only once for each
+// subject.
 func (r *Repository) notify(subject, format string, args ...any) {
 	s := r.opts.Salvage
 	if _, wasNotified := s.notified.LoadOrStore(r.url+"\x00"+subject, true); !wasNotified && s.Notify != nil {
@@ -64,21 +70,23 @@ func (r *Repository) notify(subject, format string, args ...any) {
 	}
 }
 
-// Loss is a file or a directory that no copy has whole.
+// Loss is a backed-up file or directory that can't be read completely from any copy of the repository.
 type Loss = restic.Loss
 
-// Salvaged is the readable part of a source in a damaged restic repository.
+// Salvaged is the part of a source that can still be read from a damaged restic repository and its copies.
 type Salvaged struct {
 	restic.Salvaged
 	repo   *Repository
 	backup state.Backup
-	object state.StoredObject // its snapshot names the source's folder
+	object state.StoredObject // the source's object, with Snapshot.Folder set to the source's folder
 }
 
-// IsAllLost reports whether nothing of the source is readable. A stream is either whole or lost.
+// IsAllLost reports whether nothing of the source is readable. A source that is stored as one stream is either intact
+// or completely lost.
 func (s *Salvaged) IsAllLost() bool { return len(s.Lost) > 0 && s.Lost[0].Path == "." }
 
-// Serve lets the restic that run starts on a host read the snapshot with the ID of s.
+// Serve lets the restic that run starts on a host read the salvaged snapshot s.ID. reads is called with the bytes read
+// so far.
 func (s *Salvaged) Serve(ctx context.Context, reads func(int64), run restic.Remote) error {
 	_, err := s.Salvaged.Serve(ctx, restic.Access{Snapshots: []string{s.ID}, Reads: reads}, run)
 	return err
@@ -91,13 +99,19 @@ func (s *Salvaged) Open(ctx context.Context) io.ReadCloser {
 	return s.repo.readSnapshot(ctx, s.Repository, s.backup.ID, at)
 }
 
-// SalvageSource returns the readable part of a source in restic, after a failure to read it.
-// If the source is not damaged, the error is that failure.
-func (r *Repository) SalvageSource(ctx context.Context, id string, d state.BackupData, failure error, reads func(int64)) (*Salvaged, error) {
+// SalvageSource returns the readable part of a source in restic, after reading it has failed with failure. It returns
+// failure itself if salvaging is off or if the source is not damaged.
+func (r *Repository) SalvageSource(
+	ctx context.Context, id string, d state.BackupData, failure error, reads func(int64),
+) (*Salvaged, error) {
 	return r.salvageAfter(ctx, failure, id, d, restic.Scope{}, reads)
 }
 
-func (r *Repository) salvageAfter(ctx context.Context, failure error, id string, d state.BackupData, scope restic.Scope, reads func(int64)) (*Salvaged, error) {
+// salvageAfter implements SalvageSource for the part of a source that scope selects. It also notifies the user and
+// records the damage.
+func (r *Repository) salvageAfter(
+	ctx context.Context, failure error, id string, d state.BackupData, scope restic.Scope, reads func(int64),
+) (*Salvaged, error) {
 	if r.opts.Salvage == nil || ctx.Err() != nil || errors.Is(failure, repoerr.ErrAway) {
 		return nil, failure
 	}
@@ -105,8 +119,10 @@ func (r *Repository) salvageAfter(ctx context.Context, failure error, id string,
 	if err != nil {
 		return nil, err
 	}
-	if explained := new(repoerr.Error); s.Damage == nil && errors.Is(failure, restic.ErrDamaged) && errors.As(failure, &explained) {
-		s.Damage = explained.Cause // it lies elsewhere in a pack that the reader takes as a whole
+	explained := new(repoerr.Error)
+	if s.Damage == nil && errors.Is(failure, restic.ErrDamaged) && errors.As(failure, &explained) {
+		// The failed read took a whole pack, and the damage is in a part of it that this source does not use.
+		s.Damage = explained.Cause
 	}
 	if s.Damage == nil {
 		return nil, failure
@@ -116,8 +132,11 @@ func (r *Repository) salvageAfter(ctx context.Context, failure error, id string,
 	return s, nil
 }
 
-// salvageWhole is salvageAfter for a reader that needs all of the scope.
-func (r *Repository) salvageWhole(ctx context.Context, failure error, id string, d state.BackupData, scope restic.Scope) (*Salvaged, error) {
+// salvageWhole salvages the part of a source that scope selects after the read error failure. It returns an error if
+// any file within the scope is lost.
+func (r *Repository) salvageWhole(
+	ctx context.Context, failure error, id string, d state.BackupData, scope restic.Scope,
+) (*Salvaged, error) {
 	s, err := r.salvageAfter(ctx, failure, id, d, scope, r.opts.Reads)
 	if err == nil && len(s.Lost) > 0 {
 		err = s.LossError(ctx, d)
@@ -125,14 +144,19 @@ func (r *Repository) salvageWhole(ctx context.Context, failure error, id string,
 	return s, err
 }
 
-func (r *Repository) salvage(ctx context.Context, id string, d state.BackupData, scope restic.Scope, reads func(int64)) (*Salvaged, error) {
+// salvage builds a snapshot of the readable files of a source within scope, from this repository and its copies. It
+// does not record or report damage.
+func (r *Repository) salvage(
+	ctx context.Context, id string, d state.BackupData, scope restic.Scope, reads func(int64),
+) (*Salvaged, error) {
 	b, o, err := r.object(ctx, id, d.Object)
 	if err != nil {
 		return nil, err
 	}
 	o.Snapshot = o.Snapshot.Of(d)
 	name := o.Snapshot.Repository
-	salvager, err := r.opts.Salvage.salvagers.get(ctx, cacheKey{url: r.opts.URL, backup: name}, func() (*restic.Salvager, bool, error) {
+	key := cacheKey{url: r.opts.URL, backup: name}
+	salvager, err := r.opts.Salvage.salvagers.get(ctx, key, func() (*restic.Salvager, bool, error) {
 		password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
 		if err != nil {
 			return nil, false, err
@@ -142,7 +166,8 @@ func (r *Repository) salvage(ctx context.Context, id string, d state.BackupData,
 			return nil, false, err
 		}
 		var copies []restic.Repository
-		for _, other := range r.otherCopies(ctx) { // they need no trust: every blob is compared with its ID
+		// they need not be trusted, because every blob is verified against its ID
+		for _, other := range r.otherCopies(ctx) {
 			copies = append(copies, other.restic(name, password))
 		}
 		return restic.NewSalvager(own.restic(name, password), copies...), true, nil
@@ -159,13 +184,16 @@ func (r *Repository) salvage(ctx context.Context, id string, d state.BackupData,
 	if err != nil {
 		return nil, err
 	}
-	lasting := *r // the result outlives its first reader
+	lasting := *r // the result may be used after r is closed, so it needs a store that stays open
 	lasting.store = own.store
 	return &Salvaged{Salvaged: readable, repo: &lasting, backup: b, object: o}, nil
 }
 
-// password returns the password that a backup holds in an object. All backups in a restic repository have the same one.
-func (r *Repository) password(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (string, error) {
+// password returns the restic password that a backup's object holds. If that object is damaged and salvaging is on, it
+// takes the password from another backup in the same restic repository, since they all have the same one.
+func (r *Repository) password(
+	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
+) (string, error) {
 	password, failure := r.decodePassword(ctx, id, o, plain, recipients)
 	if r.opts.Salvage == nil || !errors.Is(failure, repoerr.ErrDigest) {
 		return password, failure

@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// mostNamed is how many lost files a message names.
+	// mostNamed is the maximum number of lost files that one message lists.
 	mostNamed = 10
-	// mostOlder is in how many older backups a lost file is searched.
+	// mostOlder is the maximum number of older backups that are searched for a lost file.
 	mostOlder = 60
 )
 
-// PartialError is the ErrDigest of a source of which some files are lost.
+// PartialError is the ErrDigest for a source of which only some files are lost. Rest gives access to the readable
+// files.
 type PartialError struct {
 	error
 	Rest *Salvaged
@@ -29,11 +30,12 @@ type PartialError struct {
 
 func (e *PartialError) Unwrap() error { return e.error }
 
+// cause returns the description of the damage, without the generic prefix of restic.ErrDamaged.
 func (s *Salvaged) cause() string {
 	return strings.TrimPrefix(s.Damage.Error(), restic.ErrDamaged.Error()+": ")
 }
 
-// LossName returns the quoted path of a loss. That of a directory ends in a slash.
+// LossName returns the quoted path of a lost file for messages. A directory's path ends in a slash.
 func LossName(l Loss) string {
 	if l.IsDirectory {
 		l.Path += "/"
@@ -41,7 +43,8 @@ func LossName(l Loss) string {
 	return fmt.Sprintf("%q", l.Path)
 }
 
-// LossText returns sentences that name the lost files of the source d.
+// LossText returns a message that lists the lost files of the source d, and the other repositories that could not be
+// read.
 func (s *Salvaged) LossText(d state.BackupData) string {
 	text := "No copy of backup " + s.backup.ID + " has " + words.Few(lists.Map(s.Lost, LossName), mostNamed) + " undamaged."
 	if s.IsAllLost() {
@@ -56,17 +59,21 @@ func (s *Salvaged) LossText(d state.BackupData) string {
 	return text
 }
 
-// LossError returns the error for the lost files of the source d, with the way to older versions.
+// LossError returns the error that reports the lost files of the source d, with the commands that retrieve older
+// versions. It is a *PartialError unless the whole source is lost.
 func (s *Salvaged) LossError(ctx context.Context, d state.BackupData) error {
 	if s.IsAllLost() {
 		return s.repo.refuse(repoerr.ErrDigest, d.ID()+" can't be read", s.LossText(d), s.LastWholeCopy(ctx, d), nil)
 	}
-	return &PartialError{s.repo.refuse(repoerr.ErrDigest, "a part of "+d.ID()+" can't be read", s.LossText(d), s.OlderVersions(ctx, d, getCommand), nil), s}
+	err := s.repo.refuse(repoerr.ErrDigest, "a part of "+d.ID()+" can't be read", s.LossText(d),
+		s.OlderVersions(ctx, d, getCommand), nil)
+	return &PartialError{err, s}
 }
 
-// olderHolders returns the earlier backups with a good copy of a source, the newest first.
+// olderHolders returns the backups of the same swarm that are older than the backup than and hold a trusted copy of a
+// source. It returns at most mostOlder, newest first.
 func (r *Repository) olderHolders(ctx context.Context, than state.Backup, source string) []state.Backup {
-	all, _ := r.List(ctx) // the message then offers none
+	all, _ := r.List(ctx) // if listing fails, the message suggests no older backup
 	all = lists.Filter(all, func(b state.Backup) bool {
 		isEarlier := b.SwarmID == than.SwarmID && b.TakenAt.Before(than.TakenAt)
 		return isEarlier && b.Problem == nil && !b.IsUndo() && b.HoldsWhole(source)
@@ -74,7 +81,8 @@ func (r *Repository) olderHolders(ctx context.Context, than state.Backup, source
 	return all[:min(len(all), mostOlder)]
 }
 
-// inOlder salvages some paths of a source in another backup. It returns nil if restic does not hold them.
+// inOlder salvages the given paths of a source from the older backup b. It returns nil if b does not store the source
+// in restic, or if salvaging fails.
 func (s *Salvaged) inOlder(ctx context.Context, b state.Backup, source string, paths []string) *Salvaged {
 	d, scope := *b.Source(source), restic.Scope{Paths: paths}
 	switch b.SnapshotOf(d).Repository {
@@ -87,12 +95,16 @@ func (s *Salvaged) inOlder(ctx context.Context, b state.Backup, source string, p
 	return older
 }
 
+// namedPaths returns the paths of those lost files that LossText lists by name.
 func (s *Salvaged) namedPaths() []string {
 	return lists.Map(s.Lost[:min(len(s.Lost), mostNamed)], func(l Loss) string { return l.Path })
 }
 
-// OlderVersions returns sentences with the commands for the newest readable versions of the files that LossText names.
-func (s *Salvaged) OlderVersions(ctx context.Context, d state.BackupData, command func(backup string, d state.BackupData, paths []string) string) string {
+// OlderVersions returns a message with the commands that retrieve the newest readable versions of the lost files that
+// LossText lists. command formats one such command for a backup and its paths.
+func (s *Salvaged) OlderVersions(
+	ctx context.Context, d state.BackupData, command func(backup string, d state.BackupData, paths []string) string,
+) string {
 	var offers []string
 	left := s.namedPaths()
 	for _, b := range s.repo.olderHolders(ctx, s.backup, d.ID()) {
@@ -101,7 +113,8 @@ func (s *Salvaged) OlderVersions(ctx context.Context, d state.BackupData, comman
 			continue
 		}
 		offers = append(offers, "For the version of "+words.Time(b.TakenAt)+": "+command(b.ID, d, older.Found))
-		if left = slices.DeleteFunc(left, func(p string) bool { return slices.Contains(older.Found, p) }); len(left) == 0 {
+		left = slices.DeleteFunc(left, func(p string) bool { return slices.Contains(older.Found, p) })
+		if len(left) == 0 {
 			break
 		}
 	}
@@ -111,12 +124,14 @@ func (s *Salvaged) OlderVersions(ctx context.Context, d state.BackupData, comman
 	return strings.Join(offers, "\n")
 }
 
-// getCommand returns the command that writes files of a backup to this machine.
+// getCommand returns the requeen command that downloads the given paths of a backup's source to this machine.
 func getCommand(backup string, d state.BackupData, paths []string) string {
-	return "requeen backup files -out older " + backup + " " + strings.Join(lists.Map(append([]string{d.ID()}, paths...), words.Argument), " ")
+	arguments := lists.Map(append([]string{d.ID()}, paths...), words.Argument)
+	return "requeen backup files -out older " + backup + " " + strings.Join(arguments, " ")
 }
 
-// LastWholeCopy returns a sentence with the command that restores the newest earlier copy of which all is readable.
+// LastWholeCopy returns a message with the command that restores the source d from the newest older backup in which it
+// is completely readable, or a message that there is none.
 func (s *Salvaged) LastWholeCopy(ctx context.Context, d state.BackupData) string {
 	for _, b := range s.repo.olderHolders(ctx, s.backup, d.ID()) {
 		isWhole := func(paths []string) bool {
@@ -125,14 +140,17 @@ func (s *Salvaged) LastWholeCopy(ctx context.Context, d state.BackupData) string
 		}
 		o, _ := find(b, b.Source(d.ID()).Object)
 		isWholeArchive := !o.InRestic() && s.repo.checkStored(ctx, b.ID, o) == nil
+		// Trying the lost paths first rules most backups out without reading all of the source.
 		if isWholeArchive || isWhole(s.namedPaths()) && (s.IsAllLost() || isWhole(nil)) {
-			return fmt.Sprintf("Its last whole copy is of %s. To restore that: requeen apply -restore=%s -only=%s", words.Time(b.TakenAt), b.ID, words.Argument(d.ID()))
+			return fmt.Sprintf("Its last whole copy is of %s. To restore that: requeen apply -restore=%s -only=%s",
+				words.Time(b.TakenAt), b.ID, words.Argument(d.ID()))
 		}
 	}
 	return "No whole older copy was found"
 }
 
-// VerifyRoot returns an ErrDigest if no copy has the key or the snapshot file of an object in restic.
+// VerifyRoot returns an ErrDigest if the key or the snapshot file that an object in restic needs is damaged, and can't
+// be salvaged from any copy.
 func (r *Repository) VerifyRoot(ctx context.Context, id string, o state.StoredObject) error {
 	failure := r.restic(o.Snapshot.Repository, "").Holds(ctx, o.Snapshot.ID)
 	if errors.Is(failure, restic.ErrDamaged) && r.opts.Salvage != nil {
@@ -147,7 +165,8 @@ func (r *Repository) VerifyRoot(ctx context.Context, id string, o state.StoredOb
 	return nil
 }
 
-// VerifyRoots returns an ErrDigest if all snapshots of a backup are lost, and an earlier backup has one.
+// VerifyRoots returns an ErrDigest if every restic snapshot of a backup has lost its key or snapshot file, while an
+// older backup still has a usable snapshot. It returns nil in all other cases.
 func (r *Repository) VerifyRoots(ctx context.Context, b state.Backup) (lost error) {
 	for _, o := range lists.Filter(b.Stored, state.StoredObject.InRestic) {
 		if lost = r.VerifyRoot(ctx, b.ID, o); !errors.Is(lost, repoerr.ErrDigest) {
@@ -158,7 +177,8 @@ func (r *Repository) VerifyRoots(ctx context.Context, b state.Backup) (lost erro
 		return nil
 	}
 	for _, older := range r.olderHolders(ctx, b, b.Data[0].ID()) {
-		if slices.ContainsFunc(older.Stored, func(o state.StoredObject) bool { return o.InRestic() && r.VerifyRoot(ctx, older.ID, o) == nil }) {
+		isUsable := func(o state.StoredObject) bool { return o.InRestic() && r.VerifyRoot(ctx, older.ID, o) == nil }
+		if slices.ContainsFunc(older.Stored, isUsable) {
 			return lost
 		}
 	}

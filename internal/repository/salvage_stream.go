@@ -11,11 +11,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// resumingReader goes on in a second stream of the same bytes when the first one fails. The first one must return
-// no wrong byte before its error.
+// resumingReader switches to a second stream of the same bytes if the first one fails, and continues at the same
+// offset. The first stream must not return any wrong bytes before its error.
 type resumingReader struct {
 	io.ReadCloser
-	reopen func(failure error) (io.ReadCloser, error) // nil once it was called
+	reopen func(failure error) (io.ReadCloser, error) // opens the second stream; nil after the switch
 	offset int64
 	err    error
 }
@@ -25,7 +25,8 @@ func (r *resumingReader) Read(p []byte) (n int, err error) {
 		return 0, r.err
 	}
 	n, err = r.ReadCloser.Read(p)
-	if r.offset += int64(n); err == nil || err == io.EOF || r.reopen == nil { //nolint:errorlint // only the very value is the end of a stream
+	r.offset += int64(n)
+	if err == nil || err == io.EOF || r.reopen == nil { //nolint:errorlint // only an unwrapped io.EOF is the end of a stream
 		return n, err
 	}
 	var second io.ReadCloser
@@ -40,14 +41,15 @@ func (r *resumingReader) Read(p []byte) (n int, err error) {
 	return n, r.err
 }
 
-// ResumingWriter takes the same bytes a second time after a Rewind, and passes on only the new ones.
+// ResumingWriter lets a failed stream be written again from its start. After Rewind, it discards the bytes that To has
+// already received, and passes on the rest.
 type ResumingWriter struct {
 	To              io.Writer
 	written, offset int64
-	err             error // of To
+	err             error // the last error of To
 }
 
-// Rewind announces that the bytes begin again.
+// Rewind declares that the next Write starts again at the beginning of the stream.
 func (w *ResumingWriter) Rewind() { w.offset = 0 }
 
 func (w *ResumingWriter) Write(p []byte) (n int, _ error) {
@@ -55,18 +57,22 @@ func (w *ResumingWriter) Write(p []byte) (n int, _ error) {
 	if known < len(p) {
 		n, w.err = w.To.Write(p[known:])
 	}
-	w.written, w.offset = w.written+int64(n), w.offset+int64(known+n)
+	w.written += int64(n)
+	w.offset += int64(known + n)
 	return known + n, w.err
 }
 
-// decodeAnyCopy is decodeArchive that goes on in another repository where the object is damaged.
-func (r *Repository) decodeAnyCopy(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (io.ReadCloser, error) {
+// decodeAnyCopy returns the decrypted and decompressed content of an object. If the object is damaged and salvaging is
+// on, it continues with a copy in another repository.
+func (r *Repository) decodeAnyCopy(
+	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
+) (io.ReadCloser, error) {
 	in, err := r.decodeArchive(ctx, id, o, plain, recipients)
 	if len(r.otherCopies(ctx)) == 0 {
 		return in, err
 	}
 	reopen := func(failure error) (io.ReadCloser, error) { return r.decodeOtherCopy(ctx, id, o, failure) }
-	if err == nil && plain { // without encryption a wrong byte shows only at the end
+	if err == nil && plain { // verify first, because without encryption a wrong byte shows only at the end
 		if err = r.checkStored(ctx, id, o); err != nil {
 			_ = in.Close()
 		}
@@ -77,8 +83,11 @@ func (r *Repository) decodeAnyCopy(ctx context.Context, id string, o state.Store
 	return &resumingReader{ReadCloser: in, reopen: reopen}, nil
 }
 
-// decodeOtherCopy opens a whole copy of a damaged object. Without one it returns the failure.
-func (r *Repository) decodeOtherCopy(ctx context.Context, id string, o state.StoredObject, failure error) (io.ReadCloser, error) {
+// decodeOtherCopy returns the decoded content of an intact copy of a damaged object from another repository. It returns
+// failure if that error does not report damage, or if there is no trusted, intact copy.
+func (r *Repository) decodeOtherCopy(
+	ctx context.Context, id string, o state.StoredObject, failure error,
+) (io.ReadCloser, error) {
 	if !errors.Is(failure, repoerr.ErrDigest) && !errors.Is(failure, syscall.EIO) {
 		return nil, failure
 	}
@@ -90,10 +99,12 @@ func (r *Repository) decodeOtherCopy(ctx context.Context, id string, o state.Sto
 		other = other.WithSalvage(nil)
 		other.opts.Reads = r.opts.Reads
 		b, copied, err := other.object(ctx, id, layout.PlainName(o.Name))
-		if copied.SHA256 == o.SHA256 {
+		isIdentical := copied.SHA256 == o.SHA256
+		if isIdentical {
 			other.identity = r.identity
 		}
-		isTrusted := copied.SHA256 == o.SHA256 || b.SameAs(&own) && (len(r.verify) == 0 || len(other.verify) > 0)
+		checksSignaturesIfRequired := len(r.verify) == 0 || len(other.verify) > 0
+		isTrusted := isIdentical || b.SameAs(&own) && checksSignaturesIfRequired
 		if err != nil || !isTrusted || other.checkStored(ctx, id, copied) != nil {
 			continue
 		}
@@ -105,7 +116,8 @@ func (r *Repository) decodeOtherCopy(ctx context.Context, id string, o state.Sto
 	return nil, failure
 }
 
-// verifyReplacement returns nil if a reader gets past the damage of an object, else the failure.
+// verifyReplacement returns nil if salvaging can make up for the damaged object o, whose verification has failed with
+// failure. Otherwise it returns an error. A nil failure is returned as it is.
 func (r *Repository) verifyReplacement(ctx context.Context, b state.Backup, o state.StoredObject, failure error) error {
 	if r.opts.Salvage == nil || failure == nil {
 		return failure

@@ -13,25 +13,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Match is a file or a directory whose name a search accepts.
+// Match is a file or a directory that a search or a directory listing has found in a backup.
 type Match = restic.Match
 
-// ErrNoDirectory reports that a backup, which can be read, lacks a directory.
+// ErrNoDirectory reports that a backup is readable, but does not contain the requested directory.
 var ErrNoDirectory = restic.ErrNoDirectory
 
-// Search finds names in the backups of a repository.
+// Search finds files by name, and lists directories, in the backups of a repository.
 type Search struct {
 	repo     *Repository
 	accepts  func(name string) bool
 	byRestic map[string]*restic.Search
 }
 
-// NewSearch returns a search for the files and directories whose own names are accepted.
+// NewSearch returns a search for the files and directories whose base names accepts approves.
 func (r *Repository) NewSearch(accepts func(name string) bool) *Search {
 	return &Search{repo: r, accepts: accepts, byRestic: map[string]*restic.Search{}}
 }
 
-// In returns the matches in a volume or directory of a backup that was listed. An archive is read to its end.
+// In returns the matching entries in the volume or directory d of the backup b. A source that is stored as one archive
+// is read to its end.
 func (s *Search) In(ctx context.Context, b *state.Backup, d state.BackupData) ([]Match, error) {
 	return s.read(ctx, b, d, func(name string) bool { return s.accepts(path.Base(name)) },
 		func(search *restic.Search, at state.Snapshot) ([]Match, error) {
@@ -39,7 +40,8 @@ func (s *Search) In(ctx context.Context, b *state.Backup, d state.BackupData) ([
 		})
 }
 
-// Directory returns the entries of one directory of such a source, sorted by their own names. The directory "" is its top.
+// Directory returns the entries of the directory dir in the source d of a backup, sorted by name. Their paths are base
+// names. dir is "" for the source's root. It returns ErrNoDirectory if dir does not exist.
 func (s *Search) Directory(ctx context.Context, b *state.Backup, d state.BackupData, dir string) ([]Match, error) {
 	exists := dir == ""
 	isEntry := func(name string) bool {
@@ -47,7 +49,7 @@ func (s *Search) Directory(ctx context.Context, b *state.Backup, d state.BackupD
 		return path.Dir(name) == path.Clean(dir)
 	}
 	list, err := s.read(ctx, b, d, isEntry, func(search *restic.Search, at state.Snapshot) ([]Match, error) {
-		exists = true // or it reports that itself
+		exists = true // search.Directory reports a missing directory itself
 		return search.Directory(ctx, at.ID, at.Folder, dir)
 	})
 	if err == nil && !exists {
@@ -60,8 +62,12 @@ func (s *Search) Directory(ctx context.Context, b *state.Backup, d state.BackupD
 	return list, err
 }
 
-// read returns the paths that are wanted of an archive, or what inSnapshot finds.
-func (s *Search) read(ctx context.Context, b *state.Backup, d state.BackupData, wants func(string) bool, inSnapshot func(*restic.Search, state.Snapshot) ([]Match, error)) ([]Match, error) {
+// read returns the entries that wants accepts if the source is stored as a tar archive, and otherwise the result of
+// inSnapshot. If the restic snapshot is damaged, it retries with a salvaged one.
+func (s *Search) read(
+	ctx context.Context, b *state.Backup, d state.BackupData, wants func(string) bool,
+	inSnapshot func(*restic.Search, state.Snapshot) ([]Match, error),
+) ([]Match, error) {
 	snapshot := b.SnapshotOf(d)
 	if snapshot.ID == "" || snapshot.Stream {
 		return s.inArchive(ctx, b.ID, d, wants)
@@ -82,7 +88,11 @@ func (s *Search) read(ctx context.Context, b *state.Backup, d state.BackupData, 
 	return inSnapshot(search, snapshot)
 }
 
-func (s *Search) inRestic(ctx context.Context, b *state.Backup, d state.BackupData, inSnapshot func(*restic.Search, state.Snapshot) ([]Match, error)) ([]Match, error) {
+// inRestic calls inSnapshot for the snapshot of the source d. It opens each restic repository only once.
+func (s *Search) inRestic(
+	ctx context.Context, b *state.Backup, d state.BackupData,
+	inSnapshot func(*restic.Search, state.Snapshot) ([]Match, error),
+) ([]Match, error) {
 	snapshot := b.SnapshotOf(d)
 	doing := "reading " + snapshot.Repository + " for backup " + b.ID
 	if s.byRestic[snapshot.Repository] == nil {
@@ -107,7 +117,10 @@ func (s *Search) inRestic(ctx context.Context, b *state.Backup, d state.BackupDa
 	return list, nil
 }
 
-func (s *Search) inArchive(ctx context.Context, id string, d state.BackupData, wants func(string) bool) (list []Match, err error) {
+// inArchive reads the tar archive of the source d to its end, and returns the entries whose paths wants accepts.
+func (s *Search) inArchive(
+	ctx context.Context, id string, d state.BackupData, wants func(string) bool,
+) (list []Match, err error) {
 	stream, err := s.repo.OpenSource(ctx, id, d)
 	if err != nil {
 		return nil, err
@@ -122,8 +135,11 @@ func (s *Search) inArchive(ctx context.Context, id string, d state.BackupData, w
 			return nil, err
 		}
 		if e.Name != "." && wants(e.Name) {
-			list = append(list, Match{Path: e.Name, IsDirectory: e.Kind == archive.EntryDirectory, IsSpecial: e.Kind != archive.EntryDirectory && e.Kind != archive.EntryFile,
-				Target: e.Target, Size: e.Size, Modified: e.ModTime})
+			list = append(list, Match{
+				Path: e.Name, IsDirectory: e.Kind == archive.EntryDirectory,
+				IsSpecial: e.Kind != archive.EntryDirectory && e.Kind != archive.EntryFile,
+				Target:    e.Target, Size: e.Size, Modified: e.ModTime,
+			})
 		}
 	}
 }

@@ -2,8 +2,8 @@ package repository
 
 import "github.com/requeen/requeen/internal/repository/store"
 
-// Server is a storage that is reached by an ssh login.
+// Server is a storage that is accessed through an SSH login, such as an SFTP server.
 type Server = store.Server
 
-// Server returns the repository's storage, and reports whether it is one.
+// Server returns the repository's storage and true if that storage is accessed through an SSH login.
 func (r *Repository) Server() (Server, bool) { return store.As[Server](r.store) }

@@ -21,14 +21,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// An image is a shared object: it lies in <cluster>/images/, and every backup that has it unchanged names
-// it with the same size and digest. A name is used for one upload only, so it stands for the same bytes in
-// every repository. The manifests are the only record of who needs an object. A run that has lost one
-// before its commit is refused there, and reads the image again.
+// A Docker image is stored as a shared object in <cluster>/images/. Every backup that contains the unchanged image
+// refers to that object, with the same size and digest. Each upload gets a new name, so a name stands for the same
+// bytes in every repository. The manifests are the only record of which objects are still needed. If an object is
+// deleted before a run commits its backup, the commit fails, and the image is read again.
 
 func (r *Repository) sharedPrefix() string { return r.cluster + "/" + layout.SharedDir + "/" }
 
-// objectKey returns where an object of a backup lies.
+// objectKey returns the storage key of an object of the backup id. A shared object is in the cluster's image directory,
+// and any other is in the backup's directory.
 func (r *Repository) objectKey(id string, o state.StoredObject) string {
 	if o.Shared {
 		return r.sharedPrefix() + o.Name
@@ -36,17 +37,20 @@ func (r *Repository) objectKey(id string, o state.StoredObject) string {
 	return r.key(id, o.Name)
 }
 
-// sharedName returns a new name for an image that is uploaded for the backup id.
+// sharedName returns a new, unique archive name for the image source, which is being uploaded for the backup id.
 func sharedName(id, source string) string {
 	var mark [4]byte
-	_, _ = rand.Read(mark[:]) // which never fails
-	return strings.TrimSuffix(state.DataArchive(state.DataImage, source), ".tar") + "." + id + "." + hex.EncodeToString(mark[:]) + ".tar"
+	_, _ = rand.Read(mark[:]) // rand.Read never fails
+	image := strings.TrimSuffix(state.DataArchive(state.DataImage, source), ".tar")
+	return image + "." + id + "." + hex.EncodeToString(mark[:]) + ".tar"
 }
 
-var sharedKey = regexp.MustCompile(`^[^/]+/` + layout.SharedDir + `/image-[^/]+\.([^./]+)\.[0-9a-f]{8}\.tar\.zst(\.age)?(\.[0-9a-f]+\.tmp)?$`)
+// sharedKey matches the key of a shared image or of its temporary file, and captures the backup ID in its name.
+var sharedKey = regexp.MustCompile(`^[^/]+/` + layout.SharedDir +
+	`/image-[^/]+\.([^./]+)\.[0-9a-f]{8}\.tar\.zst(\.age)?(\.[0-9a-f]+\.tmp)?$`)
 
-// uploadedFor returns the ID of the backup for which a shared object, or an unfinished one, was uploaded.
-// It returns "" for a file that is not requeen's.
+// uploadedFor returns the ID of the backup for which the shared image with this key, complete or not, was uploaded. It
+// returns "" for a file that requeen has not created.
 func uploadedFor(key string) string {
 	if found := sharedKey.FindStringSubmatch(key); found != nil && layout.IsBackup(found[1]) {
 		return found[1]
@@ -58,7 +62,7 @@ func sharedOf(stored []state.StoredObject) []state.StoredObject {
 	return slices.DeleteFunc(slices.Clone(stored), func(o state.StoredObject) bool { return !o.Shared })
 }
 
-// formatOf returns the lowest version of a manifest that can name these objects.
+// formatOf returns the lowest manifest format version that can describe these objects.
 func formatOf(stored []state.StoredObject) int {
 	if slices.ContainsFunc(stored, isOfNode) {
 		return layout.NodeFormat
@@ -72,8 +76,11 @@ func formatOf(stored []state.StoredObject) int {
 	return layout.FormatVersion
 }
 
-// missing is checkSizes for a caller that has listed only what lies under the ID.
-func (r *Repository) missing(ctx context.Context, id string, want []state.StoredObject, there []store.Object) (*state.Problem, error) {
+// missing returns a Problem if any of the objects in want is missing or has the wrong size, and nil otherwise. there is
+// the listing of the backup's directory; the shared images are listed here if needed.
+func (r *Repository) missing(
+	ctx context.Context, id string, want []state.StoredObject, there []store.Object,
+) (*state.Problem, error) {
 	if len(sharedOf(want)) > 0 {
 		shared, err := r.store.List(ctx, r.sharedPrefix())
 		if err != nil {
@@ -84,12 +91,13 @@ func (r *Repository) missing(ctx context.Context, id string, want []state.Stored
 	return r.checkSizes(id, want, there), nil
 }
 
-// backups returns what List does, in the order of the IDs with the newest first. It reads manifests only
-// as far as the caller goes.
+// backups returns an iterator over all backups, including unreadable ones, in descending order of their IDs. It reads
+// the manifests in batches, and only as far as the caller iterates.
 func (r *Repository) backups(ctx context.Context) (iter.Seq[state.Backup], error) {
 	objects, err := r.store.List(ctx, r.clusterPrefix())
 	if err != nil {
-		return nil, repoerr.Failed(r.url, "it can't be listed", "Which images it holds is unknown", "fix what the message names, then run it again", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "Which images it holds is unknown",
+			"fix what the message names, then run it again", err)
 	}
 	places, shared := r.byPlace(objects)
 	ids := slices.Sorted(maps.Keys(places))
@@ -111,9 +119,11 @@ func (r *Repository) backups(ctx context.Context) (iter.Seq[state.Backup], error
 	}, nil
 }
 
-// PutImage is PutAhead of an image's archive, which it stores as a shared object and reads back at once.
-// source is the image's name in the backup.
-func (r *Repository) PutImage(ctx context.Context, id, source string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
+// PutImage stores a Docker image's archive as a shared object for a backup that is not yet committed. Unlike PutAhead,
+// it reads the object back at once. source is the image's name in the backup.
+func (r *Repository) PutImage(
+	ctx context.Context, id, source string, src io.Reader, progress func(int64),
+) (state.StoredObject, error) {
 	return wait.UnlessHung(ctx, func() (state.StoredObject, error) {
 		w, _, err := r.writer(ctx, id)
 		if err != nil {
@@ -123,8 +133,9 @@ func (r *Repository) PutImage(ctx context.Context, id, source string, src io.Rea
 	}, nil)
 }
 
-// FindImage looks for the image d in the good backups of this repository, and fills in what they record of its
-// archive. The object is read to its end first: damage must not pass from one backup to all later ones.
+// FindImage searches the undamaged backups for a shared object that already holds the Docker image d, and copies that
+// backup's metadata of the image into d. It verifies the whole object first, because damage must not carry over to all
+// later backups.
 func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ state.StoredObject, found bool, _ error) {
 	all, err := r.newestFirst(ctx)
 	if err != nil {
@@ -157,8 +168,8 @@ func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ stat
 	return state.StoredObject{}, false, ctx.Err()
 }
 
-// sameImage reports whether held is the image that is wanted, whose platform may be unknown. In the containerd
-// store one ID stands for all platforms.
+// sameImage reports whether the stored image held is the wanted one. It also compares the platforms if the wanted one
+// is known, because in the containerd image store one ID covers all platforms.
 func sameImage(want, held *state.BackupImage) bool {
 	if want == nil || held == nil || want.ID == "" {
 		return false
@@ -166,14 +177,15 @@ func sameImage(want, held *state.BackupImage) bool {
 	return want.ID == held.ID && (want.Platform == "" || want.Platform == held.Platform)
 }
 
-// underRetention reports whether a retention policy is known to protect a backup. It protects each object from
-// its upload on, so a new backup would lose an older object before its own time is over.
+// underRetention reports whether a storage's retention policy is known to protect a backup. Its images must not be
+// reused: the policy counts from each object's upload, so their protection would end before that of the new backup.
 func underRetention(b state.Backup) bool {
 	return !b.KeptUntil.IsZero() || !b.RemovalRefusedAt.IsZero()
 }
 
-// hasShared reports whether a shared object of another repository lies here, whole. A damaged one may be
-// written over, unless a manifest here means other bytes by its name.
+// hasShared reports whether this repository already has an intact copy of another repository's shared object. It
+// returns false for a damaged copy, which may be overwritten. It returns an error instead if a manifest here refers to
+// different content under the same name.
 func (r *Repository) hasShared(ctx context.Context, id string, o state.StoredObject) (bool, error) {
 	switch err := r.checkStored(ctx, id, o); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -187,21 +199,24 @@ func (r *Repository) hasShared(ctx context.Context, id string, o state.StoredObj
 	}
 	for b := range all {
 		if other, ok := find(b, o.Name); ok && other.Shared && other != o {
-			return false, r.refuse(repoerr.ErrExists, "backup "+b.ID+" has another image under the name "+o.Name, "Nothing is written over", "find out what changed the repository", nil)
+			return false, r.refuse(repoerr.ErrExists, "backup "+b.ID+" has another image under the name "+o.Name,
+				"Nothing is written over", "find out what changed the repository", nil)
 		}
 	}
 	return false, ctx.Err()
 }
 
-// release removes the shared objects of a backup that is gone, unless another backup needs them.
+// release removes the shared objects of a deleted or aborted backup, unless another backup refers to them.
 func (r *Repository) release(ctx context.Context, stored []state.StoredObject, remove remover) error {
-	objects := lists.Map(sharedOf(stored), func(o state.StoredObject) store.Object { return store.Object{Key: r.sharedPrefix() + o.Name} })
+	objects := lists.Map(sharedOf(stored), func(o state.StoredObject) store.Object {
+		return store.Object{Key: r.sharedPrefix() + o.Name}
+	})
 	_, err := r.removeUnnamed(ctx, objects, remove)
 	return err
 }
 
-// removeUnnamed removes those of the shared objects that no manifest names, and returns their keys. What the
-// storage keeps stays for a later Sweep.
+// removeUnnamed removes those of the shared objects that no manifest refers to, and returns their keys. Objects that
+// the storage refuses to delete are left for a later Sweep.
 func (r *Repository) removeUnnamed(ctx context.Context, objects []store.Object, remove remover) (removed []string, err error) {
 	keys, err := r.unnamed(ctx, objects)
 	if err != nil {
@@ -211,14 +226,15 @@ func (r *Repository) removeUnnamed(ctx context.Context, objects []store.Object, 
 		if err := remove(ctx, key); err == nil {
 			removed = append(removed, key)
 		} else if !errors.Is(err, store.ErrDeclined) {
-			return removed, repoerr.Failed(r.url, "an image that no backup needs can't be removed", "It takes room", "fix what the message names; requeen apply removes it later", err)
+			return removed, repoerr.Failed(r.url, "an image that no backup needs can't be removed", "It takes room",
+				"fix what the message names; requeen apply removes it later", err)
 		}
 	}
 	return removed, nil
 }
 
-// unnamed returns the keys of those shared objects that no manifest names. It returns none while a manifest
-// can't be read, which may name any.
+// unnamed returns the keys of those shared objects that no manifest refers to. It returns none if a manifest is
+// unreadable, because that manifest could refer to any of them.
 func (r *Repository) unnamed(ctx context.Context, objects []store.Object) ([]string, error) {
 	left := map[string]bool{}
 	for _, o := range objects {

@@ -15,7 +15,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/store/sftp"
 )
 
-// storages open a store by the scheme of its URL. Nothing else in this package knows their kinds.
+// storages maps each URL scheme to the function that opens its storage backend. No other code in this package depends
+// on a particular backend.
 var storages = map[string]func(store.Options) store.Store{
 	"file":   file.Open,
 	"sftp":   sftp.Open,
@@ -27,13 +28,17 @@ var storages = map[string]func(store.Options) store.Store{
 func openStore(o Options) (store.Store, error) {
 	u, wrong := repourl.Parse(o.URL)
 	for _, p := range wrong {
-		if !p.Untidy && !p.Odd { // a path that is typed may have // or ..
-			return nil, &repoerr.Error{Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, What: strings.ToLower(p.Text[:1]) + p.Text[1:], URL: redact(o.URL),
-				Why: "Backups can be neither stored there nor found", Remedy: p.Remedy}
+		if !p.Untidy && !p.Odd { // tolerate harmless flaws, such as // or .. in a path that the user has typed
+			return nil, &repoerr.Error{
+				Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, What: strings.ToLower(p.Text[:1]) + p.Text[1:],
+				URL: redact(o.URL), Why: "Backups can be neither stored there nor found", Remedy: p.Remedy,
+			}
 		}
 	}
 	if strings.HasPrefix(o.AsOf, "/") {
-		u.Path, u.RawPath, o.Seen, o.NoNewBackups = o.AsOf, "", "", true
+		u.Path, u.RawPath = o.AsOf, ""
+		o.Seen = ""
+		o.NoNewBackups = true
 	}
 	open := o.OpenStore
 	if open == nil {
@@ -46,8 +51,8 @@ func openStore(o Options) (store.Store, error) {
 	return s, nil
 }
 
-// redact takes credentials out of a URL: the password, and parameters, which
-// for some schemes carry keys.
+// redact returns a URL without anything that may be a credential: the user information except for an SFTP user name,
+// the query and the fragment.
 func redact(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {

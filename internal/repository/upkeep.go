@@ -5,11 +5,11 @@ import (
 	"path/filepath"
 )
 
-// Upkeep is the directory in which a schedule with several runs a day records the daily tasks that it has done today.
-// With "" every task is due in every run.
+// Upkeep is the path of a local directory that records which daily maintenance tasks, such as pruning, are done for
+// today. Schedules with several runs a day use it. If it is "", every task is due in every run.
 type Upkeep string
 
-// Copies returns the directory for store.Cached, or "".
+// Copies returns the subdirectory in which store.Cached keeps local copies of a bucket's objects, or "" if u is "".
 func (u Upkeep) Copies() string {
 	if u == "" {
 		return ""
@@ -17,9 +17,9 @@ func (u Upkeep) Copies() string {
 	return filepath.Join(string(u), "copies")
 }
 
-// reset makes all tasks due again.
+// reset makes all daily tasks due again.
 func (u Upkeep) reset() {
-	records, _ := os.ReadDir(string(u)) // "" has none
+	records, _ := os.ReadDir(string(u)) // the path "" yields no records
 	for _, record := range records {
 		if !record.IsDir() {
 			_ = os.Remove(filepath.Join(string(u), record.Name()))
@@ -27,7 +27,8 @@ func (u Upkeep) reset() {
 	}
 }
 
-// daily calls do, unless that task has succeeded in this repository today.
+// daily calls do, unless the named task has already succeeded for this repository today. Without a directory for these
+// records, it always calls do.
 func (r *Repository) daily(task string, do func() error) error {
 	if r.opts.Upkeep == "" {
 		return do()

@@ -7,7 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Usage adds up what the storage holds for the cluster, restic's directory included. It lists every object.
+// Usage returns the total size of the cluster's objects, including its restic repositories, and the size of the
+// recently written ones. It lists every object.
 func (r *Repository) Usage(ctx context.Context, now time.Time) (*state.Usage, error) {
 	usage, recent := &state.Usage{}, now.AddDate(0, 0, -state.RecentDays)
 	for _, prefix := range []string{r.clusterPrefix(), r.resticPrefix()} {

@@ -9,36 +9,39 @@ import (
 	"strings"
 )
 
-// Choice picks files and directories of a source by their paths, with the directories above them, and counts them.
+// Choice selects files and directories of a backed-up volume or directory by path, together with their parent
+// directories. It also counts the entries that it selects.
 type Choice struct {
-	Files, Bytes int64  // of what was picked, without directories
-	Sizes        []Size // by the index of a path
-	OnlyCounts   bool   // no archive is written
+	Files, Bytes int64  // the number and total size of the selected entries, excluding directories
+	Sizes        []Size // one element for each requested path, in the same order
+	OnlyCounts   bool   // the caller only wants the counts, and writes no archive
 
 	paths, missing []string
 	unlinked       *UnlinkedError
 }
 
-// NewChoice takes clean paths that are relative to the top of a source.
+// NewChoice returns a Choice of paths, which must be clean and relative to the root of the backed-up volume or
+// directory.
 func NewChoice(paths []string) *Choice {
 	return &Choice{paths: paths, missing: slices.Clone(paths), Sizes: make([]Size, len(paths))}
 }
 
-// Size is the kind of a chosen path, and how much it holds.
+// Size holds the file type of a requested path, and the number and total size of the entries at or below it.
 type Size struct {
 	Kind           EntryKind
 	Entries, Bytes int64
 }
 
-// Paths returns the chosen paths.
+// Paths returns the paths that were passed to NewChoice.
 func (c *Choice) Paths() []string { return c.paths }
 
-// MissingError names the paths that a source lacks.
+// MissingError lists the requested paths that the backup does not contain.
 type MissingError struct{ Paths []string }
 
 func (e *MissingError) Error() string { return fmt.Sprintf("the backup lacks %q", e.Paths) }
 
-// UnlinkedError names a hard link whose content an archive has under a name that was not chosen.
+// UnlinkedError reports a selected hard link whose target was not selected. A tar archive stores the content only under
+// the target's name.
 type UnlinkedError struct{ Path, Target string }
 
 func (e *UnlinkedError) Error() string {
@@ -47,11 +50,13 @@ func (e *UnlinkedError) Error() string {
 
 func isWithin(name, dir string) bool { return name == dir || strings.HasPrefix(name, dir+"/") }
 
+// holds reports whether name is one of the requested paths, or is below one.
 func (c *Choice) holds(name string) bool {
 	return slices.ContainsFunc(c.paths, func(p string) bool { return isWithin(name, p) })
 }
 
-// Takes reports whether an entry is chosen, or is a directory above one that is.
+// Takes reports whether an entry belongs in the output: it is at or below a requested path, or is a parent directory of
+// one. It also updates the counts, so it must be called once for each entry.
 func (c *Choice) Takes(e Entry) bool {
 	if !c.holds(e.Name) {
 		return e.Kind == EntryDirectory && slices.ContainsFunc(c.paths, func(p string) bool { return isWithin(p, e.Name) })
@@ -59,7 +64,9 @@ func (c *Choice) Takes(e Entry) bool {
 	c.missing = slices.DeleteFunc(c.missing, func(p string) bool { return p == e.Name })
 	for i, p := range c.paths {
 		if size := &c.Sizes[i]; isWithin(e.Name, p) {
-			if size.Entries, size.Bytes = size.Entries+1, size.Bytes+e.Size; p == e.Name {
+			size.Entries++
+			size.Bytes += e.Size
+			if p == e.Name {
 				size.Kind = e.Kind
 			}
 		}
@@ -69,12 +76,14 @@ func (c *Choice) Takes(e Entry) bool {
 		return false
 	}
 	if e.Kind != EntryDirectory {
-		c.Files, c.Bytes = c.Files+1, c.Bytes+e.Size
+		c.Files++
+		c.Bytes += e.Size
 	}
 	return true
 }
 
-// Err returns a *MissingError or an *UnlinkedError, or nil. It is for after the last entry.
+// Err returns a *MissingError or an *UnlinkedError if the selection is incomplete, and nil otherwise. It must be called
+// after the last entry was passed to Takes.
 func (c *Choice) Err() error {
 	if len(c.missing) > 0 {
 		return &MissingError{Paths: c.missing}
@@ -85,8 +94,9 @@ func (c *Choice) Err() error {
 	return nil
 }
 
-// Copy writes the entries that the choice takes as an archive. Each keeps its bytes, and so its holes and attributes.
-// The end mark is written only if the source was whole and lacked nothing.
+// Copy reads a tar archive, and writes the selected entries as a new one. Entries are copied byte for byte, which
+// preserves sparse files and extended attributes. The end-of-archive marker is written only if the input was complete
+// and contained every requested path.
 func (c *Choice) Copy(to io.Writer, from io.Reader) error {
 	var header bytes.Buffer
 	tee := &gate{}
@@ -94,13 +104,14 @@ func (c *Choice) Copy(to io.Writer, from io.Reader) error {
 		header.Reset()
 		tee.w = &header
 		e, err := in.Next()
-		if err == io.EOF { //nolint:errorlint // only the very value is the end of a stream
+		if err == io.EOF { //nolint:errorlint // only an unwrapped io.EOF is the end of a stream
 			break
 		}
 		if err != nil {
 			return err
 		}
-		if tee.w = io.Discard; c.Takes(e) {
+		tee.w = io.Discard
+		if c.Takes(e) {
 			tee.w = to
 		}
 		if _, err := tee.Write(header.Bytes()); err != nil {

@@ -5,7 +5,8 @@ import (
 	"sync"
 )
 
-// Listing lists an archive while it passes.
+// Listing validates a tar archive, and counts its entries and bytes, while the archive is read through it or written to
+// it.
 type Listing struct {
 	src     io.Reader
 	bytes   int64
@@ -16,10 +17,12 @@ type Listing struct {
 	err     error
 }
 
-// NewListing lists the archive that is read from src, or written where src is nil.
+// NewListing returns a Listing of the archive that is read from src. If src is nil, the archive must be passed to Write
+// instead.
 func NewListing(src io.Reader) *Listing { return NewFileListing(src, nil) }
 
-// NewFileListing is NewListing that calls visit with each regular file, from a goroutine of its own.
+// NewFileListing is like NewListing, but also calls visit for each regular file. The calls come from a separate
+// goroutine.
 func NewFileListing(src io.Reader, visit func(e Entry, content io.Reader)) *Listing {
 	r, w := io.Pipe()
 	l := &Listing{src: src, pipe: w, done: make(chan struct{})}
@@ -31,7 +34,7 @@ func NewFileListing(src io.Reader, visit func(e Entry, content io.Reader)) *List
 	return l
 }
 
-// Read passes on what was read, once it was listed.
+// Read reads from the source, and passes the bytes to the tar parser before it returns them.
 func (l *Listing) Read(p []byte) (int, error) {
 	n, err := l.src.Read(p)
 	l.bytes += int64(n)
@@ -41,20 +44,21 @@ func (l *Listing) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// End returns the count of an archive that was read to its end.
+// End waits for the parser, and returns the number of entries and bytes. It must be called after the whole archive has
+// passed through, and returns an error if the archive is invalid or truncated.
 func (l *Listing) End() (entries, bytes int64, err error) {
 	l.once.Do(func() { _ = l.pipe.Close() })
 	<-l.done
 	return l.entries, l.bytes, l.err
 }
 
-// GiveUp ends the listing of an archive that is not read to its end.
+// GiveUp stops the parser of an archive that will not be read to its end.
 func (l *Listing) GiveUp() {
 	l.once.Do(func() { _ = l.pipe.CloseWithError(io.ErrUnexpectedEOF) })
 	<-l.done
 }
 
-// Write lists a part of an archive that has no reader.
+// Write passes the next bytes of the archive to the tar parser. It is for a Listing without a source reader.
 func (l *Listing) Write(p []byte) (int, error) {
 	l.bytes += int64(len(p))
 	return l.pipe.Write(p)

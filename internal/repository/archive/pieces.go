@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// PieceSize is the size of the entries of a dump's archive. A tar header needs a size, and that of a dump is
-// known only at its end.
+// PieceSize is the size in bytes of the tar entries into which a database dump is split. A tar header must state the
+// entry's size, but a dump's size is known only at its end.
 const PieceSize = 4 << 20
 
-// WritePieces writes a stream as a tar archive, of which tar -xO makes the stream again.
+// WritePieces writes a stream of unknown length as a tar archive of numbered files, whose modification time is at. tar
+// -xO restores the original stream.
 func WritePieces(to io.Writer, dump io.Reader, at time.Time) error {
 	out, piece := tar.NewWriter(to), make([]byte, PieceSize)
 	if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "./", Mode: 0o700, ModTime: at}); err != nil {
@@ -20,12 +21,12 @@ func WritePieces(to io.Writer, dump io.Reader, at time.Time) error {
 	}
 	for number := 1; ; number++ {
 		n, err := 0, error(nil)
-		for n < len(piece) && err == nil { // io.ReadFull would take a lost connection for the end
+		for n < len(piece) && err == nil { // io.ReadFull would make a lost connection look like the end of the dump
 			var more int
 			more, err = dump.Read(piece[n:])
 			n += more
 		}
-		if err != nil && err != io.EOF { //nolint:errorlint // only the very value is the end of a stream
+		if err != nil && err != io.EOF { //nolint:errorlint // only an unwrapped io.EOF is the end of a stream
 			return err
 		}
 		failed := out.WriteHeader(&tar.Header{Name: fmt.Sprintf("./dump.%08d", number), Size: int64(n), Mode: 0o600, ModTime: at})

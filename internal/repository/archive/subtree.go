@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// CopySubtree writes one directory or file of an archive as the archive of a source of its own. Only names change,
-// so holes and attributes stay.
+// CopySubtree copies the directory or file top from a tar archive into a new archive, with paths relative to top. Only
+// the names change, so sparse files and extended attributes are preserved.
 func CopySubtree(to io.Writer, from io.Reader, top string) error {
 	tee := &gate{w: io.Discard}
 	for in := NewEntries(io.TeeReader(from, tee)); ; {
@@ -24,10 +24,11 @@ func CopySubtree(to io.Writer, from io.Reader, top string) error {
 		} else if err != nil {
 			return err
 		}
-		var holes bytes.Buffer // entry reads their list
+		var holes bytes.Buffer // captures the map of a sparse file, which in.entry consumes
 		tee.w = &holes
 		e, err := in.entry(block, size, pax)
-		if tee.w = io.Discard; err != nil {
+		tee.w = io.Discard
+		if err != nil {
 			return err
 		}
 		if !isWithin(e.Name, top) {
@@ -42,16 +43,17 @@ func CopySubtree(to io.Writer, from io.Reader, top string) error {
 		}
 		in.has(0)
 	}
-	if _, err := io.Copy(io.Discard, from); err != nil { // so that the source checks itself
+	if _, err := io.Copy(io.Discard, from); err != nil { // the input verifies its digest only at its end
 		return err
 	}
 	_, err := to.Write(make([]byte, 2*tarBlock))
 	return err
 }
 
-// rename sets the records that name an entry from another top.
+// rename sets the PAX records of an entry so that its path and its hard link target are relative to top.
 func rename(pax map[string]string, e Entry, top string) {
-	if pax["path"] = "." + strings.TrimPrefix(e.Name, top); e.Name == top && e.Kind != EntryDirectory {
+	pax["path"] = "." + strings.TrimPrefix(e.Name, top)
+	if e.Name == top && e.Kind != EntryDirectory {
 		pax["path"] = "./" + path.Base(top)
 	}
 	if pax["GNU.sparse.name"] != "" {
@@ -62,16 +64,17 @@ func rename(pax map[string]string, e Entry, top string) {
 	}
 }
 
-// paxHeader returns the extended header for an entry's block. archive/tar would drop the records of holes.
+// paxHeader encodes the records pax as the extended header that precedes the tar header block. archive/tar can't be
+// used, because it drops the records of sparse files.
 func paxHeader(block []byte, pax map[string]string) []byte {
 	header := slices.Clone(block)
 	for _, key := range slices.Sorted(maps.Keys(pax)) {
 		record := " " + key + "=" + pax[key] + "\n"
-		digits := len(strconv.Itoa(len(record) + len(strconv.Itoa(len(record))))) // the length counts itself
+		digits := len(strconv.Itoa(len(record) + len(strconv.Itoa(len(record))))) // the length includes its own digits
 		header = fmt.Appendf(header, "%d%s", len(record)+digits, record)
 	}
 	copy(header[124:], fmt.Sprintf("%011o\x00", len(header)-tarBlock))
-	copy(header[148:], "        x") // a blank checksum, and the type
+	copy(header[148:], "        x") // blanks the checksum and sets the type flag
 	sum := 0
 	for _, b := range header[:tarBlock] {
 		sum += int(b)

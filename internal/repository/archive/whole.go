@@ -6,7 +6,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Their options are valid.
+// These are the shared zstd encoder and decoder for in-memory buffers. Their options are valid, so creating them can't
+// fail.
 var (
 	wholeEncoder = sync.OnceValue(func() *zstd.Encoder {
 		e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(512<<10))
@@ -18,13 +19,14 @@ var (
 	})
 )
 
-// CompressAll returns a text as one zstd frame.
+// CompressAll compresses text into a single zstd frame.
 func CompressAll(text []byte) []byte { return wholeEncoder().EncodeAll(text, nil) }
 
-// DecompressAll returns the text of zstd frames.
+// DecompressAll decompresses zstd frames in memory.
 func DecompressAll(frames []byte) ([]byte, error) { return wholeDecoder().DecodeAll(frames, nil) }
 
-// DecompressInto is DecompressAll into a buffer, for a caller that knows the size.
+// DecompressInto decompresses zstd frames, and appends the result to buffer. A caller that knows the size can
+// preallocate the buffer.
 func DecompressInto(buffer, frames []byte) ([]byte, error) {
 	return wholeDecoder().DecodeAll(frames, buffer)
 }

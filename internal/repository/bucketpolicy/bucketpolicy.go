@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// Days is how long Expiry keeps a version after it was deleted or overwritten.
+// Days is the number of days for which the lifecycle rule of Expiry keeps the old version of a deleted or overwritten
+// object.
 const Days = 30
 
 type statement struct {
@@ -14,9 +15,12 @@ type statement struct {
 	Action, Resource []string
 }
 
-// Policy returns the rights of the server's key. prefix is empty or ends with a slash.
-// With a principal the result is a bucket's policy, and without one a user's. The readers may read
-// the objects: at Ceph these belong to the uploader's account, and not to the bucket's.
+// Policy returns the JSON of an S3 policy that lets requeen's access key store and delete backups, but not destroy
+// their old versions. prefix must be empty or end with a slash. With a principal the result is a bucket policy, and
+// without one a user policy.
+//
+// readers are further principals that may read the objects. Ceph needs that, because its objects belong to the
+// uploader's account and not to the bucket's owner.
 func Policy(bucket, prefix, principal string, readers ...string) string {
 	var who map[string][]string
 	if principal != "" {
@@ -24,17 +28,26 @@ func Policy(bucket, prefix, principal string, readers ...string) string {
 	}
 	arn := "arn:aws:s3:::" + bucket
 	statements := []statement{
-		{"Allow", who, []string{"s3:ListBucket", "s3:ListBucketVersions", "s3:ListBucketMultipartUploads", "s3:GetBucketLocation",
-			"s3:GetBucketVersioning", "s3:GetLifecycleConfiguration"}, []string{arn}},
-		{"Allow", who, []string{"s3:GetObject", "s3:GetObjectVersion", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload",
-			"s3:ListMultipartUploadParts"}, []string{arn + "/" + prefix + "*"}},
-		// At MinIO the right to delete objects includes their versions, unless that is denied.
+		{"Allow", who, []string{
+			"s3:ListBucket", "s3:ListBucketVersions", "s3:ListBucketMultipartUploads", "s3:GetBucketLocation",
+			"s3:GetBucketVersioning", "s3:GetLifecycleConfiguration",
+		}, []string{arn}},
+		{"Allow", who, []string{
+			"s3:GetObject", "s3:GetObjectVersion", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload",
+			"s3:ListMultipartUploadParts",
+		}, []string{arn + "/" + prefix + "*"}},
+		// In MinIO, the permission to delete objects includes their versions, unless that is explicitly denied.
 		{"Deny", who, []string{"s3:DeleteObjectVersion", "s3:BypassGovernanceRetention"}, []string{arn + "/*"}},
-		{"Deny", who, []string{"s3:PutBucketVersioning", "s3:PutLifecycleConfiguration", "s3:PutBucketObjectLockConfiguration",
-			"s3:PutBucketPolicy", "s3:DeleteBucketPolicy", "s3:DeleteBucket"}, []string{arn}},
+		{"Deny", who, []string{
+			"s3:PutBucketVersioning", "s3:PutLifecycleConfiguration", "s3:PutBucketObjectLockConfiguration",
+			"s3:PutBucketPolicy", "s3:DeleteBucketPolicy", "s3:DeleteBucket",
+		}, []string{arn}},
 	}
 	if len(readers) > 0 {
-		statements = append(statements, statement{"Allow", map[string][]string{"AWS": readers}, []string{"s3:GetObject", "s3:GetObjectVersion"}, []string{arn + "/" + prefix + "*"}})
+		statements = append(statements, statement{
+			"Allow", map[string][]string{"AWS": readers},
+			[]string{"s3:GetObject", "s3:GetObjectVersion"}, []string{arn + "/" + prefix + "*"},
+		})
 	}
 	text, _ := json.MarshalIndent(struct { // strings always encode
 		Version   string
@@ -43,7 +56,8 @@ func Policy(bucket, prefix, principal string, readers ...string) string {
 	return string(text) + "\n"
 }
 
-// Expiry returns the lifecycle rule for old versions, their delete markers and unfinished uploads below a prefix.
+// Expiry returns the JSON of an S3 lifecycle rule that eventually deletes old object versions, their delete markers and
+// unfinished uploads below prefix.
 func Expiry(prefix string) string {
 	quoted, _ := json.Marshal(prefix) // strings always encode
 	return fmt.Sprintf(`{

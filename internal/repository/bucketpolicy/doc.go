@@ -1,3 +1,3 @@
-// Package bucketpolicy writes the policy and the expiry rule that keep deleted backups in an S3 bucket.
-// It must not contact a bucket: the key that applies them never reaches requeen.
+// Package bucketpolicy generates the access policy and the lifecycle rule with which an S3 bucket keeps deleted backups
+// recoverable. It must not contact a bucket, because requeen never gets the administrator's key that applies them.
 package bucketpolicy

@@ -22,16 +22,17 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
+// identityLimit is the size in bytes of the largest identity file that is read.
 const identityLimit = 1 << 20
 
-// Identities are the private keys of an identity file.
+// Identities holds the private keys from an identity file, which decrypt backups.
 type Identities struct {
 	file string
 	keys []age.Identity
 }
 
-// LoadIdentities reads an identity file: age's own identities, a line each, and
-// OpenSSH private keys. What it holds is never in an error.
+// LoadIdentities reads an identity file, which may contain age identities, one per line, and OpenSSH private keys. Its
+// errors never include the file's content.
 func LoadIdentities(path string) (*Identities, error) {
 	if path == "" {
 		return nil, &repoerr.Error{
@@ -52,14 +53,17 @@ func LoadIdentities(path string) (*Identities, error) {
 		}
 	}
 	text := bytes.TrimSpace(savedtext.Plain(data))
-	if bytes.HasPrefix(text, []byte("age-encryption.org/")) || bytes.HasPrefix(text, []byte("-----BEGIN AGE ENCRYPTED FILE-----")) {
-		return nil, encryptedIdentity(path, "decrypt it into memory-backed storage first, age -d -o /dev/shm/identity FILE, and name that file")
+	isEncrypted := bytes.HasPrefix(text, []byte("age-encryption.org/")) ||
+		bytes.HasPrefix(text, []byte("-----BEGIN AGE ENCRYPTED FILE-----"))
+	if isEncrypted {
+		return nil, encryptedIdentity(path,
+			"decrypt it into memory-backed storage first, age -d -o /dev/shm/identity FILE, and name that file")
 	}
 	keys, err := parseIdentities(path, text)
 	return &Identities{file: path, keys: keys}, err
 }
 
-// Decrypt returns the plaintext of r. Explain puts its errors into words.
+// Decrypt returns a reader of the plaintext of r. Pass its errors to Explain to get a message for the user.
 func (ids *Identities) Decrypt(r io.Reader) (io.Reader, error) { return age.Decrypt(r, ids.keys...) }
 
 func readIdentity(path string) ([]byte, error) {
@@ -79,11 +83,13 @@ func readIdentity(path string) ([]byte, error) {
 	return data, err
 }
 
+// sshIdentity parses an OpenSSH private key as an age identity. path is only used in errors.
 func sshIdentity(path string, pem []byte) ([]age.Identity, error) {
 	id, err := agessh.ParseIdentity(pem)
 	var locked *ssh.PassphraseMissingError
 	if errors.As(err, &locked) {
-		return nil, encryptedIdentity(path, "copy it into memory-backed storage, take the passphrase off the copy with ssh-keygen -p -N '' -f /dev/shm/identity, and name that file")
+		return nil, encryptedIdentity(path, "copy it into memory-backed storage, "+
+			"take the passphrase off the copy with ssh-keygen -p -N '' -f /dev/shm/identity, and name that file")
 	}
 	if err != nil {
 		return nil, badIdentity(path, err)
@@ -111,7 +117,7 @@ func badIdentity(path string, cause error) error {
 	}
 }
 
-// DecryptSmall opens what EncryptSmall made.
+// DecryptSmall decrypts the output of EncryptSmall in memory, with the keys in identityFile.
 func DecryptSmall(identityFile string, data []byte) ([]byte, error) {
 	ids, err := LoadIdentities(identityFile)
 	if err != nil {
@@ -127,8 +133,8 @@ func DecryptSmall(identityFile string, data []byte) ([]byte, error) {
 	return data, nil
 }
 
-// Explain tells an identity that does not fit from bytes that are broken. The recipients are
-// those of the backup, where it is one.
+// Explain converts a decryption error into an error for the user, which distinguishes a wrong identity from damaged
+// data. recipients are the public keys to which the backup was encrypted, or nil if the data is not a backup.
 func (ids *Identities) Explain(err error, recipients []string) error {
 	var none *age.NoIdentityMatchError
 	if errors.As(err, &none) {
@@ -137,8 +143,10 @@ func (ids *Identities) Explain(err error, recipients []string) error {
 			why += ". The backup is encrypted to " + strings.Join(recipients, ", ")
 		}
 		return &repoerr.Error{
-			Kind: repoerr.ErrWrongIdentity, What: fmt.Sprintf("identity file %s belongs to none of the recipients", ids.file), Why: why,
-			Remedy: "find the identity file of one of the recipients. If nobody has one, name your own recipient, and while the swarm is up make another backup: requeen apply -backup",
+			Kind: repoerr.ErrWrongIdentity, What: fmt.Sprintf("identity file %s belongs to none of the recipients", ids.file),
+			Why: why,
+			Remedy: "find the identity file of one of the recipients. If nobody has one, name your own recipient, " +
+				"and while the swarm is up make another backup: requeen apply -backup",
 		}
 	}
 	return &repoerr.Error{
@@ -147,7 +155,7 @@ func (ids *Identities) Explain(err error, recipients []string) error {
 	}
 }
 
-// PublicKeys are the recipients that belong to the identities in a file.
+// PublicKeys returns the public keys (age recipients) of the private keys in an identity file.
 func PublicKeys(identityFile string) ([]string, error) {
 	ids, err := LoadIdentities(identityFile)
 	if err != nil {
@@ -171,7 +179,8 @@ func (ids *Identities) publicKeys() []string {
 	return keys
 }
 
-// withPublicKey is an identity of ssh and the line of its public key, which age's library keeps to itself.
+// withPublicKey is an SSH identity together with its public key in authorized_keys format, which the age library does
+// not expose.
 type withPublicKey struct {
 	age.Identity
 	public string
@@ -181,8 +190,8 @@ func publicLine(key ssh.PublicKey) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 }
 
-// Identity gives the recipient that belongs to the identity in a file, and makes the file where it
-// is not there yet, for its owner alone.
+// Identity returns the public key of the age identity in the file at path. If the file does not exist, it creates one
+// with a new identity, readable only by its owner.
 func Identity(path string) (recipient string, err error) {
 	made, recipient, err := NewIdentity()
 	if err != nil {
@@ -203,6 +212,7 @@ func Identity(path string) (recipient string, err error) {
 	return recipient, nil
 }
 
+// recipientIn returns the public key of the first native age identity in a file, and an error if there is none.
 func recipientIn(path string) (string, error) {
 	keys, err := PublicKeys(path)
 	if i := slices.IndexFunc(keys, func(key string) bool { return strings.HasPrefix(key, "age1") }); i >= 0 {
@@ -211,7 +221,8 @@ func recipientIn(path string) (string, error) {
 	return "", cmp.Or(err, badIdentity(path, errors.New("there is no AGE-SECRET-KEY-1 in it")))
 }
 
-// NewIdentity makes a key that opens backups, and the recipient that they are encrypted to.
+// NewIdentity generates an age key pair. identity decrypts backups, and recipient is the public key to which they are
+// encrypted.
 func NewIdentity() (identity, recipient string, err error) {
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -220,12 +231,12 @@ func NewIdentity() (identity, recipient string, err error) {
 	return key.String(), key.Recipient().String(), nil
 }
 
-// parseIdentities reads all identities of a file, in any order: who has made a new key keeps the
-// old one beside it, for the backups of before.
+// parseIdentities parses all age identities and SSH private keys in text, in any order. A file may hold several,
+// because users keep an old key next to a new one in order to open older backups.
 func parseIdentities(path string, text []byte) ([]age.Identity, error) {
 	text = sshKey.ReplaceAllFunc(text, sshLines)
 	var ids []age.Identity
-	var own []byte // lines of age's own identities
+	var own []byte // the text outside of PEM blocks, which holds the native age identities
 	for {
 		at := bytes.Index(text, []byte("-----BEGIN"))
 		if at < 0 {
@@ -246,7 +257,8 @@ func parseIdentities(path string, text []byte) ([]age.Identity, error) {
 	case none && len(ids) > 0:
 		return ids, nil
 	case none && ofPlugin:
-		return nil, badIdentity(path, errors.New("it holds only the key of a plugin, such as a YubiKey's, and requeen runs no plugins. The age command can open the backup by hand"))
+		return nil, badIdentity(path, errors.New("it holds only the key of a plugin, such as a YubiKey's, "+
+			"and requeen runs no plugins. The age command can open the backup by hand"))
 	case none:
 		return nil, badIdentity(path, errors.New("there is no private key in it"))
 	}
@@ -257,12 +269,12 @@ func parseIdentities(path string, text []byte) ([]age.Identity, error) {
 	return append(ids, more...), nil
 }
 
-// sshKey finds a private key of ssh, and with it the quotes around it and what can't be seen.
-var sshKey = regexp.MustCompile(`(?s)[\s"'\x00\x1a\x{200b}\x{feff}]*-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END [A-Z0-9 ]+-----(?:\\n|[\s"'\x00\x1a\x{200b}])*`)
+// sshKey matches a PEM-encoded SSH private key, including any quotes, whitespace and invisible characters around it.
+var sshKey = regexp.MustCompile(`(?s)[\s"'\x00\x1a\x{200b}\x{feff}]*` +
+	`-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END [A-Z0-9 ]+-----(?:\\n|[\s"'\x00\x1a\x{200b}])*`)
 
-// sshLines are the lines of such a key as its parser takes them: a password manager or a file of
-// environment variables has indented them, or made one of them all. Those of an old form, which says
-// more than the key, stay as they are.
+// sshLines reformats a match of sshKey as valid PEM, because a password manager or an env file may have indented or
+// joined its lines. A key in the legacy format with PEM headers is returned unchanged.
 func sshLines(key []byte) []byte {
 	parts := sshKey.FindSubmatch(key)
 	kind, text := parts[1], parts[2]
@@ -273,13 +285,12 @@ func sshLines(key []byte) []byte {
 	return fmt.Appendf(nil, "\n-----BEGIN %s-----\n%s\n-----END %s-----\n", kind, text, kind)
 }
 
-// ageIdentity finds an identity in a line, whatever a password manager or a file of environment
-// variables has put around it.
+// ageIdentity matches an age private key within a line, regardless of what a password manager or an env file has put
+// around it.
 var ageIdentity = regexp.MustCompile(`AGE-SECRET-KEY-(PQ-)?1[0-9A-Z]+`)
 
-// ageLines are lines as age's library takes them: the identity alone where one stands in the line,
-// and no comments. An identity of a plugin is left out: another program would open with it, and
-// others in the file may do.
+// ageLines reduces each line of text to the bare age identity in it, as the age library requires. It blanks comments
+// and plugin identities: those need an external program, and another key in the file may suffice.
 func ageLines(text []byte) []byte {
 	var out bytes.Buffer
 	for line := range bytes.Lines(text) {

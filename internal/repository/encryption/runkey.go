@@ -8,10 +8,12 @@ import (
 	"filippo.io/age"
 )
 
-// RunIdentity stands in the place of an identity file for the key that UseRunKey has made.
+// RunIdentity is a placeholder for the path of an identity file. It makes LoadIdentities return the temporary key that
+// UseRunKey has generated.
 const RunIdentity = "(the key of this run)"
 
-// runKey has both kinds of keys, since age does not mix post-quantum recipients with others.
+// runKey is the temporary key of this process. It has both a classic and a post-quantum identity, because age does not
+// mix the two kinds of recipients.
 type runKey struct {
 	classic *age.X25519Identity
 	hybrid  *age.HybridIdentity
@@ -19,8 +21,9 @@ type runKey struct {
 
 var currentRunKey atomic.Pointer[runKey]
 
-// UseRunKey lets this process open what it encrypts from now on, until forget is called. The key is never written
-// anywhere, and no manifest names it. It opens nothing that the process has not had in clear.
+// UseRunKey generates a temporary key, and adds it as a recipient of everything that this process encrypts until forget
+// is called. The process can then decrypt its own output without the user's identity. The key is never stored or listed
+// in a manifest, and it opens only data that the process has already had in plaintext.
 func UseRunKey() (forget func(), _ error) {
 	classic, errClassic := age.GenerateX25519Identity()
 	hybrid, errHybrid := age.GenerateHybridIdentity()
@@ -31,9 +34,10 @@ func UseRunKey() (forget func(), _ error) {
 	return func() { currentRunKey.Store(nil) }, nil
 }
 
+// withRunKey returns the recipients plus the temporary key of this process, if there is one.
 func withRunKey(to []age.Recipient) []age.Recipient {
 	key := currentRunKey.Load()
-	if key == nil || len(to) == 0 { // it must never be the only one
+	if key == nil || len(to) == 0 { // the temporary key must never be the only recipient
 		return to
 	}
 	if _, isHybrid := to[0].(*age.HybridRecipient); isHybrid {

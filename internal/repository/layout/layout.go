@@ -1,5 +1,5 @@
-// Package layout holds the names in a repository: backup IDs, archives and the marker. Storages use
-// it to tell a repository from what lies beside it.
+// Package layout defines the names in a backup repository: backup IDs, archives and the marker file. Storage backends
+// use it to distinguish a repository from unrelated files.
 package layout
 
 import (
@@ -21,38 +21,42 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// The fixed names in a repository, and the versions of its format.
+// These are the fixed names in a repository, and the versions of the manifest format.
 const (
 	ManifestName = "manifest.json"
 	LockDir      = "lock"
 	SharedDir    = "images"
 	PlainSuffix  = ".zst"
 	cipherSuffix = ".zst.age"
-	// FormatVersion is the version of manifests that name no shared object.
+	// FormatVersion is the format version of manifests that refer to neither shared objects nor restic snapshots.
 	FormatVersion = 1
-	// SharedFormat is the version of those that do. An
-	// earlier release would miss their objects, and remove such a backup as a damaged one.
+	// SharedFormat is the format version of manifests that refer to shared objects, which are Docker images. A release
+	// that predates it would not find those objects, and would remove the backup as damaged.
 	SharedFormat = 2
-	// ResticFormat is the version of those that name a snapshot for each source, which earlier releases wrote.
+	// ResticFormat is the format version of manifests that refer to a separate restic snapshot for each source. Only
+	// earlier releases wrote such snapshots.
 	ResticFormat = 3
-	// NodeFormat is the version of those that name a snapshot of a node's sources, and the highest that this program reads.
+	// NodeFormat is the format version of manifests in which a restic snapshot holds several sources of a node. It is
+	// the highest version that this program reads.
 	NodeFormat = 4
-	// ResticSuffix follows a cluster's label in the name of the directory that holds its restic repositories.
+	// ResticSuffix is appended to a cluster's label to form the name of the directory that holds its restic
+	// repositories.
 	ResticSuffix = ".restic"
 )
 
-// names are what a cluster's label and an object's name may be: a part of a
-// path on every file system, and of a URL without escapes.
+// names matches valid cluster labels and object names. They are safe as a path element on every file system, and need
+// no escaping in a URL.
 var names = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,127}$`)
 
 func checkName(kind, name string) error {
 	if !names.MatchString(name) {
-		return fmt.Errorf("%s %q can't be stored: only letters, digits, '.', '_' and '-' are allowed, at most 128, and no leading '.' or '-'", kind, name)
+		return fmt.Errorf("%s %q can't be stored: only letters, digits, '.', '_' and '-' are allowed, "+
+			"at most 128, and no leading '.' or '-'", kind, name)
 	}
 	return nil
 }
 
-// CheckCluster accepts a cluster's label.
+// CheckCluster returns an error if name can't be used as a cluster's label in a repository.
 func CheckCluster(name string) error {
 	if err := checkName("cluster label", name); err != nil {
 		return err
@@ -63,7 +67,8 @@ func CheckCluster(name string) error {
 	return nil
 }
 
-// CheckObject accepts the name that Put takes: "swarm.tar", "volume-pgdata.tar".
+// CheckObject returns an error unless name is a valid name for an archive of a backup, such as "swarm.tar" or
+// "volume-pgdata.tar".
 func CheckObject(name string) error {
 	if err := checkName("object", name); err != nil {
 		return err
@@ -74,7 +79,8 @@ func CheckObject(name string) error {
 	return nil
 }
 
-// StoredName is an object's name in the repository.
+// StoredName returns the file name under which an archive is stored: name plus ".zst", or plus ".zst.age" if it is
+// encrypted.
 func StoredName(name string, plaintext bool) string {
 	if plaintext {
 		return name + PlainSuffix
@@ -82,25 +88,26 @@ func StoredName(name string, plaintext bool) string {
 	return name + cipherSuffix
 }
 
-// PlainName is the name that Put took, of a stored name or of itself.
+// PlainName returns an archive's name without the suffixes for compression and encryption. A name without them is
+// returned unchanged.
 func PlainName(stored string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(stored, ".age"), PlainSuffix)
 }
 
-// IsStoredName reports whether StoredName could have returned a name.
+// IsStoredName reports whether name is a valid archive name with one of the suffixes that StoredName adds.
 func IsStoredName(name string) bool {
 	return CheckObject(PlainName(name)) == nil &&
 		(strings.HasSuffix(name, PlainSuffix) || strings.HasSuffix(name, cipherSuffix))
 }
 
-// Unfinished matches the names of files that are being written; a
-// process that was killed leaves them.
+// Unfinished matches the names of temporary files that are still being written, or that a killed process has left
+// behind.
 var Unfinished = regexp.MustCompile(`\.[0-9a-f]+\.tmp$`)
 
 var idForm = regexp.MustCompile(`^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$`)
 
-// NewID makes a backup's ID of its time and three random bytes. It panics when
-// random gives none: an ID that could be another backup's must never be used.
+// NewID returns a backup ID that consists of the time t and three random bytes. It panics if random fails, because an
+// ID that might collide with another backup's must never be used.
 func NewID(t time.Time, random io.Reader) string {
 	var b [3]byte
 	if _, err := io.ReadFull(random, b[:]); err != nil {
@@ -109,7 +116,7 @@ func NewID(t time.Time, random io.Reader) string {
 	return t.UTC().Format(state.IDTime) + "-" + hex.EncodeToString(b[:])
 }
 
-// ParseID tells the time in a backup's ID.
+// ParseID returns the time that a backup ID encodes, or an error if id is not a valid backup ID.
 func ParseID(id string) (time.Time, error) {
 	if idForm.MatchString(id) {
 		if t, err := time.Parse(state.IDTime, id[:len(state.IDTime)]); err == nil {
@@ -119,7 +126,7 @@ func ParseID(id string) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q is not a backup's ID: it must look like 20260131T235959Z-0a1b2c", id)
 }
 
-// IsBackup reports whether a name is a backup's ID.
+// IsBackup reports whether name is a valid backup ID.
 func IsBackup(name string) bool {
 	_, err := ParseID(name)
 	return err == nil
@@ -128,6 +135,9 @@ func IsBackup(name string) bool {
 // CheckTop is an error where the names are those in a directory within a repository: a repository in
 // a repository would hold backups that nobody finds.
 func CheckTop(shown string, names []string) error {
+	// CheckTop returns an error if the directory with the entries names is a cluster's or a backup's directory instead
+	// of a repository's root. Backups in such a nested repository would never be found. shown is the directory's URL,
+	// from which the error derives the right one.
 	u, err := url.Parse(shown)
 	if err != nil {
 		return nil
@@ -141,37 +151,39 @@ func CheckTop(shown string, names []string) error {
 	default:
 		return nil
 	}
-	if u.Host != "" && u.Path == "/" { // a bucket
+	if u.Host != "" && u.Path == "/" { // the root of a bucket
 		u.Path = ""
 	}
-	return &repoerr.Error{Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, URL: shown, What: "this is a directory within a repository",
-		Why: "Backups are found from the repository's own directory on", Remedy: "use " + u.String()}
+	return &repoerr.Error{
+		Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, URL: shown, What: "this is a directory within a repository",
+		Why: "Backups are found from the repository's own directory on", Remedy: "use " + u.String(),
+	}
 }
 
-// MarkerName is the object at the top of a repository that says that it is one. An empty
-// one, made by hand, serves: it says that a directory is to be a repository from now on.
+// MarkerName is the name of the file that identifies a directory as the root of a repository. Users can create an empty
+// one by hand to declare a new repository.
 const MarkerName = ".requeen"
 
-// Marker is what requeen writes into it.
+// Marker is the JSON content that requeen writes to the file MarkerName.
 type Marker struct {
 	FormatVersion int       `json:"format_version"`
 	CreatedAt     time.Time `json:"created_at"`
-	// NoConditionalWrites tells of an object storage that it can't hold the lock, so that
-	// nobody has to try again.
+	// NoConditionalWrites records that an object storage lacks the conditional writes which the lock requires, so that
+	// later runs need not test for them again.
 	NoConditionalWrites bool `json:"no_conditional_writes,omitempty"`
 }
 
-// Bytes returns the marker as it is stored.
+// Bytes returns the marker as JSON, with the current format version.
 func (m Marker) Bytes() []byte {
 	m.FormatVersion = FormatVersion
-	data, _ := json.MarshalIndent(m, "", "  ") // of these types it never fails
+	data, _ := json.MarshalIndent(m, "", "  ") // these types always encode
 	return append(data, '\n')
 }
 
-// ProbeName is the object by which is found out what a storage can store. It is gone again at once.
+// ProbeName is the name of the temporary object that is written, and removed at once, to test what a storage supports.
 const ProbeName = ".requeen-probe"
 
-// TouchCommand is what to type so that a directory is taken for a repository.
+// TouchCommand returns the shell command that creates dir and marks it as a repository.
 func TouchCommand(dir string) string {
 	return "mkdir -p " + words.Argument(dir) + " && touch " + words.Argument(filepath.Join(dir, MarkerName))
 }

@@ -1,5 +1,5 @@
-// Package recipients tells whether lines of recipients name the same public keys. It must not
-// judge whether a line is a recipient at all: schema and internal/repository do.
+// Package recipients compares lists of age recipients, which are the public keys that backups are encrypted to. It must
+// not validate recipients; schema and internal/repository do that.
 package recipients
 
 import (
@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// Key is the public key in a recipient: a comment may follow an ssh key, and names nobody.
+// Key returns the public key of a recipient, without the comment that may follow an SSH key.
 func Key(recipient string) string {
 	fields := strings.Fields(recipient)
 	return strings.Join(fields[:min(2, len(fields))], " ")
 }
 
-// Same tells whether two lists name the same public keys, in whatever order.
+// Same reports whether two lists contain the same public keys, ignoring order, duplicates and comments.
 func Same(a, b []string) bool { return slices.Equal(keys(a), keys(b)) }
 
 func keys(list []string) []string {

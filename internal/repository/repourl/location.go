@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Location returns a URL in one form, without the parameters that do not change where backups are stored.
-// It is empty for a URL that can't be read.
+// Location returns a canonical form of a repository URL, without the parameters that don't affect where backups are
+// stored. It returns "" if the URL can't be parsed.
 func Location(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {

@@ -9,16 +9,17 @@ import (
 	"unicode"
 )
 
-const sftpRemedy = "Write sftp://user@host/path, or sftp://user@host/~/path for a path in the home directory. A port stands after the host, as in host:23."
+const sftpRemedy = "Write sftp://user@host/path, or sftp://user@host/~/path for a path in the home directory. " +
+	"A port stands after the host, as in host:23."
 
-// These are the names that ssh can take for nothing else.
+// These patterns match the host and user names that ssh can't mistake for anything else, such as an option.
 var (
 	sftpHost = regexp.MustCompile(`^[\w:][\w.:%-]*$`)
 	sftpUser = regexp.MustCompile(`^\w[\w.+-]*$`)
 )
 
-// Login returns what may be shown of the part before a URL's host: the user of an sftp:// URL
-// that has nothing wrong with it, and else nil.
+// Login returns the user information of a URL if it is safe to display, which is only true of a valid sftp:// URL.
+// Otherwise it returns nil.
 func Login(u *url.URL) *url.Userinfo {
 	if u.Scheme != "sftp" || len(sftpProblems(u)) > 0 {
 		return nil
@@ -34,21 +35,26 @@ func sftpProblems(u *url.URL) []Problem {
 	switch {
 	case hasPassword:
 		return bad("It holds a password, and that doesn't belong in a URL",
-			"Remove it, and replace that password, because others may know it by now. requeen logs in with your ssh key: put it on the server with ssh-copy-id -s.")
+			"Remove it, and replace that password, because others may know it by now. "+
+				"requeen logs in with your ssh key: put it on the server with ssh-copy-id -s.")
 	case u.Opaque != "" || !sftpHost.MatchString(u.Hostname()):
 		return bad("It names no server", sftpRemedy)
 	case u.User != nil && !sftpUser.MatchString(u.User.Username()):
-		return bad("The user's name may only have letters, digits, '.', '_', '+' and '-'", "Leave it out, and set User for this host in the ssh configuration.")
+		return bad("The user's name may only have letters, digits, '.', '_', '+' and '-'",
+			"Leave it out, and set User for this host in the ssh configuration.")
 	case u.Port() != "" && !isPort(u.Port()):
 		return bad("The port is not a number from 1 to 65535", sftpRemedy)
 	case u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
-		return bad("It has a query or a fragment, and sftp:// takes neither", "Leave it out. Keys and other options belong in the ssh configuration.")
+		return bad("It has a query or a fragment, and sftp:// takes neither",
+			"Leave it out. Keys and other options belong in the ssh configuration.")
 	case u.Path == "":
 		return bad("It names no directory", sftpRemedy)
-	case strings.Contains(u.EscapedPath(), "@"): // a password with a / in it reads so
-		return bad("Its path has an @, so it may hold a password", "Remove the password. If the @ belongs to a directory's name, write %40.")
+	case strings.Contains(u.EscapedPath(), "@"): // a password that contains a slash is parsed as part of the path
+		return bad("Its path has an @, so it may hold a password",
+			"Remove the password. If the @ belongs to a directory's name, write %40.")
 	case !isPlainRemotePath(u.Path):
-		return bad("The path has to be a plain one, without \"..\" or double slashes, and ~ can only be its whole first part", sftpRemedy)
+		return bad("The path has to be a plain one, without \"..\" or double slashes, "+
+			"and ~ can only be its whole first part", sftpRemedy)
 	}
 	return nil
 }
@@ -58,8 +64,11 @@ func isPort(text string) bool {
 	return err == nil && n > 0
 }
 
+// isPlainRemotePath reports whether p is a clean path without control characters. Its first element may be "~", but no
+// other element may start with a tilde.
 func isPlainRemotePath(p string) bool {
 	p = strings.TrimSuffix(p, "/") + "/"
 	isClean := strings.TrimSuffix(path.Clean(p), "/")+"/" == p
-	return isClean && !strings.Contains(strings.TrimPrefix(p, "/~/"), "/~") && !strings.ContainsFunc(p, unicode.IsControl)
+	hasMisplacedTilde := strings.Contains(strings.TrimPrefix(p, "/~/"), "/~")
+	return isClean && !hasMisplacedTilde && !strings.ContainsFunc(p, unicode.IsControl)
 }

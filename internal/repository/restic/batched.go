@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// batchDelay is how long a write may wait for further ones.
+// batchDelay is the longest time for which a batchedConn buffers a write before sending it.
 const batchDelay = time.Millisecond
 
-// batchedConn joins writes. HTTP/2 flushes each frame of 16 KiB, which would wake five processes on its way to restic.
+// batchedConn is a connection that combines small writes into larger ones. HTTP/2 flushes every 16 KiB frame, and each
+// flush would wake the five processes between requeen and restic.
 type batchedConn struct {
 	net.Conn
 	mu        sync.Mutex
 	buffer    *bufio.Writer
-	isPending bool // a flush is scheduled
+	isPending bool
 }
 
 func batched(conn net.Conn) net.Conn {
@@ -36,5 +37,5 @@ func (c *batchedConn) flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.isPending = false
-	_ = c.buffer.Flush() // the next Write returns its error
+	_ = c.buffer.Flush() // the next Write returns the error
 }

@@ -21,11 +21,11 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// restic has no command that puts a file into a snapshot. So this file reads and writes the directories of a
-// repository ("trees"), as restic's design document describes them. The content of files is written by restic
-// alone, and restic checks every snapshot that is made here.
+// restic has no command that inserts a file into a snapshot. This file therefore reads and writes a repository's
+// directory listings ("trees") directly, as restic's design document describes them. Only restic writes file contents,
+// and restic checks every snapshot that this package creates.
 
-// masterKey encrypts all files of a repository but its keys.
+// masterKey is the key that encrypts and authenticates all files of a restic repository except its key files.
 type masterKey struct {
 	MAC struct {
 		K []byte `json:"k"`
@@ -34,6 +34,7 @@ type masterKey struct {
 	Encrypt []byte `json:"encrypt"`
 }
 
+// apply encrypts or decrypts in with AES-CTR. It also returns the one-time Poly1305 key for the nonce.
 func (k masterKey) apply(nonce, in []byte) (out []byte, once [32]byte) {
 	forData, _ := aes.NewCipher(k.Encrypt) // the sizes were checked
 	forTag, _ := aes.NewCipher(k.MAC.K)
@@ -44,6 +45,7 @@ func (k masterKey) apply(nonce, in []byte) (out []byte, once [32]byte) {
 	return out, once
 }
 
+// seal encrypts plain, and returns the nonce, the ciphertext and the authentication tag as one slice.
 func (k masterKey) seal(plain []byte) []byte {
 	nonce := random(aes.BlockSize)
 	sealed, once := k.apply(nonce, plain)
@@ -54,6 +56,7 @@ func (k masterKey) seal(plain []byte) []byte {
 
 var errSeal = fmt.Errorf("%w: a file does not decrypt", ErrDamaged)
 
+// open authenticates and decrypts a file or a blob. It returns an ErrDamaged if the tag does not match.
 func (k masterKey) open(sealed []byte) ([]byte, error) {
 	end := len(sealed) - poly1305.TagSize
 	if end < aes.BlockSize {
@@ -66,7 +69,7 @@ func (k masterKey) open(sealed []byte) ([]byte, error) {
 	return plain, nil
 }
 
-// indexFile says where blobs lie.
+// indexFile is the content of a restic index file, which records the pack and offset of each blob.
 type indexFile struct {
 	Packs []indexPack `json:"packs"`
 }
@@ -85,35 +88,41 @@ type indexBlob struct {
 }
 
 const (
+	// treeBlob is the type that an index gives to blobs that hold a directory listing.
 	treeBlob = "tree"
-	// compressedTree is the type of such a blob in a pack's header, and compressedFile the first byte of such a file.
-	compressedTree, compressedFile = 3, 2
-	// packSize is the size at which a pack is written.
+	// compressedTree is the type byte of a compressed tree blob in a pack's header.
+	compressedTree = 3
+	// compressedFile is the first plaintext byte of a compressed index or snapshot file.
+	compressedFile = 2
+	// packSize is the size in bytes at which a pack is considered full and is stored.
 	packSize = 16 << 20
-	// mostFile bounds a file that is read as a whole.
+	// mostFile is the size in bytes of the largest repository file that is read into memory.
 	mostFile = 1 << 30
 )
 
-// trees reads and adds the trees of a repository.
+// trees reads the directory listings (trees) of a restic repository, and adds new ones, without running restic.
 type trees struct {
 	Repository
 	key    masterKey
-	places map[string]place // by a tree's ID
+	places map[string]place // keyed by tree ID
 
-	packs  map[string][]byte // that were read: trees that belong together lie together
-	cached int               // their bytes
+	packs  map[string][]byte // recently read packs by ID; related trees are usually in the same pack
+	cached int               // the total size of the cached packs
 
-	pack, header []byte // of the pack that is being filled
+	pack, header []byte // the data and the header of the pack that is being filled
 	blobs        []indexBlob
 	index        indexFile
-	server       *server // stores the new files
+	server       *server // stores the new files; nil if trees are only read
 }
 
+// place is the location of a blob: the ID of its pack, and its index entry within that pack.
 type place struct {
 	pack string
 	indexBlob
 }
 
+// readFile returns a repository file, and adds it to the cache r.Recent. It returns an ErrDamaged if the file's SHA-256
+// differs from its name.
 func (r Repository) readFile(ctx context.Context, dir, id string) ([]byte, error) {
 	content, err := store.ReadAll(ctx, r.Store, r.key(dir, id), mostFile)
 	if err == nil && idOf(content) != id {
@@ -125,6 +134,7 @@ func (r Repository) readFile(ctx context.Context, dir, id string) ([]byte, error
 	return content, err
 }
 
+// readKey loads the master key from the first key file that the password opens.
 func (t *trees) readKey(ctx context.Context) error {
 	keys, err := t.files(ctx, keysDir)
 	for _, key := range keys {
@@ -140,7 +150,7 @@ func (t *trees) readKey(ctx context.Context) error {
 	return errors.Join(errors.New("no key of the restic repository opens"), err)
 }
 
-// readJSON returns the text of an index or a snapshot.
+// readJSON reads an index or snapshot file, and returns its decrypted JSON.
 func (t *trees) readJSON(ctx context.Context, dir, id string) (text []byte, err error) {
 	if text, err = t.readFile(ctx, dir, id); err != nil {
 		return nil, err
@@ -148,6 +158,7 @@ func (t *trees) readJSON(ctx context.Context, dir, id string) (text []byte, err 
 	return t.key.openJSON(text)
 }
 
+// openJSON decrypts an index or snapshot file, and decompresses it if necessary.
 func (k masterKey) openJSON(sealed []byte) ([]byte, error) {
 	text, err := k.open(sealed)
 	if err == nil && bytes.HasPrefix(text, []byte{compressedFile}) {
@@ -156,7 +167,7 @@ func (k masterKey) openJSON(sealed []byte) ([]byte, error) {
 	return text, err
 }
 
-// readIndex finds out where the trees lie.
+// readIndex reads all index files, and records the location of every tree.
 func (t *trees) readIndex(ctx context.Context) error {
 	t.places = map[string]place{}
 	return t.eachBlob(ctx, func(at place) {
@@ -166,7 +177,7 @@ func (t *trees) readIndex(ctx context.Context) error {
 	})
 }
 
-// eachBlob reads the index, and calls visit for one blob at a time.
+// eachBlob reads all index files, and calls visit for every blob. The calls are never concurrent.
 func (t *trees) eachBlob(ctx context.Context, visit func(place)) error {
 	files, err := t.files(ctx, indexDir)
 	var mu sync.Mutex
@@ -177,7 +188,7 @@ func (t *trees) eachBlob(ctx context.Context, visit func(place)) error {
 				text, failed := t.readFile(ctx, indexDir, f.Name)
 				mu.Lock()
 				defer mu.Unlock()
-				if failed == nil { // one at a time: the text is several times the file
+				if failed == nil { // decrypt under the lock, because the JSON is several times larger than the file
 					text, failed = t.key.openJSON(text)
 				}
 				if failed == nil {
@@ -186,14 +197,16 @@ func (t *trees) eachBlob(ctx context.Context, visit func(place)) error {
 				err = errors.Join(err, failed)
 			})
 		}
-		if reading.Wait(); err != nil {
+		reading.Wait()
+		if err != nil {
 			break
 		}
 	}
 	return err
 }
 
-// visitPlaces decodes an indexFile blob by blob, since it may list hundreds of thousands. restic writes a pack's ID before its blobs.
+// visitPlaces calls visit for each blob in the JSON of an index file. It decodes one blob at a time, because an index
+// may list hundreds of thousands. It relies on restic writing a pack's ID before the pack's blobs.
 func visitPlaces(text []byte, visit func(place)) error {
 	if !json.Valid(text) {
 		return errors.New("an index is not valid JSON")
@@ -219,7 +232,7 @@ func visitPlaces(text []byte, visit func(place)) error {
 	}
 }
 
-// readTree returns the text of a tree that restic has stored.
+// readTree returns the JSON of a stored tree. It returns an ErrDamaged if no index lists the tree.
 func (t *trees) readTree(ctx context.Context, id string) (text []byte, err error) {
 	at, isKnown := t.places[id]
 	if !isKnown || !IsID(at.pack) {
@@ -230,8 +243,10 @@ func (t *trees) readTree(ctx context.Context, id string) (text []byte, err error
 		if pack, err = t.readFile(ctx, dataDir, at.pack); err != nil {
 			return nil, err
 		}
-		if t.cached += len(pack); t.packs == nil || t.cached > 3*packSize {
-			t.packs, t.cached = map[string][]byte{}, len(pack)
+		t.cached += len(pack)
+		if t.packs == nil || t.cached > 3*packSize {
+			t.packs = map[string][]byte{}
+			t.cached = len(pack)
 		}
 		t.packs[at.pack] = pack
 	}
@@ -241,7 +256,8 @@ func (t *trees) readTree(ctx context.Context, id string) (text []byte, err error
 	return t.key.openBlob(at.indexBlob, text)
 }
 
-// openBlob returns the plain bytes of a blob, once they were compared with its ID.
+// openBlob decrypts and decompresses a blob. It returns an ErrDamaged if the result's SHA-256 differs from the blob's
+// ID.
 func (k masterKey) openBlob(b indexBlob, sealed []byte) ([]byte, error) {
 	plain, err := k.open(sealed)
 	if err == nil && b.Uncompressed > 0 {
@@ -253,12 +269,14 @@ func (k masterKey) openBlob(b indexBlob, sealed []byte) ([]byte, error) {
 	return plain, err
 }
 
+// idOf returns the ID that restic gives to content: its SHA-256 in hexadecimal.
 func idOf(content []byte) string {
 	sum := sha256.Sum256(content)
 	return hex.EncodeToString(sum[:])
 }
 
-// addTree stores a tree unless the repository has it, and returns its ID.
+// addTree adds the JSON of a tree to the pack that is being filled, unless the repository already has that tree. It
+// returns the tree's ID.
 func (t *trees) addTree(ctx context.Context, text []byte) (string, error) {
 	sum := sha256.Sum256(text)
 	id := hex.EncodeToString(sum[:])
@@ -277,6 +295,7 @@ func (t *trees) addTree(ctx context.Context, text []byte) (string, error) {
 	return id, t.writePack(ctx)
 }
 
+// writePack stores the pack that is being filled, if it has any blobs, and adds it to the new index.
 func (t *trees) writePack(ctx context.Context) error {
 	if len(t.blobs) == 0 {
 		return nil
@@ -289,17 +308,17 @@ func (t *trees) writePack(ctx context.Context) error {
 	return t.server.add(ctx, dataDir, id, bytes.NewReader(pack), int64(len(pack)))
 }
 
-// writeJSON stores the text of an index or a snapshot.
+// writeJSON compresses and encrypts the JSON of an index or snapshot, and stores it in dir.
 func (t *trees) writeJSON(ctx context.Context, dir string, text []byte) error {
 	file := t.key.seal(append([]byte{compressedFile}, archive.CompressAll(text)...))
 	return t.server.add(ctx, dir, idOf(file), bytes.NewReader(file), int64(len(file)))
 }
 
-// finish stores the trees that were added, with their index.
+// finish stores the last pack of added trees, and then an index file that lists all new packs.
 func (t *trees) finish(ctx context.Context) error {
 	if err := t.writePack(ctx); err != nil || len(t.index.Packs) == 0 {
 		return err
 	}
-	text, _ := json.Marshal(t.index) // of texts and numbers
+	text, _ := json.Marshal(t.index) // strings and numbers always encode
 	return t.writeJSON(ctx, indexDir, text)
 }

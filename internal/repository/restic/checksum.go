@@ -12,16 +12,25 @@ import (
 )
 
 const (
-	sampledPacks    = 32                  // of so many packs one is read back in spite of its checksum
-	smallestChecked = 64 << 10            // a run with only smaller packs needs no probe
-	largestChecked  = 2 * packSize        // bounds a pack in memory; restic ends one with the blob that fills packSize
-	checksumProbe   = ".requeen-checksum" // the file that is sent with a wrong checksum
+	// sampledPacks is the sampling interval: one in this many packs is read back, although the storage has verified its
+	// checksum.
+	sampledPacks = 32
+	// smallestChecked is the size of the smallest pack that is sent with a checksum. A run that has only smaller packs
+	// does not need to test whether the storage verifies checksums.
+	smallestChecked = 64 << 10
+	// largestChecked is the size of the largest pack that is sent with a checksum, which requires holding it in memory.
+	// restic's packs exceed packSize by at most one blob.
+	largestChecked = 2 * packSize
+	// checksumProbe is the name of the file that is sent with a wrong checksum, to test whether the storage rejects it.
+	checksumProbe = ".requeen-checksum"
 )
 
-// putPack is put of a pack whose size may be known. Where the storage rejects a wrong checksum, that replaces the read-back.
+// putPack stores a pack and returns its size. size is negative if it is unknown. If the storage verifies checksums,
+// only a sample of the packs is read back; otherwise every pack is.
 func (s *server) putPack(ctx context.Context, id string, body io.Reader, size int64) (int64, error) {
 	checker, isChecker := store.As[store.Checker](s.Store)
-	if fits := size >= smallestChecked && size <= largestChecked; !fits || !isChecker || !checker.ChecksUploads(ctx, s.Prefix+checksumProbe) {
+	isSuitableSize := size >= smallestChecked && size <= largestChecked
+	if !isSuitableSize || !isChecker || !checker.ChecksUploads(ctx, s.Prefix+checksumProbe) {
 		return s.put(ctx, dataDir, id, body)
 	}
 	if size >= packSize {
@@ -34,7 +43,8 @@ func (s *server) putPack(ctx context.Context, id string, body io.Reader, size in
 	defer release()
 	sum := sha256.Sum256(content)
 	if hex.EncodeToString(sum[:]) != id || store.PutChecked(ctx, s.Store, s.key(dataDir, id), content, sum) != nil {
-		return s.put(ctx, dataDir, id, bytes.NewReader(content)) // refuses a wrong name, and waits for a storage that is away
+		// The ordinary upload rejects content that does not match its ID, and waits for an unreachable storage.
+		return s.put(ctx, dataDir, id, bytes.NewReader(content))
 	}
 	if s.packs.Add(1)%sampledPacks == 0 {
 		return size, s.compare(ctx, dataDir, id)

@@ -14,25 +14,25 @@ import (
 	"github.com/requeen/requeen/internal/repository/archive"
 )
 
-// restic's dump takes one path, and writes neither the directories above it nor the owner of a single file. So
-// single files are read here, blob by blob.
+// restic's dump command takes only one path, and omits both the parent directories and the owner of a single file. This
+// file therefore reads selected files directly, blob by blob.
 
-// Chosen are some files of a source in a snapshot, with the directories above them.
+// Chosen is a selection of files from one backed-up volume or directory in a snapshot, with their parent directories.
 type Chosen struct {
 	composer
 	choice *archive.Choice
-	files  []chosenFile // each after its directory
+	files  []chosenFile // each directory precedes its entries
 }
 
 type chosenFile struct {
 	path  string
 	node  nodeFields
 	blobs []string
-	// linkedTo is the earlier file with the same inode, or "".
+	// linkedTo is the path of the earlier file of which this one is a hard link, or "" if there is none.
 	linkedTo string
 }
 
-// Choose finds the files of a choice in a folder of a snapshot. It reads no file's content.
+// Choose finds the files that choice selects in a top-level folder of a snapshot. It reads no file contents.
 func (r Repository) Choose(ctx context.Context, snapshot, folder string, choice *archive.Choice) (*Chosen, error) {
 	c := &Chosen{composer: composer{trees: trees{Repository: r}, tops: map[string]directory{}}, choice: choice}
 	if err := c.readKey(ctx); err != nil {
@@ -42,13 +42,14 @@ func (r Repository) Choose(ctx context.Context, snapshot, folder string, choice 
 		return nil, err
 	}
 	dir, err := c.directoryOf(ctx, snapshot, folder)
-	for _, source := range dir { // it has one directory
+	for _, source := range dir { // the folder has a single entry, the source's directory
 		err = cmp.Or(err, c.add(ctx, ".", source.fields().Subtree))
 	}
 	c.findHardLinks()
 	return c, err
 }
 
+// add appends the selected entries of a tree to c.files, recursively. above is the tree's path.
 func (c *Chosen) add(ctx context.Context, above, tree string) error {
 	dir, err := c.directory(ctx, tree)
 	if err != nil {
@@ -76,6 +77,7 @@ func (c *Chosen) add(ctx context.Context, above, tree string) error {
 	return ctx.Err()
 }
 
+// findHardLinks turns each file that has the inode and content of an earlier one into a hard link to that file.
 func (c *Chosen) findHardLinks() {
 	first := map[[2]uint64]chosenFile{}
 	for i, f := range c.files {
@@ -84,16 +86,22 @@ func (c *Chosen) findHardLinks() {
 		}
 		inode := [2]uint64{f.node.DeviceID, f.node.Inode}
 		if earlier, isKnown := first[inode]; isKnown && slices.Equal(earlier.blobs, f.blobs) {
-			c.files[i].linkedTo, c.files[i].blobs = earlier.path, nil
+			c.files[i].linkedTo = earlier.path
+			c.files[i].blobs = nil
 		} else {
 			first[inode] = f
 		}
 	}
 }
 
-var tarTypes = map[string]byte{"file": tar.TypeReg, "dir": tar.TypeDir, "symlink": tar.TypeSymlink, "fifo": tar.TypeFifo, "dev": tar.TypeBlock, "chardev": tar.TypeChar}
+// tarTypes maps restic's node types to tar's type flags. Other types, such as sockets, are not restored.
+var tarTypes = map[string]byte{
+	"file": tar.TypeReg, "dir": tar.TypeDir, "symlink": tar.TypeSymlink,
+	"fifo": tar.TypeFifo, "dev": tar.TypeBlock, "chardev": tar.TypeChar,
+}
 
-// WriteArchive writes the files as a tar archive. It fetches only their own blobs, and reads them through counted.
+// WriteArchive writes the selected files as a tar archive, and fetches only their blobs. counted wraps the reader of
+// the file contents, so that the caller can report progress.
 func (c *Chosen) WriteArchive(ctx context.Context, to io.Writer, counted func(io.Reader) io.Reader) error {
 	var ids []string
 	for _, f := range c.files {
@@ -105,7 +113,8 @@ func (c *Chosen) WriteArchive(ctx context.Context, to io.Writer, counted func(io
 	}
 	var blobs []place
 	for _, id := range ids {
-		if blobs = append(blobs, places[id]); !IsID(places[id].pack) {
+		blobs = append(blobs, places[id])
+		if !IsID(places[id].pack) {
 			return fmt.Errorf("%w: no index has the blob %.8s", ErrDamaged, id)
 		}
 	}
@@ -127,12 +136,15 @@ func (c *Chosen) WriteArchive(ctx context.Context, to io.Writer, counted func(io
 	return out.Close()
 }
 
-// header returns the file's header, without its size.
+// header returns the file's tar header. The caller sets the size.
 func (f chosenFile) header() *tar.Header {
 	n := f.node
-	h := &tar.Header{Format: tar.FormatPAX, Typeflag: tarTypes[n.Type], Name: "./" + f.path, Linkname: cmp.Or(string(n.RawTarget), n.Target),
+	h := &tar.Header{
+		Format: tar.FormatPAX, Typeflag: tarTypes[n.Type], Name: "./" + f.path, Linkname: cmp.Or(string(n.RawTarget), n.Target),
 		Mode: int64(n.Mode.Perm()), Uid: int(n.UID), Gid: int(n.GID), ModTime: n.Modified, PAXRecords: map[string]string{},
-		Devmajor: int64(n.Device >> 8 & 0xfff), Devminor: int64(n.Device&0xff | n.Device>>12&0xfff00)} // as Linux packs them
+		// This is how Linux encodes the major and minor numbers of a device.
+		Devmajor: int64(n.Device >> 8 & 0xfff), Devminor: int64(n.Device&0xff | n.Device>>12&0xfff00),
+	}
 	for flag, bit := range map[fs.FileMode]int64{fs.ModeSetuid: 0o4000, fs.ModeSetgid: 0o2000, fs.ModeSticky: 0o1000} {
 		if n.Mode&flag != 0 {
 			h.Mode |= bit

@@ -13,37 +13,43 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// Folder is a directory at the top of a composed snapshot. Those of one name become one directory.
+// Folder describes one top-level directory of a composed snapshot. Folders with the same Name are merged.
 type Folder struct {
 	Name string
-	// Snapshot has its content: in the directory From at its top, or with "" at the top itself.
+	// Snapshot is the ID of the snapshot that supplies the folder's content. From is the top-level directory of that
+	// snapshot to take, or "" for its root.
 	Snapshot, From string
-	// Holds is the name of the directory or file that it must have.
+	// Holds is the name of the directory or file that the folder must contain. Without that entry the folder is left
+	// out.
 	Holds string
-	// Pieces are files in From. If there are any, the folder has only the file Holds, of their contents in a row.
+	// Pieces are names of files in From. If there are any, the folder contains only the file Holds, which is their
+	// concatenation.
 	Pieces []string
-	// Changes replace what that snapshot has. Their paths are relative to the folder.
+	// Changes are entries that override those of Snapshot. Their paths are relative to the folder.
 	Changes []changes.Entry
 
-	// Lacks is set by Compose to a path that neither the snapshot nor the changes have.
+	// Lacks is set by Compose to a required path that is in neither Snapshot nor Changes. It stays "" if none is
+	// missing.
 	Lacks string
-	// IsAbsent is set by Compose where the folder could not be made.
+	// IsAbsent is set by Compose if it has left the folder out because the entry Holds is missing.
 	IsAbsent bool
 }
 
-// Composition is a snapshot that is made of parts of others. No file's content is read or written for it.
+// Composition describes a new snapshot that is assembled from parts of existing ones, without reading or writing any
+// file contents.
 type Composition struct {
 	Host    string
 	Time    time.Time
 	Folders []Folder
-	// Copies is the snapshot with the copies that the changes name, "" for none. A name without a directory is in CopiesDir.
+	// Copies is the ID of the snapshot that holds the copies of changed files to which Folder.Changes refer, or "" if
+	// there is none. A copy whose name has no directory is in CopiesDir.
 	Copies string
 }
 
-// CopiesDir is the directory with the files that were set aside.
+// CopiesDir is the snapshot directory that holds the copies of files that changed while restic was reading them.
 const CopiesDir = "changed"
 
-// Compose adds the snapshot of a composition.
+// Compose stores the snapshot that c describes, and sets Lacks and IsAbsent in c's folders.
 func (r Repository) Compose(ctx context.Context, c *Composition) (Added, error) {
 	return r.serve(ctx, Access{MayAdd: true}, func(ctx context.Context, s *server) error {
 		w := &composer{trees: trees{Repository: r, server: s}, tops: map[string]directory{}}
@@ -57,10 +63,11 @@ func (r Repository) Compose(ctx context.Context, c *Composition) (Added, error) 
 	})
 }
 
+// composer reads the directories of existing snapshots, and builds new snapshots from them.
 type composer struct {
 	trees
-	tops   map[string]directory // by snapshot
-	copies map[string]directory // the directories of the snapshot of copies, by name
+	tops   map[string]directory // caches the root directory of each snapshot, by snapshot ID
+	copies map[string]directory // the top-level directories of Composition.Copies, by name
 }
 
 func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
@@ -82,7 +89,8 @@ func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
 		if err != nil {
 			return err
 		}
-		if f.IsAbsent = content[f.Holds] == nil; f.IsAbsent {
+		f.IsAbsent = content[f.Holds] == nil
+		if f.IsAbsent {
 			continue
 		}
 		maps.Copy(content, contents[f.Name])
@@ -102,10 +110,12 @@ func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
 	if err != nil {
 		return err
 	}
-	text, _ := json.Marshal(snapshotFile{Time: c.Time, Tree: id, Paths: []string{"/"}, Hostname: c.Host}) // of texts and a time
+	// Strings and a time always encode.
+	text, _ := json.Marshal(snapshotFile{Time: c.Time, Tree: id, Paths: []string{"/"}, Hostname: c.Host})
 	return w.writeJSON(ctx, snapshotsDir, text)
 }
 
+// readCopies loads the top-level directories of the snapshot that holds the copies of changed files.
 func (w *composer) readCopies(ctx context.Context, snapshot string) error {
 	top, err := w.directoryOf(ctx, snapshot, "")
 	if err != nil {
@@ -120,7 +130,7 @@ func (w *composer) readCopies(ctx context.Context, snapshot string) error {
 	return nil
 }
 
-// copyNamed returns the node of a copy, or nil.
+// copyNamed returns the node of a changed file's copy, or nil if there is no copy of that name.
 func (w *composer) copyNamed(name string) node {
 	if dir, file, hasDirectory := strings.Cut(name, "/"); hasDirectory {
 		return w.copies[dir][file]
@@ -128,7 +138,8 @@ func (w *composer) copyNamed(name string) node {
 	return w.copies[CopiesDir][name]
 }
 
-// joined returns a directory with one file that is made of pieces, or an empty one if a piece is missing.
+// joined returns a directory whose only file, name, is the concatenation of the files in from that pieces lists. The
+// directory is empty if a piece is missing.
 func joined(from directory, name string, pieces []string) directory {
 	var file nodeFields
 	blobs := []string{}
@@ -136,9 +147,10 @@ func joined(from directory, name string, pieces []string) directory {
 		if from[piece] == nil {
 			return directory{}
 		}
-		file.Size, blobs = file.Size+from[piece].fields().Size, append(blobs, from[piece].blobs()...)
+		file.Size += from[piece].fields().Size
+		blobs = append(blobs, from[piece].blobs()...)
 	}
-	file.Content, _ = json.Marshal(blobs) // of texts
+	file.Content, _ = json.Marshal(blobs) // strings always encode
 	return directory{name: newNode(&changes.Entry{Path: name, Mode: 0o600, Modified: madeUpTime, Links: 1}, file)}
 }
 
@@ -149,7 +161,8 @@ type snapshotFile struct {
 	Hostname string    `json:"hostname,omitempty"`
 }
 
-// directoryOf returns a directory at the top of a snapshot, or with "" the top. One that is not there is empty.
+// directoryOf returns the top-level directory name of a snapshot, or the snapshot's root if name is "". A missing
+// directory is returned as an empty one.
 func (w *composer) directoryOf(ctx context.Context, snapshot, name string) (directory, error) {
 	if w.tops[snapshot] == nil {
 		var file snapshotFile
@@ -170,6 +183,7 @@ func (w *composer) directoryOf(ctx context.Context, snapshot, name string) (dire
 	return w.directory(ctx, w.tops[snapshot][name].fields().Subtree)
 }
 
+// directory returns the entries of the tree with an ID. For the ID "" it returns an empty directory.
 func (w *composer) directory(ctx context.Context, id string) (directory, error) {
 	if id == "" {
 		return directory{}, nil
@@ -181,13 +195,14 @@ func (w *composer) directory(ctx context.Context, id string) (directory, error) 
 	return parseDirectory(text)
 }
 
-// change is a changed entry, or a directory on the way to one.
+// change is a node in the tree of changed paths. Its entry is nil for a directory that only leads to changed entries.
 type change struct {
 	path  string
 	entry *changes.Entry
 	below map[string]*change
 }
 
+// changeTree arranges a list of changed entries by their paths, and returns the root.
 func changeTree(list []changes.Entry) *change {
 	top := &change{below: map[string]*change{}}
 	for i := range list {
@@ -203,7 +218,8 @@ func changeTree(list []changes.Entry) *change {
 	return top
 }
 
-// merge applies the changes of one directory to its content.
+// merge applies the changes below c to the directory content, and returns the result. If the directory itself has
+// changed, only the names that its entry lists are kept.
 func (w *composer) merge(ctx context.Context, f *Folder, content directory, c *change) (directory, error) {
 	for _, name := range slices.Sorted(maps.Keys(c.below)) {
 		n, err := w.changed(ctx, f, content[name], c.below[name])
@@ -228,11 +244,12 @@ func (w *composer) merge(ctx context.Context, f *Folder, content directory, c *c
 	return listed, nil
 }
 
-// changed returns the node that takes the place of one that restic has made, nil for none. old may be nil.
+// changed returns the node that results from applying c to restic's node old, or nil if there is none. old is nil if
+// the snapshot lacks the entry.
 func (w *composer) changed(ctx context.Context, f *Folder, old node, c *change) (node, error) {
 	e, subtree := c.entry, old.fields().Subtree
 	switch {
-	case e != nil && e.IsStale: // with another ctime the next backup reads the file again
+	case e != nil && e.IsStale: // a different ctime makes the next backup read the file again
 		return old.with("ctime", quoted(time.Time{}.Format(time.RFC3339))), nil
 	case e != nil && e.Mode.IsRegular():
 		if w.copyNamed(e.Copy) == nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// BeginLike makes the repository with the key and the configuration of another, unless it exists. A snapshot's
-// file, and so its ID, is then valid in both.
+// BeginLike creates the repository with the keys and the configuration of from, unless it already exists. The same
+// snapshot file, and therefore the same snapshot ID, is then valid in both repositories.
 func (r Repository) BeginLike(ctx context.Context, from Repository) error {
 	if exists, err := r.Exists(ctx); err != nil || exists {
 		return err
@@ -37,7 +37,7 @@ func (r Repository) BeginLike(ctx context.Context, from Repository) error {
 	return r.Store.Settle(ctx, r.Prefix)
 }
 
-// copyFile stores a small file of another repository durably, unless it is there.
+// copyFile durably copies a small file from another repository, unless this one already has an intact copy.
 func (r Repository) copyFile(ctx context.Context, from Repository, dir, id string) error {
 	if err := r.compare(ctx, dir, id); !errors.Is(err, ErrDamaged) {
 		return err
@@ -52,8 +52,8 @@ func (r Repository) copyFile(ctx context.Context, from Repository, dir, id strin
 	return r.Store.Settle(ctx, r.Prefix+dir+"/")
 }
 
-// Copy stores a snapshot of the repository that this one was begun like, under the same ID. Only the chunks
-// that are not here travel. It returns an ErrDamaged for damage in either.
+// Copy copies a snapshot under the same ID from the repository that was passed to BeginLike. It transfers only the
+// missing chunks, and returns an ErrDamaged if either repository is damaged.
 func (r Repository) Copy(ctx context.Context, from Repository, snapshot string, reads func(int64)) error {
 	added, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, MayAdd: true, Reads: reads},
 		Command{Args: []string{"copy", "--quiet", snapshot}, From: &from})
@@ -63,7 +63,7 @@ func (r Repository) Copy(ctx context.Context, from Repository, snapshot string, 
 	if err := r.copyFile(ctx, from, snapshotsDir, snapshot); err != nil {
 		return err
 	}
-	for _, own := range added.Snapshots { // restic gives its copy another ID
+	for _, own := range added.Snapshots { // restic stores its copy of the snapshot under a different ID
 		if err := r.Store.Remove(ctx, r.key(snapshotsDir, own)); err != nil && !errors.Is(err, store.ErrDeclined) {
 			return err
 		}

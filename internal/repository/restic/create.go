@@ -24,16 +24,16 @@ import (
 // NewPassword returns a password of 256 random bits.
 func NewPassword() string { return hex.EncodeToString(random(32)) }
 
-// IsPassword reports whether NewPassword could have returned a text.
+// IsPassword reports whether text has the format of the passwords that NewPassword returns.
 func IsPassword(text string) bool { return IsID(text) }
 
 func random(n int) []byte {
 	b := make([]byte, n)
-	_, _ = rand.Read(b) // which never fails
+	_, _ = rand.Read(b) // rand.Read never fails
 	return b
 }
 
-// Exists reports whether the repository was made to its end.
+// Exists reports whether the repository was created completely, that is, whether its config file exists.
 func (r Repository) Exists(ctx context.Context) (bool, error) {
 	_, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.RecordLimit)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -42,16 +42,17 @@ func (r Repository) Exists(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// configuration is the content of configFile.
+// configuration is the decrypted content of a restic repository's config file.
 type configuration struct {
 	Version    int         `json:"version"`
 	ID         string      `json:"id"`
 	Polynomial chunker.Pol `json:"chunker_polynomial"`
 }
 
-// Create makes the repository under a prefix that was never used. restic init would spend seconds on stretching the password.
+// Create initializes a new repository. Its prefix must never have been used. Create does not run restic init, which
+// would spend seconds on stretching the password.
 func (r Repository) Create(ctx context.Context) error {
-	if _, err := Program(); err != nil { // it checks each snapshot
+	if _, err := Program(); err != nil { // fail early, because restic is needed to check each snapshot
 		return err
 	}
 	polynomial, err := chunker.RandomPolynomial()
@@ -64,11 +65,13 @@ func (r Repository) Create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	config, _ := json.Marshal(configuration{Version: 2, ID: hex.EncodeToString(random(32)), Polynomial: polynomial}) // of texts and numbers
+	// Strings and numbers always encode.
+	config, _ := json.Marshal(configuration{Version: 2, ID: hex.EncodeToString(random(32)), Polynomial: polynomial})
 	return r.begin(ctx, key, master.seal(config))
 }
 
-// begin stores the key and then the configuration, with which the repository exists.
+// begin durably stores the key file and then the config file. The config comes last, because its presence means that
+// the repository exists.
 func (r Repository) begin(ctx context.Context, key, config []byte) error {
 	id := sha256.Sum256(key)
 	if _, err := r.put(ctx, keysDir, hex.EncodeToString(id[:]), bytes.NewReader(key)); err != nil {
@@ -83,7 +86,7 @@ func (r Repository) begin(ctx context.Context, key, config []byte) error {
 	return r.Store.Settle(ctx, r.Prefix)
 }
 
-// keyFile is a repository's master key, sealed with a key that scrypt derives from the password.
+// keyFile is restic's key file: the master key, encrypted with a key that scrypt derives from the password.
 type keyFile struct {
 	Created time.Time `json:"created"`
 	KDF     string    `json:"kdf"`
@@ -91,13 +94,14 @@ type keyFile struct {
 	R       int       `json:"r"`
 	P       int       `json:"p"`
 	Salt    []byte    `json:"salt"`
-	Data    []byte    `json:"data"` // nonce, ciphertext, tag
+	Data    []byte    `json:"data"` // the nonce, the ciphertext and the authentication tag, concatenated
 }
 
-// newKeyFile returns a key file that opens at once. restic stretches a password for half a second at each start,
-// which a paused application would wait for, and which adds nothing to 256 random bits. It has no option for that.
+// newKeyFile returns a key file with cheap scrypt parameters, for which restic has no option. With its own parameters,
+// restic spends half a second on the password at every start. A paused application would have to wait for that, and
+// stretching adds no security to a password of 256 random bits.
 func newKeyFile(key masterKey, password string) ([]byte, error) {
-	master, _ := json.Marshal(key) // of bytes
+	master, _ := json.Marshal(key) // byte slices always encode
 	k := keyFile{Created: time.Now(), KDF: "scrypt", N: 1024, R: 8, P: 1, Salt: random(64)}
 	iv := random(aes.BlockSize)
 	sealed, sum, err := k.crypt(password, iv, master)
@@ -108,7 +112,7 @@ func newKeyFile(key masterKey, password string) ([]byte, error) {
 	return json.Marshal(k)
 }
 
-// openKey returns a key file, and the master key in it as JSON.
+// openKey parses a key file and decrypts it with the password. master is the master key as JSON.
 func openKey(file []byte, password string) (k keyFile, master []byte, err error) {
 	const nonce, tag = aes.BlockSize, poly1305.TagSize
 	if err := json.Unmarshal(file, &k); err != nil || len(k.Data) <= nonce+tag {
@@ -120,13 +124,14 @@ func openKey(file []byte, password string) (k keyFile, master []byte, err error)
 	return k, master, nil
 }
 
-// crypt applies AES-256-CTR, and returns the result with its Poly1305-AES tag, as restic's design document describes.
+// crypt applies AES-256-CTR to in, with a key that is derived from the password. It returns the result and its
+// Poly1305-AES tag, as restic's design document describes.
 func (k keyFile) crypt(password string, nonce, in []byte) (out []byte, tag [poly1305.TagSize]byte, err error) {
 	derived, err := scrypt.Key([]byte(password), k.Salt, k.N, k.R, k.P, 64)
 	if err != nil {
 		return nil, tag, err
 	}
-	forData, _ := aes.NewCipher(derived[:32]) // the sizes are right
+	forData, _ := aes.NewCipher(derived[:32]) // the key sizes are valid
 	forTag, _ := aes.NewCipher(derived[32:48])
 	out = make([]byte, len(in))
 	cipher.NewCTR(forData, nonce).XORKeyStream(out, in)

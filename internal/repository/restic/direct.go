@@ -13,10 +13,12 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Direct lets the restic that run starts write to the storage itself. What it has added is what is new there:
-// the index and the snapshot are read back, the packs are not.
+// Direct runs a backup in which the restic that run starts on a host writes straight to the storage, bypassing requeen.
+// It finds out what was added by listing the repository before and after. The new index and snapshot files are read
+// back, but the packs are not.
 //
-// That restic leaves a lock where it is killed. The caller keeps runs apart, so every lock here is stale.
+// Such a restic leaves its lock in the storage if it is killed. The caller prevents concurrent runs, so Direct removes
+// all existing locks as stale.
 func (r Repository) Direct(ctx context.Context, run Remote) (Added, error) {
 	settings, err := r.settings(ctx)
 	if err != nil {
@@ -27,7 +29,8 @@ func (r Repository) Direct(ctx context.Context, run Remote) (Added, error) {
 		return Added{}, err
 	}
 	for _, lock := range before[locksDir] {
-		if err := r.Store.Remove(ctx, r.key(locksDir, lock.Name)); err != nil && !errors.Is(err, store.ErrDeclined) { // no backup waits for such a lock
+		// A lock that the storage refuses to delete is harmless, because it blocks no backup.
+		if err := r.Store.Remove(ctx, r.key(locksDir, lock.Name)); err != nil && !errors.Is(err, store.ErrDeclined) {
 			return Added{}, err
 		}
 	}
@@ -37,7 +40,8 @@ func (r Repository) Direct(ctx context.Context, run Remote) (Added, error) {
 	return r.addedSince(ctx, before)
 }
 
-// Share lets the restic that run starts read from the storage itself. written gets the bytes that it has written so far.
+// Share lets the restic that run starts on a host read straight from the storage, bypassing requeen. written is called
+// with the number of bytes that this restic has restored so far.
 func (r Repository) Share(ctx context.Context, written func(int64), run Remote) error {
 	settings, err := r.settings(ctx)
 	if err != nil {
@@ -46,7 +50,7 @@ func (r Repository) Share(ctx context.Context, written func(int64), run Remote) 
 	return r.runWith(ctx, settings, &countLines{report: written}, run)
 }
 
-// countLines reports the number of each line that is written to it.
+// countLines is a writer that parses each line as a decimal number, and passes the number to report.
 type countLines struct {
 	report func(int64)
 	number int64
@@ -64,6 +68,8 @@ func (c *countLines) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// settings returns the environment variables, including credentials, with which a host's restic reaches the storage. It
+// returns an error for a storage that hosts can't reach.
 func (r Repository) settings(ctx context.Context) (map[string]string, error) {
 	storage, ok := store.As[store.Shared](r.Store)
 	if !ok {
@@ -72,8 +78,10 @@ func (r Repository) settings(ctx context.Context) (map[string]string, error) {
 	return storage.ResticSettings(ctx, strings.TrimSuffix(r.Prefix, "/"))
 }
 
+// runWith calls run for a restic that accesses the storage directly. said receives what the host writes to the
+// connection.
 func (r Repository) runWith(ctx context.Context, settings map[string]string, said io.Writer, run Remote) error {
-	silent, end := net.Pipe() // the host ends its restic when this does
+	silent, end := net.Pipe() // the host stops its restic when this pipe is closed
 	defer func() { _ = end.Close() }()
 	return run(ctx, login(r.Password, settings), struct {
 		io.Reader
@@ -81,7 +89,8 @@ func (r Repository) runWith(ctx context.Context, settings map[string]string, sai
 	}{silent, said})
 }
 
-// login returns the password and the settings as one line. Its words are NAME=VALUE, for printf %b.
+// login encodes the password and the settings as one line for the host's script. The password is followed by NAME=VALUE
+// words, which are escaped for printf %b.
 func login(password string, settings map[string]string) string {
 	escape := strings.NewReplacer(`\`, `\\`, " ", `\0040`, "\t", `\0011`, "\n", `\0012`)
 	words := []string{password}
@@ -91,7 +100,7 @@ func login(password string, settings map[string]string) string {
 	return strings.Join(words, " ")
 }
 
-// content returns the files that restic adds, by their directories.
+// content lists the repository's locks, snapshots, indexes and packs, keyed by directory.
 func (r Repository) content(ctx context.Context) (map[string][]entry, error) {
 	all := map[string][]entry{}
 	for _, dir := range []string{locksDir, snapshotsDir, indexDir, dataDir} {
@@ -103,6 +112,8 @@ func (r Repository) content(ctx context.Context) (map[string][]entry, error) {
 	return all, nil
 }
 
+// addedSince returns what the repository has gained since the listing before. It verifies the new index and snapshot
+// files, and returns an error if there is no new snapshot.
 func (r Repository) addedSince(ctx context.Context, before map[string][]entry) (added Added, err error) {
 	store.Refresh(ctx, r.Store, r.Prefix)
 	after, err := r.content(ctx)
@@ -115,7 +126,8 @@ func (r Repository) addedSince(ctx context.Context, before map[string][]entry) (
 			known[e] = true
 		}
 		for _, e := range slices.DeleteFunc(after[dir], func(e entry) bool { return known[e] }) {
-			if added.Bytes += e.Size; dir == dataDir {
+			added.Bytes += e.Size
+			if dir == dataDir {
 				continue
 			}
 			if err := r.compare(ctx, dir, e.Name); err != nil {

@@ -11,18 +11,24 @@ import (
 )
 
 const (
-	// linkLife is how long a link may be used to begin a download. A host does so at once.
+	// linkLife is how long a presigned URL is valid for starting a download. It is short, because a host starts at
+	// once.
 	linkLife = 5 * time.Minute
-	// smallestLinked is the size from which a part of a pack is worth a further request.
+	// smallestLinked is the size of the smallest range of a pack for which a redirect to the storage is worth the extra
+	// request.
 	smallestLinked = 64 << 10
 )
 
-// sendLink answers a request for a part of a pack with a signed link, and reports whether it did. The link allows nothing
-// but to read that pack, which the host may read anyway.
+// sendLink redirects a request for a range of a pack to a presigned URL of the storage, and reports whether it did. The
+// URL only permits reading that pack, which the host may read anyway.
 func (s *server) sendLink(w http.ResponseWriter, r *http.Request, dir, id string, length int64) bool {
 	signer, canSign := store.As[store.Signer](s.Store)
-	isWanted := r.Header.Get(packs.LinkHeader) != "" && r.Method == http.MethodGet && dir == dataDir && length >= smallestLinked
-	if !canSign || !isWanted || !s.access.MayUseLinks {
+	if !canSign || !s.access.MayUseLinks {
+		return false
+	}
+	acceptsLink := r.Header.Get(packs.LinkHeader) != ""
+	isPackDownload := r.Method == http.MethodGet && dir == dataDir
+	if !acceptsLink || !isPackDownload || length < smallestLinked {
 		return false
 	}
 	link, err := signer.SignedLink(r.Context(), s.key(dir, id), linkLife)
@@ -37,21 +43,21 @@ func (s *server) sendLink(w http.ResponseWriter, r *http.Request, dir, id string
 	return true
 }
 
-// countFetched counts the bytes that a host reports to have fetched by links.
+// countFetched adds to the progress the bytes that a host reports having downloaded through presigned URLs.
 func (s *server) countFetched(r *http.Request) {
 	if bytes, err := strconv.ParseInt(r.URL.Query().Get("bytes"), 10, 64); err == nil && bytes > 0 {
 		s.count(bytes)
 	}
 }
 
-// sendAuthorities sends the certificates that a host needs to trust the links. Their file may also hold private keys,
-// which stay here.
+// sendAuthorities sends the CA certificates that a host needs to trust the storage's presigned URLs. The CA bundle may
+// also contain private keys, which are never sent.
 func (s *server) sendAuthorities(w http.ResponseWriter, r *http.Request) {
 	signer, canSign := store.As[store.Signer](s.Store)
 	if !canSign {
 		return
 	}
-	bundle, _ := signer.LinkAuthorities(r.Context()) // without them a link fails, and requeen sends the data
+	bundle, _ := signer.LinkAuthorities(r.Context()) // without them the host's download fails, and requeen sends the data
 	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == "CERTIFICATE" {
 			_ = pem.Encode(w, block) // the host notices a broken connection

@@ -13,10 +13,10 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// ErrNoDirectory reports that a backup, which can be read, lacks a directory.
+// ErrNoDirectory reports that a backup is readable, but does not contain the requested directory.
 var ErrNoDirectory = errors.New("the backup has no such directory")
 
-// listedNode is the part of a node that a listing or a search needs.
+// listedNode holds only those fields of a tree entry that listings and searches need.
 type listedNode struct {
 	Name, Type, Subtree string
 	Size                int64
@@ -25,10 +25,14 @@ type listedNode struct {
 }
 
 func (n listedNode) match() Match {
-	return Match{Path: n.Name, IsDirectory: n.Type == "dir", IsSpecial: n.Type != "dir" && n.Type != "file", Target: n.Target, Size: n.Size, Modified: n.Modified}
+	return Match{
+		Path: n.Name, IsDirectory: n.Type == "dir", IsSpecial: n.Type != "dir" && n.Type != "file",
+		Target: n.Target, Size: n.Size, Modified: n.Modified,
+	}
 }
 
-// parseListing decodes a tree in one pass, which parseDirectory can't: it keeps each node's text.
+// parseListing decodes the entries of a tree in a single pass. parseDirectory needs two, because it keeps each entry's
+// JSON.
 func parseListing(text []byte) (_ []listedNode, err error) {
 	var tree struct{ Nodes []listedNode }
 	if err := json.Unmarshal(text, &tree); err != nil {
@@ -42,14 +46,15 @@ func parseListing(text []byte) (_ []listedNode, err error) {
 	return tree.Nodes, nil
 }
 
-// Directory returns the entries of a directory in a folder of a snapshot. The directory "" is the source's top.
+// Directory returns the entries of the directory name in the source that a snapshot's folder holds. name is "" for the
+// source's root. It returns ErrNoDirectory if there is no such directory.
 func (s *Search) Directory(ctx context.Context, snapshot, folder, name string) ([]Match, error) {
 	sources, err := s.directoryOf(ctx, snapshot, folder)
 	if err != nil {
 		return nil, err
 	}
 	nodes, err := parseListing(sources.text())
-	if len(nodes) == 1 && nodes[0].Subtree != "" { // the source's directory, not its single file
+	if len(nodes) == 1 && nodes[0].Subtree != "" { // the source is a directory, not a single file
 		name = nodes[0].Name + "/" + name
 	}
 	for part := range strings.FieldsFuncSeq(name, func(r rune) bool { return r == '/' }) {

@@ -16,12 +16,13 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// node is a file or a directory in a tree, as JSON. One of restic's keeps all that any version has written.
+// node is the raw JSON of one entry of a restic tree, such as a file or a directory. Keeping the JSON preserves all
+// fields that any version of restic has written.
 type node []byte
 
-// nodeFields are the fields of a node that are read or written here.
+// nodeFields holds those fields of a tree entry that this package reads or writes.
 type nodeFields struct {
-	Name       string          `json:"name"` // as strconv.Quote writes it, without the quotes
+	Name       string          `json:"name"` // escaped as by strconv.Quote, without the surrounding quotes
 	Type       string          `json:"type"`
 	Mode       fs.FileMode     `json:"mode,omitempty"`
 	Modified   time.Time       `json:"mtime"`
@@ -46,13 +47,15 @@ type attribute struct {
 	Value []byte `json:"value"`
 }
 
-// fields returns the zero value for a nil node. Any other was parsed before.
+// fields decodes the node, and returns the zero value for a nil node. Decoding can't fail, because every other node has
+// been parsed before.
 func (n node) fields() (f nodeFields) {
 	_ = json.Unmarshal(n, &f)
 	return f
 }
 
-// linkedID is the same for all names of a file, and zero for what has one name.
+// linkedID returns the device and inode that all hard links to a regular file share. It returns the zero value for any
+// other entry, and for a file with only one link.
 func (f nodeFields) linkedID() changes.FileID {
 	if f.Type != nodeTypes[0] || f.Links <= 1 {
 		return changes.FileID{}
@@ -60,35 +63,43 @@ func (f nodeFields) linkedID() changes.FileID {
 	return changes.FileID{Device: f.DeviceID, Inode: f.Inode}
 }
 
+// blobs returns the IDs of the data blobs that make up a file's content, in order.
 func (f nodeFields) blobs() (ids []string) {
-	_ = json.Unmarshal(f.Content, &ids) // a directory has none
+	_ = json.Unmarshal(f.Content, &ids) // a directory has no content
 	return ids
 }
 
-// with returns the node with one field replaced, nil for nil.
+// with returns a copy of the node in which one JSON field is set to value. It returns nil for a nil node.
 func (n node) with(field string, value json.RawMessage) node {
 	var all map[string]json.RawMessage
 	if json.Unmarshal(n, &all) != nil {
 		return nil
 	}
 	all[field] = value
-	text, _ := json.Marshal(all) // of valid JSON
+	text, _ := json.Marshal(all) // valid JSON always encodes
 	return text
 }
 
+// quoted returns plain as a JSON string. plain must need no escaping.
 func quoted(plain string) json.RawMessage { return json.RawMessage(`"` + plain + `"`) }
 
+// nodeTypes maps the type bits of a file mode to restic's node types.
 var nodeTypes = map[fs.FileMode]string{0: "file", fs.ModeDir: "dir", fs.ModeSymlink: "symlink", fs.ModeNamedPipe: "fifo",
 	fs.ModeDevice: "dev", fs.ModeDevice | fs.ModeCharDevice: "chardev"}
 
-// newNode returns the node of an entry, with the content of another. It has no ctime, so the next backup reads its file.
+// newNode returns the node for a changed entry, with the size and the blobs of content. The node has no ctime, which
+// makes the next backup read the file again.
 func newNode(e *changes.Entry, content nodeFields) node {
-	name, modified := strconv.Quote(path.Base(e.Path)), e.Modified.UTC()
-	if modified.Year() < 0 || modified.Year() > 9999 { // JSON has no such time
+	name := strconv.Quote(path.Base(e.Path))
+	modified := e.Modified.UTC()
+	if modified.Year() < 0 || modified.Year() > 9999 { // JSON can't encode such a time
 		modified = time.Time{}
 	}
-	f := nodeFields{Name: name[1 : len(name)-1], Type: nodeTypes[e.Mode.Type()], Mode: e.Mode, Modified: modified, Accessed: modified,
-		UID: e.UID, GID: e.GID, Inode: e.Inode, DeviceID: e.Device, Target: e.Target, Device: e.Number, Size: content.Size, Content: content.Content}
+	f := nodeFields{
+		Name: name[1 : len(name)-1], Type: nodeTypes[e.Mode.Type()], Mode: e.Mode, Modified: modified, Accessed: modified,
+		UID: e.UID, GID: e.GID, Inode: e.Inode, DeviceID: e.Device, Target: e.Target, Device: e.Number,
+		Size: content.Size, Content: content.Content,
+	}
 	if !e.Mode.IsDir() {
 		f.Links = e.Links
 	}
@@ -98,18 +109,20 @@ func newNode(e *changes.Entry, content nodeFields) node {
 	for _, name := range slices.Sorted(maps.Keys(e.Attributes)) {
 		f.Attributes = append(f.Attributes, attribute{name, e.Attributes[name]})
 	}
-	text, _ := json.Marshal(f) // its times were checked
+	text, _ := json.Marshal(f) // only an invalid time could fail, and that was replaced above
 	return text
 }
 
-// madeUpTime is that of nodes which stand for nothing on a host.
+// madeUpTime is the fixed timestamp of the nodes and snapshots that requeen creates and that correspond to nothing on a
+// host.
 var madeUpTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
+// folderNode returns the node for a top-level directory of a snapshot. The caller sets its subtree.
 func folderNode(name string) node {
 	return newNode(&changes.Entry{Path: name, Mode: fs.ModeDir | 0o700, Modified: madeUpTime}, nodeFields{})
 }
 
-// directory is the content of a tree, by name.
+// directory holds the entries of a restic tree, keyed by file name.
 type directory map[string]node
 
 func parseDirectory(text []byte) (directory, error) {
@@ -134,7 +147,8 @@ func parseDirectory(text []byte) (directory, error) {
 	return d, nil
 }
 
-// text returns the tree. restic finds a node by bisection, so they are sorted.
+// text returns the directory as the JSON of a restic tree. The entries are sorted by name, because restic finds them by
+// binary search.
 func (d directory) text() []byte {
 	nodes := lists.Map(slices.Sorted(maps.Keys(d)), func(name string) []byte { return d[name] })
 	return slices.Concat([]byte(`{"nodes":[`), bytes.Join(nodes, []byte(",")), []byte("]}\n"))

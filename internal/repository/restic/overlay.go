@@ -10,7 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// overlay is a store that keeps new objects in memory. Nothing may be added while it is read.
+// overlay is a store that keeps new objects in memory, and reads all others from the underlying store. It has no
+// locking, so nothing may be added while it is being read.
 type overlay struct {
 	store.Store
 	added map[string][]byte

@@ -15,18 +15,18 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Contents is a listing of a repository.
+// Contents summarizes a listing of all files in a restic repository.
 type Contents struct {
 	Marks     Marks
 	Snapshots []string
 	Bytes     int64
-	Written   time.Time    // when the newest file was
-	Key       store.Object // as old as the repository
+	Written   time.Time    // the modification time of the newest file
+	Key       store.Object // the key file, whose age is that of the repository
 
 	objects []store.Object
 }
 
-// List lists the whole repository.
+// List lists all files of the repository, and returns their summary.
 func (r Repository) List(ctx context.Context) (Contents, error) {
 	objects, err := r.Store.List(ctx, r.Prefix)
 	c := Contents{objects: objects}
@@ -39,22 +39,23 @@ func (r Repository) List(ctx context.Context) (Contents, error) {
 		case dir == keysDir+"/" && IsID(name):
 			c.Key = o
 		}
-		if c.Bytes += o.Size; o.Modified.After(c.Written) {
+		c.Bytes += o.Size
+		if o.Modified.After(c.Written) {
 			c.Written = o.Modified
 		}
 	}
 	return c, err
 }
 
-// Unneeded returns the snapshots beside the needed ones.
+// Unneeded returns the IDs of the repository's snapshots that are not in needed.
 func (c Contents) Unneeded(needed []string) []string {
 	return slices.DeleteFunc(slices.Clone(c.Snapshots), func(id string) bool { return slices.Contains(needed, id) })
 }
 
-// IsHalfPruned reports whether data of snapshots that are gone are still there.
+// IsHalfPruned reports whether snapshots were removed, but their data has not been pruned yet.
 func (c Contents) IsHalfPruned() bool { return c.Marks.Has(released) }
 
-// Sweep removes the files that a killed process has left unfinished before a time.
+// Sweep removes the temporary files that killed processes have left, if they were last modified before the given time.
 func (r Repository) Sweep(ctx context.Context, c Contents, before time.Time) error {
 	for _, o := range c.objects {
 		if layout.Unfinished.MatchString(o.Key) && o.Modified.Before(before) {
@@ -66,8 +67,9 @@ func (r Repository) Sweep(ctx context.Context, c Contents, before time.Time) err
 	return nil
 }
 
-// Remove removes the whole repository, and needs no password. No file outlasts one that it names, wherever
-// the removal ends: a copy may begin the repository again.
+// Remove deletes the whole repository, and needs no password. It deletes each file before the files that it refers to,
+// so an interrupted removal leaves no dangling references. That matters because a later copy may recreate the
+// repository.
 func (r Repository) Remove(ctx context.Context, c Contents) error {
 	dirs := []string{r.Prefix}
 	left := slices.Clone(c.objects)
@@ -101,8 +103,9 @@ func (r Repository) Remove(ctx context.Context, c Contents) error {
 	return err
 }
 
-// Release removes the snapshots beside the needed ones, and needs no password. Their data go with Prune. It is
-// an ErrDeclined, and removes nothing, where the storage keeps new files: restic could not replace its index there.
+// Release removes all snapshots that are not in needed, and leaves their data for Prune. It needs no password. If the
+// storage forbids deleting new files, restic could not replace its index, so Release removes nothing and returns a
+// store.ErrDeclined.
 func (r Repository) Release(ctx context.Context, c Contents, needed []string) error {
 	err := store.WriteAll(ctx, r.Store, r.Prefix+string(probe), []byte("\n"))
 	if err == nil {
@@ -111,7 +114,7 @@ func (r Repository) Release(ctx context.Context, c Contents, needed []string) er
 	if err == nil {
 		err = r.Set(ctx, released, "restic prune is due")
 	}
-	if err != nil && !repoerr.IsFull(err) { // a full disk is where people remove backups
+	if err != nil && !repoerr.IsFull(err) { // continue on a full disk, since freeing space is why people remove backups
 		return err
 	}
 	for _, id := range c.Unneeded(needed) {
@@ -119,24 +122,27 @@ func (r Repository) Release(ctx context.Context, c Contents, needed []string) er
 			return err
 		}
 	}
-	return r.Store.Settle(ctx, r.Prefix+snapshotsDir+"/") // a snapshot that is there has its data
+	// The removals must be durable before a prune, or a snapshot could reappear without its data.
+	return r.Store.Settle(ctx, r.Prefix+snapshotsDir+"/")
 }
 
-// A prune rewrites packs that are partly unused: at most a twentieth of the repository, or leastRepack bytes.
+// A prune rewrites partly unused packs. It repacks at most 1/repackShare of the repository, or leastRepack bytes if
+// that is more.
 const (
 	repackShare = 20
 	leastRepack = 256 << 20
 )
 
-// Prune removes the data that none of the needed snapshots has. It may be interrupted anywhere.
+// Prune runs restic prune to delete the data that none of the needed snapshots uses. It is safe to interrupt at any
+// point.
 func (r Repository) Prune(ctx context.Context, c Contents, needed []string, reads func(int64)) error {
 	unused := "10%"
-	if c.IsHalfPruned() { // an interrupted prune leaves duplicates, which older restics don't count as unused
+	if c.IsHalfPruned() { // an interrupted prune leaves duplicates, which older restic versions don't count as unused
 		unused = "0"
 	}
 	prune := func(repack int64) error {
-		_, err := r.Run(ctx, Access{Snapshots: needed, MayAdd: true, MayRemove: true, Reads: reads},
-			Command{Args: []string{"prune", "--quiet", "--max-unused=" + unused, "--max-repack-size=" + strconv.FormatInt(repack, 10)}})
+		args := []string{"prune", "--quiet", "--max-unused=" + unused, "--max-repack-size=" + strconv.FormatInt(repack, 10)}
+		_, err := r.Run(ctx, Access{Snapshots: needed, MayAdd: true, MayRemove: true, Reads: reads}, Command{Args: args})
 		return err
 	}
 	err := prune(max(c.Bytes/repackShare, leastRepack))
@@ -149,7 +155,7 @@ func (r Repository) Prune(ctx context.Context, c Contents, needed []string, read
 	return r.Clear(ctx, released)
 }
 
-// Lacks returns an ErrDamaged if one of the needed snapshots is not there.
+// Lacks returns an ErrDamaged if one of the needed snapshots is missing from the listing.
 func (c Contents) Lacks(needed []string) error {
 	for _, id := range needed {
 		if !slices.Contains(c.Snapshots, id) {
@@ -159,7 +165,8 @@ func (c Contents) Lacks(needed []string) error {
 	return nil
 }
 
-// remove removes a file for restic. An index must not come back after a power cut without the packs that it names.
+// remove deletes a file at restic's request. The deletion of an index is made durable at once, or a power failure could
+// bring the index back without its packs.
 func (s *server) remove(ctx context.Context, dir, id string) error {
 	if err := s.Store.Remove(ctx, s.key(dir, id)); err != nil || dir != indexDir {
 		return err

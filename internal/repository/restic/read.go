@@ -12,14 +12,15 @@ import (
 	"strings"
 )
 
-// StreamName is the one file of a snapshot that holds a tar archive, as a SwapReader returns it.
+// StreamName is the name of the file in a snapshot that holds a source which was backed up as one tar stream. The
+// archive's bytes are encoded by SwapReader.
 const StreamName = "data.tar.swapped"
 
-// DumpName is the one file of a snapshot that holds the output of a database's command.
+// DumpName is the name of the file in a snapshot that holds the output of a database's dump command.
 const DumpName = "dump"
 
-// Check proves that a snapshot's index and directories can be read, and that every pack which they name is
-// there with its size. It reads no file's content.
+// Check verifies that the index and a snapshot's directories can be read, and that every pack which they refer to
+// exists with the right size. It reads no file contents.
 func (r Repository) Check(ctx context.Context, snapshot string) error {
 	if err := r.compare(ctx, snapshotsDir, snapshot); err != nil {
 		return err
@@ -27,11 +28,13 @@ func (r Repository) Check(ctx context.Context, snapshot string) error {
 	return r.CheckAll(ctx, []string{snapshot})
 }
 
-// damageWords are those by which restic reports bytes that it can't use. A file that is missing or too short
-// the server reports itself. Any other failure, such as a full disk or a restic that is too old, says nothing of the data.
-var damageWords = regexp.MustCompile(`repository contains errors|ciphertext verification failed|not found in (repository|index)|invalid data|wrong data|no key found|decrypting blob`)
+// damageWords matches the messages with which restic reports corrupt data. Missing and truncated files are reported by
+// this package's server instead. Any other failure, such as a full disk or an outdated restic, is no evidence of
+// damage.
+var damageWords = regexp.MustCompile(`repository contains errors|ciphertext verification failed|` +
+	`not found in (repository|index)|invalid data|wrong data|no key found|decrypting blob`)
 
-// asDamage judges a failure by restic's words.
+// asDamage wraps err in ErrDamaged if restic's error output reports corrupt data. It returns any other error unchanged.
 func asDamage(err error) error {
 	if exit := new(ExitError); errors.As(err, &exit) && damageWords.MatchString(exit.Said) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -39,22 +42,27 @@ func asDamage(err error) error {
 	return err
 }
 
-// errMissing is the ErrDamaged of a file that restic has asked for.
+// errMissing is the ErrDamaged for a file that restic has requested and that does not exist.
 var errMissing = fmt.Errorf("%w: a file is missing", ErrDamaged)
 
-// dump writes a file or a directory of a snapshot. Readers take no lock, so a prune may move its chunks meanwhile.
+// dump runs restic dump to write a file, or a directory as a tar archive, from a snapshot. It takes no lock, so it
+// fails if a concurrent prune moves the chunks.
 func (r Repository) dump(ctx context.Context, snapshot, name string, reads func(int64), to io.Writer) error {
-	_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, Reads: reads}, Command{Args: []string{"dump", "--no-lock", snapshot, name}, Stdout: to})
+	command := Command{Args: []string{"dump", "--no-lock", snapshot, name}, Stdout: to}
+	_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, Reads: reads}, command)
 	if errors.Is(err, errMissing) && r.Check(ctx, snapshot) == nil {
 		return errors.New("its restic repository was pruned while it was read")
 	}
-	if base := path.Base(name); err == nil && base != StreamName && base != DumpName {
+	base := path.Base(name)
+	isSingleFile := base == StreamName || base == DumpName
+	if err == nil && !isSingleFile {
 		return r.checkDirectories(ctx, snapshot, strings.TrimPrefix(name, "/"))
 	}
 	return r.explain(ctx, err)
 }
 
-// checkDirectories reads the directories of a folder. At an unreadable one the dump of restic 0.14 ends with status 0.
+// checkDirectories returns an error if a directory in a snapshot's folder is unreadable. The check is needed because
+// restic 0.14's dump exits with status 0 in that case.
 func (r Repository) checkDirectories(ctx context.Context, snapshot, folder string) error {
 	search, err := r.NewSearch(ctx, func(string) bool { return false })
 	if err == nil {
@@ -63,12 +71,14 @@ func (r Repository) checkDirectories(ctx context.Context, snapshot, folder strin
 	if !isDamage(err) {
 		return err
 	}
-	readable, err := NewSalvager(r).Salvage(ctx, snapshot, Scope{Folder: folder, NamesOnly: true}, nil) // the damage may be elsewhere in a pack
+	// The search reads whole packs, so the damage may be in a part of a pack that this folder does not use.
+	readable, err := NewSalvager(r).Salvage(ctx, snapshot, Scope{Folder: folder, NamesOnly: true}, nil)
 	return cmp.Or(err, readable.Damage)
 }
 
-// Archive returns a folder of a snapshot, or with "" all of it, as a tar archive from ./ on. Of a tree it has the
-// files, directories and symbolic links. It is whole only if it ends with io.EOF.
+// Archive returns a snapshot's folder, or the whole snapshot if folder is "", as a tar archive whose paths start with
+// "./". If isStream is set, that is the archive stored in StreamName. Otherwise it holds the folder's files,
+// directories and symbolic links. The archive is complete only if the reader ends with io.EOF.
 func (r Repository) Archive(ctx context.Context, snapshot, folder string, isStream bool, reads func(int64)) io.ReadCloser {
 	if isStream {
 		in := r.file(ctx, snapshot, path.Join("/", folder, StreamName), reads)
@@ -77,18 +87,25 @@ func (r Repository) Archive(ctx context.Context, snapshot, folder string, isStre
 			io.Closer
 		}{SwapReader{in}, in}
 	}
-	return converted(ctx, r.file(ctx, snapshot, "/"+folder, reads), func(to io.Writer, archive io.Reader) error { return withoutTop(to, archive, folder) })
+	return converted(ctx, r.file(ctx, snapshot, "/"+folder, reads), func(to io.Writer, archive io.Reader) error {
+		return withoutTop(to, archive, folder)
+	})
 }
 
-// Dump returns what convert makes of a dump in a snapshot. It is whole only if it ends with io.EOF.
-func (r Repository) Dump(ctx context.Context, snapshot, folder string, reads func(int64), convert func(io.Writer, io.Reader) error) io.ReadCloser {
+// Dump returns the database dump in a snapshot's folder, transformed by convert. The output is complete only if the
+// reader ends with io.EOF.
+func (r Repository) Dump(
+	ctx context.Context, snapshot, folder string, reads func(int64), convert func(io.Writer, io.Reader) error,
+) io.ReadCloser {
 	return converted(ctx, r.file(ctx, snapshot, path.Join("/", folder, DumpName), reads), convert)
 }
 
+// file returns a reader of the output of restic dump for a path in a snapshot.
 func (r Repository) file(ctx context.Context, snapshot, name string, reads func(int64)) io.ReadCloser {
 	return produce(ctx, func(ctx context.Context, to io.Writer) error { return r.dump(ctx, snapshot, name, reads, to) })
 }
 
+// converted returns a reader of what convert writes while it reads from. It closes from afterwards.
 func converted(ctx context.Context, from io.ReadCloser, convert func(io.Writer, io.Reader) error) io.ReadCloser {
 	return produce(ctx, func(_ context.Context, to io.Writer) error {
 		defer func() { _ = from.Close() }()
@@ -96,13 +113,15 @@ func converted(ctx context.Context, from io.ReadCloser, convert func(io.Writer, 
 	})
 }
 
-// withoutTop copies an archive of one directory or file in a folder, with "." in place of that directory's name.
+// withoutTop copies a tar archive of a folder that contains one directory or file. It strips the folder and that
+// directory from each path, so that all paths start with "./".
 func withoutTop(to io.Writer, archive io.Reader, folder string) error {
 	in, out, buffer := tar.NewReader(archive), tar.NewWriter(to), make([]byte, copyBuffer)
 	for {
 		header, err := in.Next()
 		if errors.Is(err, io.EOF) {
-			if _, err := io.Copy(io.Discard, archive); err != nil { // restic's status comes last
+			// a failure of restic only shows at the end of its output
+			if _, err := io.Copy(io.Discard, archive); err != nil {
 				return err
 			}
 			return out.Close()
@@ -115,7 +134,9 @@ func withoutTop(to io.Writer, archive io.Reader, folder string) error {
 			continue
 		}
 		top, below, isInside := strings.Cut(name, "/")
-		if header.Name, header.Format = "./"+below, tar.FormatPAX; !isInside && header.Typeflag != tar.TypeDir {
+		header.Name = "./" + below
+		header.Format = tar.FormatPAX
+		if !isInside && header.Typeflag != tar.TypeDir {
 			header.Name = "./" + top
 		}
 		if err := out.WriteHeader(header); err != nil {
@@ -127,13 +148,15 @@ func withoutTop(to io.Writer, archive io.Reader, folder string) error {
 	}
 }
 
-// produced is a stream whose writer has ended when Close returns.
+// produced is the reading end of a pipe that a goroutine writes to. Close cancels that goroutine and waits for it.
 type produced struct {
 	*io.PipeReader
 	cancel context.CancelFunc
 	ended  chan struct{}
 }
 
+// produce runs write in a goroutine, and returns a reader of its output. The reader ends with write's error, or with
+// io.EOF.
 func produce(ctx context.Context, write func(context.Context, io.Writer) error) io.ReadCloser {
 	ctx, cancel := context.WithCancel(ctx)
 	r, w := io.Pipe()

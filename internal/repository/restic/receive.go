@@ -12,31 +12,38 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// A pack that goes to a bucket is held in memory, and on a slow link it takes long to arrive. So where many hosts
-// send, each pack arrives on the disk, and is in memory only on its way to the storage.
+// A pack must be in memory while it is uploaded to a bucket, and it can take long to arrive from a host over a slow
+// link. So when many hosts send at once, each pack is first spooled to disk, and is in memory only during its upload.
 
 const (
-	// spoolRoom has to stay free on the disk, which may be a manager's.
+	// spoolRoom is the free disk space in bytes below which packs are not spooled. The disk may belong to a swarm
+	// manager, so it must not fill up.
 	spoolRoom = 1 << 30
-	// spooledAtOnce is how many packs from the disk are sent to the storage side by side.
+	// spooledAtOnce is the maximum number of spooled packs that are uploaded to the storage concurrently.
 	spooledAtOnce = 5
-	// hostMemory is what one host takes beside its packs: uploadWindow, buffers, and ssh.
+	// hostMemory is the memory in bytes that serving one host needs apart from its packs: the upload window, buffers
+	// and ssh.
 	hostMemory = 12 << 20
-	// PacksPerHost is how many packs one of many hosts sends at a time.
+	// PacksPerHost is the number of packs that each host uploads concurrently when many hosts are backed up at once.
 	PacksPerHost = 2
 )
 
+// sendingSpooled is the semaphore that limits concurrent uploads of spooled packs.
 var sendingSpooled = make(chan struct{}, spooledAtOnce)
 
-// hasSpoolRoom reports whether packs can wait on a disk. A tmpfs is memory.
+// hasSpoolRoom reports whether the temporary directory is writable and has enough free space to spool packs. A tmpfs
+// does not qualify, because it uses memory.
 func hasSpoolRoom() bool {
 	const tmpfs = 0x01021994
 	var disk unix.Statfs_t
 	dir := scratchPlace()
-	return unix.Access(dir, unix.W_OK) == nil && unix.Statfs(dir, &disk) == nil && disk.Type != tmpfs && changes.Free(dir) >= spoolRoom
+	if unix.Access(dir, unix.W_OK) != nil || unix.Statfs(dir, &disk) != nil {
+		return false
+	}
+	return disk.Type != tmpfs && changes.Free(dir) >= spoolRoom
 }
 
-// MemoryPerHost returns the bytes that each of many hosts takes on this machine while it is served.
+// MemoryPerHost returns how many bytes of this machine's memory each host needs when many hosts are backed up at once.
 func MemoryPerHost() int64 {
 	if hasSpoolRoom() {
 		return hostMemory
@@ -44,7 +51,7 @@ func MemoryPerHost() int64 {
 	return hostMemory + PacksPerHost*(packSize+packSize/4)
 }
 
-// receive returns the bytes of a pack, which are the caller's until it calls release.
+// receive reads a pack from body into memory. The caller may use content until it calls release.
 func (s *server) receive(ctx context.Context, body io.Reader, size int64) (content []byte, release func(), err error) {
 	if s.access.IsOneOfMany && hasSpoolRoom() {
 		if file, err := os.CreateTemp(scratchPlace(), "requeen-pack-"); err == nil {
@@ -52,7 +59,8 @@ func (s *server) receive(ctx context.Context, body io.Reader, size int64) (conte
 			return receiveThrough(ctx, file, body, size)
 		}
 	}
-	if s.mu.Lock(); len(s.buffers) > 0 {
+	s.mu.Lock()
+	if len(s.buffers) > 0 {
 		content, s.buffers = s.buffers[0][:0], s.buffers[1:]
 	}
 	s.mu.Unlock()
@@ -61,8 +69,11 @@ func (s *server) receive(ctx context.Context, body io.Reader, size int64) (conte
 	return content, func() { s.mu.Lock(); s.buffers = append(s.buffers, content); s.mu.Unlock() }, err
 }
 
-// receiveThrough is receive by way of an empty file, whose name it removes first.
-func receiveThrough(ctx context.Context, file *os.File, body io.Reader, size int64) (content []byte, release func(), err error) {
+// receiveThrough spools a pack to the empty file, waits for a free upload slot, and then reads the pack into memory. It
+// unlinks the file first, so that a crash leaves nothing behind. The caller frees the slot with release.
+func receiveThrough(
+	ctx context.Context, file *os.File, body io.Reader, size int64,
+) (content []byte, release func(), err error) {
 	if err = os.Remove(file.Name()); err == nil {
 		_, err = io.CopyN(file, body, size)
 	}

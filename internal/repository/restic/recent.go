@@ -8,14 +8,15 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// mostRecent bounds the bytes in a Recent.
+// mostRecent is the maximum total size in bytes of the files that a Recent caches.
 const mostRecent = 32 << 20
 
-// Recent holds the files that Compose has read and compared with their names, for the check that follows it at once.
-// The files that Compose adds are not among them. The zero value is ready, and nil holds nothing.
+// Recent caches the repository files that Compose has read and verified, so that the check which follows does not
+// download them again. Files that Compose adds are not cached. The zero value is ready to use, and a nil *Recent caches
+// nothing.
 type Recent struct {
 	mu    sync.Mutex
-	files map[string][]byte // by their keys
+	files map[string][]byte // keyed by storage key
 	bytes int
 }
 
@@ -29,10 +30,12 @@ func (r *Recent) add(key string, content []byte) {
 		r.files = map[string][]byte{}
 	}
 	if r.files[key] == nil && r.bytes+len(content) <= mostRecent {
-		r.files[key], r.bytes = content, r.bytes+len(content)
+		r.files[key] = content
+		r.bytes += len(content)
 	}
 }
 
+// file returns the cached content of a storage key, or nil if it is not cached.
 func (r *Recent) file(key string) []byte {
 	if r == nil {
 		return nil
@@ -42,7 +45,7 @@ func (r *Recent) file(key string) []byte {
 	return r.files[key]
 }
 
-// openRange is the store's OpenRange, unless the file is a recent one.
+// openRange opens a byte range of a file from the cache r.Recent, or from the store if the file is not cached.
 func (r Repository) openRange(ctx context.Context, key string, offset, length int64) (_ io.ReadCloser, size int64, _ error) {
 	content := r.Recent.file(key)
 	if content == nil {

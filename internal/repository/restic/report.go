@@ -6,34 +6,35 @@ import (
 	"syscall"
 )
 
-// Report collects the lines of restic backup --json.
+// Report accumulates the result of restic backup --json from its output lines.
 type Report struct {
-	Progress func(bytes int64) // is told how much was passed; may be nil
+	Progress func(bytes int64) // called with the bytes processed so far; may be nil
 
-	Content int64    // the size of the files
-	Unread  []Unread // the files that are not in the snapshot
-	Failure string   // the error with which restic has ended
+	Content int64    // the total size in bytes of the files that were processed
+	Unread  []Unread // the files that restic could not read and has left out of the snapshot
+	Failure string   // the message of restic's fatal error, or "" if there was none
 }
 
 // Unread is a file that restic could not read.
 type Unread struct {
 	Path  string
-	Cause string // "" where restic does not say it, as before 0.17
+	Cause string // the error message, or "" if restic reports none, as can happen before 0.17
 }
 
-// HasVanished reports whether restic says that the file was removed.
+// HasVanished reports whether the file could not be read because it no longer existed.
 func (u Unread) HasVanished() bool { return strings.HasSuffix(u.Cause, syscall.ENOENT.Error()) }
 
-// Incomplete is the status of a restic that has made a snapshot without some files.
+// Incomplete is restic's exit status after it has created a snapshot that lacks some unreadable files.
 const Incomplete = 3
 
+// message is one line of the output of restic backup --json.
 type message struct {
 	Type   string `json:"message_type"`
 	Item   string `json:"item"`
 	During string `json:"during"`
 	Text   string `json:"message"`
 	Error  struct {
-		Err     json.RawMessage // of restic before 0.17: the number of a system's error
+		Err     json.RawMessage // the errno, which restic reports instead of a message before 0.17
 		Message string          `json:"message"`
 	} `json:"error"`
 	Code      int   `json:"code"`
@@ -41,7 +42,7 @@ type message struct {
 	Bytes     int64 `json:"total_bytes_processed"`
 }
 
-// Line reads a line, and reports whether it was one of the report.
+// Line adds one line of restic's output to the report. It returns false if the line is not a known JSON message.
 func (r *Report) Line(line string) bool {
 	var m message
 	if json.Unmarshal([]byte(line), &m) != nil {
@@ -59,7 +60,7 @@ func (r *Report) Line(line string) bool {
 			r.Failure = "restic has failed: " + m.Text
 		}
 	case "error":
-		if m.During != "scan" { // which only counts, for the progress
+		if m.During != "scan" { // the scan only counts files for the progress display
 			r.note(m)
 		}
 	default:
@@ -68,6 +69,7 @@ func (r *Report) Line(line string) bool {
 	return true
 }
 
+// note adds the file that an error message names to r.Unread.
 func (r *Report) note(m message) {
 	cause, number := m.Error.Message, syscall.Errno(0)
 	if json.Unmarshal(m.Error.Err, &number) == nil {

@@ -1,7 +1,8 @@
-// Package restic lets the restic program use a part of a store as its repository. It serves restic's REST
-// protocol to one process at a time, with only the rights that this process needs.
+// Package restic stores incremental backups in restic repositories within requeen's storages. It serves restic's REST
+// protocol to one restic process at a time, with only the permissions that this process needs. It also reads and writes
+// restic's file format directly, to compose, search and salvage snapshots.
 //
-// restic's locks stay in the server's memory, so none is ever stale. The caller keeps runs apart.
+// restic's locks are kept in the server's memory, so none is ever stale. The caller must prevent concurrent runs.
 package restic
 
 import (
@@ -27,59 +28,68 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// Repository is a restic repository in a store.
+// Repository is a restic repository whose files are stored under a key prefix in a store.
 type Repository struct {
 	Store    store.Store
-	Prefix   string // ends in a slash
+	Prefix   string // the prefix of all its keys, which ends in a slash
 	Password string
-	Recent   *Recent // may be nil
+	Recent   *Recent // a cache of files that were already read; may be nil
 }
 
-// Access is what one restic process may do. With the zero value it may read, and sees no snapshot.
+// Access holds the permissions of one restic process. The zero value allows only reading, and hides all snapshots.
 type Access struct {
-	Snapshots   []string // those that it sees, beside the ones that it adds
+	Snapshots   []string // the IDs of the existing snapshots that the process may see
 	MayAdd      bool
 	MayRemove   bool
-	MayUseLinks bool              // it may fetch packs from the storage by signed links
-	IsOneOfMany bool              // other hosts send at the same time, so its packs arrive on the disk
-	Reads       func(bytes int64) // is told how much was read so far; may be nil
+	MayUseLinks bool              // the process may download packs from the storage through presigned URLs
+	IsOneOfMany bool              // other hosts upload at the same time, so packs are spooled to disk
+	Reads       func(bytes int64) // called with the bytes read so far; may be nil
 }
 
-// Added is what a restic process has stored. All of it was read back or compared with its checksum, and is durable.
+// Added describes what a restic process has stored. Except for the packs that Direct adds, all of it is durable, and
+// was verified by reading it back or by a checksum.
 type Added struct {
 	Snapshots []string
 	Bytes     int64
-	HasLinks  bool // it has got signed links
+	HasLinks  bool // the process was redirected to at least one presigned URL
 }
 
-// ErrDamaged marks a repository that lacks a file, or has one with other bytes than its name says.
+// ErrDamaged reports that a file of a restic repository is missing, or that its content does not match the digest in
+// its name.
 var ErrDamaged = errors.New("its restic repository is damaged")
 
-// ErrNoProgram marks a machine without restic.
+// ErrNoProgram reports that the restic executable was not found on this machine.
 var ErrNoProgram = errors.New("restic is not installed on this machine")
 
-// Remote runs restic on another machine, as for a repository of rclone's: it speaks HTTP/2 on conn.
-// Direct puts the storage's settings behind the password, and conn stays silent.
+// Remote is a function that runs restic on another machine. That restic speaks its REST protocol over HTTP/2 on conn,
+// as it does with an rclone backend. With direct storage access, the storage's settings are appended to password, and
+// nothing is served on conn.
 type Remote func(ctx context.Context, password string, conn io.ReadWriter) error
 
-// uploadWindow is how many bytes may be under way from a host: the most that net/http allows.
+// uploadWindow is the HTTP/2 flow-control window for a host's uploads, in bytes. It is the largest that net/http
+// allows.
 const uploadWindow = 4<<20 - 1
 
-// Serve serves the repository to the restic that run starts.
+// Serve serves the repository, with the permissions a, to the restic that run starts on a host. It returns what that
+// restic has added.
 func (r Repository) Serve(ctx context.Context, a Access, run Remote) (Added, error) {
 	return r.serve(ctx, a, func(ctx context.Context, s *server) error {
-		debug.FreeOSMemory() // the host may be this machine
+		debug.FreeOSMemory() // the host may be this machine, whose memory restic then needs
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
-		web := &http.Server{Handler: s, ErrorLog: silent, Protocols: new(http.Protocols), BaseContext: func(net.Listener) context.Context { return ctx },
-			HTTP2: &http.HTTP2Config{MaxReceiveBufferPerConnection: uploadWindow, MaxReceiveBufferPerStream: uploadWindow}}
+		web := &http.Server{
+			Handler: s, ErrorLog: silent, Protocols: new(http.Protocols),
+			BaseContext: func(net.Listener) context.Context { return ctx },
+			HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerConnection: uploadWindow, MaxReceiveBufferPerStream: uploadWindow},
+		}
 		web.Protocols.SetUnencryptedHTTP2(true)
-		go func() { _ = web.Serve(&oneConnection{batched(near)}) }() // it returns at once, and the connection is served on
+		// web.Serve returns at its second Accept, but the connection continues to be served.
+		go func() { _ = web.Serve(&oneConnection{batched(near)}) }()
 		return run(ctx, r.Password, far)
 	})
 }
 
-// oneConnection is a listener that accepts one connection.
+// oneConnection is a net.Listener that returns one existing connection, and then reports that it is closed.
 type oneConnection struct{ conn net.Conn }
 
 func (l *oneConnection) Accept() (conn net.Conn, err error) {
@@ -92,33 +102,35 @@ func (l *oneConnection) Accept() (conn net.Conn, err error) {
 func (*oneConnection) Close() error   { return nil }
 func (*oneConnection) Addr() net.Addr { return &net.UnixAddr{} }
 
-// silent drops the log of a connection that has ended: restic's end says why.
+// silent discards the HTTP server's log of broken connections. restic's own error already gives the cause.
 var silent = log.New(io.Discard, "", 0)
 
-// Command is a run of this machine's restic.
+// Command describes one invocation of restic on this machine.
 type Command struct {
 	Args       []string
 	Stdin      io.Reader
 	Stdout     io.Writer
-	From       *Repository // for restic copy
+	From       *Repository // the source repository of restic copy; nil for other commands
 	HasNoCache bool
 }
 
-// Run runs this machine's restic on the repository.
+// Run runs restic on this machine against the repository, with the permissions a. It returns what restic has added.
 func (r Repository) Run(ctx context.Context, a Access, c Command) (Added, error) {
 	return r.listen(ctx, a, func(ctx context.Context, url string) error {
 		env := []string{"RESTIC_REPOSITORY=" + url, "RESTIC_PASSWORD=" + r.Password}
 		if c.From == nil {
 			return run(ctx, c, env)
 		}
-		_, err := c.From.listen(ctx, Access{Snapshots: a.Snapshots, Reads: a.Reads}, func(ctx context.Context, from string) error {
+		readOnly := Access{Snapshots: a.Snapshots, Reads: a.Reads}
+		_, err := c.From.listen(ctx, readOnly, func(ctx context.Context, from string) error {
 			return run(ctx, c, append(env, "RESTIC_FROM_REPOSITORY="+from, "RESTIC_FROM_PASSWORD="+c.From.Password))
 		})
 		return err
 	})
 }
 
-// listen serves the repository on loopback while use runs. Other users of the machine don't know the URL's secret.
+// listen serves the repository on a loopback port while use runs. The URL contains a random secret, which keeps other
+// users of the machine out.
 func (r Repository) listen(ctx context.Context, a Access, use func(ctx context.Context, url string) error) (Added, error) {
 	return r.serve(ctx, a, func(ctx context.Context, s *server) error {
 		listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
@@ -126,14 +138,17 @@ func (r Repository) listen(ctx context.Context, a Access, use func(ctx context.C
 			return err
 		}
 		s.secret = rand.Text()
-		web := &http.Server{Handler: s, ErrorLog: silent, ReadHeaderTimeout: time.Minute, BaseContext: func(net.Listener) context.Context { return ctx }}
+		web := &http.Server{
+			Handler: s, ErrorLog: silent, ReadHeaderTimeout: time.Minute,
+			BaseContext: func(net.Listener) context.Context { return ctx },
+		}
 		go func() { _ = web.Serve(listener) }()
 		defer func() { _ = web.Close() }()
 		return use(ctx, fmt.Sprintf("rest:http://requeen:%s@%s/", s.secret, listener.Addr()))
 	})
 }
 
-// Program returns the path of this machine's restic.
+// Program returns the path of the restic executable on this machine, or an ErrNoProgram. RQ_RESTIC overrides its name.
 func Program() (string, error) {
 	path, err := exec.LookPath(cmp.Or(os.Getenv("RQ_RESTIC"), "restic"))
 	if err != nil {
@@ -142,23 +157,27 @@ func Program() (string, error) {
 	return path, nil
 }
 
-// ExitError is a restic that has ended with another status than 0.
+// ExitError reports that restic has exited with a non-zero status.
 type ExitError struct {
 	Command string
-	Said    string // its last lines
+	Said    string // the last lines of restic's standard error
 }
 
 func (e *ExitError) Error() string { return "restic " + e.Command + " has failed: " + e.Said }
 
-// cacheRoom is what has to be free for a cache. Where that runs full, restic tries for a quarter of an hour.
+// cacheRoom is the free disk space in bytes below which restic runs without a cache. If the cache's disk fills up,
+// restic retries for a quarter of an hour.
 const cacheRoom = 256 << 20
 
-// gcPercent is how much garbage restic may hold beside its index, here as in restic.sh.
+// gcPercent is the default GOGC of restic processes, which limits their memory use. restic.sh uses the same value on
+// hosts.
 const gcPercent = "20"
 
+// scratchPlace returns the directory for large temporary files: TMPDIR, or else /var/tmp.
 func scratchPlace() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
 
-// scratchDirectory makes a directory for restic's cache and packs. /tmp is the last choice, since it may be memory.
+// scratchDirectory creates a temporary directory for restic's cache and packs. /tmp is the last choice, because it may
+// be a tmpfs.
 func scratchDirectory() (string, error) {
 	if dir, err := os.MkdirTemp(scratchPlace(), "requeen-restic-"); err == nil {
 		return dir, nil
@@ -166,13 +185,15 @@ func scratchDirectory() (string, error) {
 	return os.MkdirTemp("", "requeen-restic-")
 }
 
+// run runs restic on this machine with the additional environment env. A non-zero exit status is returned as an
+// *ExitError.
 func run(ctx context.Context, c Command, env []string) error {
 	program, err := Program()
 	if err != nil {
 		return err
 	}
-	// With a cache restic fetches all directories at once, and not each by a request. It is new, so that
-	// it hides no damage. A copy has none: its two repositories have the same ID.
+	// With a cache, restic fetches all directories at once instead of sending a request for each. The cache is always
+	// new, so that it can't hide damage. restic copy gets none, because its two repositories have the same ID.
 	cache := "--no-cache"
 	if dir, err := scratchDirectory(); err == nil {
 		env = append(env, "TMPDIR="+dir)
@@ -186,8 +207,10 @@ func run(ctx context.Context, c Command, env []string) error {
 	cmd := exec.CommandContext(ctx, program, append([]string{cache}, c.Args...)...)
 	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RESTIC_") })
 	var said lastLines
-	cmd.Env, cmd.Stdin, cmd.Stderr = append(inherited, env...), c.Stdin, &said
-	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second // an interrupt at the terminal is for requeen
+	cmd.Env = append(inherited, env...)
+	cmd.Stdin, cmd.Stderr = c.Stdin, &said
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C at the terminal must only reach requeen
+	cmd.WaitDelay = time.Second
 	err = runTo(cmd, cmp.Or(c.Stdout, io.Discard))
 	if exit := new(exec.ExitError); errors.As(err, &exit) && ctx.Err() == nil {
 		if status, _ := exit.Sys().(syscall.WaitStatus); status.Signal() == syscall.SIGKILL {
@@ -198,7 +221,8 @@ func run(ctx context.Context, c Command, env []string) error {
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// runTo is cmd.Run for an output whose reader may stall: WaitDelay would end the copy a second after the program.
+// runTo runs cmd and copies its standard output to a writer that may block for long. With cmd.Run, WaitDelay would
+// abort the copy one second after the program exits.
 func runTo(cmd *exec.Cmd, to io.Writer) error {
 	out, err := cmd.StdoutPipe()
 	if err == nil {
@@ -214,7 +238,7 @@ func runTo(cmd *exec.Cmd, to io.Writer) error {
 	return cmp.Or(err, cmd.Wait())
 }
 
-// lastLines keeps the end of what is written to it.
+// lastLines is a writer that keeps only the last 16 KiB written to it.
 type lastLines []byte
 
 func (l *lastLines) Write(p []byte) (int, error) {
@@ -223,7 +247,8 @@ func (l *lastLines) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// sentences returns the last few lines, without the stack traces that older versions print: those lines have one word.
+// sentences returns the last four lines, joined by semicolons. It skips lines of a single word, which drops the stack
+// traces that older restic versions print.
 func (l *lastLines) sentences() string {
 	const most = 4
 	var list []string

@@ -15,13 +15,15 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Salvager makes undamaged snapshots out of a damaged repository and its copies. It writes to none of them.
+// Salvager recovers the readable part of a snapshot from a damaged restic repository and its copies in other storages.
+// It writes to none of them.
 type Salvager struct {
 	mu     sync.Mutex
-	copies []*salvagedCopy // the first is the repository itself
+	copies []*salvagedCopy // the first element is the damaged repository itself
 }
 
-// NewSalvager returns the salvager of a repository. Its copies have the same key, and packs of their own.
+// NewSalvager returns a Salvager for the damaged repository r. The copies must have the same key as r, but their packs
+// may differ.
 func NewSalvager(r Repository, copies ...Repository) *Salvager {
 	s := new(Salvager)
 	for _, c := range append([]Repository{r}, copies...) {
@@ -30,16 +32,18 @@ func NewSalvager(r Repository, copies ...Repository) *Salvager {
 	return s
 }
 
-// Scope is the part of a snapshot to salvage.
+// Scope selects the part of a snapshot that Salvage recovers.
 type Scope struct {
-	Folder    string   // "" for a snapshot of one source
-	IsStream  bool     // the folder's stream is wanted, and no files beside it
-	Paths     []string // relative to the source; none means all
-	NamesOnly bool     // no file's content is checked, or can be read afterwards
-	// Unreadable are blobs that an earlier salvage has lost. Files that need one are not read.
+	Folder    string   // the source's top-level folder; "" if the snapshot holds only one source
+	IsStream  bool     // recover only the folder's tar stream or dump, and no other files
+	Paths     []string // the paths to recover, relative to the source; empty means all
+	NamesOnly bool     // recover only directory listings; file contents are neither checked nor readable
+	// Unreadable is the set of blob IDs that an earlier salvage could not recover. Files that need one of these blobs
+	// count as lost without being read.
 	Unreadable map[string]bool
 }
 
+// includes reports whether the path name is within one of the scope's paths, or is a parent directory of one.
 func (s Scope) includes(name string) bool {
 	isRelated := func(p string) bool {
 		return p == "." || strings.HasPrefix(name+"/", p+"/") || strings.HasPrefix(p, name+"/")
@@ -47,59 +51,67 @@ func (s Scope) includes(name string) bool {
 	return len(s.Paths) == 0 || name == "." || slices.ContainsFunc(s.Paths, isRelated)
 }
 
-// Loss is a file or a directory that no copy has whole.
+// Loss is a backed-up file or directory that can't be read completely from any copy of the repository.
 type Loss struct {
-	Path        string // relative to the source; "." is all of it
+	Path        string // relative to the source; "." means that the whole source is lost
 	IsDirectory bool
 	Head        []byte // the file's first bytes, if they are readable
 	siblings    directory
 }
 
-// HasSibling reports whether the backup has an entry whose path is that of the loss with a suffix.
+// HasSibling reports whether the backup contains an entry whose path is the lost path followed by suffix.
 func (l Loss) HasSibling(suffix string) bool { return l.siblings[path.Base(l.Path)+suffix] != nil }
 
-// Salvaged is a repository in memory with one snapshot. All its blobs were read, and compared with their IDs.
+// Salvaged is the result of a salvage: a virtual restic repository with one snapshot, which holds the readable files.
+// All of its blobs were read and verified.
 type Salvaged struct {
 	Repository
-	ID         string
-	Lost       []Loss          // the snapshot has none of these
-	Found      []string        // those of the scope's paths that it has
-	Unreadable map[string]bool // the data blobs that no copy has
-	Damage     error           // the first that was met in the repository itself, or nil
-	CopyErrors []error         // of the copies that could not be asked
+	ID         string          // the ID of that snapshot; "" if none could be built
+	Lost       []Loss          // the files and directories that the snapshot omits because they are unreadable
+	Found      []string        // the entries of Scope.Paths that the snapshot contains
+	Unreadable map[string]bool // the IDs of the data blobs that are readable in no copy
+	Damage     error           // the first damage found in the original repository, or nil
+	CopyErrors []error         // the errors of the copies that could not be accessed
 }
 
-// salvage is one call of Salvage.
+// salvage holds the working state of one call of Salvager.Salvage.
 type salvage struct {
 	Salvaged
 	scope   Scope
 	copies  []*salvagedCopy
-	isReady map[*salvagedCopy]bool // false for a copy that has failed
+	isReady map[*salvagedCopy]bool // true once a copy's index is rebuilt, false if the copy has failed
 	reads   func(int64)
 	out     trees
 	packs   borrowedPacks
-	heads   map[string][]byte // by the ID of a file's first blob
+	heads   map[string][]byte // the first bytes of each file, keyed by the ID of its first blob
 }
 
 const (
+	// headSize is the number of bytes that Loss.Head keeps of the start of a file.
 	headSize = 16
-	// readerConfig is all that restic needs to read a repository. The polynomial only has to be irreducible.
+	// readerConfig is the format string of a minimal config file, with which restic can read a repository. The
+	// polynomial only has to be irreducible.
 	readerConfig = `{"version":2,"id":%q,"chunker_polynomial":"3da3358b4dc173"}`
 )
 
-// Salvage reads a part of a snapshot, each blob from the first copy that has it. reads may be nil.
+// Salvage builds a snapshot of the readable files within scope, and takes each blob from the first copy in which it is
+// intact. reads is called with the bytes read so far, and may be nil.
 func (s *Salvager) Salvage(ctx context.Context, snapshot string, scope Scope, reads func(int64)) (Salvaged, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	own, total := s.copies[0], int64(0)
+	own := s.copies[0]
+	var total int64
 	v := &salvage{scope: scope, copies: s.copies, isReady: map[*salvagedCopy]bool{}, heads: map[string][]byte{},
 		packs: borrowedPacks{own.Store, map[string]packOrigin{}}}
 	v.reads = func(n int64) {
-		if total += n; reads != nil {
+		total += n
+		if reads != nil {
 			reads(total)
 		}
 	}
-	v.Repository = Repository{Store: overlay{Store: v.packs, added: map[string][]byte{}}, Prefix: own.Prefix, Password: own.Password}
+	v.Repository = Repository{
+		Store: overlay{Store: v.packs, added: map[string][]byte{}}, Prefix: own.Prefix, Password: own.Password,
+	}
 	v.Unreadable = map[string]bool{}
 	added, err := v.serve(ctx, Access{}, func(ctx context.Context, to *server) error {
 		v.out = trees{Repository: v.Repository, server: to, places: map[string]place{}}
@@ -116,6 +128,7 @@ func (s *Salvager) Salvage(ctx context.Context, snapshot string, scope Scope, re
 	return v.Salvaged, err
 }
 
+// write stores a new snapshot with the readable files in the virtual repository, and records what is lost.
 func (v *salvage) write(ctx context.Context, snapshot string) error {
 	root, err := v.findRoot(ctx, snapshot)
 	if err != nil {
@@ -132,7 +145,9 @@ func (v *salvage) write(ctx context.Context, snapshot string) error {
 		v.Lost = []Loss{{Path: "."}}
 		return err
 	}
-	maps.DeleteFunc(top, func(name string, _ node) bool { return v.scope.IsStream && name != StreamName && name != DumpName })
+	maps.DeleteFunc(top, func(name string, _ node) bool {
+		return v.scope.IsStream && name != StreamName && name != DumpName
+	})
 	source := &salvagedTree{content: top}
 	if err := v.collect(ctx, source); err != nil {
 		return err
@@ -147,19 +162,24 @@ func (v *salvage) write(ctx context.Context, snapshot string) error {
 	if err = cmp.Or(err, v.out.finish(ctx)); err != nil {
 		return err
 	}
-	text, _ := json.Marshal(snapshotFile{Time: madeUpTime, Tree: id, Paths: []string{"/"}}) // of texts and a time
+	// strings and a time always encode
+	text, _ := json.Marshal(snapshotFile{Time: madeUpTime, Tree: id, Paths: []string{"/"}})
 	return v.out.writeJSON(ctx, snapshotsDir, text)
 }
 
-// search calls try with one copy after the other until it is done. Only a failure of the first copy's storage is an error.
+// search calls try for each copy of the repository until try reports that it is done. Damage is recorded and is not
+// returned. Any other failure is returned for the original repository, but merely disables a further copy.
 func (v *salvage) search(ctx context.Context, try func(*salvagedCopy) (isDone bool, _ error)) error {
 	for i, c := range v.copies {
 		if isReady, wasTried := v.isReady[c]; wasTried && !isReady {
 			continue
 		}
 		isDone, err := try(c)
-		if err = v.noteDamage(c, err); err != nil && i > 0 && ctx.Err() == nil {
-			v.isReady[c], v.CopyErrors = false, append(v.CopyErrors, err)
+		err = v.noteDamage(c, err)
+		isOriginal := i == 0
+		if err != nil && !isOriginal && ctx.Err() == nil {
+			v.isReady[c] = false
+			v.CopyErrors = append(v.CopyErrors, err)
 		} else if isDone || err != nil {
 			return err
 		}
@@ -167,7 +187,8 @@ func (v *salvage) search(ctx context.Context, try func(*salvagedCopy) (isDone bo
 	return ctx.Err()
 }
 
-// noteDamage returns an error unless it is damage.
+// noteDamage returns nil if err reports damage, and err otherwise. It records the first damage of the original
+// repository in v.Damage.
 func (v *salvage) noteDamage(c *salvagedCopy, err error) error {
 	if !isDamage(err) {
 		return err
@@ -181,14 +202,16 @@ func (v *salvage) noteDamage(c *salvagedCopy, err error) error {
 	return nil
 }
 
-// searchIndexed is search for blobs. A copy's index is read only once a blob is needed from it.
+// searchIndexed calls try for each copy of the repository until try has found its blobs. It rebuilds a copy's index
+// first, so the index of a copy that is never needed is not read.
 func (v *salvage) searchIndexed(ctx context.Context, try func(*salvagedCopy) (isDone bool, _ error)) error {
 	return v.search(ctx, func(c *salvagedCopy) (bool, error) {
 		if !v.isReady[c] {
 			if err := c.rebuildIndex(ctx, v.out.key, v.reads); err != nil {
 				return false, err
 			}
-			v.isReady[c], _ = true, v.noteDamage(c, c.damage)
+			v.isReady[c] = true
+			_ = v.noteDamage(c, c.damage)
 		}
 		isDone, err := try(c)
 		if !isDone && err == nil {
@@ -198,7 +221,8 @@ func (v *salvage) searchIndexed(ctx context.Context, try func(*salvagedCopy) (is
 	})
 }
 
-// findRoot stores a key and a configuration, and returns the snapshot's tree, or "" if the key or the snapshot is lost.
+// findRoot stores a key and a config file in the virtual repository, and returns the ID of the snapshot's root tree. It
+// returns "" if no copy has a readable key or snapshot file.
 func (v *salvage) findRoot(ctx context.Context, snapshot string) (string, error) {
 	hasKey := false
 	err := v.search(ctx, func(c *salvagedCopy) (bool, error) {
@@ -224,11 +248,15 @@ func (v *salvage) findRoot(ctx context.Context, snapshot string) (string, error)
 		text, failure := v.out.key.openJSON(content)
 		return true, cmp.Or(failure, json.Unmarshal(text, &file), err)
 	})
-	return file.Tree, cmp.Or(err, store.WriteAll(ctx, v.Store, v.Prefix+configFile, v.out.key.seal(fmt.Appendf(nil, readerConfig, NewPassword()))))
+	config := v.out.key.seal(fmt.Appendf(nil, readerConfig, NewPassword()))
+	return file.Tree, cmp.Or(err, store.WriteAll(ctx, v.Store, v.Prefix+configFile, config))
 }
 
-// readBlobs calls found for each readable one of some blobs in a pack. span is the offset of the range that was read for it.
-func (v *salvage) readBlobs(ctx context.Context, c *salvagedCopy, blobs []place, found func(at place, span int64, plain []byte)) error {
+// readBlobs reads blobs, which must be in one pack and sorted by offset, and calls found for each intact one. span is
+// the offset of the byte range in which that blob was read.
+func (v *salvage) readBlobs(
+	ctx context.Context, c *salvagedCopy, blobs []place, found func(at place, span int64, plain []byte),
+) error {
 	first := blobs[0]
 	if c.headers[first.pack] != nil {
 		_ = v.noteDamage(c, fmt.Errorf("%w: an index file is missing", ErrDamaged))
@@ -256,12 +284,13 @@ func (v *salvage) readBlobs(ctx context.Context, c *salvagedCopy, blobs []place,
 	return nil
 }
 
-// findTree returns a directory, or nil if it is lost.
+// findTree returns the entries of a tree from the first copy in which it is intact, or nil if it is intact in none.
 func (v *salvage) findTree(ctx context.Context, id string) (directory, error) {
 	var text []byte
 	err := v.searchIndexed(ctx, func(c *salvagedCopy) (bool, error) {
 		for _, at := range c.treePlaces[id] {
-			if err := v.readBlobs(ctx, c, []place{at}, func(_ place, _ int64, plain []byte) { text = plain }); err != nil || text != nil {
+			err := v.readBlobs(ctx, c, []place{at}, func(_ place, _ int64, plain []byte) { text = plain })
+			if err != nil || text != nil {
 				return text != nil, err
 			}
 		}
@@ -273,13 +302,14 @@ func (v *salvage) findTree(ctx context.Context, id string) (directory, error) {
 	return parseDirectory(text)
 }
 
-// salvagedTree is a readable directory.
+// salvagedTree is a directory whose listing could be read, with its readable subdirectories.
 type salvagedTree struct {
-	path    string // "" for the folder, whose entry is the source
+	path    string // relative to the source; "" for the snapshot folder that contains the source
 	content directory
 	below   map[string]*salvagedTree
 }
 
+// pathOf returns the path of an entry of the directory, relative to the source.
 func (t *salvagedTree) pathOf(name string) string {
 	if t.path == "" {
 		return "."
@@ -287,7 +317,8 @@ func (t *salvagedTree) pathOf(name string) string {
 	return path.Join(t.path, name)
 }
 
-// collect reads the directories of the scope. The blobs of their files count as unreadable until they are found.
+// collect recursively reads the directories below t that are within the scope. It adds the blobs of their files to
+// v.Unreadable, from which findContent later removes those that it can read.
 func (v *salvage) collect(ctx context.Context, t *salvagedTree) error {
 	t.below = map[string]*salvagedTree{}
 	maps.DeleteFunc(t.content, func(name string, _ node) bool { return !v.scope.includes(t.pathOf(name)) })
@@ -295,7 +326,8 @@ func (v *salvage) collect(ctx context.Context, t *salvagedTree) error {
 		f := n.fields()
 		if blobs := f.blobs(); !v.scope.NamesOnly && !containsAny(v.scope.Unreadable, blobs) {
 			for _, id := range blobs {
-				v.Unreadable[id], v.heads[blobs[0]] = true, nil
+				v.Unreadable[id] = true
+				v.heads[blobs[0]] = nil
 			}
 		}
 		if f.Subtree == "" {
@@ -317,7 +349,7 @@ func containsAny(set map[string]bool, ids []string) bool {
 	return slices.ContainsFunc(ids, func(id string) bool { return set[id] })
 }
 
-// findContent reads the collected blobs, and adds the readable ones to the new index.
+// findContent searches all copies for the data blobs in v.Unreadable, and moves the intact ones to the new index.
 func (v *salvage) findContent(ctx context.Context) error {
 	if len(v.Unreadable) == 0 {
 		return nil
@@ -333,7 +365,8 @@ func (v *salvage) findContent(ctx context.Context) error {
 	})
 }
 
-// borrow adds a blob to the new index. Each span counts as a pack of its own, so restic reads no other bytes.
+// borrow records that a blob is intact in the copy c, and adds it to the new index. Each byte range that was read
+// successfully is listed as a separate pack, so that restic reads no bytes outside such a range.
 func (v *salvage) borrow(c *salvagedCopy, at place, span int64, plain []byte) {
 	if !v.Unreadable[at.ID] {
 		return
@@ -342,7 +375,8 @@ func (v *salvage) borrow(c *salvagedCopy, at place, span int64, plain []byte) {
 	if _, isFirst := v.heads[at.ID]; isFirst {
 		v.heads[at.ID] = slices.Clone(plain[:min(headSize, len(plain))])
 	}
-	id, index := idOf(fmt.Appendln(nil, slices.Index(v.copies, c), at.pack, span)), &v.out.index
+	id := idOf(fmt.Appendln(nil, slices.Index(v.copies, c), at.pack, span))
+	index := &v.out.index
 	if len(index.Packs) == 0 || index.Packs[len(index.Packs)-1].ID != id {
 		index.Packs = append(index.Packs, indexPack{ID: id})
 		v.packs.origins[v.key(dataDir, id)] = packOrigin{c.Store, c.Repository.key(dataDir, at.pack)}
@@ -351,7 +385,8 @@ func (v *salvage) borrow(c *salvagedCopy, at place, span int64, plain []byte) {
 	pack.Blobs = append(pack.Blobs, at.indexBlob)
 }
 
-// addReadable stores a directory without its lost entries, and returns its ID.
+// addReadable recursively stores the directory t without its unreadable entries, and returns the new tree's ID. It adds
+// the omitted entries to v.Lost.
 func (v *salvage) addReadable(ctx context.Context, t *salvagedTree) (string, error) {
 	readable := directory{}
 	for _, name := range slices.Sorted(maps.Keys(t.content)) {

@@ -16,24 +16,27 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// isDamage reports whether an error is a fault of one file. Any other error may pass, and must not count as a loss.
+// isDamage reports whether err means that a single file is corrupt, missing or unreadable. Any other error may be
+// temporary, and must not be reported as data loss.
 func isDamage(err error) bool {
 	kinds := []error{ErrDamaged, fs.ErrNotExist, syscall.EIO, repoerr.ErrTooLong}
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// salvagedCopy is one copy of a repository, with an index that is made of its readable index files and pack headers.
+// salvagedCopy is one copy of a restic repository, with an index that is rebuilt in memory from its readable index
+// files and pack headers.
 type salvagedCopy struct {
 	trees
-	listing    []entry            // its keys and index files when the index was made
-	indexes    []string           // the readable index files
-	headers    map[string][]byte  // of the packs that those lack, decrypted
-	packSizes  map[string]int64   // nil until the index is made
-	treePlaces map[string][]place // a blob may be stored more than once
-	damage     error              // of an index file
+	listing    []entry            // the key and index files that existed when the index was rebuilt
+	indexes    []string           // the IDs of the readable index files
+	headers    map[string][]byte  // the decrypted headers of the packs that no readable index lists
+	packSizes  map[string]int64   // keyed by pack ID; nil until the index is rebuilt
+	treePlaces map[string][]place // every location of each tree, since a blob may be stored more than once
+	damage     error              // the error of a damaged index file, or nil
 }
 
-// isUnchanged reports whether the index is still valid: a backup or a prune may have run, or a share was unmounted.
+// isUnchanged reports whether the rebuilt index is still valid, and returns the current list of key and index files. A
+// backup, a prune or an unmounted network share invalidates the index.
 func (c *salvagedCopy) isUnchanged(ctx context.Context) (bool, []entry, error) {
 	keys, err := c.files(ctx, keysDir)
 	if err != nil {
@@ -44,16 +47,21 @@ func (c *salvagedCopy) isUnchanged(ctx context.Context) (bool, []entry, error) {
 	return c.packSizes != nil && slices.Equal(listing, c.listing), listing, err
 }
 
-// rebuildIndex makes the index in memory, unless it is still valid.
+// rebuildIndex builds the in-memory index from the readable index files, and from the headers of the packs that they
+// don't list. It does nothing if the index is still valid.
 func (c *salvagedCopy) rebuildIndex(ctx context.Context, key masterKey, reads func(int64)) error {
 	isValid, listing, err := c.isUnchanged(ctx)
 	if err != nil || isValid {
 		return err
 	}
-	*c = salvagedCopy{trees: trees{Repository: c.Repository, key: key}, listing: listing, headers: map[string][]byte{}, treePlaces: map[string][]place{}}
+	*c = salvagedCopy{
+		trees: trees{Repository: c.Repository, key: key}, listing: listing,
+		headers: map[string][]byte{}, treePlaces: map[string][]place{},
+	}
 	isIndexed := map[string]bool{}
 	note := func(at place) {
-		if isIndexed[at.pack] = true; at.Type == treeBlob {
+		isIndexed[at.pack] = true
+		if at.Type == treeBlob {
 			c.treePlaces[at.ID] = append(c.treePlaces[at.ID], at)
 		}
 	}
@@ -77,7 +85,8 @@ func (c *salvagedCopy) rebuildIndex(ctx context.Context, key masterKey, reads fu
 	}
 	sizes := map[string]int64{}
 	for _, pack := range packs {
-		if sizes[pack.Name] = pack.Size; isIndexed[pack.Name] {
+		sizes[pack.Name] = pack.Size
+		if isIndexed[pack.Name] {
 			continue
 		}
 		header, err := c.readHeader(ctx, pack)
@@ -100,7 +109,8 @@ func (c *salvagedCopy) visitIndex(ctx context.Context, id string, visit func(pla
 	return visitPlaces(text, visit)
 }
 
-// readHeader returns the list of blobs at the end of a pack. The pack's last four bytes are its length.
+// readHeader returns a pack's decrypted header, which lists its blobs. The header is at the end of the pack, followed
+// by its length in four bytes.
 func (c *salvagedCopy) readHeader(ctx context.Context, pack entry) ([]byte, error) {
 	end, err := c.readRange(ctx, pack, pack.Size-4, 4)
 	if err != nil {
@@ -114,23 +124,28 @@ func (c *salvagedCopy) readHeader(ctx context.Context, pack entry) ([]byte, erro
 	return c.key.open(sealed)
 }
 
-// visitHeader visits the entries of a header. Each has a type, a length, a plain length if it is compressed, and an ID.
+// visitHeader calls visit for each blob in a decrypted pack header. Each entry consists of a type, a length, the
+// uncompressed length if the blob is compressed, and an ID.
 func visitHeader(pack string, header []byte, visit func(place)) {
 	const treeBit, compressedBit, idSize, plainEntry = 1, 2, 32, 37
 	for offset := int64(0); len(header) >= plainEntry; {
-		b, size := indexBlob{Type: "data", Offset: offset, Length: int64(binary.LittleEndian.Uint32(header[1:]))}, plainEntry
+		b := indexBlob{Type: "data", Offset: offset, Length: int64(binary.LittleEndian.Uint32(header[1:]))}
+		size := plainEntry
 		if header[0]&treeBit != 0 {
 			b.Type = treeBlob
 		}
 		if header[0]&compressedBit != 0 {
-			b.Uncompressed, size = int64(binary.LittleEndian.Uint32(header[5:])), min(size+4, len(header))
+			b.Uncompressed = int64(binary.LittleEndian.Uint32(header[5:]))
+			size = min(size+4, len(header))
 		}
 		b.ID = hex.EncodeToString(header[size-idSize : size])
 		visit(place{pack, b})
-		header, offset = header[size:], offset+b.Length
+		header = header[size:]
+		offset += b.Length
 	}
 }
 
+// readRange returns a byte range of a pack. It returns an ErrDamaged if the range is not within the pack.
 func (c *salvagedCopy) readRange(ctx context.Context, pack entry, offset, length int64) ([]byte, error) {
 	if offset < 0 || length <= 0 || offset+length > pack.Size {
 		return nil, fmt.Errorf("%w: the pack %s is missing or too short", ErrDamaged, pack.Name)
@@ -145,12 +160,13 @@ func (c *salvagedCopy) readRange(ctx context.Context, pack entry, offset, length
 	return content, cmp.Or(err, ctx.Err())
 }
 
-// readSpan returns the stored bytes from the start of one blob to the end of another in the same pack.
+// readSpan returns the encrypted bytes from the start of the blob first to the end of the blob last, which must be in
+// the same pack.
 func (c *salvagedCopy) readSpan(ctx context.Context, first, last place) ([]byte, error) {
 	return c.readRange(ctx, entry{first.pack, c.packSizes[first.pack]}, first.Offset, last.Offset+last.Length-first.Offset)
 }
 
-// visitAll visits every blob of the rebuilt index.
+// visitAll calls visit for every blob in the rebuilt index.
 func (c *salvagedCopy) visitAll(ctx context.Context, visit func(place)) error {
 	for _, id := range c.indexes {
 		if err := c.visitIndex(ctx, id, visit); err != nil {
@@ -163,7 +179,7 @@ func (c *salvagedCopy) visitAll(ctx context.Context, visit func(place)) error {
 	return nil
 }
 
-// findData returns the places of the wanted data blobs by pack, each list in the pack's order.
+// findData returns the locations of the wanted data blobs, grouped by pack ID and sorted by offset.
 func (c *salvagedCopy) findData(ctx context.Context, wanted map[string]bool) (map[string][]place, error) {
 	byPack := map[string][]place{}
 	note := func(at place) {
@@ -180,11 +196,13 @@ func (c *salvagedCopy) findData(ctx context.Context, wanted map[string]bool) (ma
 	return byPack, nil
 }
 
-// largestCorrected bounds the size of a file in which every bit is tried. Keys and snapshots are far smaller.
+// largestCorrected is the size of the largest file in which a flipped bit is searched for by trying every bit. Key and
+// snapshot files are far smaller.
 const largestCorrected = 4 << 10
 
-// readSmall returns a key or a snapshot, also beside an error for its damage. All data depend on these files, so one
-// flipped bit is corrected: their names are their digests.
+// readSmall returns a key or snapshot file, and repairs a single flipped bit in it, because all data depends on these
+// files. The repair is possible because a file's name is its digest. For a corrupt file, repaired or not, it returns
+// both the content and an ErrDamaged.
 func (r Repository) readSmall(ctx context.Context, dir, id string) ([]byte, error) {
 	content, err := store.ReadAll(ctx, r.Store, r.key(dir, id), mostFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -194,7 +212,8 @@ func (r Repository) readSmall(ctx context.Context, dir, id string) ([]byte, erro
 		return content, err
 	}
 	for bit := 0; len(content) <= largestCorrected && bit < 8*len(content); bit++ {
-		if content[bit/8] ^= 1 << (bit % 8); idOf(content) == id {
+		content[bit/8] ^= 1 << (bit % 8)
+		if idOf(content) == id {
 			return content, fmt.Errorf("%w: %s/%s has a flipped bit", ErrDamaged, dir, id)
 		}
 		content[bit/8] ^= 1 << (bit % 8)
@@ -202,12 +221,13 @@ func (r Repository) readSmall(ctx context.Context, dir, id string) ([]byte, erro
 	return content, fmt.Errorf("%w: %s/%s has other bytes than were stored", ErrDamaged, dir, id)
 }
 
-// borrowedPacks is a store that has only packs of other stores, under new names.
+// borrowedPacks is a store that maps the pack names of a salvaged repository to the real packs in other stores.
 type borrowedPacks struct {
 	store.Store
-	origins map[string]packOrigin // by key
+	origins map[string]packOrigin // keyed by the pack's key in the salvaged repository
 }
 
+// packOrigin is the store and the key under which a pack is really stored.
 type packOrigin struct {
 	store store.Store
 	key   string

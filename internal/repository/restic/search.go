@@ -9,40 +9,44 @@ import (
 	"time"
 )
 
-// Match is a file or a directory whose name a search accepts.
+// Match is a file or a directory that a search or a directory listing has found in a backup.
 type Match struct {
-	Path        string // relative to its source
+	Path        string // relative to the backed-up volume or directory
 	IsDirectory bool
-	IsSpecial   bool   // a link or a device; only a directory's entries report that
-	Target      string // of such a link
+	IsSpecial   bool   // neither a regular file nor a directory; not set by Search.In
+	Target      string // the target of a symbolic link; not set by Search.In
 	Size        int64
 	Modified    time.Time
 }
 
-// Search finds names in the snapshots of a repository. It reads no file's content, and each tree only once: most
-// directories are the same from night to night.
+// Search finds files by name in the snapshots of a restic repository. It reads no file contents, and reads each tree
+// only once, because most directories are the same in consecutive backups.
 type Search struct {
 	composer
 	accepts func(name string) bool
-	matches map[string][]Match // below a tree, by its ID
+	matches map[string][]Match // caches the matches below each tree, by tree ID
 }
 
-// NewSearch reads the repository's key and index.
+// NewSearch reads the repository's key and index, and returns a search for the base names that accepts approves.
 func (r Repository) NewSearch(ctx context.Context, accepts func(name string) bool) (*Search, error) {
-	s := &Search{composer: composer{trees: trees{Repository: r}, tops: map[string]directory{}}, accepts: accepts, matches: map[string][]Match{}}
+	s := &Search{
+		composer: composer{trees: trees{Repository: r}, tops: map[string]directory{}},
+		accepts:  accepts, matches: map[string][]Match{},
+	}
 	if err := s.readKey(ctx); err != nil {
 		return nil, err
 	}
 	return s, s.readIndex(ctx)
 }
 
-// In returns the matches in a folder of a snapshot, by the names that Archive gives them. The folder "" is its top.
+// In returns the matching entries in a snapshot's folder, or in the whole snapshot if folder is "". Their paths are the
+// same as in the tar archive that Archive returns.
 func (s *Search) In(ctx context.Context, snapshot, folder string) (list []Match, err error) {
 	dir, err := s.directoryOf(ctx, snapshot, folder)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(dir)) { // the source's directory, or its single file
+	for _, name := range slices.Sorted(maps.Keys(dir)) { // the entry is the source's directory, or its only file
 		top := dir[name].fields()
 		if top.Subtree == "" && s.accepts(name) {
 			list = append(list, Match{Path: name, Size: int64(top.Size), Modified: top.Modified})
@@ -56,7 +60,7 @@ func (s *Search) In(ctx context.Context, snapshot, folder string) (list []Match,
 	return list, nil
 }
 
-// below returns the matches in a tree, at any depth. The ID "" has none.
+// below returns the matching entries at any depth below the tree with an ID. It returns none for the ID "".
 func (s *Search) below(ctx context.Context, id string) (list []Match, err error) {
 	if list, isKnown := s.matches[id]; isKnown || id == "" {
 		return list, nil
@@ -90,8 +94,9 @@ func (s *Search) below(ctx context.Context, id string) (list []Match, err error)
 	return list, ctx.Err()
 }
 
-// mayLeadToMatch reports whether a tree has a directory, or a name that is accepted or escaped. Most trees have none,
-// and to decode one takes ten times as long as this.
+// mayLeadToMatch quickly scans a tree's JSON, and reports whether it may contain a subdirectory or a matching name. An
+// escaped name counts as a possible match. Most trees contain neither, and decoding one takes ten times as long as this
+// scan.
 func (s *Search) mayLeadToMatch(tree []byte) bool {
 	const field = `"name":"`
 	if bytes.Contains(tree, []byte(`"subtree"`)) || !bytes.Contains(tree, []byte(field)) {
@@ -103,7 +108,8 @@ func (s *Search) mayLeadToMatch(tree []byte) bool {
 			return false
 		}
 		name, after, _ := bytes.Cut(rest, []byte(`"`))
-		if tree = after; bytes.ContainsRune(name, '\\') || s.accepts(string(name)) {
+		tree = after
+		if bytes.ContainsRune(name, '\\') || s.accepts(string(name)) {
 			return true
 		}
 	}

@@ -29,7 +29,7 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/packs"
 )
 
-// The directories of a restic repository, and its one file beside them.
+// These are the names of a restic repository's directories and of its config file.
 const (
 	dataDir      = "data"
 	indexDir     = "index"
@@ -40,33 +40,37 @@ const (
 )
 
 var (
-	// IsID reports whether a name is an ID of restic's: the SHA-256 of the file that has it.
-	IsID    = regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString
+	// IsID reports whether a string has the format of a restic ID, which is a SHA-256 digest in hexadecimal.
+	IsID = regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString
+	// request matches the path of a REST request. It captures "config", or else a directory and an optional file ID.
 	request = regexp.MustCompile(`^/(?:(config)|(data|index|keys|locks|snapshots)/([0-9a-f]{64})?)$`)
 )
 
-// mostLocks bounds the memory that a process can fill with locks.
+// mostLocks is the maximum number of locks that one restic process may hold. It limits the memory that they can use.
 const mostLocks = 16
 
-// server answers one restic process. A failure of the storage ends that process at once, with the cause:
-// the store has tried again already, and restic would go on trying for a quarter of an hour.
+// server serves restic's REST protocol to one restic process. A storage failure stops that process at once and is
+// reported as the cause, because the store has already retried, and restic would keep retrying for a quarter of an
+// hour.
 type server struct {
 	Repository
 	access Access
-	secret string // "" where the connection itself is private
+	secret string // the password for HTTP basic auth; "" if the connection itself is private
 	fail   context.CancelCauseFunc
 
-	answering sync.RWMutex // held for reading by each request
-	packs     atomic.Int64 // counts those with a checksum, from a random number
+	answering sync.RWMutex // each request holds a read lock, so that shutdown can wait for all of them
+	packs     atomic.Int64 // counts the packs that were sent with a checksum, from a random start
 
 	mu        sync.Mutex
 	locks     map[string][]byte
-	unsettled map[string]bool // directories with new names
+	unsettled map[string]bool // the directories whose new files are not yet durable
 	added     Added
 	read      int64
-	buffers   [][]byte // of receive, not in use
+	buffers   [][]byte // idle buffers for receiving packs
 }
 
+// serve calls use with a new server that has the permissions a. It then waits for all requests, makes the new files
+// durable, and returns what was added.
 func (r Repository) serve(ctx context.Context, a Access, use func(context.Context, *server) error) (Added, error) {
 	call, fail := context.WithCancelCause(ctx)
 	s := &server{Repository: r, access: a, fail: fail, locks: map[string][]byte{}, unsettled: map[string]bool{}}
@@ -74,7 +78,7 @@ func (r Repository) serve(ctx context.Context, a Access, use func(context.Contex
 	err := use(call, s)
 	err = cmp.Or(context.Cause(call), err)
 	fail(nil)
-	s.answering.Lock() // nothing is written after the caller has let go of its lock
+	s.answering.Lock() // no request may still write after the caller has released the repository's lock
 	defer s.answering.Unlock()
 	if err != nil {
 		return s.added, err
@@ -82,7 +86,8 @@ func (r Repository) serve(ctx context.Context, a Access, use func(context.Contex
 	return s.added, s.settle(ctx)
 }
 
-// key returns where a file lies, as restic lays a repository out on a disk.
+// key returns the storage key of a repository file. It follows restic's layout for local directories, in which packs
+// are grouped by the first two digits of their IDs.
 func (r Repository) key(dir, id string) string {
 	if dir == dataDir && id != "" {
 		dir += "/" + id[:2]
@@ -108,21 +113,23 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.lock(w, r, parts[3])
 	default:
 		if err := s.answer(w, r, parts[1]+parts[2], parts[3]); err != nil {
-			if r.Context().Err() == nil { // else restic itself has lost interest
+			if r.Context().Err() == nil { // otherwise restic itself has cancelled the request
 				s.fail(err)
 			}
-			panic(http.ErrAbortHandler) // a part of the answer may have been sent
+			panic(http.ErrAbortHandler) // part of the response may already have been sent
 		}
 	}
 }
 
+// answer handles a request to add, remove, list or read repository files. It returns an error if the process lacks the
+// permission, or if the storage fails.
 func (s *server) answer(w http.ResponseWriter, r *http.Request, dir, id string) error {
 	isContent := id != "" && dir != keysDir
 	switch {
 	case r.Method == http.MethodPost && isContent && s.access.MayAdd:
 		return s.add(r.Context(), dir, id, r.Body, r.ContentLength)
 	case r.Method == http.MethodDelete && isContent && s.access.MayRemove:
-		if err := s.settle(r.Context()); err != nil { // its replacement must outlast a power cut
+		if err := s.settle(r.Context()); err != nil { // the files that replace this one must be durable first
 			return err
 		}
 		return s.remove(r.Context(), dir, id)
@@ -134,13 +141,14 @@ func (s *server) answer(w http.ResponseWriter, r *http.Request, dir, id string) 
 	return s.send(w, r, dir, id)
 }
 
-// entry is a file in a listing.
+// entry is the name and the size of a repository file, as restic's REST protocol lists them.
 type entry struct {
 	Name string `json:"name"`
 	Size int64  `json:"size"`
 }
 
-// files returns restic's own files in a directory: a NAS and an interrupted upload leave others.
+// files lists restic's files in a directory of the repository. It ignores other files, such as those that a NAS or an
+// interrupted upload leaves.
 func (r Repository) files(ctx context.Context, dir string) ([]entry, error) {
 	objects, err := r.Store.List(ctx, r.Prefix+dir+"/")
 	list := []entry{}
@@ -152,6 +160,7 @@ func (r Repository) files(ctx context.Context, dir string) ([]entry, error) {
 	return list, err
 }
 
+// list responds with the files in a directory. It hides the snapshots that the process may not see.
 func (s *server) list(ctx context.Context, w http.ResponseWriter, dir string) error {
 	list, err := s.files(ctx, dir)
 	if err != nil {
@@ -169,9 +178,10 @@ func (s *server) list(ctx context.Context, w http.ResponseWriter, dir string) er
 
 func writeList(w http.ResponseWriter, list []entry) {
 	w.Header().Set("Content-Type", "application/vnd.x.restic.rest.v2")
-	_ = json.NewEncoder(w).Encode(list) // restic notices a list that ends early
+	_ = json.NewEncoder(w).Encode(list) // restic notices a truncated list
 }
 
+// send responds with a file or a byte range of it, or redirects the request to a presigned URL.
 func (s *server) send(w http.ResponseWriter, r *http.Request, dir, id string) error {
 	first, last, _ := strings.Cut(strings.TrimPrefix(r.Header.Get("Range"), "bytes="), "-")
 	offset, _ := strconv.ParseInt(first, 10, 64)
@@ -213,7 +223,8 @@ func (s *server) send(w http.ResponseWriter, r *http.Request, dir, id string) er
 
 const copyBuffer = 256 << 10
 
-// failing tells the error of a reader from that of the writer to which it is copied.
+// failing is a reader that records its own error, so that after a copy a read error can be distinguished from a write
+// error.
 type failing struct {
 	io.Reader
 	err error
@@ -227,15 +238,18 @@ func (f *failing) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// count adds n to the bytes that the process has read, and reports the new total.
 func (s *server) count(n int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.read += n; s.access.Reads != nil {
+	s.read += n
+	if s.access.Reads != nil {
 		s.access.Reads(s.read)
 	}
 }
 
-// add stores a file. An index or a snapshot must not outlast a power cut without the files that it names.
+// add stores a file that restic has sent, and records it in s.added. Before an index or a snapshot it makes all earlier
+// files durable, so that a power failure can't leave references to missing files.
 func (s *server) add(ctx context.Context, dir, id string, body io.Reader, size int64) (err error) {
 	if dir == dataDir {
 		size, err = s.putPack(ctx, id, body, size)
@@ -248,14 +262,16 @@ func (s *server) add(ctx context.Context, dir, id string, body io.Reader, size i
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unsettled[path.Dir(s.key(dir, id))+"/"] = true
-	if s.added.Bytes += size; dir == snapshotsDir {
+	s.added.Bytes += size
+	if dir == snapshotsDir {
 		s.added.Snapshots = append(s.added.Snapshots, id)
 	}
 	return nil
 }
 
-// put stores a file and reads it back. Its name has to be its digest, so no file can be replaced by other bytes.
-// The bytes that come back are compared by a MAC with a key of their own, which takes a sixth of the time of a second SHA-256.
+// put stores a file, reads it back, and returns its size. It rejects content whose SHA-256 is not id, so no file can be
+// replaced by different bytes. The read-back is compared by a MAC with a one-time key, which is six times faster than a
+// second SHA-256.
 func (r Repository) put(ctx context.Context, dir, id string, body io.Reader) (int64, error) {
 	out, err := r.Store.Create(ctx, r.key(dir, id))
 	if err != nil {
@@ -277,13 +293,15 @@ func (r Repository) put(ctx context.Context, dir, id string, body io.Reader) (in
 	return size, r.readInto(ctx, dir, id, stored, func() bool { return stored.Verify(sent.Sum(nil)) })
 }
 
-// compare reads a file, and compares its digest with its name. It needs no password.
+// compare reads a file, and returns an ErrDamaged if it is missing or if its SHA-256 differs from its name. It needs no
+// password.
 func (r Repository) compare(ctx context.Context, dir, id string) error {
 	sum := sha256.New()
 	return r.readInto(ctx, dir, id, sum, func() bool { return hex.EncodeToString(sum.Sum(nil)) == id })
 }
 
-// readInto writes a file to a digest, and returns ErrDamaged unless that is as expected then.
+// readInto copies a file to digest, and then calls isAsExpected. It returns an ErrDamaged if that reports false, or if
+// the file is missing.
 func (r Repository) readInto(ctx context.Context, dir, id string, digest io.Writer, isAsExpected func() bool) error {
 	in, err := r.Store.Open(ctx, r.key(dir, id))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -302,7 +320,7 @@ func (r Repository) readInto(ctx context.Context, dir, id string, digest io.Writ
 	return nil
 }
 
-// settle makes the new names durable.
+// settle makes the files that were added so far durable, by syncing their directories.
 func (s *server) settle(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -315,7 +333,7 @@ func (s *server) settle(ctx context.Context) error {
 	return nil
 }
 
-// lock answers a request for restic's locks from memory.
+// lock handles a request to list, add, read or remove restic's locks, which are kept only in memory.
 func (s *server) lock(w http.ResponseWriter, r *http.Request, id string) {
 	body, _ := io.ReadAll(io.LimitReader(r.Body, store.RecordLimit))
 	s.mu.Lock()

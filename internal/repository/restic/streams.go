@@ -9,16 +9,16 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// restic reads a file only as a whole. The archives of images share most of their bytes, so they are read here, blob
-// by blob. Each blob is compared with its ID.
+// The restic program can only read a file as a whole. The archives of Docker images share most of their bytes, so this
+// file reads them blob by blob, which lets a reader skip parts. Each blob is verified against its ID.
 
-// Streams says where the blobs of some streams in a snapshot lie. Several goroutines may use it.
+// Streams holds the blob locations of the tar streams in some folders of a snapshot. It is safe for concurrent use.
 type Streams struct {
 	key   masterKey
-	blobs map[string][]place // by folder
+	blobs map[string][]place // keyed by folder
 }
 
-// Streams finds the streams in folders of a snapshot. The folder "" is its top.
+// Streams locates the blobs of the tar stream in each of a snapshot's folders. The folder "" is the snapshot's root.
 func (r Repository) Streams(ctx context.Context, snapshot string, folders []string) (*Streams, error) {
 	w := &composer{trees: trees{Repository: r}, tops: map[string]directory{}}
 	if err := w.readKey(ctx); err != nil {
@@ -46,7 +46,8 @@ func (r Repository) Streams(ctx context.Context, snapshot string, folders []stri
 	return s, err
 }
 
-// dataPlaces returns where some blobs lie. It reads the index a second time: the places of all data would take too much memory.
+// dataPlaces returns the locations of the given data blobs, and the zero value for a blob that no index lists. It reads
+// the index again, because keeping the locations of all data blobs would take too much memory.
 func (t *trees) dataPlaces(ctx context.Context, ids []string) (map[string]place, error) {
 	places := map[string]place{}
 	for _, id := range ids {
@@ -59,13 +60,13 @@ func (t *trees) dataPlaces(ctx context.Context, ids []string) (map[string]place,
 	})
 }
 
-// blobs returns the IDs of a file's content.
+// blobs returns the IDs of the data blobs that make up a file's content, in order.
 func (n node) blobs() []string { return n.fields().blobs() }
 
-// sealSize is what encryption adds to a blob.
+// sealSize is the number of bytes that encryption adds to a blob, for the nonce and the authentication tag.
 const sealSize = 32
 
-// size returns the number of a blob's plain bytes.
+// size returns the blob's size after decryption and decompression.
 func (b indexBlob) size() int64 {
 	if b.Uncompressed > 0 {
 		return b.Uncompressed
@@ -73,15 +74,15 @@ func (b indexBlob) size() int64 {
 	return b.Length - sealSize
 }
 
-// Stream reads the archive in a folder.
+// Stream reads the content of a sequence of blobs. It prefetches blobs, and can skip some without downloading them.
 type Stream struct {
 	fetch   func(place) <-chan fetched
 	done    <-chan struct{}
 	cancel  context.CancelFunc
-	left    []place          // the blobs after current
-	coming  []<-chan fetched // of the first of left
-	inARow  int              // blobs that were read since the last skip
-	current []byte
+	left    []place          // the blobs that follow the current one
+	coming  []<-chan fetched // the running downloads of the first remaining blobs
+	inARow  int              // the number of blobs read since the last skip
+	current []byte           // the unread part of the current blob
 }
 
 type fetched struct {
@@ -89,7 +90,7 @@ type fetched struct {
 	err   error
 }
 
-// Open returns the archive in a folder. r is the repository of the snapshot.
+// Open returns a reader of the tar archive in a folder. r must be the repository that holds the snapshot.
 func (s *Streams) Open(ctx context.Context, r Repository, folder string) (*Stream, error) {
 	blobs := s.blobs[folder]
 	if len(blobs) == 0 || slices.ContainsFunc(blobs, func(at place) bool { return !IsID(at.pack) }) {
@@ -98,7 +99,7 @@ func (s *Streams) Open(ctx context.Context, r Repository, folder string) (*Strea
 	return r.stream(ctx, s.key, blobs, func(plain []byte) { swap(plain, plain) }), nil
 }
 
-// stream returns the content of blobs, each as convert leaves it.
+// stream returns a reader of the concatenated blobs. convert may change each blob's content in place.
 func (r Repository) stream(ctx context.Context, key masterKey, blobs []place, convert func([]byte)) *Stream {
 	ctx, cancel := context.WithCancel(ctx)
 	return &Stream{left: blobs, done: ctx.Done(), cancel: cancel, fetch: func(at place) <-chan fetched {
@@ -112,6 +113,7 @@ func (r Repository) stream(ctx context.Context, key masterKey, blobs []place, co
 	}}
 }
 
+// readBlob downloads a single blob, and returns its verified plaintext.
 func (r Repository) readBlob(ctx context.Context, key masterKey, at place) ([]byte, error) {
 	in, _, err := r.Store.OpenRange(ctx, r.key(dataDir, at.pack), at.Offset, at.Length)
 	if err != nil {
@@ -139,7 +141,7 @@ func (s *Stream) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next makes the next blob the current one. The longer the reader has not skipped, the more blobs are fetched ahead.
+// next makes the next blob the current one. It prefetches more blobs the longer the caller has read without skipping.
 func (s *Stream) next() error {
 	s.inARow++
 	for len(s.coming) < min(s.inARow, store.RequestsAtOnce, len(s.left)) {
@@ -148,25 +150,30 @@ func (s *Stream) next() error {
 	select {
 	case f := <-s.coming[0]:
 		if f.err != nil {
-			s.coming = nil // a later call asks for the same blob
+			s.coming = nil // a later call fetches the same blob again
 			return f.err
 		}
-		s.current, s.coming, s.left = f.plain, s.coming[1:], s.left[1:]
+		s.current = f.plain
+		s.coming, s.left = s.coming[1:], s.left[1:]
 		return nil
 	case <-s.done:
 		return context.Canceled
 	}
 }
 
-// Skip passes over bytes. It fetches no blob that lies wholly within them.
+// Skip discards the given number of bytes. It does not download blobs that lie entirely within them.
 func (s *Stream) Skip(bytes int64) error {
 	for bytes > int64(len(s.current)) {
-		bytes, s.current, s.inARow = bytes-int64(len(s.current)), nil, 0
+		bytes -= int64(len(s.current))
+		s.current = nil
+		s.inARow = 0
 		switch {
 		case len(s.left) == 0:
 			return io.ErrUnexpectedEOF
 		case s.left[0].size() <= bytes:
-			bytes, s.left, s.coming = bytes-s.left[0].size(), s.left[1:], s.coming[min(1, len(s.coming)):]
+			bytes -= s.left[0].size()
+			s.left = s.left[1:]
+			s.coming = s.coming[min(1, len(s.coming)):]
 		default:
 			if err := s.next(); err != nil {
 				return err
@@ -177,7 +184,7 @@ func (s *Stream) Skip(bytes int64) error {
 	return nil
 }
 
-// Close ends the requests that are under way.
+// Close cancels the running downloads.
 func (s *Stream) Close() error {
 	s.cancel()
 	return nil

@@ -10,19 +10,22 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Trace finds the folders of snapshots that need a lost blob. It reads each tree once.
+// Trace determines which folders of which snapshots are affected by damage, because they need an unreadable blob. It
+// reads each tree only once.
 type Trace struct {
 	composer
-	IsPartial bool            // only the named packs were read
-	readable  map[string]bool // blobs
-	isWhole   map[string]bool // by tree
+	IsPartial bool            // only the packs that the error message names were read, so there may be more damage
+	readable  map[string]bool // the IDs of the blobs that are believed to be intact
+	isWhole   map[string]bool // caches by tree ID whether everything below a tree is intact
 }
 
-// shortID matches the ID of a pack or a blob in a message, and captures as much as restic prints of one.
+// shortID matches a pack or blob ID in an error message, and captures the first eight digits, which is all that restic
+// usually prints.
 var shortID = regexp.MustCompile(`\b([0-9a-f]{8})[0-9a-f]*\b`)
 
-// NewTrace compares the rebuilt index with the packs. It decrypts the packs that the text of a finding names, also by a blob,
-// and all packs of a repository of up to readLimit bytes.
+// NewTrace rebuilds the index, and compares it with the packs to find the intact blobs. It reads all packs if they
+// total at most readLimit bytes. Otherwise it reads only the packs that the error message finding names, directly or by
+// one of their blobs, and checks just the sizes of the others.
 func (r Repository) NewTrace(ctx context.Context, finding string, readLimit int64) (*Trace, error) {
 	t := &Trace{composer: composer{trees: trees{Repository: r, places: map[string]place{}}, tops: map[string]directory{}},
 		readable: map[string]bool{}, isWhole: map[string]bool{}}
@@ -48,18 +51,21 @@ func (r Repository) NewTrace(ctx context.Context, finding string, readLimit int6
 	}
 	for _, pack := range packs {
 		hasNamedBlob := slices.ContainsFunc(blobs[pack.Name], func(b indexBlob) bool { return IsID(b.ID) && named[b.ID[:8]] })
-		if err := t.addPack(ctx, pack, blobs[pack.Name], !t.IsPartial || named[pack.Name[:8]] || hasNamedBlob); err != nil {
+		mustRead := !t.IsPartial || named[pack.Name[:8]] || hasNamedBlob
+		if err := t.addPack(ctx, pack, blobs[pack.Name], mustRead); err != nil {
 			return nil, err
 		}
 	}
 	return t, err
 }
 
-// addPack notes the blobs that a pack still holds.
+// addPack records which of a pack's blobs are intact. Unless reads is set, it only checks that they lie within the
+// pack's size.
 func (t *Trace) addPack(ctx context.Context, pack entry, blobs []indexBlob, reads bool) (err error) {
 	var content []byte
 	if reads {
-		if content, err = store.ReadAll(ctx, t.Store, t.Repository.key(dataDir, pack.Name), mostFile); err != nil && !isDamage(err) {
+		content, err = store.ReadAll(ctx, t.Store, t.Repository.key(dataDir, pack.Name), mostFile)
+		if err != nil && !isDamage(err) {
 			return err
 		}
 		pack.Size = int64(len(content))
@@ -74,14 +80,15 @@ func (t *Trace) addPack(ctx context.Context, pack entry, blobs []indexBlob, read
 				continue
 			}
 		}
-		if t.readable[b.ID] = true; b.Type == treeBlob {
+		t.readable[b.ID] = true
+		if b.Type == treeBlob {
 			t.places[b.ID] = place{pack.Name, b}
 		}
 	}
 	return nil
 }
 
-// IsWhole reports whether all blobs of a snapshot's folder were found. The folder "" is its top.
+// IsWhole reports whether all blobs that a snapshot's folder needs are intact. The folder "" is the whole snapshot.
 func (t *Trace) IsWhole(ctx context.Context, snapshot, folder string) bool {
 	dir, err := t.directoryOf(ctx, snapshot, folder)
 	return err == nil && t.isWholeDirectory(ctx, dir)
@@ -91,7 +98,7 @@ func (t *Trace) isWholeDirectory(ctx context.Context, dir directory) bool {
 	for _, n := range dir {
 		f := n.fields()
 		var content []string
-		_ = json.Unmarshal(f.Content, &content) // only a file has any
+		_ = json.Unmarshal(f.Content, &content) // only a regular file has content
 		if _, isKnown := t.isWhole[f.Subtree]; !isKnown {
 			below, err := t.directory(ctx, f.Subtree)
 			t.isWhole[f.Subtree] = err == nil && t.isWholeDirectory(ctx, below)

@@ -18,41 +18,44 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/staging"
 )
 
-// Tree is a source's directory in a snapshot, as a staging.Source.
+// Tree reads one backed-up directory or file from a snapshot, without running restic. It implements staging.Source.
 type Tree struct {
 	*snapshotIndex
-	// Below is the path of the directory that is listed, "" for the source's top.
+	// Below is the subdirectory of the source that Listing returns, or "" for the whole source.
 	Below string
-	// IsFile reports that the source is a single file, and HasStream that a stream lies beside it.
+	// IsFile reports that the source is a single file instead of a directory. HasStream reports that the source's
+	// folder also contains a tar stream, which is ignored.
 	IsFile, HasStream bool
 
 	folder   string
-	isShared bool // other trees need the packs that were read
+	isShared bool // other Trees use the same pack cache, so Listing must keep it
 
 	listing    []staging.Directory
 	known      map[string]staging.Subtree
 	linked     map[changes.FileID]staging.Position
-	lastLinked int // the length of the listing at the last file with hard links
+	lastLinked int // the length of the listing when the last file with hard links was added
 }
 
-// snapshotIndex is shared by the trees of one snapshot.
+// snapshotIndex holds the locations of all trees and data chunks. All Trees of one snapshot share it.
 type snapshotIndex struct {
-	mu sync.Mutex // for reading directories
+	mu sync.Mutex // held while directories are read
 	composer
 	snapshot string
 	chunks   map[staging.ChunkID]chunkPlace
 }
 
-// chunkPlace is a place in less memory, since a tree keeps those of all chunks.
+// chunkPlace is a compact form of a data blob's location. It saves memory, since the locations of all chunks are kept.
 type chunkPlace struct {
 	pack                         string
 	offset, length, uncompressed uint32
 }
 
-// Tree reads the index for the directory in a folder of a snapshot.
+// Tree reads the repository's key and index, and returns a reader of the source in a snapshot's folder.
 func (r Repository) Tree(ctx context.Context, snapshot, folder string) (*Tree, error) {
-	t := &Tree{folder: folder, snapshotIndex: &snapshotIndex{composer: composer{trees: trees{Repository: r, places: map[string]place{}}, tops: map[string]directory{}},
-		snapshot: snapshot, chunks: map[staging.ChunkID]chunkPlace{}}}
+	t := &Tree{folder: folder, snapshotIndex: &snapshotIndex{
+		composer: composer{trees: trees{Repository: r, places: map[string]place{}}, tops: map[string]directory{}},
+		snapshot: snapshot, chunks: map[staging.ChunkID]chunkPlace{},
+	}}
 	if err := t.readKey(ctx); err != nil {
 		return nil, err
 	}
@@ -66,10 +69,11 @@ func (r Repository) Tree(ctx context.Context, snapshot, folder string) (*Tree, e
 }
 
 func chunkID(id string) staging.ChunkID {
-	raw, _ := hex.DecodeString(id) // no chunk matches another text
+	raw, _ := hex.DecodeString(id) // an invalid ID matches no chunk
 	return staging.ChunkID(raw)
 }
 
+// placeOf returns the location of a data chunk, or an ErrDamaged if no index lists it.
 func (t *Tree) placeOf(id staging.ChunkID) (place, error) {
 	at, name := t.chunks[id], hex.EncodeToString([]byte(id))
 	if !IsID(at.pack) {
@@ -78,12 +82,13 @@ func (t *Tree) placeOf(id staging.ChunkID) (place, error) {
 	return place{at.pack, indexBlob{name, "data", int64(at.offset), int64(at.length), int64(at.uncompressed)}}, nil
 }
 
-// Sibling returns the tree in another folder of the snapshot, without reading the index again.
+// Sibling returns the Tree of another folder in the same snapshot, without reading the index again.
 func (t *Tree) Sibling(folder string) *Tree {
 	return &Tree{snapshotIndex: t.snapshotIndex, folder: folder, isShared: true}
 }
 
-// Top returns restic's record of the source's directory or file, nil where the folder has none.
+// Top returns restic's JSON entry for the source's root directory or file. It returns nil unless the folder has exactly
+// one entry, of the kind that IsFile specifies.
 func (t *Tree) Top(ctx context.Context) ([]byte, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -97,7 +102,8 @@ func (t *Tree) Top(ctx context.Context) ([]byte, error) {
 	return nil, err
 }
 
-// Listing returns all directories. It reads no file's content, and no subtree that is known.
+// Listing returns all directories of the source with their entries, and reads no file contents. It does not descend
+// into a directory whose subtree in known, which is keyed by path, is unchanged.
 func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([]staging.Directory, error) {
 	top, err := t.Top(ctx)
 	if top == nil {
@@ -115,7 +121,9 @@ func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([
 			return nil, fmt.Errorf("the snapshot %.8s has no directory %s", t.snapshot, t.Below)
 		}
 	}
-	t.known, t.linked, t.lastLinked = known, map[changes.FileID]staging.Position{}, 0
+	t.known = known
+	t.linked = map[changes.FileID]staging.Position{}
+	t.lastLinked = 0
 	defer func() { t.listing, t.known, t.linked = nil, nil, nil }()
 	if t.IsFile {
 		t.listing = []staging.Directory{{Path: "."}}
@@ -129,6 +137,7 @@ func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([
 	return t.listing, err
 }
 
+// list appends the directory dir, whose own node is self, and all its subdirectories to the listing.
 func (t *Tree) list(ctx context.Context, dir string, self nodeFields) error {
 	index := len(t.listing)
 	t.listing = append(t.listing, staging.Directory{Path: dir, Self: stagedFile("", self)})
@@ -163,6 +172,8 @@ func (t *Tree) list(ctx context.Context, dir string, self nodeFields) error {
 	return ctx.Err()
 }
 
+// listFile adds a file to the directory at index in the listing. A further hard link to a listed file refers to that
+// file, and gets no chunks.
 func (t *Tree) listFile(index int, name string, n nodeFields) error {
 	f := stagedFile(name, n)
 	for _, id := range n.blobs() {
@@ -175,7 +186,8 @@ func (t *Tree) listFile(index int, name string, n nodeFields) error {
 	if n.linkedID() != (changes.FileID{}) {
 		t.lastLinked = len(t.listing)
 	}
-	if first, isKnown := t.linked[n.linkedID()]; isKnown && slices.Equal(t.listing[first.Directory].Files[first.File].Chunks, f.Chunks) {
+	first, isKnown := t.linked[n.linkedID()]
+	if isKnown && slices.Equal(t.listing[first.Directory].Files[first.File].Chunks, f.Chunks) {
 		f.FirstName, f.Chunks = &first, nil
 	} else if n.linkedID() != (changes.FileID{}) {
 		t.linked[n.linkedID()] = staging.Position{Directory: index, File: len(t.listing[index].Files)}
@@ -184,8 +196,12 @@ func (t *Tree) listFile(index int, name string, n nodeFields) error {
 	return nil
 }
 
+// stagedFile converts the metadata of a tree entry to a staging.File without chunks.
 func stagedFile(name string, n nodeFields) staging.File {
-	f := staging.File{Name: name, Mode: n.Mode &^ fs.ModeType, UID: n.UID, GID: n.GID, Modified: n.Modified.UTC(), Target: cmp.Or(string(n.RawTarget), n.Target), Device: n.Device}
+	f := staging.File{
+		Name: name, Mode: n.Mode &^ fs.ModeType, UID: n.UID, GID: n.GID, Modified: n.Modified.UTC(),
+		Target: cmp.Or(string(n.RawTarget), n.Target), Device: n.Device,
+	}
 	for mode, kind := range nodeTypes {
 		if kind == n.Type {
 			f.Mode |= mode
@@ -200,10 +216,11 @@ func stagedFile(name string, n nodeFields) staging.File {
 	return f
 }
 
-// runSize bounds the bytes of one request for neighbouring blobs.
+// runSize is the size in bytes beyond which no more adjacent blobs are added to one range request.
 const runSize = 2 << 20
 
-// Fetch reads chunks in the order in which they are stored, and neighbours with one request.
+// Fetch calls send with the content of each chunk, in the order in which the chunks are stored. It downloads adjacent
+// chunks with a single request.
 func (t *Tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
 	runs, err := t.runsOf(ids)
 	if err != nil {
@@ -235,7 +252,7 @@ func (t *Tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byt
 	return nil
 }
 
-// runsOf returns the places of chunks, in groups that lie in a row.
+// runsOf returns the locations of the chunks in storage order, grouped into runs of adjacent blobs in the same pack.
 func (t *Tree) runsOf(ids []staging.ChunkID) (runs [][]place, err error) {
 	places := make([]place, len(ids))
 	for i, id := range ids {
@@ -243,7 +260,9 @@ func (t *Tree) runsOf(ids []staging.ChunkID) (runs [][]place, err error) {
 			return nil, err
 		}
 	}
-	slices.SortFunc(places, func(a, b place) int { return cmp.Or(strings.Compare(a.pack, b.pack), cmp.Compare(a.Offset, b.Offset)) })
+	slices.SortFunc(places, func(a, b place) int {
+		return cmp.Or(strings.Compare(a.pack, b.pack), cmp.Compare(a.Offset, b.Offset))
+	})
 	for i, at := range places {
 		follows := i > 0 && at.pack == places[i-1].pack && at.Offset == places[i-1].Offset+places[i-1].Length
 		if last := len(runs) - 1; follows && at.Offset-runs[last][0].Offset < runSize {
@@ -255,11 +274,13 @@ func (t *Tree) runsOf(ids []staging.ChunkID) (runs [][]place, err error) {
 	return runs, nil
 }
 
-// readRun returns the stored bytes of a run, with zeros for those that can't be read. readBlob finds out why.
+// readRun downloads adjacent blobs with one request, and returns their encrypted bytes. Bytes that can't be read are
+// left zero. Such a blob fails to decrypt, and Fetch then reads it on its own to get the real error.
 func (t *Tree) readRun(ctx context.Context, run []place) []byte {
 	first, last := run[0], run[len(run)-1]
 	sealed := make([]byte, last.Offset+last.Length-first.Offset)
-	if in, _, err := t.Store.OpenRange(ctx, t.Repository.key(dataDir, first.pack), first.Offset, int64(len(sealed))); err == nil {
+	in, _, err := t.Store.OpenRange(ctx, t.Repository.key(dataDir, first.pack), first.Offset, int64(len(sealed)))
+	if err == nil {
 		_, _ = io.ReadFull(in, sealed)
 		_ = in.Close()
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Holds proves that the repository exists, and that its key and the file of a snapshot are unchanged. It needs no password.
+// Holds verifies that the repository exists, and that its key files and the file of one snapshot are intact. It needs
+// no password, and reads no index or pack.
 func (r Repository) Holds(ctx context.Context, snapshot string) error {
 	exists, err := r.Exists(ctx)
 	if err == nil && !exists {
@@ -27,7 +28,8 @@ func (r Repository) Holds(ctx context.Context, snapshot string) error {
 	return r.compare(ctx, snapshotsDir, snapshot)
 }
 
-// checkKey compares the key with its name. With the password it also decrypts the configuration, whose name is no digest.
+// checkKey verifies the key files against the digests in their names. The config file's name is not a digest, so that
+// file is verified by decrypting it, if the password is known.
 func (r Repository) checkKey(ctx context.Context) error {
 	if err := r.compareAll(ctx, keysDir); err != nil || r.Password == "" {
 		return err
@@ -46,7 +48,8 @@ func (r Repository) checkKey(ctx context.Context) error {
 	return nil
 }
 
-// compareAll compares the files of a directory with their names. Only the keys can't be absent.
+// compareAll verifies every file in a directory against the digest in its name. Only for the keys is an empty directory
+// damage.
 func (r Repository) compareAll(ctx context.Context, dir string) error {
 	list, err := r.files(ctx, dir)
 	if err == nil && len(list) == 0 && dir == keysDir {
@@ -58,8 +61,9 @@ func (r Repository) compareAll(ctx context.Context, dir string) error {
 	return err
 }
 
-// explain judges the failure of a restic that only reads. What restic says of the files that it parses depends on
-// the damaged byte and on its version, so those files are checked here.
+// explain returns an ErrDamaged if the failure of a read-only restic command was caused by damage, and err otherwise.
+// restic's message for a corrupt key or index file depends on the damaged byte and on its version, so explain verifies
+// those files itself.
 func (r Repository) explain(ctx context.Context, err error) error {
 	if err = asDamage(err); errors.Is(err, ErrDamaged) || !errors.As(err, new(*ExitError)) {
 		return err
@@ -74,7 +78,8 @@ func (r Repository) explain(ctx context.Context, err error) error {
 	return err
 }
 
-// CheckAll is Check of those of the snapshots that are there. With none it checks the index and the packs.
+// CheckAll runs restic check on the index, the pack sizes and the directories of the given snapshots. It ignores
+// snapshots that don't exist, and reads no file contents.
 func (r Repository) CheckAll(ctx context.Context, snapshots []string) error {
 	release, err := turn(ctx)
 	if err != nil {
@@ -82,27 +87,34 @@ func (r Repository) CheckAll(ctx context.Context, snapshots []string) error {
 	}
 	defer release()
 	check := func(hasNoCache bool) error {
-		_, err := r.Run(ctx, Access{Snapshots: snapshots}, Command{Args: []string{"check", "--no-lock", "--quiet"}, HasNoCache: hasNoCache})
+		command := Command{Args: []string{"check", "--no-lock", "--quiet"}, HasNoCache: hasNoCache}
+		_, err := r.Run(ctx, Access{Snapshots: snapshots}, command)
 		return err
 	}
-	if err = check(false); errors.As(err, new(*ExitError)) { // restic reports a cache that it can't write as damage
+	if err = check(false); errors.As(err, new(*ExitError)) { // restic reports an unwritable cache as damage
 		err = check(true)
 	}
 	return r.explain(ctx, err)
 }
 
-// Share is the part of a repository's files that is read back on one day.
+// Share describes the portion of a repository's files that is read back on one day to detect damage.
 type Share struct {
-	Number, Of   int64 // as many days in a row cover all files
-	Bytes, Total int64
+	Number int64 // the day's portion, counted from 1
+	Of     int64 // the number of portions; that many consecutive days cover all files
+	Bytes  int64 // the size of the files that were read
+	Total  int64 // the size of all key, index and pack files
 }
 
-// catchUpBytes bounds the shares of several days. A backup waits for them, and a storage may cap a day's downloads.
+// catchUpBytes limits the bytes that are read back to make up for missed days. A backup waits for the read-back, and a
+// storage may cap the downloads per day.
 const catchUpBytes = 512 << 20
 
-// ReadBack compares the files of the shares of some days, up to day, with their names, and needs no password. shares returns
-// into how many shares a repository of a size is divided. The key is in each.
-func (r Repository) ReadBack(ctx context.Context, day time.Time, days int64, shares func(bytes int64) int64, reads func(int64)) (Share, error) {
+// ReadBack verifies a rotating portion of the repository's files against the digests in their names, and needs no
+// password. shares returns the number of daily portions for a repository of a given size. ReadBack reads the portions
+// of up to days consecutive days that end with day, and always reads the key files.
+func (r Repository) ReadBack(
+	ctx context.Context, day time.Time, days int64, shares func(bytes int64) int64, reads func(int64),
+) (Share, error) {
 	var s Share
 	dirs := []string{keysDir, indexDir, dataDir}
 	files := map[string][]entry{}
@@ -120,18 +132,23 @@ func (r Repository) ReadBack(ctx context.Context, day time.Time, days int64, sha
 		files[dir] = list
 	}
 	s.Of = shares(s.Total)
-	least := days & -days // with fewer, a period that is even would skip the same shares for ever
+	// least is the largest power of two that divides days. If fewer portions were read, backups at an interval of an even
+	// number of days would skip the same portions forever.
+	least := days & -days
 	days = min(days, max(least, catchUpBytes/(s.Total/s.Of+1)))
 	s.Number = day.Unix()/(24*60*60)%s.Of + 1
 	for _, dir := range dirs {
 		for _, f := range files[dir] {
-			if n, _ := strconv.ParseInt(f.Name[:8], 16, 64); dir != keysDir && (s.Number-1+s.Of-n%s.Of)%s.Of >= days {
+			n, _ := strconv.ParseInt(f.Name[:8], 16, 64)
+			daysSinceDue := (s.Number - 1 + s.Of - n%s.Of) % s.Of
+			if dir != keysDir && daysSinceDue >= days {
 				continue
 			}
 			if err := r.compareUnlessPruned(ctx, dir, f); err != nil {
 				return s, err
 			}
-			if s.Bytes += f.Size; reads != nil {
+			s.Bytes += f.Size
+			if reads != nil {
 				reads(s.Bytes)
 			}
 		}
@@ -139,7 +156,8 @@ func (r Repository) ReadBack(ctx context.Context, day time.Time, days int64, sha
 	return s, nil
 }
 
-// compareUnlessPruned passes over a file that has gone since it was listed: a check takes no lock.
+// compareUnlessPruned verifies a file against the digest in its name, but accepts a file that was deleted after it was
+// listed. Checks take no lock, so a prune may run at the same time.
 func (r Repository) compareUnlessPruned(ctx context.Context, dir string, f entry) error {
 	err := r.compare(ctx, dir, f.Name)
 	if errors.Is(err, ErrDamaged) {
@@ -150,7 +168,8 @@ func (r Repository) compareUnlessPruned(ctx context.Context, dir string, f entry
 	return err
 }
 
-// ReadAll reads and decrypts all data of a snapshot's folder, or with "" of the snapshot.
+// ReadAll verifies a snapshot's folder, or the whole snapshot if folder is "", by reading and decrypting all of its
+// data.
 func (r Repository) ReadAll(ctx context.Context, snapshot, folder string, reads func(int64)) error {
 	return r.dump(ctx, snapshot, "/"+folder, reads, io.Discard)
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// WhileItMoves returns a context that ends once the result of moved has stayed the same for limit. It asks every
-// second, until end is called.
+// WhileItMoves returns a context that is cancelled when a transfer stalls, that is, when the progress counter moved has
+// not changed for limit. It polls the counter every second until the caller calls end.
 func WhileItMoves(ctx context.Context, limit time.Duration, moved func() int64) (call context.Context, end func()) {
 	call, cancel := context.WithCancelCause(ctx)
 	last, since := moved(), time.Now()
