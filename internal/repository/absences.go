@@ -16,22 +16,24 @@ import (
 )
 
 const (
-	// absentDir is the directory of the records that explain why a backup no longer exists. A record's name holds all
-	// of its data, so listing the backups also reads the records.
-	absentDir = "absent/"
-	// prunedNotes is the maximum number of absence records that are kept for backups which retention has removed.
-	prunedNotes = 100
+	// absenceRecordDir is the directory of the records that explain why a backup no longer exists. A record's name
+	// holds all of its data, so listing the backups also reads the records.
+	absenceRecordDir = "absent/"
+	// maxPrunedAbsenceRecords is the maximum number of absence records that are kept for backups which retention has
+	// removed.
+	maxPrunedAbsenceRecords = 100
 )
 
 func (r *Repository) absenceKey(a state.Absence) string {
-	return r.clusterPrefix() + absentDir + a.SeenAt.UTC().Format(state.IDTime) + "." + a.ID + "." + a.Cause
+	return r.clusterPrefix() + absenceRecordDir + a.SeenAt.UTC().Format(state.IDTime) + "." + a.ID + "." + a.Cause
 }
 
-// absencesIn parses the records of removed and lost backups from a listing of the cluster's objects, oldest first.
-func (r *Repository) absencesIn(objects []store.Object) (list []state.Absence) {
+// parseAbsenceRecords parses the records of removed and lost backups from a listing of the cluster's objects, oldest
+// first.
+func (r *Repository) parseAbsenceRecords(objects []store.Object) (list []state.Absence) {
 	for _, o := range objects {
-		parts := strings.Split(strings.TrimPrefix(o.Key, r.clusterPrefix()+absentDir), ".")
-		if at, err := time.Parse(state.IDTime, parts[0]); err == nil && len(parts) == 3 && layout.IsBackup(parts[1]) {
+		parts := strings.Split(strings.TrimPrefix(o.Key, r.clusterPrefix()+absenceRecordDir), ".")
+		if at, err := time.Parse(state.IDTime, parts[0]); err == nil && len(parts) == 3 && layout.IsBackupID(parts[1]) {
 			list = append(list, state.Absence{ID: parts[1], Cause: parts[2], SeenAt: at})
 		}
 	}
@@ -39,7 +41,7 @@ func (r *Repository) absencesIn(objects []store.Object) (list []state.Absence) {
 	return list
 }
 
-func (r *Repository) noteAbsence(ctx context.Context, a state.Absence) error {
+func (r *Repository) writeAbsenceRecord(ctx context.Context, a state.Absence) error {
 	return store.WriteAll(ctx, r.store, r.absenceKey(a), []byte(a.Cause+"\n"))
 }
 
@@ -54,7 +56,7 @@ func (r *Repository) NoteRemoval(ctx context.Context, id, cause string, failure 
 			return
 		}
 	}
-	_ = r.noteAbsence(ctx, state.Absence{ID: id, Cause: cause, SeenAt: r.clock.Now()})
+	_ = r.writeAbsenceRecord(ctx, state.Absence{ID: id, Cause: cause, SeenAt: r.clock.Now()})
 }
 
 // UpdateAbsences stores those of the wanted records of absent backups that the observation seen lacks. It then deletes
@@ -64,7 +66,7 @@ func (r *Repository) UpdateAbsences(ctx context.Context, seen *state.Repository,
 		return slices.ContainsFunc(list, func(o state.Absence) bool { return o.ID == a.ID && o.Cause == a.Cause })
 	}
 	for _, a := range lists.Filter(wanted, func(a state.Absence) bool { return !has(seen.Absences, a) }) {
-		if err := r.noteAbsence(ctx, a); err != nil {
+		if err := r.writeAbsenceRecord(ctx, a); err != nil {
 			return err
 		}
 	}
@@ -73,7 +75,7 @@ func (r *Repository) UpdateAbsences(ctx context.Context, seen *state.Repository,
 		isOutdated := a.Cause == state.AbsenceLost && !has(wanted, a)
 		if a.Cause == state.AbsencePruned {
 			pruned++
-			isOutdated = pruned > prunedNotes
+			isOutdated = pruned > maxPrunedAbsenceRecords
 		}
 		isBack := slices.ContainsFunc(seen.Backups, func(b state.Backup) bool { return b.ID == a.ID && b.Problem == nil })
 		if (isOutdated || isBack) && r.store.Remove(ctx, r.absenceKey(a)) != nil {

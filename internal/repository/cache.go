@@ -17,46 +17,47 @@ import (
 // not notice later changes in the storage, so it suits restores, which verify the data that they read, but not checks
 // or removals. The zero value is ready to use, and is safe for concurrent use.
 type Cache struct {
-	backups memo[state.Backup]
-	objects memo[[]byte]
-	images  memo[*restic.Streams]
+	backups onceCache[state.Backup]
+	objects onceCache[[]byte]
+	images  onceCache[*restic.StreamIndex]
 }
 
 // cacheKey identifies a cached value, such as a backup or one of its objects. Fields that don't apply are empty.
 type cacheKey struct{ url, cluster, backup, objectSHA256 string }
 
-// memo is a cache that loads each value only once. Concurrent callers for the same key wait for the running load.
-type memo[V any] struct {
+// onceCache is a cache that loads each value only once. Concurrent callers for the same key wait for the running load.
+type onceCache[V any] struct {
 	mu      sync.Mutex
-	entries map[cacheKey]*memoEntry[V]
+	entries map[cacheKey]*onceCacheEntry[V]
 }
 
-type memoEntry[V any] struct {
-	turn    chan struct{} // a mutex for which callers can stop waiting when their context is done
-	value   V
-	isKnown bool
+type onceCacheEntry[V any] struct {
+	loadLock chan struct{} // a mutex for which callers can stop waiting when their context is done
+	value    V
+	isLoaded bool
 }
 
-// get returns the cached value for key, or calls read to load it. The value is cached only if read reports isGood.
-func (m *memo[V]) get(ctx context.Context, key cacheKey, read func() (_ V, isGood bool, _ error)) (value V, err error) {
+// getOrLoad returns the cached value for key, or calls read to load it. The value is cached only if read reports
+// isGood.
+func (m *onceCache[V]) getOrLoad(ctx context.Context, key cacheKey, read func() (_ V, isGood bool, _ error)) (value V, err error) {
 	m.mu.Lock()
 	if m.entries == nil {
-		m.entries = map[cacheKey]*memoEntry[V]{}
+		m.entries = map[cacheKey]*onceCacheEntry[V]{}
 	}
 	e := m.entries[key]
 	if e == nil {
-		e = &memoEntry[V]{turn: make(chan struct{}, 1)}
+		e = &onceCacheEntry[V]{loadLock: make(chan struct{}, 1)}
 		m.entries[key] = e
 	}
 	m.mu.Unlock()
 	select {
-	case e.turn <- struct{}{}:
-		defer func() { <-e.turn }()
+	case e.loadLock <- struct{}{}:
+		defer func() { <-e.loadLock }()
 	case <-ctx.Done():
 		return value, context.Cause(ctx)
 	}
-	if !e.isKnown {
-		e.value, e.isKnown, err = read()
+	if !e.isLoaded {
+		e.value, e.isLoaded, err = read()
 	}
 	return e.value, err
 }
@@ -76,14 +77,14 @@ func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
 		return r.get(ctx, id)
 	}
 	key := cacheKey{url: r.opts.URL, cluster: r.cluster, backup: id}
-	return r.opts.Cache.backups.get(ctx, key, func() (state.Backup, bool, error) {
+	return r.opts.Cache.backups.getOrLoad(ctx, key, func() (state.Backup, bool, error) {
 		b, err := r.get(ctx, id)
 		return b, err == nil && b.Problem == nil, err
 	})
 }
 
-// largestCached is the size in bytes of the largest decoded object that a Cache holds.
-const largestCached = 32 << 20
+// maxCachedObjectBytes is the size in bytes of the largest decoded object that a Cache holds.
+const maxCachedObjectBytes = 32 << 20
 
 // openArchive returns the decrypted and decompressed content of a stored object. For an object that refers to a restic
 // snapshot, that is the password archive and not the snapshot's data. Password archives and the list of a backup's data
@@ -93,17 +94,17 @@ func (r *Repository) openArchive(
 ) (io.ReadCloser, error) {
 	isCacheable := o.InRestic() || layout.PlainName(o.Name) == state.DataObject
 	if r.opts.Cache == nil || !isCacheable {
-		return r.decodeAnyCopy(ctx, id, o, plain, recipients)
+		return r.decodeWithFallback(ctx, id, o, plain, recipients)
 	}
 	key := cacheKey{r.opts.URL, r.cluster, id, o.SHA256}
-	content, err := r.opts.Cache.objects.get(ctx, key, func() ([]byte, bool, error) {
-		in, err := r.decodeAnyCopy(ctx, id, o, plain, recipients)
+	content, err := r.opts.Cache.objects.getOrLoad(ctx, key, func() ([]byte, bool, error) {
+		in, err := r.decodeWithFallback(ctx, id, o, plain, recipients)
 		if err != nil {
 			return nil, false, err
 		}
 		defer func() { _ = in.Close() }()
-		content, err := io.ReadAll(io.LimitReader(in, largestCached+1))
-		if len(content) > largestCached {
+		content, err := io.ReadAll(io.LimitReader(in, maxCachedObjectBytes+1))
+		if len(content) > maxCachedObjectBytes {
 			err = r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" is too long",
 				"requeen writes no such object", "use another backup", nil)
 		}

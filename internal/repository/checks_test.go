@@ -117,7 +117,7 @@ func TestAnUnreadableNoteIsNotSkipped(t *testing.T) {
 	r, _ := newRepository(t)
 	storedIn(t, r)
 	working := r.store
-	if err := store.WriteAll(ctx, working, r.key(testID, r.newNote(testID, nil)), []byte("{")); err != nil {
+	if err := store.WriteAll(ctx, working, r.backupFileKey(testID, r.newNote(testID, nil)), []byte("{")); err != nil {
 		t.Fatal(err)
 	}
 	r.store = failingNotes{working, errors.New("timeout")}

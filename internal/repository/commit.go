@@ -51,7 +51,7 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 	if err := r.store.Settle(ctx, prefix); err != nil {
 		return err
 	}
-	if len(sharedOf(w.stored)) > 0 {
+	if len(sharedObjects(w.stored)) > 0 {
 		if err := r.store.Settle(ctx, r.sharedPrefix()); err != nil {
 			return err
 		}
@@ -65,7 +65,7 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 		err = r.store.Settle(ctx, prefix)
 	}
 	if err == nil {
-		r.finishUploads(ctx, w.stored)
+		r.clearUploadingMarks(ctx, w.stored)
 		return nil
 	}
 	if stays := w.drop(ctx, key); stays != nil {
@@ -89,15 +89,15 @@ func (w *Writer) complete(ctx context.Context) error {
 	if hasManifest(r.backupPrefix(w.id), objects) {
 		return r.occupied(w.id, objects)
 	}
-	problem, err := r.missing(ctx, w.id, w.stored, objects)
+	problem, err := r.checkObjectsPresent(ctx, w.id, w.stored, objects)
 	if err != nil {
 		return err
 	}
 	if problem != nil {
 		return r.refuse(repoerr.ErrDigest, problem.Text, "Something else changes the repository", problem.Remedy, nil)
 	}
-	own := len(w.stored) - len(sharedOf(w.stored))
-	if objects = ownObjects(r.backupPrefix(w.id), objects); len(objects) != own {
+	own := len(w.stored) - len(sharedObjects(w.stored))
+	if objects = withoutUnrelatedFiles(r.backupPrefix(w.id), objects); len(objects) != own {
 		return r.refuse(repoerr.ErrIncomplete, fmt.Sprintf("%d objects lie under %s, %d were stored by this run", len(objects), w.id, own),
 			"Something else writes there", "find out what it is; requeen apply uploads anew", nil)
 	}
@@ -127,7 +127,7 @@ func (w *Writer) manifest(m state.Backup, key ed25519.PrivateKey) ([]byte, error
 	if len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}
-	m.ID, m.Cluster, m.FormatVersion = w.id, w.repo.cluster, formatOf(w.stored)
+	m.ID, m.Cluster, m.FormatVersion = w.id, w.repo.cluster, minManifestFormat(w.stored)
 	m.TakenAt = m.TakenAt.UTC()
 	m.UploadedAt = w.repo.clock.Now().UTC()
 	m.PlainStored, m.Recipients = w.repo.opts.Plaintext, w.repo.recipients.Texts

@@ -86,7 +86,7 @@ func (r *Repository) toCopy(ctx context.Context, from *Repository, id string) (s
 	if b.Cluster != r.cluster {
 		return b, nil, r.refuse(repoerr.ErrManifest, "backup "+id+" is of cluster "+b.Cluster, "Here is cluster "+r.cluster+"'s place", "report this as a bug", nil)
 	}
-	raw, err := store.ReadAll(ctx, from.store, from.key(id, layout.ManifestName), manifestLimit)
+	raw, err := store.ReadAll(ctx, from.store, from.backupFileKey(id, layout.ManifestName), manifestLimit)
 	if err != nil {
 		return b, nil, repoerr.Failed(from.url, "the manifest of backup "+id+" can't be read", "It can't be copied", "fix what the message names", err)
 	}
@@ -225,7 +225,7 @@ func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredOb
 	there := w.kept && !o.Shared && w.repo.checkStored(ctx, w.id, o) == nil
 	if o.Shared {
 		var err error
-		if there, err = w.repo.hasShared(ctx, w.id, o); err != nil {
+		if there, err = w.repo.hasIntactSharedObject(ctx, w.id, o); err != nil {
 			return err
 		}
 	}
@@ -294,7 +294,7 @@ func (w *Writer) copyAnew(ctx context.Context, from *Repository, b state.Backup,
 		if err != nil {
 			return err
 		}
-		w.keepSnapshot(stored.Name, o.Snapshot)
+		w.setObjectSnapshot(stored.Name, o.Snapshot)
 		for i := range b.Data {
 			if b.Data[i].Object == o.Name {
 				b.Data[i].Object = stored.Name // one that is encrypted is called otherwise
@@ -311,7 +311,7 @@ func (w *Writer) copyImage(ctx context.Context, from *Repository, o state.Stored
 	if found {
 		w.include(stored)
 	} else if err == nil {
-		stored, err = w.putAnew(ctx, from, o, sharedName(w.id, d.Name), progress)
+		stored, err = w.putAnew(ctx, from, o, newSharedImageName(w.id, d.Name), progress)
 		d.Object = stored.Name
 	}
 	return err

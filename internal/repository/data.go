@@ -31,7 +31,7 @@ func (r *Repository) putAhead(ctx context.Context, id, name string, src io.Reade
 		return state.StoredObject{}, err
 	}
 	w.later = true
-	key := r.key(id, layout.StoredName(name, r.opts.Plaintext))
+	key := r.backupFileKey(id, layout.StoredName(name, r.opts.Plaintext))
 	for _, o := range there {
 		if o.Key == key {
 			if err := r.store.Remove(ctx, key); err != nil {
@@ -54,7 +54,7 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 	if err := w.removeOthers(ctx, there); err != nil {
 		return nil, err
 	}
-	problem, err := r.missing(ctx, id, ahead, there)
+	problem, err := r.checkObjectsPresent(ctx, id, ahead, there)
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
 	}
@@ -68,7 +68,7 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 		if err := r.checkStored(ctx, id, o); err != nil {
 			return nil, repoerr.Failed(r.url, "reading "+o.Name+" of backup "+id+" back failed", "The backup does not exist", "fix what the message names, then run it again", err)
 		}
-		if err := r.holdsAhead(ctx, o); err != nil {
+		if err := r.verifyUncommittedSnapshot(ctx, o); err != nil {
 			return nil, err
 		}
 	}
@@ -104,7 +104,7 @@ func (r *Repository) writer(ctx context.Context, id string) (*Writer, []store.Ob
 // removeOthers removes what lies under the ID and was not stored ahead.
 func (w *Writer) removeOthers(ctx context.Context, there []store.Object) error {
 	r := w.repo
-	for _, o := range ownObjects(r.backupPrefix(w.id), there) {
+	for _, o := range withoutUnrelatedFiles(r.backupPrefix(w.id), there) {
 		if slices.ContainsFunc(w.ahead, func(a state.StoredObject) bool { return r.objectKey(w.id, a) == o.Key }) {
 			continue
 		}

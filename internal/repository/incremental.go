@@ -29,13 +29,13 @@ import (
 // with one folder for each source. In format 3, each source had its own restic repository. The manifests are the only
 // record of which snapshots are still needed.
 
-// nodeKind is the first word in the name of a restic repository that belongs to a node.
-const nodeKind = "node"
+// nodeRepositoryKind is the first word in the name of a restic repository that belongs to a node.
+const nodeRepositoryKind = "node"
 
-// isOfNode reports whether an object refers to a snapshot in a node's restic repository, as opposed to the per-source
-// repositories of format 3.
-func isOfNode(o state.StoredObject) bool {
-	return strings.HasPrefix(o.Snapshot.Repository, nodeKind+"-")
+// isInNodeResticRepository reports whether an object refers to a snapshot in a node's restic repository, as opposed to
+// the per-source repositories of format 3.
+func isInNodeResticRepository(o state.StoredObject) bool {
+	return strings.HasPrefix(o.Snapshot.Repository, nodeRepositoryKind+"-")
 }
 
 // Folder returns the name of the top-level directory that holds a source in a restic snapshot.
@@ -43,33 +43,33 @@ func Folder(d state.BackupData) string {
 	return strings.TrimSuffix(state.DataArchive(d.Kind, d.Name), ".tar")
 }
 
-var isFolder = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+$`).MatchString
+var isValidFolderName = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+$`).MatchString
 
 // passwordFile is the name of the tar entry in which a backup stores the password of a restic repository.
 const passwordFile = "password"
 
-var resticName = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+\.[0-9a-f]{8}\.[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$`)
+var resticNamePattern = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+\.[0-9a-f]{8}\.[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$`)
 
-// isSnapshot reports whether s has a well-formed restic repository name and snapshot ID.
-func isSnapshot(s state.Snapshot) bool {
-	return resticName.MatchString(s.Repository) && restic.IsID(s.ID)
+// isValidSnapshotReference reports whether s has a well-formed restic repository name and snapshot ID.
+func isValidSnapshotReference(s state.Snapshot) bool {
+	return resticNamePattern.MatchString(s.Repository) && restic.IsID(s.ID)
 }
 
 func (r *Repository) resticPrefix() string { return r.cluster + layout.ResticSuffix + "/" }
 
-// restic returns the cluster's restic repository with the given name. password may be "" for operations that decrypt
-// nothing.
-func (r *Repository) restic(name, password string) restic.Repository {
+// resticRepository returns the cluster's restic repository with the given name. password may be "" for operations that
+// decrypt nothing.
+func (r *Repository) resticRepository(name, password string) restic.Repository {
 	return restic.Repository{Store: r.store, Prefix: r.resticPrefix() + name + "/", Password: password}
 }
 
-// resticStem returns the prefix that the names of a node's restic repositories share: "node-<name>.".
-func resticStem(node string) string {
-	return strings.TrimSuffix(state.DataArchive(nodeKind, node), "tar")
+// nodeResticNamePrefix returns the prefix that the names of a node's restic repositories share: "node-<name>.".
+func nodeResticNamePrefix(node string) string {
+	return strings.TrimSuffix(state.DataArchive(nodeRepositoryKind, node), "tar")
 }
 
-// mark returns a fingerprint of the texts: the first eight hexadecimal digits of their SHA-256.
-func mark(texts ...string) string {
+// shortFingerprint returns a fingerprint of the texts: the first eight hexadecimal digits of their SHA-256.
+func shortFingerprint(texts ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(texts, "\x00")))
 	return hex.EncodeToString(sum[:4])
 }
@@ -78,7 +78,7 @@ func mark(texts ...string) string {
 // recipients, so changing them leads to a new password: a replaced identity knows the old password, and must not open
 // new backups.
 func (r *Repository) PasswordName(node string) string {
-	return resticStem(node) + mark(append([]string{r.cluster}, slices.Sorted(slices.Values(r.recipients.Texts))...)...)
+	return nodeResticNamePrefix(node) + shortFingerprint(append([]string{r.cluster}, slices.Sorted(slices.Values(r.recipients.Texts))...)...)
 }
 
 // Password returns the restic password for a host that has none stored. nodes lists the host's node, followed by the
@@ -86,27 +86,27 @@ func (r *Repository) PasswordName(node string) string {
 // recovery or a move. Otherwise a new one is generated. A restic repository belongs to the node that wrote to it last,
 // regardless of its name.
 func (r *Repository) Password(ctx context.Context, nodes ...string) string {
-	all, err := r.newestFirst(ctx)
+	all, err := r.readableBackupsNewestFirst(ctx)
 	if err != nil { // the next write reports the storage's failure
 		return restic.NewPassword()
 	}
-	var others []string // the password fingerprints of other nodes' newer backups
+	var otherNodesFingerprints []string // the password fingerprints of other nodes' newer backups
 	for b := range all {
 		for _, o := range b.Stored {
-			if b.Problem != nil || !o.InRestic() || !isOfNode(o) {
+			if b.Problem != nil || !o.InRestic() || !isInNodeResticRepository(o) {
 				continue
 			}
-			stem, passwordMark := stemOf(o.Snapshot.Repository)
-			if writer := (holder{&b, o}).node(); writer != "" {
-				stem = resticStem(writer)
+			namePrefix, passwordFingerprint := splitResticName(o.Snapshot.Repository)
+			if writer := (snapshotRef{&b, o}).nodeName(); writer != "" {
+				namePrefix = nodeResticNamePrefix(writer)
 			}
-			if !slices.ContainsFunc(nodes, func(node string) bool { return resticStem(node) == stem }) {
-				others = append(others, passwordMark)
+			if !slices.ContainsFunc(nodes, func(node string) bool { return nodeResticNamePrefix(node) == namePrefix }) {
+				otherNodesFingerprints = append(otherNodesFingerprints, passwordFingerprint)
 				continue
 			}
-			isReusable := !slices.Contains(others, passwordMark) && r.takesAsIs(b) && !r.isForeign(ctx, o)
+			isReusable := !slices.Contains(otherNodesFingerprints, passwordFingerprint) && r.takesAsIs(b) && !r.mayPasswordBeExposed(ctx, o)
 			if isReusable {
-				if password, err := r.password(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
+				if password, err := r.resticPassword(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
 					return password
 				}
 			}
@@ -116,12 +116,13 @@ func (r *Repository) Password(ctx context.Context, nodes ...string) string {
 	return restic.NewPassword()
 }
 
-// newestSnapshot returns the newest backup without a Problem that has a restic snapshot which wanted accepts, and the
-// object that refers to that snapshot. It returns false if there is none, or if the storage can't be listed.
-func (r *Repository) newestSnapshot(ctx context.Context, wanted func(holder) bool) (state.Backup, state.StoredObject, bool) {
-	if all, err := r.newestFirst(ctx); err == nil { // otherwise the next write reports the storage's failure
+// findNewestBackupWithSnapshot returns the newest backup without a Problem that has a restic snapshot which wanted
+// accepts, and the object that refers to that snapshot. It returns false if there is none, or if the storage can't be
+// listed.
+func (r *Repository) findNewestBackupWithSnapshot(ctx context.Context, wanted func(snapshotRef) bool) (state.Backup, state.StoredObject, bool) {
+	if all, err := r.readableBackupsNewestFirst(ctx); err == nil { // otherwise the next write reports the storage's failure
 		for b := range all {
-			at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && wanted(holder{&b, o}) })
+			at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && wanted(snapshotRef{&b, o}) })
 			if at >= 0 && b.Problem == nil {
 				return b, b.Stored[at], true
 			}
@@ -158,17 +159,17 @@ type Incremental struct {
 	// Parent is the ID of the repository's snapshot in the newest backup, or "" if there is none. restic reads only the
 	// files that differ from this snapshot.
 	Parent string
-	// IsDirect makes Serve hand the storage's credentials to the host, which then uploads directly and has all their
+	// IsDirect makes a backup hand the storage's credentials to the host, which then uploads directly and has all their
 	// permissions.
 	IsDirect bool
 	// IsOneOfMany is set if other hosts upload at the same time. Packs are then spooled to disk to save memory.
 	IsOneOfMany bool
 
-	repo   *Repository
-	node   string
-	stem   string // the prefix of the name that a new restic repository gets
-	name   string
-	restic restic.Repository
+	repo          *Repository
+	node          string
+	newNamePrefix string // the prefix of the name that a new restic repository gets
+	resticName    string
+	restic        restic.Repository
 }
 
 // OpenIncremental opens the newest usable restic repository that has the node's password, or creates one. An existing
@@ -179,15 +180,15 @@ func (r *Repository) OpenIncremental(ctx context.Context, node, password string)
 			node, r.PasswordName(node))
 	}
 	in := &Incremental{
-		repo: r, node: node, stem: resticStem(node) + mark(password) + ".", restic: restic.Repository{Password: password},
+		repo: r, node: node, newNamePrefix: nodeResticNamePrefix(node) + shortFingerprint(password) + ".", restic: restic.Repository{Password: password},
 	}
-	if err := in.open(ctx); err != nil {
-		return nil, r.resticFailed("opening the restic repository of "+node, err)
+	if err := in.openOrCreate(ctx); err != nil {
+		return nil, r.wrapResticError("opening the restic repository of "+node, err)
 	}
 	return in, nil
 }
 
-func (in *Incremental) open(ctx context.Context) error {
+func (in *Incremental) openOrCreate(ctx context.Context) error {
 	r := in.repo
 	names, err := r.store.Names(ctx, r.resticPrefix())
 	if err != nil {
@@ -195,88 +196,89 @@ func (in *Incremental) open(ctx context.Context) error {
 	}
 	slices.SortStableFunc(names, func(a, b string) int { return strings.Compare(path.Ext(a), path.Ext(b)) })
 	for _, name := range slices.Backward(names) {
-		if !resticName.MatchString(name) || !strings.HasPrefix(name, nodeKind+"-") {
+		if !resticNamePattern.MatchString(name) || !strings.HasPrefix(name, nodeRepositoryKind+"-") {
 			continue
 		}
-		if _, passwordMark := stemOf(name); passwordMark != mark(in.restic.Password) {
+		if _, passwordFingerprint := splitResticName(name); passwordFingerprint != shortFingerprint(in.restic.Password) {
 			continue
 		}
-		in.name, in.restic = name, r.restic(name, in.restic.Password)
-		if resumed, err := in.resume(ctx); err != nil || resumed {
+		in.resticName, in.restic = name, r.resticRepository(name, in.restic.Password)
+		if resumed, err := in.reuseIfUsable(ctx); err != nil || resumed {
 			return err
 		}
 	}
-	return in.create(ctx, r.clock.Now())
+	return in.createResticRepository(ctx, r.clock.Now())
 }
 
-// create initializes a new restic repository for the node, and marks it as having an upload in progress.
-func (in *Incremental) create(ctx context.Context, at time.Time) error {
-	in.name = in.stem + layout.NewID(at, rand.Reader)
+// createResticRepository initializes a new restic repository for the node, and marks it as having an upload in
+// progress.
+func (in *Incremental) createResticRepository(ctx context.Context, at time.Time) error {
+	in.resticName = in.newNamePrefix + layout.NewID(at, rand.Reader)
 	in.Parent = ""
-	in.restic = in.repo.restic(in.name, in.restic.Password)
+	in.restic = in.repo.resticRepository(in.resticName, in.restic.Password)
 	if err := in.restic.Create(ctx); err != nil {
 		return err
 	}
-	return in.restic.Set(ctx, restic.Uploading, in.node)
+	return in.restic.SetMark(ctx, restic.MarkUploading, in.node)
 }
 
 // Serve lets the restic that run starts on a host add one snapshot, and returns that snapshot. Unless IsDirect is set,
 // that restic sees only the snapshot parent, and can't delete anything.
-func (in *Incremental) Serve(ctx context.Context, parent string, run restic.Remote) (state.Snapshot, error) {
-	var failed error // the error of the host, as opposed to the storage
+func (in *Incremental) Serve(ctx context.Context, parent string, run restic.RemoteRunner) (state.Snapshot, error) {
+	var hostErr error // the error of the host, as opposed to the storage
 	serve := in.restic.Direct
 	if !in.IsDirect {
-		serve = func(ctx context.Context, run restic.Remote) (restic.Added, error) {
-			access := restic.Access{MayAdd: true, Snapshots: []string{parent}, IsOneOfMany: in.IsOneOfMany}
+		serve = func(ctx context.Context, run restic.RemoteRunner) (restic.Added, error) {
+			access := restic.Access{MayAdd: true, Snapshots: []string{parent}, OtherHostsUploadConcurrently: in.IsOneOfMany}
 			return in.restic.Serve(ctx, access, run)
 		}
 	}
 	added, err := serve(ctx, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		failed = run(ctx, password, conn)
-		return failed
+		hostErr = run(ctx, password, conn)
+		return hostErr
 	})
-	if err != nil && err == failed { //nolint:errorlint // the identical error means that the storage has not failed
+	if err != nil && err == hostErr { //nolint:errorlint // the identical error means that the storage has not failed
 		return state.Snapshot{}, err
 	}
-	return in.snapshot(added, err)
+	return in.singleAddedSnapshot(added, err)
 }
 
 // StreamFile returns the name of the file in which a snapshot holds a streamed source, which is either a database dump
 // or a tar archive.
 func StreamFile(d state.BackupData) string {
 	if d.Dump != nil {
-		return restic.DumpName
+		return restic.DumpFileName
 	}
 	return restic.StreamName
 }
 
 // Compose assembles a new snapshot from parts of existing ones, as c describes. It records any damage that it finds.
 func (in *Incremental) Compose(ctx context.Context, c *restic.Composition) (state.Snapshot, error) {
-	in.restic.Recent = new(restic.Recent)
+	in.restic.FileCache = new(restic.FileCache)
 	added, err := in.restic.Compose(ctx, c)
-	return in.snapshot(added, in.noteDamage(ctx, err))
+	return in.singleAddedSnapshot(added, in.recordIfDamage(ctx, err))
 }
 
-// snapshot returns the single snapshot that restic has added. It returns an error for the user if err is not nil, or if
-// restic has not added exactly one.
-func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, error) {
+// singleAddedSnapshot returns the single snapshot that restic has added. It returns an error for the user if err is not
+// nil, or if restic has not added exactly one.
+func (in *Incremental) singleAddedSnapshot(added restic.Added, err error) (state.Snapshot, error) {
 	if err == nil && len(added.Snapshots) != 1 {
 		err = fmt.Errorf("restic has stored %d snapshots in place of one", len(added.Snapshots))
 	}
 	if err != nil {
-		return state.Snapshot{}, in.repo.resticFailed("storing the data of "+in.node, err)
+		return state.Snapshot{}, in.repo.wrapResticError("storing the data of "+in.node, err)
 	}
-	return state.Snapshot{Repository: in.name, ID: added.Snapshots[0], Added: added.Bytes}, nil
+	return state.Snapshot{Repository: in.resticName, ID: added.Snapshots[0], Added: added.Bytes}, nil
 }
 
 // PutAhead checks a snapshot, and stores the object with its password under the ID of a backup that is not yet
 // committed. Repository.Continue later adds that object to the backup.
 func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
 	store.Refresh(ctx, in.repo.store, in.restic.Prefix)
-	err := in.noteDamage(ctx, in.restic.Check(ctx, s.ID))
-	in.restic.Recent = nil
+	err := in.recordIfDamage(ctx, in.restic.Check(ctx, s.ID))
+	in.restic.FileCache = nil
 	if err != nil {
-		return state.StoredObject{}, in.repo.resticFailed("checking the new snapshot of "+in.node, err)
+		return state.StoredObject{}, in.repo.wrapResticError("checking the new snapshot of "+in.node, err)
 	}
 	var small bytes.Buffer
 	err = archive.WriteTar(&small, []archive.File{
@@ -287,119 +289,120 @@ func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot
 	if err != nil {
 		return state.StoredObject{}, err
 	}
-	stem, _ := stemOf(in.name)
+	stem, _ := splitResticName(in.resticName)
 	stored, err := in.repo.PutAhead(ctx, id, "password-"+stem+s.ID[:8]+".tar", &small, nil)
 	stored.Snapshot = s
 	return stored, err
 }
 
-// snapshotObject returns the named object of a backup, and the password of the restic snapshot that it refers to.
-func (r *Repository) snapshotObject(ctx context.Context, id, name string) (o state.StoredObject, password string, _ error) {
+// objectAndResticPassword returns the named object of a backup, and the password of the restic snapshot that it refers
+// to.
+func (r *Repository) objectAndResticPassword(ctx context.Context, id, name string) (o state.StoredObject, password string, _ error) {
 	b, o, err := r.object(ctx, id, name)
 	if err == nil {
-		password, err = r.password(ctx, id, o, b.PlainStored, b.Recipients)
+		password, err = r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients)
 	}
 	return o, password, err
 }
 
 // ServeSnapshot lets the restic that run starts on a host read the snapshot to which a backup's object name refers.
 // reads is called with the bytes read so far.
-func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads func(int64), run restic.Remote) error {
-	o, password, err := r.snapshotObject(ctx, id, name)
+func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads func(int64), run restic.RemoteRunner) error {
+	o, password, err := r.objectAndResticPassword(ctx, id, name)
 	if err != nil {
 		return err
 	}
-	var failed error // the first error of the host, as opposed to the storage
+	var hostErr error // the first error of the host, as opposed to the storage
 	serve := func(mayUseLinks bool) (restic.Added, error) {
-		access := restic.Access{Snapshots: []string{o.Snapshot.ID}, Reads: reads, MayUseLinks: mayUseLinks}
-		return r.restic(o.Snapshot.Repository, password).Serve(ctx, access,
+		access := restic.Access{Snapshots: []string{o.Snapshot.ID}, OnBytesRead: reads, MayUsePresignedURLs: mayUseLinks}
+		return r.resticRepository(o.Snapshot.Repository, password).Serve(ctx, access,
 			func(ctx context.Context, password string, conn io.ReadWriter) error {
 				err := run(ctx, password, conn)
-				failed = cmp.Or(failed, err)
+				hostErr = cmp.Or(hostErr, err)
 				return err
 			})
 	}
 	served, err := serve(true)
 	// Retry without presigned URLs, because a proxy between the host and the storage may have altered the bytes.
-	if err != nil && served.HasLinks && ctx.Err() == nil {
+	if err != nil && served.UsedPresignedURLs && ctx.Err() == nil {
 		if _, again := serve(false); again == nil || errors.Is(again, restic.ErrDamaged) {
 			err = again
 		}
 	}
-	if err == nil || err == failed { //nolint:errorlint // the identical error means that the storage has not failed
+	if err == nil || err == hostErr { //nolint:errorlint // the identical error means that the storage has not failed
 		return err
 	}
-	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, r.noteUnreadable(ctx, o.Snapshot.Repository, err))
+	return r.wrapResticError("reading "+o.Snapshot.Repository+" for backup "+id, r.recordResticDamageOnce(ctx, o.Snapshot.Repository, err))
 }
 
 // ShareSnapshot is like ServeSnapshot, but hands the storage's credentials to the host, which then downloads directly
 // and has all their permissions. written is called with the bytes restored so far.
-func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, written func(int64), run restic.Remote) error {
-	o, password, err := r.snapshotObject(ctx, id, name)
+func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, written func(int64), run restic.RemoteRunner) error {
+	o, password, err := r.objectAndResticPassword(ctx, id, name)
 	if err != nil {
 		return err
 	}
-	return r.restic(o.Snapshot.Repository, password).Share(ctx, written, run)
+	return r.resticRepository(o.Snapshot.Repository, password).RunDirectRestore(ctx, written, run)
 }
 
 // openSnapshot returns the data of the restic snapshot that an object refers to, as a tar archive.
 func (r *Repository) openSnapshot(
 	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
 ) (io.ReadCloser, error) {
-	password, err := r.password(ctx, id, o, plain, recipients)
+	password, err := r.resticPassword(ctx, id, o, plain, recipients)
 	if err != nil {
 		return nil, err
 	}
 	doing := "reading " + o.Snapshot.Repository + " for backup " + id
-	if _, err := restic.Program(); err != nil {
-		return nil, r.resticFailed(doing, err)
+	if _, err := restic.ExecutablePath(); err != nil {
+		return nil, r.wrapResticError(doing, err)
 	}
-	in := r.readSnapshot(ctx, r.restic(o.Snapshot.Repository, password), id, o.Snapshot)
-	return snapshotReader{in, func(err error) error {
-		return r.resticFailed(doing, r.noteUnreadable(ctx, o.Snapshot.Repository, err))
+	in := r.openSnapshotFolderAsTar(ctx, r.resticRepository(o.Snapshot.Repository, password), id, o.Snapshot)
+	return errorWrappingReader{in, func(err error) error {
+		return r.wrapResticError(doing, r.recordResticDamageOnce(ctx, o.Snapshot.Repository, err))
 	}}, nil
 }
 
-// readSnapshot returns the folder s.Folder of a snapshot in repo as a tar archive. A database dump is split into tar
-// entries that have the time of the backup id.
-func (r *Repository) readSnapshot(ctx context.Context, repo restic.Repository, id string, s state.Snapshot) io.ReadCloser {
+// openSnapshotFolderAsTar returns the folder s.Folder of a snapshot in repo as a tar archive. A database dump is split
+// into tar entries that have the time of the backup id.
+func (r *Repository) openSnapshotFolderAsTar(ctx context.Context, repo restic.Repository, id string, s state.Snapshot) io.ReadCloser {
 	if !s.Dump {
 		return repo.Archive(ctx, s.ID, s.Folder, s.Stream, r.opts.Reads)
 	}
 	at, _ := layout.ParseID(id) // the ID is valid, because the backup was found by it
-	return repo.Dump(ctx, s.ID, s.Folder, r.opts.Reads, func(to io.Writer, dump io.Reader) error {
+	return repo.OpenDatabaseDump(ctx, s.ID, s.Folder, r.opts.Reads, func(to io.Writer, dump io.Reader) error {
 		return archive.WritePieces(to, dump, at)
 	})
 }
 
-// snapshotReader is a reader that passes every error except io.EOF through explain.
-type snapshotReader struct {
+// errorWrappingReader is a reader that passes every error except io.EOF through wrapError.
+type errorWrappingReader struct {
 	io.ReadCloser
-	explain func(error) error
+	wrapError func(error) error
 }
 
-func (s snapshotReader) Read(p []byte) (int, error) {
+func (s errorWrappingReader) Read(p []byte) (int, error) {
 	n, err := s.ReadCloser.Read(p)
 	if err != nil && err != io.EOF { //nolint:errorlint // only an unwrapped io.EOF is the end of a stream
-		err = s.explain(err)
+		err = s.wrapError(err)
 	}
 	return n, err
 }
 
-// resticFailed wraps an error of restic or of its storage in an error for the user, with a remedy. doing describes the
-// action that has failed, such as "reading X".
-func (r *Repository) resticFailed(doing string, err error) error {
+// wrapResticError wraps an error of restic or of its storage in an error for the user, with a remedy. action describes
+// what has failed, such as "reading X".
+func (r *Repository) wrapResticError(action string, err error) error {
 	switch {
-	case errors.Is(err, restic.ErrNoProgram):
-		return r.refuse(repoerr.ErrUnavailable, doing+" needs restic on this machine",
+	case errors.Is(err, restic.ErrNotInstalled):
+		return r.refuse(repoerr.ErrUnavailable, action+" needs restic on this machine",
 			"requeen reads and checks incremental backups with it",
 			"name the program in RQ_RESTIC, or install it: sudo apt install restic", nil)
 	case errors.Is(err, restic.ErrDamaged):
-		return r.refuse(repoerr.ErrDigest, doing+" failed",
+		return r.refuse(repoerr.ErrDigest, action+" failed",
 			"Other backups of this node may share the damage. The next one begins a new restic repository",
 			"find out what changed the repository. "+
 				"A restore still brings back every file that can be read, also without an index", err)
 	}
-	return repoerr.Failed(r.url, doing+" failed", "Earlier backups stay as they are",
+	return repoerr.Failed(r.url, action+" failed", "Earlier backups stay as they are",
 		"fix what the message names, then run it again", err)
 }

@@ -22,44 +22,45 @@ type Finding struct {
 	Repository, Node, Cause string
 	// Backups holds the damage record of each backup that has lost data, keyed by backup ID.
 	Backups map[string]state.Damage
-	// IsPartial reports that only some packs were read, so more data may be lost than Backups shows.
+	// IsPartial reports that only some packs were read, so more data may be lost than this finding lists.
 	IsPartial bool
 	// Unrecorded is the error that prevented writing the damage to a manifest, or nil if all were updated.
 	Unrecorded error
 }
 
-// traceLimit is the size in bytes of the largest restic repository in which all packs are read to find the extent of
-// damage. Tests lower it.
-var traceLimit int64 = smallRestic
+// maxFullDamageScanBytes is the size in bytes of the largest restic repository in which all packs are read to find the
+// extent of damage. Tests lower it.
+var maxFullDamageScanBytes int64 = maxFullCheckBytes
 
-// markDamage records the error found, if it is a restic.ErrDamaged, in the restic repository name and in the manifests
-// of the affected backups. It returns found, which also wraps errUnmarked if a manifest could not be updated. password
-// may be "". In a large restic repository, it reads only the packs that the errors found and further mention.
-func (r *Repository) markDamage(ctx context.Context, name, password string, found error, further ...error) error {
-	repo := r.restic(name, password)
-	if !errors.Is(repo.NoteDamage(ctx, found), restic.ErrDamaged) {
-		return found
+// recordResticDamage records damageErr, if it is a restic.ErrDamaged, in the restic repository name and in the
+// manifests of the affected backups. It returns damageErr, which also wraps errDamageNotRecorded if a manifest could
+// not be updated. password may be "". In a large restic repository, it reads only the packs that damageErr and
+// relatedErrs mention.
+func (r *Repository) recordResticDamage(ctx context.Context, name, password string, damageErr error, relatedErrs ...error) error {
+	repo := r.resticRepository(name, password)
+	if !errors.Is(repo.MarkIfDamaged(ctx, damageErr), restic.ErrDamaged) {
+		return damageErr
 	}
-	holders := r.holdersOf(ctx, name)
-	if len(holders) == 0 {
-		return found
+	refs := r.snapshotRefsInRestic(ctx, name)
+	if len(refs) == 0 {
+		return damageErr
 	}
 	if password == "" {
-		repo.Password = r.anyPassword(ctx, holders)
+		repo.Password = r.passwordFromIdentityOrHosts(ctx, refs)
 	}
 	f := Finding{
-		Repository: r.name, Node: holders[0].node(),
-		Cause: strings.TrimPrefix(found.Error(), restic.ErrDamaged.Error()+": "), Backups: map[string]state.Damage{},
+		Repository: r.name, Node: refs[0].nodeName(),
+		Cause: strings.TrimPrefix(damageErr.Error(), restic.ErrDamaged.Error()+": "), Backups: map[string]state.Damage{},
 	}
-	trace, _ := repo.NewTrace(ctx, fmt.Sprint(found, " ", repo.Damage(ctx), " ", further), traceLimit)
-	f.IsPartial = trace != nil && trace.IsPartial
-	for _, h := range holders {
-		d := state.Damage{At: r.clock.Now().UTC(), Cause: f.Cause, Sources: damagedSources(ctx, trace, h)}
+	scan, _ := repo.ScanDamage(ctx, fmt.Sprint(damageErr, " ", repo.RecordedDamage(ctx), " ", relatedErrs), maxFullDamageScanBytes)
+	f.IsPartial = scan != nil && scan.IsPartial
+	for _, h := range refs {
+		d := state.Damage{At: r.clock.Now().UTC(), Cause: f.Cause, Sources: damagedSourceIDs(ctx, scan, h)}
 		if ctx.Err() != nil {
-			return found
+			return damageErr
 		}
 		if h.backup.AddDamage(d) {
-			if err := r.record(ctx, h.backup.ID, func(m *state.Backup) bool { return m.AddDamage(d) }); err != nil {
+			if err := r.updateManifestChecks(ctx, h.backup.ID, func(m *state.Backup) bool { return m.AddDamage(d) }); err != nil {
 				f.Unrecorded = err
 			}
 		}
@@ -71,62 +72,63 @@ func (r *Repository) markDamage(ctx context.Context, name, password string, foun
 		r.opts.OnDamage(f)
 	}
 	if f.Unrecorded != nil {
-		return fmt.Errorf("%w (%w)", found, errUnmarked)
+		return fmt.Errorf("%w (%w)", damageErr, errDamageNotRecorded)
 	}
-	return found
+	return damageErr
 }
 
-// holdersOf returns the references from backups without a Problem to the restic repository name, newest first.
-func (r *Repository) holdersOf(ctx context.Context, name string) (holders []holder) {
+// snapshotRefsInRestic returns the references from backups without a Problem to the restic repository name, newest
+// first.
+func (r *Repository) snapshotRefsInRestic(ctx context.Context, name string) (refs []snapshotRef) {
 	all, _ := r.List(ctx) // if the storage can't be listed, its manifests can't be updated either
 	for i := range all {
 		for _, o := range all[i].Stored {
 			if o.Snapshot.Repository == name && all[i].Problem == nil {
-				holders = append(holders, holder{&all[i], o})
+				refs = append(refs, snapshotRef{&all[i], o})
 			}
 		}
 	}
-	return holders
+	return refs
 }
 
-// damagedSources returns the IDs of the sources in h's snapshot that are not known to be intact. If trace is nil, that
+// damagedSourceIDs returns the IDs of the sources in h's snapshot that are not known to be intact. If scan is nil, that
 // is all of them.
-func damagedSources(ctx context.Context, trace *restic.Trace, h holder) (ids []string) {
+func damagedSourceIDs(ctx context.Context, scan *restic.DamageScan, h snapshotRef) (ids []string) {
 	for _, d := range h.backup.Data {
-		if d.Object == h.object.Name && (trace == nil || !trace.IsWhole(ctx, h.object.Snapshot.ID, d.Folder)) {
+		if d.Object == h.object.Name && (scan == nil || !scan.IsFolderIntact(ctx, h.object.Snapshot.ID, d.Folder)) {
 			ids = append(ids, d.ID())
 		}
 	}
 	return ids
 }
 
-// noteUnreadable records damage that a read has run into, as markDamage does, and returns found. It skips a restic
-// repository whose damage is already known, so that the analysis is not repeated for each source.
-func (r *Repository) noteUnreadable(ctx context.Context, name string, found error) error {
-	if !errors.Is(found, restic.ErrDamaged) || r.restic(name, "").Damage(ctx) != nil {
-		return found
+// recordResticDamageOnce records damage that a read has run into, as recordResticDamage does, and returns damageErr. It
+// skips a restic repository whose damage is already known, so that the analysis is not repeated for each source.
+func (r *Repository) recordResticDamageOnce(ctx context.Context, name string, damageErr error) error {
+	if !errors.Is(damageErr, restic.ErrDamaged) || r.resticRepository(name, "").RecordedDamage(ctx) != nil {
+		return damageErr
 	}
 	if s := r.opts.Salvage; s != nil { // a read-only repository can't store the marker, so remember it in memory
-		if _, wasTraced := s.traced.LoadOrStore(r.url+"/"+name, true); wasTraced {
-			return found
+		if _, wasTraced := s.analyzedResticRepositories.LoadOrStore(r.url+"/"+name, true); wasTraced {
+			return damageErr
 		}
 	}
-	return r.markDamage(ctx, name, "", found)
+	return r.recordResticDamage(ctx, name, "", damageErr)
 }
 
-// noteDamage records err in the node's restic repository and in the affected manifests if it reports damage. It returns
-// err.
-func (in *Incremental) noteDamage(ctx context.Context, err error) error {
-	return in.repo.markDamage(ctx, in.name, in.restic.Password, err)
+// recordIfDamage records err in the node's restic repository and in the affected manifests if it reports damage. It
+// returns err.
+func (in *Incremental) recordIfDamage(ctx context.Context, err error) error {
+	return in.repo.recordResticDamage(ctx, in.resticName, in.restic.Password, err)
 }
 
 // IsDamaged checks the restic repository after a failed upload, and reports whether it is damaged. If so, the next
 // OpenIncremental creates a new one.
 func (in *Incremental) IsDamaged(ctx context.Context) bool {
 	store.Forget(in.repo.store, in.restic.Prefix)
-	err := in.restic.Damage(ctx)
+	err := in.restic.RecordedDamage(ctx)
 	if err == nil {
-		err = in.noteDamage(ctx, in.restic.CheckAll(ctx, []string{in.Parent}))
+		err = in.recordIfDamage(ctx, in.restic.RunCheck(ctx, []string{in.Parent}))
 	}
 	return errors.Is(err, restic.ErrDamaged)
 }
@@ -134,43 +136,43 @@ func (in *Incremental) IsDamaged(ctx context.Context) bool {
 // ReadShare reads back today's portion of the restic repository that holds a node's newest backup, before the next
 // backup builds on its data. Damage is recorded in the repository, and is not returned as an error.
 func (r *Repository) ReadShare(ctx context.Context, node string) error {
-	if err := r.daily("read "+node, func() error { return r.readShare(ctx, node) }); !errors.Is(err, errNoShare) {
+	if err := r.runOncePerDay("read "+node, func() error { return r.readBackNodeData(ctx, node) }); !errors.Is(err, errNoBackupToReadBack) {
 		return err
 	}
 	return nil
 }
 
-// errNoShare reports that no backup of the node was found to read back. It keeps the daily task due for the next run,
-// because a failing storage also shows no backups.
-var errNoShare = errors.New("the node has no backup")
+// errNoBackupToReadBack reports that no backup of the node was found to read back. It keeps the daily task due for the
+// next run, because a failing storage also shows no backups.
+var errNoBackupToReadBack = errors.New("the node has no backup")
 
-// readShare implements ReadShare, without the limit of once a day.
-func (r *Repository) readShare(ctx context.Context, node string) error {
-	_, o, found := r.newestSnapshot(ctx, func(h holder) bool { return h.node() == node })
-	repo := r.restic(o.Snapshot.Repository, "")
+// readBackNodeData implements ReadShare, without the limit of once a day.
+func (r *Repository) readBackNodeData(ctx context.Context, node string) error {
+	_, o, found := r.findNewestBackupWithSnapshot(ctx, func(h snapshotRef) bool { return h.nodeName() == node })
+	repo := r.resticRepository(o.Snapshot.Repository, "")
 	if !found {
-		return errNoShare
+		return errNoBackupToReadBack
 	}
-	if errors.Is(repo.Damage(ctx), restic.ErrDamaged) {
+	if errors.Is(repo.RecordedDamage(ctx), restic.ErrDamaged) {
 		return nil
 	}
-	err := r.readIfSuspect(ctx, repo)
+	err := r.verifyFullyIfSuspect(ctx, repo)
 	if err == nil {
-		err = r.readDueShares(ctx, repo, o.Snapshot.Repository)
+		err = r.readBackDuePortions(ctx, repo, o.Snapshot.Repository)
 	}
-	if err == nil || errors.Is(r.markDamage(ctx, o.Snapshot.Repository, "", err), restic.ErrDamaged) {
+	if err == nil || errors.Is(r.recordResticDamage(ctx, o.Snapshot.Repository, "", err), restic.ErrDamaged) {
 		return nil
 	}
-	return r.resticFailed("reading "+o.Snapshot.Repository+" back", err)
+	return r.wrapResticError("reading "+o.Snapshot.Repository+" back", err)
 }
 
-// errUnmarked reports that damage was found, but could not be recorded in the affected manifests.
-var errUnmarked = errors.New("the repository did not take the marks")
+// errDamageNotRecorded reports that damage was found, but could not be recorded in the affected manifests.
+var errDamageNotRecorded = errors.New("the repository did not take the marks")
 
 // IsMarked reports whether err consists only of restic damage that is already recorded for the affected sources. The
 // rest of their backups is still usable.
 func IsMarked(err error) bool {
-	return errors.Is(err, restic.ErrDamaged) && !errors.Is(err, errUnmarked) && !hasArchiveDamage(err)
+	return errors.Is(err, restic.ErrDamaged) && !errors.Is(err, errDamageNotRecorded) && !hasArchiveDamage(err)
 }
 
 // hasArchiveDamage reports whether err, or any error that it wraps, reports a damaged object outside a restic

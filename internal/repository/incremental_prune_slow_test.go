@@ -60,7 +60,7 @@ func (n *nights) begin() {
 	if len(n.files("")) == 0 {
 		empty, err := emptyRestic()
 		succeeds(n.t, err)
-		succeeds(n.t, n.restic(resticStem("w1")+mark(n.password)+"."+testID, "").BeginLike(ctx, empty))
+		succeeds(n.t, n.resticRepository(nodeResticNamePrefix("w1")+shortFingerprint(n.password)+"."+testID, "").CreateWithKeysOf(ctx, empty))
 	}
 }
 
@@ -212,10 +212,10 @@ func TestStraySnapshotsAreBoundedWithoutKeepRules(t *testing.T) {
 	n := newNights(t, 0)
 	_, warm := n.upload(9)
 	n.backUp(1)
-	for i := range strayLimit {
+	for i := range unreferencedSnapshotLimit {
 		_, err := n.PruneSnapshots(ctx, false)
 		succeeds(t, err)
-		if i < strayLimit-1 {
+		if i < unreferencedSnapshotLimit-1 {
 			n.holdsNights(2)
 			succeeds(t, os.WriteFile(filepath.Join(n.files("snapshots")[0], fmt.Sprintf("%064x", i)), []byte(warm.ID), 0o600))
 		}
@@ -305,7 +305,7 @@ func TestPruneMayEndAtEveryChange(t *testing.T) {
 		if n.store, isReached = plain, changes.Load() > last; isReached != (err != nil) {
 			t.Fatalf("after %d changes: %v", last, err)
 		}
-		succeeds(t, n.restic(n.last.Snapshot.Repository, n.password).Check(ctx, n.last.Snapshot.ID))
+		succeeds(t, n.resticRepository(n.last.Snapshot.Repository, n.password).Check(ctx, n.last.Snapshot.ID))
 		if notes := n.prune(); notes != "" || n.size() > 10<<20 {
 			t.Errorf("the prune after %d changes leaves %d bytes: %s", last, n.size(), notes)
 		}
@@ -343,7 +343,7 @@ func TestPruneWhereTheStorageKeepsFiles(t *testing.T) {
 		}}
 		n.prune()
 		n.holdsNights(2)
-		succeeds(t, n.restic(n.last.Snapshot.Repository, n.password).Check(ctx, n.last.Snapshot.ID))
+		succeeds(t, n.resticRepository(n.last.Snapshot.Repository, n.password).Check(ctx, n.last.Snapshot.ID))
 	}
 }
 
@@ -353,7 +353,7 @@ func TestARetentionPolicyBeginsANewResticRepository(t *testing.T) {
 	f := &storetest.FakeTime{At: time.Now()}
 	n.clock, n.store = f.Clock(), &lockedRetaining{Retaining: storetest.Retaining{Store: n.store, Clock: f.Clock(), Until: map[string]time.Time{}}}
 	first := n.backUp(1).Snapshot.Repository
-	f.At = f.At.Add(retainedUse + time.Hour)
+	f.At = f.At.Add(maxResticAgeUnderRetention + time.Hour)
 	if n.backUp(2).Snapshot.Repository != first || n.backUp(3).Snapshot.Repository == first {
 		t.Error("the source does not begin anew after a month, or does so earlier")
 	}

@@ -84,8 +84,8 @@ func TestVerifyNamesTheDamagedSources(t *testing.T) {
 }
 
 func TestVerifyMarksEveryUnreadableSourceOfALargeRepository(t *testing.T) {
-	traceLimit = 0
-	defer func() { traceLimit = smallRestic }()
+	maxFullDamageScanBytes = 0
+	defer func() { maxFullDamageScanBytes = maxFullCheckBytes }()
 	r, root := newRepository(t)
 	volumes, _ := backUpVolumes(t, r, root)
 	packs, err := filepath.Glob(filepath.Join(root, "prod.restic/*/data/*/*"))
@@ -95,7 +95,7 @@ func TestVerifyMarksEveryUnreadableSourceOfALargeRepository(t *testing.T) {
 			flipByte(t, pack)
 		}
 	}
-	succeeds(t, r.restic(filepath.Base(filepath.Join(packs[0], "../../..")), "").Set(ctx, restic.Damaged, "another pack"))
+	succeeds(t, r.resticRepository(filepath.Base(filepath.Join(packs[0], "../../..")), "").SetMark(ctx, restic.MarkDamaged, "another pack"))
 	_, err = r.VerifySnapshots(ctx, testID, true, false)
 	if b, _ := r.Get(ctx, testID); len(b.DamagedSources()) != len(volumes) {
 		t.Errorf("the marked sources are %q after: %v", b.DamagedSources(), err)

@@ -17,23 +17,23 @@ func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupDa
 	if err != nil {
 		return nil, err
 	}
-	if !isStreamOf(o, d) {
+	if !isStoredAsTarStream(o, d) {
 		return r.OpenSource(ctx, id, d)
 	}
-	password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	password, err := r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients)
 	if err != nil {
 		return nil, err
 	}
-	repo := r.restic(o.Snapshot.Repository, password)
+	repo := r.resticRepository(o.Snapshot.Repository, password)
 	key := cacheKey{r.opts.URL, r.cluster, id, o.SHA256}
-	streams, err := cmp.Or(r.opts.Cache, new(Cache)).images.get(ctx, key, func() (*restic.Streams, bool, error) {
+	streams, err := cmp.Or(r.opts.Cache, new(Cache)).images.getOrLoad(ctx, key, func() (*restic.StreamIndex, bool, error) {
 		var folders []string
 		for _, held := range b.Data {
-			if held.Object == o.Name && isStreamOf(o, held) {
+			if held.Object == o.Name && isStoredAsTarStream(o, held) {
 				folders = append(folders, held.Folder)
 			}
 		}
-		streams, err := repo.Streams(ctx, o.Snapshot.ID, folders)
+		streams, err := repo.LocateStreams(ctx, o.Snapshot.ID, folders)
 		return streams, err == nil, err
 	})
 	if err != nil {
@@ -46,9 +46,9 @@ func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupDa
 	return stream, nil
 }
 
-// isStreamOf reports whether the restic snapshot of o stores the source d as a single tar archive, which contains
-// nothing else.
-func isStreamOf(o state.StoredObject, d state.BackupData) bool {
+// isStoredAsTarStream reports whether the restic snapshot of o stores the source d as a single tar archive, which
+// contains nothing else.
+func isStoredAsTarStream(o state.StoredObject, d state.BackupData) bool {
 	isWholeArchive := d.Dump == nil && d.Inside == nil
 	return o.InRestic() && o.Snapshot.Of(d).Stream && isWholeArchive
 }

@@ -24,9 +24,9 @@ var ordersDump = state.BackupData{Kind: state.DataDatabase, Name: "orders", Node
 // putStream stores a stream at the top of a snapshot, as format 3 has it, by this machine's restic.
 func putStream(in *Incremental, d state.BackupData, src io.Reader) (state.Snapshot, error) {
 	if d.Dump == nil {
-		src = restic.SwapReader{Reader: src}
+		src = restic.ZeroSwapReader{Reader: src}
 	}
-	s, err := in.snapshot(in.restic.Run(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: src,
+	s, err := in.singleAddedSnapshot(in.restic.Run(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: src,
 		Args: []string{"backup", "--quiet", "--stdin", "--stdin-filename=" + StreamFile(d)}}))
 	s.Stream, s.Dump = true, d.Dump != nil
 	return s, err
@@ -66,7 +66,7 @@ func TestASecondNightAddsOnlyItsChanges(t *testing.T) {
 	if !bytes.Equal(readObject(t, r, testID, first.Name), rows) || !bytes.Equal(readObject(t, r, secondID, second.Name), more) {
 		t.Error("a backup has other bytes than were stored")
 	}
-	if b, err := r.Get(ctx, secondID); err != nil || b.FormatVersion != layout.NodeFormat {
+	if b, err := r.Get(ctx, secondID); err != nil || b.FormatVersion != layout.PerNodeResticFormatVersion {
 		t.Errorf("an earlier release would read format %d, and take the password for the data: %v", b.FormatVersion, err)
 	}
 
@@ -110,7 +110,7 @@ func TestASuccessorContinuesTheResticRepository(t *testing.T) {
 		}
 		return []string{password}
 	}
-	if r.anyPassword(ctx, []holder{{&b, second}}) != password {
+	if r.passwordFromIdentityOrHosts(ctx, []snapshotRef{{&b, second}}) != password {
 		t.Error("a prune without the identity does not get the password from the successor")
 	}
 }
@@ -120,8 +120,8 @@ func TestABackupOfFormat3StaysWhole(t *testing.T) {
 	t.Parallel()
 	r, root := newRepository(t)
 	password, d := restic.NewPassword(), ordersDump
-	in := &Incremental{repo: r, node: "w1", stem: "database-orders." + mark(password) + ".", restic: restic.Repository{Password: password}}
-	succeeds(t, in.open(ctx))
+	in := &Incremental{repo: r, node: "w1", newNamePrefix: "database-orders." + shortFingerprint(password) + ".", restic: restic.Repository{Password: password}}
+	succeeds(t, in.openOrCreate(ctx))
 	s, err := putStream(in, d, strings.NewReader("old rows"))
 	succeeds(t, err)
 	o, err := in.PutAhead(ctx, testID, s)
@@ -132,7 +132,7 @@ func TestABackupOfFormat3StaysWhole(t *testing.T) {
 	_, err = r.PruneSnapshots(ctx, true)
 	succeeds(t, err)
 	succeeds(t, r.VerifySource(ctx, testID, d))
-	if b, err := r.Get(ctx, testID); err != nil || b.FormatVersion != layout.ResticFormat || string(readSource(t, r, testID)) != "old rows" {
+	if b, err := r.Get(ctx, testID); err != nil || b.FormatVersion != layout.PerSourceResticFormatVersion || string(readSource(t, r, testID)) != "old rows" {
 		t.Errorf("format %d: %v", b.FormatVersion, err)
 	}
 	succeeds(t, r.Remove(ctx, testID))

@@ -15,12 +15,12 @@ import (
 // Tree returns a reader of the directories and chunks of the source d, which the backup id stores in restic. It
 // accesses the storage only when it is first used.
 func (r *Repository) Tree(id string, d state.BackupData) staging.Source {
-	return &sourceTree{repo: r, id: id, held: d}
+	return &sourceTree{repo: r, backupID: id, source: d}
 }
 
 // Tree returns a reader of the directories and chunks of the source d that could be salvaged.
 func (s *Salvaged) Tree(d state.BackupData) staging.Source {
-	return &sourceTree{repo: s.repo, id: s.backup.ID, held: d, salvaged: s}
+	return &sourceTree{repo: s.repo, backupID: s.backup.ID, source: d, salvaged: s}
 }
 
 // Trees is like Tree for several sources in the same snapshot. The trees share one index, and may be read concurrently.
@@ -29,16 +29,16 @@ func (s *Salvaged) Tree(d state.BackupData) staging.Source {
 func (r *Repository) Trees(
 	ctx context.Context, id string, list []state.BackupData,
 ) (trees []staging.Source, versions [][]byte, err error) {
-	first := &sourceTree{repo: r, id: id, held: list[0]}
-	err = first.read(ctx, func() error {
+	first := &sourceTree{repo: r, backupID: id, source: list[0]}
+	err = first.withOpenTree(ctx, func() error {
 		for _, d := range list {
-			opened := first.opened.Sibling(d.Folder)
+			opened := first.tree.ForFolder(d.Folder)
 			opened.IsFile, opened.HasStream = d.File, d.Stream
 			version, err := opened.Top(ctx)
 			if err != nil {
 				return err
 			}
-			trees = append(trees, &sourceTree{repo: r, id: id, held: d, opened: opened, object: first.object})
+			trees = append(trees, &sourceTree{repo: r, backupID: id, source: d, tree: opened, object: first.object})
 			versions = append(versions, version)
 		}
 		return nil
@@ -50,43 +50,43 @@ func (r *Repository) Trees(
 type sourceTree struct {
 	salvaged *Salvaged // nil unless the source is read from a salvaged snapshot
 	repo     *Repository
-	id       string
-	held     state.BackupData
-	opened   *restic.Tree
+	backupID string
+	source   state.BackupData
+	tree     *restic.Tree
 	object   state.StoredObject // set when the snapshot is opened
 }
 
 func (t *sourceTree) Listing(ctx context.Context, known map[string]staging.Subtree) (list []staging.Directory, err error) {
-	err = t.read(ctx, func() (err error) {
-		if t.held.Inside != nil {
-			t.opened.Below = t.held.Inside.Path
+	err = t.withOpenTree(ctx, func() (err error) {
+		if t.source.Inside != nil {
+			t.tree.Subdirectory = t.source.Inside.Path
 		}
-		list, err = t.opened.Listing(ctx, known)
+		list, err = t.tree.Listing(ctx, known)
 		return err
 	})
 	return list, err
 }
 
 func (t *sourceTree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
-	return t.read(ctx, func() error { return t.opened.Fetch(ctx, ids, send) })
+	return t.withOpenTree(ctx, func() error { return t.tree.Fetch(ctx, ids, send) })
 }
 
-// read opens the snapshot if necessary, and then calls use. It converts a failure into an error for the user, and makes
-// the next call open the snapshot again.
-func (t *sourceTree) read(ctx context.Context, use func() error) (err error) {
-	if t.opened == nil {
+// withOpenTree opens the snapshot if necessary, and then calls use. It converts a failure into an error for the user,
+// and makes the next call open the snapshot again.
+func (t *sourceTree) withOpenTree(ctx context.Context, use func() error) (err error) {
+	if t.tree == nil {
 		var b state.Backup
 		var password string
-		if b, t.object, err = t.repo.object(ctx, t.id, t.held.Object); err == nil {
-			password, err = t.repo.password(ctx, t.id, t.object, b.PlainStored, b.Recipients)
+		if b, t.object, err = t.repo.object(ctx, t.backupID, t.source.Object); err == nil {
+			password, err = t.repo.resticPassword(ctx, t.backupID, t.object, b.PlainStored, b.Recipients)
 		}
 		switch {
 		case err != nil:
 			return err
 		case t.salvaged != nil:
-			t.opened, err = t.salvaged.Repository.Tree(ctx, t.salvaged.ID, t.held.Folder)
+			t.tree, err = t.salvaged.Repository.Tree(ctx, t.salvaged.ID, t.source.Folder)
 		default:
-			t.opened, err = t.repo.restic(t.object.Snapshot.Repository, password).Tree(ctx, t.object.Snapshot.ID, t.held.Folder)
+			t.tree, err = t.repo.resticRepository(t.object.Snapshot.Repository, password).Tree(ctx, t.object.Snapshot.ID, t.source.Folder)
 		}
 	}
 	if err == nil {
@@ -97,8 +97,8 @@ func (t *sourceTree) read(ctx context.Context, use func() error) (err error) {
 		err = fmt.Errorf("%w: %w", restic.ErrDamaged, err)
 	}
 	if err != nil {
-		t.opened = nil
-		return t.repo.resticFailed("reading "+t.object.Snapshot.Repository+" for backup "+t.id, err)
+		t.tree = nil
+		return t.repo.wrapResticError("reading "+t.object.Snapshot.Repository+" for backup "+t.backupID, err)
 	}
 	return nil
 }

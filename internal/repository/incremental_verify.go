@@ -17,34 +17,34 @@ import (
 )
 
 const (
-	// smallRestic is the size in bytes up to which a check reads a restic repository or a source completely.
-	smallRestic = 1 << 30
-	// checkShares is the number of daily portions into which VerifySnapshots divides a larger restic repository.
-	checkShares = 8
+	// maxFullCheckBytes is the size in bytes up to which a check reads a restic repository or a source completely.
+	maxFullCheckBytes = 1 << 30
+	// largeCheckPortions is the number of daily portions into which VerifySnapshots divides a larger restic repository.
+	largeCheckPortions = 8
 )
 
-// sharesOfCheck returns the number of daily portions in which VerifySnapshots reads a restic repository of a given
+// checkPortionCount returns the number of daily portions in which VerifySnapshots reads a restic repository of a given
 // size.
-func sharesOfCheck(bytes int64) int64 {
-	if bytes <= smallRestic {
+func checkPortionCount(bytes int64) int64 {
+	if bytes <= maxFullCheckBytes {
 		return 1
 	}
-	return checkShares
+	return largeCheckPortions
 }
 
-// readDueShares reads back today's portion of a restic repository's files. It also makes up for the days since the last
-// regular backup in that repository, up to a month.
-func (r *Repository) readDueShares(ctx context.Context, repo restic.Repository, name string) error {
+// readBackDuePortions reads back today's portion of a restic repository's files. It also makes up for the days since
+// the last regular backup in that repository, up to a month.
+func (r *Repository) readBackDuePortions(ctx context.Context, repo restic.Repository, name string) error {
 	now := r.clock.Now()
 	days := int64(1)
-	b, _, found := r.newestSnapshot(ctx, func(h holder) bool {
+	b, _, found := r.findNewestBackupWithSnapshot(ctx, func(h snapshotRef) bool {
 		return h.object.Snapshot.Repository == name && h.backup.Kind == state.KindRegular
 	})
 	if found {
 		lastBackupDay := b.TakenAt.Add(-b.Duration()).Truncate(24 * time.Hour)
 		days = min(max(int64(now.Sub(lastBackupDay).Hours())/24, 1), 31)
 	}
-	_, err := repo.ReadBack(ctx, now, days, state.CheckDays, r.opts.Reads)
+	_, err := repo.ReadBackPortions(ctx, now, days, state.CheckDays, r.opts.Reads)
 	return err
 }
 
@@ -69,9 +69,9 @@ type SnapshotCheck struct {
 }
 
 // VerifySnapshots verifies the restic snapshots of a backup. It reads today's portion of each restic repository's
-// files, or all files if all is set. If opens is set, it also decrypts the passwords with the identity, and checks each
-// snapshot's structure.
-func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all bool) ([]SnapshotCheck, error) {
+// files, or all files if all is set. If useIdentity is set, it also decrypts the passwords with the identity, and
+// checks each snapshot's structure.
+func (r *Repository) VerifySnapshots(ctx context.Context, id string, useIdentity, all bool) ([]SnapshotCheck, error) {
 	b, err := r.getTrusted(ctx, id)
 	if err != nil {
 		return nil, err
@@ -83,69 +83,69 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all 
 			continue
 		}
 		password := ""
-		if opens {
-			if password, err = r.password(ctx, id, o, b.PlainStored, b.Recipients); err != nil {
+		if useIdentity {
+			if password, err = r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients); err != nil {
 				return nil, err
 			}
 		}
-		held := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Object == o.Name })
-		check, err := r.verifySnapshot(ctx, r.restic(o.Snapshot.Repository, password), o.Snapshot.ID, all)
+		sources := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Object == o.Name })
+		check, err := r.verifySnapshot(ctx, r.resticRepository(o.Snapshot.Repository, password), o.Snapshot.ID, all)
 		if err == nil && check.Damage != "" { // this snapshot is intact, but other backups may have lost data
-			_ = r.markDamage(ctx, o.Snapshot.Repository, password, r.restic(o.Snapshot.Repository, "").Damage(ctx))
+			_ = r.recordResticDamage(ctx, o.Snapshot.Repository, password, r.resticRepository(o.Snapshot.Repository, "").RecordedDamage(ctx))
 		}
 		if err != nil {
-			damage := r.withDamagedSources(ctx, r.restic(o.Snapshot.Repository, password), o, held, err)
-			faults = append(faults, r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, damage))
+			damage := r.recordDamageAndNameSources(ctx, r.resticRepository(o.Snapshot.Repository, password), o, sources, err)
+			faults = append(faults, r.wrapResticError("checking "+o.Snapshot.Repository+" for backup "+id, damage))
 		}
-		if len(held) == 1 {
-			check.Source = held[0].ID()
-		} else if len(held) > 1 {
-			check.Source = fmt.Sprintf("%d sources of %s", len(held), held[0].Node)
+		if len(sources) == 1 {
+			check.Source = sources[0].ID()
+		} else if len(sources) > 1 {
+			check.Source = fmt.Sprintf("%d sources of %s", len(sources), sources[0].Node)
 		}
 		checks = append(checks, check)
 	}
 	return checks, errors.Join(faults...)
 }
 
-// withDamagedSources records the damage found in a node's snapshot, and returns found with the names of the unreadable
-// sources among held appended. Without the password it can't identify those sources, and appends nothing.
-func (r *Repository) withDamagedSources(
-	ctx context.Context, repo restic.Repository, o state.StoredObject, held []state.BackupData, found error,
+// recordDamageAndNameSources records the damage of a node's snapshot, and returns damageErr with the names of the
+// unreadable sources appended. Without the password it can't identify those sources, and appends nothing.
+func (r *Repository) recordDamageAndNameSources(
+	ctx context.Context, repo restic.Repository, o state.StoredObject, sources []state.BackupData, damageErr error,
 ) error {
-	if !errors.Is(found, restic.ErrDamaged) || repo.Password == "" || !isOfNode(o) {
-		return r.markDamage(ctx, o.Snapshot.Repository, repo.Password, found)
+	if !errors.Is(damageErr, restic.ErrDamaged) || repo.Password == "" || !isInNodeResticRepository(o) {
+		return r.recordResticDamage(ctx, o.Snapshot.Repository, repo.Password, damageErr)
 	}
 	var names []string
 	var causes []error
-	for _, d := range held {
-		if err := repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, nil); err != nil {
+	for _, d := range sources {
+		if err := repo.VerifyAllData(ctx, o.Snapshot.ID, d.Folder, nil); err != nil {
 			names = append(names, d.ID())
 			causes = append(causes, err)
 		}
 	}
-	found = r.markDamage(ctx, o.Snapshot.Repository, repo.Password, found, causes...)
+	damageErr = r.recordResticDamage(ctx, o.Snapshot.Repository, repo.Password, damageErr, causes...)
 	if ctx.Err() != nil || len(names) == 0 {
-		return found
+		return damageErr
 	}
-	return fmt.Errorf("%w. %d of its %d sources can't be read: %s", found, len(names), len(held), strings.Join(names, ", "))
+	return fmt.Errorf("%w. %d of its %d sources can't be read: %s", damageErr, len(names), len(sources), strings.Join(names, ", "))
 }
 
 // VerifySource verifies one source in restic before it is restored, which needs the identity. It reads a small source
 // completely. For a large source it only checks the snapshot's structure, unless damage is known. It does not read the
 // daily portion of files, because that covers the whole node.
 func (r *Repository) VerifySource(ctx context.Context, id string, d state.BackupData) error {
-	o, password, err := r.snapshotObject(ctx, id, d.Object)
+	o, password, err := r.objectAndResticPassword(ctx, id, d.Object)
 	if err != nil {
 		return err
 	}
-	switch repo := r.restic(o.Snapshot.Repository, password); {
+	switch repo := r.resticRepository(o.Snapshot.Repository, password); {
 	case d.Folder == "":
 		_, err = r.verifySnapshot(ctx, repo, o.Snapshot.ID, false)
-	case d.Bytes <= smallRestic || repo.Damage(ctx) != nil || repo.Check(ctx, o.Snapshot.ID) != nil:
-		err = r.noteUnreadable(ctx, o.Snapshot.Repository, repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
+	case d.Bytes <= maxFullCheckBytes || repo.RecordedDamage(ctx) != nil || repo.Check(ctx, o.Snapshot.ID) != nil:
+		err = r.recordResticDamageOnce(ctx, o.Snapshot.Repository, repo.VerifyAllData(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
 	}
 	if err != nil {
-		return r.resticFailed("checking "+d.ID()+" in "+o.Snapshot.Repository+" for backup "+id, err)
+		return r.wrapResticError("checking "+d.ID()+" in "+o.Snapshot.Repository+" for backup "+id, err)
 	}
 	return nil
 }
@@ -156,18 +156,18 @@ func (r *Repository) VerifySource(ctx context.Context, id string, d state.Backup
 func (r *Repository) verifySnapshot(
 	ctx context.Context, repo restic.Repository, snapshot string, all bool,
 ) (SnapshotCheck, error) {
-	shares := sharesOfCheck
+	shares := checkPortionCount
 	if all {
 		shares = func(int64) int64 { return 1 }
 	}
-	share, err := r.readBack(ctx, repo, snapshot, shares)
-	check := SnapshotCheck{Share: share.Number, Shares: share.Of, Bytes: share.Bytes, Opened: repo.Password != ""}
+	share, err := r.verifySnapshotFileAndPortion(ctx, repo, snapshot, shares)
+	check := SnapshotCheck{Share: share.Number, Shares: share.PortionCount, Bytes: share.Bytes, Opened: repo.Password != ""}
 	if !check.Opened {
 		return check, err
 	}
-	// check again, because a concurrent prune may have caused the failure
+	// A failed check is repeated, because a concurrent prune may have caused the failure.
 	if err == nil && repo.Check(ctx, snapshot) != nil {
-		err = repo.NoteDamage(ctx, repo.Check(ctx, snapshot))
+		err = repo.MarkIfDamaged(ctx, repo.Check(ctx, snapshot))
 	}
 	if errors.Is(err, restic.ErrDamaged) {
 		check.Damage = err.Error()
@@ -176,89 +176,89 @@ func (r *Repository) verifySnapshot(
 	}
 	check.Decrypted = all
 	if all && err == nil {
-		err = repo.NoteDamage(ctx, repo.ReadAll(ctx, snapshot, "", r.opts.Reads))
+		err = repo.MarkIfDamaged(ctx, repo.VerifyAllData(ctx, snapshot, "", r.opts.Reads))
 	}
 	return check, err
 }
 
-// readBack verifies a snapshot's file and today's portion of its restic repository, without needing the password. It
-// also fails for damage that was recorded earlier, because that may be in another portion.
-func (r *Repository) readBack(
+// verifySnapshotFileAndPortion verifies a snapshot's file and today's portion of its restic repository, without needing
+// the password. It also fails for damage that was recorded earlier, because that may be in another portion.
+func (r *Repository) verifySnapshotFileAndPortion(
 	ctx context.Context, repo restic.Repository, snapshot string, shares func(int64) int64,
-) (share restic.Share, err error) {
-	if err = repo.Damage(ctx); err == nil {
-		err = repo.Holds(ctx, snapshot)
+) (share restic.ReadBackPortion, err error) {
+	if err = repo.RecordedDamage(ctx); err == nil {
+		err = repo.VerifyKeyAndSnapshotFile(ctx, snapshot)
 	}
 	if err == nil {
-		share, err = repo.ReadBack(ctx, r.clock.Now(), 1, shares, r.opts.Reads)
+		share, err = repo.ReadBackPortions(ctx, r.clock.Now(), 1, shares, r.opts.Reads)
 	}
-	return share, repo.NoteDamage(ctx, err)
+	return share, repo.MarkIfDamaged(ctx, err)
 }
 
-// holds verifies the key files and the snapshot file that an object refers to, and records any damage. It reads almost
-// no data, and returns nil for an object that is not in restic.
-func (r *Repository) holds(ctx context.Context, id string, o state.StoredObject) error {
+// verifyResticKeyAndSnapshotFile verifies the key files and the snapshot file that an object refers to, and records any
+// damage. It reads almost no data, and returns nil for an object that is not in restic.
+func (r *Repository) verifyResticKeyAndSnapshotFile(ctx context.Context, id string, o state.StoredObject) error {
 	if !o.InRestic() {
 		return nil
 	}
-	repo := r.restic(o.Snapshot.Repository, "")
-	if err := repo.Holds(ctx, o.Snapshot.ID); err != nil {
-		err = r.markDamage(ctx, o.Snapshot.Repository, "", err)
-		return r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, err)
+	repo := r.resticRepository(o.Snapshot.Repository, "")
+	if err := repo.VerifyKeyAndSnapshotFile(ctx, o.Snapshot.ID); err != nil {
+		err = r.recordResticDamage(ctx, o.Snapshot.Repository, "", err)
+		return r.wrapResticError("checking "+o.Snapshot.Repository+" for backup "+id, err)
 	}
 	return nil
 }
 
-// holdsAhead verifies that the snapshot of an object which was uploaded before its backup's commit still exists, and
-// that its restic repository is not marked as damaged.
-func (r *Repository) holdsAhead(ctx context.Context, o state.StoredObject) error {
+// verifyUncommittedSnapshot verifies that the snapshot of an object which was uploaded before its backup's commit still
+// exists, and that its restic repository is not marked as damaged.
+func (r *Repository) verifyUncommittedSnapshot(ctx context.Context, o state.StoredObject) error {
 	if !o.InRestic() {
 		return nil
 	}
-	repo := r.restic(o.Snapshot.Repository, "")
+	repo := r.resticRepository(o.Snapshot.Repository, "")
 	// A failure is not recorded as damage: the snapshot may have been pruned since, which harms no other backup.
-	if err := cmp.Or(repo.Holds(ctx, o.Snapshot.ID), repo.Damage(ctx)); err != nil {
-		return r.resticFailed("reading "+o.Snapshot.Repository+" back", err)
+	if err := cmp.Or(repo.VerifyKeyAndSnapshotFile(ctx, o.Snapshot.ID), repo.RecordedDamage(ctx)); err != nil {
+		return r.wrapResticError("reading "+o.Snapshot.Repository+" back", err)
 	}
 	return nil
 }
 
-// resume reports whether the node can keep using the restic repository in.name. If so, it sets in.Parent and marks the
-// start of an upload. If the previous upload did not result in a backup, restic checks the repository first, because
-// damage may have been the cause.
-func (in *Incremental) resume(ctx context.Context) (bool, error) {
+// reuseIfUsable reports whether the node can keep using the restic repository in.resticName. If so, it chooses the
+// parent snapshot and marks the start of an upload. If the previous upload did not result in a backup, restic checks
+// the repository first, because damage may have been the cause.
+func (in *Incremental) reuseIfUsable(ctx context.Context) (bool, error) {
 	store.Refresh(ctx, in.repo.store, in.restic.Prefix)
 	store.Refresh(ctx, in.repo.store, in.repo.clusterPrefix())
 	marks, err := in.restic.Marks(ctx)
-	if err != nil || !marks.Exists() || marks.IsClosed() {
+	if err != nil || !marks.HasConfig() || marks.IsClosedToNewSnapshots() {
 		return false, err
 	}
-	_, o, hasParent := in.repo.newestSnapshot(ctx, func(h holder) bool { return h.object.Snapshot.Repository == in.name })
+	_, o, hasParent := in.repo.findNewestBackupWithSnapshot(ctx, func(h snapshotRef) bool { return h.object.Snapshot.Repository == in.resticName })
 	in.Parent = o.Snapshot.ID
 	if hasParent {
-		err = in.restic.Holds(ctx, in.Parent)
+		err = in.restic.VerifyKeyAndSnapshotFile(ctx, in.Parent)
 	}
-	if err == nil && marks.Has(restic.Uploading) {
-		err = in.restic.CheckAll(ctx, []string{in.Parent})
+	if err == nil && marks.Has(restic.MarkUploading) {
+		err = in.restic.RunCheck(ctx, []string{in.Parent})
 	}
-	if errors.Is(in.noteDamage(ctx, err), restic.ErrDamaged) {
+	if errors.Is(in.recordIfDamage(ctx, err), restic.ErrDamaged) {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	return true, in.repo.markUpload(ctx, in.restic, in.node)
+	return true, in.repo.setUploadingMark(ctx, in.restic, in.node)
 }
 
-// markUpload sets the marker Uploading in a restic repository. A schedule with several runs a day sets it only once a
-// day, because a versioned bucket keeps two versions for each time that it is set and removed.
-func (r *Repository) markUpload(ctx context.Context, repo restic.Repository, text string) error {
-	return r.daily("mark "+repo.Prefix, func() error { return repo.Set(ctx, restic.Uploading, text) })
+// setUploadingMark sets restic.MarkUploading in a restic repository. A schedule with several runs a day sets it only
+// once a day, because a versioned bucket keeps two versions for each time that it is set and removed.
+func (r *Repository) setUploadingMark(ctx context.Context, repo restic.Repository, text string) error {
+	return r.runOncePerDay("mark "+repo.Prefix, func() error { return repo.SetMark(ctx, restic.MarkUploading, text) })
 }
 
-// noteLost sets the Problem of each backup in list that refers to a missing restic repository. If the restic
-// repositories can't be listed, it marks those backups as unread instead of damaged.
-func (r *Repository) noteLost(ctx context.Context, list []state.Backup) {
+// flagBackupsWithMissingRestic sets the Problem of each backup in list that refers to a missing restic repository. If
+// the restic repositories can't be listed, it marks those backups as unread instead of damaged.
+func (r *Repository) flagBackupsWithMissingRestic(ctx context.Context, list []state.Backup) {
 	usesRestic := func(b state.Backup) bool { return slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) }
 	if !slices.ContainsFunc(list, usesRestic) {
 		return

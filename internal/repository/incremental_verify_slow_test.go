@@ -136,18 +136,18 @@ func TestNoDamageFailsTwoNights(t *testing.T) {
 func TestEveryByteOfTheKeyCounts(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, 1)
-	repo, path := n.restic(n.last.Snapshot.Repository, n.password), n.files("keys/*")[0]
+	repo, path := n.resticRepository(n.last.Snapshot.Repository, n.password), n.files("keys/*")[0]
 	key, err := os.ReadFile(path)
-	succeeds(t, errors.Join(err, repo.Holds(ctx, n.last.Snapshot.ID)))
+	succeeds(t, errors.Join(err, repo.VerifyKeyAndSnapshotFile(ctx, n.last.Snapshot.ID)))
 	for i := range key {
 		damaged := bytes.Clone(key)
 		damaged[i] = '!'
 		succeeds(t, os.WriteFile(path, damaged, 0o600))
-		if err := repo.Holds(ctx, n.last.Snapshot.ID); !errors.Is(err, restic.ErrDamaged) {
+		if err := repo.VerifyKeyAndSnapshotFile(ctx, n.last.Snapshot.ID); !errors.Is(err, restic.ErrDamaged) {
 			t.Errorf("byte %d: %v", i, err)
 		}
 	}
-	if err := repo.ReadAll(ctx, n.last.Snapshot.ID, "", nil); !errors.Is(err, restic.ErrDamaged) {
+	if err := repo.VerifyAllData(ctx, n.last.Snapshot.ID, "", nil); !errors.Is(err, restic.ErrDamaged) {
 		t.Errorf("reading: %v", err)
 	}
 }

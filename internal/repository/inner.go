@@ -32,9 +32,9 @@ func (r *Repository) MeasureOwned(
 	return held, nil
 }
 
-// openInner returns the tar archive of an inner source, which is a path within a larger backed-up directory that is
-// restored on its own. Closing the reader stops the download.
-func (r *Repository) openInner(ctx context.Context, id string, d state.BackupData) io.ReadCloser {
+// openInnerSource returns the tar archive of an inner source, which is a path within a larger backed-up directory that
+// is restored on its own. Closing the reader stops the download.
+func (r *Repository) openInnerSource(ctx context.Context, id string, d state.BackupData) io.ReadCloser {
 	top := d.Inside.Path
 	d.Kind, d.Name = d.Inside.OuterKind(), d.Inside.Source
 	d.File = false

@@ -12,14 +12,14 @@ func (r *Repository) clusterPrefix() string { return r.cluster + "/" }
 
 func (r *Repository) backupPrefix(id string) string { return r.cluster + "/" + id + "/" }
 
-// key returns the storage key of the file name in the directory of the backup id.
-func (r *Repository) key(id, name string) string { return r.backupPrefix(id) + name }
+// backupFileKey returns the storage key of the file name in the directory of the backup id.
+func (r *Repository) backupFileKey(id, name string) string { return r.backupPrefix(id) + name }
 
-// ownObjects returns the manifest, the archives and the temporary files from a listing of a backup's directory. It
-// drops all other files, such as those that a NAS or a desktop adds.
-func ownObjects(prefix string, there []store.Object) []store.Object {
-	return slices.DeleteFunc(slices.Clone(there), func(o store.Object) bool {
+// withoutUnrelatedFiles returns the manifest, the archives and the temporary files from a listing of a backup's
+// directory. It drops all other files, such as those that a NAS or a desktop adds.
+func withoutUnrelatedFiles(prefix string, listing []store.Object) []store.Object {
+	return slices.DeleteFunc(slices.Clone(listing), func(o store.Object) bool {
 		name := strings.TrimPrefix(o.Key, prefix)
-		return name != layout.ManifestName && !layout.IsStoredName(name) && !layout.Unfinished.MatchString(name)
+		return name != layout.ManifestName && !layout.IsStoredName(name) && !layout.TempFilePattern.MatchString(name)
 	})
 }

@@ -48,13 +48,13 @@ func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []st
 	call, cancel := inTime(ctx)
 	defer cancel()
 	list := r.readEach(call, places, shared)
-	r.noteLost(ctx, list)
+	r.flagBackupsWithMissingRestic(ctx, list)
 	if ctx.Err() != nil {
 		return nil, nil, ctx.Err()
 	}
 	sortNewestFirst(list)
 	state.ClearUnusedObjectDoubts(list)
-	return list, r.absencesIn(objects), nil
+	return list, r.parseAbsenceRecords(objects), nil
 }
 
 // byPlace divides the cluster's objects into those under each backup's ID, and the shared ones.
@@ -64,7 +64,7 @@ func (r *Repository) byPlace(objects []store.Object) (places map[string][]store.
 		id, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.clusterPrefix()), "/")
 		if id == layout.SharedDir {
 			shared = append(shared, o)
-		} else if layout.IsBackup(id) {
+		} else if layout.IsBackupID(id) {
 			places[id] = append(places[id], o)
 		}
 	}
@@ -172,7 +172,7 @@ func (r *Repository) get(ctx context.Context, id string) (state.Backup, error) {
 		}
 	}
 	one := []state.Backup{b}
-	r.noteLost(ctx, one)
+	r.flagBackupsWithMissingRestic(ctx, one)
 	return one[0], nil
 }
 
@@ -199,7 +199,7 @@ func (r *Repository) read(ctx context.Context, id string, there []store.Object, 
 		return state.Backup{}, err
 	}
 	var shared []store.Object
-	if len(sharedOf(b.Stored)) > 0 {
+	if len(sharedObjects(b.Stored)) > 0 {
 		if shared, err = listShared(); err != nil {
 			return state.Backup{}, &unread{err}
 		}
@@ -233,8 +233,8 @@ func (r *Repository) lacksOnlySpares(b state.Backup, there []store.Object) bool 
 // lead elsewhere, another backup's manifest, a newer format.
 func checkManifest(b state.Backup, id, cluster string) error {
 	switch {
-	case b.FormatVersion > layout.NodeFormat:
-		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, layout.NodeFormat)
+	case b.FormatVersion > layout.PerNodeResticFormatVersion:
+		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, layout.PerNodeResticFormatVersion)
 	case b.FormatVersion < 1:
 		return fmt.Errorf("it is no backup's manifest: format version %d", b.FormatVersion)
 	case b.ID != id:
@@ -243,7 +243,7 @@ func checkManifest(b state.Backup, id, cluster string) error {
 		return fmt.Errorf("it is a backup of cluster %q", b.Cluster)
 	case b.TakenAt.IsZero():
 		return fmt.Errorf("it does not say when it was taken")
-	case b.FormatVersion < formatOf(b.Stored):
+	case b.FormatVersion < minManifestFormat(b.Stored):
 		return fmt.Errorf("it names a shared object or a snapshot, which format %d does not have", b.FormatVersion)
 	case len(b.Stored) == 0:
 		return fmt.Errorf("it names no object")
@@ -257,13 +257,13 @@ func checkManifest(b state.Backup, id, cluster string) error {
 		if strings.HasSuffix(o.Name, layout.PlainSuffix) != b.PlainStored {
 			return fmt.Errorf("it says of %q that it is encrypted, or not, and the name says otherwise", o.Name)
 		}
-		if o.Snapshot != (state.Snapshot{}) && !isSnapshot(o.Snapshot) {
+		if o.Snapshot != (state.Snapshot{}) && !isValidSnapshotReference(o.Snapshot) {
 			return fmt.Errorf("it names a snapshot that can't be one: %q in %q", o.Snapshot.ID, o.Snapshot.Repository)
 		}
 		seen[layout.PlainName(o.Name)] = true
 	}
 	for _, d := range b.Data {
-		if d.Folder != "" && !isFolder(d.Folder) {
+		if d.Folder != "" && !isValidFolderName(d.Folder) {
 			return fmt.Errorf("it names a folder that can't be one: %q", d.Folder)
 		}
 	}

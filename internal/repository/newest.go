@@ -10,22 +10,22 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recentPlaces is the number of newest backups that newestFirst reads individually before it lists all of them. A
-// backup in progress counts as one.
-const recentPlaces = 4
+// recentBackupCount is the number of newest backups that readableBackupsNewestFirst reads individually before it lists
+// all of them. A backup in progress counts as one.
+const recentBackupCount = 4
 
-// newestFirst returns an iterator over the backups, newest first. It is optimized for searches that run once per source
-// and usually end at the latest backup: it lists all of the cluster's objects only after the newest few. It may skip
-// unreadable backups, so its result must never justify a deletion.
-func (r *Repository) newestFirst(ctx context.Context) (iter.Seq[state.Backup], error) {
+// readableBackupsNewestFirst returns an iterator over the backups, newest first. It is optimized for searches that run
+// once per source and usually end at the latest backup: it lists all of the cluster's objects only after the newest
+// few. It may skip unreadable backups, so its result must never justify a deletion.
+func (r *Repository) readableBackupsNewestFirst(ctx context.Context) (iter.Seq[state.Backup], error) {
 	names, err := r.store.Names(ctx, r.clusterPrefix())
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "What its backups hold is unknown",
 			"fix what the message names, then run it again", err)
 	}
-	ids := slices.DeleteFunc(names, func(name string) bool { return !layout.IsBackup(name) })
+	ids := slices.DeleteFunc(names, func(name string) bool { return !layout.IsBackupID(name) })
 	slices.Sort(ids)
-	recent := ids[max(0, len(ids)-recentPlaces):]
+	recent := ids[max(0, len(ids)-recentBackupCount):]
 	return func(yield func(state.Backup) bool) {
 		for _, id := range slices.Backward(recent) {
 			if b, err := r.Get(ctx, id); err == nil && !yield(b) {
@@ -35,7 +35,7 @@ func (r *Repository) newestFirst(ctx context.Context) (iter.Seq[state.Backup], e
 		if len(recent) == len(ids) {
 			return
 		}
-		all, err := r.backups(ctx)
+		all, err := r.allBackupsNewestFirst(ctx)
 		if err != nil {
 			return
 		}

@@ -111,10 +111,10 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 		return nil, err
 	}
 	r := &Repository{
-		name: o.Name, url: redact(o.URL), cluster: o.Cluster, opts: o, store: store.Cached(o.Outage.Around(store.Logged(s, o.Name)), o.Upkeep.Copies()),
+		name: o.Name, url: redactURL(o.URL), cluster: o.Cluster, opts: o, store: store.Cached(o.Outage.Around(store.Logged(s, o.Name)), o.Upkeep.Copies()),
 		compressors: archive.Compressors(), clock: wait.RealClock, identity: o.IdentityFile,
 	}
-	r.opts.URL = o.viewURL()
+	r.opts.URL = o.urlWithAsOf()
 	if err := layout.CheckCluster(o.Cluster); err != nil {
 		return nil, r.refuse(repoerr.ErrURL, err.Error(), "The label is the backups' place in the repository", "rename the cluster block", nil)
 	}
@@ -182,12 +182,12 @@ func Clusters(ctx context.Context, raw, asOf string) ([]string, error) {
 		return nil, err
 	}
 	defer s.Close()
-	s = store.Logged(s, redact(raw))
+	s = store.Logged(s, redactURL(raw))
 	all, err := s.Names(ctx, "")
 	if err != nil {
-		return nil, repoerr.Failed(redact(raw), "it can't be listed", "Which clusters have backups there is unknown", "fix what the message names", err)
+		return nil, repoerr.Failed(redactURL(raw), "it can't be listed", "Which clusters have backups there is unknown", "fix what the message names", err)
 	}
-	if err := layout.CheckTop(redact(raw), all); err != nil {
+	if err := layout.CheckTop(redactURL(raw), all); err != nil {
 		return nil, err
 	}
 	list := lists.Filter(all, func(label string) bool {
@@ -196,11 +196,11 @@ func Clusters(ctx context.Context, raw, asOf string) ([]string, error) {
 	if len(list) > 1 { // beside a cluster's directory there may be others, and files
 		list = slices.DeleteFunc(list, func(label string) bool {
 			inside, err := s.Names(ctx, label+"/")
-			return errors.Is(err, syscall.ENOTDIR) || err == nil && !slices.ContainsFunc(inside, layout.IsBackup)
+			return errors.Is(err, syscall.ENOTDIR) || err == nil && !slices.ContainsFunc(inside, layout.IsBackupID)
 		})
 	}
 	if len(list) == 0 {
-		return nil, o.emptyPast()
+		return nil, o.noBackupsAsOfError()
 	}
 	sort.Strings(list)
 	return list, nil

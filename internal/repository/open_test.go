@@ -51,7 +51,7 @@ func TestOpenRefuses(t *testing.T) {
 
 func TestEverySchemeHasAStorage(t *testing.T) {
 	for _, b := range repourl.Buckets {
-		if storages[b.Scheme] == nil {
+		if storeOpenersByScheme[b.Scheme] == nil {
 			t.Errorf("nothing opens %s://", b.Scheme)
 		}
 	}

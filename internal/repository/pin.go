@@ -54,7 +54,7 @@ func (r *Repository) pinOf(ctx context.Context, id string, there []store.Object)
 		return nil
 	}
 	pin := state.Pin{At: at}
-	if data, err := store.ReadAll(ctx, r.store, r.key(id, name), store.RecordLimit); err == nil {
+	if data, err := store.ReadAll(ctx, r.store, r.backupFileKey(id, name), store.RecordLimit); err == nil {
 		_ = json.Unmarshal(data, &pin)
 	}
 	if !pin.Until.IsZero() && r.clock.Now().After(pin.Until) {
@@ -96,11 +96,11 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 		at = last.Add(time.Millisecond)
 	}
 	name := prefix + at.Format(checksTime)
-	err = r.addNote(ctx, r.key(id, name), text)
+	err = r.addNote(ctx, r.backupFileKey(id, name), text)
 	if prefix == unpinPrefix && errors.Is(err, syscall.ENOSPC) { // a backup that may go makes room
 		err = nil
 		for _, o := range old {
-			err = errors.Join(err, r.store.Remove(ctx, r.key(id, o)))
+			err = errors.Join(err, r.store.Remove(ctx, r.backupFileKey(id, o)))
 		}
 		if err == nil {
 			return nil
@@ -114,10 +114,10 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 	}
 	var stays error // what stays does not count beside the newer one
 	for _, o := range old {
-		stays = errors.Join(stays, r.store.Remove(ctx, r.key(id, o)))
+		stays = errors.Join(stays, r.store.Remove(ctx, r.backupFileKey(id, o)))
 	}
 	if prefix == unpinPrefix && stays == nil {
-		_ = r.store.Remove(ctx, r.key(id, name)) // nothing is left that it contradicts
+		_ = r.store.Remove(ctx, r.backupFileKey(id, name)) // nothing is left that it contradicts
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func TestPinThatCantBeRead(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	storedIn(t, r)
-	if err := r.store.CreateOnce(ctx, r.key(testID, pinPrefix+openedAt.Format(checksTime)), []byte("{")); err != nil {
+	if err := r.store.CreateOnce(ctx, r.backupFileKey(testID, pinPrefix+openedAt.Format(checksTime)), []byte("{")); err != nil {
 		t.Fatal(err)
 	}
 	if pin := pinIn(t, r); pin == nil || !pin.At.Equal(openedAt) {

@@ -24,17 +24,19 @@ import (
 // so writers need no lock.
 
 const (
-	// proofFilesRead is the number of newest result files that are read. The limit matters on storages that forbid
+	// maxProofFilesRead is the number of newest result files that are read. The limit matters on storages that forbid
 	// deletions. No more writers than this are expected at the same time.
-	proofFilesRead = 4
-	// proofHistory is the period for which every drill result is kept. A schedule computes its budget for drills from them.
-	proofHistory = 48 * time.Hour
+	maxProofFilesRead = 4
+	// keepAllProofsPeriod is the period for which every drill result is kept. A schedule computes its budget for drills
+	// from them.
+	keepAllProofsPeriod = 48 * time.Hour
 )
 
 func (r *Repository) proofPrefix() string { return r.clusterPrefix() + "proofs/" }
 
-// proofNumber returns the sequence number in the name of a file of drill results, or 0 for any other object.
-func (r *Repository) proofNumber(o store.Object) int {
+// proofFileSequenceNumber returns the sequence number in the name of a file of drill results, or 0 for any other
+// object.
+func (r *Repository) proofFileSequenceNumber(o store.Object) int {
 	text, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.proofPrefix()), "-")
 	if n, err := strconv.Atoi(text); err == nil && strings.HasSuffix(o.Key, ".json") {
 		return n
@@ -59,8 +61,8 @@ func (r *Repository) readProofs(ctx context.Context) (proofs []state.Proof, file
 	if files, err = r.store.List(ctx, r.proofPrefix()); err != nil {
 		return nil, nil, err
 	}
-	files = lists.Filter(files, func(o store.Object) bool { return r.proofNumber(o) > 0 && o.Size <= manifestLimit })
-	files = files[max(0, len(files)-proofFilesRead):]
+	files = lists.Filter(files, func(o store.Object) bool { return r.proofFileSequenceNumber(o) > 0 && o.Size <= manifestLimit })
+	files = files[max(0, len(files)-maxProofFilesRead):]
 	for _, o := range files {
 		data, err := store.ReadAll(ctx, r.store, o.Key, manifestLimit)
 		if err != nil {
@@ -71,7 +73,7 @@ func (r *Repository) readProofs(ctx context.Context) (proofs []state.Proof, file
 			proofs = append(some, proofs...)
 		}
 	}
-	return relevantProofs(proofs), files, nil
+	return proofsToKeep(proofs), files, nil
 }
 
 // RecordProof stores the result of an application drill, without its log. It replaces any result with the same
@@ -83,10 +85,10 @@ func (r *Repository) RecordProof(ctx context.Context, p state.Proof) error {
 	if err == nil {
 		number := 1
 		if len(files) > 0 {
-			number += r.proofNumber(files[len(files)-1])
+			number += r.proofFileSequenceNumber(files[len(files)-1])
 		}
 		proofs = lists.Filter(proofs, func(o state.Proof) bool { return o.At.Sub(p.At) < wrongClock })
-		data, _ := json.Marshal(relevantProofs(slices.Insert(proofs, 0, p))) // this type always encodes
+		data, _ := json.Marshal(proofsToKeep(slices.Insert(proofs, 0, p))) // this type always encodes
 		err = store.WriteAll(ctx, r.store, fmt.Sprintf("%s%010d-%s.json", r.proofPrefix(), number, rand.Text()[:8]), data)
 	}
 	if err != nil {
@@ -99,9 +101,9 @@ func (r *Repository) RecordProof(ctx context.Context, p state.Proof) error {
 	return nil
 }
 
-// relevantProofs returns the drill results that are worth keeping, newest first and without duplicates. These are all
-// results within proofHistory of the newest, and each application's last two results of each outcome.
-func relevantProofs(proofs []state.Proof) []state.Proof {
+// proofsToKeep returns the drill results that are worth keeping, newest first and without duplicates. These are all
+// results within keepAllProofsPeriod of the newest, and each application's last two results of each outcome.
+func proofsToKeep(proofs []state.Proof) []state.Proof {
 	order := func(a, b state.Proof) int {
 		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Application, b.Application))
 	}
@@ -111,6 +113,6 @@ func relevantProofs(proofs []state.Proof) []state.Proof {
 	return lists.Filter(proofs, func(p state.Proof) bool {
 		kind := fmt.Sprintln(p.Application, p.Result, p.Certain)
 		seen[kind]++
-		return seen[kind] <= 2 || proofs[0].At.Sub(p.At) < proofHistory
+		return seen[kind] <= 2 || proofs[0].At.Sub(p.At) < keepAllProofsPeriod
 	})
 }

@@ -40,7 +40,7 @@ func (r *Repository) OpenObject(ctx context.Context, id, name string) (io.ReadCl
 // OpenSource is OpenObject of the archive of one of a backup's sources.
 func (r *Repository) OpenSource(ctx context.Context, id string, d state.BackupData) (io.ReadCloser, error) {
 	if d.Inside != nil {
-		return r.openInner(ctx, id, d), nil
+		return r.openInnerSource(ctx, id, d), nil
 	}
 	b, object, err := r.object(ctx, id, d.Object)
 	if err != nil {
@@ -52,7 +52,7 @@ func (r *Repository) OpenSource(ctx context.Context, id string, d state.BackupDa
 		return in, err
 	}
 	return &resumingReader{ReadCloser: in, reopen: func(failure error) (io.ReadCloser, error) {
-		s, err := r.salvageWhole(ctx, failure, id, d, restic.Scope{})
+		s, err := r.salvageWithoutLoss(ctx, failure, id, d, restic.SalvageScope{})
 		if err != nil {
 			return nil, err
 		}
@@ -194,7 +194,7 @@ func (o *objectReader) StayCompressed() int64 {
 
 // notOpened tells a wrong identity from a damaged header, which looks alike.
 func (o *objectReader) notOpened(ids *encryption.Identities, err error) error {
-	err = ids.Explain(err, o.recipients)
+	err = ids.ExplainDecryptError(err, o.recipients)
 	if !errors.Is(err, repoerr.ErrWrongIdentity) || o.want.Size <= checkFirst {
 		if damage := o.drain(); damage != nil {
 			return damage
@@ -280,9 +280,9 @@ func (r *Repository) VerifyWanted(ctx context.Context, id string, wanted func(ob
 			_, err = r.openStored(ctx, id, o)
 		}
 		if err == nil {
-			err = r.holds(ctx, id, o)
+			err = r.verifyResticKeyAndSnapshotFile(ctx, id, o)
 		}
-		if err = r.verifyReplacement(ctx, b, o, err); err != nil {
+		if err = r.verifySalvageable(ctx, b, o, err); err != nil {
 			faults = append(faults, repoerr.Failed(r.url, o.Name+" of backup "+id+" can't be read", "The backup can't be used until it can", "fix what the message names", err))
 		}
 	}

@@ -15,60 +15,60 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// errOtherForm reports a manifest that this version of requeen can't re-encode byte for byte, and therefore must not
-// rewrite.
-var errOtherForm = errors.New("it was written by another version of requeen, and is left as it is")
+// errManifestFromOtherVersion reports a manifest that this version of requeen can't re-encode byte for byte, and
+// therefore must not rewrite.
+var errManifestFromOtherVersion = errors.New("it was written by another version of requeen, and is left as it is")
 
-// record updates the check results in a backup's manifest by applying change, which reports whether it has modified
-// anything. The fields from the backup's creation and the signature stay the same. The manifest is replaced atomically:
-// a concurrent reader sees the old or the new one, and after an error the old one remains.
+// updateManifestChecks updates the check results in a backup's manifest by applying change, which reports whether it
+// has modified anything. The fields from the backup's creation and the signature stay the same. The manifest is
+// replaced atomically: a concurrent reader sees the old or the new one, and after an error the old one remains.
 //
 // Two processes may do this at once, and the later write would undo the earlier one. Each process therefore stores its
 // results in a note next to the manifest, before it reads the manifest for rewriting. After writing it lists the notes,
 // and if there is a new one, it writes the manifest again with that note's results.
-func (r *Repository) record(ctx context.Context, id string, change func(*state.Backup) bool) error {
+func (r *Repository) updateManifestChecks(ctx context.Context, id string, change func(*state.Backup) bool) error {
 	if r.opts.AsOf != "" {
-		return errPast
+		return errAsOfIsReadOnly
 	}
-	w := recorder{repo: r, id: id, change: change}
-	again, err := w.begin(ctx)
+	w := manifestUpdate{repo: r, backupID: id, change: change}
+	again, err := w.writeNoteIfChanged(ctx)
 	for again && err == nil {
-		again, err = w.write(ctx)
+		again, err = w.rewriteManifest(ctx)
 	}
 	if err == nil {
 		return nil
 	}
-	w.takeBack(ctx)
+	w.removeOwnNote(ctx)
 	return repoerr.Failed(r.url, "the manifest of backup "+id+" can't be changed",
 		"It is as it was, and status does not know the result", "fix what the message names, then verify it again", err)
 }
 
-// recorder holds the state of one update of the check results in a backup's manifest.
-type recorder struct {
-	repo   *Repository
-	id     string
-	change func(*state.Backup) bool
-	there  []store.Object // the backup's objects, as listed just before the manifest was last read
-	note   string         // the key of this update's note, or "" if none is written yet
-	told   []byte         // the content of this update's note
+// manifestUpdate holds the state of one update of the check results in a backup's manifest.
+type manifestUpdate struct {
+	repo        *Repository
+	backupID    string
+	change      func(*state.Backup) bool
+	listing     []store.Object // the backup's objects, as listed just before the manifest was last read
+	noteKey     string         // the key of this update's note, or "" if none is written yet
+	noteContent []byte         // the content of this update's note
 }
 
-// begin stores this update's note if the change modifies the manifest, and reports whether it does.
-func (w *recorder) begin(ctx context.Context) (changed bool, err error) {
-	_, c, changed, err := w.read(ctx)
+// writeNoteIfChanged stores this update's note if the change modifies the manifest, and reports whether it does.
+func (w *manifestUpdate) writeNoteIfChanged(ctx context.Context) (changed bool, err error) {
+	_, c, changed, err := w.readAndApplyChange(ctx)
 	if err != nil || !changed {
 		return false, err
 	}
-	return true, w.tell(ctx, c)
+	return true, w.writeNote(ctx, c)
 }
 
-// read returns the manifest with the notes of other processes and w.change applied. It also returns the resulting check
-// results for this update's note, and whether w.change has modified anything.
-func (w *recorder) read(ctx context.Context) (m state.Backup, c laterChecks, changed bool, err error) {
-	if w.there, err = w.repo.store.List(ctx, w.repo.backupPrefix(w.id)); err != nil {
+// readAndApplyChange returns the manifest with the notes of other processes and w.change applied. It also returns the
+// resulting check results for this update's note, and whether w.change has modified anything.
+func (w *manifestUpdate) readAndApplyChange(ctx context.Context) (m state.Backup, c laterChecks, changed bool, err error) {
+	if w.listing, err = w.repo.store.List(ctx, w.repo.backupPrefix(w.backupID)); err != nil {
 		return m, c, false, err
 	}
-	data, err := store.ReadAll(ctx, w.repo.store, w.repo.key(w.id, layout.ManifestName), manifestLimit)
+	data, err := store.ReadAll(ctx, w.repo.store, w.repo.backupFileKey(w.backupID, layout.ManifestName), manifestLimit)
 	if err == nil {
 		err = json.Unmarshal(data, &m)
 	}
@@ -76,10 +76,10 @@ func (w *recorder) read(ctx context.Context) (m state.Backup, c laterChecks, cha
 		return m, c, false, err
 	}
 	if same, err := encodeManifest(m); err != nil || !bytes.Equal(same, data) {
-		return m, c, false, errors.Join(err, errOtherForm)
+		return m, c, false, errors.Join(err, errManifestFromOtherVersion)
 	}
-	others := slices.DeleteFunc(slices.Clone(w.there), func(o store.Object) bool { return o.Key == w.note })
-	if c.TakenBack, err = w.repo.addChecks(ctx, &m, w.id, others); err != nil {
+	others := slices.DeleteFunc(slices.Clone(w.listing), func(o store.Object) bool { return o.Key == w.noteKey })
+	if c.TakenBack, err = w.repo.addChecks(ctx, &m, w.backupID, others); err != nil {
 		return m, c, false, err
 	}
 	damage := foundDamage(&m)
@@ -91,24 +91,24 @@ func (w *recorder) read(ctx context.Context) (m state.Backup, c laterChecks, cha
 	return m, c, changed, nil
 }
 
-// tell stores the check results in a note that is newer than all existing ones. It does nothing if this update's
+// writeNote stores the check results in a note that is newer than all existing ones. It does nothing if this update's
 // previous note has the same content.
-func (w *recorder) tell(ctx context.Context, c laterChecks) error {
+func (w *manifestUpdate) writeNote(ctx context.Context, c laterChecks) error {
 	text, err := c.encode()
-	if err != nil || bytes.Equal(text, w.told) {
+	if err != nil || bytes.Equal(text, w.noteContent) {
 		return err
 	}
-	w.note = w.repo.key(w.id, w.repo.newNote(w.id, w.there))
-	w.told = text
-	return store.WriteAll(ctx, w.repo.store, w.note, text)
+	w.noteKey = w.repo.backupFileKey(w.backupID, w.repo.newNote(w.backupID, w.listing))
+	w.noteContent = text
+	return store.WriteAll(ctx, w.repo.store, w.noteKey, text)
 }
 
-// write rewrites the manifest, and reports whether it must be called again because another process has added a note
-// since the manifest was read. If the storage forbids replacing the manifest, write stores all results in a note
+// rewriteManifest rewrites the manifest, and reports whether it must be called again because another process has added
+// a note since the manifest was read. If the storage forbids replacing the manifest, it stores all results in a note
 // instead.
-func (w *recorder) write(ctx context.Context) (again bool, err error) {
-	prefix := w.repo.backupPrefix(w.id)
-	m, c, _, err := w.read(ctx)
+func (w *manifestUpdate) rewriteManifest(ctx context.Context) (again bool, err error) {
+	prefix := w.repo.backupPrefix(w.backupID)
+	m, c, _, err := w.readAndApplyChange(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -116,15 +116,15 @@ func (w *recorder) write(ctx context.Context) (again bool, err error) {
 	if err == nil {
 		err = store.WriteAll(ctx, w.repo.store, prefix+layout.ManifestName, data)
 	}
-	kept := errors.Is(err, store.ErrDeclined)
-	if kept {
-		err = w.tell(ctx, c)
+	isReplacementDeclined := errors.Is(err, store.ErrDeclined)
+	if isReplacementDeclined {
+		err = w.writeNote(ctx, c)
 	}
 	if err != nil {
 		return false, err
 	}
 	now, err := w.repo.store.List(ctx, prefix)
-	wasRemovedMeanwhile := err == nil && w.repo.holdsAny(w.there, m) && !w.repo.holdsAny(now, m)
+	wasRemovedMeanwhile := err == nil && w.repo.listsAnyObjectOfBackup(w.listing, m) && !w.repo.listsAnyObjectOfBackup(now, m)
 	if wasRemovedMeanwhile { // the manifest that was just written must not revive the backup
 		err = errors.Join(w.repo.store.Remove(ctx, prefix+layout.ManifestName), fs.ErrNotExist)
 	}
@@ -132,34 +132,34 @@ func (w *recorder) write(ctx context.Context) (again bool, err error) {
 		return false, err
 	}
 	for _, o := range notes(prefix, now) {
-		known := slices.ContainsFunc(w.there, func(t store.Object) bool { return t.Key == o.Key })
-		if !known && o.Key != w.note {
+		known := slices.ContainsFunc(w.listing, func(t store.Object) bool { return t.Key == o.Key })
+		if !known && o.Key != w.noteKey {
 			return true, nil
 		}
 	}
-	if err := w.repo.store.Settle(ctx, prefix); err != nil || kept {
+	if err := w.repo.store.Settle(ctx, prefix); err != nil || isReplacementDeclined {
 		return false, err
 	}
-	w.repo.dropNotes(ctx, prefix, now, w.note)
+	w.repo.dropNotes(ctx, prefix, now, w.noteKey)
 	return false, nil
 }
 
-// takeBack removes the note of a failed update. It also removes the backup's directory if that is now empty, because
-// the backup was deleted.
-func (w *recorder) takeBack(ctx context.Context) {
-	if w.note == "" {
+// removeOwnNote removes the note of a failed update. It also removes the backup's directory if that is now empty,
+// because the backup was deleted.
+func (w *manifestUpdate) removeOwnNote(ctx context.Context) {
+	if w.noteKey == "" {
 		return
 	}
 	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
-	if w.repo.store.Remove(ctx, w.note) == nil {
-		_ = w.repo.store.Tidy(ctx, w.repo.backupPrefix(w.id))
+	if w.repo.store.Remove(ctx, w.noteKey) == nil {
+		_ = w.repo.store.Tidy(ctx, w.repo.backupPrefix(w.backupID))
 	}
 }
 
-// holdsAny reports whether the listing there contains at least one of the backup's stored objects.
-func (r *Repository) holdsAny(there []store.Object, b state.Backup) bool {
+// listsAnyObjectOfBackup reports whether listing contains at least one of the backup's stored objects.
+func (r *Repository) listsAnyObjectOfBackup(listing []store.Object, b state.Backup) bool {
 	return slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool {
-		return slices.ContainsFunc(there, func(t store.Object) bool { return t.Key == r.key(b.ID, o.Name) })
+		return slices.ContainsFunc(listing, func(t store.Object) bool { return t.Key == r.backupFileKey(b.ID, o.Name) })
 	})
 }

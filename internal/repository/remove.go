@@ -59,7 +59,7 @@ func (r *Repository) removeWith(ctx context.Context, id string, remove remover) 
 	if err != nil {
 		return err
 	}
-	return r.release(ctx, b.Stored, remove)
+	return r.removeUnusedSharedObjects(ctx, b.Stored, remove)
 }
 
 func (r *Repository) removeAll(ctx context.Context, id string, remove remover) error {

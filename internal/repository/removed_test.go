@@ -46,7 +46,7 @@ func TestABackupThatIsRemovedMeanwhileIsNotDamaged(t *testing.T) {
 		store1(t, r, otherID, map[string][]byte{"swarm.tar": []byte("z")})
 		whole := r.store
 		r.store = removing{whole, func() {
-			if err := whole.Remove(ctx, r.key(testID, layout.ManifestName)); err != nil {
+			if err := whole.Remove(ctx, r.backupFileKey(testID, layout.ManifestName)); err != nil {
 				t.Error(err)
 			}
 		}}
@@ -96,11 +96,13 @@ func TestAManifestOfARemovedBackupStaysAway(t *testing.T) {
 	gone("removed before the note", r)
 
 	r, whole = stored()
-	manifest, err := store.ReadAll(ctx, whole, r.key(testID, layout.ManifestName), manifestLimit)
+	manifest, err := store.ReadAll(ctx, whole, r.backupFileKey(testID, layout.ManifestName), manifestLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.store = &noting{Store: whole, then: func() error { return store.WriteAll(ctx, whole, r.key(testID, layout.ManifestName), manifest) }}
+	r.store = &noting{Store: whole, then: func() error {
+		return store.WriteAll(ctx, whole, r.backupFileKey(testID, layout.ManifestName), manifest)
+	}}
 	if err := r.Remove(ctx, testID); err != nil {
 		t.Error(err)
 	}

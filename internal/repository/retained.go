@@ -62,7 +62,7 @@ const refusedPrefix = "kept-"
 
 // noteRefused leaves word of that where the storage does not tell until when it keeps a backup.
 func (r *Repository) noteRefused(ctx context.Context, id string) {
-	_ = r.addNote(ctx, r.key(id, refusedPrefix+r.clock.Now().UTC().Format(checksTime)), []byte("kept by a retention policy\n"))
+	_ = r.addNote(ctx, r.backupFileKey(id, refusedPrefix+r.clock.Now().UTC().Format(checksTime)), []byte("kept by a retention policy\n"))
 }
 
 // removalRefused is when the storage last refused to remove a backup, as far as that was noted.

@@ -20,10 +20,10 @@ type Salvage struct {
 	Copies []Options    // the repositories that may hold the same backups; may include the one being read
 	Notify func(string) // gets one message for each damaged repository and each replaced archive; may be nil
 
-	opened    memo[*Repository] // these stay open after the read that first needed them
-	salvagers memo[*restic.Salvager]
-	notified  sync.Map
-	traced    sync.Map // the restic repositories whose damage was traced to their backups
+	openRepositories           onceCache[*Repository] // these stay open after the read that first needed them
+	salvagers                  onceCache[*restic.Salvager]
+	notifiedSubjects           sync.Map
+	analyzedResticRepositories sync.Map // the restic repositories whose damage was traced to their backups
 }
 
 // WithSalvage returns a copy of the repository whose reads use s to work around damage. The copy shares r's connection,
@@ -34,9 +34,9 @@ func (r *Repository) WithSalvage(s *Salvage) *Repository {
 	return &with
 }
 
-// open returns the repository that o describes, for reading only. Each URL is opened once.
-func (s *Salvage) open(ctx context.Context, o Options) (*Repository, error) {
-	return s.opened.get(ctx, cacheKey{url: o.URL}, func() (*Repository, bool, error) {
+// openRepositoryOnce returns the repository that o describes, for reading only. Each URL is opened once.
+func (s *Salvage) openRepositoryOnce(ctx context.Context, o Options) (*Repository, error) {
+	return s.openRepositories.getOrLoad(ctx, cacheKey{url: o.URL}, func() (*Repository, bool, error) {
 		o.Salvage, o.Cache, o.Reads = nil, nil, nil
 		o.NoNewBackups = true
 		r, err := Open(ctx, o)
@@ -44,28 +44,28 @@ func (s *Salvage) open(ctx context.Context, o Options) (*Repository, error) {
 	})
 }
 
-// otherCopies returns the other repositories that may hold the same backups, without contacting them. It returns nil if
-// salvaging is off.
-func (r *Repository) otherCopies(ctx context.Context) (list []*Repository) {
+// fallbackRepositories returns the other repositories that may hold the same backups, without contacting them. It
+// returns nil if salvaging is off.
+func (r *Repository) fallbackRepositories(ctx context.Context) (list []*Repository) {
 	if r.opts.Salvage == nil {
 		return nil
 	}
 	for _, o := range r.opts.Salvage.Copies {
-		if o.viewURL() == r.opts.URL {
+		if o.urlWithAsOf() == r.opts.URL {
 			continue
 		}
-		if other, err := r.opts.Salvage.open(ctx, o); err == nil { // planning reports repositories that can't be opened
+		if other, err := r.opts.Salvage.openRepositoryOnce(ctx, o); err == nil { // planning reports repositories that can't be opened
 			list = append(list, other)
 		}
 	}
 	return list
 }
 
-// notify tells the user that the repository is damaged, with the formatted details. It does so only once for each
-// subject.
-func (r *Repository) notify(subject, format string, args ...any) {
+// notifyDamageOnce tells the user that the repository is damaged, with the formatted details. It does so only once for
+// each subject.
+func (r *Repository) notifyDamageOnce(subject, format string, args ...any) {
 	s := r.opts.Salvage
-	if _, wasNotified := s.notified.LoadOrStore(r.url+"\x00"+subject, true); !wasNotified && s.Notify != nil {
+	if _, wasNotified := s.notifiedSubjects.LoadOrStore(r.url+"\x00"+subject, true); !wasNotified && s.Notify != nil {
 		s.Notify("Repository " + r.url + " is damaged: " + fmt.Sprintf(format, args...))
 	}
 }
@@ -87,8 +87,8 @@ func (s *Salvaged) IsAllLost() bool { return len(s.Lost) > 0 && s.Lost[0].Path =
 
 // Serve lets the restic that run starts on a host read the salvaged snapshot s.ID. reads is called with the bytes read
 // so far.
-func (s *Salvaged) Serve(ctx context.Context, reads func(int64), run restic.Remote) error {
-	_, err := s.Salvaged.Serve(ctx, restic.Access{Snapshots: []string{s.ID}, Reads: reads}, run)
+func (s *Salvaged) Serve(ctx context.Context, reads func(int64), run restic.RemoteRunner) error {
+	_, err := s.Salvaged.Serve(ctx, restic.Access{Snapshots: []string{s.ID}, OnBytesRead: reads}, run)
 	return err
 }
 
@@ -96,7 +96,7 @@ func (s *Salvaged) Serve(ctx context.Context, reads func(int64), run restic.Remo
 func (s *Salvaged) Open(ctx context.Context) io.ReadCloser {
 	at := s.object.Snapshot
 	at.ID = s.ID
-	return s.repo.readSnapshot(ctx, s.Repository, s.backup.ID, at)
+	return s.repo.openSnapshotFolderAsTar(ctx, s.Repository, s.backup.ID, at)
 }
 
 // SalvageSource returns the readable part of a source in restic, after reading it has failed with failure. It returns
@@ -104,18 +104,18 @@ func (s *Salvaged) Open(ctx context.Context) io.ReadCloser {
 func (r *Repository) SalvageSource(
 	ctx context.Context, id string, d state.BackupData, failure error, reads func(int64),
 ) (*Salvaged, error) {
-	return r.salvageAfter(ctx, failure, id, d, restic.Scope{}, reads)
+	return r.salvageAfterReadFailure(ctx, failure, id, d, restic.SalvageScope{}, reads)
 }
 
-// salvageAfter implements SalvageSource for the part of a source that scope selects. It also notifies the user and
-// records the damage.
-func (r *Repository) salvageAfter(
-	ctx context.Context, failure error, id string, d state.BackupData, scope restic.Scope, reads func(int64),
+// salvageAfterReadFailure implements SalvageSource for the part of a source that scope selects. It also notifies the
+// user and records the damage.
+func (r *Repository) salvageAfterReadFailure(
+	ctx context.Context, failure error, id string, d state.BackupData, scope restic.SalvageScope, reads func(int64),
 ) (*Salvaged, error) {
 	if r.opts.Salvage == nil || ctx.Err() != nil || errors.Is(failure, repoerr.ErrAway) {
 		return nil, failure
 	}
-	s, err := r.salvage(ctx, id, d, scope, reads)
+	s, err := r.buildSalvagedSnapshot(ctx, id, d, scope, reads)
 	if err != nil {
 		return nil, err
 	}
@@ -127,27 +127,27 @@ func (r *Repository) salvageAfter(
 	if s.Damage == nil {
 		return nil, failure
 	}
-	r.notify("", "%s. Using all that can be read, there or in other copies.", s.cause())
-	_ = r.noteUnreadable(ctx, s.object.Snapshot.Repository, s.Damage)
+	r.notifyDamageOnce("", "%s. Using all that can be read, there or in other copies.", s.damageCause())
+	_ = r.recordResticDamageOnce(ctx, s.object.Snapshot.Repository, s.Damage)
 	return s, nil
 }
 
-// salvageWhole salvages the part of a source that scope selects after the read error failure. It returns an error if
-// any file within the scope is lost.
-func (r *Repository) salvageWhole(
-	ctx context.Context, failure error, id string, d state.BackupData, scope restic.Scope,
+// salvageWithoutLoss salvages the part of a source that scope selects after the read error failure. It returns an error
+// if any file within the scope is lost.
+func (r *Repository) salvageWithoutLoss(
+	ctx context.Context, failure error, id string, d state.BackupData, scope restic.SalvageScope,
 ) (*Salvaged, error) {
-	s, err := r.salvageAfter(ctx, failure, id, d, scope, r.opts.Reads)
+	s, err := r.salvageAfterReadFailure(ctx, failure, id, d, scope, r.opts.Reads)
 	if err == nil && len(s.Lost) > 0 {
 		err = s.LossError(ctx, d)
 	}
 	return s, err
 }
 
-// salvage builds a snapshot of the readable files of a source within scope, from this repository and its copies. It
-// does not record or report damage.
-func (r *Repository) salvage(
-	ctx context.Context, id string, d state.BackupData, scope restic.Scope, reads func(int64),
+// buildSalvagedSnapshot builds a snapshot of the readable files of a source within scope, from this repository and its
+// copies. It does not record or report damage.
+func (r *Repository) buildSalvagedSnapshot(
+	ctx context.Context, id string, d state.BackupData, scope restic.SalvageScope, reads func(int64),
 ) (*Salvaged, error) {
 	b, o, err := r.object(ctx, id, d.Object)
 	if err != nil {
@@ -156,21 +156,21 @@ func (r *Repository) salvage(
 	o.Snapshot = o.Snapshot.Of(d)
 	name := o.Snapshot.Repository
 	key := cacheKey{url: r.opts.URL, backup: name}
-	salvager, err := r.opts.Salvage.salvagers.get(ctx, key, func() (*restic.Salvager, bool, error) {
-		password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	salvager, err := r.opts.Salvage.salvagers.getOrLoad(ctx, key, func() (*restic.Salvager, bool, error) {
+		password, err := r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients)
 		if err != nil {
 			return nil, false, err
 		}
-		own, err := r.opts.Salvage.open(ctx, r.opts)
+		own, err := r.opts.Salvage.openRepositoryOnce(ctx, r.opts)
 		if err != nil {
 			return nil, false, err
 		}
 		var copies []restic.Repository
-		// they need not be trusted, because every blob is verified against its ID
-		for _, other := range r.otherCopies(ctx) {
-			copies = append(copies, other.restic(name, password))
+		// The copies need not be trusted, because every blob is verified against its ID.
+		for _, other := range r.fallbackRepositories(ctx) {
+			copies = append(copies, other.resticRepository(name, password))
 		}
-		return restic.NewSalvager(own.restic(name, password), copies...), true, nil
+		return restic.NewSalvager(own.resticRepository(name, password), copies...), true, nil
 	})
 	if err != nil {
 		return nil, err
@@ -178,9 +178,9 @@ func (r *Repository) salvage(
 	scope.Folder, scope.IsStream = o.Snapshot.Folder, o.Snapshot.Stream
 	readable, err := salvager.Salvage(ctx, o.Snapshot.ID, scope, reads)
 	if err != nil {
-		return nil, r.resticFailed("reading "+name+" for backup "+id, err)
+		return nil, r.wrapResticError("reading "+name+" for backup "+id, err)
 	}
-	own, err := r.opts.Salvage.open(ctx, r.opts)
+	own, err := r.opts.Salvage.openRepositoryOnce(ctx, r.opts)
 	if err != nil {
 		return nil, err
 	}
@@ -189,16 +189,16 @@ func (r *Repository) salvage(
 	return &Salvaged{Salvaged: readable, repo: &lasting, backup: b, object: o}, nil
 }
 
-// password returns the restic password that a backup's object holds. If that object is damaged and salvaging is on, it
-// takes the password from another backup in the same restic repository, since they all have the same one.
-func (r *Repository) password(
+// resticPassword returns the restic password that a backup's object holds. If that object is damaged and salvaging is
+// on, it takes the password from another backup in the same restic repository, since they all have the same one.
+func (r *Repository) resticPassword(
 	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
 ) (string, error) {
 	password, failure := r.decodePassword(ctx, id, o, plain, recipients)
 	if r.opts.Salvage == nil || !errors.Is(failure, repoerr.ErrDigest) {
 		return password, failure
 	}
-	all, err := r.newestFirst(ctx)
+	all, err := r.readableBackupsNewestFirst(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -210,7 +210,7 @@ func (r *Repository) password(
 			continue
 		}
 		if password, err := r.decodePassword(ctx, b.ID, b.Stored[at], b.PlainStored, b.Recipients); err == nil {
-			r.notify(o.SHA256, "%s of backup %s can't be read. Using the same password from backup %s.", o.Name, id, b.ID)
+			r.notifyDamageOnce(o.SHA256, "%s of backup %s can't be read. Using the same password from backup %s.", o.Name, id, b.ID)
 			return password, nil
 		}
 	}

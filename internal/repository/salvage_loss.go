@@ -15,14 +15,13 @@ import (
 )
 
 const (
-	// mostNamed is the maximum number of lost files that one message lists.
-	mostNamed = 10
-	// mostOlder is the maximum number of older backups that are searched for a lost file.
-	mostOlder = 60
+	// maxLostFilesListed is the maximum number of lost files that one message lists.
+	maxLostFilesListed = 10
+	// maxOlderBackupsSearched is the maximum number of older backups that are searched for a lost file.
+	maxOlderBackupsSearched = 60
 )
 
-// PartialError is the ErrDigest for a source of which only some files are lost. Rest gives access to the readable
-// files.
+// PartialError is the ErrDigest for a source of which only some files are lost. It gives access to the readable files.
 type PartialError struct {
 	error
 	Rest *Salvaged
@@ -30,8 +29,8 @@ type PartialError struct {
 
 func (e *PartialError) Unwrap() error { return e.error }
 
-// cause returns the description of the damage, without the generic prefix of restic.ErrDamaged.
-func (s *Salvaged) cause() string {
+// damageCause returns the description of the damage, without the generic prefix of restic.ErrDamaged.
+func (s *Salvaged) damageCause() string {
 	return strings.TrimPrefix(s.Damage.Error(), restic.ErrDamaged.Error()+": ")
 }
 
@@ -46,14 +45,14 @@ func LossName(l Loss) string {
 // LossText returns a message that lists the lost files of the source d, and the other repositories that could not be
 // read.
 func (s *Salvaged) LossText(d state.BackupData) string {
-	text := "No copy of backup " + s.backup.ID + " has " + words.Few(lists.Map(s.Lost, LossName), mostNamed) + " undamaged."
+	text := "No copy of backup " + s.backup.ID + " has " + words.Few(lists.Map(s.Lost, LossName), maxLostFilesListed) + " undamaged."
 	if s.IsAllLost() {
-		text = "No copy of backup " + s.backup.ID + " has it undamaged: " + s.cause() + "."
+		text = "No copy of backup " + s.backup.ID + " has it undamaged: " + s.damageCause() + "."
 	}
 	for _, err := range s.CopyErrors {
 		text += " Another repository could not be read: " + words.Sentence(err.Error())
 	}
-	if len(s.Lost) > mostNamed {
+	if len(s.Lost) > maxLostFilesListed {
 		text += " All are listed by: requeen backup files " + s.backup.ID + " " + words.Argument(d.ID()) + "."
 	}
 	return text
@@ -66,38 +65,38 @@ func (s *Salvaged) LossError(ctx context.Context, d state.BackupData) error {
 		return s.repo.refuse(repoerr.ErrDigest, d.ID()+" can't be read", s.LossText(d), s.LastWholeCopy(ctx, d), nil)
 	}
 	err := s.repo.refuse(repoerr.ErrDigest, "a part of "+d.ID()+" can't be read", s.LossText(d),
-		s.OlderVersions(ctx, d, getCommand), nil)
+		s.OlderVersions(ctx, d, downloadFilesCommand), nil)
 	return &PartialError{err, s}
 }
 
-// olderHolders returns the backups of the same swarm that are older than the backup than and hold a trusted copy of a
-// source. It returns at most mostOlder, newest first.
-func (r *Repository) olderHolders(ctx context.Context, than state.Backup, source string) []state.Backup {
+// olderBackupsWithSource returns the backups of the same swarm that are older than reference and hold a trusted copy of
+// a source. It returns at most maxOlderBackupsSearched, newest first.
+func (r *Repository) olderBackupsWithSource(ctx context.Context, reference state.Backup, source string) []state.Backup {
 	all, _ := r.List(ctx) // if listing fails, the message suggests no older backup
 	all = lists.Filter(all, func(b state.Backup) bool {
-		isEarlier := b.SwarmID == than.SwarmID && b.TakenAt.Before(than.TakenAt)
+		isEarlier := b.SwarmID == reference.SwarmID && b.TakenAt.Before(reference.TakenAt)
 		return isEarlier && b.Problem == nil && !b.IsUndo() && b.HoldsWhole(source)
 	})
-	return all[:min(len(all), mostOlder)]
+	return all[:min(len(all), maxOlderBackupsSearched)]
 }
 
-// inOlder salvages the given paths of a source from the older backup b. It returns nil if b does not store the source
-// in restic, or if salvaging fails.
-func (s *Salvaged) inOlder(ctx context.Context, b state.Backup, source string, paths []string) *Salvaged {
-	d, scope := *b.Source(source), restic.Scope{Paths: paths}
+// salvageFromOlderBackup salvages the given paths of a source from the older backup b. It returns nil if b does not
+// store the source in restic, or if salvaging fails.
+func (s *Salvaged) salvageFromOlderBackup(ctx context.Context, b state.Backup, source string, paths []string) *Salvaged {
+	d, scope := *b.Source(source), restic.SalvageScope{Paths: paths}
 	switch b.SnapshotOf(d).Repository {
 	case "":
 		return nil
 	case s.object.Snapshot.Repository:
-		scope.Unreadable = s.Unreadable
+		scope.KnownLostBlobs = s.LostBlobs
 	}
-	older, _ := s.repo.salvage(ctx, b.ID, d, scope, s.repo.opts.Reads)
+	older, _ := s.repo.buildSalvagedSnapshot(ctx, b.ID, d, scope, s.repo.opts.Reads)
 	return older
 }
 
-// namedPaths returns the paths of those lost files that LossText lists by name.
-func (s *Salvaged) namedPaths() []string {
-	return lists.Map(s.Lost[:min(len(s.Lost), mostNamed)], func(l Loss) string { return l.Path })
+// listedLostPaths returns the paths of those lost files that LossText lists by name.
+func (s *Salvaged) listedLostPaths() []string {
+	return lists.Map(s.Lost[:min(len(s.Lost), maxLostFilesListed)], func(l Loss) string { return l.Path })
 }
 
 // OlderVersions returns a message with the commands that retrieve the newest readable versions of the lost files that
@@ -106,14 +105,14 @@ func (s *Salvaged) OlderVersions(
 	ctx context.Context, d state.BackupData, command func(backup string, d state.BackupData, paths []string) string,
 ) string {
 	var offers []string
-	left := s.namedPaths()
-	for _, b := range s.repo.olderHolders(ctx, s.backup, d.ID()) {
-		older := s.inOlder(ctx, b, d.ID(), left)
-		if older == nil || len(older.Found) == 0 {
+	left := s.listedLostPaths()
+	for _, b := range s.repo.olderBackupsWithSource(ctx, s.backup, d.ID()) {
+		older := s.salvageFromOlderBackup(ctx, b, d.ID(), left)
+		if older == nil || len(older.RecoveredPaths) == 0 {
 			continue
 		}
-		offers = append(offers, "For the version of "+words.Time(b.TakenAt)+": "+command(b.ID, d, older.Found))
-		left = slices.DeleteFunc(left, func(p string) bool { return slices.Contains(older.Found, p) })
+		offers = append(offers, "For the version of "+words.Time(b.TakenAt)+": "+command(b.ID, d, older.RecoveredPaths))
+		left = slices.DeleteFunc(left, func(p string) bool { return slices.Contains(older.RecoveredPaths, p) })
 		if len(left) == 0 {
 			break
 		}
@@ -124,8 +123,8 @@ func (s *Salvaged) OlderVersions(
 	return strings.Join(offers, "\n")
 }
 
-// getCommand returns the requeen command that downloads the given paths of a backup's source to this machine.
-func getCommand(backup string, d state.BackupData, paths []string) string {
+// downloadFilesCommand returns the requeen command that downloads the given paths of a backup's source to this machine.
+func downloadFilesCommand(backup string, d state.BackupData, paths []string) string {
 	arguments := lists.Map(append([]string{d.ID()}, paths...), words.Argument)
 	return "requeen backup files -out older " + backup + " " + strings.Join(arguments, " ")
 }
@@ -133,15 +132,15 @@ func getCommand(backup string, d state.BackupData, paths []string) string {
 // LastWholeCopy returns a message with the command that restores the source d from the newest older backup in which it
 // is completely readable, or a message that there is none.
 func (s *Salvaged) LastWholeCopy(ctx context.Context, d state.BackupData) string {
-	for _, b := range s.repo.olderHolders(ctx, s.backup, d.ID()) {
+	for _, b := range s.repo.olderBackupsWithSource(ctx, s.backup, d.ID()) {
 		isWhole := func(paths []string) bool {
-			older := s.inOlder(ctx, b, d.ID(), paths)
+			older := s.salvageFromOlderBackup(ctx, b, d.ID(), paths)
 			return older != nil && len(older.Lost) == 0
 		}
 		o, _ := find(b, b.Source(d.ID()).Object)
 		isWholeArchive := !o.InRestic() && s.repo.checkStored(ctx, b.ID, o) == nil
 		// Trying the lost paths first rules most backups out without reading all of the source.
-		if isWholeArchive || isWhole(s.namedPaths()) && (s.IsAllLost() || isWhole(nil)) {
+		if isWholeArchive || isWhole(s.listedLostPaths()) && (s.IsAllLost() || isWhole(nil)) {
 			return fmt.Sprintf("Its last whole copy is of %s. To restore that: requeen apply -restore=%s -only=%s",
 				words.Time(b.TakenAt), b.ID, words.Argument(d.ID()))
 		}
@@ -149,18 +148,18 @@ func (s *Salvaged) LastWholeCopy(ctx context.Context, d state.BackupData) string
 	return "No whole older copy was found"
 }
 
-// VerifyRoot returns an ErrDigest if the key or the snapshot file that an object in restic needs is damaged, and can't
-// be salvaged from any copy.
-func (r *Repository) VerifyRoot(ctx context.Context, id string, o state.StoredObject) error {
-	failure := r.restic(o.Snapshot.Repository, "").Holds(ctx, o.Snapshot.ID)
+// VerifySnapshotOpenable returns an ErrDigest if the key or the snapshot file that an object in restic needs is
+// damaged, and can't be salvaged from any copy.
+func (r *Repository) VerifySnapshotOpenable(ctx context.Context, id string, o state.StoredObject) error {
+	failure := r.resticRepository(o.Snapshot.Repository, "").VerifyKeyAndSnapshotFile(ctx, o.Snapshot.ID)
 	if errors.Is(failure, restic.ErrDamaged) && r.opts.Salvage != nil {
-		s, err := r.salvage(ctx, id, state.BackupData{Object: o.Name}, restic.Scope{Paths: []string{""}, NamesOnly: true}, nil)
+		s, err := r.buildSalvagedSnapshot(ctx, id, state.BackupData{Object: o.Name}, restic.SalvageScope{Paths: []string{""}, NamesOnly: true}, nil)
 		if err != nil || s.ID != "" {
 			return err
 		}
 	}
 	if failure != nil {
-		return r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, failure)
+		return r.wrapResticError("checking "+o.Snapshot.Repository+" for backup "+id, failure)
 	}
 	return nil
 }
@@ -169,15 +168,17 @@ func (r *Repository) VerifyRoot(ctx context.Context, id string, o state.StoredOb
 // older backup still has a usable snapshot. It returns nil in all other cases.
 func (r *Repository) VerifyRoots(ctx context.Context, b state.Backup) (lost error) {
 	for _, o := range lists.Filter(b.Stored, state.StoredObject.InRestic) {
-		if lost = r.VerifyRoot(ctx, b.ID, o); !errors.Is(lost, repoerr.ErrDigest) {
+		if lost = r.VerifySnapshotOpenable(ctx, b.ID, o); !errors.Is(lost, repoerr.ErrDigest) {
 			return nil
 		}
 	}
 	if lost == nil || len(b.Data) == 0 {
 		return nil
 	}
-	for _, older := range r.olderHolders(ctx, b, b.Data[0].ID()) {
-		isUsable := func(o state.StoredObject) bool { return o.InRestic() && r.VerifyRoot(ctx, older.ID, o) == nil }
+	for _, older := range r.olderBackupsWithSource(ctx, b, b.Data[0].ID()) {
+		isUsable := func(o state.StoredObject) bool {
+			return o.InRestic() && r.VerifySnapshotOpenable(ctx, older.ID, o) == nil
+		}
 		if slices.ContainsFunc(older.Stored, isUsable) {
 			return lost
 		}

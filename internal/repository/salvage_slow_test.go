@@ -49,7 +49,7 @@ func filesBelow(dir string) map[string]string {
 }
 
 func (f *damageFixture) plainRestic(root, dir string, args ...string) error {
-	program, err := restic.Program()
+	program, err := restic.ExecutablePath()
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func newDamageFixture(t *testing.T) *damageFixture {
 		for name := range filesBelow(f.root) {
 			f.ofFirst[name] = true
 		}
-		swapped, _ := io.ReadAll(restic.SwapReader{Reader: bytes.NewReader(rowsOf(n))})
+		swapped, _ := io.ReadAll(restic.ZeroSwapReader{Reader: bytes.NewReader(rowsOf(n))})
 		write("volume-db/"+restic.StreamName, swapped)
 		write("volume-uploads/_data/c/report", rowsOf(20+n))
 		f.storeNight(t, n, dir)
@@ -90,7 +90,7 @@ func (f *damageFixture) storeNight(t *testing.T, n int, dir string) {
 	in, err := f.OpenIncremental(ctx, "w1", f.password)
 	succeeds(t, errors.Join(err, f.plainRestic(f.root, dir, "backup", "volume-uploads", "volume-db")))
 	added := slices.DeleteFunc(f.nights.files("snapshots/*"), func(p string) bool { return path.Base(p) == f.last.Snapshot.ID })
-	f.last, err = in.PutAhead(ctx, night(n), state.Snapshot{Repository: in.name, ID: path.Base(added[0])})
+	f.last, err = in.PutAhead(ctx, night(n), state.Snapshot{Repository: in.resticName, ID: path.Base(added[0])})
 	succeeds(t, err)
 	w, err := f.Continue(ctx, night(n), []state.StoredObject{f.last})
 	succeeds(t, err)

@@ -62,16 +62,16 @@ func (w *ResumingWriter) Write(p []byte) (n int, _ error) {
 	return known + n, w.err
 }
 
-// decodeAnyCopy returns the decrypted and decompressed content of an object. If the object is damaged and salvaging is
-// on, it continues with a copy in another repository.
-func (r *Repository) decodeAnyCopy(
+// decodeWithFallback returns the decrypted and decompressed content of an object. If the object is damaged and
+// salvaging is on, it continues with a copy in another repository.
+func (r *Repository) decodeWithFallback(
 	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
 ) (io.ReadCloser, error) {
 	in, err := r.decodeArchive(ctx, id, o, plain, recipients)
-	if len(r.otherCopies(ctx)) == 0 {
+	if len(r.fallbackRepositories(ctx)) == 0 {
 		return in, err
 	}
-	reopen := func(failure error) (io.ReadCloser, error) { return r.decodeOtherCopy(ctx, id, o, failure) }
+	reopen := func(failure error) (io.ReadCloser, error) { return r.decodeFromOtherRepository(ctx, id, o, failure) }
 	if err == nil && plain { // verify first, because without encryption a wrong byte shows only at the end
 		if err = r.checkStored(ctx, id, o); err != nil {
 			_ = in.Close()
@@ -83,9 +83,9 @@ func (r *Repository) decodeAnyCopy(
 	return &resumingReader{ReadCloser: in, reopen: reopen}, nil
 }
 
-// decodeOtherCopy returns the decoded content of an intact copy of a damaged object from another repository. It returns
-// failure if that error does not report damage, or if there is no trusted, intact copy.
-func (r *Repository) decodeOtherCopy(
+// decodeFromOtherRepository returns the decoded content of an intact copy of a damaged object from another repository.
+// It returns failure if that error does not report damage, or if there is no trusted, intact copy.
+func (r *Repository) decodeFromOtherRepository(
 	ctx context.Context, id string, o state.StoredObject, failure error,
 ) (io.ReadCloser, error) {
 	if !errors.Is(failure, repoerr.ErrDigest) && !errors.Is(failure, syscall.EIO) {
@@ -95,7 +95,7 @@ func (r *Repository) decodeOtherCopy(
 	if err != nil {
 		return nil, failure
 	}
-	for _, other := range r.otherCopies(ctx) {
+	for _, other := range r.fallbackRepositories(ctx) {
 		other = other.WithSalvage(nil)
 		other.opts.Reads = r.opts.Reads
 		b, copied, err := other.object(ctx, id, layout.PlainName(o.Name))
@@ -109,23 +109,23 @@ func (r *Repository) decodeOtherCopy(
 			continue
 		}
 		if in, err := other.decodeArchive(ctx, id, copied, b.PlainStored, b.Recipients); err == nil {
-			r.notify(o.SHA256, "%s of backup %s can't be read. Using its copy in repository %s.", o.Name, id, other.name)
+			r.notifyDamageOnce(o.SHA256, "%s of backup %s can't be read. Using its copy in repository %s.", o.Name, id, other.name)
 			return in, nil
 		}
 	}
 	return nil, failure
 }
 
-// verifyReplacement returns nil if salvaging can make up for the damaged object o, whose verification has failed with
+// verifySalvageable returns nil if salvaging can make up for the damaged object o, whose verification has failed with
 // failure. Otherwise it returns an error. A nil failure is returned as it is.
-func (r *Repository) verifyReplacement(ctx context.Context, b state.Backup, o state.StoredObject, failure error) error {
+func (r *Repository) verifySalvageable(ctx context.Context, b state.Backup, o state.StoredObject, failure error) error {
 	if r.opts.Salvage == nil || failure == nil {
 		return failure
 	}
 	if o.InRestic() {
-		return r.VerifyRoot(ctx, b.ID, o)
+		return r.VerifySnapshotOpenable(ctx, b.ID, o)
 	}
-	in, err := r.decodeOtherCopy(ctx, b.ID, o, failure)
+	in, err := r.decodeFromOtherRepository(ctx, b.ID, o, failure)
 	if err != nil {
 		return err
 	}

@@ -21,22 +21,22 @@ var ErrNoDirectory = restic.ErrNoDirectory
 
 // Search finds files by name, and lists directories, in the backups of a repository.
 type Search struct {
-	repo     *Repository
-	accepts  func(name string) bool
-	byRestic map[string]*restic.Search
+	repo             *Repository
+	matchesName      func(name string) bool
+	searchesByRestic map[string]*restic.Search
 }
 
 // NewSearch returns a search for the files and directories whose base names accepts approves.
 func (r *Repository) NewSearch(accepts func(name string) bool) *Search {
-	return &Search{repo: r, accepts: accepts, byRestic: map[string]*restic.Search{}}
+	return &Search{repo: r, matchesName: accepts, searchesByRestic: map[string]*restic.Search{}}
 }
 
 // In returns the matching entries in the volume or directory d of the backup b. A source that is stored as one archive
 // is read to its end.
 func (s *Search) In(ctx context.Context, b *state.Backup, d state.BackupData) ([]Match, error) {
-	return s.read(ctx, b, d, func(name string) bool { return s.accepts(path.Base(name)) },
+	return s.searchSource(ctx, b, d, func(name string) bool { return s.matchesName(path.Base(name)) },
 		func(search *restic.Search, at state.Snapshot) ([]Match, error) {
-			return search.In(ctx, at.ID, at.Folder)
+			return search.FindInFolder(ctx, at.ID, at.Folder)
 		})
 }
 
@@ -48,9 +48,9 @@ func (s *Search) Directory(ctx context.Context, b *state.Backup, d state.BackupD
 		exists = exists || state.Within("/"+name, "/"+dir)
 		return path.Dir(name) == path.Clean(dir)
 	}
-	list, err := s.read(ctx, b, d, isEntry, func(search *restic.Search, at state.Snapshot) ([]Match, error) {
-		exists = true // search.Directory reports a missing directory itself
-		return search.Directory(ctx, at.ID, at.Folder, dir)
+	list, err := s.searchSource(ctx, b, d, isEntry, func(search *restic.Search, at state.Snapshot) ([]Match, error) {
+		exists = true // the restic search reports a missing directory itself
+		return search.ListDirectory(ctx, at.ID, at.Folder, dir)
 	})
 	if err == nil && !exists {
 		return nil, ErrNoDirectory
@@ -62,25 +62,25 @@ func (s *Search) Directory(ctx context.Context, b *state.Backup, d state.BackupD
 	return list, err
 }
 
-// read returns the entries that wants accepts if the source is stored as a tar archive, and otherwise the result of
-// inSnapshot. If the restic snapshot is damaged, it retries with a salvaged one.
-func (s *Search) read(
+// searchSource returns the entries that wants accepts if the source is stored as a tar archive, and otherwise the
+// result of inSnapshot. If the restic snapshot is damaged, it retries with a salvaged one.
+func (s *Search) searchSource(
 	ctx context.Context, b *state.Backup, d state.BackupData, wants func(string) bool,
 	inSnapshot func(*restic.Search, state.Snapshot) ([]Match, error),
 ) ([]Match, error) {
 	snapshot := b.SnapshotOf(d)
 	if snapshot.ID == "" || snapshot.Stream {
-		return s.inArchive(ctx, b.ID, d, wants)
+		return s.searchArchive(ctx, b.ID, d, wants)
 	}
-	list, err := s.inRestic(ctx, b, d, inSnapshot)
+	list, err := s.searchSnapshot(ctx, b, d, inSnapshot)
 	if err == nil || errors.Is(err, ErrNoDirectory) {
 		return list, err
 	}
-	salvaged, err := s.repo.salvageWhole(ctx, err, b.ID, d, restic.Scope{NamesOnly: true})
+	salvaged, err := s.repo.salvageWithoutLoss(ctx, err, b.ID, d, restic.SalvageScope{NamesOnly: true})
 	if err != nil {
 		return nil, err
 	}
-	search, err := salvaged.NewSearch(ctx, s.accepts)
+	search, err := salvaged.NewSearch(ctx, s.matchesName)
 	if err != nil {
 		return nil, err
 	}
@@ -88,37 +88,37 @@ func (s *Search) read(
 	return inSnapshot(search, snapshot)
 }
 
-// inRestic calls inSnapshot for the snapshot of the source d. It opens each restic repository only once.
-func (s *Search) inRestic(
+// searchSnapshot calls inSnapshot for the snapshot of the source d. It opens each restic repository only once.
+func (s *Search) searchSnapshot(
 	ctx context.Context, b *state.Backup, d state.BackupData,
 	inSnapshot func(*restic.Search, state.Snapshot) ([]Match, error),
 ) ([]Match, error) {
 	snapshot := b.SnapshotOf(d)
 	doing := "reading " + snapshot.Repository + " for backup " + b.ID
-	if s.byRestic[snapshot.Repository] == nil {
+	if s.searchesByRestic[snapshot.Repository] == nil {
 		trusted, o, err := s.repo.object(ctx, b.ID, d.Object)
 		if err != nil {
 			return nil, err
 		}
-		password, err := s.repo.password(ctx, b.ID, o, trusted.PlainStored, trusted.Recipients)
+		password, err := s.repo.resticPassword(ctx, b.ID, o, trusted.PlainStored, trusted.Recipients)
 		if err != nil {
 			return nil, err
 		}
-		search, err := s.repo.restic(snapshot.Repository, password).NewSearch(ctx, s.accepts)
+		search, err := s.repo.resticRepository(snapshot.Repository, password).NewSearch(ctx, s.matchesName)
 		if err != nil {
-			return nil, s.repo.resticFailed(doing, err)
+			return nil, s.repo.wrapResticError(doing, err)
 		}
-		s.byRestic[snapshot.Repository] = search
+		s.searchesByRestic[snapshot.Repository] = search
 	}
-	list, err := inSnapshot(s.byRestic[snapshot.Repository], snapshot)
+	list, err := inSnapshot(s.searchesByRestic[snapshot.Repository], snapshot)
 	if err != nil {
-		return nil, s.repo.resticFailed(doing, err)
+		return nil, s.repo.wrapResticError(doing, err)
 	}
 	return list, nil
 }
 
-// inArchive reads the tar archive of the source d to its end, and returns the entries whose paths wants accepts.
-func (s *Search) inArchive(
+// searchArchive reads the tar archive of the source d to its end, and returns the entries whose paths wants accepts.
+func (s *Search) searchArchive(
 	ctx context.Context, id string, d state.BackupData, wants func(string) bool,
 ) (list []Match, err error) {
 	stream, err := s.repo.OpenSource(ctx, id, d)

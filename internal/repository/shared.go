@@ -34,66 +34,68 @@ func (r *Repository) objectKey(id string, o state.StoredObject) string {
 	if o.Shared {
 		return r.sharedPrefix() + o.Name
 	}
-	return r.key(id, o.Name)
+	return r.backupFileKey(id, o.Name)
 }
 
-// sharedName returns a new, unique archive name for the image source, which is being uploaded for the backup id.
-func sharedName(id, source string) string {
+// newSharedImageName returns a new, unique archive name for the image source, which is being uploaded for the backup
+// id.
+func newSharedImageName(id, source string) string {
 	var mark [4]byte
 	_, _ = rand.Read(mark[:]) // rand.Read never fails
 	image := strings.TrimSuffix(state.DataArchive(state.DataImage, source), ".tar")
 	return image + "." + id + "." + hex.EncodeToString(mark[:]) + ".tar"
 }
 
-// sharedKey matches the key of a shared image or of its temporary file, and captures the backup ID in its name.
-var sharedKey = regexp.MustCompile(`^[^/]+/` + layout.SharedDir +
+// sharedImageKeyPattern matches the key of a shared image or of its temporary file, and captures the backup ID in its
+// name.
+var sharedImageKeyPattern = regexp.MustCompile(`^[^/]+/` + layout.SharedDir +
 	`/image-[^/]+\.([^./]+)\.[0-9a-f]{8}\.tar\.zst(\.age)?(\.[0-9a-f]+\.tmp)?$`)
 
-// uploadedFor returns the ID of the backup for which the shared image with this key, complete or not, was uploaded. It
-// returns "" for a file that requeen has not created.
-func uploadedFor(key string) string {
-	if found := sharedKey.FindStringSubmatch(key); found != nil && layout.IsBackup(found[1]) {
+// backupIDOfSharedImage returns the ID of the backup for which the shared image with this key, complete or not, was
+// uploaded. It returns "" for a file that requeen has not created.
+func backupIDOfSharedImage(key string) string {
+	if found := sharedImageKeyPattern.FindStringSubmatch(key); found != nil && layout.IsBackupID(found[1]) {
 		return found[1]
 	}
 	return ""
 }
 
-func sharedOf(stored []state.StoredObject) []state.StoredObject {
+func sharedObjects(stored []state.StoredObject) []state.StoredObject {
 	return slices.DeleteFunc(slices.Clone(stored), func(o state.StoredObject) bool { return !o.Shared })
 }
 
-// formatOf returns the lowest manifest format version that can describe these objects.
-func formatOf(stored []state.StoredObject) int {
-	if slices.ContainsFunc(stored, isOfNode) {
-		return layout.NodeFormat
+// minManifestFormat returns the lowest manifest format version that can describe these objects.
+func minManifestFormat(stored []state.StoredObject) int {
+	if slices.ContainsFunc(stored, isInNodeResticRepository) {
+		return layout.PerNodeResticFormatVersion
 	}
 	if slices.ContainsFunc(stored, state.StoredObject.InRestic) {
-		return layout.ResticFormat
+		return layout.PerSourceResticFormatVersion
 	}
-	if len(sharedOf(stored)) > 0 {
-		return layout.SharedFormat
+	if len(sharedObjects(stored)) > 0 {
+		return layout.SharedImagesFormatVersion
 	}
 	return layout.FormatVersion
 }
 
-// missing returns a Problem if any of the objects in want is missing or has the wrong size, and nil otherwise. there is
-// the listing of the backup's directory; the shared images are listed here if needed.
-func (r *Repository) missing(
-	ctx context.Context, id string, want []state.StoredObject, there []store.Object,
+// checkObjectsPresent returns a Problem if any of the objects in want is missing or has the wrong size, and nil
+// otherwise. listing covers only the backup's directory; the shared images are listed here if needed.
+func (r *Repository) checkObjectsPresent(
+	ctx context.Context, id string, want []state.StoredObject, listing []store.Object,
 ) (*state.Problem, error) {
-	if len(sharedOf(want)) > 0 {
+	if len(sharedObjects(want)) > 0 {
 		shared, err := r.store.List(ctx, r.sharedPrefix())
 		if err != nil {
 			return nil, err
 		}
-		there = slices.Concat(there, shared)
+		listing = slices.Concat(listing, shared)
 	}
-	return r.checkSizes(id, want, there), nil
+	return r.checkSizes(id, want, listing), nil
 }
 
-// backups returns an iterator over all backups, including unreadable ones, in descending order of their IDs. It reads
-// the manifests in batches, and only as far as the caller iterates.
-func (r *Repository) backups(ctx context.Context) (iter.Seq[state.Backup], error) {
+// allBackupsNewestFirst returns an iterator over all backups, including unreadable ones, in descending order of their
+// IDs. It reads the manifests in batches, and only as far as the caller iterates.
+func (r *Repository) allBackupsNewestFirst(ctx context.Context) (iter.Seq[state.Backup], error) {
 	objects, err := r.store.List(ctx, r.clusterPrefix())
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "Which images it holds is unknown",
@@ -129,7 +131,7 @@ func (r *Repository) PutImage(
 		if err != nil {
 			return state.StoredObject{}, err
 		}
-		return w.add(ctx, sharedName(id, source), true, src, progress)
+		return w.add(ctx, newSharedImageName(id, source), true, src, progress)
 	}, nil)
 }
 
@@ -137,21 +139,21 @@ func (r *Repository) PutImage(
 // backup's metadata of the image into d. It verifies the whole object first, because damage must not carry over to all
 // later backups.
 func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ state.StoredObject, found bool, _ error) {
-	all, err := r.newestFirst(ctx)
+	all, err := r.readableBackupsNewestFirst(ctx)
 	if err != nil {
 		return state.StoredObject{}, false, err
 	}
 	tried := map[state.StoredObject]bool{}
 	for b := range all {
 		held := b.Source(d.ID())
-		if held == nil || !sameImage(d.Image, held.Image) {
+		if held == nil || !isSameImage(d.Image, held.Image) {
 			continue
 		}
 		o, ok := find(b, held.Object)
 		if !ok || !o.Shared || tried[o] {
 			continue
 		}
-		if b.StoredDamaged() || underRetention(b) {
+		if b.StoredDamaged() || isUnderRetentionPolicy(b) {
 			tried[o] = true
 			continue
 		}
@@ -160,7 +162,7 @@ func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ stat
 		}
 		tried[o] = true
 		if _, err := wait.UnlessHung(ctx, func() (bool, error) { return true, r.checkStored(ctx, b.ID, o) }, nil); err == nil {
-			takeImage(d, *held)
+			copyImageMetadata(d, *held)
 			d.Object = o.Name
 			return o, true, nil
 		}
@@ -168,32 +170,32 @@ func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ stat
 	return state.StoredObject{}, false, ctx.Err()
 }
 
-// sameImage reports whether the stored image held is the wanted one. It also compares the platforms if the wanted one
-// is known, because in the containerd image store one ID covers all platforms.
-func sameImage(want, held *state.BackupImage) bool {
-	if want == nil || held == nil || want.ID == "" {
+// isSameImage reports whether the stored image is the wanted one. It also compares the platforms if the wanted one is
+// known, because in the containerd image store one ID covers all platforms.
+func isSameImage(want, stored *state.BackupImage) bool {
+	if want == nil || stored == nil || want.ID == "" {
 		return false
 	}
-	return want.ID == held.ID && (want.Platform == "" || want.Platform == held.Platform)
+	return want.ID == stored.ID && (want.Platform == "" || want.Platform == stored.Platform)
 }
 
-// underRetention reports whether a storage's retention policy is known to protect a backup. Its images must not be
-// reused: the policy counts from each object's upload, so their protection would end before that of the new backup.
-func underRetention(b state.Backup) bool {
+// isUnderRetentionPolicy reports whether a storage's retention policy is known to protect a backup. Its images must not
+// be reused: the policy counts from each object's upload, so their protection would end before that of the new backup.
+func isUnderRetentionPolicy(b state.Backup) bool {
 	return !b.KeptUntil.IsZero() || !b.RemovalRefusedAt.IsZero()
 }
 
-// hasShared reports whether this repository already has an intact copy of another repository's shared object. It
-// returns false for a damaged copy, which may be overwritten. It returns an error instead if a manifest here refers to
-// different content under the same name.
-func (r *Repository) hasShared(ctx context.Context, id string, o state.StoredObject) (bool, error) {
+// hasIntactSharedObject reports whether this repository already has an intact copy of another repository's shared
+// object. It returns false for a damaged copy, which may be overwritten. It returns an error instead if a manifest here
+// refers to different content under the same name.
+func (r *Repository) hasIntactSharedObject(ctx context.Context, id string, o state.StoredObject) (bool, error) {
 	switch err := r.checkStored(ctx, id, o); {
 	case errors.Is(err, fs.ErrNotExist):
 		return false, nil
 	case !errors.Is(err, repoerr.ErrDigest):
 		return err == nil, err
 	}
-	all, err := r.backups(ctx)
+	all, err := r.allBackupsNewestFirst(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -206,19 +208,20 @@ func (r *Repository) hasShared(ctx context.Context, id string, o state.StoredObj
 	return false, ctx.Err()
 }
 
-// release removes the shared objects of a deleted or aborted backup, unless another backup refers to them.
-func (r *Repository) release(ctx context.Context, stored []state.StoredObject, remove remover) error {
-	objects := lists.Map(sharedOf(stored), func(o state.StoredObject) store.Object {
+// removeUnusedSharedObjects removes the shared objects of a deleted or aborted backup, unless another backup refers to
+// them.
+func (r *Repository) removeUnusedSharedObjects(ctx context.Context, stored []state.StoredObject, remove remover) error {
+	objects := lists.Map(sharedObjects(stored), func(o state.StoredObject) store.Object {
 		return store.Object{Key: r.sharedPrefix() + o.Name}
 	})
-	_, err := r.removeUnnamed(ctx, objects, remove)
+	_, err := r.removeUnreferencedObjects(ctx, objects, remove)
 	return err
 }
 
-// removeUnnamed removes those of the shared objects that no manifest refers to, and returns their keys. Objects that
-// the storage refuses to delete are left for a later Sweep.
-func (r *Repository) removeUnnamed(ctx context.Context, objects []store.Object, remove remover) (removed []string, err error) {
-	keys, err := r.unnamed(ctx, objects)
+// removeUnreferencedObjects removes those of the shared objects that no manifest refers to, and returns their keys.
+// Objects that the storage refuses to delete are left for a later Sweep.
+func (r *Repository) removeUnreferencedObjects(ctx context.Context, objects []store.Object, remove remover) (removed []string, err error) {
+	keys, err := r.unreferencedObjectKeys(ctx, objects)
 	if err != nil {
 		return nil, err
 	}
@@ -233,19 +236,19 @@ func (r *Repository) removeUnnamed(ctx context.Context, objects []store.Object, 
 	return removed, nil
 }
 
-// unnamed returns the keys of those shared objects that no manifest refers to. It returns none if a manifest is
-// unreadable, because that manifest could refer to any of them.
-func (r *Repository) unnamed(ctx context.Context, objects []store.Object) ([]string, error) {
+// unreferencedObjectKeys returns the keys of those shared objects that no manifest refers to. It returns none if a
+// manifest is unreadable, because that manifest could refer to any of them.
+func (r *Repository) unreferencedObjectKeys(ctx context.Context, objects []store.Object) ([]string, error) {
 	left := map[string]bool{}
 	for _, o := range objects {
-		if uploadedFor(o.Key) != "" {
+		if backupIDOfSharedImage(o.Key) != "" {
 			left[o.Key] = true
 		}
 	}
 	if len(left) == 0 {
 		return nil, nil
 	}
-	all, err := r.backups(ctx)
+	all, err := r.allBackupsNewestFirst(ctx)
 	if err != nil {
 		return nil, err
 	}

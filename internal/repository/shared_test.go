@@ -91,7 +91,7 @@ func holdsImages(t *testing.T, r *Repository, want int) {
 func opensImage(t *testing.T, r *Repository, id string, build uint64) {
 	t.Helper()
 	b, err := r.Get(ctx, id)
-	if err != nil || b.Problem != nil || b.FormatVersion != layout.SharedFormat || b.Data[0].Bytes != 5000 {
+	if err != nil || b.Problem != nil || b.FormatVersion != layout.SharedImagesFormatVersion || b.Data[0].Bytes != 5000 {
 		t.Fatalf("%+v, %v", b, err)
 	}
 	succeeds(t, r.VerifyObjects(ctx, id))
@@ -192,7 +192,7 @@ func TestSweepOfImages(t *testing.T) {
 		sweepLater(t, r, night(1))
 		holdsImages(t, r, 2)
 
-		succeeds(t, store.WriteAll(ctx, r.store, r.key(night(2), layout.ManifestName), []byte(`{"format_version": 99}`)))
+		succeeds(t, store.WriteAll(ctx, r.store, r.backupFileKey(night(2), layout.ManifestName), []byte(`{"format_version": 99}`)))
 		sweepLater(t, r)
 		holdsImages(t, r, 2)
 
@@ -223,7 +223,7 @@ func TestImageStaysWhileAManifestIsUnread(t *testing.T) {
 	r, _ := newRepository(t)
 	backUpImage(t, r, night(1), 1)
 	backUpImage(t, r, night(2), 1)
-	r.store = silent{r.store, r.key(night(2), layout.ManifestName)}
+	r.store = silent{r.store, r.backupFileKey(night(2), layout.ManifestName)}
 	succeeds(t, r.Remove(ctx, night(1)))
 	sweepLater(t, r)
 	holdsImages(t, r, 1)
@@ -306,7 +306,7 @@ func TestFailedCopyTakesBackOnlyItsOwnImage(t *testing.T) {
 	succeeds(t, err)
 	for n, build := range map[int]uint64{2: 1, 3: 2} {
 		backUpImage(t, from, night(n), build)
-		from.store = silent{from.store, from.key(night(n), "swarm.tar.zst.age")}
+		from.store = silent{from.store, from.backupFileKey(night(n), "swarm.tar.zst.age")}
 		if _, err := to.Copy(ctx, from, night(n), nil); err == nil {
 			t.Fatal("copied without the swarm")
 		}

@@ -15,9 +15,9 @@ import (
 	"github.com/requeen/requeen/internal/repository/store/sftp"
 )
 
-// storages maps each URL scheme to the function that opens its storage backend. No other code in this package depends
-// on a particular backend.
-var storages = map[string]func(store.Options) store.Store{
+// storeOpenersByScheme maps each URL scheme to the function that opens its storage backend. No other code in this
+// package depends on a particular backend.
+var storeOpenersByScheme = map[string]func(store.Options) store.Store{
 	"file":   file.Open,
 	"sftp":   sftp.Open,
 	"s3":     s3.Open,
@@ -31,7 +31,7 @@ func openStore(o Options) (store.Store, error) {
 		if !p.Untidy && !p.Odd { // tolerate harmless flaws, such as // or .. in a path that the user has typed
 			return nil, &repoerr.Error{
 				Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, What: strings.ToLower(p.Text[:1]) + p.Text[1:],
-				URL: redact(o.URL), Why: "Backups can be neither stored there nor found", Remedy: p.Remedy,
+				URL: redactURL(o.URL), Why: "Backups can be neither stored there nor found", Remedy: p.Remedy,
 			}
 		}
 	}
@@ -42,18 +42,18 @@ func openStore(o Options) (store.Store, error) {
 	}
 	open := o.OpenStore
 	if open == nil {
-		open = storages[u.Scheme]
+		open = storeOpenersByScheme[u.Scheme]
 	}
-	s := open(store.Options{URL: u, Shown: redact(o.URL), Seen: o.Seen, NoNewBackups: o.NoNewBackups, Patient: o.Patient})
+	s := open(store.Options{URL: u, Shown: redactURL(o.URL), Seen: o.Seen, NoNewBackups: o.NoNewBackups, Patient: o.Patient})
 	if o.AsOf != "" {
-		s = openPast(s, o)
+		s = newAsOfStore(s, o)
 	}
 	return s, nil
 }
 
-// redact returns a URL without anything that may be a credential: the user information except for an SFTP user name,
+// redactURL returns a URL without anything that may be a credential: the user information except for an SFTP user name,
 // the query and the fragment.
-func redact(raw string) string {
+func redactURL(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {
 		return "(a URL that can't be read)"

@@ -41,7 +41,7 @@ func (r *Repository) removeIncomplete(ctx context.Context, id string, remove rem
 			kept = err
 			continue
 		}
-		if errors.Is(err, fs.ErrPermission) && len(ownObjects(prefix, []store.Object{o})) == 0 {
+		if errors.Is(err, fs.ErrPermission) && len(withoutUnrelatedFiles(prefix, []store.Object{o})) == 0 {
 			continue // what a NAS has put there stays, and keeps nothing else
 		}
 		if err != nil {
@@ -102,15 +102,15 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 		}
 	}
 	abandoned := slices.DeleteFunc(places[layout.SharedDir], func(o store.Object) bool {
-		id := uploadedFor(o.Key)
+		id := backupIDOfSharedImage(o.Key)
 		underWay := keep != nil && keep(id) || !newest[id].Before(limit)
 		return underWay || !o.Modified.Before(limit)
 	})
-	gone, err := r.removeUnnamed(ctx, abandoned, r.store.Remove)
+	gone, err := r.removeUnreferencedObjects(ctx, abandoned, r.store.Remove)
 	if removed = append(removed, gone...); err != nil {
 		return removed, err
 	}
-	err = r.daily("parts", func() error {
+	err = r.runOncePerDay("parts", func() error {
 		gone, err := r.sweepParts(ctx, keep, now.Add(-max(olderThan, longUpload)))
 		removed = append(removed, gone...)
 		return err
@@ -132,7 +132,7 @@ func (r *Repository) sweepParts(ctx context.Context, keep func(string) bool, lim
 	ended, err := s.SweepParts(ctx, r.clusterPrefix(), func(key string, begun time.Time) bool {
 		id, _, _ := strings.Cut(strings.TrimPrefix(key, r.clusterPrefix()), "/")
 		if id == layout.SharedDir {
-			id = uploadedFor(key)
+			id = backupIDOfSharedImage(key)
 		}
 		_, err := layout.ParseID(id)
 		return err == nil && begun.Before(limit) && (keep == nil || !keep(id))
@@ -161,7 +161,7 @@ func (r *Repository) sweepPlace(ctx context.Context, place string, there []store
 	}
 	var removed []string
 	for _, o := range there {
-		if !layout.Unfinished.MatchString(path.Base(o.Key)) || !o.Modified.Before(limit) {
+		if !layout.TempFilePattern.MatchString(path.Base(o.Key)) || !o.Modified.Before(limit) {
 			continue
 		}
 		if err := r.store.Remove(ctx, o.Key); err != nil {

@@ -44,7 +44,7 @@ type Writer struct {
 // an upload that was cut go by RemoveIncomplete first.
 func (r *Repository) Create(ctx context.Context, id string) (*Writer, error) {
 	w, there, err := r.writer(ctx, id)
-	if there = ownObjects(r.backupPrefix(id), there); len(there) > 0 {
+	if there = withoutUnrelatedFiles(r.backupPrefix(id), there); len(there) > 0 {
 		return nil, r.occupied(id, there)
 	}
 	return w, err
@@ -83,7 +83,7 @@ func (w *Writer) add(ctx context.Context, name string, shared bool, src io.Reade
 }
 
 func (w *Writer) reserve(name string) error {
-	if err := layout.CheckObject(name); err != nil {
+	if err := layout.CheckObjectName(name); err != nil {
 		return w.repo.refuse(repoerr.ErrManifest, "this object can't be part of a backup", "", "rename the volume or directory block", err)
 	}
 	w.mu.Lock()
@@ -210,7 +210,7 @@ func (w *Writer) Abort(ctx context.Context) error {
 	}
 	stored := w.stored
 	w.stored = nil
-	return w.repo.release(ctx, stored, w.repo.store.Remove)
+	return w.repo.removeUnusedSharedObjects(ctx, stored, w.repo.store.Remove)
 }
 
 // summing hashes and counts what passes to a writer.

@@ -307,7 +307,7 @@ func TestTheManifestOfAnotherRunStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	store1(t, r, testID, map[string][]byte{"swarm.tar": storetest.Content(1, 1000)})
-	if err := w.drop(ctx, r.key(testID, layout.ManifestName)); !errors.Is(err, lock.ErrBeaten) {
+	if err := w.drop(ctx, r.backupFileKey(testID, layout.ManifestName)); !errors.Is(err, lock.ErrBeaten) {
 		t.Errorf("it is taken back: %v", err)
 	}
 	if _, err := r.Get(ctx, testID); err != nil {

@@ -12,22 +12,22 @@ import (
 // Choice selects files and directories of a backed-up volume or directory by path, together with their parent
 // directories. It also counts the entries that it selects.
 type Choice struct {
-	Files, Bytes int64  // the number and total size of the selected entries, excluding directories
-	Sizes        []Size // one element for each requested path, in the same order
-	OnlyCounts   bool   // the caller only wants the counts, and writes no archive
+	Files, Bytes int64      // the number and total size of the selected entries, excluding directories
+	Sizes        []PathSize // one element for each requested path, in the same order
+	CountOnly    bool       // the caller only wants the counts, and writes no archive
 
-	paths, missing []string
-	unlinked       *UnlinkedError
+	paths, missingPaths []string
+	hardLinkErr         *UnlinkedError
 }
 
 // NewChoice returns a Choice of paths, which must be clean and relative to the root of the backed-up volume or
 // directory.
 func NewChoice(paths []string) *Choice {
-	return &Choice{paths: paths, missing: slices.Clone(paths), Sizes: make([]Size, len(paths))}
+	return &Choice{paths: paths, missingPaths: slices.Clone(paths), Sizes: make([]PathSize, len(paths))}
 }
 
-// Size holds the file type of a requested path, and the number and total size of the entries at or below it.
-type Size struct {
+// PathSize holds the file type of a requested path, and the number and total size of the entries at or below it.
+type PathSize struct {
 	Kind           EntryKind
 	Entries, Bytes int64
 }
@@ -50,18 +50,18 @@ func (e *UnlinkedError) Error() string {
 
 func isWithin(name, dir string) bool { return name == dir || strings.HasPrefix(name, dir+"/") }
 
-// holds reports whether name is one of the requested paths, or is below one.
-func (c *Choice) holds(name string) bool {
+// isSelected reports whether name is one of the requested paths, or is below one.
+func (c *Choice) isSelected(name string) bool {
 	return slices.ContainsFunc(c.paths, func(p string) bool { return isWithin(name, p) })
 }
 
-// Takes reports whether an entry belongs in the output: it is at or below a requested path, or is a parent directory of
-// one. It also updates the counts, so it must be called once for each entry.
-func (c *Choice) Takes(e Entry) bool {
-	if !c.holds(e.Name) {
+// Accept reports whether an entry belongs in the output: it is at or below a requested path, or is a parent directory
+// of one. It also updates the counts, so it must be called once for each entry.
+func (c *Choice) Accept(e Entry) bool {
+	if !c.isSelected(e.Name) {
 		return e.Kind == EntryDirectory && slices.ContainsFunc(c.paths, func(p string) bool { return isWithin(p, e.Name) })
 	}
-	c.missing = slices.DeleteFunc(c.missing, func(p string) bool { return p == e.Name })
+	c.missingPaths = slices.DeleteFunc(c.missingPaths, func(p string) bool { return p == e.Name })
 	for i, p := range c.paths {
 		if size := &c.Sizes[i]; isWithin(e.Name, p) {
 			size.Entries++
@@ -71,8 +71,8 @@ func (c *Choice) Takes(e Entry) bool {
 			}
 		}
 	}
-	if target := path.Clean(e.Target); e.Kind == EntrySame && !c.holds(target) {
-		c.unlinked = &UnlinkedError{Path: e.Name, Target: target}
+	if target := path.Clean(e.Target); e.Kind == EntrySame && !c.isSelected(target) {
+		c.hardLinkErr = &UnlinkedError{Path: e.Name, Target: target}
 		return false
 	}
 	if e.Kind != EntryDirectory {
@@ -83,13 +83,13 @@ func (c *Choice) Takes(e Entry) bool {
 }
 
 // Err returns a *MissingError or an *UnlinkedError if the selection is incomplete, and nil otherwise. It must be called
-// after the last entry was passed to Takes.
+// after the last entry was passed to Accept.
 func (c *Choice) Err() error {
-	if len(c.missing) > 0 {
-		return &MissingError{Paths: c.missing}
+	if len(c.missingPaths) > 0 {
+		return &MissingError{Paths: c.missingPaths}
 	}
-	if c.unlinked != nil {
-		return c.unlinked
+	if c.hardLinkErr != nil {
+		return c.hardLinkErr
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (c *Choice) Copy(to io.Writer, from io.Reader) error {
 			return err
 		}
 		tee.w = io.Discard
-		if c.Takes(e) {
+		if c.Accept(e) {
 			tee.w = to
 		}
 		if _, err := tee.Write(header.Bytes()); err != nil {

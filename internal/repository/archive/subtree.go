@@ -34,8 +34,8 @@ func CopySubtree(to io.Writer, from io.Reader, top string) error {
 		if !isWithin(e.Name, top) {
 			continue
 		}
-		rename(pax, e, top)
-		if _, err := to.Write(slices.Concat(paxHeader(block, pax), block, holes.Bytes())); err != nil {
+		makePathsRelativeTo(pax, e, top)
+		if _, err := to.Write(slices.Concat(encodePAXHeader(block, pax), block, holes.Bytes())); err != nil {
 			return err
 		}
 		if _, err := io.CopyN(to, in.r, in.left+in.pad); err != nil {
@@ -50,8 +50,8 @@ func CopySubtree(to io.Writer, from io.Reader, top string) error {
 	return err
 }
 
-// rename sets the PAX records of an entry so that its path and its hard link target are relative to top.
-func rename(pax map[string]string, e Entry, top string) {
+// makePathsRelativeTo sets the PAX records of an entry so that its path and its hard link target are relative to top.
+func makePathsRelativeTo(pax map[string]string, e Entry, top string) {
 	pax["path"] = "." + strings.TrimPrefix(e.Name, top)
 	if e.Name == top && e.Kind != EntryDirectory {
 		pax["path"] = "./" + path.Base(top)
@@ -64,9 +64,9 @@ func rename(pax map[string]string, e Entry, top string) {
 	}
 }
 
-// paxHeader encodes the records pax as the extended header that precedes the tar header block. archive/tar can't be
-// used, because it drops the records of sparse files.
-func paxHeader(block []byte, pax map[string]string) []byte {
+// encodePAXHeader encodes the records pax as the extended header that precedes the tar header block. archive/tar can't
+// be used, because it drops the records of sparse files.
+func encodePAXHeader(block []byte, pax map[string]string) []byte {
 	header := slices.Clone(block)
 	for _, key := range slices.Sorted(maps.Keys(pax)) {
 		record := " " + key + "=" + pax[key] + "\n"

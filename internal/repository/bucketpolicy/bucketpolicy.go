@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Days is the number of days for which the lifecycle rule of Expiry keeps the old version of a deleted or overwritten
+// Days is the number of days for which this package's lifecycle rule keeps the old version of a deleted or overwritten
 // object.
 const Days = 30
 

@@ -22,8 +22,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
-// identityLimit is the size in bytes of the largest identity file that is read.
-const identityLimit = 1 << 20
+// maxIdentityFileBytes is the size in bytes of the largest identity file that is read.
+const maxIdentityFileBytes = 1 << 20
 
 // Identities holds the private keys from an identity file, which decrypt backups.
 type Identities struct {
@@ -41,10 +41,10 @@ func LoadIdentities(path string) (*Identities, error) {
 			Remedy: "set identity in the repository block to the path of the identity file",
 		}
 	}
-	if key := currentRunKey.Load(); key != nil && path == RunIdentity {
+	if key := currentEphemeralKey.Load(); key != nil && path == RunIdentity {
 		return &Identities{file: path, keys: []age.Identity{key.classic, key.hybrid}}, nil
 	}
-	data, err := readIdentity(path)
+	data, err := readIdentityFile(path)
 	if err != nil {
 		return nil, &repoerr.Error{
 			Kind: repoerr.ErrNoIdentity, What: fmt.Sprintf("identity file %s can't be read", path), Cause: err,
@@ -56,17 +56,17 @@ func LoadIdentities(path string) (*Identities, error) {
 	isEncrypted := bytes.HasPrefix(text, []byte("age-encryption.org/")) ||
 		bytes.HasPrefix(text, []byte("-----BEGIN AGE ENCRYPTED FILE-----"))
 	if isEncrypted {
-		return nil, encryptedIdentity(path,
+		return nil, newPassphraseError(path,
 			"decrypt it into memory-backed storage first, age -d -o /dev/shm/identity FILE, and name that file")
 	}
 	keys, err := parseIdentities(path, text)
 	return &Identities{file: path, keys: keys}, err
 }
 
-// Decrypt returns a reader of the plaintext of r. Pass its errors to Explain to get a message for the user.
+// Decrypt returns a reader of the plaintext of r. Pass its errors to ExplainDecryptError to get a message for the user.
 func (ids *Identities) Decrypt(r io.Reader) (io.Reader, error) { return age.Decrypt(r, ids.keys...) }
 
-func readIdentity(path string) ([]byte, error) {
+func readIdentityFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		var pathErr *fs.PathError
@@ -76,32 +76,32 @@ func readIdentity(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, identityLimit+1))
-	if err == nil && len(data) > identityLimit {
+	data, err := io.ReadAll(io.LimitReader(f, maxIdentityFileBytes+1))
+	if err == nil && len(data) > maxIdentityFileBytes {
 		err = repoerr.ErrTooLong
 	}
 	return data, err
 }
 
-// sshIdentity parses an OpenSSH private key as an age identity. path is only used in errors.
-func sshIdentity(path string, pem []byte) ([]age.Identity, error) {
+// parseSSHIdentity parses an OpenSSH private key as an age identity. path is only used in errors.
+func parseSSHIdentity(path string, pem []byte) ([]age.Identity, error) {
 	id, err := agessh.ParseIdentity(pem)
 	var locked *ssh.PassphraseMissingError
 	if errors.As(err, &locked) {
-		return nil, encryptedIdentity(path, "copy it into memory-backed storage, "+
+		return nil, newPassphraseError(path, "copy it into memory-backed storage, "+
 			"take the passphrase off the copy with ssh-keygen -p -N '' -f /dev/shm/identity, and name that file")
 	}
 	if err != nil {
-		return nil, badIdentity(path, err)
+		return nil, newUnusableIdentityError(path, err)
 	}
 	signer, err := ssh.ParsePrivateKey(pem)
 	if err != nil {
-		return nil, badIdentity(path, err)
+		return nil, newUnusableIdentityError(path, err)
 	}
-	return []age.Identity{withPublicKey{id, publicLine(signer.PublicKey())}}, nil
+	return []age.Identity{sshIdentityWithPublicKey{id, authorizedKeyLine(signer.PublicKey())}}, nil
 }
 
-func encryptedIdentity(path, remedy string) error {
+func newPassphraseError(path, remedy string) error {
 	return &repoerr.Error{
 		Kind: repoerr.ErrEncryptedIdentity, What: fmt.Sprintf("identity file %s has a passphrase", path),
 		Why:    "requeen never prompts for one, so that what was planned also runs without a terminal",
@@ -109,7 +109,7 @@ func encryptedIdentity(path, remedy string) error {
 	}
 }
 
-func badIdentity(path string, cause error) error {
+func newUnusableIdentityError(path string, cause error) error {
 	return &repoerr.Error{
 		Kind: repoerr.ErrNoIdentity, What: fmt.Sprintf("identity file %s holds no usable identity", path), Cause: cause,
 		Why:    "Without it encrypted backups don't open",
@@ -128,14 +128,14 @@ func DecryptSmall(identityFile string, data []byte) ([]byte, error) {
 		data, err = io.ReadAll(r)
 	}
 	if err != nil {
-		return nil, ids.Explain(err, nil)
+		return nil, ids.ExplainDecryptError(err, nil)
 	}
 	return data, nil
 }
 
-// Explain converts a decryption error into an error for the user, which distinguishes a wrong identity from damaged
-// data. recipients are the public keys to which the backup was encrypted, or nil if the data is not a backup.
-func (ids *Identities) Explain(err error, recipients []string) error {
+// ExplainDecryptError converts a decryption error into an error for the user, which distinguishes a wrong identity from
+// damaged data. recipients are the public keys to which the backup was encrypted, or nil if the data is not a backup.
+func (ids *Identities) ExplainDecryptError(err error, recipients []string) error {
 	var none *age.NoIdentityMatchError
 	if errors.As(err, &none) {
 		why := "The file opens what is encrypted to " + strings.Join(ids.publicKeys(), ", ")
@@ -172,21 +172,21 @@ func (ids *Identities) publicKeys() []string {
 			keys = append(keys, own.Recipient().String())
 		case *age.HybridIdentity:
 			keys = append(keys, own.Recipient().String())
-		case withPublicKey:
+		case sshIdentityWithPublicKey:
 			keys = append(keys, own.public)
 		}
 	}
 	return keys
 }
 
-// withPublicKey is an SSH identity together with its public key in authorized_keys format, which the age library does
-// not expose.
-type withPublicKey struct {
+// sshIdentityWithPublicKey is an SSH identity together with its public key in authorized_keys format, which the age
+// library does not expose.
+type sshIdentityWithPublicKey struct {
 	age.Identity
 	public string
 }
 
-func publicLine(key ssh.PublicKey) string {
+func authorizedKeyLine(key ssh.PublicKey) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 }
 
@@ -199,26 +199,27 @@ func Identity(path string) (recipient string, err error) {
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return recipientIn(path)
+		return firstAgeRecipientInFile(path)
 	}
 	if err != nil {
-		return "", badIdentity(path, err)
+		return "", newUnusableIdentityError(path, err)
 	}
 	_, err = fmt.Fprintf(file, "# public key: %s\n%s\n", recipient, made)
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		_ = os.Remove(path)
-		return "", badIdentity(path, err)
+		return "", newUnusableIdentityError(path, err)
 	}
 	return recipient, nil
 }
 
-// recipientIn returns the public key of the first native age identity in a file, and an error if there is none.
-func recipientIn(path string) (string, error) {
+// firstAgeRecipientInFile returns the public key of the first native age identity in a file, and an error if there is
+// none.
+func firstAgeRecipientInFile(path string) (string, error) {
 	keys, err := PublicKeys(path)
 	if i := slices.IndexFunc(keys, func(key string) bool { return strings.HasPrefix(key, "age1") }); i >= 0 {
 		return keys[i], nil
 	}
-	return "", cmp.Or(err, badIdentity(path, errors.New("there is no AGE-SECRET-KEY-1 in it")))
+	return "", cmp.Or(err, newUnusableIdentityError(path, errors.New("there is no AGE-SECRET-KEY-1 in it")))
 }
 
 // NewIdentity generates an age key pair. identity decrypts backups, and recipient is the public key to which they are
@@ -234,49 +235,50 @@ func NewIdentity() (identity, recipient string, err error) {
 // parseIdentities parses all age identities and SSH private keys in text, in any order. A file may hold several,
 // because users keep an old key next to a new one in order to open older backups.
 func parseIdentities(path string, text []byte) ([]age.Identity, error) {
-	text = sshKey.ReplaceAllFunc(text, sshLines)
+	text = sshPrivateKeyPattern.ReplaceAllFunc(text, normalizeSSHKeyPEM)
 	var ids []age.Identity
-	var own []byte // the text outside of PEM blocks, which holds the native age identities
+	var ageText []byte // the text outside of PEM blocks, which holds the native age identities
 	for {
 		at := bytes.Index(text, []byte("-----BEGIN"))
 		if at < 0 {
-			own = append(own, text...)
+			ageText = append(ageText, text...)
 			break
 		}
-		own = append(own, text[:at]...)
-		key, err := sshIdentity(path, text[at:])
+		ageText = append(ageText, text[:at]...)
+		key, err := parseSSHIdentity(path, text[at:])
 		if err != nil {
 			return nil, err
 		}
 		ids = append(ids, key...)
 		_, text = pem.Decode(text[at:])
 	}
-	ofPlugin := bytes.Contains(own, []byte("AGE-PLUGIN-"))
-	own = ageLines(own)
-	switch none := len(bytes.TrimSpace(own)) == 0; {
+	hasPluginKey := bytes.Contains(ageText, []byte("AGE-PLUGIN-"))
+	ageText = extractAgeIdentityLines(ageText)
+	switch none := len(bytes.TrimSpace(ageText)) == 0; {
 	case none && len(ids) > 0:
 		return ids, nil
-	case none && ofPlugin:
-		return nil, badIdentity(path, errors.New("it holds only the key of a plugin, such as a YubiKey's, "+
+	case none && hasPluginKey:
+		return nil, newUnusableIdentityError(path, errors.New("it holds only the key of a plugin, such as a YubiKey's, "+
 			"and requeen runs no plugins. The age command can open the backup by hand"))
 	case none:
-		return nil, badIdentity(path, errors.New("there is no private key in it"))
+		return nil, newUnusableIdentityError(path, errors.New("there is no private key in it"))
 	}
-	more, err := age.ParseIdentities(bytes.NewReader(own))
+	more, err := age.ParseIdentities(bytes.NewReader(ageText))
 	if err != nil {
-		return nil, badIdentity(path, err)
+		return nil, newUnusableIdentityError(path, err)
 	}
 	return append(ids, more...), nil
 }
 
-// sshKey matches a PEM-encoded SSH private key, including any quotes, whitespace and invisible characters around it.
-var sshKey = regexp.MustCompile(`(?s)[\s"'\x00\x1a\x{200b}\x{feff}]*` +
+// sshPrivateKeyPattern matches a PEM-encoded SSH private key, including any quotes, whitespace and invisible characters
+// around it.
+var sshPrivateKeyPattern = regexp.MustCompile(`(?s)[\s"'\x00\x1a\x{200b}\x{feff}]*` +
 	`-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END [A-Z0-9 ]+-----(?:\\n|[\s"'\x00\x1a\x{200b}])*`)
 
-// sshLines reformats a match of sshKey as valid PEM, because a password manager or an env file may have indented or
-// joined its lines. A key in the legacy format with PEM headers is returned unchanged.
-func sshLines(key []byte) []byte {
-	parts := sshKey.FindSubmatch(key)
+// normalizeSSHKeyPEM reformats a match of sshPrivateKeyPattern as valid PEM, because a password manager or an env file
+// may have indented or joined its lines. A key in the legacy format with PEM headers is returned unchanged.
+func normalizeSSHKeyPEM(key []byte) []byte {
+	parts := sshPrivateKeyPattern.FindSubmatch(key)
 	kind, text := parts[1], parts[2]
 	if bytes.ContainsRune(text, ':') {
 		return key
@@ -285,18 +287,18 @@ func sshLines(key []byte) []byte {
 	return fmt.Appendf(nil, "\n-----BEGIN %s-----\n%s\n-----END %s-----\n", kind, text, kind)
 }
 
-// ageIdentity matches an age private key within a line, regardless of what a password manager or an env file has put
-// around it.
-var ageIdentity = regexp.MustCompile(`AGE-SECRET-KEY-(PQ-)?1[0-9A-Z]+`)
+// ageIdentityPattern matches an age private key within a line, regardless of what a password manager or an env file has
+// put around it.
+var ageIdentityPattern = regexp.MustCompile(`AGE-SECRET-KEY-(PQ-)?1[0-9A-Z]+`)
 
-// ageLines reduces each line of text to the bare age identity in it, as the age library requires. It blanks comments
-// and plugin identities: those need an external program, and another key in the file may suffice.
-func ageLines(text []byte) []byte {
+// extractAgeIdentityLines reduces each line of text to the bare age identity in it, as the age library requires. It
+// blanks comments and plugin identities: those need an external program, and another key in the file may suffice.
+func extractAgeIdentityLines(text []byte) []byte {
 	var out bytes.Buffer
 	for line := range bytes.Lines(text) {
 		line = bytes.TrimSpace(line)
 		if !bytes.HasPrefix(line, []byte("#")) && !bytes.HasPrefix(line, []byte("AGE-PLUGIN-")) {
-			if key := ageIdentity.Find(line); key != nil {
+			if key := ageIdentityPattern.Find(line); key != nil {
 				line = key
 			}
 			out.Write(line)

@@ -99,7 +99,7 @@ func parseRecipient(s string) (age.Recipient, string, error) {
 
 // Encrypt returns a writer that encrypts to dst. Close writes the end.
 func (r *Recipients) Encrypt(dst io.Writer) (io.WriteCloser, error) {
-	return age.Encrypt(dst, withRunKey(r.keys)...)
+	return age.Encrypt(dst, appendEphemeralRecipient(r.keys)...)
 }
 
 // EncryptSmall encrypts a few bytes, such as a key, to the recipients; what it

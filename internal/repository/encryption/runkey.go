@@ -12,14 +12,14 @@ import (
 // UseRunKey has generated.
 const RunIdentity = "(the key of this run)"
 
-// runKey is the temporary key of this process. It has both a classic and a post-quantum identity, because age does not
-// mix the two kinds of recipients.
-type runKey struct {
+// ephemeralKey is the temporary key of this process. It has both a classic and a post-quantum identity, because age
+// does not mix the two kinds of recipients.
+type ephemeralKey struct {
 	classic *age.X25519Identity
 	hybrid  *age.HybridIdentity
 }
 
-var currentRunKey atomic.Pointer[runKey]
+var currentEphemeralKey atomic.Pointer[ephemeralKey]
 
 // UseRunKey generates a temporary key, and adds it as a recipient of everything that this process encrypts until forget
 // is called. The process can then decrypt its own output without the user's identity. The key is never stored or listed
@@ -30,13 +30,13 @@ func UseRunKey() (forget func(), _ error) {
 	if err := errors.Join(errClassic, errHybrid); err != nil {
 		return nil, err
 	}
-	currentRunKey.Store(&runKey{classic, hybrid})
-	return func() { currentRunKey.Store(nil) }, nil
+	currentEphemeralKey.Store(&ephemeralKey{classic, hybrid})
+	return func() { currentEphemeralKey.Store(nil) }, nil
 }
 
-// withRunKey returns the recipients plus the temporary key of this process, if there is one.
-func withRunKey(to []age.Recipient) []age.Recipient {
-	key := currentRunKey.Load()
+// appendEphemeralRecipient returns the recipients plus the temporary key of this process, if there is one.
+func appendEphemeralRecipient(to []age.Recipient) []age.Recipient {
+	key := currentEphemeralKey.Load()
 	if key == nil || len(to) == 0 { // the temporary key must never be the only recipient
 		return to
 	}

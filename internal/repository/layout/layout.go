@@ -23,33 +23,33 @@ import (
 
 // These are the fixed names in a repository, and the versions of the manifest format.
 const (
-	ManifestName = "manifest.json"
-	LockDir      = "lock"
-	SharedDir    = "images"
-	PlainSuffix  = ".zst"
-	cipherSuffix = ".zst.age"
+	ManifestName    = "manifest.json"
+	LockDir         = "lock"
+	SharedDir       = "images"
+	PlainSuffix     = ".zst"
+	encryptedSuffix = ".zst.age"
 	// FormatVersion is the format version of manifests that refer to neither shared objects nor restic snapshots.
 	FormatVersion = 1
-	// SharedFormat is the format version of manifests that refer to shared objects, which are Docker images. A release
-	// that predates it would not find those objects, and would remove the backup as damaged.
-	SharedFormat = 2
-	// ResticFormat is the format version of manifests that refer to a separate restic snapshot for each source. Only
-	// earlier releases wrote such snapshots.
-	ResticFormat = 3
-	// NodeFormat is the format version of manifests in which a restic snapshot holds several sources of a node. It is
-	// the highest version that this program reads.
-	NodeFormat = 4
+	// SharedImagesFormatVersion is the format version of manifests that refer to shared objects, which are Docker
+	// images. A release that predates it would not find those objects, and would remove the backup as damaged.
+	SharedImagesFormatVersion = 2
+	// PerSourceResticFormatVersion is the format version of manifests that refer to a separate restic snapshot for each
+	// source. Only earlier releases wrote such snapshots.
+	PerSourceResticFormatVersion = 3
+	// PerNodeResticFormatVersion is the format version of manifests in which a restic snapshot holds several sources of
+	// a node. It is the highest version that this program reads.
+	PerNodeResticFormatVersion = 4
 	// ResticSuffix is appended to a cluster's label to form the name of the directory that holds its restic
 	// repositories.
 	ResticSuffix = ".restic"
 )
 
-// names matches valid cluster labels and object names. They are safe as a path element on every file system, and need
-// no escaping in a URL.
-var names = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,127}$`)
+// validNamePattern matches valid cluster labels and object names. They are safe as a path element on every file system,
+// and need no escaping in a URL.
+var validNamePattern = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,127}$`)
 
 func checkName(kind, name string) error {
-	if !names.MatchString(name) {
+	if !validNamePattern.MatchString(name) {
 		return fmt.Errorf("%s %q can't be stored: only letters, digits, '.', '_' and '-' are allowed, "+
 			"at most 128, and no leading '.' or '-'", kind, name)
 	}
@@ -67,9 +67,9 @@ func CheckCluster(name string) error {
 	return nil
 }
 
-// CheckObject returns an error unless name is a valid name for an archive of a backup, such as "swarm.tar" or
+// CheckObjectName returns an error unless name is a valid name for an archive of a backup, such as "swarm.tar" or
 // "volume-pgdata.tar".
-func CheckObject(name string) error {
+func CheckObjectName(name string) error {
 	if err := checkName("object", name); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func StoredName(name string, plaintext bool) string {
 	if plaintext {
 		return name + PlainSuffix
 	}
-	return name + cipherSuffix
+	return name + encryptedSuffix
 }
 
 // PlainName returns an archive's name without the suffixes for compression and encryption. A name without them is
@@ -96,15 +96,15 @@ func PlainName(stored string) string {
 
 // IsStoredName reports whether name is a valid archive name with one of the suffixes that StoredName adds.
 func IsStoredName(name string) bool {
-	return CheckObject(PlainName(name)) == nil &&
-		(strings.HasSuffix(name, PlainSuffix) || strings.HasSuffix(name, cipherSuffix))
+	return CheckObjectName(PlainName(name)) == nil &&
+		(strings.HasSuffix(name, PlainSuffix) || strings.HasSuffix(name, encryptedSuffix))
 }
 
-// Unfinished matches the names of temporary files that are still being written, or that a killed process has left
+// TempFilePattern matches the names of temporary files that are still being written, or that a killed process has left
 // behind.
-var Unfinished = regexp.MustCompile(`\.[0-9a-f]+\.tmp$`)
+var TempFilePattern = regexp.MustCompile(`\.[0-9a-f]+\.tmp$`)
 
-var idForm = regexp.MustCompile(`^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$`)
+var backupIDPattern = regexp.MustCompile(`^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$`)
 
 // NewID returns a backup ID that consists of the time t and three random bytes. It panics if random fails, because an
 // ID that might collide with another backup's must never be used.
@@ -118,7 +118,7 @@ func NewID(t time.Time, random io.Reader) string {
 
 // ParseID returns the time that a backup ID encodes, or an error if id is not a valid backup ID.
 func ParseID(id string) (time.Time, error) {
-	if idForm.MatchString(id) {
+	if backupIDPattern.MatchString(id) {
 		if t, err := time.Parse(state.IDTime, id[:len(state.IDTime)]); err == nil {
 			return t, nil
 		}
@@ -126,27 +126,25 @@ func ParseID(id string) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q is not a backup's ID: it must look like 20260131T235959Z-0a1b2c", id)
 }
 
-// IsBackup reports whether name is a valid backup ID.
-func IsBackup(name string) bool {
+// IsBackupID reports whether name is a valid backup ID.
+func IsBackupID(name string) bool {
 	_, err := ParseID(name)
 	return err == nil
 }
 
-// CheckTop is an error where the names are those in a directory within a repository: a repository in
-// a repository would hold backups that nobody finds.
+// CheckTop returns an error if the directory that contains names is a cluster's or a backup's directory instead of a
+// repository's root. Backups in such a nested repository would never be found. shown is the directory's URL, from which
+// the error derives the right one.
 func CheckTop(shown string, names []string) error {
-	// CheckTop returns an error if the directory with the entries names is a cluster's or a backup's directory instead
-	// of a repository's root. Backups in such a nested repository would never be found. shown is the directory's URL,
-	// from which the error derives the right one.
 	u, err := url.Parse(shown)
 	if err != nil {
 		return nil
 	}
 	u.Path = strings.TrimSuffix(u.Path, "/")
 	switch {
-	case IsBackup(path.Base(u.Path)) && slices.Contains(names, ManifestName):
+	case IsBackupID(path.Base(u.Path)) && slices.Contains(names, ManifestName):
 		u.Path = path.Dir(path.Dir(u.Path))
-	case slices.ContainsFunc(names, IsBackup):
+	case slices.ContainsFunc(names, IsBackupID):
 		u.Path = path.Dir(u.Path)
 	default:
 		return nil

@@ -14,9 +14,9 @@ func Key(recipient string) string {
 }
 
 // Same reports whether two lists contain the same public keys, ignoring order, duplicates and comments.
-func Same(a, b []string) bool { return slices.Equal(keys(a), keys(b)) }
+func Same(a, b []string) bool { return slices.Equal(sortedUniqueKeys(a), sortedUniqueKeys(b)) }
 
-func keys(list []string) []string {
+func sortedUniqueKeys(list []string) []string {
 	var out []string
 	for _, r := range list {
 		out = append(out, Key(r))

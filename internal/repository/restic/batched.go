@@ -14,20 +14,20 @@ const batchDelay = time.Millisecond
 // flush would wake the five processes between requeen and restic.
 type batchedConn struct {
 	net.Conn
-	mu        sync.Mutex
-	buffer    *bufio.Writer
-	isPending bool
+	mu               sync.Mutex
+	buffer           *bufio.Writer
+	isFlushScheduled bool
 }
 
-func batched(conn net.Conn) net.Conn {
-	return &batchedConn{Conn: conn, buffer: bufio.NewWriterSize(conn, copyBuffer)}
+func newBatchedConn(conn net.Conn) net.Conn {
+	return &batchedConn{Conn: conn, buffer: bufio.NewWriterSize(conn, copyBufferBytes)}
 }
 
 func (c *batchedConn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.isPending {
-		c.isPending = true
+	if !c.isFlushScheduled {
+		c.isFlushScheduled = true
 		time.AfterFunc(batchDelay, c.flush)
 	}
 	return c.buffer.Write(p)
@@ -36,6 +36,6 @@ func (c *batchedConn) Write(p []byte) (int, error) {
 func (c *batchedConn) flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.isPending = false
+	c.isFlushScheduled = false
 	_ = c.buffer.Flush() // the next Write returns the error
 }

@@ -12,42 +12,43 @@ import (
 )
 
 const (
-	// sampledPacks is the sampling interval: one in this many packs is read back, although the storage has verified its
-	// checksum.
-	sampledPacks = 32
-	// smallestChecked is the size of the smallest pack that is sent with a checksum. A run that has only smaller packs
-	// does not need to test whether the storage verifies checksums.
-	smallestChecked = 64 << 10
-	// largestChecked is the size of the largest pack that is sent with a checksum, which requires holding it in memory.
-	// restic's packs exceed packSize by at most one blob.
-	largestChecked = 2 * packSize
-	// checksumProbe is the name of the file that is sent with a wrong checksum, to test whether the storage rejects it.
-	checksumProbe = ".requeen-checksum"
+	// packReadBackInterval is the sampling interval: one in this many packs is read back, although the storage has
+	// verified its checksum.
+	packReadBackInterval = 32
+	// minChecksummedPackBytes is the size of the smallest pack that is sent with a checksum. A run that has only
+	// smaller packs does not need to test whether the storage verifies checksums.
+	minChecksummedPackBytes = 64 << 10
+	// maxChecksummedPackBytes is the size of the largest pack that is sent with a checksum, which requires holding it
+	// in memory. restic's packs exceed targetPackSize by at most one blob.
+	maxChecksummedPackBytes = 2 * targetPackSize
+	// checksumProbeName is the name of the file that is sent with a wrong checksum, to test whether the storage rejects
+	// it.
+	checksumProbeName = ".requeen-checksum"
 )
 
 // putPack stores a pack and returns its size. size is negative if it is unknown. If the storage verifies checksums,
 // only a sample of the packs is read back; otherwise every pack is.
 func (s *server) putPack(ctx context.Context, id string, body io.Reader, size int64) (int64, error) {
 	checker, isChecker := store.As[store.Checker](s.Store)
-	isSuitableSize := size >= smallestChecked && size <= largestChecked
-	if !isSuitableSize || !isChecker || !checker.ChecksUploads(ctx, s.Prefix+checksumProbe) {
-		return s.put(ctx, dataDir, id, body)
+	isSuitableSize := size >= minChecksummedPackBytes && size <= maxChecksummedPackBytes
+	if !isSuitableSize || !isChecker || !checker.ChecksUploads(ctx, s.Prefix+checksumProbeName) {
+		return s.writeAndVerifyFile(ctx, dataDir, id, body)
 	}
-	if size >= packSize {
+	if size >= targetPackSize {
 		defer process.LimitGarbage()()
 	}
-	content, release, err := s.receive(ctx, body, size)
+	content, release, err := s.receivePack(ctx, body, size)
 	if err != nil {
 		return 0, err
 	}
 	defer release()
 	sum := sha256.Sum256(content)
-	if hex.EncodeToString(sum[:]) != id || store.PutChecked(ctx, s.Store, s.key(dataDir, id), content, sum) != nil {
+	if hex.EncodeToString(sum[:]) != id || store.PutChecked(ctx, s.Store, s.fileKey(dataDir, id), content, sum) != nil {
 		// The ordinary upload rejects content that does not match its ID, and waits for an unreachable storage.
-		return s.put(ctx, dataDir, id, bytes.NewReader(content))
+		return s.writeAndVerifyFile(ctx, dataDir, id, bytes.NewReader(content))
 	}
-	if s.packs.Add(1)%sampledPacks == 0 {
-		return size, s.compare(ctx, dataDir, id)
+	if s.checksummedPackCount.Add(1)%packReadBackInterval == 0 {
+		return size, s.verifyFileDigest(ctx, dataDir, id)
 	}
 	return size, nil
 }

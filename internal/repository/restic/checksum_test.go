@@ -55,7 +55,7 @@ func (b *checksumBucket) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 
 func (b *checksumBucket) store(name string, q *http.Request) (refusal string) {
 	body, _ := io.ReadAll(q.Body)
-	if name == checksumProbe {
+	if name == checksumProbeName {
 		b.probes++
 	} else if b.uploads++; b.uploads <= b.corruptsOnTheWay {
 		body[0]++
@@ -64,7 +64,7 @@ func (b *checksumBucket) store(name string, q *http.Request) (refusal string) {
 	switch {
 	case b.refusal != "" && IsID(sha):
 		return b.refusal
-	case b.comparesSHA256 && IsID(sha) && sha != idOf(body):
+	case b.comparesSHA256 && IsID(sha) && sha != contentID(body):
 		return "XAmzContentSHA256Mismatch"
 	case b.comparesMD5 && sentMD5 != "" && sentMD5 != base64.StdEncoding.EncodeToString(actualMD5[:]):
 		return "BadDigest"
@@ -90,7 +90,7 @@ func openBucket(t *testing.T, how behaviour) (*checksumBucket, Repository) {
 }
 
 func TestChecksumsReplaceTheReadBack(t *testing.T) {
-	const all = sampledPacks
+	const all = packReadBackInterval
 	for name, c := range map[string]struct {
 		behaviour
 		probes, uploads, reads int
@@ -110,10 +110,10 @@ func TestChecksumsReplaceTheReadBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, r := openBucket(t, c.behaviour)
-			_, err := r.serve(t.Context(), Access{}, func(ctx context.Context, s *server) (err error) {
+			_, err := r.withServer(t.Context(), Access{}, func(ctx context.Context, s *server) (err error) {
 				for i := 0; i < all && err == nil; i++ {
-					pack := strings.Repeat(fmt.Sprint(i), smallestChecked*(1+i%3)) + "." + fmt.Sprint(i)
-					err = s.add(ctx, dataDir, digest(pack), strings.NewReader(pack), int64(len(pack)))
+					pack := strings.Repeat(fmt.Sprint(i), minChecksummedPackBytes*(1+i%3)) + "." + fmt.Sprint(i)
+					err = s.addFile(ctx, dataDir, digest(pack), strings.NewReader(pack), int64(len(pack)))
 				}
 				return err
 			})
@@ -136,11 +136,11 @@ func TestChecksumsReplaceTheReadBack(t *testing.T) {
 
 func TestChecksumsAreOnlyForPacksWithTheRightName(t *testing.T) {
 	b, r := openBucket(t, behaviour{comparesSHA256: true})
-	if _, err := ask(t.Context(), r, Access{MayAdd: true}, http.MethodPost, "data/"+digest("old"), strings.Repeat("x", smallestChecked)); err == nil || b.uploads > 0 {
+	if _, err := ask(t.Context(), r, Access{MayAdd: true}, http.MethodPost, "data/"+digest("old"), strings.Repeat("x", minChecksummedPackBytes)); err == nil || b.uploads > 0 {
 		t.Errorf("a pack with a wrong name: %d uploads, %v", b.uploads, err)
 	}
 	for i, dir := range []string{indexDir, snapshotsDir} {
-		content := strings.Repeat(dir, smallestChecked)
+		content := strings.Repeat(dir, minChecksummedPackBytes)
 		if _, err := ask(t.Context(), r, Access{MayAdd: true}, http.MethodPost, dir+"/"+digest(content), content); err != nil || b.reads != i+1 {
 			t.Errorf("%s is not read back: %v", dir, err)
 		}

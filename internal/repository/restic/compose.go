@@ -16,14 +16,14 @@ import (
 // Folder describes one top-level directory of a composed snapshot. Folders with the same Name are merged.
 type Folder struct {
 	Name string
-	// Snapshot is the ID of the snapshot that supplies the folder's content. From is the top-level directory of that
-	// snapshot to take, or "" for its root.
+	// These are the ID of the snapshot that supplies the folder's content, and the top-level directory to take from it.
+	// The directory "" is its root.
 	Snapshot, From string
 	// Holds is the name of the directory or file that the folder must contain. Without that entry the folder is left
 	// out.
 	Holds string
-	// Pieces are names of files in From. If there are any, the folder contains only the file Holds, which is their
-	// concatenation.
+	// Pieces are names of files in the snapshot's directory. If there are any, the folder contains only its required
+	// entry, which is the concatenation of these files.
 	Pieces []string
 	// Changes are entries that override those of Snapshot. Their paths are relative to the folder.
 	Changes []changes.Entry
@@ -31,7 +31,7 @@ type Folder struct {
 	// Lacks is set by Compose to a required path that is in neither Snapshot nor Changes. It stays "" if none is
 	// missing.
 	Lacks string
-	// IsAbsent is set by Compose if it has left the folder out because the entry Holds is missing.
+	// IsAbsent is set by Compose if it has left the folder out because its required entry is missing.
 	IsAbsent bool
 }
 
@@ -49,42 +49,42 @@ type Composition struct {
 // CopiesDir is the snapshot directory that holds the copies of files that changed while restic was reading them.
 const CopiesDir = "changed"
 
-// Compose stores the snapshot that c describes, and sets Lacks and IsAbsent in c's folders.
+// Compose stores the snapshot that c describes, and records in c's folders what was missing.
 func (r Repository) Compose(ctx context.Context, c *Composition) (Added, error) {
-	return r.serve(ctx, Access{MayAdd: true}, func(ctx context.Context, s *server) error {
-		w := &composer{trees: trees{Repository: r, server: s}, tops: map[string]directory{}}
-		if err := w.readKey(ctx); err != nil {
+	return r.withServer(ctx, Access{MayAdd: true}, func(ctx context.Context, s *server) error {
+		w := &snapshotComposer{treeStore: treeStore{Repository: r, server: s}, snapshotRoots: map[string]directory{}}
+		if err := w.loadMasterKey(ctx); err != nil {
 			return err
 		}
-		if err := w.readIndex(ctx); err != nil {
+		if err := w.loadTreeLocations(ctx); err != nil {
 			return err
 		}
 		return w.compose(ctx, c)
 	})
 }
 
-// composer reads the directories of existing snapshots, and builds new snapshots from them.
-type composer struct {
-	trees
-	tops   map[string]directory // caches the root directory of each snapshot, by snapshot ID
-	copies map[string]directory // the top-level directories of Composition.Copies, by name
+// snapshotComposer reads the directories of existing snapshots, and builds new snapshots from them.
+type snapshotComposer struct {
+	treeStore
+	snapshotRoots     map[string]directory // caches the root directory of each snapshot, by snapshot ID
+	changedFileCopies map[string]directory // the top-level directories of Composition.Copies, by name
 }
 
-func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
+func (w *snapshotComposer) compose(ctx context.Context, c *Composition) (err error) {
 	if c.Copies != "" {
-		if err := w.readCopies(ctx, c.Copies); err != nil {
+		if err := w.loadChangedFileCopies(ctx, c.Copies); err != nil {
 			return err
 		}
 	}
 	top, contents := directory{}, map[string]directory{}
 	for i := range c.Folders {
 		f := &c.Folders[i]
-		content, err := w.directoryOf(ctx, f.Snapshot, f.From)
+		content, err := w.readTopLevelDirectory(ctx, f.Snapshot, f.From)
 		if len(f.Pieces) > 0 {
-			content = joined(content, f.Holds, f.Pieces)
+			content = directoryWithConcatenatedFile(content, f.Holds, f.Pieces)
 		}
 		if err == nil {
-			content, err = w.merge(ctx, f, content, changeTree(f.Changes))
+			content, err = w.applyDirectoryChanges(ctx, f, content, buildChangeTree(f.Changes))
 		}
 		if err != nil {
 			return err
@@ -97,50 +97,50 @@ func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
 		contents[f.Name] = content
 	}
 	for _, name := range slices.Sorted(maps.Keys(contents)) {
-		id, err := w.addTree(ctx, contents[name].text())
+		id, err := w.addTree(ctx, contents[name].treeJSON())
 		if err != nil {
 			return err
 		}
-		top[name] = folderNode(name).with("subtree", quoted(id))
+		top[name] = folderNode(name).withField("subtree", jsonString(id))
 	}
-	id, err := w.addTree(ctx, top.text())
+	id, err := w.addTree(ctx, top.treeJSON())
 	if err == nil {
-		err = w.finish(ctx)
+		err = w.flushPackAndIndex(ctx)
 	}
 	if err != nil {
 		return err
 	}
 	// Strings and a time always encode.
 	text, _ := json.Marshal(snapshotFile{Time: c.Time, Tree: id, Paths: []string{"/"}, Hostname: c.Host})
-	return w.writeJSON(ctx, snapshotsDir, text)
+	return w.writeEncryptedJSON(ctx, snapshotsDir, text)
 }
 
-// readCopies loads the top-level directories of the snapshot that holds the copies of changed files.
-func (w *composer) readCopies(ctx context.Context, snapshot string) error {
-	top, err := w.directoryOf(ctx, snapshot, "")
+// loadChangedFileCopies loads the top-level directories of the snapshot that holds the copies of changed files.
+func (w *snapshotComposer) loadChangedFileCopies(ctx context.Context, snapshot string) error {
+	top, err := w.readTopLevelDirectory(ctx, snapshot, "")
 	if err != nil {
 		return err
 	}
-	w.copies = map[string]directory{}
+	w.changedFileCopies = map[string]directory{}
 	for name := range top {
-		if w.copies[name], err = w.directoryOf(ctx, snapshot, name); err != nil {
+		if w.changedFileCopies[name], err = w.readTopLevelDirectory(ctx, snapshot, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// copyNamed returns the node of a changed file's copy, or nil if there is no copy of that name.
-func (w *composer) copyNamed(name string) node {
+// changedFileCopy returns the node of a changed file's copy, or nil if there is no copy of that name.
+func (w *snapshotComposer) changedFileCopy(name string) rawNode {
 	if dir, file, hasDirectory := strings.Cut(name, "/"); hasDirectory {
-		return w.copies[dir][file]
+		return w.changedFileCopies[dir][file]
 	}
-	return w.copies[CopiesDir][name]
+	return w.changedFileCopies[CopiesDir][name]
 }
 
-// joined returns a directory whose only file, name, is the concatenation of the files in from that pieces lists. The
-// directory is empty if a piece is missing.
-func joined(from directory, name string, pieces []string) directory {
+// directoryWithConcatenatedFile returns a directory whose only file, name, is the concatenation of the files in from
+// that pieces lists. The directory is empty if a piece is missing.
+func directoryWithConcatenatedFile(from directory, name string, pieces []string) directory {
 	var file nodeFields
 	blobs := []string{}
 	for _, piece := range pieces {
@@ -148,10 +148,10 @@ func joined(from directory, name string, pieces []string) directory {
 			return directory{}
 		}
 		file.Size += from[piece].fields().Size
-		blobs = append(blobs, from[piece].blobs()...)
+		blobs = append(blobs, from[piece].blobIDs()...)
 	}
 	file.Content, _ = json.Marshal(blobs) // strings always encode
-	return directory{name: newNode(&changes.Entry{Path: name, Mode: 0o600, Modified: madeUpTime, Links: 1}, file)}
+	return directory{name: newNode(&changes.Entry{Path: name, Mode: 0o600, Modified: placeholderTime, Links: 1}, file)}
 }
 
 type snapshotFile struct {
@@ -161,30 +161,30 @@ type snapshotFile struct {
 	Hostname string    `json:"hostname,omitempty"`
 }
 
-// directoryOf returns the top-level directory name of a snapshot, or the snapshot's root if name is "". A missing
-// directory is returned as an empty one.
-func (w *composer) directoryOf(ctx context.Context, snapshot, name string) (directory, error) {
-	if w.tops[snapshot] == nil {
+// readTopLevelDirectory returns the top-level directory name of a snapshot, or the snapshot's root if name is "". A
+// missing directory is returned as an empty one.
+func (w *snapshotComposer) readTopLevelDirectory(ctx context.Context, snapshot, name string) (directory, error) {
+	if w.snapshotRoots[snapshot] == nil {
 		var file snapshotFile
-		text, err := w.readJSON(ctx, snapshotsDir, snapshot)
+		text, err := w.readEncryptedJSON(ctx, snapshotsDir, snapshot)
 		if err == nil {
 			err = json.Unmarshal(text, &file)
 		}
 		if err == nil {
-			w.tops[snapshot], err = w.directory(ctx, file.Tree)
+			w.snapshotRoots[snapshot], err = w.readDirectory(ctx, file.Tree)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
 	if name == "" {
-		return maps.Clone(w.tops[snapshot]), nil
+		return maps.Clone(w.snapshotRoots[snapshot]), nil
 	}
-	return w.directory(ctx, w.tops[snapshot][name].fields().Subtree)
+	return w.readDirectory(ctx, w.snapshotRoots[snapshot][name].fields().Subtree)
 }
 
-// directory returns the entries of the tree with an ID. For the ID "" it returns an empty directory.
-func (w *composer) directory(ctx context.Context, id string) (directory, error) {
+// readDirectory returns the entries of the tree with an ID. For the ID "" it returns an empty directory.
+func (w *snapshotComposer) readDirectory(ctx context.Context, id string) (directory, error) {
 	if id == "" {
 		return directory{}, nil
 	}
@@ -195,34 +195,35 @@ func (w *composer) directory(ctx context.Context, id string) (directory, error) 
 	return parseDirectory(text)
 }
 
-// change is a node in the tree of changed paths. Its entry is nil for a directory that only leads to changed entries.
-type change struct {
-	path  string
-	entry *changes.Entry
-	below map[string]*change
+// changeNode is a node in the tree of changed paths. Its entry is nil for a directory that only leads to changed
+// entries.
+type changeNode struct {
+	path     string
+	entry    *changes.Entry
+	children map[string]*changeNode
 }
 
-// changeTree arranges a list of changed entries by their paths, and returns the root.
-func changeTree(list []changes.Entry) *change {
-	top := &change{below: map[string]*change{}}
+// buildChangeTree arranges a list of changed entries by their paths, and returns the root.
+func buildChangeTree(list []changes.Entry) *changeNode {
+	top := &changeNode{children: map[string]*changeNode{}}
 	for i := range list {
 		at := top
 		for name := range strings.SplitSeq(list[i].Path, "/") {
-			if at.below[name] == nil {
-				at.below[name] = &change{path: path.Join(at.path, name), below: map[string]*change{}}
+			if at.children[name] == nil {
+				at.children[name] = &changeNode{path: path.Join(at.path, name), children: map[string]*changeNode{}}
 			}
-			at = at.below[name]
+			at = at.children[name]
 		}
 		at.entry = &list[i]
 	}
 	return top
 }
 
-// merge applies the changes below c to the directory content, and returns the result. If the directory itself has
-// changed, only the names that its entry lists are kept.
-func (w *composer) merge(ctx context.Context, f *Folder, content directory, c *change) (directory, error) {
-	for _, name := range slices.Sorted(maps.Keys(c.below)) {
-		n, err := w.changed(ctx, f, content[name], c.below[name])
+// applyDirectoryChanges applies the changes below c to the directory content, and returns the result. If the directory
+// itself has changed, only the names that its entry lists are kept.
+func (w *snapshotComposer) applyDirectoryChanges(ctx context.Context, f *Folder, content directory, c *changeNode) (directory, error) {
+	for _, name := range slices.Sorted(maps.Keys(c.children)) {
+		n, err := w.applyEntryChange(ctx, f, content[name], c.children[name])
 		if err != nil {
 			return nil, err
 		}
@@ -244,18 +245,18 @@ func (w *composer) merge(ctx context.Context, f *Folder, content directory, c *c
 	return listed, nil
 }
 
-// changed returns the node that results from applying c to restic's node old, or nil if there is none. old is nil if
-// the snapshot lacks the entry.
-func (w *composer) changed(ctx context.Context, f *Folder, old node, c *change) (node, error) {
+// applyEntryChange returns the node that results from applying c to restic's node old, or nil if there is none. old is
+// nil if the snapshot lacks the entry.
+func (w *snapshotComposer) applyEntryChange(ctx context.Context, f *Folder, old rawNode, c *changeNode) (rawNode, error) {
 	e, subtree := c.entry, old.fields().Subtree
 	switch {
 	case e != nil && e.IsStale: // a different ctime makes the next backup read the file again
-		return old.with("ctime", quoted(time.Time{}.Format(time.RFC3339))), nil
+		return old.withField("ctime", jsonString(time.Time{}.Format(time.RFC3339))), nil
 	case e != nil && e.Mode.IsRegular():
-		if w.copyNamed(e.Copy) == nil {
+		if w.changedFileCopy(e.Copy) == nil {
 			return nil, fmt.Errorf("restic has not stored the copy of %s/%s", f.Name, e.Path)
 		}
-		return newNode(e, w.copyNamed(e.Copy).fields()), nil
+		return newNode(e, w.changedFileCopy(e.Copy).fields()), nil
 	case e != nil && !e.Mode.IsDir():
 		return newNode(e, nodeFields{}), nil
 	case e != nil:
@@ -264,12 +265,12 @@ func (w *composer) changed(ctx context.Context, f *Folder, old node, c *change) 
 		f.Lacks = c.path
 		return nil, nil
 	}
-	content, err := w.directory(ctx, subtree)
+	content, err := w.readDirectory(ctx, subtree)
 	if err == nil {
-		content, err = w.merge(ctx, f, content, c)
+		content, err = w.applyDirectoryChanges(ctx, f, content, c)
 	}
 	if err == nil {
-		subtree, err = w.addTree(ctx, content.text())
+		subtree, err = w.addTree(ctx, content.treeJSON())
 	}
-	return old.with("subtree", quoted(subtree)), err
+	return old.withField("subtree", jsonString(subtree)), err
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// BeginLike creates the repository with the keys and the configuration of from, unless it already exists. The same
-// snapshot file, and therefore the same snapshot ID, is then valid in both repositories.
-func (r Repository) BeginLike(ctx context.Context, from Repository) error {
+// CreateWithKeysOf creates the repository with the keys and the configuration of from, unless it already exists. The
+// same snapshot file, and therefore the same snapshot ID, is then valid in both repositories.
+func (r Repository) CreateWithKeysOf(ctx context.Context, from Repository) error {
 	if exists, err := r.Exists(ctx); err != nil || exists {
 		return err
 	}
-	keys, err := from.files(ctx, keysDir)
+	keys, err := from.listFiles(ctx, keysDir)
 	if err == nil && len(keys) == 0 {
 		err = fmt.Errorf("%w: its key is missing", ErrDamaged)
 	}
@@ -39,12 +39,12 @@ func (r Repository) BeginLike(ctx context.Context, from Repository) error {
 
 // copyFile durably copies a small file from another repository, unless this one already has an intact copy.
 func (r Repository) copyFile(ctx context.Context, from Repository, dir, id string) error {
-	if err := r.compare(ctx, dir, id); !errors.Is(err, ErrDamaged) {
+	if err := r.verifyFileDigest(ctx, dir, id); !errors.Is(err, ErrDamaged) {
 		return err
 	}
-	content, err := store.ReadAll(ctx, from.Store, from.key(dir, id), store.RecordLimit<<4)
+	content, err := store.ReadAll(ctx, from.Store, from.fileKey(dir, id), store.RecordLimit<<4)
 	if err == nil {
-		_, err = r.put(ctx, dir, id, bytes.NewReader(content))
+		_, err = r.writeAndVerifyFile(ctx, dir, id, bytes.NewReader(content))
 	}
 	if err != nil {
 		return err
@@ -52,19 +52,19 @@ func (r Repository) copyFile(ctx context.Context, from Repository, dir, id strin
 	return r.Store.Settle(ctx, r.Prefix+dir+"/")
 }
 
-// Copy copies a snapshot under the same ID from the repository that was passed to BeginLike. It transfers only the
-// missing chunks, and returns an ErrDamaged if either repository is damaged.
-func (r Repository) Copy(ctx context.Context, from Repository, snapshot string, reads func(int64)) error {
-	added, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, MayAdd: true, Reads: reads},
-		Command{Args: []string{"copy", "--quiet", snapshot}, From: &from})
+// CopySnapshot copies a snapshot under the same ID from the repository that was passed to CreateWithKeysOf. It
+// transfers only the missing chunks, and returns an ErrDamaged if either repository is damaged.
+func (r Repository) CopySnapshot(ctx context.Context, from Repository, snapshot string, reads func(int64)) error {
+	added, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, MayAdd: true, OnBytesRead: reads},
+		Command{Args: []string{"copy", "--quiet", snapshot}, CopySource: &from})
 	if err != nil {
-		return r.explain(ctx, err)
+		return r.diagnoseReadFailure(ctx, err)
 	}
 	if err := r.copyFile(ctx, from, snapshotsDir, snapshot); err != nil {
 		return err
 	}
 	for _, own := range added.Snapshots { // restic stores its copy of the snapshot under a different ID
-		if err := r.Store.Remove(ctx, r.key(snapshotsDir, own)); err != nil && !errors.Is(err, store.ErrDeclined) {
+		if err := r.Store.Remove(ctx, r.fileKey(snapshotsDir, own)); err != nil && !errors.Is(err, store.ErrDeclined) {
 			return err
 		}
 	}

@@ -22,12 +22,12 @@ import (
 )
 
 // NewPassword returns a password of 256 random bits.
-func NewPassword() string { return hex.EncodeToString(random(32)) }
+func NewPassword() string { return hex.EncodeToString(randomBytes(32)) }
 
 // IsPassword reports whether text has the format of the passwords that NewPassword returns.
 func IsPassword(text string) bool { return IsID(text) }
 
-func random(n int) []byte {
+func randomBytes(n int) []byte {
 	b := make([]byte, n)
 	_, _ = rand.Read(b) // rand.Read never fails
 	return b
@@ -42,8 +42,8 @@ func (r Repository) Exists(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// configuration is the decrypted content of a restic repository's config file.
-type configuration struct {
+// repositoryConfig is the decrypted content of a restic repository's config file.
+type repositoryConfig struct {
 	Version    int         `json:"version"`
 	ID         string      `json:"id"`
 	Polynomial chunker.Pol `json:"chunker_polynomial"`
@@ -52,29 +52,29 @@ type configuration struct {
 // Create initializes a new repository. Its prefix must never have been used. Create does not run restic init, which
 // would spend seconds on stretching the password.
 func (r Repository) Create(ctx context.Context) error {
-	if _, err := Program(); err != nil { // fail early, because restic is needed to check each snapshot
+	if _, err := ExecutablePath(); err != nil { // fail early, because restic is needed to check each snapshot
 		return err
 	}
 	polynomial, err := chunker.RandomPolynomial()
 	if err != nil {
 		return err
 	}
-	master := masterKey{Encrypt: random(32)}
-	master.MAC.K, master.MAC.R = random(16), random(16)
+	master := masterKey{Encrypt: randomBytes(32)}
+	master.MAC.K, master.MAC.R = randomBytes(16), randomBytes(16)
 	key, err := newKeyFile(master, r.Password)
 	if err != nil {
 		return err
 	}
 	// Strings and numbers always encode.
-	config, _ := json.Marshal(configuration{Version: 2, ID: hex.EncodeToString(random(32)), Polynomial: polynomial})
-	return r.begin(ctx, key, master.seal(config))
+	config, _ := json.Marshal(repositoryConfig{Version: 2, ID: hex.EncodeToString(randomBytes(32)), Polynomial: polynomial})
+	return r.writeKeyAndConfig(ctx, key, master.encrypt(config))
 }
 
-// begin durably stores the key file and then the config file. The config comes last, because its presence means that
-// the repository exists.
-func (r Repository) begin(ctx context.Context, key, config []byte) error {
+// writeKeyAndConfig durably stores the key file and then the config file. The config comes last, because its presence
+// means that the repository exists.
+func (r Repository) writeKeyAndConfig(ctx context.Context, key, config []byte) error {
 	id := sha256.Sum256(key)
-	if _, err := r.put(ctx, keysDir, hex.EncodeToString(id[:]), bytes.NewReader(key)); err != nil {
+	if _, err := r.writeAndVerifyFile(ctx, keysDir, hex.EncodeToString(id[:]), bytes.NewReader(key)); err != nil {
 		return err
 	}
 	if err := r.Store.Settle(ctx, r.Prefix+keysDir+"/"); err != nil {
@@ -102,9 +102,9 @@ type keyFile struct {
 // stretching adds no security to a password of 256 random bits.
 func newKeyFile(key masterKey, password string) ([]byte, error) {
 	master, _ := json.Marshal(key) // byte slices always encode
-	k := keyFile{Created: time.Now(), KDF: "scrypt", N: 1024, R: 8, P: 1, Salt: random(64)}
-	iv := random(aes.BlockSize)
-	sealed, sum, err := k.crypt(password, iv, master)
+	k := keyFile{Created: time.Now(), KDF: "scrypt", N: 1024, R: 8, P: 1, Salt: randomBytes(64)}
+	iv := randomBytes(aes.BlockSize)
+	sealed, sum, err := k.applyCipher(password, iv, master)
 	if err != nil {
 		return nil, err
 	}
@@ -112,21 +112,21 @@ func newKeyFile(key masterKey, password string) ([]byte, error) {
 	return json.Marshal(k)
 }
 
-// openKey parses a key file and decrypts it with the password. master is the master key as JSON.
-func openKey(file []byte, password string) (k keyFile, master []byte, err error) {
+// decryptKeyFile parses a key file and decrypts it with the password. master is the master key as JSON.
+func decryptKeyFile(file []byte, password string) (k keyFile, master []byte, err error) {
 	const nonce, tag = aes.BlockSize, poly1305.TagSize
 	if err := json.Unmarshal(file, &k); err != nil || len(k.Data) <= nonce+tag {
 		return k, nil, errors.Join(errors.New("restic's key has an unknown form"), err)
 	}
-	if master, _, err = k.crypt(password, k.Data[:nonce], k.Data[nonce:len(k.Data)-tag]); err != nil || !json.Valid(master) {
+	if master, _, err = k.applyCipher(password, k.Data[:nonce], k.Data[nonce:len(k.Data)-tag]); err != nil || !json.Valid(master) {
 		return k, nil, errors.Join(errors.New("restic's key does not open"), err)
 	}
 	return k, master, nil
 }
 
-// crypt applies AES-256-CTR to in, with a key that is derived from the password. It returns the result and its
+// applyCipher applies AES-256-CTR to in, with a key that is derived from the password. It returns the result and its
 // Poly1305-AES tag, as restic's design document describes.
-func (k keyFile) crypt(password string, nonce, in []byte) (out []byte, tag [poly1305.TagSize]byte, err error) {
+func (k keyFile) applyCipher(password string, nonce, in []byte) (out []byte, tag [poly1305.TagSize]byte, err error) {
 	derived, err := scrypt.Key([]byte(password), k.Salt, k.N, k.R, k.P, 64)
 	if err != nil {
 		return nil, tag, err

@@ -17,46 +17,46 @@ import (
 // It finds out what was added by listing the repository before and after. The new index and snapshot files are read
 // back, but the packs are not.
 //
-// Such a restic leaves its lock in the storage if it is killed. The caller prevents concurrent runs, so Direct removes
-// all existing locks as stale.
-func (r Repository) Direct(ctx context.Context, run Remote) (Added, error) {
-	settings, err := r.settings(ctx)
+// Such a restic leaves its lock in the storage if it is killed. The caller prevents concurrent runs, so all existing
+// locks are stale, and are removed first.
+func (r Repository) Direct(ctx context.Context, run RemoteRunner) (Added, error) {
+	settings, err := r.directAccessSettings(ctx)
 	if err != nil {
 		return Added{}, err
 	}
-	before, err := r.content(ctx)
+	before, err := r.listFilesByDirectory(ctx)
 	if err != nil {
 		return Added{}, err
 	}
 	for _, lock := range before[locksDir] {
 		// A lock that the storage refuses to delete is harmless, because it blocks no backup.
-		if err := r.Store.Remove(ctx, r.key(locksDir, lock.Name)); err != nil && !errors.Is(err, store.ErrDeclined) {
+		if err := r.Store.Remove(ctx, r.fileKey(locksDir, lock.Name)); err != nil && !errors.Is(err, store.ErrDeclined) {
 			return Added{}, err
 		}
 	}
-	if err := r.runWith(ctx, settings, io.Discard, run); err != nil {
+	if err := r.runWithDirectAccess(ctx, settings, io.Discard, run); err != nil {
 		return Added{}, err
 	}
-	return r.addedSince(ctx, before)
+	return r.verifyAddedSince(ctx, before)
 }
 
-// Share lets the restic that run starts on a host read straight from the storage, bypassing requeen. written is called
-// with the number of bytes that this restic has restored so far.
-func (r Repository) Share(ctx context.Context, written func(int64), run Remote) error {
-	settings, err := r.settings(ctx)
+// RunDirectRestore lets the restic that run starts on a host read straight from the storage, bypassing requeen. written
+// is called with the number of bytes that this restic has restored so far.
+func (r Repository) RunDirectRestore(ctx context.Context, written func(int64), run RemoteRunner) error {
+	settings, err := r.directAccessSettings(ctx)
 	if err != nil {
 		return err
 	}
-	return r.runWith(ctx, settings, &countLines{report: written}, run)
+	return r.runWithDirectAccess(ctx, settings, &progressLineWriter{report: written}, run)
 }
 
-// countLines is a writer that parses each line as a decimal number, and passes the number to report.
-type countLines struct {
+// progressLineWriter is a writer that parses each line as a decimal number, and passes the number to report.
+type progressLineWriter struct {
 	report func(int64)
 	number int64
 }
 
-func (c *countLines) Write(p []byte) (int, error) {
+func (c *progressLineWriter) Write(p []byte) (int, error) {
 	for _, b := range p {
 		if b == '\n' {
 			c.report(c.number)
@@ -68,9 +68,9 @@ func (c *countLines) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// settings returns the environment variables, including credentials, with which a host's restic reaches the storage. It
-// returns an error for a storage that hosts can't reach.
-func (r Repository) settings(ctx context.Context) (map[string]string, error) {
+// directAccessSettings returns the environment variables, including credentials, with which a host's restic reaches the
+// storage. It returns an error for a storage that hosts can't reach.
+func (r Repository) directAccessSettings(ctx context.Context) (map[string]string, error) {
 	storage, ok := store.As[store.Shared](r.Store)
 	if !ok {
 		return nil, store.NotShared("they can't reach a directory of this machine")
@@ -78,20 +78,20 @@ func (r Repository) settings(ctx context.Context) (map[string]string, error) {
 	return storage.ResticSettings(ctx, strings.TrimSuffix(r.Prefix, "/"))
 }
 
-// runWith calls run for a restic that accesses the storage directly. said receives what the host writes to the
-// connection.
-func (r Repository) runWith(ctx context.Context, settings map[string]string, said io.Writer, run Remote) error {
+// runWithDirectAccess calls run for a restic that accesses the storage directly. hostOutput receives what the host
+// writes to the connection.
+func (r Repository) runWithDirectAccess(ctx context.Context, settings map[string]string, hostOutput io.Writer, run RemoteRunner) error {
 	silent, end := net.Pipe() // the host stops its restic when this pipe is closed
 	defer func() { _ = end.Close() }()
-	return run(ctx, login(r.Password, settings), struct {
+	return run(ctx, encodeCredentialsLine(r.Password, settings), struct {
 		io.Reader
 		io.Writer
-	}{silent, said})
+	}{silent, hostOutput})
 }
 
-// login encodes the password and the settings as one line for the host's script. The password is followed by NAME=VALUE
-// words, which are escaped for printf %b.
-func login(password string, settings map[string]string) string {
+// encodeCredentialsLine encodes the password and the settings as one line for the host's script. The password is
+// followed by NAME=VALUE words, which are escaped for printf %b.
+func encodeCredentialsLine(password string, settings map[string]string) string {
 	escape := strings.NewReplacer(`\`, `\\`, " ", `\0040`, "\t", `\0011`, "\n", `\0012`)
 	words := []string{password}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -100,37 +100,37 @@ func login(password string, settings map[string]string) string {
 	return strings.Join(words, " ")
 }
 
-// content lists the repository's locks, snapshots, indexes and packs, keyed by directory.
-func (r Repository) content(ctx context.Context) (map[string][]entry, error) {
-	all := map[string][]entry{}
+// listFilesByDirectory lists the repository's locks, snapshots, indexes and packs, keyed by directory.
+func (r Repository) listFilesByDirectory(ctx context.Context) (map[string][]fileEntry, error) {
+	all := map[string][]fileEntry{}
 	for _, dir := range []string{locksDir, snapshotsDir, indexDir, dataDir} {
 		var err error
-		if all[dir], err = r.files(ctx, dir); err != nil {
+		if all[dir], err = r.listFiles(ctx, dir); err != nil {
 			return nil, err
 		}
 	}
 	return all, nil
 }
 
-// addedSince returns what the repository has gained since the listing before. It verifies the new index and snapshot
-// files, and returns an error if there is no new snapshot.
-func (r Repository) addedSince(ctx context.Context, before map[string][]entry) (added Added, err error) {
+// verifyAddedSince returns what the repository has gained since the listing before. It verifies the new index and
+// snapshot files, and returns an error if there is no new snapshot.
+func (r Repository) verifyAddedSince(ctx context.Context, before map[string][]fileEntry) (added Added, err error) {
 	store.Refresh(ctx, r.Store, r.Prefix)
-	after, err := r.content(ctx)
+	after, err := r.listFilesByDirectory(ctx)
 	if err != nil {
 		return added, err
 	}
 	for _, dir := range []string{dataDir, indexDir, snapshotsDir} {
-		known := map[entry]bool{}
+		known := map[fileEntry]bool{}
 		for _, e := range before[dir] {
 			known[e] = true
 		}
-		for _, e := range slices.DeleteFunc(after[dir], func(e entry) bool { return known[e] }) {
+		for _, e := range slices.DeleteFunc(after[dir], func(e fileEntry) bool { return known[e] }) {
 			added.Bytes += e.Size
 			if dir == dataDir {
 				continue
 			}
-			if err := r.compare(ctx, dir, e.Name); err != nil {
+			if err := r.verifyFileDigest(ctx, dir, e.Name); err != nil {
 				return added, err
 			}
 			if dir == snapshotsDir {

@@ -83,7 +83,7 @@ func TestAHostFetchesPacksByLinksOrElseFromRequeen(t *testing.T) {
 		var said strings.Builder
 		s.server = server
 		s.read.Store(0)
-		_, err := r.Serve(t.Context(), Access{Snapshots: added.Snapshots, MayUseLinks: true, Reads: counted.Store}, func(ctx context.Context, _ string, conn io.ReadWriter) error {
+		_, err := r.Serve(t.Context(), Access{Snapshots: added.Snapshots, MayUsePresignedURLs: true, OnBytesRead: counted.Store}, func(ctx context.Context, _ string, conn io.ReadWriter) error {
 			return packs.Run(ctx, conn, &said, "restic", "restore", "--no-lock", "--no-cache", "--target="+target, added.Snapshots[0])
 		})
 		server.Close()
@@ -105,7 +105,7 @@ func TestHostsGetOnlyTheCertificatesOfTheCABundle(t *testing.T) {
 		t.Fatal(err)
 	}
 	answer := httptest.NewRecorder()
-	(&server{Repository: r}).sendAuthorities(answer, httptest.NewRequest(http.MethodGet, packs.AuthoritiesPath, nil))
+	(&server{Repository: r}).sendCACertificates(answer, httptest.NewRequest(http.MethodGet, packs.AuthoritiesPath, nil))
 	if !bytes.Equal(answer.Body.Bytes(), certificate) {
 		t.Errorf("the host gets %q", answer.Body)
 	}

@@ -24,7 +24,7 @@ type listedNode struct {
 	Target              string    `json:"linktarget"`
 }
 
-func (n listedNode) match() Match {
+func (n listedNode) toMatch() Match {
 	return Match{
 		Path: n.Name, IsDirectory: n.Type == "dir", IsSpecial: n.Type != "dir" && n.Type != "file",
 		Target: n.Target, Size: n.Size, Modified: n.Modified,
@@ -46,14 +46,14 @@ func parseListing(text []byte) (_ []listedNode, err error) {
 	return tree.Nodes, nil
 }
 
-// Directory returns the entries of the directory name in the source that a snapshot's folder holds. name is "" for the
-// source's root. It returns ErrNoDirectory if there is no such directory.
-func (s *Search) Directory(ctx context.Context, snapshot, folder, name string) ([]Match, error) {
-	sources, err := s.directoryOf(ctx, snapshot, folder)
+// ListDirectory returns the entries of the directory name in the source that a snapshot's folder holds. name is "" for
+// the source's root. It returns ErrNoDirectory if there is no such directory.
+func (s *Search) ListDirectory(ctx context.Context, snapshot, folder, name string) ([]Match, error) {
+	sources, err := s.readTopLevelDirectory(ctx, snapshot, folder)
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := parseListing(sources.text())
+	nodes, err := parseListing(sources.treeJSON())
 	if len(nodes) == 1 && nodes[0].Subtree != "" { // the source is a directory, not a single file
 		name = nodes[0].Name + "/" + name
 	}
@@ -70,5 +70,5 @@ func (s *Search) Directory(ctx context.Context, snapshot, folder, name string) (
 			return nil, err
 		}
 	}
-	return lists.Map(nodes, listedNode.match), err
+	return lists.Map(nodes, listedNode.toMatch), err
 }

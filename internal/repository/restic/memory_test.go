@@ -12,12 +12,12 @@ import (
 func TestIndexIsDecodedBlobByBlob(t *testing.T) {
 	const index = `{"supersedes":["0"],"packs":[{"id":"a","blobs":[{"id":"1"},{"id":"2"}]},{"id":"b","blobs":null},{"id":"c","blobs":[]},{"id":"d","blobs":[{"id":"3"}]}]}`
 	var got []string
-	visit := func(at place) { got = append(got, at.pack+at.ID) }
-	if err := visitPlaces([]byte(index), visit); err != nil || !slices.Equal(got, []string{"a1", "a2", "d3"}) {
+	visit := func(at blobLocation) { got = append(got, at.packID+at.ID) }
+	if err := visitBlobsInIndexJSON([]byte(index), visit); err != nil || !slices.Equal(got, []string{"a1", "a2", "d3"}) {
 		t.Errorf("%q, %v", got, err)
 	}
 	for end := range len(index) {
-		if visitPlaces([]byte(index[:end]), visit) == nil {
+		if visitBlobsInIndexJSON([]byte(index[:end]), visit) == nil {
 			t.Errorf("%s passes for a whole index", index[:end])
 		}
 	}
@@ -30,7 +30,7 @@ func TestKilledResticNamesMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("RQ_RESTIC", program)
-	err := run(t.Context(), Command{Args: []string{"check"}}, nil)
+	err := runLocalRestic(t.Context(), Command{Args: []string{"check"}}, nil)
 	if err == nil || !strings.Contains(err.Error(), "out of memory") || errors.As(err, new(*ExitError)) {
 		t.Errorf("got %v", err)
 	}

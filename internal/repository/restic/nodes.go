@@ -16,61 +16,61 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// node is the raw JSON of one entry of a restic tree, such as a file or a directory. Keeping the JSON preserves all
+// rawNode is the raw JSON of one entry of a restic tree, such as a file or a directory. Keeping the JSON preserves all
 // fields that any version of restic has written.
-type node []byte
+type rawNode []byte
 
 // nodeFields holds those fields of a tree entry that this package reads or writes.
 type nodeFields struct {
-	Name       string          `json:"name"` // escaped as by strconv.Quote, without the surrounding quotes
-	Type       string          `json:"type"`
-	Mode       fs.FileMode     `json:"mode,omitempty"`
-	Modified   time.Time       `json:"mtime"`
-	Accessed   time.Time       `json:"atime"`
-	Changed    time.Time       `json:"ctime"`
-	UID        uint32          `json:"uid"`
-	GID        uint32          `json:"gid"`
-	Inode      uint64          `json:"inode,omitempty"`
-	DeviceID   uint64          `json:"device_id,omitempty"`
-	Size       uint64          `json:"size,omitempty"`
-	Links      uint64          `json:"links,omitempty"`
-	Target     string          `json:"linktarget,omitempty"`
-	RawTarget  []byte          `json:"linktarget_raw,omitempty"`
-	Attributes []attribute     `json:"extended_attributes,omitempty"`
-	Device     uint64          `json:"device,omitempty"`
-	Content    json.RawMessage `json:"content"`
-	Subtree    string          `json:"subtree,omitempty"`
+	Name       string              `json:"name"` // escaped as by strconv.Quote, without the surrounding quotes
+	Type       string              `json:"type"`
+	Mode       fs.FileMode         `json:"mode,omitempty"`
+	Modified   time.Time           `json:"mtime"`
+	Accessed   time.Time           `json:"atime"`
+	Changed    time.Time           `json:"ctime"`
+	UID        uint32              `json:"uid"`
+	GID        uint32              `json:"gid"`
+	Inode      uint64              `json:"inode,omitempty"`
+	DeviceID   uint64              `json:"device_id,omitempty"`
+	Size       uint64              `json:"size,omitempty"`
+	Links      uint64              `json:"links,omitempty"`
+	Target     string              `json:"linktarget,omitempty"`
+	RawTarget  []byte              `json:"linktarget_raw,omitempty"`
+	Attributes []extendedAttribute `json:"extended_attributes,omitempty"`
+	Device     uint64              `json:"device,omitempty"`
+	Content    json.RawMessage     `json:"content"`
+	Subtree    string              `json:"subtree,omitempty"`
 }
 
-type attribute struct {
+type extendedAttribute struct {
 	Name  string `json:"name"`
 	Value []byte `json:"value"`
 }
 
 // fields decodes the node, and returns the zero value for a nil node. Decoding can't fail, because every other node has
 // been parsed before.
-func (n node) fields() (f nodeFields) {
+func (n rawNode) fields() (f nodeFields) {
 	_ = json.Unmarshal(n, &f)
 	return f
 }
 
-// linkedID returns the device and inode that all hard links to a regular file share. It returns the zero value for any
-// other entry, and for a file with only one link.
-func (f nodeFields) linkedID() changes.FileID {
+// hardLinkID returns the device and inode that all hard links to a regular file share. It returns the zero value for
+// any other entry, and for a file with only one link.
+func (f nodeFields) hardLinkID() changes.FileID {
 	if f.Type != nodeTypes[0] || f.Links <= 1 {
 		return changes.FileID{}
 	}
 	return changes.FileID{Device: f.DeviceID, Inode: f.Inode}
 }
 
-// blobs returns the IDs of the data blobs that make up a file's content, in order.
-func (f nodeFields) blobs() (ids []string) {
+// blobIDs returns the IDs of the data blobs that make up a file's content, in order.
+func (f nodeFields) blobIDs() (ids []string) {
 	_ = json.Unmarshal(f.Content, &ids) // a directory has no content
 	return ids
 }
 
-// with returns a copy of the node in which one JSON field is set to value. It returns nil for a nil node.
-func (n node) with(field string, value json.RawMessage) node {
+// withField returns a copy of the node in which one JSON field is set to value. It returns nil for a nil node.
+func (n rawNode) withField(field string, value json.RawMessage) rawNode {
 	var all map[string]json.RawMessage
 	if json.Unmarshal(n, &all) != nil {
 		return nil
@@ -80,8 +80,8 @@ func (n node) with(field string, value json.RawMessage) node {
 	return text
 }
 
-// quoted returns plain as a JSON string. plain must need no escaping.
-func quoted(plain string) json.RawMessage { return json.RawMessage(`"` + plain + `"`) }
+// jsonString returns plain as a JSON string. plain must need no escaping.
+func jsonString(plain string) json.RawMessage { return json.RawMessage(`"` + plain + `"`) }
 
 // nodeTypes maps the type bits of a file mode to restic's node types.
 var nodeTypes = map[fs.FileMode]string{0: "file", fs.ModeDir: "dir", fs.ModeSymlink: "symlink", fs.ModeNamedPipe: "fifo",
@@ -89,7 +89,7 @@ var nodeTypes = map[fs.FileMode]string{0: "file", fs.ModeDir: "dir", fs.ModeSyml
 
 // newNode returns the node for a changed entry, with the size and the blobs of content. The node has no ctime, which
 // makes the next backup read the file again.
-func newNode(e *changes.Entry, content nodeFields) node {
+func newNode(e *changes.Entry, content nodeFields) rawNode {
 	name := strconv.Quote(path.Base(e.Path))
 	modified := e.Modified.UTC()
 	if modified.Year() < 0 || modified.Year() > 9999 { // JSON can't encode such a time
@@ -107,23 +107,23 @@ func newNode(e *changes.Entry, content nodeFields) node {
 		f.RawTarget = []byte(e.Target)
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.Attributes)) {
-		f.Attributes = append(f.Attributes, attribute{name, e.Attributes[name]})
+		f.Attributes = append(f.Attributes, extendedAttribute{name, e.Attributes[name]})
 	}
 	text, _ := json.Marshal(f) // only an invalid time could fail, and that was replaced above
 	return text
 }
 
-// madeUpTime is the fixed timestamp of the nodes and snapshots that requeen creates and that correspond to nothing on a
-// host.
-var madeUpTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+// placeholderTime is the fixed timestamp of the nodes and snapshots that requeen creates and that correspond to nothing
+// on a host.
+var placeholderTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // folderNode returns the node for a top-level directory of a snapshot. The caller sets its subtree.
-func folderNode(name string) node {
-	return newNode(&changes.Entry{Path: name, Mode: fs.ModeDir | 0o700, Modified: madeUpTime}, nodeFields{})
+func folderNode(name string) rawNode {
+	return newNode(&changes.Entry{Path: name, Mode: fs.ModeDir | 0o700, Modified: placeholderTime}, nodeFields{})
 }
 
 // directory holds the entries of a restic tree, keyed by file name.
-type directory map[string]node
+type directory map[string]rawNode
 
 func parseDirectory(text []byte) (directory, error) {
 	var tree struct {
@@ -142,14 +142,14 @@ func parseDirectory(text []byte) (directory, error) {
 		if err != nil {
 			return nil, fmt.Errorf("restic has stored a file of an unknown form: %w", err)
 		}
-		d[f.Name] = node(n)
+		d[f.Name] = rawNode(n)
 	}
 	return d, nil
 }
 
-// text returns the directory as the JSON of a restic tree. The entries are sorted by name, because restic finds them by
-// binary search.
-func (d directory) text() []byte {
+// treeJSON returns the directory as the JSON of a restic tree. The entries are sorted by name, because restic finds
+// them by binary search.
+func (d directory) treeJSON() []byte {
 	nodes := lists.Map(slices.Sorted(maps.Keys(d)), func(name string) []byte { return d[name] })
 	return slices.Concat([]byte(`{"nodes":[`), bytes.Join(nodes, []byte(",")), []byte("]}\n"))
 }

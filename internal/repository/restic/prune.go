@@ -20,8 +20,8 @@ type Contents struct {
 	Marks     Marks
 	Snapshots []string
 	Bytes     int64
-	Written   time.Time    // the modification time of the newest file
-	Key       store.Object // the key file, whose age is that of the repository
+	LastWrite time.Time    // the modification time of the newest file
+	KeyFile   store.Object // the key file, whose age is that of the repository
 
 	objects []store.Object
 }
@@ -37,28 +37,29 @@ func (r Repository) List(ctx context.Context) (Contents, error) {
 		case dir == snapshotsDir+"/" && IsID(name):
 			c.Snapshots = append(c.Snapshots, name)
 		case dir == keysDir+"/" && IsID(name):
-			c.Key = o
+			c.KeyFile = o
 		}
 		c.Bytes += o.Size
-		if o.Modified.After(c.Written) {
-			c.Written = o.Modified
+		if o.Modified.After(c.LastWrite) {
+			c.LastWrite = o.Modified
 		}
 	}
 	return c, err
 }
 
-// Unneeded returns the IDs of the repository's snapshots that are not in needed.
-func (c Contents) Unneeded(needed []string) []string {
+// UnneededSnapshots returns the IDs of the repository's snapshots that are not in needed.
+func (c Contents) UnneededSnapshots(needed []string) []string {
 	return slices.DeleteFunc(slices.Clone(c.Snapshots), func(id string) bool { return slices.Contains(needed, id) })
 }
 
-// IsHalfPruned reports whether snapshots were removed, but their data has not been pruned yet.
-func (c Contents) IsHalfPruned() bool { return c.Marks.Has(released) }
+// HasPendingPrune reports whether snapshots were removed, but their data has not been pruned yet.
+func (c Contents) HasPendingPrune() bool { return c.Marks.Has(pruneDueMark) }
 
-// Sweep removes the temporary files that killed processes have left, if they were last modified before the given time.
-func (r Repository) Sweep(ctx context.Context, c Contents, before time.Time) error {
+// RemoveStaleTempFiles removes the temporary files that killed processes have left, if they were last modified before
+// the given time.
+func (r Repository) RemoveStaleTempFiles(ctx context.Context, c Contents, before time.Time) error {
 	for _, o := range c.objects {
-		if layout.Unfinished.MatchString(o.Key) && o.Modified.Before(before) {
+		if layout.TempFilePattern.MatchString(o.Key) && o.Modified.Before(before) {
 			if err := r.Store.Remove(ctx, o.Key); err != nil {
 				return err
 			}
@@ -103,22 +104,22 @@ func (r Repository) Remove(ctx context.Context, c Contents) error {
 	return err
 }
 
-// Release removes all snapshots that are not in needed, and leaves their data for Prune. It needs no password. If the
-// storage forbids deleting new files, restic could not replace its index, so Release removes nothing and returns a
-// store.ErrDeclined.
-func (r Repository) Release(ctx context.Context, c Contents, needed []string) error {
-	err := store.WriteAll(ctx, r.Store, r.Prefix+string(probe), []byte("\n"))
+// RemoveUnneededSnapshots removes all snapshots that are not in needed, and leaves their data for Prune. It needs no
+// password. If the storage forbids deleting new files, restic could not replace its index, so nothing is removed and
+// the error is a store.ErrDeclined.
+func (r Repository) RemoveUnneededSnapshots(ctx context.Context, c Contents, needed []string) error {
+	err := store.WriteAll(ctx, r.Store, r.Prefix+string(deletionProbeMark), []byte("\n"))
 	if err == nil {
-		err = r.Clear(ctx, probe)
+		err = r.ClearMark(ctx, deletionProbeMark)
 	}
 	if err == nil {
-		err = r.Set(ctx, released, "restic prune is due")
+		err = r.SetMark(ctx, pruneDueMark, "restic prune is due")
 	}
 	if err != nil && !repoerr.IsFull(err) { // continue on a full disk, since freeing space is why people remove backups
 		return err
 	}
-	for _, id := range c.Unneeded(needed) {
-		if err := r.Store.Remove(ctx, r.key(snapshotsDir, id)); err != nil {
+	for _, id := range c.UnneededSnapshots(needed) {
+		if err := r.Store.Remove(ctx, r.fileKey(snapshotsDir, id)); err != nil {
 			return err
 		}
 	}
@@ -126,37 +127,37 @@ func (r Repository) Release(ctx context.Context, c Contents, needed []string) er
 	return r.Store.Settle(ctx, r.Prefix+snapshotsDir+"/")
 }
 
-// A prune rewrites partly unused packs. It repacks at most 1/repackShare of the repository, or leastRepack bytes if
-// that is more.
+// A prune rewrites partly unused packs. It repacks at most 1/maxRepackDivisor of the repository, or minRepackLimitBytes
+// bytes if that is more.
 const (
-	repackShare = 20
-	leastRepack = 256 << 20
+	maxRepackDivisor    = 20
+	minRepackLimitBytes = 256 << 20
 )
 
 // Prune runs restic prune to delete the data that none of the needed snapshots uses. It is safe to interrupt at any
 // point.
 func (r Repository) Prune(ctx context.Context, c Contents, needed []string, reads func(int64)) error {
 	unused := "10%"
-	if c.IsHalfPruned() { // an interrupted prune leaves duplicates, which older restic versions don't count as unused
+	if c.HasPendingPrune() { // an interrupted prune leaves duplicates, which older restic versions don't count as unused
 		unused = "0"
 	}
 	prune := func(repack int64) error {
 		args := []string{"prune", "--quiet", "--max-unused=" + unused, "--max-repack-size=" + strconv.FormatInt(repack, 10)}
-		_, err := r.Run(ctx, Access{Snapshots: needed, MayAdd: true, MayRemove: true, Reads: reads}, Command{Args: args})
+		_, err := r.Run(ctx, Access{Snapshots: needed, MayAdd: true, MayRemove: true, OnBytesRead: reads}, Command{Args: args})
 		return err
 	}
-	err := prune(max(c.Bytes/repackShare, leastRepack))
+	err := prune(max(c.Bytes/maxRepackDivisor, minRepackLimitBytes))
 	if repoerr.IsFull(err) {
 		err = prune(0)
 	}
 	if err != nil {
 		return err
 	}
-	return r.Clear(ctx, released)
+	return r.ClearMark(ctx, pruneDueMark)
 }
 
-// Lacks returns an ErrDamaged if one of the needed snapshots is missing from the listing.
-func (c Contents) Lacks(needed []string) error {
+// CheckSnapshotsExist returns an ErrDamaged if one of the needed snapshots is missing from the listing.
+func (c Contents) CheckSnapshotsExist(needed []string) error {
 	for _, id := range needed {
 		if !slices.Contains(c.Snapshots, id) {
 			return fmt.Errorf("%w: %s/%s is missing", ErrDamaged, snapshotsDir, id)
@@ -165,10 +166,10 @@ func (c Contents) Lacks(needed []string) error {
 	return nil
 }
 
-// remove deletes a file at restic's request. The deletion of an index is made durable at once, or a power failure could
-// bring the index back without its packs.
-func (s *server) remove(ctx context.Context, dir, id string) error {
-	if err := s.Store.Remove(ctx, s.key(dir, id)); err != nil || dir != indexDir {
+// removeFile deletes a file at restic's request. The deletion of an index is made durable at once, or a power failure
+// could bring the index back without its packs.
+func (s *server) removeFile(ctx context.Context, dir, id string) error {
+	if err := s.Store.Remove(ctx, s.fileKey(dir, id)); err != nil || dir != indexDir {
 		return err
 	}
 	return s.Store.Settle(ctx, s.Prefix+indexDir+"/")

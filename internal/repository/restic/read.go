@@ -13,52 +13,53 @@ import (
 )
 
 // StreamName is the name of the file in a snapshot that holds a source which was backed up as one tar stream. The
-// archive's bytes are encoded by SwapReader.
+// archive's bytes are encoded by ZeroSwapReader.
 const StreamName = "data.tar.swapped"
 
-// DumpName is the name of the file in a snapshot that holds the output of a database's dump command.
-const DumpName = "dump"
+// DumpFileName is the name of the file in a snapshot that holds the output of a database's dump command.
+const DumpFileName = "dump"
 
 // Check verifies that the index and a snapshot's directories can be read, and that every pack which they refer to
 // exists with the right size. It reads no file contents.
 func (r Repository) Check(ctx context.Context, snapshot string) error {
-	if err := r.compare(ctx, snapshotsDir, snapshot); err != nil {
+	if err := r.verifyFileDigest(ctx, snapshotsDir, snapshot); err != nil {
 		return err
 	}
-	return r.CheckAll(ctx, []string{snapshot})
+	return r.RunCheck(ctx, []string{snapshot})
 }
 
-// damageWords matches the messages with which restic reports corrupt data. Missing and truncated files are reported by
-// this package's server instead. Any other failure, such as a full disk or an outdated restic, is no evidence of
-// damage.
-var damageWords = regexp.MustCompile(`repository contains errors|ciphertext verification failed|` +
+// corruptionMessages matches the messages with which restic reports corrupt data. Missing and truncated files are
+// reported by this package's server instead. Any other failure, such as a full disk or an outdated restic, is no
+// evidence of damage.
+var corruptionMessages = regexp.MustCompile(`repository contains errors|ciphertext verification failed|` +
 	`not found in (repository|index)|invalid data|wrong data|no key found|decrypting blob`)
 
-// asDamage wraps err in ErrDamaged if restic's error output reports corrupt data. It returns any other error unchanged.
-func asDamage(err error) error {
-	if exit := new(ExitError); errors.As(err, &exit) && damageWords.MatchString(exit.Said) {
+// wrapIfCorruption wraps err in ErrDamaged if restic's error output reports corrupt data. It returns any other error
+// unchanged.
+func wrapIfCorruption(err error) error {
+	if exit := new(ExitError); errors.As(err, &exit) && corruptionMessages.MatchString(exit.Stderr) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return err
 }
 
-// errMissing is the ErrDamaged for a file that restic has requested and that does not exist.
-var errMissing = fmt.Errorf("%w: a file is missing", ErrDamaged)
+// errFileMissing is the ErrDamaged for a file that restic has requested and that does not exist.
+var errFileMissing = fmt.Errorf("%w: a file is missing", ErrDamaged)
 
-// dump runs restic dump to write a file, or a directory as a tar archive, from a snapshot. It takes no lock, so it
-// fails if a concurrent prune moves the chunks.
-func (r Repository) dump(ctx context.Context, snapshot, name string, reads func(int64), to io.Writer) error {
+// runResticDump runs restic dump to write a file, or a directory as a tar archive, from a snapshot. It takes no lock,
+// so it fails if a concurrent prune moves the chunks.
+func (r Repository) runResticDump(ctx context.Context, snapshot, name string, reads func(int64), to io.Writer) error {
 	command := Command{Args: []string{"dump", "--no-lock", snapshot, name}, Stdout: to}
-	_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, Reads: reads}, command)
-	if errors.Is(err, errMissing) && r.Check(ctx, snapshot) == nil {
+	_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, OnBytesRead: reads}, command)
+	if errors.Is(err, errFileMissing) && r.Check(ctx, snapshot) == nil {
 		return errors.New("its restic repository was pruned while it was read")
 	}
 	base := path.Base(name)
-	isSingleFile := base == StreamName || base == DumpName
+	isSingleFile := base == StreamName || base == DumpFileName
 	if err == nil && !isSingleFile {
 		return r.checkDirectories(ctx, snapshot, strings.TrimPrefix(name, "/"))
 	}
-	return r.explain(ctx, err)
+	return r.diagnoseReadFailure(ctx, err)
 }
 
 // checkDirectories returns an error if a directory in a snapshot's folder is unreadable. The check is needed because
@@ -66,13 +67,13 @@ func (r Repository) dump(ctx context.Context, snapshot, name string, reads func(
 func (r Repository) checkDirectories(ctx context.Context, snapshot, folder string) error {
 	search, err := r.NewSearch(ctx, func(string) bool { return false })
 	if err == nil {
-		_, err = search.In(ctx, snapshot, folder)
+		_, err = search.FindInFolder(ctx, snapshot, folder)
 	}
 	if !isDamage(err) {
 		return err
 	}
 	// The search reads whole packs, so the damage may be in a part of a pack that this folder does not use.
-	readable, err := NewSalvager(r).Salvage(ctx, snapshot, Scope{Folder: folder, NamesOnly: true}, nil)
+	readable, err := NewSalvager(r).Salvage(ctx, snapshot, SalvageScope{Folder: folder, NamesOnly: true}, nil)
 	return cmp.Or(err, readable.Damage)
 }
 
@@ -81,46 +82,46 @@ func (r Repository) checkDirectories(ctx context.Context, snapshot, folder strin
 // directories and symbolic links. The archive is complete only if the reader ends with io.EOF.
 func (r Repository) Archive(ctx context.Context, snapshot, folder string, isStream bool, reads func(int64)) io.ReadCloser {
 	if isStream {
-		in := r.file(ctx, snapshot, path.Join("/", folder, StreamName), reads)
+		in := r.openResticDump(ctx, snapshot, path.Join("/", folder, StreamName), reads)
 		return struct {
 			io.Reader
 			io.Closer
-		}{SwapReader{in}, in}
+		}{ZeroSwapReader{in}, in}
 	}
-	return converted(ctx, r.file(ctx, snapshot, "/"+folder, reads), func(to io.Writer, archive io.Reader) error {
-		return withoutTop(to, archive, folder)
+	return pipeThrough(ctx, r.openResticDump(ctx, snapshot, "/"+folder, reads), func(to io.Writer, archive io.Reader) error {
+		return copyTarStrippingTopDirectory(to, archive, folder)
 	})
 }
 
-// Dump returns the database dump in a snapshot's folder, transformed by convert. The output is complete only if the
-// reader ends with io.EOF.
-func (r Repository) Dump(
+// OpenDatabaseDump returns the database dump in a snapshot's folder, transformed by convert. The output is complete
+// only if the reader ends with io.EOF.
+func (r Repository) OpenDatabaseDump(
 	ctx context.Context, snapshot, folder string, reads func(int64), convert func(io.Writer, io.Reader) error,
 ) io.ReadCloser {
-	return converted(ctx, r.file(ctx, snapshot, path.Join("/", folder, DumpName), reads), convert)
+	return pipeThrough(ctx, r.openResticDump(ctx, snapshot, path.Join("/", folder, DumpFileName), reads), convert)
 }
 
-// file returns a reader of the output of restic dump for a path in a snapshot.
-func (r Repository) file(ctx context.Context, snapshot, name string, reads func(int64)) io.ReadCloser {
-	return produce(ctx, func(ctx context.Context, to io.Writer) error { return r.dump(ctx, snapshot, name, reads, to) })
+// openResticDump returns a reader of the output of restic dump for a path in a snapshot.
+func (r Repository) openResticDump(ctx context.Context, snapshot, name string, reads func(int64)) io.ReadCloser {
+	return newGoroutineReader(ctx, func(ctx context.Context, to io.Writer) error { return r.runResticDump(ctx, snapshot, name, reads, to) })
 }
 
-// converted returns a reader of what convert writes while it reads from. It closes from afterwards.
-func converted(ctx context.Context, from io.ReadCloser, convert func(io.Writer, io.Reader) error) io.ReadCloser {
-	return produce(ctx, func(_ context.Context, to io.Writer) error {
-		defer func() { _ = from.Close() }()
-		return convert(to, from)
+// pipeThrough returns a reader of what convert writes while it reads from. It closes from afterwards.
+func pipeThrough(ctx context.Context, input io.ReadCloser, convert func(io.Writer, io.Reader) error) io.ReadCloser {
+	return newGoroutineReader(ctx, func(_ context.Context, to io.Writer) error {
+		defer func() { _ = input.Close() }()
+		return convert(to, input)
 	})
 }
 
-// withoutTop copies a tar archive of a folder that contains one directory or file. It strips the folder and that
-// directory from each path, so that all paths start with "./".
-func withoutTop(to io.Writer, archive io.Reader, folder string) error {
-	in, out, buffer := tar.NewReader(archive), tar.NewWriter(to), make([]byte, copyBuffer)
+// copyTarStrippingTopDirectory copies a tar archive of a folder that contains one directory or file. It strips the
+// folder and that directory from each path, so that all paths start with "./".
+func copyTarStrippingTopDirectory(to io.Writer, archive io.Reader, folder string) error {
+	in, out, buffer := tar.NewReader(archive), tar.NewWriter(to), make([]byte, copyBufferBytes)
 	for {
 		header, err := in.Next()
 		if errors.Is(err, io.EOF) {
-			// a failure of restic only shows at the end of its output
+			// A failure of restic only shows at the end of its output.
 			if _, err := io.Copy(io.Discard, archive); err != nil {
 				return err
 			}
@@ -148,19 +149,20 @@ func withoutTop(to io.Writer, archive io.Reader, folder string) error {
 	}
 }
 
-// produced is the reading end of a pipe that a goroutine writes to. Close cancels that goroutine and waits for it.
-type produced struct {
+// goroutineReader is the reading end of a pipe that a goroutine writes to. Close cancels that goroutine and waits for
+// it.
+type goroutineReader struct {
 	*io.PipeReader
 	cancel context.CancelFunc
 	ended  chan struct{}
 }
 
-// produce runs write in a goroutine, and returns a reader of its output. The reader ends with write's error, or with
-// io.EOF.
-func produce(ctx context.Context, write func(context.Context, io.Writer) error) io.ReadCloser {
+// newGoroutineReader runs write in a goroutine, and returns a reader of its output. The reader ends with write's error,
+// or with io.EOF.
+func newGoroutineReader(ctx context.Context, write func(context.Context, io.Writer) error) io.ReadCloser {
 	ctx, cancel := context.WithCancel(ctx)
 	r, w := io.Pipe()
-	p := produced{r, cancel, make(chan struct{})}
+	p := goroutineReader{r, cancel, make(chan struct{})}
 	go func() {
 		defer close(p.ended)
 		_ = w.CloseWithError(cmp.Or(write(ctx, w), io.EOF))
@@ -168,7 +170,7 @@ func produce(ctx context.Context, write func(context.Context, io.Writer) error) 
 	return p
 }
 
-func (p produced) Close() error {
+func (p goroutineReader) Close() error {
 	p.cancel()
 	err := p.PipeReader.Close()
 	<-p.ended

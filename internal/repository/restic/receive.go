@@ -16,69 +16,69 @@ import (
 // link. So when many hosts send at once, each pack is first spooled to disk, and is in memory only during its upload.
 
 const (
-	// spoolRoom is the free disk space in bytes below which packs are not spooled. The disk may belong to a swarm
-	// manager, so it must not fill up.
-	spoolRoom = 1 << 30
-	// spooledAtOnce is the maximum number of spooled packs that are uploaded to the storage concurrently.
-	spooledAtOnce = 5
-	// hostMemory is the memory in bytes that serving one host needs apart from its packs: the upload window, buffers
-	// and ssh.
-	hostMemory = 12 << 20
+	// minSpoolFreeBytes is the free disk space in bytes below which packs are not spooled. The disk may belong to a
+	// swarm manager, so it must not fill up.
+	minSpoolFreeBytes = 1 << 30
+	// maxConcurrentSpooledUploads is the maximum number of spooled packs that are uploaded to the storage concurrently.
+	maxConcurrentSpooledUploads = 5
+	// baseMemoryPerHost is the memory in bytes that serving one host needs apart from its packs: the upload window,
+	// buffers and ssh.
+	baseMemoryPerHost = 12 << 20
 	// PacksPerHost is the number of packs that each host uploads concurrently when many hosts are backed up at once.
 	PacksPerHost = 2
 )
 
-// sendingSpooled is the semaphore that limits concurrent uploads of spooled packs.
-var sendingSpooled = make(chan struct{}, spooledAtOnce)
+// spooledUploadSlots is the semaphore that limits concurrent uploads of spooled packs.
+var spooledUploadSlots = make(chan struct{}, maxConcurrentSpooledUploads)
 
-// hasSpoolRoom reports whether the temporary directory is writable and has enough free space to spool packs. A tmpfs
+// canSpoolToDisk reports whether the temporary directory is writable and has enough free space to spool packs. A tmpfs
 // does not qualify, because it uses memory.
-func hasSpoolRoom() bool {
+func canSpoolToDisk() bool {
 	const tmpfs = 0x01021994
 	var disk unix.Statfs_t
-	dir := scratchPlace()
+	dir := tempDirRoot()
 	if unix.Access(dir, unix.W_OK) != nil || unix.Statfs(dir, &disk) != nil {
 		return false
 	}
-	return disk.Type != tmpfs && changes.Free(dir) >= spoolRoom
+	return disk.Type != tmpfs && changes.Free(dir) >= minSpoolFreeBytes
 }
 
 // MemoryPerHost returns how many bytes of this machine's memory each host needs when many hosts are backed up at once.
 func MemoryPerHost() int64 {
-	if hasSpoolRoom() {
-		return hostMemory
+	if canSpoolToDisk() {
+		return baseMemoryPerHost
 	}
-	return hostMemory + PacksPerHost*(packSize+packSize/4)
+	return baseMemoryPerHost + PacksPerHost*(targetPackSize+targetPackSize/4)
 }
 
-// receive reads a pack from body into memory. The caller may use content until it calls release.
-func (s *server) receive(ctx context.Context, body io.Reader, size int64) (content []byte, release func(), err error) {
-	if s.access.IsOneOfMany && hasSpoolRoom() {
-		if file, err := os.CreateTemp(scratchPlace(), "requeen-pack-"); err == nil {
+// receivePack reads a pack from body into memory. The caller may use content until it calls release.
+func (s *server) receivePack(ctx context.Context, body io.Reader, size int64) (content []byte, release func(), err error) {
+	if s.access.OtherHostsUploadConcurrently && canSpoolToDisk() {
+		if file, err := os.CreateTemp(tempDirRoot(), "requeen-pack-"); err == nil {
 			defer func() { _ = file.Close() }()
-			return receiveThrough(ctx, file, body, size)
+			return receivePackViaDisk(ctx, file, body, size)
 		}
 	}
 	s.mu.Lock()
-	if len(s.buffers) > 0 {
-		content, s.buffers = s.buffers[0][:0], s.buffers[1:]
+	if len(s.freeBuffers) > 0 {
+		content, s.freeBuffers = s.freeBuffers[0][:0], s.freeBuffers[1:]
 	}
 	s.mu.Unlock()
 	content = slices.Grow(content, int(size))[:size]
 	_, err = io.ReadFull(body, content)
-	return content, func() { s.mu.Lock(); s.buffers = append(s.buffers, content); s.mu.Unlock() }, err
+	return content, func() { s.mu.Lock(); s.freeBuffers = append(s.freeBuffers, content); s.mu.Unlock() }, err
 }
 
-// receiveThrough spools a pack to the empty file, waits for a free upload slot, and then reads the pack into memory. It
-// unlinks the file first, so that a crash leaves nothing behind. The caller frees the slot with release.
-func receiveThrough(
+// receivePackViaDisk spools a pack to the empty file, waits for a free upload slot, and then reads the pack into
+// memory. It unlinks the file first, so that a crash leaves nothing behind. The caller frees the slot with release.
+func receivePackViaDisk(
 	ctx context.Context, file *os.File, body io.Reader, size int64,
 ) (content []byte, release func(), err error) {
 	if err = os.Remove(file.Name()); err == nil {
 		_, err = io.CopyN(file, body, size)
 	}
 	if err == nil {
-		release, err = takeTurn(ctx, sendingSpooled)
+		release, err = acquireSlot(ctx, spooledUploadSlots)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -86,7 +86,7 @@ func receiveThrough(
 	content = make([]byte, size)
 	if _, err := file.ReadAt(content, 0); err != nil {
 		release()
-		return nil, nil, errors.Join(errors.New("a pack can't be read from "+scratchPlace()), err)
+		return nil, nil, errors.Join(errors.New("a pack can't be read from "+tempDirRoot()), err)
 	}
 	return content, release, nil
 }

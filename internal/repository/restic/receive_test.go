@@ -17,14 +17,14 @@ func TestPacksThatStillArriveHoldNoOtherUp(t *testing.T) {
 			return "", err
 		}
 		defer func() { _ = file.Close() }()
-		content, release, err := receiveThrough(context.Background(), file, body, 4)
+		content, release, err := receivePackViaDisk(context.Background(), file, body, 4)
 		if err == nil {
 			release()
 		}
 		return string(content), err
 	}
 	synctest.Test(t, func(t *testing.T) {
-		for range 2 * spooledAtOnce {
+		for range 2 * maxConcurrentSpooledUploads {
 			slow, link := io.Pipe()
 			defer func() { _ = link.Close() }()
 			go func() {

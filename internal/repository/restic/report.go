@@ -24,11 +24,11 @@ type Unread struct {
 // HasVanished reports whether the file could not be read because it no longer existed.
 func (u Unread) HasVanished() bool { return strings.HasSuffix(u.Cause, syscall.ENOENT.Error()) }
 
-// Incomplete is restic's exit status after it has created a snapshot that lacks some unreadable files.
-const Incomplete = 3
+// ExitCodeIncomplete is restic's exit status after it has created a snapshot that lacks some unreadable files.
+const ExitCodeIncomplete = 3
 
-// message is one line of the output of restic backup --json.
-type message struct {
+// backupOutputLine is one line of the output of restic backup --json.
+type backupOutputLine struct {
 	Type   string `json:"message_type"`
 	Item   string `json:"item"`
 	During string `json:"during"`
@@ -44,7 +44,7 @@ type message struct {
 
 // Line adds one line of restic's output to the report. It returns false if the line is not a known JSON message.
 func (r *Report) Line(line string) bool {
-	var m message
+	var m backupOutputLine
 	if json.Unmarshal([]byte(line), &m) != nil {
 		return false
 	}
@@ -56,12 +56,12 @@ func (r *Report) Line(line string) bool {
 	case "summary":
 		r.Content = m.Bytes
 	case "exit_error":
-		if m.Code != Incomplete {
+		if m.Code != ExitCodeIncomplete {
 			r.Failure = "restic has failed: " + m.Text
 		}
 	case "error":
 		if m.During != "scan" { // the scan only counts files for the progress display
-			r.note(m)
+			r.addUnreadFile(m)
 		}
 	default:
 		return false
@@ -69,8 +69,8 @@ func (r *Report) Line(line string) bool {
 	return true
 }
 
-// note adds the file that an error message names to r.Unread.
-func (r *Report) note(m message) {
+// addUnreadFile adds the file that an error message names to the unreadable files.
+func (r *Report) addUnreadFile(m backupOutputLine) {
 	cause, number := m.Error.Message, syscall.Errno(0)
 	if json.Unmarshal(m.Error.Err, &number) == nil {
 		cause = number.Error()

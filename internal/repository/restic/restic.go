@@ -30,116 +30,116 @@ import (
 
 // Repository is a restic repository whose files are stored under a key prefix in a store.
 type Repository struct {
-	Store    store.Store
-	Prefix   string // the prefix of all its keys, which ends in a slash
-	Password string
-	Recent   *Recent // a cache of files that were already read; may be nil
+	Store     store.Store
+	Prefix    string // the prefix of all its keys, which ends in a slash
+	Password  string
+	FileCache *FileCache // a cache of files that were already read; may be nil
 }
 
 // Access holds the permissions of one restic process. The zero value allows only reading, and hides all snapshots.
 type Access struct {
-	Snapshots   []string // the IDs of the existing snapshots that the process may see
-	MayAdd      bool
-	MayRemove   bool
-	MayUseLinks bool              // the process may download packs from the storage through presigned URLs
-	IsOneOfMany bool              // other hosts upload at the same time, so packs are spooled to disk
-	Reads       func(bytes int64) // called with the bytes read so far; may be nil
+	Snapshots                    []string // the IDs of the existing snapshots that the process may see
+	MayAdd                       bool
+	MayRemove                    bool
+	MayUsePresignedURLs          bool              // the process may download packs from the storage through presigned URLs
+	OtherHostsUploadConcurrently bool              // other hosts upload at the same time, so packs are spooled to disk
+	OnBytesRead                  func(bytes int64) // called with the bytes read so far; may be nil
 }
 
-// Added describes what a restic process has stored. Except for the packs that Direct adds, all of it is durable, and
+// Added describes what a restic process has stored. Except for the packs of a direct upload, all of it is durable, and
 // was verified by reading it back or by a checksum.
 type Added struct {
-	Snapshots []string
-	Bytes     int64
-	HasLinks  bool // the process was redirected to at least one presigned URL
+	Snapshots         []string
+	Bytes             int64
+	UsedPresignedURLs bool // the process was redirected to at least one presigned URL
 }
 
 // ErrDamaged reports that a file of a restic repository is missing, or that its content does not match the digest in
 // its name.
 var ErrDamaged = errors.New("its restic repository is damaged")
 
-// ErrNoProgram reports that the restic executable was not found on this machine.
-var ErrNoProgram = errors.New("restic is not installed on this machine")
+// ErrNotInstalled reports that the restic executable was not found on this machine.
+var ErrNotInstalled = errors.New("restic is not installed on this machine")
 
-// Remote is a function that runs restic on another machine. That restic speaks its REST protocol over HTTP/2 on conn,
-// as it does with an rclone backend. With direct storage access, the storage's settings are appended to password, and
-// nothing is served on conn.
-type Remote func(ctx context.Context, password string, conn io.ReadWriter) error
+// RemoteRunner is a function that runs restic on another machine. That restic speaks its REST protocol over HTTP/2 on
+// conn, as it does with an rclone backend. With direct storage access, the storage's settings are appended to password,
+// and nothing is served on conn.
+type RemoteRunner func(ctx context.Context, password string, conn io.ReadWriter) error
 
-// uploadWindow is the HTTP/2 flow-control window for a host's uploads, in bytes. It is the largest that net/http
+// uploadWindowBytes is the HTTP/2 flow-control window for a host's uploads, in bytes. It is the largest that net/http
 // allows.
-const uploadWindow = 4<<20 - 1
+const uploadWindowBytes = 4<<20 - 1
 
 // Serve serves the repository, with the permissions a, to the restic that run starts on a host. It returns what that
 // restic has added.
-func (r Repository) Serve(ctx context.Context, a Access, run Remote) (Added, error) {
-	return r.serve(ctx, a, func(ctx context.Context, s *server) error {
+func (r Repository) Serve(ctx context.Context, a Access, run RemoteRunner) (Added, error) {
+	return r.withServer(ctx, a, func(ctx context.Context, s *server) error {
 		debug.FreeOSMemory() // the host may be this machine, whose memory restic then needs
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
 		web := &http.Server{
-			Handler: s, ErrorLog: silent, Protocols: new(http.Protocols),
+			Handler: s, ErrorLog: discardLogger, Protocols: new(http.Protocols),
 			BaseContext: func(net.Listener) context.Context { return ctx },
-			HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerConnection: uploadWindow, MaxReceiveBufferPerStream: uploadWindow},
+			HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerConnection: uploadWindowBytes, MaxReceiveBufferPerStream: uploadWindowBytes},
 		}
 		web.Protocols.SetUnencryptedHTTP2(true)
 		// web.Serve returns at its second Accept, but the connection continues to be served.
-		go func() { _ = web.Serve(&oneConnection{batched(near)}) }()
+		go func() { _ = web.Serve(&singleConnListener{newBatchedConn(near)}) }()
 		return run(ctx, r.Password, far)
 	})
 }
 
-// oneConnection is a net.Listener that returns one existing connection, and then reports that it is closed.
-type oneConnection struct{ conn net.Conn }
+// singleConnListener is a net.Listener that returns one existing connection, and then reports that it is closed.
+type singleConnListener struct{ conn net.Conn }
 
-func (l *oneConnection) Accept() (conn net.Conn, err error) {
+func (l *singleConnListener) Accept() (conn net.Conn, err error) {
 	if conn, l.conn = l.conn, nil; conn == nil {
 		return nil, net.ErrClosed
 	}
 	return conn, nil
 }
 
-func (*oneConnection) Close() error   { return nil }
-func (*oneConnection) Addr() net.Addr { return &net.UnixAddr{} }
+func (*singleConnListener) Close() error   { return nil }
+func (*singleConnListener) Addr() net.Addr { return &net.UnixAddr{} }
 
-// silent discards the HTTP server's log of broken connections. restic's own error already gives the cause.
-var silent = log.New(io.Discard, "", 0)
+// discardLogger discards the HTTP server's log of broken connections. restic's own error already gives the cause.
+var discardLogger = log.New(io.Discard, "", 0)
 
 // Command describes one invocation of restic on this machine.
 type Command struct {
-	Args       []string
-	Stdin      io.Reader
-	Stdout     io.Writer
-	From       *Repository // the source repository of restic copy; nil for other commands
-	HasNoCache bool
+	Args         []string
+	Stdin        io.Reader
+	Stdout       io.Writer
+	CopySource   *Repository // the source repository of restic copy; nil for other commands
+	DisableCache bool
 }
 
 // Run runs restic on this machine against the repository, with the permissions a. It returns what restic has added.
 func (r Repository) Run(ctx context.Context, a Access, c Command) (Added, error) {
-	return r.listen(ctx, a, func(ctx context.Context, url string) error {
+	return r.serveOnLoopback(ctx, a, func(ctx context.Context, url string) error {
 		env := []string{"RESTIC_REPOSITORY=" + url, "RESTIC_PASSWORD=" + r.Password}
-		if c.From == nil {
-			return run(ctx, c, env)
+		if c.CopySource == nil {
+			return runLocalRestic(ctx, c, env)
 		}
-		readOnly := Access{Snapshots: a.Snapshots, Reads: a.Reads}
-		_, err := c.From.listen(ctx, readOnly, func(ctx context.Context, from string) error {
-			return run(ctx, c, append(env, "RESTIC_FROM_REPOSITORY="+from, "RESTIC_FROM_PASSWORD="+c.From.Password))
+		readOnly := Access{Snapshots: a.Snapshots, OnBytesRead: a.OnBytesRead}
+		_, err := c.CopySource.serveOnLoopback(ctx, readOnly, func(ctx context.Context, from string) error {
+			return runLocalRestic(ctx, c, append(env, "RESTIC_FROM_REPOSITORY="+from, "RESTIC_FROM_PASSWORD="+c.CopySource.Password))
 		})
 		return err
 	})
 }
 
-// listen serves the repository on a loopback port while use runs. The URL contains a random secret, which keeps other
-// users of the machine out.
-func (r Repository) listen(ctx context.Context, a Access, use func(ctx context.Context, url string) error) (Added, error) {
-	return r.serve(ctx, a, func(ctx context.Context, s *server) error {
+// serveOnLoopback serves the repository on a loopback port while use runs. The URL contains a random secret, which
+// keeps other users of the machine out.
+func (r Repository) serveOnLoopback(ctx context.Context, a Access, use func(ctx context.Context, url string) error) (Added, error) {
+	return r.withServer(ctx, a, func(ctx context.Context, s *server) error {
 		listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 		if err != nil {
 			return err
 		}
 		s.secret = rand.Text()
 		web := &http.Server{
-			Handler: s, ErrorLog: silent, ReadHeaderTimeout: time.Minute,
+			Handler: s, ErrorLog: discardLogger, ReadHeaderTimeout: time.Minute,
 			BaseContext: func(net.Listener) context.Context { return ctx },
 		}
 		go func() { _ = web.Serve(listener) }()
@@ -148,11 +148,12 @@ func (r Repository) listen(ctx context.Context, a Access, use func(ctx context.C
 	})
 }
 
-// Program returns the path of the restic executable on this machine, or an ErrNoProgram. RQ_RESTIC overrides its name.
-func Program() (string, error) {
+// ExecutablePath returns the path of the restic executable on this machine, or an ErrNotInstalled. RQ_RESTIC overrides
+// its name.
+func ExecutablePath() (string, error) {
 	path, err := exec.LookPath(cmp.Or(os.Getenv("RQ_RESTIC"), "restic"))
 	if err != nil {
-		return "", fmt.Errorf("%w: %w", ErrNoProgram, err)
+		return "", fmt.Errorf("%w: %w", ErrNotInstalled, err)
 	}
 	return path, nil
 }
@@ -160,45 +161,45 @@ func Program() (string, error) {
 // ExitError reports that restic has exited with a non-zero status.
 type ExitError struct {
 	Command string
-	Said    string // the last lines of restic's standard error
+	Stderr  string // the last lines of restic's standard error
 }
 
-func (e *ExitError) Error() string { return "restic " + e.Command + " has failed: " + e.Said }
+func (e *ExitError) Error() string { return "restic " + e.Command + " has failed: " + e.Stderr }
 
-// cacheRoom is the free disk space in bytes below which restic runs without a cache. If the cache's disk fills up,
-// restic retries for a quarter of an hour.
-const cacheRoom = 256 << 20
+// minCacheFreeBytes is the free disk space in bytes below which restic runs without a cache. If the cache's disk fills
+// up, restic retries for a quarter of an hour.
+const minCacheFreeBytes = 256 << 20
 
 // gcPercent is the default GOGC of restic processes, which limits their memory use. restic.sh uses the same value on
 // hosts.
 const gcPercent = "20"
 
-// scratchPlace returns the directory for large temporary files: TMPDIR, or else /var/tmp.
-func scratchPlace() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
+// tempDirRoot returns the directory for large temporary files: TMPDIR, or else /var/tmp.
+func tempDirRoot() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
 
-// scratchDirectory creates a temporary directory for restic's cache and packs. /tmp is the last choice, because it may
-// be a tmpfs.
-func scratchDirectory() (string, error) {
-	if dir, err := os.MkdirTemp(scratchPlace(), "requeen-restic-"); err == nil {
+// createScratchDirectory creates a temporary directory for restic's cache and packs. /tmp is the last choice, because
+// it may be a tmpfs.
+func createScratchDirectory() (string, error) {
+	if dir, err := os.MkdirTemp(tempDirRoot(), "requeen-restic-"); err == nil {
 		return dir, nil
 	}
 	return os.MkdirTemp("", "requeen-restic-")
 }
 
-// run runs restic on this machine with the additional environment env. A non-zero exit status is returned as an
-// *ExitError.
-func run(ctx context.Context, c Command, env []string) error {
-	program, err := Program()
+// runLocalRestic runs restic on this machine with the additional environment env. A non-zero exit status is returned as
+// an *ExitError.
+func runLocalRestic(ctx context.Context, c Command, env []string) error {
+	program, err := ExecutablePath()
 	if err != nil {
 		return err
 	}
 	// With a cache, restic fetches all directories at once instead of sending a request for each. The cache is always
 	// new, so that it can't hide damage. restic copy gets none, because its two repositories have the same ID.
 	cache := "--no-cache"
-	if dir, err := scratchDirectory(); err == nil {
+	if dir, err := createScratchDirectory(); err == nil {
 		env = append(env, "TMPDIR="+dir)
 		defer func() { _ = os.RemoveAll(dir) }()
-		if c.From == nil && !c.HasNoCache && changes.Free(dir) >= cacheRoom {
+		if c.CopySource == nil && !c.DisableCache && changes.Free(dir) >= minCacheFreeBytes {
 			cache = "--cache-dir=" + dir
 		}
 	}
@@ -206,24 +207,24 @@ func run(ctx context.Context, c Command, env []string) error {
 	debug.FreeOSMemory() // so that this process's garbage does not add to restic's peak
 	cmd := exec.CommandContext(ctx, program, append([]string{cache}, c.Args...)...)
 	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RESTIC_") })
-	var said lastLines
+	var stderr tailBuffer
 	cmd.Env = append(inherited, env...)
-	cmd.Stdin, cmd.Stderr = c.Stdin, &said
+	cmd.Stdin, cmd.Stderr = c.Stdin, &stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C at the terminal must only reach requeen
 	cmd.WaitDelay = time.Second
-	err = runTo(cmd, cmp.Or(c.Stdout, io.Discard))
+	err = runAndCopyStdout(cmd, cmp.Or(c.Stdout, io.Discard))
 	if exit := new(exec.ExitError); errors.As(err, &exit) && ctx.Err() == nil {
 		if status, _ := exit.Sys().(syscall.WaitStatus); status.Signal() == syscall.SIGKILL {
 			return fmt.Errorf("restic %s was killed, probably because the machine ran out of memory", c.Args[0])
 		}
-		return &ExitError{Command: c.Args[0], Said: cmp.Or(said.sentences(), exit.Error())}
+		return &ExitError{Command: c.Args[0], Stderr: cmp.Or(stderr.lastMessageLines(), exit.Error())}
 	}
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// runTo runs cmd and copies its standard output to a writer that may block for long. With cmd.Run, WaitDelay would
-// abort the copy one second after the program exits.
-func runTo(cmd *exec.Cmd, to io.Writer) error {
+// runAndCopyStdout runs cmd and copies its standard output to a writer that may block for long. With cmd.Run, WaitDelay
+// would abort the copy one second after the program exits.
+func runAndCopyStdout(cmd *exec.Cmd, to io.Writer) error {
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -238,18 +239,18 @@ func runTo(cmd *exec.Cmd, to io.Writer) error {
 	return cmp.Or(err, cmd.Wait())
 }
 
-// lastLines is a writer that keeps only the last 16 KiB written to it.
-type lastLines []byte
+// tailBuffer is a writer that keeps only the last 16 KiB written to it.
+type tailBuffer []byte
 
-func (l *lastLines) Write(p []byte) (int, error) {
+func (l *tailBuffer) Write(p []byte) (int, error) {
 	*l = append(*l, p...)
 	*l = (*l)[max(0, len(*l)-16<<10):]
 	return len(p), nil
 }
 
-// sentences returns the last four lines, joined by semicolons. It skips lines of a single word, which drops the stack
-// traces that older restic versions print.
-func (l *lastLines) sentences() string {
+// lastMessageLines returns the last four lines, joined by semicolons. It skips lines of a single word, which drops the
+// stack traces that older restic versions print.
+func (l *tailBuffer) lastMessageLines() string {
 	const most = 4
 	var list []string
 	for line := range strings.Lines(string(*l)) {

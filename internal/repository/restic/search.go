@@ -13,8 +13,8 @@ import (
 type Match struct {
 	Path        string // relative to the backed-up volume or directory
 	IsDirectory bool
-	IsSpecial   bool   // neither a regular file nor a directory; not set by Search.In
-	Target      string // the target of a symbolic link; not set by Search.In
+	IsSpecial   bool   // neither a regular file nor a directory; not set by FindInFolder
+	Target      string // the target of a symbolic link; not set by FindInFolder
 	Size        int64
 	Modified    time.Time
 }
@@ -22,36 +22,36 @@ type Match struct {
 // Search finds files by name in the snapshots of a restic repository. It reads no file contents, and reads each tree
 // only once, because most directories are the same in consecutive backups.
 type Search struct {
-	composer
-	accepts func(name string) bool
-	matches map[string][]Match // caches the matches below each tree, by tree ID
+	snapshotComposer
+	matchesName   func(name string) bool
+	matchesByTree map[string][]Match // caches the matches below each tree, by tree ID
 }
 
 // NewSearch reads the repository's key and index, and returns a search for the base names that accepts approves.
 func (r Repository) NewSearch(ctx context.Context, accepts func(name string) bool) (*Search, error) {
 	s := &Search{
-		composer: composer{trees: trees{Repository: r}, tops: map[string]directory{}},
-		accepts:  accepts, matches: map[string][]Match{},
+		snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r}, snapshotRoots: map[string]directory{}},
+		matchesName:      accepts, matchesByTree: map[string][]Match{},
 	}
-	if err := s.readKey(ctx); err != nil {
+	if err := s.loadMasterKey(ctx); err != nil {
 		return nil, err
 	}
-	return s, s.readIndex(ctx)
+	return s, s.loadTreeLocations(ctx)
 }
 
-// In returns the matching entries in a snapshot's folder, or in the whole snapshot if folder is "". Their paths are the
-// same as in the tar archive that Archive returns.
-func (s *Search) In(ctx context.Context, snapshot, folder string) (list []Match, err error) {
-	dir, err := s.directoryOf(ctx, snapshot, folder)
+// FindInFolder returns the matching entries in a snapshot's folder, or in the whole snapshot if folder is "". Their
+// paths are the same as in the tar archive of the folder.
+func (s *Search) FindInFolder(ctx context.Context, snapshot, folder string) (list []Match, err error) {
+	dir, err := s.readTopLevelDirectory(ctx, snapshot, folder)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(dir)) { // the entry is the source's directory, or its only file
 		top := dir[name].fields()
-		if top.Subtree == "" && s.accepts(name) {
+		if top.Subtree == "" && s.matchesName(name) {
 			list = append(list, Match{Path: name, Size: int64(top.Size), Modified: top.Modified})
 		}
-		below, err := s.below(ctx, top.Subtree)
+		below, err := s.matchesInTree(ctx, top.Subtree)
 		if err != nil {
 			return nil, err
 		}
@@ -60,17 +60,17 @@ func (s *Search) In(ctx context.Context, snapshot, folder string) (list []Match,
 	return list, nil
 }
 
-// below returns the matching entries at any depth below the tree with an ID. It returns none for the ID "".
-func (s *Search) below(ctx context.Context, id string) (list []Match, err error) {
-	if list, isKnown := s.matches[id]; isKnown || id == "" {
+// matchesInTree returns the matching entries at any depth below the tree with an ID. It returns none for the ID "".
+func (s *Search) matchesInTree(ctx context.Context, id string) (list []Match, err error) {
+	if list, isKnown := s.matchesByTree[id]; isKnown || id == "" {
 		return list, nil
 	}
 	text, err := s.readTree(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	if !s.mayLeadToMatch(text) {
-		s.matches[id] = nil
+	if !s.mayContainMatch(text) {
+		s.matchesByTree[id] = nil
 		return nil, ctx.Err()
 	}
 	nodes, err := parseListing(text)
@@ -78,10 +78,10 @@ func (s *Search) below(ctx context.Context, id string) (list []Match, err error)
 		return nil, err
 	}
 	for _, n := range nodes {
-		if s.accepts(n.Name) {
+		if s.matchesName(n.Name) {
 			list = append(list, Match{Path: n.Name, IsDirectory: n.Subtree != "", Size: n.Size, Modified: n.Modified})
 		}
-		inner, err := s.below(ctx, n.Subtree)
+		inner, err := s.matchesInTree(ctx, n.Subtree)
 		if err != nil {
 			return nil, err
 		}
@@ -90,14 +90,14 @@ func (s *Search) below(ctx context.Context, id string) (list []Match, err error)
 			list = append(list, m)
 		}
 	}
-	s.matches[id] = list
+	s.matchesByTree[id] = list
 	return list, ctx.Err()
 }
 
-// mayLeadToMatch quickly scans a tree's JSON, and reports whether it may contain a subdirectory or a matching name. An
+// mayContainMatch quickly scans a tree's JSON, and reports whether it may contain a subdirectory or a matching name. An
 // escaped name counts as a possible match. Most trees contain neither, and decoding one takes ten times as long as this
 // scan.
-func (s *Search) mayLeadToMatch(tree []byte) bool {
+func (s *Search) mayContainMatch(tree []byte) bool {
 	const field = `"name":"`
 	if bytes.Contains(tree, []byte(`"subtree"`)) || !bytes.Contains(tree, []byte(field)) {
 		return true
@@ -109,7 +109,7 @@ func (s *Search) mayLeadToMatch(tree []byte) bool {
 		}
 		name, after, _ := bytes.Cut(rest, []byte(`"`))
 		tree = after
-		if bytes.ContainsRune(name, '\\') || s.accepts(string(name)) {
+		if bytes.ContainsRune(name, '\\') || s.matchesName(string(name)) {
 			return true
 		}
 	}

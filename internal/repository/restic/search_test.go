@@ -35,7 +35,7 @@ func TestASearchFindsNamesInEachSnapshot(t *testing.T) {
 		{second, "volume-a", []string{`moved/"ü" mueller.pdf 2 false`, "moved/mueller 0 true", "mueller.txt 4 false"}},
 		{second, "file-b", []string{"mueller.conf 2 false"}},
 	} {
-		matches, err := search.In(ctx, c.snapshot, c.folder)
+		matches, err := search.FindInFolder(ctx, c.snapshot, c.folder)
 		must(t, err)
 		if got := lists.Map(matches, func(m Match) string { return fmt.Sprint(m.Path, " ", m.Size, " ", m.IsDirectory) }); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.folder, got, c.want)
@@ -43,14 +43,14 @@ func TestASearchFindsNamesInEachSnapshot(t *testing.T) {
 	}
 	for place, want := range map[string]string{"volume-a/": "2026; link 2026/mueller; other", "volume-a/2026": `"ü" mueller.pdf; mueller`, "file-b/": "mueller.conf"} {
 		folder, dir, _ := strings.Cut(place, "/")
-		entries, err := search.Directory(ctx, first, folder, dir)
+		entries, err := search.ListDirectory(ctx, first, folder, dir)
 		must(t, err)
 		if got := strings.Join(lists.Map(entries, func(m Match) string { return strings.TrimSpace(m.Path + " " + m.Target) }), "; "); got != want {
 			t.Errorf("%s has %s, want %s", place, got, want)
 		}
 	}
 	for _, dir := range []string{"2026", "2026/mueller", "other"} {
-		if _, err := search.Directory(ctx, second, "volume-a", dir); !errors.Is(err, ErrNoDirectory) {
+		if _, err := search.ListDirectory(ctx, second, "volume-a", dir); !errors.Is(err, ErrNoDirectory) {
 			t.Errorf("%s: %v", dir, err)
 		}
 	}

@@ -19,7 +19,7 @@ func digest(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(
 
 // ask sends one request to a server, and returns the answer of one that succeeds.
 func ask(ctx context.Context, r Repository, a Access, method, path, body string) (answer string, err error) {
-	_, err = r.listen(ctx, a, func(ctx context.Context, url string) error {
+	_, err = r.serveOnLoopback(ctx, a, func(ctx context.Context, url string) error {
 		req, err := http.NewRequestWithContext(ctx, method, strings.TrimPrefix(url, "rest:")+path, strings.NewReader(body))
 		if err != nil {
 			return err
@@ -102,7 +102,7 @@ func TestOnlyBadBytesAreDamage(t *testing.T) {
 		"write /tmp/restic-temp-pack-1: no space left on device":         false,
 		"signal: killed": false,
 	} {
-		if errors.Is(asDamage(&ExitError{Command: "check", Said: said}), ErrDamaged) != isDamage {
+		if errors.Is(wrapIfCorruption(&ExitError{Command: "check", Stderr: said}), ErrDamaged) != isDamage {
 			t.Errorf("%q is damage: %v", said, !isDamage)
 		}
 	}

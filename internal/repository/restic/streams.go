@@ -12,149 +12,152 @@ import (
 // The restic program can only read a file as a whole. The archives of Docker images share most of their bytes, so this
 // file reads them blob by blob, which lets a reader skip parts. Each blob is verified against its ID.
 
-// Streams holds the blob locations of the tar streams in some folders of a snapshot. It is safe for concurrent use.
-type Streams struct {
-	key   masterKey
-	blobs map[string][]place // keyed by folder
+// StreamIndex holds the blob locations of the tar streams in some folders of a snapshot. It is safe for concurrent use.
+type StreamIndex struct {
+	key           masterKey
+	blobsByFolder map[string][]blobLocation
 }
 
-// Streams locates the blobs of the tar stream in each of a snapshot's folders. The folder "" is the snapshot's root.
-func (r Repository) Streams(ctx context.Context, snapshot string, folders []string) (*Streams, error) {
-	w := &composer{trees: trees{Repository: r}, tops: map[string]directory{}}
-	if err := w.readKey(ctx); err != nil {
+// LocateStreams locates the blobs of the tar stream in each of a snapshot's folders. The folder "" is the snapshot's
+// root.
+func (r Repository) LocateStreams(ctx context.Context, snapshot string, folders []string) (*StreamIndex, error) {
+	w := &snapshotComposer{treeStore: treeStore{Repository: r}, snapshotRoots: map[string]directory{}}
+	if err := w.loadMasterKey(ctx); err != nil {
 		return nil, err
 	}
-	if err := w.readIndex(ctx); err != nil {
+	if err := w.loadTreeLocations(ctx); err != nil {
 		return nil, err
 	}
 	content, all := map[string][]string{}, []string{}
 	for _, folder := range folders {
-		dir, err := w.directoryOf(ctx, snapshot, folder)
+		dir, err := w.readTopLevelDirectory(ctx, snapshot, folder)
 		if err != nil {
 			return nil, err
 		}
-		content[folder] = dir[StreamName].blobs()
+		content[folder] = dir[StreamName].blobIDs()
 		all = append(all, content[folder]...)
 	}
-	places, err := w.dataPlaces(ctx, all)
-	s := &Streams{key: w.key, blobs: map[string][]place{}}
+	places, err := w.locateDataBlobs(ctx, all)
+	s := &StreamIndex{key: w.masterKey, blobsByFolder: map[string][]blobLocation{}}
 	for folder, ids := range content {
 		for _, id := range ids {
-			s.blobs[folder] = append(s.blobs[folder], places[id])
+			s.blobsByFolder[folder] = append(s.blobsByFolder[folder], places[id])
 		}
 	}
 	return s, err
 }
 
-// dataPlaces returns the locations of the given data blobs, and the zero value for a blob that no index lists. It reads
-// the index again, because keeping the locations of all data blobs would take too much memory.
-func (t *trees) dataPlaces(ctx context.Context, ids []string) (map[string]place, error) {
-	places := map[string]place{}
+// locateDataBlobs returns the locations of the given data blobs, and the zero value for a blob that no index lists. It
+// reads the index again, because keeping the locations of all data blobs would take too much memory.
+func (t *treeStore) locateDataBlobs(ctx context.Context, ids []string) (map[string]blobLocation, error) {
+	places := map[string]blobLocation{}
 	for _, id := range ids {
-		places[id] = place{}
+		places[id] = blobLocation{}
 	}
-	return places, t.eachBlob(ctx, func(at place) {
-		if _, isWanted := places[at.ID]; isWanted && at.Type != treeBlob {
+	return places, t.forEachIndexedBlob(ctx, func(at blobLocation) {
+		if _, isWanted := places[at.ID]; isWanted && at.Type != treeBlobType {
 			places[at.ID] = at
 		}
 	})
 }
 
-// blobs returns the IDs of the data blobs that make up a file's content, in order.
-func (n node) blobs() []string { return n.fields().blobs() }
+// blobIDs returns the IDs of the data blobs that make up a file's content, in order.
+func (n rawNode) blobIDs() []string { return n.fields().blobIDs() }
 
-// sealSize is the number of bytes that encryption adds to a blob, for the nonce and the authentication tag.
-const sealSize = 32
+// encryptionOverheadBytes is the number of bytes that encryption adds to a blob, for the nonce and the authentication
+// tag.
+const encryptionOverheadBytes = 32
 
-// size returns the blob's size after decryption and decompression.
-func (b indexBlob) size() int64 {
+// plaintextSize returns the blob's size after decryption and decompression.
+func (b indexBlob) plaintextSize() int64 {
 	if b.Uncompressed > 0 {
 		return b.Uncompressed
 	}
-	return b.Length - sealSize
+	return b.Length - encryptionOverheadBytes
 }
 
 // Stream reads the content of a sequence of blobs. It prefetches blobs, and can skip some without downloading them.
 type Stream struct {
-	fetch   func(place) <-chan fetched
-	done    <-chan struct{}
-	cancel  context.CancelFunc
-	left    []place          // the blobs that follow the current one
-	coming  []<-chan fetched // the running downloads of the first remaining blobs
-	inARow  int              // the number of blobs read since the last skip
-	current []byte           // the unread part of the current blob
+	fetch          func(blobLocation) <-chan fetchResult
+	done           <-chan struct{}
+	cancel         context.CancelFunc
+	remainingBlobs []blobLocation       // the blobs that follow the current one
+	pendingFetches []<-chan fetchResult // the running downloads of the first remaining blobs
+	blobsSinceSkip int                  // the number of blobs read since the last skip
+	unreadBytes    []byte               // the unread part of the current blob
 }
 
-type fetched struct {
+type fetchResult struct {
 	plain []byte
 	err   error
 }
 
 // Open returns a reader of the tar archive in a folder. r must be the repository that holds the snapshot.
-func (s *Streams) Open(ctx context.Context, r Repository, folder string) (*Stream, error) {
-	blobs := s.blobs[folder]
-	if len(blobs) == 0 || slices.ContainsFunc(blobs, func(at place) bool { return !IsID(at.pack) }) {
+func (s *StreamIndex) Open(ctx context.Context, r Repository, folder string) (*Stream, error) {
+	blobs := s.blobsByFolder[folder]
+	if len(blobs) == 0 || slices.ContainsFunc(blobs, func(at blobLocation) bool { return !IsID(at.packID) }) {
 		return nil, fmt.Errorf("%w: no index has all of %s/%s", ErrDamaged, folder, StreamName)
 	}
-	return r.stream(ctx, s.key, blobs, func(plain []byte) { swap(plain, plain) }), nil
+	return r.openBlobStream(ctx, s.key, blobs, func(plain []byte) { swapZeroBytes(plain, plain) }), nil
 }
 
-// stream returns a reader of the concatenated blobs. convert may change each blob's content in place.
-func (r Repository) stream(ctx context.Context, key masterKey, blobs []place, convert func([]byte)) *Stream {
+// openBlobStream returns a reader of the concatenated blobs. convert may change each blob's content in place.
+func (r Repository) openBlobStream(ctx context.Context, key masterKey, blobs []blobLocation, convert func([]byte)) *Stream {
 	ctx, cancel := context.WithCancel(ctx)
-	return &Stream{left: blobs, done: ctx.Done(), cancel: cancel, fetch: func(at place) <-chan fetched {
-		result := make(chan fetched, 1)
+	return &Stream{remainingBlobs: blobs, done: ctx.Done(), cancel: cancel, fetch: func(at blobLocation) <-chan fetchResult {
+		result := make(chan fetchResult, 1)
 		go func() {
 			plain, err := r.readBlob(ctx, key, at)
 			convert(plain)
-			result <- fetched{plain, err}
+			result <- fetchResult{plain, err}
 		}()
 		return result
 	}}
 }
 
 // readBlob downloads a single blob, and returns its verified plaintext.
-func (r Repository) readBlob(ctx context.Context, key masterKey, at place) ([]byte, error) {
-	in, _, err := r.Store.OpenRange(ctx, r.key(dataDir, at.pack), at.Offset, at.Length)
+func (r Repository) readBlob(ctx context.Context, key masterKey, at blobLocation) ([]byte, error) {
+	in, _, err := r.Store.OpenRange(ctx, r.fileKey(dataDir, at.packID), at.Offset, at.Length)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = in.Close() }()
-	sealed := make([]byte, min(max(at.Length, 0), packSize))
+	sealed := make([]byte, min(max(at.Length, 0), targetPackSize))
 	if _, err := io.ReadFull(in, sealed); err != nil {
-		return nil, fmt.Errorf("the pack %.8s can't be read: %w", at.pack, err)
+		return nil, fmt.Errorf("the pack %.8s can't be read: %w", at.packID, err)
 	}
-	return key.openBlob(at.indexBlob, sealed)
+	return key.decryptBlob(at.indexBlob, sealed)
 }
 
 func (s *Stream) Read(p []byte) (int, error) {
-	for len(s.current) == 0 {
-		if len(s.left) == 0 {
+	for len(s.unreadBytes) == 0 {
+		if len(s.remainingBlobs) == 0 {
 			return 0, io.EOF
 		}
-		if err := s.next(); err != nil {
+		if err := s.loadNextBlob(); err != nil {
 			return 0, err
 		}
 	}
-	n := copy(p, s.current)
-	s.current = s.current[n:]
+	n := copy(p, s.unreadBytes)
+	s.unreadBytes = s.unreadBytes[n:]
 	return n, nil
 }
 
-// next makes the next blob the current one. It prefetches more blobs the longer the caller has read without skipping.
-func (s *Stream) next() error {
-	s.inARow++
-	for len(s.coming) < min(s.inARow, store.RequestsAtOnce, len(s.left)) {
-		s.coming = append(s.coming, s.fetch(s.left[len(s.coming)]))
+// loadNextBlob makes the next blob the current one. It prefetches more blobs the longer the caller has read without
+// skipping.
+func (s *Stream) loadNextBlob() error {
+	s.blobsSinceSkip++
+	for len(s.pendingFetches) < min(s.blobsSinceSkip, store.RequestsAtOnce, len(s.remainingBlobs)) {
+		s.pendingFetches = append(s.pendingFetches, s.fetch(s.remainingBlobs[len(s.pendingFetches)]))
 	}
 	select {
-	case f := <-s.coming[0]:
+	case f := <-s.pendingFetches[0]:
 		if f.err != nil {
-			s.coming = nil // a later call fetches the same blob again
+			s.pendingFetches = nil // a later call fetches the same blob again
 			return f.err
 		}
-		s.current = f.plain
-		s.coming, s.left = s.coming[1:], s.left[1:]
+		s.unreadBytes = f.plain
+		s.pendingFetches, s.remainingBlobs = s.pendingFetches[1:], s.remainingBlobs[1:]
 		return nil
 	case <-s.done:
 		return context.Canceled
@@ -163,24 +166,24 @@ func (s *Stream) next() error {
 
 // Skip discards the given number of bytes. It does not download blobs that lie entirely within them.
 func (s *Stream) Skip(bytes int64) error {
-	for bytes > int64(len(s.current)) {
-		bytes -= int64(len(s.current))
-		s.current = nil
-		s.inARow = 0
+	for bytes > int64(len(s.unreadBytes)) {
+		bytes -= int64(len(s.unreadBytes))
+		s.unreadBytes = nil
+		s.blobsSinceSkip = 0
 		switch {
-		case len(s.left) == 0:
+		case len(s.remainingBlobs) == 0:
 			return io.ErrUnexpectedEOF
-		case s.left[0].size() <= bytes:
-			bytes -= s.left[0].size()
-			s.left = s.left[1:]
-			s.coming = s.coming[min(1, len(s.coming)):]
+		case s.remainingBlobs[0].plaintextSize() <= bytes:
+			bytes -= s.remainingBlobs[0].plaintextSize()
+			s.remainingBlobs = s.remainingBlobs[1:]
+			s.pendingFetches = s.pendingFetches[min(1, len(s.pendingFetches)):]
 		default:
-			if err := s.next(); err != nil {
+			if err := s.loadNextBlob(); err != nil {
 				return err
 			}
 		}
 	}
-	s.current = s.current[bytes:]
+	s.unreadBytes = s.unreadBytes[bytes:]
 	return nil
 }
 

@@ -22,7 +22,7 @@ func TestAJoinedStreamIsReadByResticAndInParts(t *testing.T) {
 	must(t, os.Mkdir("pieces", 0o700))
 	head, layer := make([]byte, 512), storetest.Content(1, 9<<20) // of several blobs
 	for name, content := range map[string][]byte{"1": slices.Clone(head), "2": slices.Clone(layer)} {
-		swap(content, content)
+		swapZeroBytes(content, content)
 		must(t, os.WriteFile("pieces/"+name, content, 0o600))
 	}
 	pieces, err := repo.Run(ctx, Access{MayAdd: true}, Command{Args: []string{"backup", "pieces"}})
@@ -42,7 +42,7 @@ func TestAJoinedStreamIsReadByResticAndInParts(t *testing.T) {
 		t.Errorf("restic reads %d other bytes: %v", len(got), err)
 	}
 
-	streams, err := repo.Streams(ctx, snapshot, []string{"image-a", "image-b"})
+	streams, err := repo.LocateStreams(ctx, snapshot, []string{"image-a", "image-b"})
 	must(t, err)
 	if _, err := streams.Open(ctx, repo, "image-b"); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a folder that is not there: %v", err)
@@ -66,8 +66,8 @@ func TestAJoinedStreamIsReadByResticAndInParts(t *testing.T) {
 		t.Errorf("a skip beyond the end: %v", err)
 	}
 
-	at := streams.blobs["image-a"][1]
-	pack := filepath.Join(root, "repo", repo.key(dataDir, at.pack))
+	at := streams.blobsByFolder["image-a"][1]
+	pack := filepath.Join(root, "repo", repo.fileKey(dataDir, at.packID))
 	content, err := os.ReadFile(pack)
 	must(t, err)
 	content[at.Offset+at.Length/2]++

@@ -10,9 +10,9 @@ func TestSwapOfEveryPairOfBytes(t *testing.T) {
 	for pair := range 1 << 16 {
 		from := bytes.Repeat([]byte{byte(pair), byte(pair >> 8)}, 6)
 		to := bytes.Clone(from)
-		swap(to, to)
+		swapZeroBytes(to, to)
 		for i, b := range from {
-			if to[i] != swapped[b] {
+			if to[i] != zeroSwapTable[b] {
 				t.Fatalf("%x becomes %x", from, to)
 			}
 		}

@@ -21,49 +21,50 @@ import (
 // Tree reads one backed-up directory or file from a snapshot, without running restic. It implements staging.Source.
 type Tree struct {
 	*snapshotIndex
-	// Below is the subdirectory of the source that Listing returns, or "" for the whole source.
-	Below string
+	// Subdirectory is the subdirectory of the source that Listing returns, or "" for the whole source.
+	Subdirectory string
 	// IsFile reports that the source is a single file instead of a directory. HasStream reports that the source's
 	// folder also contains a tar stream, which is ignored.
 	IsFile, HasStream bool
 
-	folder   string
-	isShared bool // other Trees use the same pack cache, so Listing must keep it
+	folder          string
+	sharesPackCache bool // other Trees use the same pack cache, so Listing must keep it
 
-	listing    []staging.Directory
-	known      map[string]staging.Subtree
-	linked     map[changes.FileID]staging.Position
-	lastLinked int // the length of the listing when the last file with hard links was added
+	listing                  []staging.Directory
+	knownSubtrees            map[string]staging.Subtree
+	firstHardLinks           map[changes.FileID]staging.Position
+	listingLenAtLastHardLink int // the length of the listing when the last file with hard links was added
 }
 
 // snapshotIndex holds the locations of all trees and data chunks. All Trees of one snapshot share it.
 type snapshotIndex struct {
 	mu sync.Mutex // held while directories are read
-	composer
+	snapshotComposer
 	snapshot string
-	chunks   map[staging.ChunkID]chunkPlace
+	chunks   map[staging.ChunkID]chunkLocation
 }
 
-// chunkPlace is a compact form of a data blob's location. It saves memory, since the locations of all chunks are kept.
-type chunkPlace struct {
-	pack                         string
+// chunkLocation is a compact form of a data blob's location. It saves memory, since the locations of all chunks are
+// kept.
+type chunkLocation struct {
+	packID                       string
 	offset, length, uncompressed uint32
 }
 
 // Tree reads the repository's key and index, and returns a reader of the source in a snapshot's folder.
 func (r Repository) Tree(ctx context.Context, snapshot, folder string) (*Tree, error) {
 	t := &Tree{folder: folder, snapshotIndex: &snapshotIndex{
-		composer: composer{trees: trees{Repository: r, places: map[string]place{}}, tops: map[string]directory{}},
-		snapshot: snapshot, chunks: map[staging.ChunkID]chunkPlace{},
+		snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r, treeLocations: map[string]blobLocation{}}, snapshotRoots: map[string]directory{}},
+		snapshot:         snapshot, chunks: map[staging.ChunkID]chunkLocation{},
 	}}
-	if err := t.readKey(ctx); err != nil {
+	if err := t.loadMasterKey(ctx); err != nil {
 		return nil, err
 	}
-	return t, t.eachBlob(ctx, func(at place) {
-		if at.Type == treeBlob {
-			t.places[at.ID] = at
+	return t, t.forEachIndexedBlob(ctx, func(at blobLocation) {
+		if at.Type == treeBlobType {
+			t.treeLocations[at.ID] = at
 		} else {
-			t.chunks[chunkID(at.ID)] = chunkPlace{at.pack, uint32(at.Offset), uint32(at.Length), uint32(at.Uncompressed)}
+			t.chunks[chunkID(at.ID)] = chunkLocation{at.packID, uint32(at.Offset), uint32(at.Length), uint32(at.Uncompressed)}
 		}
 	})
 }
@@ -73,18 +74,18 @@ func chunkID(id string) staging.ChunkID {
 	return staging.ChunkID(raw)
 }
 
-// placeOf returns the location of a data chunk, or an ErrDamaged if no index lists it.
-func (t *Tree) placeOf(id staging.ChunkID) (place, error) {
+// locateChunk returns the location of a data chunk, or an ErrDamaged if no index lists it.
+func (t *Tree) locateChunk(id staging.ChunkID) (blobLocation, error) {
 	at, name := t.chunks[id], hex.EncodeToString([]byte(id))
-	if !IsID(at.pack) {
-		return place{}, fmt.Errorf("%w: no index has the blob %.8s", ErrDamaged, name)
+	if !IsID(at.packID) {
+		return blobLocation{}, fmt.Errorf("%w: no index has the blob %.8s", ErrDamaged, name)
 	}
-	return place{at.pack, indexBlob{name, "data", int64(at.offset), int64(at.length), int64(at.uncompressed)}}, nil
+	return blobLocation{at.packID, indexBlob{name, "data", int64(at.offset), int64(at.length), int64(at.uncompressed)}}, nil
 }
 
-// Sibling returns the Tree of another folder in the same snapshot, without reading the index again.
-func (t *Tree) Sibling(folder string) *Tree {
-	return &Tree{snapshotIndex: t.snapshotIndex, folder: folder, isShared: true}
+// ForFolder returns the Tree of another folder in the same snapshot, without reading the index again.
+func (t *Tree) ForFolder(folder string) *Tree {
+	return &Tree{snapshotIndex: t.snapshotIndex, folder: folder, sharesPackCache: true}
 }
 
 // Top returns restic's JSON entry for the source's root directory or file. It returns nil unless the folder has exactly
@@ -92,7 +93,7 @@ func (t *Tree) Sibling(folder string) *Tree {
 func (t *Tree) Top(ctx context.Context) ([]byte, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	folder, err := t.directoryOf(ctx, t.snapshot, t.folder)
+	folder, err := t.readTopLevelDirectory(ctx, t.snapshot, t.folder)
 	if t.HasStream {
 		delete(folder, StreamName)
 	}
@@ -111,42 +112,42 @@ func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	self := node(top).fields()
-	for name := range strings.FieldsFuncSeq(t.Below, func(r rune) bool { return r == '/' }) {
-		content, err := t.directory(ctx, self.Subtree)
+	self := rawNode(top).fields()
+	for name := range strings.FieldsFuncSeq(t.Subdirectory, func(r rune) bool { return r == '/' }) {
+		content, err := t.readDirectory(ctx, self.Subtree)
 		if err != nil {
 			return nil, err
 		}
 		if self = content[name].fields(); self.Subtree == "" {
-			return nil, fmt.Errorf("the snapshot %.8s has no directory %s", t.snapshot, t.Below)
+			return nil, fmt.Errorf("the snapshot %.8s has no directory %s", t.snapshot, t.Subdirectory)
 		}
 	}
-	t.known = known
-	t.linked = map[changes.FileID]staging.Position{}
-	t.lastLinked = 0
-	defer func() { t.listing, t.known, t.linked = nil, nil, nil }()
+	t.knownSubtrees = known
+	t.firstHardLinks = map[changes.FileID]staging.Position{}
+	t.listingLenAtLastHardLink = 0
+	defer func() { t.listing, t.knownSubtrees, t.firstHardLinks = nil, nil, nil }()
 	if t.IsFile {
 		t.listing = []staging.Directory{{Path: "."}}
-		err = t.listFile(0, staging.TreeName, self)
+		err = t.addFileToListing(0, staging.TreeName, self)
 	} else {
-		err = t.list(ctx, ".", self)
+		err = t.addDirectoryToListing(ctx, ".", self)
 	}
-	if !t.isShared {
-		t.packs = nil
+	if !t.sharesPackCache {
+		t.packCache = nil
 	}
 	return t.listing, err
 }
 
-// list appends the directory dir, whose own node is self, and all its subdirectories to the listing.
-func (t *Tree) list(ctx context.Context, dir string, self nodeFields) error {
+// addDirectoryToListing appends the directory dir, whose own node is self, and all its subdirectories to the listing.
+func (t *Tree) addDirectoryToListing(ctx context.Context, dir string, self nodeFields) error {
 	index := len(t.listing)
-	t.listing = append(t.listing, staging.Directory{Path: dir, Self: stagedFile("", self)})
-	if known := t.known[dir]; known.ID == self.Subtree && known.Directories > 0 {
+	t.listing = append(t.listing, staging.Directory{Path: dir, Self: toStagingFile("", self)})
+	if known := t.knownSubtrees[dir]; known.ID == self.Subtree && known.Directories > 0 {
 		t.listing[index].Subtree = known
 		t.listing = append(t.listing, make([]staging.Directory, known.Directories-1)...)
 		return nil
 	}
-	content, err := t.directory(ctx, self.Subtree)
+	content, err := t.readDirectory(ctx, self.Subtree)
 	if err != nil {
 		return err
 	}
@@ -158,46 +159,46 @@ func (t *Tree) list(ctx context.Context, dir string, self nodeFields) error {
 			err = fmt.Errorf("%q is no name of a file", name)
 		case n.Type == nodeTypes[fs.ModeDir]:
 			t.listing[index].Below = append(t.listing[index].Below, name)
-			err = t.list(ctx, path.Join(dir, name), n)
+			err = t.addDirectoryToListing(ctx, path.Join(dir, name), n)
 		case isStorable:
-			err = t.listFile(index, name, n)
+			err = t.addFileToListing(index, name, n)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if t.lastLinked <= index {
+	if t.listingLenAtLastHardLink <= index {
 		t.listing[index].Subtree = staging.Subtree{ID: self.Subtree, Directories: len(t.listing) - index}
 	}
 	return ctx.Err()
 }
 
-// listFile adds a file to the directory at index in the listing. A further hard link to a listed file refers to that
-// file, and gets no chunks.
-func (t *Tree) listFile(index int, name string, n nodeFields) error {
-	f := stagedFile(name, n)
-	for _, id := range n.blobs() {
-		at, err := t.placeOf(chunkID(id))
+// addFileToListing adds a file to the directory at index in the listing. A further hard link to a listed file refers to
+// that file, and gets no chunks.
+func (t *Tree) addFileToListing(index int, name string, n nodeFields) error {
+	f := toStagingFile(name, n)
+	for _, id := range n.blobIDs() {
+		at, err := t.locateChunk(chunkID(id))
 		if err != nil {
 			return err
 		}
-		f.Chunks = append(f.Chunks, staging.Chunk{ID: chunkID(id), Size: at.size()})
+		f.Chunks = append(f.Chunks, staging.Chunk{ID: chunkID(id), Size: at.plaintextSize()})
 	}
-	if n.linkedID() != (changes.FileID{}) {
-		t.lastLinked = len(t.listing)
+	if n.hardLinkID() != (changes.FileID{}) {
+		t.listingLenAtLastHardLink = len(t.listing)
 	}
-	first, isKnown := t.linked[n.linkedID()]
+	first, isKnown := t.firstHardLinks[n.hardLinkID()]
 	if isKnown && slices.Equal(t.listing[first.Directory].Files[first.File].Chunks, f.Chunks) {
 		f.FirstName, f.Chunks = &first, nil
-	} else if n.linkedID() != (changes.FileID{}) {
-		t.linked[n.linkedID()] = staging.Position{Directory: index, File: len(t.listing[index].Files)}
+	} else if n.hardLinkID() != (changes.FileID{}) {
+		t.firstHardLinks[n.hardLinkID()] = staging.Position{Directory: index, File: len(t.listing[index].Files)}
 	}
 	t.listing[index].Files = append(t.listing[index].Files, f)
 	return nil
 }
 
-// stagedFile converts the metadata of a tree entry to a staging.File without chunks.
-func stagedFile(name string, n nodeFields) staging.File {
+// toStagingFile converts the metadata of a tree entry to a staging.File without chunks.
+func toStagingFile(name string, n nodeFields) staging.File {
 	f := staging.File{
 		Name: name, Mode: n.Mode &^ fs.ModeType, UID: n.UID, GID: n.GID, Modified: n.Modified.UTC(),
 		Target: cmp.Or(string(n.RawTarget), n.Target), Device: n.Device,
@@ -216,13 +217,13 @@ func stagedFile(name string, n nodeFields) staging.File {
 	return f
 }
 
-// runSize is the size in bytes beyond which no more adjacent blobs are added to one range request.
-const runSize = 2 << 20
+// maxRangeRequestBytes is the size in bytes beyond which no more adjacent blobs are added to one range request.
+const maxRangeRequestBytes = 2 << 20
 
 // Fetch calls send with the content of each chunk, in the order in which the chunks are stored. It downloads adjacent
 // chunks with a single request.
 func (t *Tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
-	runs, err := t.runsOf(ids)
+	runs, err := t.groupAdjacentChunks(ids)
 	if err != nil {
 		return err
 	}
@@ -233,13 +234,13 @@ func (t *Tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byt
 		for len(coming) < min(i+store.RequestsAtOnce, len(runs)) {
 			next, sealed := runs[len(coming)], make(chan []byte, 1)
 			coming = append(coming, sealed)
-			go func() { sealed <- t.readRun(ctx, next) }()
+			go func() { sealed <- t.readAdjacentBlobs(ctx, next) }()
 		}
 		sealed := <-coming[i]
 		for _, at := range run {
-			plain, err := t.key.openBlob(at.indexBlob, sealed[at.Offset-run[0].Offset:][:at.Length])
+			plain, err := t.masterKey.decryptBlob(at.indexBlob, sealed[at.Offset-run[0].Offset:][:at.Length])
 			if err != nil {
-				plain, err = t.readBlob(ctx, t.key, at)
+				plain, err = t.readBlob(ctx, t.masterKey, at)
 			}
 			if err == nil {
 				err = send(plain)
@@ -252,34 +253,35 @@ func (t *Tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byt
 	return nil
 }
 
-// runsOf returns the locations of the chunks in storage order, grouped into runs of adjacent blobs in the same pack.
-func (t *Tree) runsOf(ids []staging.ChunkID) (runs [][]place, err error) {
-	places := make([]place, len(ids))
+// groupAdjacentChunks returns the locations of the chunks in storage order, grouped into runs of adjacent blobs in the
+// same pack.
+func (t *Tree) groupAdjacentChunks(ids []staging.ChunkID) (runs [][]blobLocation, err error) {
+	places := make([]blobLocation, len(ids))
 	for i, id := range ids {
-		if places[i], err = t.placeOf(id); err != nil {
+		if places[i], err = t.locateChunk(id); err != nil {
 			return nil, err
 		}
 	}
-	slices.SortFunc(places, func(a, b place) int {
-		return cmp.Or(strings.Compare(a.pack, b.pack), cmp.Compare(a.Offset, b.Offset))
+	slices.SortFunc(places, func(a, b blobLocation) int {
+		return cmp.Or(strings.Compare(a.packID, b.packID), cmp.Compare(a.Offset, b.Offset))
 	})
 	for i, at := range places {
-		follows := i > 0 && at.pack == places[i-1].pack && at.Offset == places[i-1].Offset+places[i-1].Length
-		if last := len(runs) - 1; follows && at.Offset-runs[last][0].Offset < runSize {
+		follows := i > 0 && at.packID == places[i-1].packID && at.Offset == places[i-1].Offset+places[i-1].Length
+		if last := len(runs) - 1; follows && at.Offset-runs[last][0].Offset < maxRangeRequestBytes {
 			runs[last] = append(runs[last], at)
 		} else {
-			runs = append(runs, []place{at})
+			runs = append(runs, []blobLocation{at})
 		}
 	}
 	return runs, nil
 }
 
-// readRun downloads adjacent blobs with one request, and returns their encrypted bytes. Bytes that can't be read are
-// left zero. Such a blob fails to decrypt, and Fetch then reads it on its own to get the real error.
-func (t *Tree) readRun(ctx context.Context, run []place) []byte {
+// readAdjacentBlobs downloads adjacent blobs with one request, and returns their encrypted bytes. Bytes that can't be
+// read are left zero. Such a blob fails to decrypt, and Fetch then reads it on its own to get the real error.
+func (t *Tree) readAdjacentBlobs(ctx context.Context, run []blobLocation) []byte {
 	first, last := run[0], run[len(run)-1]
 	sealed := make([]byte, last.Offset+last.Length-first.Offset)
-	in, _, err := t.Store.OpenRange(ctx, t.Repository.key(dataDir, first.pack), first.Offset, int64(len(sealed)))
+	in, _, err := t.Store.OpenRange(ctx, t.Repository.fileKey(dataDir, first.packID), first.Offset, int64(len(sealed)))
 	if err == nil {
 		_, _ = io.ReadFull(in, sealed)
 		_ = in.Close()

@@ -241,12 +241,12 @@ func TestFilesBesideAStreamAreCopied(t *testing.T) {
 		must(t, err)
 		tree.HasStream = true
 		top, err := tree.Top(t.Context())
-		if must(t, err); (node(top).fields().Name == "_data") != hasFiles || (top != nil) != hasFiles {
+		if must(t, err); (rawNode(top).fields().Name == "_data") != hasFiles || (top != nil) != hasFiles {
 			t.Errorf("the folder has files: %v, and its top is %s", hasFiles, top)
 		}
 	}
 	var archive strings.Builder
-	if must(t, c.repo.dump(t.Context(), both.Snapshots[0], "/volume-a/"+StreamName, nil, &archive)); archive.String() != "archive\n" {
+	if must(t, c.repo.runResticDump(t.Context(), both.Snapshots[0], "/volume-a/"+StreamName, nil, &archive)); archive.String() != "archive\n" {
 		t.Errorf("the stream beside the files is %q", archive.String())
 	}
 }

@@ -31,7 +31,7 @@ func TestAFullCacheIsNoDamage(t *testing.T) {
 			}
 			t.Setenv("RQ_RESTIC", filepath.Join(dir, "restic"))
 			r := Repository{Store: file.Open(storetest.At(t, "file://"+dir)), Prefix: "prod.restic/node/", Password: NewPassword()}
-			if err := r.CheckAll(t.Context(), nil); c.isDamage && !errors.Is(err, ErrDamaged) || !c.isDamage && err != nil {
+			if err := r.RunCheck(t.Context(), nil); c.isDamage && !errors.Is(err, ErrDamaged) || !c.isDamage && err != nil {
 				t.Errorf("the check returns %v", err)
 			}
 		})
@@ -43,15 +43,15 @@ func TestAllFilesAreReadBackWithin128Days(t *testing.T) {
 	r := Repository{Store: file.Open(storetest.At(t, "file://"+t.TempDir())), Prefix: "prod.restic/node/"}
 	for i, dir := range append(slices.Repeat([]string{dataDir}, 14), keysDir, indexDir) {
 		content := strings.Repeat("x", 1<<i) // so a sum of sizes names its files
-		if _, err := r.put(t.Context(), dir, digest(content), strings.NewReader(content)); err != nil {
+		if _, err := r.writeAndVerifyFile(t.Context(), dir, digest(content), strings.NewReader(content)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, period := range []int64{1, 2, 32} {
 		var read int64
 		for day := period; day <= 128; day += period {
-			share, err := r.ReadBack(t.Context(), time.Unix(day*24*60*60, 0), period, func(int64) int64 { return state.CheckDays(day * day << 28) }, nil)
-			if read |= share.Bytes; err != nil || share.Bytes == share.Total {
+			share, err := r.ReadBackPortions(t.Context(), time.Unix(day*24*60*60, 0), period, func(int64) int64 { return state.CheckDays(day * day << 28) }, nil)
+			if read |= share.Bytes; err != nil || share.Bytes == share.RepositoryBytes {
 				t.Fatalf("day %d: %+v, %v", day, share, err)
 			}
 		}

@@ -71,7 +71,7 @@ func TestLocalCopiesHideNoDamage(t *testing.T) {
 	bucket, copies := newMemoryStore("place/"), t.TempDir()
 	n.store = store.Cached(bucket, copies)
 	stored := n.backUp(1)
-	repo := n.restic(stored.Snapshot.Repository, n.password)
+	repo := n.resticRepository(stored.Snapshot.Repository, n.password)
 	check := func() error { // as PutAhead does
 		store.Refresh(ctx, n.store, repo.Prefix)
 		return repo.Check(ctx, stored.Snapshot.ID)
@@ -102,7 +102,7 @@ func TestNoBackupBuildsOnSuspectData(t *testing.T) {
 		first := n.backUp(1).Snapshot.Repository
 		succeeds(t, n.ReadShare(ctx, "w1"))
 		if fate == "overwritten" {
-			packs, err := n.store.List(ctx, n.restic(first, "").Prefix+"data/")
+			packs, err := n.store.List(ctx, n.resticRepository(first, "").Prefix+"data/")
 			succeeds(t, err)
 			largest := slices.MaxFunc(packs, func(a, b store.Object) int { return int(a.Size - b.Size) })
 			succeeds(t, store.WriteAll(ctx, n.store, largest.Key, make([]byte, largest.Size)))

@@ -9,24 +9,24 @@ import (
 // These are the shared zstd encoder and decoder for in-memory buffers. Their options are valid, so creating them can't
 // fail.
 var (
-	wholeEncoder = sync.OnceValue(func() *zstd.Encoder {
+	inMemoryEncoder = sync.OnceValue(func() *zstd.Encoder {
 		e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(512<<10))
 		return e
 	})
-	wholeDecoder = sync.OnceValue(func() *zstd.Decoder {
+	inMemoryDecoder = sync.OnceValue(func() *zstd.Decoder {
 		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(4<<30))
 		return d
 	})
 )
 
 // CompressAll compresses text into a single zstd frame.
-func CompressAll(text []byte) []byte { return wholeEncoder().EncodeAll(text, nil) }
+func CompressAll(text []byte) []byte { return inMemoryEncoder().EncodeAll(text, nil) }
 
 // DecompressAll decompresses zstd frames in memory.
-func DecompressAll(frames []byte) ([]byte, error) { return wholeDecoder().DecodeAll(frames, nil) }
+func DecompressAll(frames []byte) ([]byte, error) { return inMemoryDecoder().DecodeAll(frames, nil) }
 
 // DecompressInto decompresses zstd frames, and appends the result to buffer. A caller that knows the size can
 // preallocate the buffer.
 func DecompressInto(buffer, frames []byte) ([]byte, error) {
-	return wholeDecoder().DecodeAll(frames, buffer)
+	return inMemoryDecoder().DecodeAll(frames, buffer)
 }

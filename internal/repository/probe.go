@@ -14,12 +14,12 @@ import (
 // object in the cluster's directory, named after the backup block and a random token. Every probe has a new name,
 // because a storage may refuse to replace an object.
 
-func probePrefix(backup string) string { return ".requeen-rehearsal=" + backup + "=" }
+func probeNamePrefix(backup string) string { return ".requeen-rehearsal=" + backup + "=" }
 
-// PutProbe stores a probe object with the random token word, so that the host which runs the schedule of a backup block
-// can confirm that it reaches the same repository.
-func (r *Repository) PutProbe(ctx context.Context, backup, word string) error {
-	if err := store.WriteAll(ctx, r.store, r.clusterPrefix()+probePrefix(backup)+word, []byte(word)); err != nil {
+// PutProbe stores a probe object with a random token, so that the host which runs the schedule of a backup block can
+// confirm that it reaches the same repository.
+func (r *Repository) PutProbe(ctx context.Context, backup, token string) error {
+	if err := store.WriteAll(ctx, r.store, r.clusterPrefix()+probeNamePrefix(backup)+token, []byte(token)); err != nil {
 		return repoerr.Failed(r.url, "nothing can be stored there", "", "fix what the message names", err)
 	}
 	return nil
@@ -27,12 +27,12 @@ func (r *Repository) PutProbe(ctx context.Context, backup, word string) error {
 
 // HasProbe reports whether the probe that PutProbe has stored with these arguments exists. It creates nothing, and
 // returns false for a directory whose disk is not mounted.
-func (r *Repository) HasProbe(ctx context.Context, backup, word string) (bool, error) {
-	text, err := store.ReadAll(ctx, r.store, r.clusterPrefix()+probePrefix(backup)+word, store.RecordLimit)
+func (r *Repository) HasProbe(ctx context.Context, backup, token string) (bool, error) {
+	text, err := store.ReadAll(ctx, r.store, r.clusterPrefix()+probeNamePrefix(backup)+token, store.RecordLimit)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, repoerr.ErrNotMounted) {
 		return false, repoerr.Failed(r.url, "it can't be read", "", "fix what the message names", err)
 	}
-	return err == nil && string(text) == word, nil
+	return err == nil && string(text) == token, nil
 }
 
 // DropProbes removes all probe objects of a backup block, including those of interrupted runs. It ignores errors,
@@ -40,7 +40,7 @@ func (r *Repository) HasProbe(ctx context.Context, backup, word string) (bool, e
 func (r *Repository) DropProbes(ctx context.Context, backup string) {
 	names, _ := r.store.Names(ctx, r.clusterPrefix())
 	for _, name := range names {
-		if strings.HasPrefix(name, probePrefix(backup)) {
+		if strings.HasPrefix(name, probeNamePrefix(backup)) {
 			_ = r.store.Remove(ctx, r.clusterPrefix()+name)
 		}
 	}

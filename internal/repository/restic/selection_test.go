@@ -21,7 +21,7 @@ func TestChosenFilesComeBackAsTheyWere(t *testing.T) {
 	added, err := repo.Run(ctx, Access{MayAdd: true}, Command{Args: []string{"backup", "volume-a/_data"}})
 	must(t, err)
 	choice := archive.NewChoice([]string{"a/b"})
-	chosen, err := repo.Choose(ctx, added.Snapshots[0], "volume-a", choice)
+	chosen, err := repo.SelectFiles(ctx, added.Snapshots[0], "volume-a", choice)
 	must(t, err)
 	var tar, read bytes.Buffer
 	must(t, chosen.WriteArchive(ctx, &tar, func(in io.Reader) io.Reader { return io.TeeReader(in, &read) }))

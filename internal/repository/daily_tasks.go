@@ -27,13 +27,13 @@ func (u Upkeep) reset() {
 	}
 }
 
-// daily calls do, unless the named task has already succeeded for this repository today. Without a directory for these
-// records, it always calls do.
-func (r *Repository) daily(task string, do func() error) error {
+// runOncePerDay calls do, unless the named task has already succeeded for this repository today. Without a directory
+// for these records, it always calls do.
+func (r *Repository) runOncePerDay(task string, do func() error) error {
 	if r.opts.Upkeep == "" {
 		return do()
 	}
-	file := filepath.Join(string(r.opts.Upkeep), mark(r.opts.URL, task))
+	file := filepath.Join(string(r.opts.Upkeep), shortFingerprint(r.opts.URL, task))
 	if _, err := os.Stat(file); err == nil {
 		return nil
 	}

@@ -33,28 +33,28 @@ func (r *Repository) CopyChosen(
 		}
 		return choice.Copy(to, stream)
 	}
-	password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	password, err := r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients)
 	if err != nil {
 		return err
 	}
 	out := &ResumingWriter{To: to}
 	copyFrom := func(repo restic.Repository, snapshot string) error {
-		choice.OnlyCounts = to == nil
-		chosen, err := repo.Choose(ctx, snapshot, o.Snapshot.Folder, choice)
+		choice.CountOnly = to == nil
+		chosen, err := repo.SelectFiles(ctx, snapshot, o.Snapshot.Folder, choice)
 		if err == nil && choice.Err() == nil && to != nil {
 			err = chosen.WriteArchive(ctx, out, func(in io.Reader) io.Reader {
 				return &wait.Reader{Ctx: ctx, R: in, Report: r.opts.Reads}
 			})
 		}
 		if err != nil {
-			return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, err)
+			return r.wrapResticError("reading "+o.Snapshot.Repository+" for backup "+id, err)
 		}
 		return nil
 	}
-	if err = copyFrom(r.restic(o.Snapshot.Repository, password), o.Snapshot.ID); err == nil || out.err != nil {
+	if err = copyFrom(r.resticRepository(o.Snapshot.Repository, password), o.Snapshot.ID); err == nil || out.err != nil {
 		return cmp.Or(err, choice.Err())
 	}
-	s, err := r.salvageWhole(ctx, err, id, d, restic.Scope{Paths: choice.Paths(), NamesOnly: to == nil})
+	s, err := r.salvageWithoutLoss(ctx, err, id, d, restic.SalvageScope{Paths: choice.Paths(), NamesOnly: to == nil})
 	if err != nil {
 		return err
 	}

@@ -9,18 +9,18 @@ import (
 // Earlier holds the most recent undamaged backups, so that a new backup can find data to reuse in a node's restic
 // repository.
 type Earlier struct {
-	name    string         // the name of the node's restic repository
-	backups []state.Backup // newest first
+	resticName string         // the name of the node's restic repository
+	backups    []state.Backup // newest first
 }
 
 // Earlier returns the undamaged ones among the last few backups. The result is empty if no backup uses the node's
 // restic repository yet.
 func (in *Incremental) Earlier(ctx context.Context) (Earlier, error) {
-	e := Earlier{name: in.name}
+	e := Earlier{resticName: in.resticName}
 	if in.Parent == "" {
 		return e, nil
 	}
-	all, err := in.repo.backups(ctx)
+	all, err := in.repo.allBackupsNewestFirst(ctx)
 	if err != nil {
 		return e, err
 	}
@@ -33,7 +33,7 @@ func (in *Incremental) Earlier(ctx context.Context) (Earlier, error) {
 			continue
 		}
 		seen++
-		if seen == recentPlaces-1 {
+		if seen == recentBackupCount-1 {
 			break
 		}
 	}
@@ -49,7 +49,7 @@ func (e Earlier) Parent(sources []state.BackupData) (parent string) {
 		bytes := map[string]int64{}
 		for _, d := range sources {
 			held := b.Source(d.ID())
-			if held == nil || held.Stream || b.SnapshotOf(*held).Repository != e.name {
+			if held == nil || held.Stream || b.SnapshotOf(*held).Repository != e.resticName {
 				continue
 			}
 			id := b.SnapshotOf(*held).ID
@@ -67,8 +67,8 @@ func (e Earlier) Parent(sources []state.BackupData) (parent string) {
 func (e Earlier) FindImage(d *state.BackupData) (_ state.Snapshot, found bool) {
 	for _, b := range e.backups {
 		for _, held := range b.Data {
-			if s := b.SnapshotOf(held); s.Repository == e.name && sameImage(d.Image, held.Image) {
-				takeImage(d, held)
+			if s := b.SnapshotOf(held); s.Repository == e.resticName && isSameImage(d.Image, held.Image) {
+				copyImageMetadata(d, held)
 				return s, true
 			}
 		}
@@ -76,9 +76,9 @@ func (e Earlier) FindImage(d *state.BackupData) (_ state.Snapshot, found bool) {
 	return state.Snapshot{}, false
 }
 
-// takeImage copies the metadata and sizes of an already stored image, held, into d. d keeps its own image reference.
-func takeImage(d *state.BackupData, held state.BackupData) {
-	image := *held.Image
+// copyImageMetadata copies the metadata and sizes of the already stored image into d. d keeps its own image reference.
+func copyImageMetadata(d *state.BackupData, stored state.BackupData) {
+	image := *stored.Image
 	image.Reference = d.Image.Reference
-	d.Image, d.Files, d.Bytes = &image, held.Files, held.Bytes
+	d.Image, d.Files, d.Bytes = &image, stored.Files, stored.Bytes
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-const roomTimeout = 5 * time.Second
+const diskSpaceTimeout = 5 * time.Second
 
 // Room returns the size and the free space of the repository's file system. It returns nil for a bucket, and if the
 // storage does not answer in time.
@@ -17,7 +17,7 @@ func (r *Repository) Room(ctx context.Context) *state.Room {
 	if !ok {
 		return nil
 	}
-	timeout := roomTimeout
+	timeout := diskSpaceTimeout
 	if end, isLimited := ctx.Deadline(); isLimited { // leave the caller time to return its other results
 		timeout = min(timeout, time.Until(end)/2)
 	}

@@ -40,7 +40,7 @@ func pastAtNoon(t *testing.T, entries ...string) store.Store {
 			_, _ = io.WriteString(w, query.Get("versionId"))
 		}
 	}))
-	t.Cleanup(func() { server.Close(); pastListings.entries = nil })
+	t.Cleanup(func() { server.Close(); asOfListingCache.entries = nil })
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")

@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// lossSearchTime is the time limit for searching a bucket's old versions for lost backups.
-	lossSearchTime = 30 * time.Second
-	// incidentLength is the period before the latest loss of a backup in which other losses count as the same incident.
-	incidentLength = 24 * time.Hour
-	// recentBackup is the age below which a backup lets an otherwise healthy repository skip the search for lost backups.
-	// An hourly schedule, whose bucket has very many versions to list, always has such a backup.
-	recentBackup = 2 * time.Hour
+	// lossSearchTimeout is the time limit for searching a bucket's old versions for lost backups.
+	lossSearchTimeout = 30 * time.Second
+	// lossIncidentWindow is the period before the latest loss of a backup in which other losses count as the same
+	// incident.
+	lossIncidentWindow = 24 * time.Hour
+	// recentBackupMaxAge is the age below which a backup lets an otherwise healthy repository skip the search for lost
+	// backups. An hourly schedule, whose bucket has very many versions to list, always has such a backup.
+	recentBackupMaxAge = 2 * time.Hour
 )
 
 // TimeBeforeLoss returns the time to pass to -as-of in order to see the backups that a versioned bucket has lost. It
@@ -54,7 +55,7 @@ func timeBeforeLoss(
 	if !ok {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, lossSearchTime)
+	ctx, cancel := context.WithTimeout(ctx, lossSearchTimeout)
 	defer cancel()
 	present, notes, err := list(ctx)
 	isLost, isRemoved := map[string]bool{}, map[string]bool{}
@@ -66,7 +67,7 @@ func timeBeforeLoss(
 		}
 	}
 	whole := lists.Filter(present, func(b state.Backup) bool { return b.Problem == nil || b.Problem.Code != diag.BackupDamaged })
-	hasRecent := slices.ContainsFunc(whole, func(b state.Backup) bool { return now.Sub(b.TakenAt) < recentBackup })
+	hasRecent := slices.ContainsFunc(whole, func(b state.Backup) bool { return now.Sub(b.TakenAt) < recentBackupMaxAge })
 	isHealthy := hasRecent && len(whole) == len(present) && len(isLost) == 0
 	if err != nil || isHealthy {
 		return ""
@@ -120,14 +121,14 @@ func timeBeforeLoss(
 		return ""
 	}
 	end := slices.MaxFunc(losses, time.Time.Compare)
-	incident := lists.Filter(losses, func(at time.Time) bool { return end.Sub(at) < incidentLength })
+	incident := lists.Filter(losses, func(at time.Time) bool { return end.Sub(at) < lossIncidentWindow })
 	begin := slices.MinFunc(incident, time.Time.Compare)
 	return lastStored(begin).UTC().Format(time.RFC3339)
 }
 
-// removalAdvice returns a sentence to append to a message, with the command that removes the backups whose manifests
-// can't be parsed. It returns "" if list has no such backup.
-func (r *Repository) removalAdvice(list []state.Backup) string {
+// corruptManifestRemovalHint returns a sentence to append to a message, with the command that removes the backups whose
+// manifests can't be parsed. It returns "" if list has no such backup.
+func (r *Repository) corruptManifestRemovalHint(list []state.Backup) string {
 	unparsable := lists.Filter(list, func(b state.Backup) bool { return b.TakenAt.IsZero() })
 	ids := lists.Map(unparsable, func(b state.Backup) string { return b.ID })
 	if len(ids) == 0 {
