@@ -106,7 +106,8 @@ func (v bucketVersionsStore) versionsInTopDirectory(ctx context.Context, key str
 		return nil, nil
 	}
 	top := strings.SplitAfter(key, "/")[0]
-	return asOfListingCache.getOrLoad(ctx, cacheKey{url: v.opts.urlWithAsOf(), cluster: top}, func() (map[string]store.Version, bool, error) {
+	listingKey := cacheKey{url: v.opts.urlWithAsOf(), cluster: top}
+	return asOfListingCache.getOrLoad(ctx, listingKey, func() (map[string]store.Version, bool, error) {
 		all, err := bucket.Versions(ctx, top)
 		then, hasVersions := map[string]store.Version{}, false
 		for key, versions := range all {

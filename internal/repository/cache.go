@@ -39,7 +39,9 @@ type onceCacheEntry[V any] struct {
 
 // getOrLoad returns the cached value for key, or calls read to load it. The value is cached only if read reports
 // isGood.
-func (m *onceCache[V]) getOrLoad(ctx context.Context, key cacheKey, read func() (_ V, isGood bool, _ error)) (value V, err error) {
+func (m *onceCache[V]) getOrLoad(
+	ctx context.Context, key cacheKey, read func() (_ V, isGood bool, _ error),
+) (value V, err error) {
 	m.mu.Lock()
 	if m.entries == nil {
 		m.entries = map[cacheKey]*onceCacheEntry[V]{}

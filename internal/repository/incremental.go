@@ -78,7 +78,8 @@ func shortFingerprint(texts ...string) string {
 // recipients, so changing them leads to a new password: a replaced identity knows the old password, and must not open
 // new backups.
 func (r *Repository) PasswordName(node string) string {
-	return nodeResticNamePrefix(node) + shortFingerprint(append([]string{r.cluster}, slices.Sorted(slices.Values(r.recipients.Texts))...)...)
+	publicKeys := slices.Sorted(slices.Values(r.recipients.Texts))
+	return nodeResticNamePrefix(node) + shortFingerprint(append([]string{r.cluster}, publicKeys...)...)
 }
 
 // Password returns the restic password for a host that has none stored. nodes lists the host's node, followed by the
@@ -104,7 +105,8 @@ func (r *Repository) Password(ctx context.Context, nodes ...string) string {
 				otherNodesFingerprints = append(otherNodesFingerprints, passwordFingerprint)
 				continue
 			}
-			isReusable := !slices.Contains(otherNodesFingerprints, passwordFingerprint) && r.takesAsIs(b) && !r.mayPasswordBeExposed(ctx, o)
+			isReusable := !slices.Contains(otherNodesFingerprints, passwordFingerprint) &&
+				r.takesAsIs(b) && !r.mayPasswordBeExposed(ctx, o)
 			if isReusable {
 				if password, err := r.resticPassword(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
 					return password
@@ -119,10 +121,14 @@ func (r *Repository) Password(ctx context.Context, nodes ...string) string {
 // findNewestBackupWithSnapshot returns the newest backup without a Problem that has a restic snapshot which wanted
 // accepts, and the object that refers to that snapshot. It returns false if there is none, or if the storage can't be
 // listed.
-func (r *Repository) findNewestBackupWithSnapshot(ctx context.Context, wanted func(snapshotRef) bool) (state.Backup, state.StoredObject, bool) {
+func (r *Repository) findNewestBackupWithSnapshot(
+	ctx context.Context, wanted func(snapshotRef) bool,
+) (state.Backup, state.StoredObject, bool) {
 	if all, err := r.readableBackupsNewestFirst(ctx); err == nil { // otherwise the next write reports the storage's failure
 		for b := range all {
-			at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && wanted(snapshotRef{&b, o}) })
+			at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool {
+				return o.InRestic() && wanted(snapshotRef{&b, o})
+			})
 			if at >= 0 && b.Problem == nil {
 				return b, b.Stored[at], true
 			}
@@ -180,7 +186,8 @@ func (r *Repository) OpenIncremental(ctx context.Context, node, password string)
 			node, r.PasswordName(node))
 	}
 	in := &Incremental{
-		repo: r, node: node, newNamePrefix: nodeResticNamePrefix(node) + shortFingerprint(password) + ".", restic: restic.Repository{Password: password},
+		repo: r, node: node, newNamePrefix: nodeResticNamePrefix(node) + shortFingerprint(password) + ".",
+		restic: restic.Repository{Password: password},
 	}
 	if err := in.openOrCreate(ctx); err != nil {
 		return nil, r.wrapResticError("opening the restic repository of "+node, err)
@@ -297,7 +304,9 @@ func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot
 
 // objectAndResticPassword returns the named object of a backup, and the password of the restic snapshot that it refers
 // to.
-func (r *Repository) objectAndResticPassword(ctx context.Context, id, name string) (o state.StoredObject, password string, _ error) {
+func (r *Repository) objectAndResticPassword(
+	ctx context.Context, id, name string,
+) (o state.StoredObject, password string, _ error) {
 	b, o, err := r.object(ctx, id, name)
 	if err == nil {
 		password, err = r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients)
@@ -332,7 +341,8 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 	if err == nil || err == hostErr { //nolint:errorlint // the identical error means that the storage has not failed
 		return err
 	}
-	return r.wrapResticError("reading "+o.Snapshot.Repository+" for backup "+id, r.recordResticDamageOnce(ctx, o.Snapshot.Repository, err))
+	return r.wrapResticError("reading "+o.Snapshot.Repository+" for backup "+id,
+		r.recordResticDamageOnce(ctx, o.Snapshot.Repository, err))
 }
 
 // ShareSnapshot is like ServeSnapshot, but hands the storage's credentials to the host, which then downloads directly
@@ -365,7 +375,9 @@ func (r *Repository) openSnapshot(
 
 // openSnapshotFolderAsTar returns the folder s.Folder of a snapshot in repo as a tar archive. A database dump is split
 // into tar entries that have the time of the backup id.
-func (r *Repository) openSnapshotFolderAsTar(ctx context.Context, repo restic.Repository, id string, s state.Snapshot) io.ReadCloser {
+func (r *Repository) openSnapshotFolderAsTar(
+	ctx context.Context, repo restic.Repository, id string, s state.Snapshot,
+) io.ReadCloser {
 	if !s.Dump {
 		return repo.Archive(ctx, s.ID, s.Folder, s.Stream, r.opts.Reads)
 	}

@@ -34,7 +34,8 @@ func (r *Repository) copySnapshots(ctx context.Context, origin *Repository, b st
 			err = r.copySnapshot(ctx, source, target, h, reads)
 		}
 		if errors.Is(err, restic.ErrDamaged) {
-			if own := origin.recordResticDamage(ctx, name, password, source.VerifyAllData(ctx, o.Snapshot.ID, "", reads)); own != nil {
+			sourceErr := source.VerifyAllData(ctx, o.Snapshot.ID, "", reads)
+			if own := origin.recordResticDamage(ctx, name, password, sourceErr); own != nil {
 				return origin.wrapResticError("reading "+name+" for backup "+b.ID, own)
 			}
 			// restic may have failed for a reason other than damage.

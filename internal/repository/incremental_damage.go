@@ -52,7 +52,8 @@ func (r *Repository) recordResticDamage(ctx context.Context, name, password stri
 		Repository: r.name, Node: refs[0].nodeName(),
 		Cause: strings.TrimPrefix(damageErr.Error(), restic.ErrDamaged.Error()+": "), Backups: map[string]state.Damage{},
 	}
-	scan, _ := repo.ScanDamage(ctx, fmt.Sprint(damageErr, " ", repo.RecordedDamage(ctx), " ", relatedErrs), maxFullDamageScanBytes)
+	messages := fmt.Sprint(damageErr, " ", repo.RecordedDamage(ctx), " ", relatedErrs)
+	scan, _ := repo.ScanDamage(ctx, messages, maxFullDamageScanBytes)
 	f.IsPartial = scan != nil && scan.IsPartial
 	for _, h := range refs {
 		d := state.Damage{At: r.clock.Now().UTC(), Cause: f.Cause, Sources: damagedSourceIDs(ctx, scan, h)}
@@ -136,7 +137,8 @@ func (in *Incremental) IsDamaged(ctx context.Context) bool {
 // ReadShare reads back today's portion of the restic repository that holds a node's newest backup, before the next
 // backup builds on its data. Damage is recorded in the repository, and is not returned as an error.
 func (r *Repository) ReadShare(ctx context.Context, node string) error {
-	if err := r.runOncePerDay("read "+node, func() error { return r.readBackNodeData(ctx, node) }); !errors.Is(err, errNoBackupToReadBack) {
+	err := r.runOncePerDay("read "+node, func() error { return r.readBackNodeData(ctx, node) })
+	if !errors.Is(err, errNoBackupToReadBack) {
 		return err
 	}
 	return nil

@@ -80,7 +80,10 @@ type pruner struct {
 // repository's lock. Unless wereBackupsRemoved is set, restic prune runs only where many unreferenced snapshots have
 // accumulated. The notes tell the user what was postponed and what is damaged.
 func (r *Repository) PruneSnapshots(ctx context.Context, wereBackupsRemoved bool) (notes []string, _ error) {
-	p := &pruner{Repository: r, wereBackupsRemoved: wereBackupsRemoved, now: r.clock.Now(), referencesByRestic: map[string]resticReferences{}, uncommittedObjects: map[string]bool{}}
+	p := &pruner{
+		Repository: r, wereBackupsRemoved: wereBackupsRemoved, now: r.clock.Now(),
+		referencesByRestic: map[string]resticReferences{}, uncommittedObjects: map[string]bool{},
+	}
 	if err := r.runOncePerDay(fmt.Sprint("prune ", wereBackupsRemoved), func() error { return p.run(ctx) }); err != nil {
 		return p.notes, repoerr.Failed(r.url, "data that no backup needs can't be removed",
 			"They take room, and no backup is harmed",

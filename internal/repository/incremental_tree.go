@@ -86,7 +86,8 @@ func (t *sourceTree) withOpenTree(ctx context.Context, use func() error) (err er
 		case t.salvaged != nil:
 			t.tree, err = t.salvaged.Repository.Tree(ctx, t.salvaged.ID, t.source.Folder)
 		default:
-			t.tree, err = t.repo.resticRepository(t.object.Snapshot.Repository, password).Tree(ctx, t.object.Snapshot.ID, t.source.Folder)
+			repo := t.repo.resticRepository(t.object.Snapshot.Repository, password)
+			t.tree, err = repo.Tree(ctx, t.object.Snapshot.ID, t.source.Folder)
 		}
 	}
 	if err == nil {

@@ -11,7 +11,8 @@ import (
 // Distrust retires all restic repositories of the cluster after a break-in. Every node then starts a new one, and every
 // new host gets a new password. An intruder may have changed the existing files, and knows their passwords.
 func (r *Repository) Distrust(ctx context.Context) error {
-	return r.markAllResticRepositories(ctx, "the cluster was recovered with -as-of", restic.MarkRetired, restic.MarkPasswordExposed)
+	return r.markAllResticRepositories(ctx, "the cluster was recovered with -as-of",
+		restic.MarkRetired, restic.MarkPasswordExposed)
 }
 
 // Suspect marks all restic repositories of the cluster as possibly overwritten. No new backup builds on one until all

@@ -91,7 +91,8 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, useIdentity
 		sources := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Object == o.Name })
 		check, err := r.verifySnapshot(ctx, r.resticRepository(o.Snapshot.Repository, password), o.Snapshot.ID, all)
 		if err == nil && check.Damage != "" { // this snapshot is intact, but other backups may have lost data
-			_ = r.recordResticDamage(ctx, o.Snapshot.Repository, password, r.resticRepository(o.Snapshot.Repository, "").RecordedDamage(ctx))
+			_ = r.recordResticDamage(ctx, o.Snapshot.Repository, password,
+				r.resticRepository(o.Snapshot.Repository, "").RecordedDamage(ctx))
 		}
 		if err != nil {
 			damage := r.recordDamageAndNameSources(ctx, r.resticRepository(o.Snapshot.Repository, password), o, sources, err)
@@ -127,7 +128,8 @@ func (r *Repository) recordDamageAndNameSources(
 	if ctx.Err() != nil || len(names) == 0 {
 		return damageErr
 	}
-	return fmt.Errorf("%w. %d of its %d sources can't be read: %s", damageErr, len(names), len(sources), strings.Join(names, ", "))
+	return fmt.Errorf("%w. %d of its %d sources can't be read: %s",
+		damageErr, len(names), len(sources), strings.Join(names, ", "))
 }
 
 // VerifySource verifies one source in restic before it is restored, which needs the identity. It reads a small source
@@ -233,7 +235,9 @@ func (in *Incremental) reuseIfUsable(ctx context.Context) (bool, error) {
 	if err != nil || !marks.HasConfig() || marks.IsClosedToNewSnapshots() {
 		return false, err
 	}
-	_, o, hasParent := in.repo.findNewestBackupWithSnapshot(ctx, func(h snapshotRef) bool { return h.object.Snapshot.Repository == in.resticName })
+	_, o, hasParent := in.repo.findNewestBackupWithSnapshot(ctx, func(h snapshotRef) bool {
+		return h.object.Snapshot.Repository == in.resticName
+	})
 	in.Parent = o.Snapshot.ID
 	if hasParent {
 		err = in.restic.VerifyKeyAndSnapshotFile(ctx, in.Parent)

@@ -54,7 +54,8 @@ func (r *Repository) fallbackRepositories(ctx context.Context) (list []*Reposito
 		if o.urlWithAsOf() == r.opts.URL {
 			continue
 		}
-		if other, err := r.opts.Salvage.openRepositoryOnce(ctx, o); err == nil { // planning reports repositories that can't be opened
+		// Planning reports the repositories that can't be opened.
+		if other, err := r.opts.Salvage.openRepositoryOnce(ctx, o); err == nil {
 			list = append(list, other)
 		}
 	}
@@ -210,7 +211,8 @@ func (r *Repository) resticPassword(
 			continue
 		}
 		if password, err := r.decodePassword(ctx, b.ID, b.Stored[at], b.PlainStored, b.Recipients); err == nil {
-			r.notifyDamageOnce(o.SHA256, "%s of backup %s can't be read. Using the same password from backup %s.", o.Name, id, b.ID)
+			r.notifyDamageOnce(o.SHA256, "%s of backup %s can't be read. Using the same password from backup %s.",
+				o.Name, id, b.ID)
 			return password, nil
 		}
 	}

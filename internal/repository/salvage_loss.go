@@ -45,7 +45,8 @@ func LossName(l Loss) string {
 // LossText returns a message that lists the lost files of the source d, and the other repositories that could not be
 // read.
 func (s *Salvaged) LossText(d state.BackupData) string {
-	text := "No copy of backup " + s.backup.ID + " has " + words.Few(lists.Map(s.Lost, LossName), maxLostFilesListed) + " undamaged."
+	text := "No copy of backup " + s.backup.ID + " has " +
+		words.Few(lists.Map(s.Lost, LossName), maxLostFilesListed) + " undamaged."
 	if s.IsAllLost() {
 		text = "No copy of backup " + s.backup.ID + " has it undamaged: " + s.damageCause() + "."
 	}
@@ -153,7 +154,8 @@ func (s *Salvaged) LastWholeCopy(ctx context.Context, d state.BackupData) string
 func (r *Repository) VerifySnapshotOpenable(ctx context.Context, id string, o state.StoredObject) error {
 	failure := r.resticRepository(o.Snapshot.Repository, "").VerifyKeyAndSnapshotFile(ctx, o.Snapshot.ID)
 	if errors.Is(failure, restic.ErrDamaged) && r.opts.Salvage != nil {
-		s, err := r.buildSalvagedSnapshot(ctx, id, state.BackupData{Object: o.Name}, restic.SalvageScope{Paths: []string{""}, NamesOnly: true}, nil)
+		noFiles := restic.SalvageScope{Paths: []string{""}, NamesOnly: true}
+		s, err := r.buildSalvagedSnapshot(ctx, id, state.BackupData{Object: o.Name}, noFiles, nil)
 		if err != nil || s.ID != "" {
 			return err
 		}

@@ -220,7 +220,9 @@ func (r *Repository) removeUnusedSharedObjects(ctx context.Context, stored []sta
 
 // removeUnreferencedObjects removes those of the shared objects that no manifest refers to, and returns their keys.
 // Objects that the storage refuses to delete are left for a later Sweep.
-func (r *Repository) removeUnreferencedObjects(ctx context.Context, objects []store.Object, remove remover) (removed []string, err error) {
+func (r *Repository) removeUnreferencedObjects(
+	ctx context.Context, objects []store.Object, remove remover,
+) (removed []string, err error) {
 	keys, err := r.unreferencedObjectKeys(ctx, objects)
 	if err != nil {
 		return nil, err

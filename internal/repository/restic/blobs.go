@@ -287,7 +287,8 @@ func (t *treeStore) addTree(ctx context.Context, text []byte) (string, error) {
 	}
 	sealed := t.masterKey.encrypt(archive.CompressAll(text))
 	t.treeLocations[id] = blobLocation{}
-	t.pendingBlobs = append(t.pendingBlobs, indexBlob{id, treeBlobType, int64(len(t.pendingPack)), int64(len(sealed)), int64(len(text))})
+	t.pendingBlobs = append(t.pendingBlobs,
+		indexBlob{id, treeBlobType, int64(len(t.pendingPack)), int64(len(sealed)), int64(len(text))})
 	t.pendingPack = append(t.pendingPack, sealed...)
 	t.pendingHeader = binary.LittleEndian.AppendUint32(append(t.pendingHeader, compressedTreeBlobType), uint32(len(sealed)))
 	t.pendingHeader = append(binary.LittleEndian.AppendUint32(t.pendingHeader, uint32(len(text))), sum[:]...)

@@ -221,7 +221,9 @@ func buildChangeTree(list []changes.Entry) *changeNode {
 
 // applyDirectoryChanges applies the changes below c to the directory content, and returns the result. If the directory
 // itself has changed, only the names that its entry lists are kept.
-func (w *snapshotComposer) applyDirectoryChanges(ctx context.Context, f *Folder, content directory, c *changeNode) (directory, error) {
+func (w *snapshotComposer) applyDirectoryChanges(
+	ctx context.Context, f *Folder, content directory, c *changeNode,
+) (directory, error) {
 	for _, name := range slices.Sorted(maps.Keys(c.children)) {
 		n, err := w.applyEntryChange(ctx, f, content[name], c.children[name])
 		if err != nil {

@@ -118,7 +118,8 @@ func decryptKeyFile(file []byte, password string) (k keyFile, master []byte, err
 	if err := json.Unmarshal(file, &k); err != nil || len(k.Data) <= nonce+tag {
 		return k, nil, errors.Join(errors.New("restic's key has an unknown form"), err)
 	}
-	if master, _, err = k.applyCipher(password, k.Data[:nonce], k.Data[nonce:len(k.Data)-tag]); err != nil || !json.Valid(master) {
+	master, _, err = k.applyCipher(password, k.Data[:nonce], k.Data[nonce:len(k.Data)-tag])
+	if err != nil || !json.Valid(master) {
 		return k, nil, errors.Join(errors.New("restic's key does not open"), err)
 	}
 	return k, master, nil

@@ -27,8 +27,13 @@ var shortIDPattern = regexp.MustCompile(`\b([0-9a-f]{8})[0-9a-f]*\b`)
 // total at most readLimit bytes. Otherwise it reads only the packs that the error message finding names, directly or by
 // one of their blobs, and checks just the sizes of the others.
 func (r Repository) ScanDamage(ctx context.Context, finding string, readLimit int64) (*DamageScan, error) {
-	t := &DamageScan{snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r, treeLocations: map[string]blobLocation{}}, snapshotRoots: map[string]directory{}},
-		intactBlobs: map[string]bool{}, isTreeIntact: map[string]bool{}}
+	t := &DamageScan{
+		snapshotComposer: snapshotComposer{
+			treeStore:     treeStore{Repository: r, treeLocations: map[string]blobLocation{}},
+			snapshotRoots: map[string]directory{},
+		},
+		intactBlobs: map[string]bool{}, isTreeIntact: map[string]bool{},
+	}
 	if err := cmp.Or(r.verifyKeyAndConfig(ctx), t.loadMasterKey(ctx)); err != nil {
 		return nil, err
 	}
@@ -37,7 +42,8 @@ func (r Repository) ScanDamage(ctx context.Context, finding string, readLimit in
 		return nil, err
 	}
 	blobs := map[string][]indexBlob{} // keyed by pack ID
-	if err := index.visitAllBlobs(ctx, func(at blobLocation) { blobs[at.packID] = append(blobs[at.packID], at.indexBlob) }); err != nil {
+	groupByPack := func(at blobLocation) { blobs[at.packID] = append(blobs[at.packID], at.indexBlob) }
+	if err := index.visitAllBlobs(ctx, groupByPack); err != nil {
 		return nil, err
 	}
 	packs, err := r.listFiles(ctx, dataDir)

@@ -80,7 +80,9 @@ func (r Repository) directAccessSettings(ctx context.Context) (map[string]string
 
 // runWithDirectAccess calls run for a restic that accesses the storage directly. hostOutput receives what the host
 // writes to the connection.
-func (r Repository) runWithDirectAccess(ctx context.Context, settings map[string]string, hostOutput io.Writer, run RemoteRunner) error {
+func (r Repository) runWithDirectAccess(
+	ctx context.Context, settings map[string]string, hostOutput io.Writer, run RemoteRunner,
+) error {
 	silent, end := net.Pipe() // the host stops its restic when this pipe is closed
 	defer func() { _ = end.Close() }()
 	return run(ctx, encodeCredentialsLine(r.Password, settings), struct {

@@ -46,7 +46,9 @@ func (r *FileCache) lookup(key string) []byte {
 }
 
 // openRangeCached opens a byte range of a file from r.FileCache, or from the store if the file is not cached.
-func (r Repository) openRangeCached(ctx context.Context, key string, offset, length int64) (_ io.ReadCloser, size int64, _ error) {
+func (r Repository) openRangeCached(
+	ctx context.Context, key string, offset, length int64,
+) (_ io.ReadCloser, size int64, _ error) {
 	content := r.FileCache.lookup(key)
 	if content == nil {
 		return r.Store.OpenRange(ctx, key, offset, length)

@@ -103,7 +103,9 @@ func (r Repository) OpenDatabaseDump(
 
 // openResticDump returns a reader of the output of restic dump for a path in a snapshot.
 func (r Repository) openResticDump(ctx context.Context, snapshot, name string, reads func(int64)) io.ReadCloser {
-	return newGoroutineReader(ctx, func(ctx context.Context, to io.Writer) error { return r.runResticDump(ctx, snapshot, name, reads, to) })
+	return newGoroutineReader(ctx, func(ctx context.Context, to io.Writer) error {
+		return r.runResticDump(ctx, snapshot, name, reads, to)
+	})
 }
 
 // pipeThrough returns a reader of what convert writes while it reads from. It closes from afterwards.

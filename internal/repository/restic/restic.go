@@ -80,7 +80,9 @@ func (r Repository) Serve(ctx context.Context, a Access, run RemoteRunner) (Adde
 		web := &http.Server{
 			Handler: s, ErrorLog: discardLogger, Protocols: new(http.Protocols),
 			BaseContext: func(net.Listener) context.Context { return ctx },
-			HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerConnection: uploadWindowBytes, MaxReceiveBufferPerStream: uploadWindowBytes},
+			HTTP2: &http.HTTP2Config{
+				MaxReceiveBufferPerConnection: uploadWindowBytes, MaxReceiveBufferPerStream: uploadWindowBytes,
+			},
 		}
 		web.Protocols.SetUnencryptedHTTP2(true)
 		// web.Serve returns at its second Accept, but the connection continues to be served.
@@ -123,7 +125,8 @@ func (r Repository) Run(ctx context.Context, a Access, c Command) (Added, error)
 		}
 		readOnly := Access{Snapshots: a.Snapshots, OnBytesRead: a.OnBytesRead}
 		_, err := c.CopySource.serveOnLoopback(ctx, readOnly, func(ctx context.Context, from string) error {
-			return runLocalRestic(ctx, c, append(env, "RESTIC_FROM_REPOSITORY="+from, "RESTIC_FROM_PASSWORD="+c.CopySource.Password))
+			return runLocalRestic(ctx, c,
+				append(env, "RESTIC_FROM_REPOSITORY="+from, "RESTIC_FROM_PASSWORD="+c.CopySource.Password))
 		})
 		return err
 	})
@@ -131,7 +134,9 @@ func (r Repository) Run(ctx context.Context, a Access, c Command) (Added, error)
 
 // serveOnLoopback serves the repository on a loopback port while use runs. The URL contains a random secret, which
 // keeps other users of the machine out.
-func (r Repository) serveOnLoopback(ctx context.Context, a Access, use func(ctx context.Context, url string) error) (Added, error) {
+func (r Repository) serveOnLoopback(
+	ctx context.Context, a Access, use func(ctx context.Context, url string) error,
+) (Added, error) {
 	return r.withServer(ctx, a, func(ctx context.Context, s *server) error {
 		listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 		if err != nil {

@@ -276,10 +276,12 @@ func (v *salvageRun) readIntactBlobs(
 	v.reportBytesRead(int64(len(content)))
 	for _, at := range blobs {
 		start := at.Offset - first.Offset
-		if plain, err := c.masterKey.decryptBlob(at.indexBlob, content[start:min(start+at.Length, int64(len(content)))]); err == nil {
+		sealed := content[start:min(start+at.Length, int64(len(content)))]
+		if plain, err := c.masterKey.decryptBlob(at.indexBlob, sealed); err == nil {
 			found(at, first.Offset, plain)
 		} else {
-			_ = v.recordAndDropDamageError(c, fmt.Errorf("%w: the pack %s has other bytes than were stored", ErrDamaged, at.packID))
+			_ = v.recordAndDropDamageError(c,
+				fmt.Errorf("%w: the pack %s has other bytes than were stored", ErrDamaged, at.packID))
 		}
 	}
 	return nil
@@ -360,7 +362,9 @@ func (v *salvageRun) recoverDataBlobs(ctx context.Context) error {
 		byPack, err := c.locateDataBlobsByPack(ctx, v.LostBlobs)
 		for _, blobs := range byPack {
 			if err == nil {
-				err = v.readIntactBlobs(ctx, c, blobs, func(at blobLocation, span int64, plain []byte) { v.indexRecoveredBlob(c, at, span, plain) })
+				err = v.readIntactBlobs(ctx, c, blobs, func(at blobLocation, rangeOffset int64, plain []byte) {
+					v.indexRecoveredBlob(c, at, rangeOffset, plain)
+				})
 			}
 		}
 		return len(v.LostBlobs) == 0, err

@@ -163,7 +163,8 @@ func (c *salvageSource) readPackRange(ctx context.Context, pack fileEntry, offse
 // readBlobRange returns the encrypted bytes from the start of the blob first to the end of the blob last, which must be
 // in the same pack.
 func (c *salvageSource) readBlobRange(ctx context.Context, first, last blobLocation) ([]byte, error) {
-	return c.readPackRange(ctx, fileEntry{first.packID, c.packSizes[first.packID]}, first.Offset, last.Offset+last.Length-first.Offset)
+	pack := fileEntry{first.packID, c.packSizes[first.packID]}
+	return c.readPackRange(ctx, pack, first.Offset, last.Offset+last.Length-first.Offset)
 }
 
 // visitAllBlobs calls visit for every blob in the rebuilt index.

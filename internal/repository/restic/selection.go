@@ -35,7 +35,10 @@ type selectedFile struct {
 
 // SelectFiles finds the files that choice selects in a top-level folder of a snapshot. It reads no file contents.
 func (r Repository) SelectFiles(ctx context.Context, snapshot, folder string, choice *archive.Choice) (*FileSelection, error) {
-	c := &FileSelection{snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r}, snapshotRoots: map[string]directory{}}, choice: choice}
+	c := &FileSelection{
+		snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r}, snapshotRoots: map[string]directory{}},
+		choice:           choice,
+	}
 	if err := c.loadMasterKey(ctx); err != nil {
 		return nil, err
 	}

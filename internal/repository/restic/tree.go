@@ -54,8 +54,11 @@ type chunkLocation struct {
 // Tree reads the repository's key and index, and returns a reader of the source in a snapshot's folder.
 func (r Repository) Tree(ctx context.Context, snapshot, folder string) (*Tree, error) {
 	t := &Tree{folder: folder, snapshotIndex: &snapshotIndex{
-		snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r, treeLocations: map[string]blobLocation{}}, snapshotRoots: map[string]directory{}},
-		snapshot:         snapshot, chunks: map[staging.ChunkID]chunkLocation{},
+		snapshotComposer: snapshotComposer{
+			treeStore:     treeStore{Repository: r, treeLocations: map[string]blobLocation{}},
+			snapshotRoots: map[string]directory{},
+		},
+		snapshot: snapshot, chunks: map[staging.ChunkID]chunkLocation{},
 	}}
 	if err := t.loadMasterKey(ctx); err != nil {
 		return nil, err
